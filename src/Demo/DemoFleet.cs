@@ -18,6 +18,8 @@ public sealed class DemoFleet : IAsyncDisposable
     /// <summary>Is driven by its own op-node until <see cref="StopOpNodeAsync"/>.</summary>
     public const string FailoverNode = "replica-3";
 
+    public const int NodeCount = 3;
+
     /// <summary>Length of the chain at startup.</summary>
     public const int InitialBlocks = 1_000;
 

@@ -30,16 +30,13 @@ internal static class FleetDemo
         await using DemoFleet fleet = new();
         Uri url = await fleet.StartAsync(Directory.CreateDirectory(directory).FullName, verbose, cancellationToken);
         using GatewayClient client = new(url, token: null);
-        if (!await ShowWhenAsync(
-            client, static n => n.State == (n.Name == DemoFleet.FailoverNode ? NodeState.Standby : NodeState.AtTip),
-            cancellationToken))
-            return ExitCode.Incomplete;
+        if (!await ShowWhenAsync(client, HasCaughtUp, cancellationToken)) return ExitCode.Incomplete;
 
         ulong stoppedAt = await fleet.StopOpNodeAsync();
         Terminal.WriteError(
             $"\n{DemoFleet.LaggingNode} has caught up. "
             + $"Stopping the op-node of {DemoFleet.FailoverNode} at block {stoppedAt} ...");
-        if (!await ShowWhenAsync(client, n => n.State == NodeState.AtTip && n.Head?.Number > stoppedAt, cancellationToken))
+        if (!await ShowWhenAsync(client, status => HasFailedOver(status, stoppedAt), cancellationToken))
             return ExitCode.Incomplete;
 
         Terminal.WriteError($"\nOpSync took over {DemoFleet.FailoverNode}. All three replicas are at the tip.");
@@ -52,24 +49,30 @@ internal static class FleetDemo
         return ExitCode.Done;
     }
 
-    /// <summary>Prints the status once all three nodes meet a condition and the service is healthy, or on timeout.</summary>
+    private static bool HasCaughtUp(StatusJson status) => status.Verdict is { State: not HealthState.CatchingUp }
+        && status.Nodes?.Count(static n => n.State == (n.Name == DemoFleet.FailoverNode ? NodeState.Standby : NodeState.AtTip))
+            == DemoFleet.NodeCount;
+
+    /// <summary>Ignores the health status, because a stopped op-node is a problem even after a successful failover.</summary>
+    private static bool HasFailedOver(StatusJson status, ulong stoppedAt) =>
+        status.Nodes?.Count(n => n.State == NodeState.AtTip && n.Head?.Number > stoppedAt) == DemoFleet.NodeCount;
+
+    /// <summary>Prints the status once it meets a condition, or on timeout.</summary>
     /// <returns>False on timeout.</returns>
     private static async Task<bool> ShowWhenAsync(
-        GatewayClient client, Func<NodeReport, bool> condition, CancellationToken cancellationToken)
+        GatewayClient client, Func<StatusJson, bool> condition, CancellationToken cancellationToken)
     {
         long started = Stopwatch.GetTimestamp();
         while (true)
         {
             StatusJson status = await client.GetAsync<StatusJson>("/v1/status", cancellationToken);
-            IReadOnlyList<NodeReport> nodes = status.Nodes ?? [];
-            bool isReached = nodes.Count(condition) == 3 && status.Verdict is { State: HealthState.Well };
+            bool isReached = condition(status);
             if (isReached || Stopwatch.GetElapsedTime(started) > StepTimeout)
             {
                 await Console.Out.WriteLineAsync();
-                foreach (string line in StatusView.Draw(status, nodes, Terminal.Width, Terminal.HasColors))
+                foreach (string line in StatusView.Draw(status, status.Nodes ?? [], Terminal.Width, Terminal.HasColors))
                     await Console.Out.WriteLineAsync(line);
-                if (!isReached)
-                    Terminal.WriteError("The demo timed out waiting for the replicas. Run it with --verbose for logs.");
+                if (!isReached) Terminal.WriteError("Timed out waiting for the replicas. Run the demo with --verbose for logs.");
                 return isReached;
             }
 
