@@ -58,8 +58,8 @@ public sealed class DemoFleet : IAsyncDisposable
                 { "name": "demo", "rollup": "rollup.json", "signer": "{{sequencer[1]}}", "peers": ["{{sequencer[0]}}"] }
               ],
               "nodes": [
-                { "name": "{{SyncedNode}}", "engine": "{{_clients[0].Url}}" },
-                { "name": "{{LaggingNode}}", "engine": "{{_clients[1].Url}}" },
+                { "name": "{{SyncedNode}}", "engine": "{{_clients[0].Url}}", "driver": "opsync" },
+                { "name": "{{LaggingNode}}", "engine": "{{_clients[1].Url}}", "driver": "opsync" },
                 { "name": "{{FailoverNode}}", "engine": "{{_clients[2].Url}}" }
               ],
               "p2p": { "listen": "none", "peerRate": 100000 },

@@ -165,6 +165,19 @@ public sealed partial class ReferenceTests
         Assert.True((bool)service["publishNotReadyAddresses"]!);
     }
 
+    [Theory]
+    [InlineData("standalone", "opsync")]
+    [InlineData("standalone-ha", null)]
+    public void Instance_is_configured_as_the_sole_driver_only_without_a_pair(string overlay, string? driver)
+    {
+        IReadOnlyList<Manifest> objects = Overlay.Render(overlay);
+        JsonNode config = JsonNode.Parse(objects.Single(o => o.Kind == "ConfigMap").Node["data"]!["opsync.json"]!.ToString())!;
+        JsonObject? variable = Manifest.Items(objects.SelectMany(o => o.Containers).Single()["env"])
+            .SingleOrDefault(v => $"{v["name"]}" == "OPSYNC_NODES_0_DRIVER");
+
+        Assert.Equal(driver, (variable?["value"] ?? config["nodes"]![0]!["driver"])?.ToString());
+    }
+
     [Fact]
     public void Each_instance_of_the_HA_pair_reaches_the_other_one()
     {
