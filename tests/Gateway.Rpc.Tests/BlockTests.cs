@@ -109,7 +109,8 @@ public sealed class BlockTests(PlainHost plain) : IClassFixture<PlainHost>
         Assert.Equal(
             Samples.Facts(9).Hash.ToString(),
             (string?)(await host.ResultAsync(Chain, "eth_getBlockByNumber", "[\"latest\",false]"))!["hash"]);
-        Assert.Null(await host.ResultAsync(Chain, "eth_getBlockByNumber", "[\"0x8\",false]"));
+        Assert.Equal(-32603, (await host.ErrorAsync(Chain, "eth_getBlockByNumber", "[\"0x8\",false]")).Code);
+        Assert.Null(await host.ResultAsync(Chain, "eth_getBlockByNumber", "[\"0xa\",false]"));
     }
 
     [Theory]

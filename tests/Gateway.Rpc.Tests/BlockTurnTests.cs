@@ -112,7 +112,7 @@ public sealed class BlockTurnTests
             IGrainFactory grains = DispatchProxy.Create<IGrainFactory, Reader>();
             Reader = (Reader)grains;
             Blocks = new BlockResolver(
-                grains, null!, new GenesisBlocks(grains, TimeProvider.System), null!,
+                grains, null!, new OnDemandBlocks(grains, TimeProvider.System), null!,
                 new ReloadableOptions<GatewaySettings>(_settings), TimeProvider.System, _metrics);
         }
 

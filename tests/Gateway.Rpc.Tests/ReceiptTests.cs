@@ -175,7 +175,7 @@ public sealed class ReceiptTests
         Assert.Equal(-32005, code);
         Assert.StartsWith(
             $"query returned more than {most} results. Try with this block range [0x1, 0x", text, StringComparison.Ordinal);
-        ulong to = Convert.ToUInt64(text.Split("0x")[^1].TrimEnd('.', ']'), 16);
+        ulong to = Convert.ToUInt64(text.Split("0x")[^1].Split(']')[0], 16);
         Assert.NotEmpty(await LogsAsync(host, address, 1, to));
 
         Assert.Equal(-32602, (await host.ErrorAsync(Chain, "eth_getLogs", "[{\"fromBlock\":\"0x9\",\"toBlock\":\"0x8\"}]")).Code);
@@ -214,7 +214,7 @@ public sealed class ReceiptTests
             await host.ErrorAsync(Chain, "eth_getLogs", $"[{{\"fromBlock\":\"0x1\",\"toBlock\":\"0x1e\",{filter}}}]");
         Assert.Equal(-32005, code);
         Assert.Contains(". Try with this block range [0x1, 0x", text, StringComparison.Ordinal);
-        Assert.NotEmpty(await LogsAsync(host, filter, 1, Convert.ToUInt64(text.Split("0x")[^1].TrimEnd('.', ']'), 16)));
+        Assert.NotEmpty(await LogsAsync(host, filter, 1, Convert.ToUInt64(text.Split("0x")[^1].Split(']')[0], 16)));
     }
 
     /// <summary>Five blocks of Base have the same second.</summary>
@@ -299,9 +299,12 @@ public sealed class ReceiptTests
         Assert.Equal(
             hash, (string)(await host.ResultAsync(Chain, "eth_getTransactionReceipt", $"[\"{hash}\"]"))!["transactionHash"]!);
 
-        // A block that does not have it proves nothing, and who asks again and again costs the client nothing.
+        // An endpoint that reports the wrong block proves nothing.
+        Assert.Equal(-32603, (await host.ErrorAsync(Chain, "eth_getTransactionByHash", $"[\"{unknown}\"]")).Code);
+
+        // Polling for a pending transaction costs one call to the endpoint.
         asked = 0;
-        for (int i = 0; i < 3; i++) Assert.Null(await host.ResultAsync(Chain, "eth_getTransactionByHash", $"[\"{unknown}\"]"));
+        for (int i = 0; i < 3; i++) Assert.Null(await host.ResultAsync(Chain, "eth_getTransactionByHash", $"[\"0x{7:x64}\"]"));
         Assert.Equal(1, asked);
     }
 

@@ -111,7 +111,7 @@ public sealed class SourceTests
         await using RpcHost host = await RpcHost.StartAsync(Samples.Settings(), over: heads.Over);
         Tell(heads, status: null, safe: 3, finalized: null);
         Assert.Contains(
-            "does not know it yet", (
+            "none is confirmed yet", (
                 await host.ErrorAsync(Chain, "eth_getBlockByNumber", "[\"finalized\",false]")).Message, StringComparison.Ordinal);
     }
 

@@ -108,6 +108,19 @@ public sealed class StateTests(StateHost shared) : IClassFixture<StateHost>
         }
     }
 
+    [Theory]
+    [InlineData("eth_getBalance", "")]
+    [InlineData("eth_getTransactionCount", "")]
+    [InlineData("eth_getCode", "")]
+    [InlineData("eth_getStorageAt", ",\"0x0\"")]
+    [InlineData("eth_getProof", ",[]")]
+    public async Task State_method_without_a_block_uses_latest(string method, string slots)
+    {
+        JsonNode latest = (await shared.Host.ResultAsync(DevnetBlocks.ChainId, method, $"[{Absent}{slots},\"latest\"]"))!;
+        foreach (string block in (string[])["", ",null", ",{\"blocknumber\":\"latest\"}"])
+            AssertSame(latest, await shared.Host.ResultAsync(DevnetBlocks.ChainId, method, $"[{Absent}{slots}{block}]"));
+    }
+
     private static void AssertSame(JsonNode expected, JsonNode? actual) =>
         Assert.True(JsonNode.DeepEquals(expected, actual), $"{expected}\nis not\n{actual}");
 

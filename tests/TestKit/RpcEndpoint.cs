@@ -49,7 +49,7 @@ public sealed class RpcEndpoint : IAsyncDisposable
 
     /// <summary>Refuses a request before it is looked at: status, body, and seconds to wait. Gets the number of the
     /// request.</summary>
-    public Func<int, (int Status, string Body, int? RetryAfter)?> Refusal { get; init; } = static _ => null;
+    public Func<int, (int Status, string Body, int? RetryAfter)?> Refusal { get; set; } = static _ => null;
 
     /// <summary>What it grants, and how it refuses the rest; null for all.</summary>
     public ProviderPlan? Plan { get; init; }

@@ -189,7 +189,11 @@ public static class ReceiptJson
             if (receipt.DepositNonce is { } nonce) writer.WriteQuantity("depositNonce"u8, nonce);
             if (receipt.DepositVersion is { } version) writer.WriteQuantity("depositReceiptVersion"u8, version);
         }
-        else if (fees is not null && transaction.Type != TransactionType.PostExecution)
+        else if (transaction.Type == TransactionType.PostExecution)
+        {
+            writer.WriteQuantity("blobGasUsed"u8, 0UL);   // it pays no fees and has no data footprint
+        }
+        else if (fees is not null)
         {
             WriteFees(writer, fees, transaction.Bytes);
         }

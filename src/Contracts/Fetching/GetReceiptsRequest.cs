@@ -15,30 +15,37 @@ public sealed record GetReceiptsRequest([property: Id(0)] ReceiptsBlockRef[] Blo
     /// <inheritdoc/>
     public override ulong Height => Blocks[0].Block.Number;
 
-    /// <summary>Matches each received receipt list to its block by receipts root.</summary>
+    /// <summary>True if several blocks have the same receipts root, so that a list cannot be matched by its root.</summary>
+    /// <remarks>Before Canyon the root omits deposit nonces, so blocks without user transactions often share it.</remarks>
+    public bool HasSharedRoots() => Blocks.DistinctBy(static b => b.Root).Count() < Blocks.Length;
+
+    /// <summary>Verifies each received receipt list against its block's receipts root.</summary>
     /// <param name="lists">
-    /// The client's response, in block order; lists that the client does not have are omitted or empty.
+    /// One list per block, empty if it is missing. If a devp2p peer omits lists, the rest are matched by root, unless
+    /// <see cref="HasSharedRoots"/>.
     /// </param>
     public ParsedResponse Check(IEnumerable<ReadOnlyMemory<byte>> lists)
     {
-        ArgumentNullException.ThrowIfNull(lists);
+        ReadOnlyMemory<byte>[] received = [.. lists];
+        bool isAligned = received.Length == Blocks.Length;
+        if (!isAligned && HasSharedRoots()) received = [];
         byte[]?[] found = new byte[]?[Blocks.Length];
-        int next = 0;
         BulkFault fault = BulkFault.None;
 
         // Mismatching receipts do not prove misbehavior. They may have an unknown type, an extra field (as on Celo) or a missing
         // one.
-        foreach (ReadOnlyMemory<byte> list in lists)
+        for (int i = 0, next = 0; i < received.Length; i++)
         {
-            if (ReceiptList.TryRead(list, out Receipt[]? receipts) && receipts.Length == 0) continue;
-            int index = receipts is null ? -1 : Find(receipts, next);
+            if (ReceiptList.TryRead(received[i], out Receipt[]? receipts) && receipts.Length == 0) continue;
+            if (isAligned) next = i;
+            int index = receipts is null ? -1 : Find(receipts, next, isAligned ? 1 : Blocks.Length - next);
             if (index < 0)
             {
                 fault = BulkFault.BadBlock;
                 break;
             }
 
-            found[index] = list.ToArray();
+            found[index] = received[i].ToArray();
             next = index + 1;
         }
 
@@ -48,13 +55,13 @@ public sealed record GetReceiptsRequest([property: Id(0)] ReceiptsBlockRef[] Blo
             hasAny ? new ReceiptsResponse(found) : null);
     }
 
-    private int Find(Receipt[] receipts, int from)
+    private int Find(Receipt[] receipts, int from, int count)
     {
         Hash32 root = ReceiptList.ComputeRoot(receipts, hasNonces: true);
-        int index = Array.FindIndex(Blocks, from, b => b.Root == root);
+        int index = Array.FindIndex(Blocks, from, count, b => b.Root == root);
         if (index >= 0 || !Array.Exists(receipts, static r => r.DepositVersion is not null)) return index;
         root = ReceiptList.ComputeRoot(receipts, hasNonces: false);
-        return Array.FindIndex(Blocks, from, b => b.Root == root);
+        return Array.FindIndex(Blocks, from, count, b => b.Root == root);
     }
 }
 

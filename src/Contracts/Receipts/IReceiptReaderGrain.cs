@@ -31,7 +31,8 @@ public interface IReceiptReaderGrain : IGrainWithIntegerKey
     Task<LogCandidateBlocks> Find(LogQuery query);
 
     /// <summary>
-    /// Returns the hash of the block that contains a transaction, as reported by a client; null if no client knows it.
+    /// Queries the RPC endpoints for the hash of the block that contains a transaction. Use <see cref="LocateResult.Decode"/> to
+    /// read the result.
     /// </summary>
     [Alias("locate"), ResponseTimeout("00:00:30")]
     Task<Hash32?> Locate(Hash32 transaction);
@@ -42,6 +43,25 @@ public interface IReceiptReaderGrain : IGrainWithIntegerKey
     /// </summary>
     [Alias("locate-stored")]
     Task<Hash32?> LocateStored(Hash32 transaction);
+}
+
+/// <summary>Converts between a lookup and the result of <see cref="IReceiptReaderGrain.Locate"/>.</summary>
+/// <remarks>
+/// Silos up to release 3a1ee15b return null both for an absent transaction and after a failure, so null must mean unavailable.
+/// Absence is sent as the zero hash, for which gateways of those releases find no block and correctly return null.
+/// </remarks>
+public static class LocateResult
+{
+    /// <summary>Returns the value that a silo sends.</summary>
+    public static Hash32? Encode(LookupResult<Hash32> lookup) => lookup.IsAbsent ? default(Hash32) : lookup.Value;
+
+    /// <summary>Interprets the value from a silo of any release.</summary>
+    public static LookupResult<Hash32> Decode(Hash32? result) => result switch
+    {
+        null => LookupResult.Unavailable<Hash32>("an RPC endpoint of this chain failed or is unreachable"),
+        { IsZero: true } => LookupResult.Absent<Hash32>(),
+        { } block => LookupResult.Found(block),
+    };
 }
 
 /// <summary>Builds references to readers: the key is the chain id.</summary>

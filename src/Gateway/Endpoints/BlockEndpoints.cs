@@ -36,7 +36,7 @@ internal static class BlockEndpoints
     private static async Task<IResult> ShowAsync(
         string chain, string block, [AllowedValues("ssz", "wire", "json", "header")] string? format,
         string? range, HttpContext context, GatewayChains chains, IGrainFactory grains,
-        BlockLoader loader, GenesisBlocks genesis)
+        BlockLoader loader, OnDemandBlocks onDemand)
     {
         if (chains.Find(chain) is not { } found) return ChainEndpoints.NoChain(chain);
         if (BlockFormats.Of(context.Request, format, stream: false) is not { } blockFormat) return UnsupportedFormat(format);
@@ -49,7 +49,7 @@ internal static class BlockEndpoints
                 return Problem.Bad("bad-block", "A hash is 0x and 64 hex digits; a height is decimal.");
             if (range is not null) return Problem.Bad("bad-block", "A block of a range is named by its height.");
 
-            await genesis.FetchAsync(found.Spec, hash);
+            await onDemand.FetchAsync(found.Spec, hash);
 
             // Do not serve non-canonical blocks, or blocks trusted only by a caller, by hash either.
             read =
@@ -70,7 +70,7 @@ internal static class BlockEndpoints
                 includeCallers = true;
             }
 
-            await genesis.FetchAsync(found.Spec, number);
+            await onDemand.FetchAsync(found.Spec, number);
             BlockPageQuery query = new(number, number, 1, int.MaxValue, TimeSpan.Zero, includeCallers);
             read = async () => (await reader.Read(query)).Blocks is [{ } one] ? one : null;
         }
@@ -102,7 +102,7 @@ internal static class BlockEndpoints
     private static async Task<IResult> StreamAsync(
         string chain, ulong from, ulong? to, bool? follow, [AllowedValues("ssz", "wire", "json", "header")] string? format,
         string? range, HttpContext context, GatewayChains chains, IGrainFactory grains,
-        BlockStream stream, GenesisBlocks genesis)
+        BlockStream stream, OnDemandBlocks onDemand)
     {
         if (chains.Find(chain) is not { } found) return ChainEndpoints.NoChain(chain);
         if (BlockFormats.Of(context.Request, format, stream: true) is not { } blockFormat) return UnsupportedFormat(format);
@@ -110,7 +110,7 @@ internal static class BlockEndpoints
         if (context.Request.Query["from"].ToString().Length == 0) return Problem.Bad("bad-range", "from is missing.");
         if (from >= long.MaxValue) return Problem.Bad("bad-range", $"from {from} is beyond every chain.");
         if (to < from) return Problem.Bad("bad-range", $"from {from} is above to {to}.");
-        await genesis.FetchAsync(found.Spec, from);
+        await onDemand.FetchAsync(found.Spec, from);
         bool includeCallers = false;
         ulong last = Math.Min(to ?? long.MaxValue, long.MaxValue);
         if (range is not null)

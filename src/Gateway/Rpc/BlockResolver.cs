@@ -19,7 +19,7 @@ namespace OpSync.Gateway.Rpc;
 /// bounds the number of blocks in memory, apart from a cache of compressed blocks.
 /// </summary>
 internal sealed class BlockResolver(
-    IGrainFactory grains, HeadsReportCache heads, GenesisBlocks genesis,
+    IGrainFactory grains, HeadsReportCache heads, OnDemandBlocks onDemand,
     LatestBlocks latest, IOptionsMonitor<GatewaySettings> settings, TimeProvider time,
     CallerMetrics metrics) : IDisposable
 {
@@ -37,10 +37,6 @@ internal sealed class BlockResolver(
 
     public delegate void Writer(Utf8JsonWriter result, ExecutionPayloadView payload);
 
-    /// <summary>Resolves a parameter to a height, which is null if no such block is stored.</summary>
-    public Task<(ulong? Number, Hash32? Hash)> ResolveAsync(RpcCall call, int index) =>
-        ResolveAsync(call, call[index], $"parameter {index}");
-
     /// <summary>Resolves a JSON value to a height, which is null if no such block is stored.</summary>
     /// <param name="name">The value's name in error messages.</param>
     public async Task<(ulong? Number, Hash32? Hash)> ResolveAsync(RpcCall call, JsonElement value, string name)
@@ -51,40 +47,73 @@ internal sealed class BlockResolver(
             case null:
                 return (number, null);
             case "earliest":
-                return (call.Chain.Spec.Genesis.Number, null);
+                BlockRun[] runs = await GetRunsAsync(call, 0, long.MaxValue);
+                return (runs is [var lowest, ..] ? lowest.Range.First : call.Chain.Spec.Genesis.Number, null);
             case "latest":
                 return await latest.FindAsync(call.Chain.ChainId) is { } head ? (head.Number, head.Hash) : (null, null);
             default:
-                TrustedHeads trusted = await heads.FindSourceAsync(call.Chain.ChainId);
-                if (trusted.Problem is { } problem) throw RpcException.Server($"the {tag} block is not known: {problem}");
-                return (tag == "safe" ? trusted.Safe : trusted.Finalized) is { } block
-                    ? (block.Number, block.Hash)
-                    : throw RpcException.Server(
-                        $"the {tag} block is not known: the trusted source of this chain does not know it yet");
+                BlockId block = await ResolveTrustedAsync(call, tag);
+                return (block.Number, block.Hash);
         }
     }
 
-    /// <summary>
-    /// Resolves a height or tag parameter to a canonical block selector. Returns null if there is no such block.
-    /// </summary>
-    public async Task<BlockSelector?> SelectAsync(RpcCall call, int index)
+    /// <summary>Resolves the tag <c>safe</c> or <c>finalized</c>, and fetches its block if it is not stored.</summary>
+    private async Task<BlockId> ResolveTrustedAsync(RpcCall call, string tag)
     {
-        (ulong? number, Hash32? hash) = await ResolveAsync(call, index);
+        TrustedHeads trusted = await heads.FindSourceAsync(call.Chain.ChainId);
+        if ((tag == "safe" ? trusted.Safe : trusted.Finalized) is not { } block)
+            throw RpcException.FromSource(call, $"the {tag} block is unavailable: {trusted.Problem ?? "none is confirmed yet"}");
+        await onDemand.FetchAsync(call.Chain.Spec, block, tag);
+        return await GetRunsAsync(call, block.Number, block.Number) is [var stored] && stored.LastHash != block.Hash
+            ? throw Missing(tag, block, stored.LastHash) : block;
+    }
+
+    /// <summary>Returns the contiguous runs of stored blocks, clipped to a range of heights.</summary>
+    public async Task<BlockRun[]> GetRunsAsync(RpcCall call, ulong first, ulong last) =>
+        (await grains.GetReader(call.Chain.ChainId).GetRuns(new BlockRange(first, last))).Runs;
+
+    /// <summary>
+    /// Returns the error for a block that exists, because a higher one is stored, but that is not stored itself.
+    /// </summary>
+    public async Task<RpcException> NotStoredAsync(RpcCall call, ulong number)
+    {
+        BlockRun[] runs = await GetRunsAsync(call, 0, number);
+        if (runs is [.., var top] && top.Range.Last == number) return new RpcException(RpcError.Reorged);   // stored meanwhile
+
+        // Blocks from the start of the followed range on are being backfilled. Without that range, only gaps may be filled.
+        bool isPruned = number < call.Chain.Spec.Genesis.Number
+            || ((await heads.FindAsync(call.Chain.ChainId))?.From is { } start ? number < start : runs.Length == 0);
+        return new RpcException(isPruned ? RpcError.Pruned(number) : RpcError.TryAgain($"block {number} is not stored yet"));
+    }
+
+    /// <summary>
+    /// Resolves the height or tag in parameter 0 to a canonical block selector. Returns null if there is no such block.
+    /// </summary>
+    public async Task<BlockSelector?> SelectAsync(RpcCall call, JsonElement value)
+    {
+        (ulong? number, Hash32? hash) = await ResolveAsync(call, value, "parameter 0");
         if (number is null) return null;
-        string? tag = call[index].ValueKind == JsonValueKind.String ? call[index].GetString() : null;
+        string? tag = value.GetString();
         return tag is "safe" or "finalized" ? new BlockSelector(number, hash, tag) : new BlockSelector(number);
     }
 
     /// <summary>Reads a canonical block and applies a function to it, while holding one of the caller's slots.</summary>
     /// <param name="isQuick">True if the function takes about as long as decoding the block.</param>
     /// <returns>Whether the block was found, and the function's result.</returns>
+    /// <exception cref="RpcException">The block exists but is not stored.</exception>
     public async Task<(bool IsFound, T? Seen)> InspectAsync<T>(
         RpcCall call, BlockSelector name, StoredPayloads.Inspector<T> inspect, bool isQuick = false)
     {
-        if (name.Number is { } number) await genesis.FetchAsync(call.Chain.Spec, number);
-        else await genesis.FetchAsync(call.Chain.Spec, name.Hash!.Value);
-        using IDisposable slot = await EnterAsync(call);
-        return await InspectInSlotAsync(call, name, inspect, isQuick);
+        if (name.Number is { } number) await onDemand.FetchAsync(call.Chain.Spec, number);
+        else await onDemand.FetchAsync(call.Chain.Spec, name.Hash!.Value);
+        using (await EnterAsync(call))
+        {
+            if (await InspectInSlotAsync(call, name, inspect, isQuick) is { IsFound: true } found) return found;
+        }
+
+        if (name.IsKnown) throw new RpcException(RpcError.Reorged);   // pruned since the call located it
+        return name.Number is { } height && height <= (await grains.GetReader(call.Chain.ChainId).GetHead())?.Number
+            ? throw await NotStoredAsync(call, height) : default;
     }
 
     private async Task<(bool IsFound, T? Seen)> InspectInSlotAsync<T>(
@@ -104,7 +133,7 @@ internal sealed class BlockResolver(
             StoredPayload? only = page.Blocks is [{ } read] ? read : null;
             if (only is not null) _cache.Add(only.Block.Hash, only);
             return name.Hash is { } expected && only?.Block.Hash != expected
-                ? throw Missing(name.Tag!, new BlockId(number, expected), only) : only;
+                ? throw Missing(name.Tag!, new BlockId(number, expected), only?.Block.Hash) : only;
         }
 
         // Do not serve non-canonical blocks or blocks trusted only by a caller.
@@ -140,12 +169,12 @@ internal sealed class BlockResolver(
     /// <param name="known">Caches the result. Another call may have filled it meanwhile.</param>
     public async Task<BlockTransactions?> ReadTransactionsAsync(RpcCall call, BlockId id, BlockTransactionsCache known)
     {
-        await genesis.FetchAsync(call.Chain.Spec, id.Number);
+        await onDemand.FetchAsync(call.Chain.Spec, id.Number);
         using IDisposable slot = await EnterAsync(call);
         if (known.Find(id.Hash) is { } read) return read;
         (_, BlockTransactions? block) = await InspectInSlotAsync(call, new BlockSelector(id.Number), payload =>
         {
-            if (payload.BlockHash != id.Hash) return null;
+            if (payload.BlockHash != id.Hash) throw new RpcException(RpcError.Reorged);
             Hash32[] hashes = new Hash32[payload.Transactions.Count];
             for (int i = 0; i < hashes.Length; i++) hashes[i] = Keccak256.Hash(payload.Transactions[i]);
             return new BlockTransactions(id, payload.ParentHash, payload.ReceiptsRoot, hashes);
@@ -178,11 +207,9 @@ internal sealed class BlockResolver(
     /// block does not exist. op-node interprets errors containing "block not found", "header not found" or "unknown block" the
     /// same way (op-service/eth), and would reset to genesis or to its own finalized block.
     /// </summary>
-    private static RpcException Missing(string tag, BlockId expected, StoredPayload? stored) => RpcException.Server(stored is null
-        ? $"the {tag} block {expected.Number} {expected.Hash} is named by the trusted source of this chain but "
-            + $"is not stored here yet: post a range that covers it"
-        : $"block {expected.Number} is stored here as {stored.Block.Hash}, "
-            + $"but the trusted source of this chain names {expected.Hash} as {tag}");
+    private static RpcException Missing(string tag, BlockId expected, Hash32? stored) => new(RpcError.TryAgain(stored is null
+        ? $"the {tag} block {expected.Number} {expected.Hash} is not stored here yet"
+        : $"block {expected.Number} is stored as {stored}, but the trusted source reports {expected.Hash} as {tag}"));
 
     /// <summary>Writes a block, or null if it does not exist.</summary>
     /// <param name="isQuick">True if writing takes about as long as decoding the block.</param>

@@ -9,17 +9,17 @@ namespace OpSync.Gateway.Rpc;
 /// <summary>Finds transactions that are older than the recent blocks searched directly.</summary>
 /// <remarks>
 /// <code>
-/// cache ──► blocks with stored receipts ──► recent blocks ──► block reported by an execution client
+/// cache ──► blocks with stored receipts ──► recent blocks ──► block reported by an RPC endpoint
 /// </code>
-/// The result is verified against the stored block. Thread-safe. Wallets poll for pending transactions, so clients are not
-/// queried for the same hash again within <see cref="RetryAfter"/>. Requests for random hashes consume at most
+/// The result is verified against the stored block. Thread-safe. Wallets poll for pending transactions, so endpoints are not
+/// queried for an absent hash again within <see cref="RetryAfter"/>. Requests for random hashes consume at most
 /// <see cref="LookupsPerSecond"/> of the operator's quota.
 /// </remarks>
 internal sealed class OldTransactions(IGrainFactory grains, BlockResolver blocks, TimeProvider time)
 {
     private const int KnownMax = 4_096;
 
-    /// <summary>Rate limit for transaction lookups at execution clients, across all callers.</summary>
+    /// <summary>Rate limit for transaction lookups at RPC endpoints, across all callers.</summary>
     private const double LookupsPerSecond = 5;
 
     /// <summary>Burst size of the rate limit, enough for a long batch of old transactions.</summary>
@@ -30,48 +30,51 @@ internal sealed class OldTransactions(IGrainFactory grains, BlockResolver blocks
     /// <summary>Timeout for searching stored receipts, which are only the fast path.</summary>
     private static readonly TimeSpan StoreTimeout = TimeSpan.FromSeconds(1);
 
-    /// <summary>How long a block is assumed to remain canonical, since a batch looks up each transaction twice.</summary>
-    private static readonly TimeSpan CanonicalCacheDuration = TimeSpan.FromSeconds(1);
-
     private readonly Lock _lock = new();
     private double _tokens = LookupBurst;
     private long _refilledAt = time.GetTimestamp();
 
-    // The location is null for a transaction that was not found.
-    private readonly Dictionary<(ulong ChainId, Hash32 Transaction), (long At, TransactionLocation? Place)> _known = [];
+    // Each entry has either a location, or the head of a chain that does not contain the transaction.
+    private readonly Dictionary<(ulong ChainId, Hash32 Transaction), Entry> _known = [];
 
-    /// <summary>
-    /// Finds a transaction's block and index in the cache or the stored receipts. Returns null if it is in neither.
-    /// </summary>
-    public async Task<TransactionLocation?> FindStoredAsync(RpcCall call, Hash32 transaction)
+    /// <summary>Searches the cache and the stored receipts. Absent means that the transaction is in neither.</summary>
+    public async Task<LookupResult<TransactionLocation>> FindStoredAsync(RpcCall call, Hash32 transaction)
     {
         ulong chainId = call.Chain.ChainId;
-        if (FindCached(chainId, transaction) is { Place: { } location } last)
+        if (FindCached(chainId, transaction).Location is { } cached
+            && await grains.GetReader(chainId).GetRank(cached.Block.Block) is not null) return LookupResult.Found(cached);
+        Hash32? block;
+        try
         {
-            bool isCanonical = time.GetElapsedTime(last.At) < CanonicalCacheDuration;
-            if (!isCanonical && (isCanonical = await grains.GetReader(chainId).GetRank(location.Block.Block) is not null))
-                Cache(chainId, transaction, last.Place);
-            if (isCanonical) return location;
+            block = await grains.GetReceipts(chainId).LocateStored(transaction).WaitAsync(StoreTimeout, time);
+        }
+        catch (Exception e) when (e is not OperationCanceledException)
+        {
+            // Recent blocks or an endpoint may still have it.
+            return LookupResult.Unavailable<TransactionLocation>("the stored receipts could not be searched");
         }
 
-        return await LocateStoredAsync(grains.GetReceipts(chainId), transaction) is { } hash
-            ? await FindInBlockAsync(call, BlockSelector.Known(hash), transaction) : null;
+        return block is { } hash && await FindInBlockAsync(call, BlockSelector.Known(hash), transaction) is { } location
+            ? LookupResult.Found(location) : LookupResult.Absent<TransactionLocation>();
     }
 
-    /// <summary>
-    /// Finds a transaction by querying execution clients. Returns null if none knows it or its block is not stored.
-    /// </summary>
-    public async Task<TransactionLocation?> FindRemoteAsync(RpcCall call, Hash32 transaction)
+    /// <summary>Queries the RPC endpoints, and verifies their response against the stored block.</summary>
+    public async Task<LookupResult<TransactionLocation>> FindRemoteAsync(RpcCall call, Hash32 transaction)
     {
-        ulong chainId = call.Chain.ChainId;
-        if (FindCached(chainId, transaction) is { Place: null }) return null;
-        if (!TryTake()) throw new RpcException(RpcError.Busy("transactions are looked for that are not stored here"));
-        Hash32? reported = await grains.GetReceipts(chainId).Locate(transaction);
-        TransactionLocation? found =
-            reported is { } hash ? await FindInBlockAsync(call, BlockSelector.Of(hash), transaction) : null;
-        if (found is null) Cache(chainId, transaction, null);
-        return found;
+        if (!TryTake()) throw new RpcException(RpcError.Busy("lookups of old transactions"));
+        LookupResult<Hash32> reported = LocateResult.Decode(await grains.GetReceipts(call.Chain.ChainId).Locate(transaction));
+        if (reported.IsAbsent) return LookupResult.Absent<TransactionLocation>();
+        return reported.Value is { } hash && await FindInBlockAsync(call, BlockSelector.Of(hash), transaction) is { } location
+            ? LookupResult.Found(location)
+            : LookupResult.Unavailable<TransactionLocation>(
+                reported.Problem ?? $"an RPC endpoint reports it in block {reported.Value}, which no stored block confirms");
     }
+
+    /// <summary>Records that a transaction is neither in a block nor in its ancestors.</summary>
+    public void CacheAbsence(ulong chainId, Hash32 transaction, BlockId head) => Cache(chainId, transaction, null, head);
+
+    /// <summary>Returns the block that was recently passed to <see cref="CacheAbsence"/>, or null.</summary>
+    public BlockId? FindAbsence(ulong chainId, Hash32 transaction) => FindCached(chainId, transaction).AbsentUpTo;
 
     /// <summary>Searches for a transaction in the block that is reported to contain it.</summary>
     private async Task<TransactionLocation?> FindInBlockAsync(RpcCall call, BlockSelector name, Hash32 transaction)
@@ -82,25 +85,25 @@ internal sealed class OldTransactions(IGrainFactory grains, BlockResolver blocks
             while (index >= 0 && Keccak256.Hash(payload.Transactions[index]) != transaction) index--;
             return index < 0 ? (TransactionLocation?)null : new TransactionLocation(BlockLogs.RefOf(payload), index);
         }, isQuick: true);
-        if (location is not null) Cache(call.Chain.ChainId, transaction, location);
+        if (location is not null) Cache(call.Chain.ChainId, transaction, location, null);
         return location;
     }
 
-    private (long At, TransactionLocation? Place)? FindCached(ulong chainId, Hash32 transaction)
+    private Entry FindCached(ulong chainId, Hash32 transaction)
     {
         lock (_lock)
         {
-            return _known.TryGetValue((chainId, transaction), out var last) && time.GetElapsedTime(last.At) < RetryAfter
-                ? last : null;
+            return _known.TryGetValue((chainId, transaction), out Entry last) && time.GetElapsedTime(last.At) < RetryAfter
+                ? last : default;
         }
     }
 
-    private void Cache(ulong chainId, Hash32 transaction, TransactionLocation? location)
+    private void Cache(ulong chainId, Hash32 transaction, TransactionLocation? location, BlockId? absentUpTo)
     {
         lock (_lock)
         {
             if (_known.Count >= KnownMax) _known.Clear();
-            _known[(chainId, transaction)] = (time.GetTimestamp(), location);
+            _known[(chainId, transaction)] = new Entry(time.GetTimestamp(), location, absentUpTo);
         }
     }
 
@@ -116,15 +119,5 @@ internal sealed class OldTransactions(IGrainFactory grains, BlockResolver blocks
         }
     }
 
-    private async Task<Hash32?> LocateStoredAsync(IReceiptReaderGrain reader, Hash32 transaction)
-    {
-        try
-        {
-            return await reader.LocateStored(transaction).WaitAsync(StoreTimeout, time);
-        }
-        catch (Exception e) when (e is not OperationCanceledException)
-        {
-            return null;   // older silos store no receipts, and a slow store must not delay lookups of new transactions
-        }
-    }
+    private readonly record struct Entry(long At, TransactionLocation? Location, BlockId? AbsentUpTo);
 }

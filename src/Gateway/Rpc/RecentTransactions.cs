@@ -15,38 +15,50 @@ internal sealed class RecentTransactions(
         settings.Chains.ToDictionary(c => c.ChainId, _ =>
             new BlockTransactionsCache(2 * settings.RpcLimits.RecentBlocksMax, 2 * settings.RpcLimits.RecentTransactionsMax));
 
-    /// <summary>Null where no stored block is known to have it.</summary>
+    /// <summary>Returns a transaction's location, or null if the canonical chain does not contain it.</summary>
+    /// <exception cref="RpcException">It is unknown whether the chain contains the transaction.</exception>
     public async Task<TransactionLocation?> FindAsync(RpcCall call, Hash32 transaction)
     {
-        // Try the most likely source first: scanning recent blocks is slow, and clients are rate limited.
-        TransactionLocation? found = _chains[call.Chain.ChainId].Contains(transaction)
-            ? await FindRecentAsync(call, transaction) ?? await older.FindStoredAsync(call, transaction)
-            : await older.FindStoredAsync(call, transaction) ?? await FindRecentAsync(call, transaction);
-        return found ?? await older.FindRemoteAsync(call, transaction);
+        // Try the most likely source first: scanning recent blocks is slow, and endpoints are rate limited.
+        bool isRecent = _chains[call.Chain.ChainId].Contains(transaction);
+        LookupResult<TransactionLocation> stored = isRecent ? default : await older.FindStoredAsync(call, transaction);
+        if (stored.Value is { } indexed) return indexed;
+        BlockId? head = await latest.FindAsync(call.Chain.ChainId);
+        LookupResult<TransactionLocation> found = await FindRecentAsync(call, transaction, head);
+        if (found.Problem is null) return found.Value;
+        if (isRecent && (stored = await older.FindStoredAsync(call, transaction)).Value is { } old) return old;
+        found = await older.FindRemoteAsync(call, transaction);
+        if (found.Value is { } reported) return reported;
+        if ((found.Problem ?? stored.Problem) is { } problem)
+            throw new RpcException(RpcError.TryAgain($"the lookup of transaction {transaction} failed: {problem}"));
+        if (head is { } searched) older.CacheAbsence(call.Chain.ChainId, transaction, searched);
+        return null;
     }
 
-    private async Task<TransactionLocation?> FindRecentAsync(RpcCall call, Hash32 transaction)
+    /// <summary>Scans down from the head. Absence is proven on reaching a block up to which it was proven earlier.</summary>
+    private async Task<LookupResult<TransactionLocation>> FindRecentAsync(RpcCall call, Hash32 transaction, BlockId? next)
     {
         BlockTransactionsCache cache = _chains[call.Chain.ChainId];
-        BlockId? next = await latest.FindAsync(call.Chain.ChainId);
+        BlockId? absentUpTo = older.FindAbsence(call.Chain.ChainId, transaction);
         int seen = 0;
         for (int depth = 0;
             next is { } id && depth < settings.RpcLimits.RecentBlocksMax && seen < settings.RpcLimits.RecentTransactionsMax;
             depth++)
         {
+            if (id == absentUpTo) return LookupResult.Absent<TransactionLocation>();
             BlockTransactions? block = cache.Find(id.Hash);
             bool isNew = block is null;
             block ??= await blocks.ReadTransactionsAsync(call, id, cache);
-            if (block is null) return null;
+            if (block is null) break;
 
             // Another call may have read the block meanwhile.
             if ((isNew || cache.Contains(transaction)) && Array.IndexOf(block.Transactions, transaction) is >= 0 and int index)
-                return new TransactionLocation(new ReceiptsBlockRef(block.Block, block.ReceiptsRoot), index);
+                return LookupResult.Found(new TransactionLocation(new ReceiptsBlockRef(block.Block, block.ReceiptsRoot), index));
             seen += block.Transactions.Length;
             next = id.Number == 0 ? null : new BlockId(id.Number - 1, block.ParentHash);
         }
 
-        return null;
+        return LookupResult.Unavailable<TransactionLocation>("older blocks were not scanned");
     }
 }
 

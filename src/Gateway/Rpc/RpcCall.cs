@@ -22,6 +22,22 @@ internal sealed record RpcCall(
     public JsonElement this[int index] =>
         Parameters.ValueKind == JsonValueKind.Array && Parameters.GetArrayLength() > index ? Parameters[index] : default;
 
+    /// <summary>
+    /// Returns a member of an object, or undefined if it is absent or null.
+    /// As in geth, case is ignored and the last match is used.
+    /// </summary>
+    public static JsonElement Member(JsonElement json, string name)
+    {
+        JsonElement found = default;
+        if (json.ValueKind != JsonValueKind.Object) return found;
+        foreach (JsonProperty member in json.EnumerateObject())
+        {
+            if (member.Name.Equals(name, StringComparison.OrdinalIgnoreCase)) found = member.Value;
+        }
+
+        return found.ValueKind == JsonValueKind.Null ? default : found;
+    }
+
     public bool TryGetHash(int index, out Hash32 hash) => TryReadHash(this[index], out hash);
 
     public Hash32 GetHash(int index) => TryGetHash(index, out Hash32 hash)

@@ -23,6 +23,9 @@ internal sealed record RpcError(int Code, string Message)
     /// <summary>A transient error. Clients retry on this code, whereas -32000 makes them abandon a filter.</summary>
     public static RpcError TryAgain(string reason) => new(-32603, $"{reason}; try again");
 
+    /// <summary>A block below the retained history. The code and the first phrase are those of execution-apis.</summary>
+    public static RpcError Pruned(ulong number) => new(4444, $"pruned history unavailable: block {number} is not retained");
+
     /// <summary>More than <see cref="RpcLimits.ResponseBytesMax"/>.</summary>
     public static RpcError TooLarge { get; } = new(-32003, "response too large");
 
@@ -51,6 +54,10 @@ internal sealed class RpcException(RpcError error) : Exception(error.Message)
 
     /// <summary>The call is valid but cannot be served.</summary>
     public static RpcException Server(string reason) => new(new RpcError(-32000, reason));
+
+    /// <summary>The heads of the trusted source are unavailable. The error is retryable if a source is configured.</summary>
+    public static RpcException FromSource(RpcCall call, string reason) =>
+        new(new RpcError(call.Chain.Sources is [] ? -32000 : -32603, reason));
 
     /// <summary>The caller may not do this.</summary>
     public static RpcException Unauthorized(string method) =>

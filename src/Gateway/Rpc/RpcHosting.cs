@@ -34,7 +34,7 @@ public static class RpcHosting
         services.AddSingleton<HeadFeeds>();
         services.AddHostedService<GatewaySourcePublisher>();
         services.AddSingleton<RpcBudgets>();
-        services.AddSingleton<GenesisBlocks>();
+        services.AddSingleton<OnDemandBlocks>();
         services.AddSingleton<LatestBlocks>();
         services.AddSingleton<BlockResolver>();
         services.AddSingleton<OldTransactions>();

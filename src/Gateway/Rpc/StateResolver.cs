@@ -12,6 +12,8 @@ internal sealed class StateResolver(IGrainFactory grains, BlockResolver blocks)
     /// <summary>Maximum number of heights listed in an error.</summary>
     private const int ListedMax = 8;
 
+    private static readonly JsonElement s_latest = JsonElement.Parse("\"latest\"");
+
     /// <summary>Returns a block's state, either stored or available from an RPC endpoint.</summary>
     public async Task<StoredState> FindAsync(RpcCall call, int index)
     {
@@ -35,25 +37,25 @@ internal sealed class StateResolver(IGrainFactory grains, BlockResolver blocks)
 
     private async Task<(ulong? Number, Hash32? Hash, bool IsCanonical)> ReadAsync(RpcCall call, int index)
     {
-        if (call[index].ValueKind == JsonValueKind.Object) return Read(call[index], index);
-        if (call.TryGetHash(index, out Hash32 named)) return (null, named, false);
-        (ulong? number, Hash32? hash) = await blocks.ResolveAsync(call, index);
+        JsonElement block = call[index].ValueKind is JsonValueKind.Undefined or JsonValueKind.Null ? s_latest : call[index];
+        (JsonElement height, Hash32? named, bool isCanonical) = Read(block, index);
+        if (named is not null) return (null, named, isCanonical);
+        (ulong? number, Hash32? hash) = await blocks.ResolveAsync(call, height, $"parameter {index}");
 
         // A hash just resolved from a tag needs no canonical check.
         return (number, hash, hash is null);
     }
 
-    /// <summary>Reads an object that names a block (EIP-1898).</summary>
-    public static (ulong? Number, Hash32? Hash, bool IsCanonical) Read(JsonElement block, int index)
+    /// <summary>Splits a block parameter, which may be an EIP-1898 object, into either a number or tag, or a hash.</summary>
+    public static (JsonElement Height, Hash32? Hash, bool IsCanonical) Read(JsonElement block, int index)
     {
-        bool hasNumber = block.TryGetProperty("blockNumber"u8, out JsonElement number);
-        bool hasHash = block.TryGetProperty("blockHash"u8, out JsonElement hash);
-        block.TryGetProperty("requireCanonical"u8, out JsonElement flag);
-        bool isCanonical = flag.ValueKind == JsonValueKind.True;
-        if (hasNumber && !hasHash && RpcCall.TryReadQuantity(number, out ulong height)) return (height, null, true);
-        if (hasHash && !hasNumber && RpcCall.TryReadHash(hash, out Hash32 id)) return (null, id, isCanonical);
-        throw RpcException.InvalidParameters(
-            $"parameter {index} has neither a blockNumber in hex (0x...) nor a blockHash of 32 bytes, or both");
+        if (RpcCall.TryReadHash(block, out Hash32 id)) return (default, id, false);
+        if (block.ValueKind != JsonValueKind.Object) return (block, null, true);
+        JsonElement number = RpcCall.Member(block, "blockNumber"), hash = RpcCall.Member(block, "blockHash");
+        if (hash.ValueKind == JsonValueKind.Undefined && number.ValueKind != JsonValueKind.Undefined) return (number, null, true);
+        return number.ValueKind == JsonValueKind.Undefined && RpcCall.TryReadHash(hash, out id)
+            ? (default, id, RpcCall.Member(block, "requireCanonical").ValueKind == JsonValueKind.True)
+            : throw RpcException.InvalidParameters($"parameter {index} must have either a blockNumber or a 32-byte blockHash");
     }
 
     /// <summary>

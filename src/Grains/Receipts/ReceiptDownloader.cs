@@ -1,3 +1,4 @@
+using OpSync.Codec.Primitives;
 using OpSync.Contracts.Fetching;
 using OpSync.Contracts.Receipts;
 
@@ -33,8 +34,8 @@ internal sealed class ReceiptDownloader(
     /// <summary>Minimum retry delay for a rate-limited client, used if it specifies none.</summary>
     private static readonly TimeSpan RetryDelayMin = TimeSpan.FromMilliseconds(250);
 
-    /// <summary>Initial backoff while a client is executing a block. Doubles with each retry.</summary>
-    private static readonly TimeSpan ExecutionBackoff = TimeSpan.FromMilliseconds(100);
+    /// <summary>Backoff while a client is executing a block.</summary>
+    private static readonly Backoff ExecutionBackoff = new(TimeSpan.FromMilliseconds(100), TimeMax);
 
     private readonly byte[]?[] _lists = new byte[]?[blocks.Length];
     private readonly HashSet<PeerKey> _exhausted = [];   // retrying these clients would give the same result
@@ -55,7 +56,7 @@ internal sealed class ReceiptDownloader(
     /// <param name="findClients">Returns the available clients, best first.</param>
     public async Task<ReceiptsPage> RunAsync(Func<Task<IEnumerable<PeerKey>>> findClients)
     {
-        for (TimeSpan execution = ExecutionBackoff; ; execution *= 2)
+        for (TimeSpan execution = ExecutionBackoff.First; ; execution = ExecutionBackoff.Next(execution))
         {
             _problems.Clear();
             _rateLimitDelay = null;

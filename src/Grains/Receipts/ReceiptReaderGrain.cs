@@ -95,19 +95,35 @@ internal sealed class ReceiptReaderGrain(
         return new LogCandidateBlocks([.. found], next, IsMissing: next > run.Range.Last && run.Range.Last < query.Last);
     }
 
-    public async Task<Hash32?> Locate(Hash32 transaction)
-    {
-        IEnumerable<PeerKey> endpoints = (await FindClientsAsync()).Where(static c => EndpointKey.Is(c.Value));
-        await foreach ((_, PeerResponse response) in failoverClient.SendAsync(
-            ChainId, new GetTransactionBlockRequest(transaction), s_retryOptions, endpoints))
-        {
-            if (response.Value is Hash32 block) return block;
-        }
-
-        return null;
-    }
+    public async Task<Hash32?> Locate(Hash32 transaction) => LocateResult.Encode(await QueryEndpointsAsync(transaction));
 
     public Task<Hash32?> LocateStored(Hash32 transaction) => provider.LocateAsync(ChainId, transaction);
+
+    /// <summary>
+    /// A transaction is absent only if every configured endpoint denies it, because the one that failed may be the only archive.
+    /// </summary>
+    private async Task<LookupResult<Hash32>> QueryEndpointsAsync(Hash32 transaction)
+    {
+        HashSet<PeerKey> undecided = [.. stores.EndpointsOf(ChainId)];
+        PeerKey[] available = [.. (await FindClientsAsync()).Where(static c => EndpointKey.Is(c.Value))];
+        undecided.UnionWith(available);
+        BlockId? head = stores.Find(ChainId) is { } store
+            ? await store.GetHeadAsync(TrustRank.Signed, CancellationToken.None)
+            : null;
+        await foreach ((PeerKey endpoint, PeerResponse response) in failoverClient.SendAsync(
+            ChainId, new GetTransactionBlockRequest(transaction, head?.Number), s_retryOptions, available))
+        {
+            if (response.Value is Hash32 block) return LookupResult.Found(block);
+
+            // Older silos also return NotFound for errors such as pruned history, and always with a problem.
+            if (response is { Outcome: FetchOutcome.NotFound, Problem: "" } or { Outcome: FetchOutcome.Unsupported })
+                undecided.Remove(endpoint);
+        }
+
+        return undecided.Count == 0
+            ? LookupResult.Absent<Hash32>()
+            : LookupResult.Unavailable<Hash32>($"{undecided.First().Value} failed");
+    }
 
     /// <summary>Requests the receipts from each client in sequence.</summary>
     private async Task<ReceiptsPage> SearchAsync(ReceiptsBlockRef[] blocks, bool isNew)

@@ -26,6 +26,9 @@ public sealed class ChainRegistry : IBlockStores, ITrieStores
 
     public RetentionPolicy? RetentionOf(ulong chainId) => _chains.GetValueOrDefault(chainId)?.Retention;
 
+    public IEnumerable<PeerKey> EndpointsOf(ulong chainId) =>
+        _chains.TryGetValue(chainId, out ServedChain? chain) ? chain.Endpoints.Select(static e => e.Key) : [];
+
     public RetentionPolicy? ReceiptRetentionOf(ulong chainId) =>
         _chains.TryGetValue(chainId, out ServedChain? chain) ? chain.Receipts : RetentionPolicy.Nothing;
 

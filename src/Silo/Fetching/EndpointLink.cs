@@ -64,7 +64,7 @@ internal sealed class EndpointLink : SourceLink
             OnCallFailed(problem);
 
             // After a rejected batch, each block is requested individually.
-            bool isForAll = count > 1 && problem.Fault is CallFault.TooMany or CallFault.Failed;
+            bool isForAll = count > 1 && problem.Fault is CallFault.TooMany or CallFault.Failed or CallFault.Unsupported;
             yield return SpanPart.EndAll(isForAll ? null : FetchOutcomes.From(problem.Fault));
             yield break;
         }

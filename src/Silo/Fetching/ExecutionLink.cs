@@ -132,6 +132,14 @@ internal sealed class ExecutionLink(PeerKey key, ExecutionNetwork network, LinkC
         Hash32[] hashes = [.. request.Blocks.Select(static b => b.Block.Hash)];
         using EthReply reply = await peer.GetReceiptsAsync(hashes, request.TimeLimit, cancellationToken).ConfigureAwait(false);
         if (reply is not { Outcome: EthOutcome.Ok, Items: { } items }) return new PeerResponse(FetchOutcomes.From(reply.Outcome));
+
+        // The response does not show which blocks were left out. Request as many as the peer returned, until all are returned.
+        if (items.Count > 0 && items.Count < hashes.Length && request.HasSharedRoots())
+        {
+            GetReceiptsRequest fewer = request with { Blocks = request.Blocks[..items.Count] };
+            return await GetReceiptsAsync(peer, fewer, reservation, cancellationToken).ConfigureAwait(false);
+        }
+
         ReadOnlyMemory<byte>[] lists = [.. Enumerable.Range(0, items.Count).Select(i => items[i])];
         long missing = lists.Sum(static l => (long)l.Length) - reservation.Lease.Count;
         if (missing > 0) await reservation.ExtendAsync((int)missing, cancellationToken).ConfigureAwait(false);

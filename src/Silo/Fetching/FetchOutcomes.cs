@@ -60,6 +60,10 @@ internal static class FetchOutcomes
         _ => FetchOutcome.Failed,
     };
 
+    /// <summary>Maps a failed call of a method that endpoints need not support.</summary>
+    public static FetchOutcome FromOptionalMethod(CallFault fault) =>
+        fault == CallFault.Unsupported ? FetchOutcome.Unsupported : From(fault);
+
     /// <summary>Maps a parsed response.</summary>
     /// <param name="isOwnForm">
     /// False if this silo converted the response into the format that was checked. Then only an unrequested item proves a fault,

@@ -50,6 +50,9 @@ internal sealed class RpcBlocks : IDisposable
         if (Limited > 0) Limited = count;
     }
 
+    /// <summary>The problem of a call whose result is null.</summary>
+    public static CallProblem NullResult { get; } = new("the block is not available", Fault: CallFault.NotFound);
+
     /// <summary>The error that failed the whole batch, or null.</summary>
     public CallProblem? Problem { get; }
 
@@ -67,7 +70,7 @@ internal sealed class RpcBlocks : IDisposable
         return CallProblem.FromResponse(_parts[index]) ?? block.ValueKind switch
         {
             JsonValueKind.Undefined => s_missingResponse,
-            JsonValueKind.Null => new CallProblem("it has no such block", Fault: CallFault.NotFound),
+            JsonValueKind.Null => NullResult,
             _ => null,
         };
     }

@@ -50,9 +50,19 @@ internal static class RpcReceipts
         string call = RpcSyncClient.Call(0, "eth_getTransactionByHash", $"\"{request.Transaction}\"");
         using RpcBlocks response = await client.SendAsync([call], budget, cancellationToken).ConfigureAwait(false);
         JsonElement result = default;
-        if ((response.Problem ?? response.Read(0, out result)) is { } problem) return ToFailure(problem);
-        return Hash32.TryParse(result.Member("blockHash").Text(), out Hash32 block)
-            ? new PeerResponse(FetchOutcome.Good, block) : new PeerResponse(FetchOutcome.NotFound);
+        CallProblem? problem = response.Problem ?? response.Read(0, out result);
+
+        // Only a null result proves absence. An error such as "pruned history unavailable" does not.
+        if (ReferenceEquals(problem, RpcBlocks.NullResult)) return new PeerResponse(FetchOutcome.NotFound);
+        if (problem is not null) return ToFailure(problem);
+        if (result.ValueKind != JsonValueKind.Object) return new PeerResponse(FetchOutcome.Failed);
+
+        // A pending transaction has a null or zero block hash.
+        JsonElement hash = result.Member("blockHash");
+        if (hash.ValueKind is JsonValueKind.Null or JsonValueKind.Undefined) return new PeerResponse(FetchOutcome.NotFound);
+        if (!Hash32.TryParse(hash.Text(), out Hash32 block)) return new PeerResponse(FetchOutcome.Failed);
+        bool isAboveHead = result.Member("blockNumber").Number() > request.Head;
+        return block.IsZero || isAboveHead ? new PeerResponse(FetchOutcome.NotFound) : new PeerResponse(FetchOutcome.Good, block);
     }
 
     private static async Task<PeerResponse> FetchByBlockAsync(
@@ -68,12 +78,15 @@ internal static class RpcReceipts
         (RpcBlocks responses, int count) = await client.SendSomeAsync(calls, budget, cancellationToken).ConfigureAwait(false);
         using RpcBlocks disposed = responses;
         if (responses.Problem is { } batchProblem) return ToFailure(batchProblem);
-        List<ReadOnlyMemory<byte>> lists = [];
+
+        // A call's ID is the index of its block. Failed calls leave an empty list, so that the others keep their index.
+        ReadOnlyMemory<byte>[] lists = new ReadOnlyMemory<byte>[request.Blocks.Length];
+        Array.Fill(lists, ReceiptList.Write([]));
         for (int i = 0; i < count; i++)
         {
             CallProblem? problem = responses.Read(i, out JsonElement result);
             if (problem is null && ReceiptJson.Read(result, out Receipt[] receipts) is null)
-                lists.Add(ReceiptList.Write(receipts));
+                lists[i] = ReceiptList.Write(receipts);
             else if (i == 0 && problem?.Fault != CallFault.NotFound)
                 return problem is null ? new PeerResponse(FetchOutcome.Failed) : ToFailure(problem);
         }
@@ -117,12 +130,11 @@ internal static class RpcReceipts
             }
         }
 
-        return FetchOutcomes.From(request.Check([ReceiptList.Write(receipts)]));
+        return FetchOutcomes.From((request with { Blocks = request.Blocks[..1] }).Check([ReceiptList.Write(receipts)]));
     }
 
     private static string Quantity(ulong number) => $"\"0x{number.ToString("x", CultureInfo.InvariantCulture)}\"";
 
     private static PeerResponse ToFailure(CallProblem problem) => new(
-        RpcSyncClient.IsUnknownMethod(problem) ? FetchOutcome.Unsupported : FetchOutcomes.From(problem.Fault),
-        RetryAfter: problem.RetryAfter, Problem: problem.Text);
+        FetchOutcomes.FromOptionalMethod(problem.Fault), RetryAfter: problem.RetryAfter, Problem: problem.Text);
 }

@@ -22,7 +22,7 @@ namespace OpSync.Silo.Fetching;
 /// <code>
 /// heights ──► rate control ──► eth_getBlockByNumber, in batches ──► blocks, re-encoded ──► verified like those of a peer
 ///                 ▲                          │
-///                 └── slower, smaller batches ◄── "too many requests", "batch too large"
+///                 └── slower, smaller batches ◄── "too many requests", "batch too large", timeout
 /// </code>
 /// </remarks>
 internal sealed class RpcSyncClient(
@@ -40,10 +40,19 @@ internal sealed class RpcSyncClient(
     /// <summary>Minimum relative change of the rate limit that is reported.</summary>
     private const double LimitChangeMin = 0.1;
 
+    /// <summary>
+    /// A batch that is canceled after this time counts as timed out. Earlier cancellations are usually hedging.
+    /// </summary>
+    private static readonly TimeSpan SlowBatch = TimeSpan.FromSeconds(3);
+
+    /// <summary>Time after which the best receipt method is tried again, since a URL may lead to several backends.</summary>
+    private static readonly TimeSpan DowngradeDuration = TimeSpan.FromMinutes(1);
+
     private readonly SourceEndpoint _endpoint = new(endpoint.Url, SourceKind.Execution, endpoint.Headers);
     private readonly EndpointRateController _rate = new(limits, TimeSpan.Zero);   // locked on itself
     private readonly long _start = time.GetTimestamp();
     private double? _reportedLimit;
+    private long _downgradedAt;
 
     /// <summary>The current estimate of the largest batch that the endpoint accepts.</summary>
     public int BatchMax
@@ -75,7 +84,11 @@ internal sealed class RpcSyncClient(
     }
 
     /// <summary>The method used to request receipts. Advances to the next one if the endpoint does not support it.</summary>
-    public ReceiptFetchMethod ReceiptMethod { get; set; }
+    public ReceiptFetchMethod ReceiptMethod
+    {
+        get => time.GetElapsedTime(_downgradedAt) < DowngradeDuration ? field : ReceiptFetchMethod.ByHash;
+        set => (field, _downgradedAt) = (value, time.GetTimestamp());
+    }
 
     /// <summary>Called when <see cref="Limit"/> changes significantly.</summary>
     public Action? LimitChanged { get; set; }
@@ -199,14 +212,14 @@ internal sealed class RpcSyncClient(
         (RpcBlocks responses, int count) = await SendSomeAsync(calls, budget, cancellationToken).ConfigureAwait(false);
         using RpcBlocks disposed = responses;
         if (responses.Problem is { } batchProblem)
-            return new PeerResponse(StateOutcomeOf(batchProblem), RetryAfter: batchProblem.RetryAfter);
+            return new PeerResponse(FetchOutcomes.FromOptionalMethod(batchProblem.Fault), RetryAfter: batchProblem.RetryAfter);
         List<byte[]?> items = [];
         for (int i = 0; i < count; i++)
         {
             CallProblem? problem = responses.Read(i, out JsonElement result);
             if (problem is null && ReadData(result) is { Length: > 0 } bytes) items.Add(bytes);
             else if (problem is not null && IsKeyMissing(problem)) items.Add(null);
-            else if (i == 0) return new PeerResponse(problem is null ? FetchOutcome.Failed : StateOutcomeOf(problem));
+            else if (i == 0) return new PeerResponse(FetchOutcomes.FromOptionalMethod(problem?.Fault ?? CallFault.Failed));
             else break;
         }
 
@@ -265,17 +278,7 @@ internal sealed class RpcSyncClient(
 
     /// <summary>True if the client reports that a key is not in its database.</summary>
     private static bool IsKeyMissing(CallProblem problem) => problem.Fault == CallFault.NotFound
-        || (!IsUnknownMethod(problem) && problem.Mentions("not found"));
-
-    /// <summary>
-    /// True if the client does not support the method. An "invalid params" error also counts: the client has a different method
-    /// of that name.
-    /// </summary>
-    public static bool IsUnknownMethod(CallProblem problem) =>
-        problem.Code is -32601 or -32602 || problem.Mentions("method");
-
-    private static FetchOutcome StateOutcomeOf(CallProblem problem) =>
-        IsUnknownMethod(problem) ? FetchOutcome.Unsupported : FetchOutcomes.From(problem.Fault);
+        || (problem.Fault != CallFault.Unsupported && problem.Mentions("not found"));
 
     /// <summary>Collects the nodes of an <c>eth_getProof</c> response.</summary>
     private static bool TryReadProof(JsonElement proof, List<byte[]> nodes)
@@ -338,11 +341,20 @@ internal sealed class RpcSyncClient(
         if (wait > TimeSpan.Zero) await Task.Delay(wait, time, cancellationToken).ConfigureAwait(false);
 
         TimeSpan sentAt = Now;
-        (UntrustedJsonDocument? response, CallProblem? problem) = await rpc.SendAsync(
-            _endpoint, body, ResponseBytesMax, budget, cancellationToken).ConfigureAwait(false);
-        RpcBlocks blocks = response is null ? new RpcBlocks(problem!, count) : new RpcBlocks(response, count, Now - sentAt);
-        UpdateRate(blocks, count, sentAt);
-        return blocks;
+        try
+        {
+            (UntrustedJsonDocument? response, CallProblem? problem) = await rpc.SendAsync(
+                _endpoint, body, ResponseBytesMax, budget, cancellationToken).ConfigureAwait(false);
+            RpcBlocks blocks = response is null ? new RpcBlocks(problem!, count) : new RpcBlocks(response, count, Now - sentAt);
+            UpdateRate(blocks, count, sentAt);
+            return blocks;
+        }
+        catch (OperationCanceledException) when (count > 1 && Now - sentAt >= SlowBatch)
+        {
+            // The caller's deadline is usually shorter than the HTTP timeout.
+            lock (_rate) _rate.OnTooMany(count);
+            throw;
+        }
     }
 
     /// <summary>Serializes a call.</summary>
@@ -354,7 +366,9 @@ internal sealed class RpcSyncClient(
         lock (_rate)
         {
             // Some providers do not support batches, and report that with various errors.
-            if (count > 1 && blocks.Problem is { Fault: CallFault.TooMany or CallFault.Failed }) _rate.OnTooMany(count);
+            if (count > 1
+                && blocks.Problem?.Fault is CallFault.TooMany or CallFault.Failed or CallFault.Unsupported or CallFault.Timeout)
+                _rate.OnTooMany(count);
             else if (blocks.Problem is null or { Fault: CallFault.Limited })
                 _rate.OnResponse(count, blocks.Limited, blocks.Problem?.RetryAfter ?? TimeSpan.Zero, sentAt, Now);
             hasChanged = _rate.Limit is { } limit

@@ -31,6 +31,9 @@ internal enum CallFault
 
     /// <summary>The endpoint does not have the block.</summary>
     NotFound,
+
+    /// <summary>The endpoint does not support the method, or not with these parameters.</summary>
+    Unsupported,
 }
 
 /// <summary>Classifies endpoint errors. Providers use many different messages for the same condition.</summary>
@@ -42,33 +45,43 @@ internal static class CallFaults
     /// <summary>Maximum number of characters read from an error message.</summary>
     public const int MessageLengthMax = 1_024;
 
-    private static readonly string[] s_notFound =
-        ["block not found", "header not found", "unknown block", "pruned history"];
-
-    /// <summary>Error codes for a pruned block (EIP-4444) and for "resource not found" (EIP-1474).</summary>
-    private static readonly long[] s_notFoundCodes = [4444, -32001];
-
-    /// <summary>Checked before the rate limit phrases, because "batch limit exceeded" is not a rate limit.</summary>
-    private static readonly string[] s_tooMany =
-        ["batch", "too large", "response size", "request entity", "too many items", "payload"];
-
-    private static readonly string[] s_limited =
+    /// <summary>
+    /// The first matching rule applies. Codes with one meaning come first. Phrases then refine the codes that providers use for
+    /// many conditions.
+    /// </summary>
+    private static readonly Rule[] s_rules =
     [
-        "rate limit", "ratelimit", "too many requests", "exceeded", "quota", "capacity", "credits", "throttl", "limit reached",
-        "usage limit", "limited to", "try again later",
+        new(CallFault.Unsupported, [NoMethod, -32004], []),   // JSON-RPC 2.0; EIP-1474
+        new(CallFault.Unsupported, [-32001], ["method"]),   // older versions of proxyd
+        new(CallFault.NotFound, [4444, -32001, -32019], []),   // pruned history; EIP-1474; proxyd's "block is out of range"
+        new(CallFault.Limited, [429, -32029], []),
+        new(CallFault.NotFound, [], ["block not found", "header not found", "unknown block", "pruned history"]),
+
+        // Before the rate limit phrases, because "batch limit exceeded" and "timeout exceeded" are not rate limits.
+        new(CallFault.TooMany, [], ["batch", "too large", "response size", "request entity", "too many items", "payload"]),
+        new(CallFault.Failed, [], ["timeout"]),
+        new(CallFault.Limited, [],
+        [
+            "rate limit", "ratelimit", "too many requests", "exceeded",
+            "quota", "capacity", "credits", "throttl", "limit reached",
+            "usage limit", "limited to", "try again later",
+        ]),
+        new(CallFault.Limited, [-32005, -32012], []),   // -32005 is "limit exceeded" in EIP-1474
+        new(CallFault.Unsupported, [],
+        [
+            "method not found", "method not allowed", "method is not", "unknown method", "unsupported method", "no such method",
+            "does not exist/is not available", "not supported",
+        ]),
+        new(CallFault.Unsupported, [-32602], []),   // invalid params: the endpoint has a different method of that name
     ];
 
     /// <summary>Classifies a JSON-RPC error object.</summary>
     public static CallFault Classify(JsonElement error)
     {
-        long code = CodeOf(error);
-        string errorText = MessageOf(error);
-        if (s_notFoundCodes.Contains(code) || Has(errorText, s_notFound)) return CallFault.NotFound;
-        if (Has(errorText, s_tooMany)) return CallFault.TooMany;
-        if (errorText.Contains("timeout", StringComparison.OrdinalIgnoreCase)) return CallFault.Failed;
-
-        // -32005 is "limit exceeded" (EIP-1474). Some providers put an HTTP status or a code of their own there.
-        return code is -32005 or -32012 or -32029 or 429 || Has(errorText, s_limited) ? CallFault.Limited : CallFault.Failed;
+        (long code, string errorText) = (CodeOf(error), MessageOf(error));
+        return Array.Find(
+            s_rules, r => (r.Codes is [] || r.Codes.Contains(code)) && (r.Phrases is [] || r.IsMentionedIn(errorText)))?.Fault
+            ?? CallFault.Failed;
     }
 
     /// <summary>The code of an error object, or 0.</summary>
@@ -85,9 +98,9 @@ internal static class CallFaults
         HttpStatusCode.TooManyRequests => CallFault.Limited,
         HttpStatusCode.ServiceUnavailable when hasRetryAfter => CallFault.Limited,
         HttpStatusCode.Unauthorized or HttpStatusCode.PaymentRequired or HttpStatusCode.Forbidden =>
-            Has(errorText, s_limited) ? CallFault.Limited : CallFault.Refused,
+            Mentions(errorText, CallFault.Limited) ? CallFault.Limited : CallFault.Refused,
         HttpStatusCode.RequestEntityTooLarge => CallFault.TooMany,
-        _ => Has(errorText, s_tooMany) ? CallFault.TooMany : CallFault.Failed,
+        _ => Mentions(errorText, CallFault.TooMany) ? CallFault.TooMany : CallFault.Failed,
     };
 
     /// <summary>Returns the message of an error object, for logging.</summary>
@@ -98,6 +111,13 @@ internal static class CallFaults
         return errorText.Length > MessageLengthMax ? errorText[..MessageLengthMax] : errorText;
     }
 
-    private static bool Has(string errorText, string[] some) =>
-        some.Any(w => errorText.Contains(w, StringComparison.OrdinalIgnoreCase));
+    private static bool Mentions(string errorText, CallFault fault) =>
+        Array.Exists(s_rules, r => r.Fault == fault && r.IsMentionedIn(errorText));
+
+    /// <summary>Matches an error that has one of the codes and one of the phrases. An empty list matches anything.</summary>
+    private sealed record Rule(CallFault Fault, long[] Codes, string[] Phrases)
+    {
+        public bool IsMentionedIn(string errorText) =>
+            Phrases.Any(p => errorText.Contains(p, StringComparison.OrdinalIgnoreCase));
+    }
 }

@@ -162,12 +162,17 @@ internal sealed class JsonRpcClient(
         string errorText = Encoding.UTF8.GetString(begin, 0, read);
 
         // proxyd rejects methods that are not on its allowlist with HTTP 403 and a JSON-RPC "method not found" error.
-        if (FindError(begin.AsMemory(0, read)) is { Code: CallFaults.NoMethod } unknown) return unknown;
+        CallProblem? error = FindError(begin.AsMemory(0, read));
+        if (error is { Code: CallFaults.NoMethod }) return error;
         TimeSpan? retryAfter = response.Headers.RetryAfter is { } header
             ? header.Delta ?? (header.Date - time.GetUtcNow())
             : null;
         long delayTicks = Math.Clamp((retryAfter ?? TimeSpan.Zero).Ticks, 0, RetryAfterMax.Ticks);
         CallFault fault = CallFaults.Classify(response.StatusCode, errorText, retryAfter is not null);
+
+        // proxyd also gives some other JSON-RPC errors an HTTP status, such as 400 for a block above its head.
+        if (((int)response.StatusCode, error?.Fault) is (400, CallFault.NotFound) or (400 or 403, CallFault.Unsupported))
+            fault = error!.Fault;
         return new CallProblem(
             $"it answers with HTTP status {(int)response.StatusCode}", errorText, fault, TimeSpan.FromTicks(
                 delayTicks), (int)response.StatusCode);

@@ -21,6 +21,9 @@ public interface IBlockStores
     /// <summary>Returns a chain's retention policy for receipts; null to retain them as long as their blocks.</summary>
     RetentionPolicy? ReceiptRetentionOf(ulong chainId);
 
+    /// <summary>Returns a chain's configured RPC endpoints, whether reachable or not.</summary>
+    IEnumerable<PeerKey> EndpointsOf(ulong chainId) => [];
+
     /// <summary>Returns a chain's rules, or null.</summary>
     ChainSpec? SpecOf(ulong chainId);
 }

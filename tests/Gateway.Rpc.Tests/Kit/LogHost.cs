@@ -21,10 +21,13 @@ internal sealed class LogHost(LoggedChain left, LoggedChain taken, ulong splitAt
     private readonly FakeHeads _heads = new(Chain);
     private int _reorganisations;
 
-    public Client Client { get; } = new(Chain, static _ => null)
+    public Client Client { get; } = new(
+        Chain, number => number.Length < 66 ? left.BlockJsonAt(Convert.ToUInt64(number, 16), isFull: true) : null)
     {
         Receipts = hash => left.FindReceipts(hash) ?? taken.FindReceipts(hash),
     };
+
+    public FakeHeads Heads => _heads;
 
     /// <summary>Not before <see cref="StartAsync"/>.</summary>
     public RpcHost Rpc { get; private set; } = null!;
@@ -49,6 +52,13 @@ internal sealed class LogHost(LoggedChain left, LoggedChain taken, ulong splitAt
     {
         await left.StoreAsync(Rpc.Directory.Blocks, Token, (int)(first - 1)..(int)last);
         _heads.Say(r => r with { State = FollowState.Live, From = 1, Stored = left.Blocks[(int)last - 1].Facts.Id });
+    }
+
+    /// <summary>Deletes the blocks below a height, as the retention policy does.</summary>
+    public async Task PruneAsync(ulong below)
+    {
+        await Rpc.Directory.Blocks.PruneBelowAsync(below, Token);
+        _heads.Say(r => r with { From = below });
     }
 
     /// <summary>The chain leaves its blocks from the height on at which the others begin.</summary>

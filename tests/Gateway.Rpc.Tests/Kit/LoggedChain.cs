@@ -96,6 +96,23 @@ internal sealed class LoggedChain
     /// <summary>The answer of an execution client to <c>eth_getBlockReceipts</c>.</summary>
     public byte[]? FindReceipts(string hash) => _answers.GetValueOrDefault(hash);
 
+    /// <summary>Returns a block as <c>eth_getBlockByNumber</c> does.</summary>
+    public byte[] BlockJsonAt(ulong number, bool isFull)
+    {
+        (BlockInfo facts, byte[] wire, Receipt[] receipts) = Blocks[(int)number - 1];
+        PayloadResponseReader reader = new(Spec);
+        reader.Read(wire, number, out _);
+        ExecutionPayloadView.Read(reader.Ssz, facts.Version, out ExecutionPayloadView payload);
+        ArrayBufferWriter<byte> json = new();
+        using (Utf8JsonWriter writer = new(json))
+        {
+            if (isFull) BlockJson.TryWriteFull(writer, payload, long.MaxValue, receipts);
+            else BlockJson.WriteWithHashes(writer, payload);
+        }
+
+        return json.WrittenSpan.ToArray();
+    }
+
     /// <summary>Stores the blocks, or a part of them.</summary>
     public Task StoreAsync(
         IBlockStore store, CancellationToken cancellationToken, Range? part = null, TrustRank rank = TrustRank.Configured) =>

@@ -38,6 +38,10 @@ public sealed class RpcSyncClientTests : IReadBudget, IDisposable
     [InlineData(4444, "pruned history unavailable", nameof(CallFault.NotFound))]
     [InlineData(-32000, "pruned history unavailable", nameof(CallFault.NotFound))]
     [InlineData(-32001, "Unable to find the block", nameof(CallFault.NotFound))]
+    [InlineData(-32019, "block is out of range", nameof(CallFault.NotFound))]
+    [InlineData(-32601, "no such thing", "Unsupported")]
+    [InlineData(-32001, "rpc method is not whitelisted", "Unsupported")]
+    [InlineData(-32603, "method handler crashed", nameof(CallFault.Failed))]
     [InlineData(-32005, "query timeout exceeded", nameof(CallFault.Failed))]
     [InlineData(-32603, "internal error", nameof(CallFault.Failed))]
     public void Errors_of_providers_are_understood(int code, string message, string expected)

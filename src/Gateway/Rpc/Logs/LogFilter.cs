@@ -32,12 +32,11 @@ internal sealed class LogFilter
     {
         if (json.ValueKind is JsonValueKind.Undefined or JsonValueKind.Null) return new LogFilter([], []);
         if (json.ValueKind != JsonValueKind.Object) throw RpcException.InvalidParameters("the filter is no object");
-        json.TryGetProperty("address"u8, out JsonElement address);
-        if (ReadValues(address, Address.Size) is not { } addresses)
+        if (ReadValues(RpcCall.Member(json, "address"), Address.Size) is not { } addresses)
             throw RpcException.InvalidParameters(
                 $"address is neither one of 20 bytes in hex nor a list of up to {AlternativesMax}");
-        json.TryGetProperty("topics"u8, out JsonElement positions);
-        if (positions.ValueKind is not (JsonValueKind.Undefined or JsonValueKind.Null or JsonValueKind.Array))
+        JsonElement positions = RpcCall.Member(json, "topics");
+        if (positions.ValueKind is not (JsonValueKind.Undefined or JsonValueKind.Array))
             throw RpcException.InvalidParameters("topics is no list");
         List<byte[][]> topics = [];
         if (positions.ValueKind == JsonValueKind.Array)
@@ -54,10 +53,8 @@ internal sealed class LogFilter
         }
 
         LogFilter filter = new(addresses, [.. topics]);
-        if (json.TryGetProperty("fromBlock"u8, out JsonElement from) && RpcCall.TryReadQuantity(from, out ulong first))
-            filter._first = first;
-        if (json.TryGetProperty("toBlock"u8, out JsonElement to) && RpcCall.TryReadQuantity(to, out ulong last))
-            filter._last = last;
+        if (RpcCall.TryReadQuantity(RpcCall.Member(json, "fromBlock"), out ulong first)) filter._first = first;
+        if (RpcCall.TryReadQuantity(RpcCall.Member(json, "toBlock"), out ulong last)) filter._last = last;
         return filter;
     }
 

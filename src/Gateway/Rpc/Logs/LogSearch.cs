@@ -24,13 +24,16 @@ internal sealed class LogSearch(
     /// <summary>Fraction of the request timeout available for searching. The rest is for sending the results.</summary>
     private const double TimeShare = 0.6;
 
+    private static readonly string[] s_rangeKeys = ["fromBlock", "toBlock"];
+
     /// <summary>Writes the logs that match a filter as an array.</summary>
     public async Task WriteAsync(RpcCall call, JsonElement query)
     {
         LogFilter filter = LogFilter.Read(query);
-        if (query.ValueKind == JsonValueKind.Object && query.TryGetProperty("blockHash"u8, out JsonElement hash)
-            && hash.ValueKind != JsonValueKind.Null)
+        if (RpcCall.Member(query, "blockHash") is { ValueKind: not JsonValueKind.Undefined } hash)
         {
+            if (s_rangeKeys.Any(key => RpcCall.Member(query, key).ValueKind != JsonValueKind.Undefined))
+                throw RpcException.InvalidParameters("blockHash cannot be combined with fromBlock or toBlock");
             await WriteOfBlockAsync(call, hash, filter);
             return;
         }
@@ -49,9 +52,10 @@ internal sealed class LogSearch(
         (Receipt[]?[] receipts, string problem) = await logs.ReadAsync(call.Chain, [place]);
         if (receipts[0] is not { } found) throw NoReceipts(place.Block.Number, problem);
         using IDisposable slot = await blocks.EnterAsync(call);
+        List<byte[]> matches = await logs.FindAsync(call.Chain, place.Block, found, filter)
+            ?? throw new RpcException(RpcError.Reorged);
         call.Result.WriteStartArray();
-        foreach (byte[] log in await logs.FindAsync(call.Chain, place.Block, found, filter) ?? [])
-            call.Result.WriteRawValue(log, skipInputValidation: true);
+        foreach (byte[] log in matches) call.Result.WriteRawValue(log, skipInputValidation: true);
         call.Result.WriteEndArray();
     }
 
@@ -64,21 +68,20 @@ internal sealed class LogSearch(
     private async Task<(ulong From, ulong To)> ReadRangeAsync(RpcCall call, JsonElement query)
     {
         if (await grains.GetReader(call.Chain.ChainId).GetHead() is not { } head)
-            throw RpcException.Server("no block of this chain is stored yet");
+            throw new RpcException(RpcError.TryAgain("no block of this chain is stored yet"));
         ulong latestNumber = (await latest.FindAsync(call.Chain.ChainId) ?? head).Number;
         ulong[] ends = [latestNumber, latestNumber];
-        foreach ((int place, string name) in ((int, string)[])[(0, "fromBlock"), (1, "toBlock")])
+        for (int i = 0; i < ends.Length; i++)
         {
-            if (query.ValueKind != JsonValueKind.Object || !query.TryGetProperty(name, out JsonElement end)
-                || end.ValueKind == JsonValueKind.Null) continue;
-            (ulong? number, _) = await blocks.ResolveAsync(call, end, name);
-            ends[place] = number ?? latestNumber;
+            if (RpcCall.Member(query, s_rangeKeys[i]) is { ValueKind: not JsonValueKind.Undefined } end)
+                ends[i] = (await blocks.ResolveAsync(call, end, s_rangeKeys[i])).Number ?? latestNumber;
         }
 
         if (ends[0] > ends[1])
             throw RpcException.InvalidParameters("invalid block range params: fromBlock is above toBlock");
         if (ends[1] > head.Number)
             throw RpcException.InvalidParameters($"block range extends beyond current head block {head.Number}");
+        if (ends[0] < call.Chain.Spec.Genesis.Number) throw new RpcException(RpcError.Pruned(ends[0]));
         int rangeMax = settings.RpcLimits.LogBlocksMax;
         return ends[1] - ends[0] < (ulong)rangeMax
             ? (ends[0], ends[1])
@@ -93,8 +96,9 @@ internal sealed class LogSearch(
         Hash32? top = await FindHashAsync(call, to);
         call.Result.WriteStartArray();
         int count = 0;
+
+        // The genesis block has no transactions, so it need not be stored.
         for (ulong next = Math.Max(from, call.Chain.Spec.Genesis.Number + 1); next <= to;)
-        // a genesis block has no transactions
         {
             LogCandidateBlocks candidates = await reader.Find(new LogQuery(next, to, filter.Wanted));
             for (int at = 0; at < candidates.Blocks.Length;)
@@ -112,7 +116,7 @@ internal sealed class LogSearch(
 
                         // A later request for the rest may succeed, since clients are rate limited.
                         RpcException error = NoReceipts(number, problem);
-                        throw number > from ? LimitExceeded(error.Message, from, number - 1) : error;
+                        throw number > from ? PartialResult(error.Message, from, number - 1) : error;
                     }
 
                     using IDisposable slot = await blocks.EnterAsync(call);
@@ -122,19 +126,17 @@ internal sealed class LogSearch(
                     long bytes = call.Result.BytesCommitted + call.Result.BytesPending
                         + matches.Sum(static m => (long)m.Length + 1);
                     if (number > from && (count > settings.RpcLimits.LogsMax || bytes > call.BytesMax))
-                        throw LimitExceeded($"query returned more than {settings.RpcLimits.LogsMax} results", from, number - 1);
+                        throw PartialResult($"query returned more than {settings.RpcLimits.LogsMax} results", from, number - 1);
                     foreach (byte[] log in matches) call.Result.WriteRawValue(log, skipInputValidation: true);
                 }
 
                 call.Caller.Aborted.ThrowIfCancellationRequested();
                 ulong done = some[at - begun - 1].Block.Number;
                 if (time.GetElapsedTime(started) > timeBudget && done < to)
-                    throw LimitExceeded("query timeout exceeded", from, done);
+                    throw PartialResult("query timeout exceeded", from, done);
             }
 
-            if (candidates.IsMissing)
-                throw RpcException.Server(
-                    $"block {candidates.Next} is not stored here, so its logs are not known: post a range that has it");
+            if (candidates.IsMissing) throw await blocks.NotStoredAsync(call, candidates.Next);
             next = candidates.Next;
         }
 
@@ -144,9 +146,15 @@ internal sealed class LogSearch(
     }
 
     private async Task<Hash32?> FindHashAsync(RpcCall call, ulong number) =>
-        (await grains.GetReader(call.Chain.ChainId).GetRuns(new BlockRange(number, number))).Runs is [var only]
-            ? only.LastHash : null;
+        await blocks.GetRunsAsync(call, number, number) is [var only] ? only.LastHash : null;
 
-    private static RpcException LimitExceeded(string what, ulong from, ulong to) =>
-        new(new RpcError(-32005, $"{what}. Try with this block range [0x{from:x}, 0x{to:x}]."));
+    /// <summary>
+    /// Creates the error for a search that completed only part of its range. MUD halves its range only on op-reth's phrase "query
+    /// exceeds max results".
+    /// </summary>
+    private static RpcException PartialResult(string what, ulong from, ulong to) =>
+        LimitExceeded(what, from, to, " The query exceeds max results for one request.");
+
+    private static RpcException LimitExceeded(string what, ulong from, ulong to, string suffix = "") =>
+        new(new RpcError(-32005, $"{what}. Try with this block range [0x{from:x}, 0x{to:x}].{suffix}"));
 }

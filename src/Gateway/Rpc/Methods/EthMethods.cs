@@ -48,7 +48,7 @@ internal sealed class EthMethods(
                 return true;
             case "eth_getTransactionByHash":
                 if (await transactions.FindAsync(call, call.GetHash(0)) is not { } found) call.Result.WriteNullValue();
-                else await WriteOneAsync(call, BlockSelector.Of(found.Block.Block.Hash), (ulong)found.Index);
+                else await WriteOneAsync(call, BlockSelector.Known(found.Block.Block), (ulong)found.Index);
                 return true;
             case "eth_syncing":
                 await WriteSyncingAsync(call);
@@ -72,7 +72,7 @@ internal sealed class EthMethods(
     private async Task<BlockSelector?> NameAsync(RpcCall call) =>
         call.Method.Contains("Hash", StringComparison.Ordinal)
             ? BlockSelector.Of(call.GetHash(0))
-            : await blocks.SelectAsync(call, 0);
+            : await blocks.SelectAsync(call, call[0]);
 
     private static void WriteCount(Utf8JsonWriter result, ExecutionPayloadView payload) =>
         result.WriteQuantityValue((ulong)payload.Transactions.Count);

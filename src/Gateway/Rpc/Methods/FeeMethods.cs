@@ -31,7 +31,7 @@ internal sealed class FeeMethods(BlockResolver blocks, LatestBlocks latest, Bloc
     {
         BlockId head = await latest.FindAsync(call.Chain.ChainId)
             ?? throw RpcException.Server("header not found: no block of this chain is stored yet");
-        BlockFees fees = await ReadAsync(call, head.Number) ?? throw new RpcException(RpcError.Reorged);
+        BlockFees fees = await ReadAsync(call, head.Number);
         if (call.Method == "eth_blobBaseFee")
         {
             call.Result.WriteQuantityValue(fees.BlobBaseFee);
@@ -51,18 +51,21 @@ internal sealed class FeeMethods(BlockResolver blocks, LatestBlocks latest, Bloc
         if (ReadPercentiles(call[2]) is not { } percentiles)
             throw RpcException.InvalidParameters(
                 $"parameter 2 is no list of up to {PercentilesMax} percentiles from 0 to 100, ascending");
-        (ulong? named, _) = await blocks.ResolveAsync(call, 1);
+        (ulong? named, _) = await blocks.ResolveAsync(call, call[1], "parameter 1");
         BlockId? head = await latest.FindAsync(call.Chain.ChainId);
-        if (named is not { } last || last > head?.Number)
+
+        // While a gap is being filled, stored blocks may be above the latest one.
+        if (named is not { } last || (!(last <= head?.Number) && await blocks.GetRunsAsync(call, last, ulong.MaxValue) is []))
             throw RpcException.Server($"request beyond head block: requested {named}, head {head?.Number}");
-        if (last < call.Chain.Spec.Genesis.Number)
-            throw RpcException.InvalidParameters($"parameter 1 is below the first block, {call.Chain.Spec.Genesis.Number}");
-        count = Math.Min(Math.Min(count, BlocksMax), last - call.Chain.Spec.Genesis.Number + 1);
+
+        // Read the last block first, which fetches a missing genesis block. Then shorten the range to the stored blocks below it.
+        BlockFees newest = await ReadAsync(call, last);
+        if (await blocks.GetRunsAsync(call, last - Math.Min(Math.Min(count, BlocksMax) - 1, last), last) is not [.., var run])
+            throw new RpcException(RpcError.Reorged);
         List<BlockFees> found = [];
-        for (ulong number = last - count + 1; number <= last; number++)
+        for (ulong number = run.Range.First; number <= last; number++)
         {
-            BlockFees fees = await ReadAsync(call, number)
-                ?? throw RpcException.Server($"block {number} is not stored here: post a range that has it");
+            BlockFees fees = number == last ? newest : await ReadAsync(call, number);
             if (found is [.., var below] && fees.ParentHash != below.BlockRef.Block.Hash)
                 throw new RpcException(RpcError.Reorged);
             found.Add(fees);
@@ -134,8 +137,9 @@ internal sealed class FeeMethods(BlockResolver blocks, LatestBlocks latest, Bloc
     private static void Write(Utf8JsonWriter result, UInt128 value) =>
         result.WriteStringValue(string.Create(CultureInfo.InvariantCulture, $"0x{value:x}"));
 
-    private async Task<BlockFees?> ReadAsync(RpcCall call, ulong number) =>
-        (await blocks.InspectAsync(call, new BlockSelector(number), payload => BlockFees.Of(payload, call.Chain.Spec))).Seen;
+    private async Task<BlockFees> ReadAsync(RpcCall call, ulong number) =>
+        (await blocks.InspectAsync(call, new BlockSelector(number), payload => BlockFees.Of(payload, call.Chain.Spec))).Seen
+            ?? throw new RpcException(RpcError.Reorged);
 
     private static double[]? ReadPercentiles(JsonElement json)
     {

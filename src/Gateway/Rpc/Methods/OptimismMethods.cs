@@ -35,12 +35,12 @@ internal sealed class OptimismMethods(HeadsReportCache heads, BlockResolver bloc
     private async Task WriteStatusAsync(RpcCall call)
     {
         TrustedHeads trusted = await heads.FindSourceAsync(call.Chain.ChainId);
-        if (trusted.Problem is { } problem) throw RpcException.Server($"the sync status is not known: {problem}");
+        if (trusted.Problem is { } problem) throw RpcException.FromSource(call, $"the sync status is unavailable: {problem}");
         if (trusted.StatusJson is not { } json)
             throw RpcException.Server("the trusted source of this chain is an execution client, which knows no L1 references");
         using JsonDocument document = JsonDocument.Parse(json);
         if (SyncStatus.Read(document.RootElement, out SyncStatus? status) is { } fault)
-            throw RpcException.Server($"the sync status is not known: {fault}");
+            throw RpcException.Server($"the sync status is unavailable: {fault}");
         if (await blocks.ReadHeadAsync(call) is { L1Origin: not null } head && head.Id.Number > status!.UnsafeL2.Id.Number)
             status = status with { UnsafeL2 = head };
         status!.Write(call.Result);

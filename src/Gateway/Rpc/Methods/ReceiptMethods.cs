@@ -20,10 +20,8 @@ internal sealed class ReceiptMethods(BlockResolver blocks, RecentTransactions tr
     /// <summary>Parses a block given by height, tag or hash, or by an EIP-1898 object.</summary>
     private async Task<BlockSelector?> SelectBlockAsync(RpcCall call)
     {
-        if (call.TryGetHash(0, out Hash32 hash)) return BlockSelector.Of(hash);
-        if (call[0].ValueKind != JsonValueKind.Object) return await blocks.SelectAsync(call, 0);
-        (ulong? number, Hash32? named, _) = StateResolver.Read(call[0], 0);
-        return new BlockSelector(number, named);
+        (JsonElement height, Hash32? hash, _) = StateResolver.Read(call[0], 0);
+        return hash is { } named ? BlockSelector.Of(named) : await blocks.SelectAsync(call, height);
     }
 
     /// <summary>Writes all receipts of a block that is named, or null where there is none.</summary>

@@ -1,0 +1,152 @@
+using System.Net;
+using System.Text.Json.Nodes;
+using OpSync.Codec.OpStack;
+using OpSync.Codec.Primitives;
+using OpSync.Codec.Receipts;
+using OpSync.Contracts.Fetching;
+using OpSync.Libp2p.Protocols.RequestResponse;
+using OpSync.Silo.Fetching;
+using OpSync.Silo.Http;
+using OpSync.SiloKit;
+using OpSync.Sync.Peers;
+using OpSync.TestKit;
+using Xunit;
+
+namespace OpSync.Silo.Tests.Fetching;
+
+/// <summary>
+/// Fetches receipts from an in-memory provider. Its blocks predate Canyon and have one deposit each, so they all share a receipts
+/// root. A block's deposit nonce is its number.
+/// </summary>
+public sealed class RpcReceiptsTests : HttpMessageHandler, IReadBudget
+{
+    private static readonly Hash32 s_root = ReceiptList.ComputeRoot([ReceiptOf(0)], hasNonces: false);
+
+    private readonly ShiftedTime _time = new();
+    private readonly List<string> _methods = [];
+    private readonly JsonRpcClient _rpc;
+    private readonly RpcSyncClient _client;
+    private Func<string, ulong, JsonObject?> _error = static (_, _) => null;
+    private Action<int> _onBatch = static _ => { };
+    private HttpStatusCode _status = HttpStatusCode.OK;
+
+    public RpcReceiptsTests()
+    {
+        _rpc = new JsonRpcClient(_time, handler: this);
+        _client = new RpcSyncClient(
+            _rpc, new BlockEndpoint(new Uri("http://provider.invalid"), PeerPreference.Usual, []), Networks.OpMainnet,
+            new RpcEndpointLimits(), _time);
+    }
+
+    public ValueTask ExtendAsync(int moreBytes, CancellationToken cancellationToken) => ValueTask.CompletedTask;
+
+    [Fact]
+    public async Task Batch_with_rejected_calls_keeps_each_nonce_with_its_block()
+    {
+        _error = static (_, number) => number is 2 or 5 ? Error(-32000, "internal error") : null;
+        Assert.Equal([1, null, 3, 4, null, 6], Nonces((await FetchAsync(6)).Value));
+    }
+
+    [Fact]
+    public void Unlabeled_response_with_omitted_blocks_assigns_no_ambiguous_nonce()
+    {
+        ParsedResponse parsed = Request(3).Check([ReceiptList.Write([ReceiptOf(2)]), ReceiptList.Write([ReceiptOf(3)])]);
+        Assert.Null(parsed.Value);
+    }
+
+    [Fact]
+    public async Task Batch_that_times_out_is_retried_smaller()
+    {
+        List<int> sizes = [];
+        PeerResponse? response = null;
+        while (response is null && sizes.Count < 4)
+        {
+            using CancellationTokenSource deadline = new();
+            _onBatch = size =>
+            {
+                sizes.Add(size);
+                if (size <= 8) return;
+                _time.Skip(TimeSpan.FromSeconds(4));
+                deadline.Cancel();
+                deadline.Token.ThrowIfCancellationRequested();
+            };
+            await Record.ExceptionAsync(async () => response = await _client.QueryAsync(Request(64), this, deadline.Token));
+        }
+
+        Assert.Equal([32, 16, 8], sizes);
+        Assert.Equal(FetchOutcome.Good, response!.Outcome);
+    }
+
+    [Fact]
+    public async Task Crashed_method_handler_does_not_switch_to_calls_per_transaction()
+    {
+        _error = static (method, _) => method == "eth_getBlockReceipts" ? Error(-32603, "method handler crashed") : null;
+        await FetchAsync(1);
+        _error = static (_, _) => null;
+        Assert.Equal([1], Nonces((await FetchAsync(1)).Value));
+        Assert.Equal(["eth_getBlockReceipts", "eth_getBlockReceipts"], _methods);
+    }
+
+    [Fact]
+    public async Task Unsupported_block_receipts_method_is_probed_again_later()
+    {
+        _error = static (method, _) => method == "eth_getBlockReceipts" ? Error(-32601, "unknown") : null;
+        await FetchAsync(1);
+        _error = static (_, _) => null;
+        _methods.Clear();
+        Assert.Equal([1], Nonces((await FetchAsync(1)).Value));
+        _time.Skip(TimeSpan.FromMinutes(5));
+        Assert.Equal([1], Nonces((await FetchAsync(1)).Value));
+        Assert.Equal(["eth_getBlockByHash", "eth_getTransactionReceipt", "eth_getBlockReceipts"], _methods);
+    }
+
+    [Fact]
+    public async Task Proxyd_out_of_range_error_with_http_400_is_not_found()
+    {
+        (_status, _error) = (HttpStatusCode.BadRequest, static (_, _) => Error(-32019, "block is out of range"));
+        Assert.Equal(FetchOutcome.NotFound, (await FetchAsync(1)).Outcome);
+    }
+
+    protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+    {
+        JsonNode body = JsonNode.Parse(await request.Content!.ReadAsStringAsync(cancellationToken))!;
+        _onBatch(body is JsonArray calls ? calls.Count : 1);
+        JsonNode reply = body is JsonArray batch ? new JsonArray([.. batch.Reverse().Select(c => Respond(c!))]) : Respond(body);
+        return new HttpResponseMessage(_status) { Content = new StringContent(reply.ToJsonString()) };
+    }
+
+    private JsonObject Respond(JsonNode call)
+    {
+        (string method, string hash) = ((string)call["method"]!, (string)call["params"]![0]!);
+        ulong number = Convert.ToUInt64(hash, 16);
+        _methods.Add(method);
+        JsonObject response = new() { ["jsonrpc"] = "2.0", ["id"] = (int)call["id"]! };
+        string receipt =
+            $$"""{"type":"0x7e","status":"0x1","cumulativeGasUsed":"0xb000","logs":[],"depositNonce":"0x{{number:x}}"}""";
+        if (_error(method, number) is { } error) response["error"] = error;
+        else response["result"] = JsonNode.Parse(method switch
+        {
+            "eth_getBlockReceipts" => $"[{receipt}]",
+            "eth_getBlockByHash" => $$"""{"transactions":["{{hash}}"]}""",
+            _ => receipt,
+        });
+        return response;
+    }
+
+    private Task<PeerResponse> FetchAsync(int blocks) =>
+        _client.QueryAsync(Request(blocks), this, TestContext.Current.CancellationToken);
+
+    private static GetReceiptsRequest Request(int blocks) => new(
+        [.. Enumerable.Range(1, blocks).Select(
+            static n => new ReceiptsBlockRef(new BlockId((ulong)n, Hash32.Parse($"0x{n:x64}")), s_root))]);
+
+    private static Receipt ReceiptOf(ulong number) => new(0x7e, true, 0xb000, default, number);
+
+    private static JsonObject Error(int code, string message) => new() { ["code"] = code, ["message"] = message };
+
+    private static ulong?[] Nonces(object? response) =>
+    [
+        .. Assert.IsType<ReceiptsResponse>(response).Lists.Select(
+            static list => list is not null && ReceiptList.TryRead(list, out Receipt[]? read) ? read[0].DepositNonce : null),
+    ];
+}
