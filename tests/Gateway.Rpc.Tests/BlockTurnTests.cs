@@ -88,7 +88,7 @@ public sealed class BlockTurnTests
 
         RpcException refusal = await Assert.ThrowsAsync<RpcException>(
             () => world.Blocks.InspectAsync(world.CallOf(1), new BlockSelector(Id.Number), static _ => true));
-        Assert.Equal(RpcError.Busy("blocks are read"), refusal.Error);
+        Assert.Equal(RpcError.Busy("concurrent block reads"), refusal.Error);
         Assert.Null(await world.Blocks.ReadHeadAsync(world.CallOf(1)));
     }
 

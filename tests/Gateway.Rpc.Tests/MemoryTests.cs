@@ -88,7 +88,7 @@ public sealed class MemoryTests
         await using RpcHost host = await RpcHost.StartAsync(Samples.Settings(limits: new RpcLimits { TokensMax = 1_000 }));
         (_, string body) = await host.SendAsync(Samples.ChainId, $"[{string.Join(',', Enumerable.Repeat("1", 1_000))}]");
         Assert.Equal(-32600, (int)JsonNode.Parse(body)!["error"]!["code"]!);
-        Assert.Contains("1000 values", body, StringComparison.Ordinal);
+        Assert.Contains("1000 JSON tokens", body, StringComparison.Ordinal);
     }
 
     [Theory]

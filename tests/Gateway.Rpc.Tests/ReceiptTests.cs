@@ -241,7 +241,7 @@ public sealed class ReceiptTests
         for (int i = 0; i < 2; i++)
         {
             (_, string text) = await host.ErrorAsync(Chain, "eth_getBlockReceipts", "[\"0x7\"]");
-            Assert.Contains("gave none that fit the block", text, StringComparison.Ordinal);
+            Assert.Contains("returned no receipts that match the block", text, StringComparison.Ordinal);
         }
     }
 

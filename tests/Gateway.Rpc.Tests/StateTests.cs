@@ -69,11 +69,11 @@ public sealed class StateTests(StateHost shared) : IClassFixture<StateHost>
         AssertSame("0x0", await CallAsync("eth_getBalance", Absent, block));
 
     [Theory]
-    [InlineData("\"0x1\"", "state of block 1 is not available: this service has the state of block 460")]
+    [InlineData("\"0x1\"", "state of block 1 is not available: state is stored for block 460")]
     [InlineData("{\"blockNumber\":\"0x1cd\"}", "state of block 461 is not available")]
-    [InlineData("{}", "neither a blockNumber")]
-    [InlineData("\"pending\"", "no pending block")]
-    [InlineData("\"soon\"", "neither a block number")]
+    [InlineData("{}", "either a blockNumber or")]
+    [InlineData("\"pending\"", "pending block is not supported")]
+    [InlineData("\"soon\"", "must be a block number")]
     public async Task Another_block_is_refused_with_those_that_have_a_state(string block, string text)
     {
         (_, string message) = await shared.Host.ErrorAsync(DevnetBlocks.ChainId, "eth_getBalance", $"[{Absent},{block}]");
@@ -85,7 +85,7 @@ public sealed class StateTests(StateHost shared) : IClassFixture<StateHost>
     {
         string block = $"{{\"blockHash\":\"{StateHost.Other.Hash}\",\"requireCanonical\":true}}";
         (_, string message) = await shared.Host.ErrorAsync(DevnetBlocks.ChainId, "eth_getBalance", $"[{Absent},{block}]");
-        Assert.Contains("another block at its height", message, StringComparison.Ordinal);
+        Assert.Contains("a different block is canonical at its height", message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -98,7 +98,7 @@ public sealed class StateTests(StateHost shared) : IClassFixture<StateHost>
         JsonNode bare = (await CallAsync("eth_getProof", Absent, "[\"ff\"]", Height))!;   // 0x may be left out
         AssertSame(proof["storageProof"]![255]!, bare["storageProof"]![0]);
         (string List, string Text)[] wrong =
-            [($"[{keys},\"0x0\"]", "more than 256"), ("[\"0xg\"]", "storage key 0"), ("7", "no list")];
+            [($"[{keys},\"0x0\"]", "more than 256"), ("[\"0xg\"]", "storage key 0"), ("7", "must be a list")];
         foreach ((string list, string text) in wrong)
         {
             (int code, string message) = await shared.Host.ErrorAsync(

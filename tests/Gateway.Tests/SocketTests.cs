@@ -118,7 +118,7 @@ public sealed class SocketTests
         Assert.NotNull((await client.CallAsync(Subscribe))["result"]);
         Assert.Equal(-32005, (int)(await client.CallAsync(Subscribe))["error"]!["code"]!);
         JsonNode overHttp = await door.PostAsync("/rpc/samples", Subscribe, HttpStatusCode.OK);
-        Assert.Contains("over a WebSocket", (string)overHttp["error"]!["message"]!, StringComparison.Ordinal);
+        Assert.Contains("with a WebSocket", (string)overHttp["error"]!["message"]!, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -169,7 +169,7 @@ public sealed class SocketTests
             client = await SocketClient.OpenAsync(door);
             Task<(WebSocketCloseStatus? Status, string? Why)> end = client.CloseStatusAsync();
             door.Services.GetRequiredService<Microsoft.Extensions.Hosting.IHostApplicationLifetime>().StopApplication();
-            Assert.Equal((WebSocketCloseStatus.EndpointUnavailable, "the service stops"), await end);
+            Assert.Equal((WebSocketCloseStatus.EndpointUnavailable, "OpSync is shutting down"), await end);
         }
 
         client.Dispose();

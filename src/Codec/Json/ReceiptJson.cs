@@ -24,7 +24,7 @@ public static class ReceiptJson
     public static void Write(
         Utf8JsonWriter writer, ExecutionPayloadView payload, ChainSpec chain, IReadOnlyList<Receipt> receipts, int? only = null)
     {
-        BlockFigures context = new(L1Fees.From(payload, chain), TimeDeposit.TimeOf(payload), GasRefunds.Read(payload));
+        BlockContext context = new(L1Fees.From(payload, chain), TimeDeposit.TimeOf(payload), GasRefunds.Read(payload));
         ulong gas = 0;
         int logs = 0;
         if (only is null) writer.WriteStartArray();
@@ -80,7 +80,7 @@ public static class ReceiptJson
     public static string? Read(JsonElement json, out Receipt[] receipts)
     {
         receipts = [];
-        if (json.ValueKind != JsonValueKind.Array) return "it is no array";
+        if (json.ValueKind != JsonValueKind.Array) return "expected an array";
         List<Receipt> found = [];
         foreach (JsonElement item in json.EnumerateArray())
         {
@@ -98,7 +98,7 @@ public static class ReceiptJson
     {
         HexFields fields = new(json);
         ulong type = fields.Has("type") ? fields.UInt64("type") : 0, status = fields.UInt64("status");
-        if (type > 0x7f || status > 1) fields.Fail("type or status: not of a receipt");
+        if (type > 0x7f || status > 1) fields.Fail("type or status: invalid for a receipt");
         receipt = new Receipt(
             (byte)type, status == 1, fields.UInt64("cumulativeGasUsed"), ReadLogs(fields),
             fields.Has("depositNonce") ? fields.UInt64("depositNonce") : null,
@@ -118,7 +118,7 @@ public static class ReceiptJson
             List<byte[]> topics = [.. log.Items("topics", 4).Select(t => log.Data(t, "topics", Hash32.Size))];
             if (log.Error is not null || topics.Exists(static t => t.Length != Hash32.Size))
             {
-                fields.Fail(log.Error ?? "logs: topics: not of 32 bytes");
+                fields.Fail(log.Error ?? "logs: topics: expected 32 bytes");
                 return [];
             }
 
@@ -138,7 +138,7 @@ public static class ReceiptJson
 
     private static void Write(
         Utf8JsonWriter writer, ExecutionPayloadView payload, in Receipt receipt, int index, ulong gasBefore, int logsBefore,
-        in BlockFigures context)
+        in BlockContext context)
     {
         ReadOnlySpan<byte> bytes = payload.Transactions[index];
         Hash32 hash = Keccak256.Hash(bytes);
@@ -167,7 +167,7 @@ public static class ReceiptJson
     }
 
     /// <summary>Block-level values shared by all of its receipts.</summary>
-    private readonly record struct BlockFigures(
+    private readonly record struct BlockContext(
         L1Fees? Fees, ulong? TimestampMs, IReadOnlyDictionary<ulong, ulong> Refunds);
 
     /// <summary>Writes what follows from the transaction.</summary>

@@ -28,8 +28,8 @@ public static class ReceiptList
     private const int FeeMax = 1 + UInt256.Size;
 
     /// <summary>Reads a list.</summary>
-    /// <param name="rlp">The bytes. The receipts have views of them.</param>
-    /// <returns>False for another form, such as a kind of receipt that is not known here.</returns>
+    /// <param name="rlp">The encoded list. The receipts reference this memory.</param>
+    /// <returns>False for an invalid encoding or an unknown receipt format.</returns>
     public static bool TryRead(ReadOnlyMemory<byte> rlp, [NotNullWhen(true)] out Receipt[]? receipts)
     {
         receipts = null;

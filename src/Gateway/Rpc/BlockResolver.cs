@@ -194,7 +194,7 @@ internal sealed class BlockResolver(
 
     /// <summary>Acquires a slot for reading blocks or states. Dispose the result to release it.</summary>
     /// <param name="what">Describes the work in the timeout error.</param>
-    public async ValueTask<IDisposable> EnterAsync(RpcCall call, string what = "blocks are read")
+    public async ValueTask<IDisposable> EnterAsync(RpcCall call, string what = "concurrent block reads")
     {
         IDisposable? slot = await _slots.TakeAsync(
             call.Caller.Id, 1, settings.CurrentValue.RpcLimits.TurnTimeout, time, call.Caller.Aborted);

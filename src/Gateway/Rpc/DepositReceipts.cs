@@ -65,7 +65,7 @@ internal sealed class DepositReceipts(BlockResolver blocks, BlockLogs logs, Time
         return false;
     }
 
-    private static RpcException NoTimeLeft() => new(RpcError.TryAgain("the request has no time left for the nonces of deposits"));
+    private static RpcException NoTimeLeft() => new(RpcError.TryAgain("the request timed out while fetching deposit nonces"));
 
     private bool IsSlow(ulong chainId) => _slow.TryGetValue(chainId, out long at) && time.GetElapsedTime(at) < SlowClientCooldown;
 

@@ -58,11 +58,11 @@ internal sealed class RequestBody(CallerBudget budget, Caller caller, int bytesM
             case Outcome.NoRoom:
                 metrics.Refused(nameof(RpcLimits.BodiesBytesMax));
                 context.Response.Headers.RetryAfter = "1";
-                return (StatusCodes.Status503ServiceUnavailable, "More bodies come in than are held at a time; try again.");
+                return (StatusCodes.Status503ServiceUnavailable, "Too many request bodies are being received; try again.");
             default:
                 metrics.Refused(prefix + nameof(RpcLimits.BodyTimeout));
                 context.Response.Headers.Connection = "close";   // otherwise the server waits for the rest of the body
-                return (StatusCodes.Status408RequestTimeout, "The body did not come in time.");
+                return (StatusCodes.Status408RequestTimeout, "Timed out receiving the request body.");
         }
     }
 

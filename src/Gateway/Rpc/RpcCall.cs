@@ -41,7 +41,7 @@ internal sealed record RpcCall(
     public bool TryGetHash(int index, out Hash32 hash) => TryReadHash(this[index], out hash);
 
     public Hash32 GetHash(int index) => TryGetHash(index, out Hash32 hash)
-        ? hash : throw RpcException.InvalidParameters($"parameter {index} is no 32-byte hash in hex (0x...)");
+        ? hash : throw RpcException.InvalidParameters($"parameter {index} must be a 32-byte hash in hex (0x...)");
 
     public static bool TryReadHash(JsonElement value, out Hash32 hash)
     {
@@ -66,9 +66,9 @@ internal sealed record RpcCall(
         string? text = value.ValueKind == JsonValueKind.String ? value.GetString() : null;
         if (text is "latest" or "safe" or "finalized" or "earliest") return (0, text);
         if (text is "pending")
-            throw RpcException.InvalidParameters("there is no pending block here: this service executes nothing");
+            throw RpcException.InvalidParameters("the pending block is not supported: OpSync does not execute transactions");
         return TryReadQuantity(value, out ulong number) ? (number, null) : throw RpcException.InvalidParameters(
-            $"{name} is neither a block number in hex (0x...) nor latest, safe, finalized or earliest");
+            $"{name} must be a block number in hex (0x...), latest, safe, finalized or earliest");
     }
 }
 

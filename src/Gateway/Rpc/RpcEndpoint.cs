@@ -34,7 +34,7 @@ internal sealed class RpcEndpoint(
             string[] names = [.. chains.All.Take(NamesMax).Select(static c => $"/rpc/{c.Name}")];
             await RefuseAsync(
                 context, StatusCodes.Status404NotFound,
-                $"{(name is null ? "the path names no chain" : "this chain is not served here")}: "
+                $"{(name is null ? "the path specifies no chain" : "this chain is not served here")}: "
                     + $"post to {string.Join(", ", names)}");
             return;
         }
@@ -48,7 +48,7 @@ internal sealed class RpcEndpoint(
         // A cross-origin page cannot send this content type without a CORS preflight.
         if (!IsJson(context.Request.ContentType))
         {
-            await RefuseAsync(context, StatusCodes.Status415UnsupportedMediaType, $"the content type is {JsonTypes[0]}");
+            await RefuseAsync(context, StatusCodes.Status415UnsupportedMediaType, $"the content type must be {JsonTypes[0]}");
             return;
         }
 

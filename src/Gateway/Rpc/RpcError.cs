@@ -18,7 +18,7 @@ internal sealed record RpcError(int Code, string Message)
     /// <summary>
     /// A reorg occurred while the response was built, so it would mix two branches. <see cref="RpcServer"/> retries the call.
     /// </summary>
-    public static RpcError Reorged { get; } = new(-32603, "the chain went over to other blocks meanwhile; try again");
+    public static RpcError Reorged { get; } = new(-32603, "the chain reorged during the call; try again");
 
     /// <summary>A transient error. Clients retry on this code, whereas -32000 makes them abandon a filter.</summary>
     public static RpcError TryAgain(string reason) => new(-32603, $"{reason}; try again");
@@ -30,14 +30,14 @@ internal sealed record RpcError(int Code, string Message)
     public static RpcError TooLarge { get; } = new(-32003, "response too large");
 
     /// <summary>A concurrency or capacity limit was reached.</summary>
-    public static RpcError Busy(string what) => new(-32005, $"more {what} than this service does at a time; try again later");
+    public static RpcError Busy(string what) => new(-32005, $"too many {what}; try again later");
 
     /// <summary>More calls than <see cref="GatewayLimits.AnonymousRate"/> or <see cref="GatewayLimits.TokenRate"/>.</summary>
     public static RpcError RateLimited(int rate) =>
         new(
             -32005,
-            $"more than the {rate} calls per second that this caller may make, each call of a batch being one, "
-                + $"and no room for this one came in time; try again in a second");
+            $"rate limit exceeded: this caller may make {rate} calls per second, "
+                + $"counting each call of a batch; try again in a second");
 }
 
 /// <summary>Ends a call with an error. <see cref="RpcServer"/> catches it and discards the method's partial output.</summary>
@@ -59,7 +59,7 @@ internal sealed class RpcException(RpcError error) : Exception(error.Message)
     public static RpcException FromSource(RpcCall call, string reason) =>
         new(new RpcError(call.Chain.Sources is [] ? -32000 : -32603, reason));
 
-    /// <summary>The caller may not do this.</summary>
+    /// <summary>The caller lacks the admin scope.</summary>
     public static RpcException Unauthorized(string method) =>
         new(new RpcError(-32001, $"the method {method} needs a token with the admin scope"));
 

@@ -81,7 +81,7 @@ public static class RpcHosting
             "/rpc/{chain}",
             static (string chain, HttpContext context, RpcEndpoint endpoint) => endpoint.HandleAsync(context, chain))
             .WithName("callRpc")
-            .WithSummary("Ethereum JSON-RPC: a call or a batch. /rpc and / take it too where one chain is served.");
+            .WithSummary("Ethereum JSON-RPC call or batch. Also served at /rpc and / if there is only one chain.");
         foreach (string path in (string[])["/rpc", "/"])
             group.MapPost(path, static (HttpContext context, RpcEndpoint endpoint) => endpoint.HandleAsync(context, null))
                 .ExcludeFromDescription();

@@ -34,7 +34,7 @@ public sealed record RpcLimits
     public long BodiesBytesMax { get; init; } = 72L << 20;
 
     /// <summary>
-    /// The part of <see cref="BodiesBytesMax"/> that one caller can hold: the longest body of an administrator fits.
+    /// Per-caller share of <see cref="BodiesBytesMax"/>, enough for the largest body of an administrator.
     /// </summary>
     public long CallerBodiesBytesMax { get; init; } = 36L << 20;
 
@@ -103,13 +103,13 @@ public sealed record RpcLimits
     /// <summary>Maximum WebSockets per caller. Further requests get 429.</summary>
     public int CallerSocketsMax { get; init; } = 128;
 
-    /// <summary>Subscriptions on one WebSocket.</summary>
+    /// <summary>Maximum subscriptions per WebSocket.</summary>
     public int SubscriptionsMax { get; init; } = 128;
 
     /// <summary>Maximum filters in total, as created by <c>eth_newBlockFilter</c> and similar methods.</summary>
     public int FiltersMax { get; init; } = 4_096;
 
-    /// <summary>Filters of one caller.</summary>
+    /// <summary>Maximum filters per caller.</summary>
     public int CallerFiltersMax { get; init; } = 256;
 
     /// <summary>Time in which a WebSocket client must read 64 KiB before it is disconnected.</summary>

@@ -11,7 +11,7 @@ internal static class RpcOpenApi
         OpenApiSchema id = new()
         {
             Type = JsonSchemaType.String | JsonSchemaType.Number | JsonSchemaType.Null,
-            Description = "Comes back with the answer. A call without one gets none."
+            Description = "Returned in the response. A call without an ID gets no response."
         };
         OpenApiSchema call = Object(["jsonrpc", "method"], new Dictionary<string, IOpenApiSchema>
         {
@@ -31,7 +31,7 @@ internal static class RpcOpenApi
             ["id"] = id,
             ["result"] = new OpenApiSchema
             {
-                Description = "Of a call that succeeded, and then without error; null for what is not there."
+                Description = "Result of a successful call; null if the requested item does not exist."
             },
             ["error"] = error,
         });
@@ -44,14 +44,14 @@ internal static class RpcOpenApi
         {
             ["200"] = new OpenApiResponse
             {
-                Description = "The answer, or of a batch an array of them. Errors of calls come with this status too.",
+                Description = "The response, or an array of responses for a batch. Failed calls also have this status.",
                 Content = Json(OneOrMany(answer))
             },
             ["204"] = new OpenApiResponse { Description = "No call had an id." },
         };
         foreach ((string status, string description) in ((string, string)[])[
-            ("404", "No such chain."), ("408", "The body came too slowly."), ("413", "The body is too long."),
-            ("415", "The body is no JSON by its type."), ("503", "Too many bodies at a time.")
+            ("404", "No such chain."), ("408", "Timed out receiving the body."), ("413", "The body is too long."),
+            ("415", "The content type is not JSON."), ("503", "Too many concurrent request bodies.")
         ])
             operation.Responses[status] =
                 new OpenApiResponse { Description = description, Content = Json(new OpenApiMediaType { Schema = answer }) };

@@ -15,7 +15,7 @@ internal sealed class RpcServer(
 {
     private const int MethodLengthMax = 128;
     private const int IdLengthMax = 256;
-    private const string ResponsesBusyText = "answers are under way";
+    private const string ResponsesBusyText = "buffered responses";
 
     /// <summary>Maximum attempts for a call that is interrupted by reorgs.</summary>
     private const int TriesMax = 3;
@@ -25,7 +25,7 @@ internal sealed class RpcServer(
     /// </summary>
     private const double TimeShare = 0.6;
 
-    private static readonly RpcError Late = RpcError.TryAgain("the calls before this one took all the time of the request");
+    private static readonly RpcError Late = RpcError.TryAgain("the batch timed out before this call");
 
     /// <summary>Bytes of a row in the parser's table.</summary>
     private const int TokenBytes = 12;
@@ -37,13 +37,13 @@ internal sealed class RpcServer(
         if (fault is null && tokens > settings.RpcLimits.TokensMax)
         {
             metrics.Refused(nameof(RpcLimits.TokensMax));
-            fault = RpcError.InvalidRequest($"it has more than {settings.RpcLimits.TokensMax} values and names");
+            fault = RpcError.InvalidRequest($"the request has more than {settings.RpcLimits.TokensMax} JSON tokens");
         }
 
         if (fault is null && !body.TryReserve(Math.Max(0, ((long)tokens * TokenBytes) - BudgetedBuffer.UnbudgetedBytes)))
         {
             metrics.Refused(nameof(RpcLimits.BodiesBytesMax));
-            fault = RpcError.Busy("requests are taken apart");
+            fault = RpcError.Busy("requests being parsed");
         }
 
         if (fault is not null)
@@ -67,7 +67,7 @@ internal sealed class RpcServer(
         {
             if (count > 0) metrics.Refused(nameof(RpcLimits.BatchMax));
             WriteError(response, default, RpcError.InvalidRequest(
-                count == 0 ? "empty batch" : $"{count} calls in a batch are more than {settings.RpcLimits.BatchMax}"));
+                count == 0 ? "empty batch" : $"the batch has {count} calls; the limit is {settings.RpcLimits.BatchMax}"));
             return;
         }
 
@@ -174,7 +174,7 @@ internal sealed class RpcServer(
         try
         {
             if (call.Parameters.ValueKind is not (JsonValueKind.Array or JsonValueKind.Undefined or JsonValueKind.Null))
-                throw RpcException.InvalidParameters("parameters are given by position, in an array");
+                throw RpcException.InvalidParameters("parameters must be an array");
             bool isServed = NodeInfoMethods.TryHandle(call) || await eth.TryHandleAsync(call)
                 || await subscriptions.TryHandleAsync(call) || await optimism.TryHandleAsync(call)
                 || await peers.TryHandleAsync(call) || await admin.TryHandleAsync(call);
@@ -196,22 +196,22 @@ internal sealed class RpcServer(
     private static RpcError? FindFault(JsonElement request, out JsonElement id)
     {
         id = default;
-        if (request.ValueKind != JsonValueKind.Object) return RpcError.InvalidRequest("a call is an object");
+        if (request.ValueKind != JsonValueKind.Object) return RpcError.InvalidRequest("a call must be an object");
         if (request.TryGetProperty("id"u8, out JsonElement given))
         {
             if (given.ValueKind is not (JsonValueKind.String or JsonValueKind.Number or JsonValueKind.Null)
                 || given.GetRawText().Length > IdLengthMax)
-                return RpcError.InvalidRequest($"the id is no string, number or null of up to {IdLengthMax} bytes");
+                return RpcError.InvalidRequest($"the id must be a string, number or null of up to {IdLengthMax} bytes");
             id = given;
         }
 
         if (!request.TryGetProperty("jsonrpc"u8, out JsonElement version)
             || version.ValueKind != JsonValueKind.String || !version.ValueEquals("2.0"u8))
-            return RpcError.InvalidRequest("jsonrpc is not \"2.0\"");
+            return RpcError.InvalidRequest("jsonrpc must be \"2.0\"");
         return request.TryGetProperty("method"u8, out JsonElement method) && method.ValueKind == JsonValueKind.String
             && method.GetString() is { Length: > 0 and <= MethodLengthMax }
             ? null
-            : RpcError.InvalidRequest($"the method is no string of 1 to {MethodLengthMax} characters");
+            : RpcError.InvalidRequest($"the method must be a string of 1 to {MethodLengthMax} characters");
     }
 
     private static void WriteError(ResponseBuffer response, JsonElement id, RpcError error)

@@ -16,7 +16,7 @@ internal static class RpcText
     public static RpcError? FindFault(ReadOnlySpan<byte> json, int depthMax, out int tokens)
     {
         tokens = 0;
-        if (!Utf8.IsValid(json)) return RpcError.Parse("the text is not Unicode");
+        if (!Utf8.IsValid(json)) return RpcError.Parse("the request is not valid Unicode");
         byte[]? text = json.Contains((byte)'\\') ? ArrayPool<byte>.Shared.Rent(json.Length) : null;
         try
         {
@@ -35,7 +35,7 @@ internal static class RpcText
         }
         catch (InvalidOperationException)
         {
-            return RpcError.Parse("the text is not Unicode");
+            return RpcError.Parse("the request is not valid Unicode");
         }
         finally
         {

@@ -29,9 +29,9 @@ internal sealed class StateResolver(IGrainFactory grains, BlockResolver blocks)
         if (named.Length == 0 && (number is not null || hash is not null)
             && await grains.GetStateReader(call.Chain.ChainId).Locate(hash is null ? number : null, hash) is { } elsewhere)
             return elsewhere;
-        string what = hash?.ToString() ?? number?.ToString(CultureInfo.InvariantCulture) ?? "that was asked for";
+        string what = hash?.ToString() ?? number?.ToString(CultureInfo.InvariantCulture) ?? "latest";
         throw RpcException.Server(named.Length > 0
-            ? $"the state of block {what} is stored, but the chain has another block at its height"
+            ? $"the state of block {what} is stored, but a different block is canonical at its height"
             : $"the state of block {what} is not available: {Describe(states)}");
     }
 
@@ -72,10 +72,10 @@ internal sealed class StateResolver(IGrainFactory grains, BlockResolver blocks)
     private static string Describe(StoredState[] states)
     {
         ulong[] heights = [.. states.Select(static s => s.Block.Number).Distinct()];
-        if (heights.Length == 0) return "this service has no state of this chain";
+        if (heights.Length == 0) return "no state of this chain is stored";
         string highest = string.Join(", ", heights.TakeLast(ListedMax));
         return heights.Length > ListedMax
-            ? $"of the {heights.Length} blocks whose state this service has, the highest are {highest}"
-            : $"this service has the state of {(heights.Length == 1 ? "block" : "blocks")} {highest}";
+            ? $"state is stored for {heights.Length} blocks, of which the highest are {highest}"
+            : $"state is stored for {(heights.Length == 1 ? "block" : "blocks")} {highest}";
     }
 }

@@ -76,7 +76,7 @@ internal sealed class ReceiptDownloader(
 
         return new ReceiptsPage(_lists, _problems.Count > 0
             ? string.Join("; ", _problems)
-            : "no execution client and no RPC endpoint of this chain can be asked for receipts");
+            : "no execution client or RPC endpoint of this chain is available to serve receipts");
     }
 
     private async Task FetchFromAsync(PeerKey client)
@@ -116,11 +116,11 @@ internal sealed class ReceiptDownloader(
 
     private static string Describe(PeerResponse response) => response switch
     {
-        { Problem.Length: > 0 } => $"says nothing: {response.Problem}",
-        { Outcome: FetchOutcome.NotFound } => "does not have them",
-        { Outcome: FetchOutcome.Timeout } => "did not answer in time",
-        { Outcome: FetchOutcome.RateLimited } => "is asked as much as it takes",
-        { Outcome: FetchOutcome.Unsupported } => "does not give any",
-        _ => "gave none that fit the block",
+        { Problem.Length: > 0 } => $"failed: {response.Problem}",
+        { Outcome: FetchOutcome.NotFound } => "does not have the receipts",
+        { Outcome: FetchOutcome.Timeout } => "timed out",
+        { Outcome: FetchOutcome.RateLimited } => "is rate limited",
+        { Outcome: FetchOutcome.Unsupported } => "does not serve receipts",
+        _ => "returned no receipts that match the block",
     };
 }

@@ -24,7 +24,7 @@ internal sealed class ReceiptPrefetcher(IBlockStore store, Func<ReceiptsBlockRef
     private const int TriesMax = 12;
 
     private readonly Dictionary<Hash32, ulong> _seen = [];
-    private readonly List<Wish> _pending = [];   // ascending, except for retries
+    private readonly List<PendingBlock> _pending = [];   // ascending, except for retries
     private long _round;
 
     /// <summary>Fetches the missing receipts up to a block.</summary>
@@ -32,9 +32,9 @@ internal sealed class ReceiptPrefetcher(IBlockStore store, Func<ReceiptsBlockRef
     public async Task<bool> PrefetchAsync(BlockId head)
     {
         _round++;
-        foreach (ReceiptsBlockRef block in await FindNewAsync(head)) _pending.Add(new Wish(block, 0, _round));
+        foreach (ReceiptsBlockRef block in await FindNewAsync(head)) _pending.Add(new PendingBlock(block, 0, _round));
         if (_pending.Count > BehindMax) _pending.RemoveRange(0, _pending.Count - BehindMax);
-        foreach (Wish[] batch in _pending.Where(w => w.Round <= _round).ToArray().Chunk(BatchSize))
+        foreach (PendingBlock[] batch in _pending.Where(w => w.Round <= _round).ToArray().Chunk(BatchSize))
         {
             // A block whose receipts are unavailable does not hold up the others.
             ReceiptsPage page = await read([.. batch.Select(static w => w.Block)]);
@@ -43,7 +43,7 @@ internal sealed class ReceiptPrefetcher(IBlockStore store, Func<ReceiptsBlockRef
                 _pending.Remove(batch[i]);
                 int tries = batch[i].Tries + 1;
                 if (page.Lists[i] is null && tries < TriesMax)
-                    _pending.Add(new Wish(batch[i].Block, tries, _round + (1L << (tries - 1))));
+                    _pending.Add(new PendingBlock(batch[i].Block, tries, _round + (1L << (tries - 1))));
             }
         }
 
@@ -83,5 +83,5 @@ internal sealed class ReceiptPrefetcher(IBlockStore store, Func<ReceiptsBlockRef
     }
 
     /// <param name="Round">Number of the <see cref="PrefetchAsync"/> call in which the block is next requested.</param>
-    private readonly record struct Wish(ReceiptsBlockRef Block, int Tries, long Round);
+    private readonly record struct PendingBlock(ReceiptsBlockRef Block, int Tries, long Round);
 }

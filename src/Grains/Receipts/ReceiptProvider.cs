@@ -136,7 +136,7 @@ public sealed class ReceiptProvider(IBlockStores stores, ReceiptCache cache, ILo
         ulong chainId, ReceiptsBlockRef[] refs, Search search, TaskCompletionSource<ReceiptsPage> result)
     {
         await Task.Yield();   // the caller holds the lock
-        ReceiptsPage page = new(new byte[]?[refs.Length], "more receipts are asked for than are fetched at a time");
+        ReceiptsPage page = new(new byte[]?[refs.Length], "too many receipt downloads are in progress");
         try
         {
             SemaphoreSlim gate = _slots[chainId];

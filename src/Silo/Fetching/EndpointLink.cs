@@ -25,7 +25,7 @@ internal sealed class EndpointLink : SourceLink
     private readonly BlockEndpoint _endpoint;
     private readonly ChainSpec _chain;
     private readonly RpcSyncClient _client, _readers;
-    private string _problem = "was not asked yet";
+    private string _problem = "not checked yet";
     private string _agent = "";
     private string? _proofProblem;
     private string? _loggedProblem;   // the status last logged
@@ -114,7 +114,7 @@ internal sealed class EndpointLink : SourceLink
         while (_client.Cooldown is var cooldown && cooldown > CooldownMin)
         {
             _isReady = false;
-            _problem = $"it is asked too much, and left alone for {cooldown.TotalSeconds:0} s";
+            _problem = $"rate limited, backing off for {cooldown.TotalSeconds:0} s";
             NotifyChanged();
             await Task.Delay(cooldown, Time, Stopped).ConfigureAwait(false);
         }
@@ -140,7 +140,7 @@ internal sealed class EndpointLink : SourceLink
         catch (Exception e) when (!Stopped.IsCancellationRequested)
         {
             // Any exception fails only this check. If it ended the loop, the endpoint would never be used again.
-            return new CallProblem("OpSync fails to check it; the log has the reason", e.ToString());
+            return new CallProblem("the endpoint check failed; see the OpSync log for the cause", e.ToString());
         }
     }
 
@@ -151,10 +151,10 @@ internal sealed class EndpointLink : SourceLink
         if (problem is not null) return problem;
         string digits = text!.StartsWith("0x", StringComparison.Ordinal) ? text[2..] : text;
         if (!ulong.TryParse(digits, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out ulong chainId))
-            return new CallProblem("it does not say which chain it is of", text);
+            return new CallProblem("the endpoint returned an invalid chain ID", text);
         if (chainId != _chain.ChainId)
             return new CallProblem(
-                $"it is of chain {chainId} and not of {_chain.ChainId}: is its URL among the endpoints of the wrong chain?");
+                $"the endpoint serves chain {chainId}, expected {_chain.ChainId}: check that it is listed under the right chain");
         (string? agent, _) = await _client.CallAsync("web3_clientVersion", Stopped).ConfigureAwait(false);
         _agent = PlainText.ToPrintableAscii(agent, AgentLengthMax);
         return null;

@@ -207,7 +207,7 @@ internal sealed class ExecutionLink(PeerKey key, ExecutionNetwork network, LinkC
         IPEndPoint[] addresses = await ResolveAsync(urls).ConfigureAwait(false);
         if (addresses is [])
         {
-            if (urls is [.., var last]) _problem = $"{last.Host} has no address";
+            if (urls is [.., var last]) _problem = $"{last.Host} does not resolve to an address";
             return null;
         }
 
@@ -224,13 +224,13 @@ internal sealed class ExecutionLink(PeerKey key, ExecutionNetwork network, LinkC
 
     private static string Describe(ConnectionEnd end) => end switch
     {
-        { Reason: DisconnectReason.TooManyPeers } => "has too many peers; it is asked again later",
-        { Cause: EndCause.Unreachable } => "cannot be reached",
-        { Cause: EndCause.TooSlow } => "does not answer in time",
-        { Cause: EndCause.BadHandshake } => "another node answers at this address, or none that speaks devp2p",
-        { Cause: EndCause.NoCommonProtocol } => "does not speak eth/69",
-        { Cause: EndCause.OtherChain } => "is of another chain",
-        { Cause: EndCause.OtherForks } => "follows other forks: one of the two lacks an upgrade",
+        { Reason: DisconnectReason.TooManyPeers } => "has too many peers; OpSync will retry later",
+        { Cause: EndCause.Unreachable } => "is unreachable",
+        { Cause: EndCause.TooSlow } => "timed out",
+        { Cause: EndCause.BadHandshake } => "failed the devp2p handshake: check the enode URL's key and port",
+        { Cause: EndCause.NoCommonProtocol } => "does not support eth/69",
+        { Cause: EndCause.OtherChain } => "serves a different chain",
+        { Cause: EndCause.OtherForks } => "has a different hardfork schedule: either this client or OpSync needs an upgrade",
         { Reason: { } reason } => $"hung up: {reason}",
         _ => $"hung up: {end.Cause}",
     };

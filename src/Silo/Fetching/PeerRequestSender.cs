@@ -64,8 +64,8 @@ internal sealed class PeerRequestSender(
         if (response.Outcome == FetchOutcome.OurFault)
         {
             response = deadline.HasPassed && !reservation.GaveUp
-                ? new PeerResponse(FetchOutcome.Timeout, Problem: "it did not answer in time")
-                : new PeerResponse(FetchOutcome.OurFault, Problem: "reading its answer failed");
+                ? new PeerResponse(FetchOutcome.Timeout, Problem: "the request timed out")
+                : new PeerResponse(FetchOutcome.OurFault, Problem: "reading the response failed");
         }
 
         response = response with { Elapsed = time.GetElapsedTime(started) - reservation.Waited };

@@ -9,7 +9,7 @@ namespace OpSync.Silo.Fetching;
 /// </summary>
 internal sealed class RpcBlocks : IDisposable
 {
-    private static readonly CallProblem s_missingResponse = new("it left out a part of its answer");
+    private static readonly CallProblem s_missingResponse = new("the batch response is incomplete");
 
     private readonly UntrustedJsonDocument? _response;
     private readonly JsonElement[] _parts = [];
@@ -46,7 +46,7 @@ internal sealed class RpcBlocks : IDisposable
 
         // A single response to several calls means that the endpoint did not process the batch.
         if (isList || count == 1) return;
-        Problem = first ?? new CallProblem("it gave one answer to several calls", Fault: CallFault.TooMany);
+        Problem = first ?? new CallProblem("the endpoint returned a single response to a batch", Fault: CallFault.TooMany);
         if (Limited > 0) Limited = count;
     }
 

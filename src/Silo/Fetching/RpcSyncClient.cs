@@ -249,7 +249,7 @@ internal sealed class RpcSyncClient(
         {
             JsonElement proof = default;
             if ((response.Problem ?? response.Read(0, out proof)) is { } problem) return (nodes, ExplainProofError(problem));
-            if (!TryReadProof(proof, nodes)) return (nodes, new CallProblem("its answer to eth_getProof is no proof"));
+            if (!TryReadProof(proof, nodes)) return (nodes, new CallProblem("the eth_getProof response is invalid"));
         }
 
         if (!query.WithCode) return (nodes, null);
@@ -257,7 +257,7 @@ internal sealed class RpcSyncClient(
             Call(0, "eth_getCode", $"\"{address}\",{at}"), 1, budget, cancellationToken).ConfigureAwait(false);
         JsonElement text = default;
         if ((code.Problem ?? code.Read(0, out text)) is { } fault) return (nodes, fault);
-        if (ReadData(text) is not { } bytes) return (nodes, new CallProblem("its answer to eth_getCode is no code"));
+        if (ReadData(text) is not { } bytes) return (nodes, new CallProblem("the eth_getCode response is invalid"));
         nodes.Add(bytes);
         return (nodes, null);
     }
@@ -269,10 +269,10 @@ internal sealed class RpcSyncClient(
     private static CallProblem ExplainProofError(CallProblem problem) => problem with
     {
         Text = problem.Mentions("proof window")
-                ? "it proves accounts at its newest block only: start op-reth with --rpc.eth-proof-window=N, or with "
+                ? "the endpoint serves proofs only for its latest block: start op-reth with --rpc.eth-proof-window=N, or with "
                     + "--proofs-history and --proofs-history.window=N"
             : problem.Mentions("missing trie node") || problem.Mentions("historical state")
-                ? "it does not keep the state of this block"
+                ? "the endpoint does not retain the state of this block"
             : problem.Text,
     };
 
@@ -337,7 +337,8 @@ internal sealed class RpcSyncClient(
         TimeSpan wait;
         lock (_rate) isGranted = _rate.TryReserve(count, WaitMax, Now, out wait);
         if (!isGranted)
-            return new RpcBlocks(new CallProblem("it is asked as fast as it may be", Fault: CallFault.Spared, RetryAfter: wait));
+            return new RpcBlocks(
+                new CallProblem("the endpoint's rate limit is reached", Fault: CallFault.Spared, RetryAfter: wait));
         if (wait > TimeSpan.Zero) await Task.Delay(wait, time, cancellationToken).ConfigureAwait(false);
 
         TimeSpan sentAt = Now;

@@ -114,7 +114,7 @@ internal sealed class SpanFetch
                     end = reservation.GaveUp ? SpanPart.EndAll(FetchOutcome.OurFault)
                         : _isOutOfTime ? SpanPart.EndAll(FetchOutcome.Timeout)
                         : part;
-                    Log.NoBlock(_log, _source.Key.Value, _items[next].Number, end.Next?.ToString() ?? "asked for by itself");
+                    Log.NoBlock(_log, _source.Key.Value, _items[next].Number, end.Next?.ToString() ?? "requested individually");
                     break;
                 }
 

@@ -23,7 +23,8 @@ internal sealed record CallProblem(
     {
         JsonElement error = response.Member("error");
         return error.ValueKind is JsonValueKind.Null or JsonValueKind.Undefined ? null : new CallProblem(
-            "it answers with an error; the log has its words", CallFaults.MessageOf(error), CallFaults.Classify(error),
+            "the endpoint returned an error; see the OpSync log for its message",
+            CallFaults.MessageOf(error), CallFaults.Classify(error),
             Code: CallFaults.CodeOf(error));
     }
 

@@ -15,24 +15,25 @@ internal sealed class CertificateValidationException(string text) : Authenticati
         X509Certificate2? certificate, X509Chain? chain, SslPolicyErrors errors, DateTimeOffset now)
     {
         if (errors == SslPolicyErrors.None) return null;
-        if (certificate is null) return new CertificateValidationException("it shows no certificate");
+        if (certificate is null) return new CertificateValidationException("the server presented no certificate");
         if (certificate.NotAfter < now)
-            return new CertificateValidationException($"its certificate expired on {Text(certificate.NotAfter)}: renew it");
+            return new CertificateValidationException(
+                $"the server certificate expired on {Text(certificate.NotAfter)}: renew it");
         if (certificate.NotBefore > now)
         {
             return new CertificateValidationException(
-                $"its certificate is valid only from {Text(certificate.NotBefore)} on: is the clock of this machine right?");
+                $"the server certificate is not valid before {Text(certificate.NotBefore)}: check this machine's clock");
         }
 
         if (chain?.ChainElements.FirstOrDefault(e => e.Certificate.NotAfter < now) is { } old)
         {
             return new CertificateValidationException(
-                $"the certificate that its own is signed with expired on {Text(old.Certificate.NotAfter)}");
+                $"an issuer certificate of the server expired on {Text(old.Certificate.NotAfter)}");
         }
 
         return new CertificateValidationException(
-            errors.HasFlag(SslPolicyErrors.RemoteCertificateNameMismatch) ? "its certificate is for another name"
-                : "its certificate is signed by nobody whom this machine trusts");
+            errors.HasFlag(SslPolicyErrors.RemoteCertificateNameMismatch) ? "the server certificate does not match the host name"
+                : "the server certificate is signed by an untrusted authority");
     }
 
     private static string Text(DateTime time) =>

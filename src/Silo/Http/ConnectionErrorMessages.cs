@@ -14,23 +14,23 @@ public static class ConnectionErrorMessages
         HttpRequestException { InnerException: SocketException socket } => Describe(socket.SocketErrorCode),
         HttpRequestException { InnerException: CertificateValidationException fault } => fault.Message,
         HttpRequestException { HttpRequestError: HttpRequestError.SecureConnectionError } =>
-            "it does not speak TLS: is https right, and the port?",
+            "the TLS handshake failed: check the URL's scheme and port",
         OperationCanceledException { InnerException: TimeoutException } =>
-            "it takes the connection and then says nothing: is https right, and the port?",
+            "the server accepted the connection but did not respond: check the URL's scheme and port",
         HttpRequestException { HttpRequestError: HttpRequestError.NameResolutionError } => Describe(SocketError.HostNotFound),
         HttpRequestException { HttpRequestError: not HttpRequestError.Unknown and var error } =>
-            $"the connection fails ({error})",
-        _ => "the connection broke",
+            $"the connection failed ({error})",
+        _ => "the connection was lost",
     };
 
     private static string Describe(SocketError error) => error switch
     {
         SocketError.ConnectionRefused => "connection refused",
-        SocketError.HostNotFound or SocketError.NoData => "the name is not known",
-        SocketError.TryAgain => "its name cannot be looked up: the name service does not answer",
-        SocketError.NetworkUnreachable or SocketError.HostUnreachable => "there is no way to it",
-        SocketError.ConnectionReset => "the connection broke",
-        SocketError.TimedOut => "no connection comes about: its machine is off, or a firewall drops what is sent there",
-        _ => $"the connection fails ({error})",
+        SocketError.HostNotFound or SocketError.NoData => "the host name does not resolve",
+        SocketError.TryAgain => "the DNS lookup failed: the DNS server did not respond",
+        SocketError.NetworkUnreachable or SocketError.HostUnreachable => "no route to host",
+        SocketError.ConnectionReset => "the connection was lost",
+        SocketError.TimedOut => "the connection timed out: the host is down, or a firewall drops the packets",
+        _ => $"the connection failed ({error})",
     };
 }

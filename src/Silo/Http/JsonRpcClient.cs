@@ -106,7 +106,7 @@ internal sealed class JsonRpcClient(
         {
             cancellationToken.ThrowIfCancellationRequested();   // even if the call failed at the same time
             return (null, deadline.IsCancellationRequested
-                ? new CallProblem($"no answer within {timeout.TotalSeconds:0} s", e.Message, CallFault.Timeout)
+                ? new CallProblem($"no response within {timeout.TotalSeconds:0} s", e.Message, CallFault.Timeout)
                 : Explain(e));
         }
 
@@ -131,11 +131,11 @@ internal sealed class JsonRpcClient(
 
     private static CallProblem Explain(Exception e) => e switch
     {
-        InvalidDataException => new CallProblem("its answer cannot be unpacked", e.Message),
-        JsonException => new CallProblem("its answer is no JSON", e.Message),
-        UntrustedJsonDocument.TooLargeException => new CallProblem("its answer is too large", Fault: CallFault.TooMany),
+        InvalidDataException => new CallProblem("the response cannot be decompressed", e.Message),
+        JsonException => new CallProblem("the response is not valid JSON", e.Message),
+        UntrustedJsonDocument.TooLargeException => new CallProblem("the response is too large", Fault: CallFault.TooMany),
         HttpRequestException { StatusCode: { } status } => new CallProblem(
-            $"it answers with HTTP status {(int)status}", "",
+            $"the server returned HTTP status {(int)status}", "",
             CallFaults.Classify(status, "", hasRetryAfter: false), Code: (int)status),
         _ => new CallProblem(ConnectionErrorMessages.Describe(e), e.Message, CallFault.Unreachable),
     };
@@ -153,7 +153,8 @@ internal sealed class JsonRpcClient(
             Uri target = new(response.RequestMessage!.RequestUri!, location);
             string server = target.GetComponents(UriComponents.SchemeAndServer, UriFormat.UriEscaped);
             return new CallProblem(
-                $"it has moved to {server}: name it by that address", Fault: CallFault.Refused, Code: (int)response.StatusCode);
+                $"the server redirects to {server}: configure that URL instead",
+                Fault: CallFault.Refused, Code: (int)response.StatusCode);
         }
 
         byte[] begin = new byte[CallFaults.MessageLengthMax];
@@ -174,7 +175,7 @@ internal sealed class JsonRpcClient(
         if (((int)response.StatusCode, error?.Fault) is (400, CallFault.NotFound) or (400 or 403, CallFault.Unsupported))
             fault = error!.Fault;
         return new CallProblem(
-            $"it answers with HTTP status {(int)response.StatusCode}", errorText, fault, TimeSpan.FromTicks(
+            $"the server returned HTTP status {(int)response.StatusCode}", errorText, fault, TimeSpan.FromTicks(
                 delayTicks), (int)response.StatusCode);
     }
 
@@ -200,6 +201,6 @@ internal sealed class JsonRpcClient(
 
         // A null result means "not found". Any other unexpected kind is a failure.
         return (default, new CallProblem(
-            "it gave no result", Fault: result.ValueKind == JsonValueKind.Null ? CallFault.NotFound : CallFault.Failed));
+            "the response has no result", Fault: result.ValueKind == JsonValueKind.Null ? CallFault.NotFound : CallFault.Failed));
     }
 }

@@ -62,7 +62,7 @@ public sealed class EndpointLinkTests : IAsyncDisposable
             _refusal = (429, 3);
             await AskAsync();
             LinkState state = await WhenToldAsync(isConnected: false);
-            Assert.Equal("it is asked too much, and left alone for 3 s", state.Problem);
+            Assert.Equal("rate limited, backing off for 3 s", state.Problem);
 
             _refusal = null;
             await WhenPausedAsync();

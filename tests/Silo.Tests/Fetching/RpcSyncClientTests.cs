@@ -138,7 +138,7 @@ public sealed class RpcSyncClientTests : IReadBudget, IDisposable
         using JsonRpcClient rpc = new(TimeProvider.System, new ServerHeaders([(old.Url, "X-Api-Key", "k1")]));
         (_, CallProblem? problem) = await Ask(old, rpc).CallAsync("eth_chainId", Token);
         Assert.Equal(
-            (CallFault.Refused, $"it has moved to {target.Url.ToString().TrimEnd('/')}: name it by that address"),
+            (CallFault.Refused, $"the server redirects to {target.Url.ToString().TrimEnd('/')}: configure that URL instead"),
             (problem!.Fault, problem.Text));
         Assert.Equal(("k1", 0), (old.Headers["X-Api-Key"], target.Requests));
 

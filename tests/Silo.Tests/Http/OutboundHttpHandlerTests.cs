@@ -60,7 +60,7 @@ public sealed class OutboundHttpHandlerTests
         using JsonRpcClient rpc = Client(time, "127.0.0.1");
         CallProblem problem = await FailAsync(rpc, time, $"{scheme}://client.example:{deaf.Port}");
         Assert.Equal(CallFault.Unreachable, problem.Fault);
-        Assert.Contains("a firewall drops what is sent there", problem.Text, StringComparison.Ordinal);
+        Assert.Contains("a firewall drops the packets", problem.Text, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -71,7 +71,7 @@ public sealed class OutboundHttpHandlerTests
             time, handler: new OutboundHttpHandler(time, resolve: static (_, _) => new TaskCompletionSource<IPAddress[]>().Task));
         CallProblem problem = await FailAsync(rpc, time, "http://client.example:1");
         Assert.Equal(CallFault.Unreachable, problem.Fault);
-        Assert.Contains("the name service does not answer", problem.Text, StringComparison.Ordinal);
+        Assert.Contains("the DNS server did not respond", problem.Text, StringComparison.Ordinal);
     }
 
     /// <summary>As with a dead name server before one that answers.</summary>
@@ -83,16 +83,16 @@ public sealed class OutboundHttpHandlerTests
         using NamedServer server = new("127.0.0.1", 0, "there");
         using JsonRpcClient rpc = new(time, handler: new OutboundHttpHandler(time, resolve: (_, _) => answer.Task));
         string url = $"http://client.example:{server.Port}";
-        Assert.Contains("the name service does not answer", (await FailAsync(rpc, time, url)).Text, StringComparison.Ordinal);
+        Assert.Contains("the DNS server did not respond", (await FailAsync(rpc, time, url)).Text, StringComparison.Ordinal);
         answer.SetResult(Parse("127.0.0.1"));
         Assert.Equal("there", (await AskAsync(rpc, url)).Result);
     }
 
     [Theory]
-    [InlineData(-60, -1, "its certificate expired on ")]
-    [InlineData(1, 60, "its certificate is valid only from ")]
-    [InlineData(-1, 300, "signed by nobody whom this machine trusts")]
-    [InlineData(-60, -1, "its certificate expired on ", "wss")]
+    [InlineData(-60, -1, "the server certificate expired on ")]
+    [InlineData(1, 60, "the server certificate is not valid before ")]
+    [InlineData(-1, 300, "signed by an untrusted authority")]
+    [InlineData(-60, -1, "the server certificate expired on ", "wss")]
     public async Task Fault_of_a_certificate_is_said_as_such(int begins, int ends, string expected, string scheme = "https")
     {
         DateTimeOffset now = TimeProvider.System.GetUtcNow();

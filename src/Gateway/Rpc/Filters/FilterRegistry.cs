@@ -38,7 +38,7 @@ internal sealed class FilterRegistry : IDisposable
     public async Task<string> AddAsync(RpcCall call, LogTail? logs = null)
     {
         Caller caller = call.Caller.Id;
-        if (_slots.TryEnter(caller) is not null) throw new RpcException(RpcError.Busy("filters are open"));
+        if (_slots.TryEnter(caller) is not null) throw new RpcException(RpcError.Busy("open filters"));
         try
         {
             HeadFeed feed = await _feeds.EnterAsync(call.Chain);

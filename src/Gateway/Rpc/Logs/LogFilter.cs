@@ -31,13 +31,13 @@ internal sealed class LogFilter
     public static LogFilter Read(JsonElement json)
     {
         if (json.ValueKind is JsonValueKind.Undefined or JsonValueKind.Null) return new LogFilter([], []);
-        if (json.ValueKind != JsonValueKind.Object) throw RpcException.InvalidParameters("the filter is no object");
+        if (json.ValueKind != JsonValueKind.Object) throw RpcException.InvalidParameters("the filter must be an object");
         if (ReadValues(RpcCall.Member(json, "address"), Address.Size) is not { } addresses)
             throw RpcException.InvalidParameters(
-                $"address is neither one of 20 bytes in hex nor a list of up to {AlternativesMax}");
+                $"address must be 20 bytes in hex, or a list of up to {AlternativesMax} addresses");
         JsonElement positions = RpcCall.Member(json, "topics");
         if (positions.ValueKind is not (JsonValueKind.Undefined or JsonValueKind.Array))
-            throw RpcException.InvalidParameters("topics is no list");
+            throw RpcException.InvalidParameters("topics must be a list");
         List<byte[][]> topics = [];
         if (positions.ValueKind == JsonValueKind.Array)
         {
@@ -47,7 +47,7 @@ internal sealed class LogFilter
             {
                 if (ReadValues(position, Hash32.Size) is not { } alternatives)
                     throw RpcException.InvalidParameters(
-                        $"a topic is null, 32 bytes in hex, or a list of up to {AlternativesMax} of these");
+                        $"a topic must be null, 32 bytes in hex, or a list of up to {AlternativesMax} of these");
                 topics.Add(alternatives);
             }
         }

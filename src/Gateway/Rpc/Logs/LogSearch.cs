@@ -45,7 +45,7 @@ internal sealed class LogSearch(
     private async Task WriteOfBlockAsync(RpcCall call, JsonElement named, LogFilter filter)
     {
         if (!RpcCall.TryReadHash(named, out Hash32 hash))
-            throw RpcException.InvalidParameters("blockHash is no 32-byte hash in hex (0x...)");
+            throw RpcException.InvalidParameters("blockHash must be a 32-byte hash in hex (0x...)");
         (bool isFound, ReceiptsBlockRef place) = await blocks.InspectAsync(call, BlockSelector.Of(hash), BlockLogs.RefOf);
         if (!isFound) throw RpcException.Server("unknown block");
         using IDisposable reading = await logs.EnterAsync(call) ?? throw Busy();
@@ -63,7 +63,7 @@ internal sealed class LogSearch(
     public static RpcException NoReceipts(ulong number, string problem) =>
         new(RpcError.TryAgain($"the receipts of block {number} are not available: {problem}"));
 
-    public static RpcException Busy() => new(RpcError.Busy("receipts are read"));
+    public static RpcException Busy() => new(RpcError.Busy("concurrent receipt reads"));
 
     private async Task<(ulong From, ulong To)> ReadRangeAsync(RpcCall call, JsonElement query)
     {

@@ -25,7 +25,7 @@ internal sealed class LogTail(GatewayChain chain, LogFilter filter, BlockLogs lo
     public static readonly TimeSpan ReceiptGracePeriod = TimeSpan.FromMinutes(1);
 
     /// <summary>The error message after the grace period.</summary>
-    public const string UnavailableMessage = "no execution client gives the logs of new blocks";
+    public const string UnavailableMessage = "no execution client or RPC endpoint serves the receipts of new blocks";
 
     /// <summary>Target size of a chunk in bytes.</summary>
     private const long ChunkBytes = 1 << 20;

@@ -32,7 +32,7 @@ internal sealed class AdminMethods(
         if (slot is null)
         {
             metrics.Refused(nameof(RpcLimits.PostsMax));
-            throw new RpcException(RpcError.Busy("payloads are read in"));
+            throw new RpcException(RpcError.Busy("concurrently posted payloads"));
         }
 
         ChainSpec chain = call.Chain.Spec;
@@ -85,7 +85,7 @@ internal sealed class AdminMethods(
                     return;
                 case BlockPostOutcome.Contradicted:
                     throw RpcException.Server(
-                        $"block {id.Number} {id.Hash} is refused: "
+                        $"block {id.Number} {id.Hash} was rejected: "
                         + $"block {result.Other!.Value.Number} of this chain is {result.Other.Value.Hash}");
                 case BlockPostOutcome.NotServed:
                     throw RpcException.Server($"chain {call.Chain.ChainId} has no store here");
@@ -94,8 +94,8 @@ internal sealed class AdminMethods(
             if (time.GetElapsedTime(start) >= settings.RpcLimits.PostTimeout)
             {
                 throw RpcException.Server(last == BlockPostOutcome.Queued
-                    ? "the block was taken but is not durable yet: the store is slow; post it again to learn more"
-                    : "there is no room for the block: the quarantine of its height, the memory or the store's queue is full");
+                    ? "the block was accepted but is not durable yet because the store is slow; post it again to check"
+                    : "the block cannot be queued: the quarantine at its height, the memory budget or the write queue is full");
             }
 
             await Task.Delay(delay, time, call.Caller.Aborted);

@@ -43,7 +43,7 @@ internal sealed class EthMethods(
                 return true;
             case "eth_getTransactionByBlockNumberAndIndex" or "eth_getTransactionByBlockHashAndIndex":
                 if (!call.TryGetQuantity(1, out ulong index))
-                    throw RpcException.InvalidParameters("parameter 1 is no place in a block in hex (0x...)");
+                    throw RpcException.InvalidParameters("parameter 1 must be a transaction index in hex (0x...)");
                 await WriteOneAsync(call, await NameAsync(call), index);
                 return true;
             case "eth_getTransactionByHash":
@@ -91,7 +91,7 @@ internal sealed class EthMethods(
     private async Task WriteBlockAsync(RpcCall call)
     {
         if (call[1].ValueKind is not (JsonValueKind.True or JsonValueKind.False or JsonValueKind.Undefined))
-            throw RpcException.InvalidParameters("parameter 1 is neither true (full transactions) nor false (hashes)");
+            throw RpcException.InvalidParameters("parameter 1 must be true (full transactions) or false (hashes)");
         BlockSelector? block = await NameAsync(call);
         if (call[1].ValueKind == JsonValueKind.True) await deposits.WriteAsync(call, block, null, WriteFull);
         else await blocks.WriteAsync(call, block, static (result, payload) => BlockJson.WriteWithHashes(result, payload));

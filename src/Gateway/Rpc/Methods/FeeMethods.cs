@@ -47,10 +47,10 @@ internal sealed class FeeMethods(BlockResolver blocks, LatestBlocks latest, Bloc
     {
         if (!(call.TryGetQuantity(0, out ulong count)
             || (call[0].ValueKind == JsonValueKind.Number && call[0].TryGetUInt64(out count))) || count == 0)
-            throw RpcException.InvalidParameters("parameter 0 is no number of blocks in hex (0x...), 1 or more");
+            throw RpcException.InvalidParameters("parameter 0 must be a block count in hex (0x...), 1 or more");
         if (ReadPercentiles(call[2]) is not { } percentiles)
             throw RpcException.InvalidParameters(
-                $"parameter 2 is no list of up to {PercentilesMax} percentiles from 0 to 100, ascending");
+                $"parameter 2 must be a list of up to {PercentilesMax} percentiles from 0 to 100, ascending");
         (ulong? named, _) = await blocks.ResolveAsync(call, call[1], "parameter 1");
         BlockId? head = await latest.FindAsync(call.Chain.ChainId);
 

@@ -19,7 +19,7 @@ internal sealed class FilterMethods(FilterRegistry filters, BlockLogs logs, LogS
                 call.Result.WriteStringValue(await filters.AddAsync(call, tail));
                 break;
             case "eth_newPendingTransactionFilter":
-                throw RpcException.NotOffered("there are no pending transactions here: this service executes nothing");
+                throw RpcException.NotOffered("pending transactions are not supported: OpSync has no transaction pool");
             case "eth_uninstallFilter":
                 call.Result.WriteBooleanValue(filters.Remove(call.Chain.ChainId, IdOf(call)));
                 break;
@@ -34,7 +34,7 @@ internal sealed class FilterMethods(FilterRegistry filters, BlockLogs logs, LogS
     }
 
     private static string IdOf(RpcCall call) => call[0].ValueKind == JsonValueKind.String
-        ? call[0].GetString()! : throw RpcException.InvalidParameters("parameter 0 is no id of a filter");
+        ? call[0].GetString()! : throw RpcException.InvalidParameters("parameter 0 must be a filter ID");
 
     private Filter Find(RpcCall call) => filters.Find(call.Chain.ChainId, IdOf(call)) ?? throw FilterRegistry.NotFound();
 }

@@ -52,7 +52,7 @@ internal static class NodeInfoMethods
     private static void WriteHash(RpcCall call)
     {
         if (call[0].ValueKind != JsonValueKind.String || !Hex.TryDecode(call[0].GetString(), out byte[]? data))
-            throw RpcException.InvalidParameters("parameter 0 is no data in hex (0x...)");
+            throw RpcException.InvalidParameters("parameter 0 must be data in hex (0x...)");
         call.Result.WriteDataValue(Keccak256.Hash(data).Bytes);
     }
 }

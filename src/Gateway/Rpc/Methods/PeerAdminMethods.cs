@@ -40,18 +40,19 @@ internal sealed class PeerAdminMethods(IGrainFactory grains, GatewaySettings set
     private static string Text(RpcCall call) => call[0] is { ValueKind: JsonValueKind.String } value ? value.GetString()! : "";
 
     private static IPNetwork AddressOf(RpcCall call) => NetworkJson.TryReadAddress(call[0], out IPNetwork address)
-        ? address : throw RpcException.InvalidParameters("parameter 0 is no IP address: \"192.0.2.7\" or \"2001:db8::7\"");
+        ? address
+        : throw RpcException.InvalidParameters("parameter 0 must be an IP address, such as \"192.0.2.7\" or \"2001:db8::7\"");
 
     private static IPNetwork SubnetOf(RpcCall call) => NetworkJson.TryReadSubnet(call[0], out IPNetwork subnet)
         ? subnet : throw RpcException.InvalidParameters(
-            "parameter 0 is no subnet: {\"IP\": \"192.0.2.0\", \"Mask\": \"////AA==\"}, "
-            + "the mask in base64, 4 or 16 bytes, ones before zeros");
+            "parameter 0 must be a subnet, such as {\"IP\": \"192.0.2.0\", \"Mask\": \"////AA==\"}, "
+            + "with a contiguous mask of 4 or 16 bytes in base64");
 
     private async Task BlockAsync(IPNetwork network)
     {
         if (await grains.GetCluster().BlockNetwork(NetworkText.Write(network), null) != BlockVerdict.Done)
-            throw RpcException.Server("as many addresses and subnets are blocked as there is room for; "
-                + "unblock some, or block a subnet in the place of its addresses");
+            throw RpcException.Server("the blocklist is full; "
+                + "unblock some entries, or block a subnet instead of its addresses");
     }
 
     /// <summary>Unblocks a network. As in op-node, it is not an error if the network was not blocked.</summary>
@@ -59,7 +60,7 @@ internal sealed class PeerAdminMethods(IGrainFactory grains, GatewaySettings set
 
     private async Task ChangeAsync(RpcCall call, string id)
     {
-        if (!PeerAddress.IsPeerId(id)) throw RpcException.InvalidParameters("parameter 0 is no base58 peer id");
+        if (!PeerAddress.IsPeerId(id)) throw RpcException.InvalidParameters("parameter 0 must be a base58 peer ID");
         IPeerGrain peer = grains.GetPeer(id);
         if (call.Method == "opp2p_blockPeer")
         {
@@ -68,7 +69,7 @@ internal sealed class PeerAdminMethods(IGrainFactory grains, GatewaySettings set
         }
 
         if (!await PeerEndpoints.IsKnownAsync(id, [call.Chain.ChainId], grains))
-            throw RpcException.Server("this chain knows no such peer, and it is not kept out");
+            throw RpcException.Server("unknown peer: it is neither a peer of this chain nor blocked");
         switch (call.Method)
         {
             case "opp2p_unblockPeer":
@@ -81,7 +82,7 @@ internal sealed class PeerAdminMethods(IGrainFactory grains, GatewaySettings set
                 await peer.Protect(false);
                 break;
             default:
-                if (!await peer.Forget()) throw RpcException.Server("the configuration names this peer; take it out there");
+                if (!await peer.Forget()) throw RpcException.Server("this peer is in the configuration; remove it there");
                 foreach (GatewayChain chain in settings.Chains) await grains.GetChain(chain.ChainId).ForgetPeer(id);
                 break;
         }
@@ -91,7 +92,7 @@ internal sealed class PeerAdminMethods(IGrainFactory grains, GatewaySettings set
     {
         if (PeerAddress.PeerIdOf(address) is not { } id)
             throw RpcException.InvalidParameters(
-                "parameter 0 is no TCP multiaddr that ends in a peer id: /ip4/10.0.0.7/tcp/9222/p2p/16Uiu2HA...");
+                "parameter 0 must be a TCP multiaddr that ends in a peer ID: /ip4/10.0.0.7/tcp/9222/p2p/16Uiu2HA...");
         PeerReport report = await grains.GetChain(call.Chain.ChainId)
             .AddPeer(id, [PeerAddress.Clean(address)], configured: false);
         long start = time.GetTimestamp();
@@ -99,7 +100,7 @@ internal sealed class PeerAdminMethods(IGrainFactory grains, GatewaySettings set
         {
             if (time.GetElapsedTime(start) >= settings.RpcLimits.ConnectTimeout)
                 throw RpcException.Server(
-                    $"the peer is known from now on and dialled again and again, but is not connected yet: {report.Problem}");
+                    $"the peer was added but is not connected yet; OpSync keeps dialing it: {report.Problem}");
             await Task.Delay(delay, time, call.Caller.Aborted);
             report = await grains.GetPeer(id).GetReport();
         }

@@ -28,7 +28,7 @@ internal sealed class PeerMethods(
             case "opp2p_self":
                 // With several silos, always return the same one while it is running.
                 if (await _silos.GetAsync(call.Chain.ChainId) is not [{ } first, ..])
-                    throw RpcException.Server("no silo of this service has told of itself yet; try again in a second");
+                    throw RpcException.Server("no silo has registered yet; try again in a second");
                 PeerInfo.Of(first, call.Chain.ChainId).WriteTo(call.Result);
                 return true;
             case "net_peerCount":
@@ -36,7 +36,7 @@ internal sealed class PeerMethods(
                 return true;
             case "opp2p_peers":
                 if (call[0].ValueKind is not (JsonValueKind.True or JsonValueKind.False))
-                    throw RpcException.InvalidParameters("parameter 0 is neither true (connected only) nor false");
+                    throw RpcException.InvalidParameters("parameter 0 must be true (connected only) or false");
                 WritePeers(
                     call, await _peers.GetAsync(call.Chain.ChainId),
                     await _blockedEntries.GetAsync(call.Chain.ChainId), call[0].GetBoolean());

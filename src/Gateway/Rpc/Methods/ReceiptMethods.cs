@@ -24,7 +24,7 @@ internal sealed class ReceiptMethods(BlockResolver blocks, RecentTransactions tr
         return hash is { } named ? BlockSelector.Of(named) : await blocks.SelectAsync(call, height);
     }
 
-    /// <summary>Writes all receipts of a block that is named, or null where there is none.</summary>
+    /// <summary>Writes all receipts of a block, or null if the block does not exist.</summary>
     private async Task WriteOfBlockAsync(RpcCall call)
     {
         (bool isFound, ReceiptsBlockRef blockRef) =

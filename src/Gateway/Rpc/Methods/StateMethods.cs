@@ -7,7 +7,7 @@ using OpSync.Contracts.StateSync;
 
 namespace OpSync.Gateway.Rpc.Methods;
 
-/// <summary>The methods of the namespace eth that read an account, at blocks whose state is stored or proven by an
+/// <summary>The eth methods that read an account, at blocks whose state is stored or proven by an
 /// RPC endpoint (execution-apis, EIP-1186).</summary>
 internal sealed class StateMethods(IGrainFactory grains, BlockResolver blocks, StateResolver states)
 {
@@ -20,7 +20,7 @@ internal sealed class StateMethods(IGrainFactory grains, BlockResolver blocks, S
             "eth_getTransactionCount" => HandleAsync(call, [], 1, WriteNonce),
             "eth_getStorageAt" => TryReadSlot(call[1], out byte[] slot)
                 ? HandleAsync(call, [slot], 2, WriteValue)
-                : throw RpcException.InvalidParameters("parameter 1 is no storage key of up to 32 bytes in hex (0x...)"),
+                : throw RpcException.InvalidParameters("parameter 1 must be a storage key of up to 32 bytes in hex (0x...)"),
             "eth_getProof" => HandleAsync(call, ReadSlots(call[1]), 2, static (result, proof) => proof.WriteTo(result)),
             "eth_getCode" => HandleCodeAsync(call),
             _ => null,
@@ -31,7 +31,7 @@ internal sealed class StateMethods(IGrainFactory grains, BlockResolver blocks, S
     }
 
     private static RpcException Missing() => Unproven(
-        "its stored state is damaged ('opsync state verify' tells), and no RPC endpoint of the chain can be asked");
+        "the stored state is damaged (run 'opsync state verify'), and no RPC endpoint of the chain is available");
 
     private static RpcException Unproven(string why) =>
         RpcException.Server($"this account cannot be proven at this block: {why}");
@@ -60,8 +60,8 @@ internal sealed class StateMethods(IGrainFactory grains, BlockResolver blocks, S
         RpcCall call, byte[][] slots, int block, bool withCode = false)
     {
         if (call[0].ValueKind != JsonValueKind.String || !Address.TryParse(call[0].GetString(), out Address address))
-            throw RpcException.InvalidParameters("parameter 0 is no address of 20 bytes in hex (0x...)");
-        using IDisposable lease = await blocks.EnterAsync(call, "blocks and states are read");
+            throw RpcException.InvalidParameters("parameter 0 must be an address of 20 bytes in hex (0x...)");
+        using IDisposable lease = await blocks.EnterAsync(call, "concurrent block and state reads");
         StoredState state = await states.FindAsync(call, block);
         ProofQuery query = new(state.Root, address.Bytes.ToArray(), slots, state.Block.Hash, withCode);
         if (await grains.GetStateReader(call.Chain.ChainId).Prove(query) is not { } found) throw Missing();
@@ -74,15 +74,16 @@ internal sealed class StateMethods(IGrainFactory grains, BlockResolver blocks, S
 
     private static byte[][] ReadSlots(JsonElement keys)
     {
-        if (keys.ValueKind != JsonValueKind.Array) throw RpcException.InvalidParameters("parameter 1 is no list of storage keys");
+        if (keys.ValueKind != JsonValueKind.Array)
+            throw RpcException.InvalidParameters("parameter 1 must be a list of storage keys");
         if (keys.GetArrayLength() > ProofQuery.SlotsMax)
             throw RpcException.InvalidParameters(
-                $"parameter 1 has more than {ProofQuery.SlotsMax} storage keys: ask for them in parts");
+                $"parameter 1 has more than {ProofQuery.SlotsMax} storage keys: split them across several calls");
         byte[][] slots = new byte[keys.GetArrayLength()][];
         for (int i = 0; i < slots.Length; i++)
         {
             if (!TryReadSlot(keys[i], out slots[i]))
-                throw RpcException.InvalidParameters($"storage key {i} has not up to 32 bytes in hex (0x...)");
+                throw RpcException.InvalidParameters($"storage key {i} must be at most 32 bytes in hex (0x...)");
         }
 
         return slots;

@@ -16,11 +16,11 @@ internal sealed class SubscriptionMethods(BlockLogs logs)
     {
         if (call.Method is not (Subscribe or Unsubscribe)) return false;
         if (call.Caller.Subscriptions is not { } subscriptions)
-            throw RpcException.NotOffered("notifications not supported: subscribe over a WebSocket, which this path takes too");
+            throw RpcException.NotOffered("notifications not supported: connect to this path with a WebSocket to subscribe");
         string? name = call[0] is { ValueKind: JsonValueKind.String } text ? text.GetString() : null;
         if (name is null)
             throw RpcException.InvalidParameters(
-                $"parameter 0 is {(call.Method == Subscribe ? $"the kind, {NewHeads} or {Logs}" : "the id of a subscription")}");
+                $"parameter 0 must be {(call.Method == Subscribe ? $"{NewHeads} or {Logs}" : "a subscription ID")}");
         if (call.Method == Unsubscribe)
         {
             if (!await subscriptions.RemoveAsync(name)) throw RpcException.Server("subscription not found");
@@ -33,12 +33,12 @@ internal sealed class SubscriptionMethods(BlockLogs logs)
             string kind = name.Length <= KindLengthMax ? name : name[..KindLengthMax];
             throw RpcException.NotOffered(
                 $"no \"{kind}\" subscription in eth namespace: "
-                    + $"this service executes nothing and tells {NewHeads} and {Logs} only");
+                    + $"OpSync supports only {NewHeads} and {Logs}");
         }
 
         LogTail? tail = name == Logs ? new LogTail(call.Chain, LogFilter.Read(call[1]), logs) : null;
         if (await subscriptions.AddAsync(call.Chain, tail) is not { } id)
-            throw new RpcException(RpcError.Busy("subscriptions on one connection are open"));
+            throw new RpcException(RpcError.Busy("subscriptions on this connection"));
         call.Caller.Subscribed.Add(id);
         call.Result.WriteStringValue(id);
         return true;

@@ -33,7 +33,7 @@ internal sealed class SocketServer(
         {
             await RpcEndpoint.RefuseAsync(
                 context, StatusCodes.Status403Forbidden,
-                "pages of this origin may not call: the setting http.corsOrigins has those that may");
+                "this origin is not allowed: add it to the setting http.corsOrigins");
             return;
         }
 
@@ -65,7 +65,7 @@ internal sealed class SocketServer(
         int bytesMax = await permissions.IsAdminAsync() ? settings.RpcLimits.PostBodyBytesMax : settings.RpcLimits.BodyBytesMax;
         await using CancellationTokenRegistration aborted = context.RequestAborted.Register(writer.Abort);
         await using CancellationTokenRegistration stopping = lifetime.ApplicationStopping.Register(
-            () => _ = writer.CloseAsync(WebSocketCloseStatus.EndpointUnavailable, "the service stops"));
+            () => _ = writer.CloseAsync(WebSocketCloseStatus.EndpointUnavailable, "OpSync is shutting down"));
         await using Subscriptions subscriptions = new(feeds, writer, settings.RpcLimits.SubscriptionsMax, time, auditLog);
         List<Task> inFlight = [];
         try
@@ -174,7 +174,7 @@ internal sealed class SocketServer(
                         isLong ? WebSocketCloseStatus.MessageTooBig : WebSocketCloseStatus.PolicyViolation,
                         isLong
                             ? $"the message is larger than {bytesMax} bytes"
-                            : "more messages come in than this service holds at a time");
+                            : "too many messages are being received");
 
                     // Drain the input: disconnecting with unread data could discard the close reason.
                     while (received.MessageType != WebSocketMessageType.Close)

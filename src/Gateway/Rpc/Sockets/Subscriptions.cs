@@ -7,12 +7,12 @@ using OpSync.Gateway.Rpc.Logs;
 
 namespace OpSync.Gateway.Rpc.Sockets;
 
-/// <summary>What one WebSocket subscribes to. Thread-safe.</summary>
-/// <param name="countMax">Subscriptions at a time.</param>
+/// <summary>The subscriptions of one WebSocket. Thread-safe.</summary>
+/// <param name="countMax">Maximum number of subscriptions.</param>
 internal sealed class Subscriptions(
     HeadFeeds feeds, SocketWriter writer, int countMax, TimeProvider time, ILogger log) : IAsyncDisposable
 {
-    private const string Missed = "nobody knows any more what was missed: subscribe again";
+    private const string Missed = "missed logs cannot be recovered: subscribe again";
 
     private readonly Lock _lock = new();
     private readonly Dictionary<string, Subscription> _open = [];
