@@ -24,7 +24,7 @@ public static class Program
     internal static RootCommand CreateRoot()
     {
         RootCommand root = new(
-            "OpSync keeps all your OP Stack nodes at the tip: it fetches each block once, proves it, and hands it to each node.")
+            "OpSync keeps a fleet of OP Stack nodes at the chain tip. It fetches and verifies each block once for all nodes.")
         {
             RoleCommand.Create(Role.Up),
             RoleCommand.Create(Role.Silo),
@@ -87,7 +87,7 @@ public static class Program
         catch (OperationCanceledException)
         {
             // Interrupted by a signal before the command had a result.
-            return await EndAsync("incomplete", "Interrupted before it began; the same command goes on.", ExitCode.Incomplete);
+            return await EndAsync("incomplete", "Interrupted. Run the same command again to resume.", ExitCode.Incomplete);
         }
         catch (Exception e)
         {

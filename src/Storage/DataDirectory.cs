@@ -80,7 +80,7 @@ public sealed class DataDirectory : IAsyncDisposable
             {
                 if (!HasTrie && IsReadOnly)
                 {
-                    throw new DataDirectoryException(DataDirectoryReason.NotFound, $"{Path} holds no state of its chain.");
+                    throw new DataDirectoryException(DataDirectoryReason.NotFound, $"{Path} contains no world state.");
                 }
                 if (HasTrie) InspectTrie(TriePath, Chain);
                 else TrieSchema.Definition.Create(TriePath, Chain);
@@ -131,8 +131,8 @@ public sealed class DataDirectory : IAsyncDisposable
                 return new DataDirectory(path, options, blockStore, new SqliteStateStore(connection, options), held)
                 {
                     Notice = areReceiptsDamaged
-                        ? $"The receipts in {receipts} were damaged, and are fetched anew. That file is now "
-                            + $"{receipts}{DamagedSuffix}: look at the disk, then delete it." : null,
+                        ? $"The receipts in {receipts} were damaged, and will be fetched again. The file was renamed to "
+                            + $"{receipts}{DamagedSuffix}: check the disk, then delete it." : null,
                 };
             }
             catch
@@ -195,7 +195,7 @@ public sealed class DataDirectory : IAsyncDisposable
         if (StagingMarkers.IsPartlyRestored(path))
         {
             throw new DataDirectoryException(DataDirectoryReason.Damaged,
-                $"{path} has only a part of a backup: its restore was stopped. Run that 'opsync restore' again.");
+                $"{path} contains an incomplete backup: the restore was interrupted. Run the same 'opsync restore' again.");
         }
 
         return (path, options ?? new StorageOptions());
@@ -215,7 +215,7 @@ public sealed class DataDirectory : IAsyncDisposable
         ChainIdentity bound = SchemaDefinition.ReadIdentity(database);
         if (expected is null || bound == expected) return bound;
         throw new DataDirectoryException(DataDirectoryReason.OtherChain,
-            $"{file} belongs to {bound}, not to {expected}. Name the other network, or choose another data directory.");
+            $"{file} belongs to {bound}, not to {expected}. Specify the matching network, or choose another data directory.");
     }
 
     /// <summary>
@@ -252,7 +252,7 @@ public sealed class DataDirectory : IAsyncDisposable
     }
 
     private static DataDirectoryException NotFound(string path) => new(
-        DataDirectoryReason.NotFound, $"{path} holds no OpSync data. Check the path; 'opsync sync' creates a data directory.");
+        DataDirectoryReason.NotFound, $"{path} contains no OpSync data. Check the path; 'opsync sync' creates a data directory.");
 
     /// <summary>Durably creates a directory and any missing parents.</summary>
     internal static void CreateDirectory(string path)

@@ -34,7 +34,7 @@ internal sealed class DirectoryLock : IDisposable
             throw new DataDirectoryException(DataDirectoryReason.InUse,
                 $"Data directory {directory} is in use by another writer{Holder(directory)}. "
                 + $"Stop it, or choose another directory; "
-                + "read-only commands work beside it.", e);
+                + "read-only commands can run at the same time.", e);
         }
     }
 

@@ -139,7 +139,7 @@ public sealed class DirectorySnapshot : IDisposable
                 File.Delete(copy);
 
                 if (attempt == AttemptsMax) throw new PayloadGoneException(
-                    $"{directory}: payload files that its index names are missing.");
+                    $"{directory}: payload files referenced by the index are missing.");
             }
             finally
             {
@@ -176,7 +176,7 @@ public sealed class DirectorySnapshot : IDisposable
             // SQLite's error reports the source database, but it is the scratch disk that is full.
             throw new IOException(
                 $"No space is left in {_scratch} for the copy of {file}, which has {new FileInfo(file).Length / 1_000_000} MB. "
-                + "Free some there, or choose another disk.", e);
+                + "Free space there, or choose another disk.", e);
         }
 
         return copy;

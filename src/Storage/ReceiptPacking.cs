@@ -16,7 +16,7 @@ internal static class ReceiptPacking
     {
         byte[] packed = new byte[BrotliEncoder.GetMaxCompressedLength(list.Length)];
         return BrotliEncoder.TryCompress(list, packed, out int length, Quality, Window)
-            ? packed[..length] : throw new InvalidOperationException($"{list.Length} bytes of receipts cannot be packed.");
+            ? packed[..length] : throw new InvalidOperationException($"Failed to compress {list.Length} bytes of receipts.");
     }
 
     /// <param name="size">Uncompressed size of the list.</param>

@@ -47,7 +47,8 @@ public sealed class SnapshotFile : IDisposable
         {
             int wanted = (int)Math.Min(buffer.Length, length - Position);
             int read = RandomAccess.Read(handle, buffer[..wanted], Position);
-            if (read == 0 && wanted > 0) throw new EndOfStreamException("A file was cut while it was copied. Start again.");
+            if (read == 0 && wanted > 0)
+                throw new EndOfStreamException("A file was truncated while being copied. Run the command again.");
             Position += read;
             return read;
         }

@@ -38,7 +38,7 @@ internal static class StoreRules
         {
             StoredBlock block = item.Block;
             ArgumentOutOfRangeException.ThrowIfGreaterThan(block.Number, NumberMax);
-            if (item.Rank == TrustRank.None) throw new ArgumentException($"Nothing vouches for block {block.Id}.", nameof(items));
+            if (item.Rank == TrustRank.None) throw new ArgumentException($"Block {block.Id} has no trust rank.", nameof(items));
             if (block.Wire.Length == 0) throw new ArgumentException($"Block {block.Id} has no bytes.", nameof(items));
             if (block.Signature is { Length: not SignatureLength })
             {

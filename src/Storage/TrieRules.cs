@@ -48,11 +48,11 @@ internal static class TrieRules
         ArgumentOutOfRangeException.ThrowIfGreaterThan(root.Block.Number, StoreRules.NumberMax, nameof(root));
 
     public static InvalidOperationException NothingWanted() =>
-        new("Nothing is appended to a state store before its root is wanted: pruning could delete what it builds on.");
+        new("Cannot append to a state store that has no wanted root: pruning could delete the nodes that it references.");
 
     public static InvalidOperationException NotStored(StateRoot root) =>
-        new($"State root {root.Root} of block {root.Block} cannot be kept: its node is not stored.");
+        new($"State root {root.Root} of block {root.Block} cannot be retained: its node is not stored.");
 
     public static InvalidOperationException TooManyRoots() =>
-        new($"The state store has {RootsMax} roots, which is all it takes. Forget some: 'opsync state prune'.");
+        new($"The state store has reached its limit of {RootsMax} roots. Delete some with 'opsync state prune'.");
 }

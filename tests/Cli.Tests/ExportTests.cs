@@ -40,7 +40,7 @@ public sealed class ExportTests : IDisposable
                     [.. other.Select(static i => i.Block.Id)], TrustRank.Signed, Token));
             }
         });
-        Assert.Contains("has left block", left.Message, StringComparison.Ordinal);
+        Assert.Contains("was reorged out", left.Message, StringComparison.Ordinal);
     }
 
     private static IEnumerable<AppendItem> Branch(byte branch, ulong first, ulong last)

@@ -17,6 +17,8 @@ public sealed class HelpTests
             Program.CreateRoot().Subcommands.Where(static c => !c.Hidden),
             c => Assert.Contains($"\n  {c.Name} ", help, StringComparison.Ordinal));
         Assert.DoesNotContain("Commands:", help, StringComparison.Ordinal);
+        string[] order = ["init", "nodes", "sync", "state", "export", "silo"];
+        Assert.Equal(order, order.OrderBy(name => help.IndexOf($"\n  {name} ", StringComparison.Ordinal)));
     }
 
     [Theory]

@@ -8,21 +8,21 @@ namespace OpSync.Cli.Tests;
 public sealed class ParseErrorMessagesTests
 {
     [Theory]
-    [InlineData("snyc", "'snyc' is no command of 'opsync'. Did you mean 'sync'?", "See 'opsync --help'.")]
+    [InlineData("snyc", "Unknown command 'snyc' for 'opsync'. Did you mean 'sync'?", "See 'opsync --help'.")]
     [InlineData(
-        "blocks iland", "'iland' is no command of 'opsync blocks'. Did you mean 'islands'?", "See 'opsync blocks --help'.")]
+        "blocks iland", "Unknown command 'iland' for 'opsync blocks'. Did you mean 'islands'?", "See 'opsync blocks --help'.")]
     [InlineData(
-        "blocks count --data-dri x", "'--data-dri' is no option of 'opsync blocks count'. Did you mean '--data-dir'?",
+        "blocks count --data-dri x", "Unknown option '--data-dri' for 'opsync blocks count'. Did you mean '--data-dir'?",
         "See 'opsync blocks count --help'.")]
     [InlineData(
-        "sync --frist 1 --last 2", "'--frist' is no option of 'opsync sync'. Did you mean '--first'?",
+        "sync --frist 1 --last 2", "Unknown option '--frist' for 'opsync sync'. Did you mean '--first'?",
         "See 'opsync sync --help'.")]
     [InlineData("sync --last 2", "Option '--first' is required.", "See 'opsync sync --help'.")]
     [InlineData(
         "sync --first 1 --last one", "'one' is no height: give a whole number such as 109279679 or 109,279,679.",
         "See 'opsync sync --help'.")]
     [InlineData("version please", "Unrecognized command or argument 'please'.", "See 'opsync version --help'.")]
-    [InlineData("quite-another-thing", "'quite-another-thing' is no command of 'opsync'.", "See 'opsync --help'.")]
+    [InlineData("quite-another-thing", "Unknown command 'quite-another-thing' for 'opsync'.", "See 'opsync --help'.")]
     public void Mistake_is_named_with_what_may_have_been_meant(string typed, params string[] expected) =>
         Assert.Equal(expected, ParseErrorMessages.Format(Program.CreateRoot().Parse(typed.Split(' '))));
 

@@ -68,7 +68,7 @@ public sealed partial class PrintedAnswersTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData("begins 2 ids", 2, "ranges", "show", "7735701-0192")]
+    [InlineData("matches 2 ids", 2, "ranges", "show", "7735701-0192")]
     [InlineData("Chain 'a;b' is not here; 'opsync status' lists the chains.", 2, "ranges", "--chain", "nowhere")]
     [InlineData("Chain 'a;b' is none; 'opsync status' lists the chains.", 2, "peers", "--chain", "nowhere")]
     [InlineData("192.0.2.7 is not blocked; 'opsync peers blocked' shows the blocklist.", 1, "peers", "unblock", "192.0.2.7")]

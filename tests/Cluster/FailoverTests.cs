@@ -34,7 +34,7 @@ public sealed class FailoverTests
         await using PostgresServer old = await second.StartStandbyAsync();
         name.LeadTo(old);
         long readOnly = TimeProvider.System.GetTimestamp();
-        await deployment.SaysAsync("/readyz", "takes no changes");
+        await deployment.SaysAsync("/readyz", "does not accept writes");
         TimeSpan told = TimeProvider.System.GetElapsedTime(readOnly);
         Assert.False(await deployment.IsReadyAsync(0));
 

@@ -23,11 +23,11 @@ internal sealed class ArchiveReader : BlockReader
         if (!reader.TryTake(ArchiveHeader.Size, out ReadOnlySpan<byte> head)
             || ArchiveHeader.Read(head, out reader._header) != OperationStatus.Done)
             throw new IOException(
-                $"{name} is neither an OpSync export file of a version this program knows nor a file of blocks in RLP.");
+                $"{name} has an unsupported format. Expected an OpSync export file of a supported version, or RLP blocks.");
         if (reader._header.ChainId != chain.ChainId || reader._header.GenesisHash != chain.Genesis.Hash)
         {
             throw new IOException(
-                $"{name} holds blocks of chain {reader._header.ChainId} with genesis {reader._header.GenesisHash}, "
+                $"{name} contains blocks of chain {reader._header.ChainId} with genesis {reader._header.GenesisHash}, "
                 + $"not of chain {chain.ChainId}.");
         }
 
@@ -39,11 +39,11 @@ internal sealed class ArchiveReader : BlockReader
     {
         isPlain = false;
         bool isRead = TryTake(ArchiveRecord.Size, out response);
-        if (Next > _header.Last) return response.IsEmpty ? false : throw Broken("bytes follow the last block");
+        if (Next > _header.Last) return response.IsEmpty ? false : throw Broken("unexpected data after the last block");
         if (!isRead) return false;
         if (ArchiveRecord.Read(response, PayloadByNumber.SizeMax, out ArchiveRecord record) != OperationStatus.Done)
             throw Broken("a record is malformed");
-        if (record.Number != Next) throw Broken($"the file has height {record.Number} in its place");
+        if (record.Number != Next) throw Broken($"found height {record.Number} instead");
 
         // Skip the signature, because it cannot be verified here yet.
         return (!record.HasSignature || TryTake(ArchiveRecord.SignatureSize, out _)) && TryTake(record.PayloadSize, out response);

@@ -30,7 +30,7 @@ internal sealed class BlockFile : IDisposable
     public static async Task<BlockFile> OpenAsync(
         string path, ChainSpec chain, string scratch, CancellationToken cancellationToken)
     {
-        (string name, Stream source) = Open(path, "What came on stdin");
+        (string name, Stream source) = Open(path, "The input on stdin");
         if (source.CanSeek) return new BlockFile(name, source, chain);
 
         await using (source)
@@ -58,7 +58,7 @@ internal sealed class BlockFile : IDisposable
     {
         if (path == Stdin) return (stdin, Console.OpenStandardInput());
         if (Directory.Exists(path)) throw new UsageException($"'{path}' is a directory, not a file.");
-        if (!File.Exists(path)) throw new UsageException($"There is no file '{path}'.");
+        if (!File.Exists(path)) throw new UsageException($"File '{path}' not found.");
         return ($"'{path}'", new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.Read, BufferSize));
     }
 

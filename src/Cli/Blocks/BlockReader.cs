@@ -34,9 +34,9 @@ internal abstract class BlockReader(Stream stream, PayloadResponseReader payload
         }
 
         PayloadFault fault = payloads.Read(response, Next, out BlockInfo facts, isPlain);
-        if (fault != PayloadFault.None) throw Broken($"it does not decode: {fault}");
+        if (fault != PayloadFault.None) throw Broken($"failed to decode the block: {fault}");
         if (_parent is { } parent && facts.ParentHash != parent)
-            throw Broken($"it names parent {facts.ParentHash}, below it lies {parent}");
+            throw Broken($"its parent hash is {facts.ParentHash}, but the previous block is {parent}");
         _parent = facts.Hash;
         Next++;
         return new StoredBlock(
@@ -50,7 +50,7 @@ internal abstract class BlockReader(Stream stream, PayloadResponseReader payload
     /// <returns>False if the stream ends before or within the block.</returns>
     protected abstract bool TryReadNext(out ReadOnlySpan<byte> response, out bool isPlain);
 
-    protected IOException Broken(string problem) => new($"Height {Next} of the file: {problem}. Nothing of the file was taken.");
+    protected IOException Broken(string problem) => new($"Height {Next} of the file: {problem}. Nothing was imported.");
 
     /// <summary>Reads the next bytes, which are valid until the next call.</summary>
     /// <returns>False if the stream ends first.</returns>
@@ -79,7 +79,7 @@ internal abstract class BlockReader(Stream stream, PayloadResponseReader payload
         }
         catch (InvalidDataException e)
         {
-            throw new IOException($"The file cannot be unpacked behind height {Next}: {e.Message}", e);
+            throw new IOException($"Failed to decompress the file at height {Next}: {e.Message}", e);
         }
     }
 }

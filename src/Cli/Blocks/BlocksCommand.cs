@@ -17,7 +17,7 @@ internal static class BlocksCommand
     public static Command Create()
     {
         StoreOptions stores = new();
-        Command count = new("count", "Number of stored blocks.");
+        Command count = new("count", "Show the number of stored blocks.");
         count.SetAction(async (parsed, ct) =>
         {
             await using StoredBlocks store = await stores.OpenAsync(parsed, ct);
@@ -28,7 +28,7 @@ internal static class BlocksCommand
             return ExitCode.Done;
         });
 
-        Command runs = new("runs", "Runs of stored blocks, each without a gap.") { Aliases = { "islands" } };
+        Command runs = new("runs", "List the contiguous runs of stored blocks.") { Aliases = { "islands" } };
         async Task<int> ListAsync(ParseResult parsed, CancellationToken ct)
         {
             await using StoredBlocks store = await stores.OpenAsync(parsed, ct);
@@ -38,7 +38,7 @@ internal static class BlocksCommand
                 ChainId = store.Blocks.ChainId,
                 Islands = [.. found.Select(i => new StoreJson.Span(i.Range.First, i.Range.Last, i.LastHash.ToString()))],
             };
-            if (found.Count == 0 && !parsed.GetValue(stores.Json)) Terminal.WriteError("No block is stored.");
+            if (found.Count == 0 && !parsed.GetValue(stores.Json)) Terminal.WriteError("No blocks are stored.");
             else Print(parsed.GetValue(stores.Json), result, string.Join('\n', found.Select(
                 static i => $"{i.Range.First}..{i.Range.Last}  {i.Range.Count} blocks, top {i.LastHash}")));
             return ExitCode.Done;
@@ -47,18 +47,19 @@ internal static class BlocksCommand
         runs.SetAction(ListAsync);
 
         Argument<ulong> number = new("N") { Description = "Height", CustomParser = CommonOptions.ReadHeight };
-        Option<string?> ssz = new("--ssz") { Description = "Write the block's SSZ bytes here", HelpName = "FILE" };
-        Command show = new("show", "One block.") { number, ssz };
+        Option<string?> ssz = new("--ssz") { Description = "Write the block's SSZ bytes to this file", HelpName = "FILE" };
+        Command show = new("show", "Show a stored block.") { number, ssz };
         show.SetAction(async (parsed, ct) =>
         {
             await using StoredBlocks store = await stores.OpenAsync(parsed, ct);
             ChainSpec chain = store.Chain;
             ulong height = parsed.GetValue(number);
             StoredBlock? block = await store.Blocks.GetAsync(height, TrustRank.Caller, ct);
-            if (block is null) throw new IOException($"Height {height} is not stored. 'opsync blocks runs' lists what is.");
+            if (block is null)
+                throw new IOException($"Height {height} is not stored. 'opsync blocks runs' lists the stored blocks.");
             PayloadResponseReader reader = new(chain);
             PayloadFault fault = reader.Read(block.Wire.Span, height, out BlockInfo facts);
-            if (fault != PayloadFault.None) throw new IOException($"Height {height} does not decode: {fault}.");
+            if (fault != PayloadFault.None) throw new IOException($"Failed to decode block {height}: {fault}.");
             if (parsed.GetValue(ssz) is { } file) await File.WriteAllBytesAsync(file, reader.Ssz.ToArray(), ct);
             CanonicalEntry? entry = await store.Blocks.GetCanonicalAsync(height, ct);
             StoredBlockJson result = new()
@@ -92,8 +93,8 @@ internal static class BlocksCommand
             return ExitCode.Done;
         });
 
-        Option<string?> anchor = CommonOptions.Anchor("A block that must be stored under this hash");
-        Command verify = new("verify", "Recompute every hash and check every link.") { anchor };
+        Option<string?> anchor = CommonOptions.Anchor("Block that must be stored with this hash");
+        Command verify = new("verify", "Verify the hash and parent link of every stored block.") { anchor };
         verify.SetAction(async (parsed, ct) =>
         {
             BlockId? trusted = parsed.GetValue(anchor) is { } text ? ValueParser.Block("--anchor", text) : null;
@@ -106,7 +107,7 @@ internal static class BlocksCommand
             return problem is null ? ExitCode.Done : ExitCode.Failed;
         });
 
-        Command command = new("blocks", "Look at stored blocks, and fill the gaps between them.")
+        Command command = new("blocks", "Inspect, backfill and prune stored blocks.")
         {
             runs, count, GapCommands.Missing(stores), GapCommands.Fill(stores), show, verify, PruneCommand.Create(stores),
         };

@@ -33,25 +33,25 @@ internal sealed class ClientBlockReader(Stream stream, ChainSpec chain, PayloadR
         response = default;
         if (!TryTake(1, out ReadOnlySpan<byte> first)) return false;
         int lengthSize = first[0] - LongList;
-        if (lengthSize is < 1 or > LengthSizeMax) throw Broken("no block follows");
+        if (lengthSize is < 1 or > LengthSizeMax) throw Broken("expected an RLP block");
         if (!TryTake(lengthSize, out ReadOnlySpan<byte> length)) return false;
         uint size = 0;
         foreach (byte part in length) size = (size << 8) | part;
-        if (size > PayloadByNumber.SizeMax) throw Broken("it is larger than a block can be");
+        if (size > PayloadByNumber.SizeMax) throw Broken("the block exceeds the maximum size");
         if (!TryTake((int)size, out ReadOnlySpan<byte> items)) return false;
 
         RlpReader rest = new(items);
-        if (!rest.TryReadList(out _)) throw Broken("it has no header");
+        if (!rest.TryReadList(out _)) throw Broken("the block has no header");
         byte[] header = items[..^rest.Rest.Length].ToArray();
-        if (!HeaderInfo.TryRead(header, out HeaderInfo facts)) throw Broken("its header cannot be read");
+        if (!HeaderInfo.TryRead(header, out HeaderInfo facts)) throw Broken("the block header is malformed");
         if (!_hasBegun) Next = facts.Number;
         _hasBegun = true;
-        if (facts.Number != Next) throw Broken($"the file has height {facts.Number} in its place");
+        if (facts.Number != Next) throw Broken($"found height {facts.Number} instead");
         if (Next < chain.Genesis.Number) throw Broken($"the blocks of chain {chain.ChainId} begin at {chain.Genesis.Number}");
         if (facts.HasUnknownForkFields)
-            throw Broken("it is of an upgrade that this OpSync does not know, and needs a newer version of it");
+            throw Broken("the block belongs to an unsupported hardfork; upgrade OpSync");
         if (!new BodyMatcher([header]).TryJoin(0, BlockRlp.BodyOf(rest.Rest), out JoinedBlock block))
-            throw Broken("it is no block of the OP Stack");
+            throw Broken("not an OP Stack block");
         byte[] plain = new byte[PayloadByNumber.ResponseHeaderSize + block.SszSize];
         PayloadResponse.WritePlainHead(block.Version, plain);
         block.WriteSsz(plain.AsSpan(PayloadByNumber.ResponseHeaderSize));

@@ -22,17 +22,17 @@ internal static class ExportCommand
         Option<string> dataDir = CommonOptions.DataDir();
         Option<string?> network = CommonOptions.Network();
         Option<string?> rollup = CommonOptions.Rollup();
-        Option<ulong> first = CommonOptions.Height("--first", "Lowest block, included");
-        Option<ulong> last = CommonOptions.Height("--last", "Highest block, included");
+        Option<ulong> first = CommonOptions.Height("--first", "First block, inclusive");
+        Option<ulong> last = CommonOptions.Height("--last", "Last block, inclusive");
         Option<string> format = new("--format")
         {
-            Description = "opsync, which 'opsync import' reads, or rlp, which geth and op-reth read as well",
+            Description = "File format: opsync (for 'opsync import') or rlp (also for geth and op-reth)",
             HelpName = "FORMAT",
             DefaultValueFactory = static _ => Own,
         };
         format.AcceptOnlyFromAmong(Own, Rlp);
         Argument<string> file = new("FILE") { Description = NewFile.Help };
-        Option<bool> force = new("--force") { Description = "Replace the file without a question" };
+        Option<bool> force = new("--force") { Description = "Overwrite the file without confirmation" };
         Command command = new("export", "Write a range of stored blocks to a file.")
         {
             dataDir, network, rollup, first, last, format, force, file,
@@ -90,6 +90,6 @@ internal static class ExportCommand
         byte[] rlp = size > 0 && isUnpacked ? BlockRlp.Write(header[..size], payload) : [];
         if (ssz.Length > 0) ArrayPool<byte>.Shared.Return(ssz);
         return rlp.Length > 0 ? rlp
-            : throw new IOException($"Block {block.Id} is damaged in the store. 'opsync blocks verify' looks at all of them.");
+            : throw new IOException($"Block {block.Id} is damaged in the store. Run 'opsync blocks verify' to check all blocks.");
     }
 }

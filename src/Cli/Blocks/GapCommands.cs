@@ -46,10 +46,10 @@ internal static class GapCommands
     public static Command Fill(StoreOptions stores)
     {
         Option<ulong?> first = First();
-        Option<string[]> peers = CommonOptions.Peers("Peer to ask besides those that were asked before");
+        Option<string[]> peers = CommonOptions.Peers("Peer to fetch from, in addition to previously used peers");
         Option<double?> peerRate = CommonOptions.PeerRate();
         RemoteOptions remote = new();
-        Command command = new("fill", "Fetch what is missing between stored blocks.") { first, peers, peerRate };
+        Command command = new("fill", "Backfill the gaps between stored blocks.") { first, peers, peerRate };
         remote.AddTo(command);
         command.SetAction(async (parsed, cancellationToken) =>
         {
@@ -75,7 +75,7 @@ internal static class GapCommands
     }
 
     private static Option<ulong?> First() =>
-        CommonOptions.HeightOrNone("--first", "Lowest height wanted; without it the lowest that is stored");
+        CommonOptions.HeightOrNone("--first", "Lowest height to include; default: the lowest stored block");
 
     private static async Task<IReadOnlyList<StoreJson.Span>> FindAsync(
         IBlockStore store, ulong? first, CancellationToken cancellationToken)
@@ -119,7 +119,7 @@ internal static class GapCommands
         IReadOnlyList<StoreJson.Span> left = await FindAsync(store.Blocks, first, CancellationToken.None);
         BlocksCommand.Print(
             json, new StoreJson { ChainId = location.Chain.ChainId, Filled = filled, Missing = left },
-            $"{filled} blocks filled in, {left.Count} gaps left");
+            $"{filled} blocks backfilled, {left.Count} gaps left");
         return exitCode;
     }
 
@@ -131,6 +131,6 @@ internal static class GapCommands
                 string.Join('\n', gaps.Select(static g => $"{g.First}..{g.Last}  {g.Last - g.First + 1} blocks")));
         else
             Terminal.WriteError(
-                "Nothing is missing between the lowest and the highest stored block. --first N looks further down.");
+                "Nothing is missing between the lowest and the highest stored block. Use --first N to include lower heights.");
     }
 }

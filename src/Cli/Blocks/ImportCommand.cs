@@ -20,12 +20,12 @@ internal static class ImportCommand
         Option<string?> network = CommonOptions.Network();
         Option<string?> rollup = CommonOptions.Rollup();
         Option<string?> anchor = CommonOptions.Anchor(
-            "Trusted block of the file; without it the file must link to a stored trusted block");
+            "Trusted block in the file; if omitted, the file must link to a stored trusted block");
         Argument<string> file = new("FILE")
         {
-            Description = "File that 'opsync export' wrote, or geth or op-reth; plain or gzip; - for stdin",
+            Description = "File exported by 'opsync export', geth or op-reth; plain or gzip; - for stdin",
         };
-        Command command = new("import", "Verify a file of blocks from the first to the last byte, then store its blocks.")
+        Command command = new("import", "Verify a whole block file, then store its blocks.")
         {
             dataDir, network, rollup, anchor, file,
         };
@@ -44,9 +44,9 @@ internal static class ImportCommand
             ulong last = trusted?.Number ?? top.Number;
             (long inserted, long conflicts) = await StoreAsync(blocks.Read(), store.Blocks, rank, last, cancellationToken);
             await Console.Out.WriteLineAsync($"{inserted} new blocks stored up to height {last}, trust {rank}");
-            if (reader.IsTruncated) Terminal.WriteError($"The file breaks off: its last whole block is {top.Id}.");
+            if (reader.IsTruncated) Terminal.WriteError($"The file is truncated: its last complete block is {top.Id}.");
             if (conflicts == 0) return reader.IsTruncated && trusted is null ? ExitCode.Incomplete : ExitCode.Done;
-            Terminal.WriteError($"{conflicts} heights stay with another hash of equal or higher trust.");
+            Terminal.WriteError($"{conflicts} heights were skipped: a different block of equal or higher trust is stored.");
             return ExitCode.Failed;
         });
         return command;
@@ -65,7 +65,7 @@ internal static class ImportCommand
             top = block;
         }
 
-        if (top is null) throw new IOException("The file has no whole block.");
+        if (top is null) throw new IOException("The file contains no complete block.");
         if (trusted is not { } anchor || atAnchor == anchor) return top;
         if (atAnchor is { } other)
         {
@@ -75,8 +75,8 @@ internal static class ImportCommand
         }
 
         throw new IOException(reader.IsTruncated
-            ? $"The file breaks off before the anchor's height {anchor.Number}: its last whole block is {top.Id}. "
-                + $"If you trust that one, --anchor {top.Id} takes what is there."
+            ? $"The file is truncated before the anchor's height {anchor.Number}: its last complete block is {top.Id}. "
+                + $"If you trust that block, use --anchor {top.Id} to import up to it."
             : $"The anchor's height {anchor.Number} is not in the file: its last block is {top.Id}.");
     }
 
@@ -98,8 +98,8 @@ internal static class ImportCommand
         }
 
         throw new IOException(
-            $"Neither height {top.Number} nor {top.Number + 1} is stored and names the file's last block {top.Hash}: "
-            + $"give --anchor NUMBER:HASH.");
+            $"Cannot verify the file's last block {top.Id}: neither it nor its child is stored as a trusted block. "
+            + "Specify --anchor NUMBER:HASH.");
     }
 
     private static async Task<(long Inserted, long Conflicts)> StoreAsync(

@@ -20,14 +20,14 @@ internal static class LinkedBlocks
             IReadOnlyList<StoredBlock> page = await store.ReadAsync(
                 new BlockRange(next, range.Last), TrustRank.Signed, PageBlocks, PageBytes, cancellationToken);
             if (page.Count == 0) throw new IOException(next == chain.Genesis.Number
-                ? $"The genesis block is not stored yet. A running service fetches it: "
+                ? $"The genesis block is not stored yet. Fetch it through a running service: "
                     + $"'opsync sync --first {next} --last {next} --anchor {chain.Genesis} --gateway URL'."
-                : $"Height {next} is not stored. 'opsync blocks runs' lists what is.");
+                : $"Height {next} is not stored. 'opsync blocks runs' lists the stored blocks.");
             if (below is not null && page[0].ParentHash != below.Hash)
             {
                 throw new IOException(
-                    $"The chain has left block {below.Id} while it was read. "
-                    + "Start this again, or end it at a block that is safe.");
+                    $"Block {below.Id} was reorged out while the range was being read. "
+                    + "Run the command again, or end the range at a safe block.");
             }
 
             foreach (StoredBlock block in page) yield return block;

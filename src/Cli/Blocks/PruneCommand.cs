@@ -17,23 +17,23 @@ internal static class PruneCommand
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
 
     private const string DiskFullMessage =
-        "Its disk is full, and a prune writes a little before it frees anything. Delete or move another file there first; "
-        + "some megabytes will do.";
+        "The disk is full, and pruning needs some space before it frees any. Delete or move another file on that disk first; "
+        + "a few megabytes are enough.";
 
     /// <summary>Maximum number of polls for the chain's status to reflect the deletion.</summary>
     private const int PollsMax = 20;
 
     public static Command Create(StoreOptions stores)
     {
-        Option<ulong> below = CommonOptions.Height("--below", "Blocks below this height are deleted");
+        Option<ulong> below = CommonOptions.Height("--below", "Delete the blocks below this height");
         Option<bool> force = new("--force")
         {
-            Description = "Delete without a question, and in a running service also what is still needed",
+            Description = "Delete without confirmation, including blocks that a running service still needs",
         };
-        Option<bool> yes = new("--yes", "-y") { Description = "Delete without a question, but nothing that is still needed" };
-        Option<bool> dryRun = new("--dry-run") { Description = "Say what would go, and delete nothing" };
+        Option<bool> yes = new("--yes", "-y") { Description = "Delete without confirmation, unless the blocks are still needed" };
+        Option<bool> dryRun = new("--dry-run") { Description = "Show what would be deleted, without deleting it" };
         RemoteOptions remote = new();
-        Command command = new("prune", "Delete old blocks, here or in a running service.") { below, yes, force, dryRun };
+        Command command = new("prune", "Delete old blocks, locally or in a running service.") { below, yes, force, dryRun };
         remote.AddTo(command);
         command.SetAction(async (parsed, cancellationToken) =>
         {
@@ -93,10 +93,10 @@ internal static class PruneCommand
     {
         ulong all = CountBelow(stored, ulong.MaxValue), deletedCount = CountBelow(stored, below);
         return deletedCount == 0
-            ? $"No block below {below} is stored; all {all} stay."
-            : $"{deletedCount} blocks go, "
+            ? $"No block below {below} is stored; all {all} are retained."
+            : $"{deletedCount} blocks to delete, "
                 + $"from {stored[0].First} to {Math.Min(stored.Last(r => r.First < below).Last, below - 1)}; "
-                + $"{all - deletedCount} stay.";
+                + $"{all - deletedCount} retained.";
     }
 
     /// <summary>
@@ -116,7 +116,8 @@ internal static class PruneCommand
             if (!Prompt.CanAsk)
             {
                 throw new UsageException(
-                    "Nobody can be asked here: give --yes to delete them, or --force to delete also what is still needed.");
+                    "Cannot prompt without a terminal. "
+                    + "Specify --yes to delete the blocks, or --force to include those still needed.");
             }
 
             if (!await Prompt.IsConfirmedAsync("Delete them?", cancellationToken)) throw new IOException("Nothing was deleted.");
@@ -141,7 +142,7 @@ internal static class PruneCommand
         // The service knows the free space only for a local disk.
         string reason = store switch
         {
-            { Problem: null } => "The log of the service says why.",
+            { Problem: null } => "See the service log for the cause.",
             { Free: not null } => DiskFullMessage,
             _ => store.Problem,
         };
@@ -155,7 +156,7 @@ internal static class PruneCommand
     private static int End(bool json, ulong chainId, ulong all, ulong left, string reason)
     {
         Print(json, chainId, (long)(all - Math.Min(all, left)));
-        return left == 0 ? ExitCode.Done : throw new IOException($"{left} of these blocks are still there. {reason}");
+        return left == 0 ? ExitCode.Done : throw new IOException($"Failed to delete {left} of the blocks. {reason}");
     }
 
     private static void Print(bool json, ulong chainId, long pruned) => BlocksCommand.Print(

@@ -23,7 +23,7 @@ internal sealed record RemoteGaps(ulong ChainId, IReadOnlyList<StoreJson.Span> G
         if (detail.IslandCount > detail.Islands.Length)
         {
             Terminal.WriteError(
-                $"Of {detail.IslandCount} runs of blocks the service tells the highest {detail.Islands.Length}: "
+                $"The service reports only the highest {detail.Islands.Length} of {detail.IslandCount} contiguous runs: "
                 + "gaps below them are not shown.");
             first = null;
         }

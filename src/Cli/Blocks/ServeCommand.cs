@@ -25,28 +25,28 @@ internal static class ServeCommand
         Option<string> dataDir = CommonOptions.DataDir();
         Option<string[]> listen = new("--listen")
         {
-            Description = "Address to listen on; port 0 takes a free one",
+            Description = "Address to listen on; port 0 selects a free port",
             HelpName = "MULTIADDR",
             DefaultValueFactory = _ => ["/ip4/0.0.0.0/tcp/9223"]
         };
         Option<string?> key = new("--key")
         {
-            Description = "Identity of this server; without it the data directory's own, made on first use",
+            Description = "P2P identity key; default: the data directory's key, generated on first use",
             HelpName = "FILE"
         };
         Option<double?> rate = new("--serve-rate")
         {
-            Description = "Blocks per second for one peer; all peers together get twenty times that",
+            Description = "Rate limit in blocks per second per peer; the total limit is 20 times this value",
             HelpName = "R"
         };
         Option<string?> genesis = Flag.Of<string?>("--genesis", "FILE",
-            "genesis.json of any Ethereum chain: serves its execution clients from a file, and no data directory");
+            "genesis.json of any Ethereum chain, to serve its execution clients from --blocks instead of a data directory");
         Option<string?> blocks = Flag.Of<string?>(
-            "--blocks", "FILE", "Blocks of that chain in RLP, as 'geth export' writes them");
+            "--blocks", "FILE", "RLP blocks of the --genesis chain, as written by 'geth export'");
         Option<bool> verbose = new("--verbose") { Description = "Log to stderr" };
         Command command = new(
             "serve",
-            "Serve stored blocks to peers and execution clients until SIGTERM; may run beside a writer of the same directory.")
+            "Serve stored blocks to peers and execution clients until SIGTERM; can share a data directory with a writer.")
         {
             network, rollup, dataDir, listen, key, rate, genesis, blocks, verbose,
         };

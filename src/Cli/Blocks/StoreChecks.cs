@@ -39,11 +39,13 @@ internal static class StoreChecks
                 foreach (StoredBlock block in page)
                 {
                     PayloadFault fault = reader.Read(block.Wire.Span, block.Number, out BlockInfo facts);
-                    if (fault != PayloadFault.None) return (verified, $"height {block.Number} does not decode: {fault}");
+                    if (fault != PayloadFault.None) return (verified, $"height {block.Number} failed to decode: {fault}");
                     if (facts.Hash != block.Hash)
                         return (verified, $"height {block.Number} is listed as {block.Hash} but hashes to {facts.Hash}");
                     if (facts.ParentHash != parent)
-                        return (verified, $"height {block.Number} names parent {facts.ParentHash}, below it lies {parent}");
+                        return (
+                            verified,
+                            $"height {block.Number} has parent hash {facts.ParentHash}, but the previous block is {parent}");
                     parent = facts.Hash;
                     verified++;
                 }
@@ -51,7 +53,7 @@ internal static class StoreChecks
                 next += (ulong)page.Count;
             }
 
-            if (parent != run.LastHash) return (verified, $"height {run.Range.Last} should be {run.LastHash}, it is {parent}");
+            if (parent != run.LastHash) return (verified, $"height {run.Range.Last} should be {run.LastHash}, but is {parent}");
         }
 
         return (verified, null);

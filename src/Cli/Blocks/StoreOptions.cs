@@ -45,7 +45,8 @@ internal sealed class StoreOptions
     /// <summary>Resolves the data directory for a command that downloads into it.</summary>
     public ChainLocation FindSite(ParseResult parsed) => parsed.GetValue(_postgres) is null
         ? ChainLocation.Find(parsed.GetValue(_dataDir), parsed.GetValue(_network), parsed.GetValue(_rollup))
-        : throw new UsageException("A database is filled by its service: give --gateway URL in place of --postgres.");
+        : throw new UsageException(
+            "Only the running service can add blocks to a database. Specify --gateway URL instead of --postgres.");
 
     /// <summary>Resolves the specified chain to its name or ID in the remote service.</summary>
     public Task<string> FindChainAsync(

@@ -59,7 +59,7 @@ internal sealed class StoredBlocks : IAsyncDisposable
                 return new StoredBlocks(directory, directory.Blocks, () => chain ?? Recall(found), StateTries.In(directory));
             case (null, { } connection):
                 if (identity is null)
-                    throw new UsageException("A database may hold several chains: give --network NAME or --rollup FILE.");
+                    throw new UsageException("A database can contain several chains. Specify --network NAME or --rollup FILE.");
                 PostgresOptions options = ValueParser.Database(connection) with { MigrateAtStart = false };
                 PostgresDatabase database = await PostgresDatabase.OpenAsync(options, null, cancellationToken);
                 try
@@ -75,7 +75,7 @@ internal sealed class StoredBlocks : IAsyncDisposable
 
             default:
                 throw new UsageException(
-                    $"Say where the blocks are: --data-dir DIR, or --postgres TEXT or {CommonOptions.PostgresVariable}.");
+                    $"No block store specified. Use --data-dir DIR, --postgres TEXT or {CommonOptions.PostgresVariable}.");
         }
     }
 

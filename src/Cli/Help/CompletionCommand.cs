@@ -7,7 +7,7 @@ namespace OpSync.Cli.Help;
 internal static class CompletionCommand
 {
     private const string Bash = """
-        # opsync in bash. Once:  source <(opsync completion bash)   For good: add that line to ~/.bashrc
+        # opsync in bash. This session:  source <(opsync completion bash)   Permanently: add that line to ~/.bashrc
         _opsync() {
           local IFS=$'\n'
           COMPREPLY=($("$1" "[suggest:$COMP_POINT]" "$COMP_LINE" 2>/dev/null))
@@ -17,7 +17,7 @@ internal static class CompletionCommand
 
     private const string Zsh = """
         #compdef opsync
-        # opsync in zsh. Once:  source <(opsync completion zsh)   For good: add that line to ~/.zshrc, below compinit
+        # opsync in zsh. This session:  source <(opsync completion zsh)   Permanently: add that line to ~/.zshrc, below compinit
         _opsync() {
           local line="${(j: :)words[1,CURRENT]}"
           local -a found
@@ -28,7 +28,8 @@ internal static class CompletionCommand
         """;
 
     private const string Fish = """
-        # opsync in fish. Once:  opsync completion fish | source   For good: opsync completion fish > ~/.config/fish/completions/opsync.fish
+        # opsync in fish. This session:  opsync completion fish | source
+        # Permanently: opsync completion fish > ~/.config/fish/completions/opsync.fish
         function __opsync
           set -l line (commandline -cp)
           opsync "[suggest:"(string length -- "$line")"]" "$line" 2>/dev/null
@@ -41,7 +42,7 @@ internal static class CompletionCommand
         Argument<string> shell = new("shell") { Description = "bash, zsh or fish" };
         shell.AcceptOnlyFromAmong("bash", "zsh", "fish");
         Command command =
-            new("completion", "Print what makes a shell complete commands and flags: source <(opsync completion bash)") { shell };
+            new("completion", "Print a shell completion script: source <(opsync completion bash)") { shell };
         command.SetAction(parsed => parsed.InvocationConfiguration.Output.WriteLine(parsed.GetValue(shell) switch
         {
             "bash" => Bash,

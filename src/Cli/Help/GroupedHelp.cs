@@ -13,12 +13,13 @@ internal sealed class GroupedHelp(SynchronousCommandLineAction usual) : Synchron
 
     private static readonly (string Title, string[] Names)[] CommandGroups =
     [
-        ("First steps", ["demo", "init", "up", "status", "doctor", "help", "version"]),
-        ("Ask a running service", ["nodes", "peers", "ranges", "incidents", "health"]),
-        ("Blocks on this machine",
-            ["sync", "serve", "blocks", "export", "import", "state", "backup", "restore", "upgrade-check"]),
-        ("Set up", ["config", "alerts", "key", "token", "completion"]),
-        ("Run a cluster", ["silo", "gateway", "migrate"]),
+        ("Get started", ["demo", "init", "up", "status", "doctor"]),
+        ("Operate the fleet", ["nodes", "incidents", "alerts", "health", "peers"]),
+        ("Configure and maintain", ["config", "token", "key", "backup", "restore", "upgrade-check"]),
+        ("Backfill and inspect blocks", ["sync", "ranges", "blocks", "serve"]),
+        ("Help", ["help", "version", "completion"]),
+        ("Advanced: state sync, export and import", ["state", "export", "import"]),
+        ("Advanced: PostgreSQL cluster", ["silo", "gateway", "migrate"]),
     ];
 
     /// <summary>Setting groups, by the first segment of the path. Top-level settings come first.</summary>

@@ -9,8 +9,12 @@ internal static class HelpCommands
     public static Command Help(Func<RootCommand> createRoot)
     {
         Argument<string[]> words =
-            new("command") { Description = "The command to explain; none for all", Arity = ArgumentArity.ZeroOrMore };
-        Command command = new("help", "Explain a command.") { words };
+            new("command")
+            {
+                Description = "Command to show help for; omit to list all commands",
+                Arity = ArgumentArity.ZeroOrMore
+            };
+        Command command = new("help", "Show help for a command.") { words };
         command.SetAction((parsed, cancellationToken) =>
             RunAsync(createRoot(), [.. parsed.GetValue(words) ?? [], "--help"], cancellationToken));
         return command;

@@ -20,7 +20,7 @@ internal static class ParseErrorMessages
         if (unknown is not null && (hint.Length > 0 || command.Subcommands.Count > 0))
         {
             // Other errors, such as a missing command, are consequences of this one.
-            yield return $"'{unknown}' is no {(isOption ? "option" : "command")} of '{name}'.{hint}";
+            yield return $"Unknown {(isOption ? "option" : "command")} '{unknown}' for '{name}'.{hint}";
         }
         else
         {

@@ -42,14 +42,14 @@ internal static partial class DisplayFormat
     {
         "Good" => "good block",
         "NotFound" => "does not have the block",
-        "RateLimited" => "was asked too fast",
-        "Timeout" => "no answer in time",
-        "Failed" => "gave no answer",
-        "Malformed" => "sent a malformed answer",
+        "RateLimited" => "rate limited",
+        "Timeout" => "request timed out",
+        "Failed" => "request failed",
+        "Malformed" => "sent a malformed response",
         "HashMismatch" => "sent a wrong block",
-        "Unsupported" => "does not speak the protocol",
+        "Unsupported" => "does not support the protocol",
         "OurFault" => "was not at fault",
-        "NotAsked" => "was not asked",
+        "NotAsked" => "no request was sent",
         _ => Humanize(code),
     };
 

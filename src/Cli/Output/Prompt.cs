@@ -17,7 +17,7 @@ internal static class Prompt
     public static async Task<bool> IsConfirmedAsync(string question, CancellationToken cancellationToken)
     {
         if (Console.IsInputRedirected) return true;
-        if (Screen is null) throw new UsageException($"'{question}' cannot be asked here: give --force.");
+        if (Screen is null) throw new UsageException($"Cannot prompt '{question}' without a terminal. Specify --force.");
         return IsYes(await AskAsync($"{question} [y/N]", cancellationToken));
     }
 

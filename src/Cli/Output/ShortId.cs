@@ -30,7 +30,7 @@ internal static class ShortId
         if (found.Length <= 1 || found.Contains(text)) return found.Length == 0 ? null : found.Length == 1 ? found[0] : text;
         Func<string, string> shorten = Within(found);
         string some = string.Join(", ", found.Take(5).Select(shorten)) + (found.Length > 5 ? ", ..." : "");
-        throw new UsageException($"'{text}' begins {found.Length} ids: {some}. Give more of the one that you mean.");
+        throw new UsageException($"Ambiguous prefix '{text}' matches {found.Length} ids: {some}. Specify a longer prefix.");
     }
 
     /// <summary>RPC endpoint IDs contain a recognizable host name and are not shortened.</summary>

@@ -36,7 +36,7 @@ internal static class TextTable
     {
         (IReadOnlyList<string> lines, IReadOnlyList<string> leftOut) = Format(rows, columns, Terminal.Width, Terminal.HasColors);
         foreach (string line in lines) Console.Out.WriteLine(line);
-        if (leftOut.Count > 0) Terminal.WriteError($"A wider window also shows: {string.Join(", ", leftOut)}.");
+        if (leftOut.Count > 0) Terminal.WriteError($"A wider terminal also shows: {string.Join(", ", leftOut)}.");
     }
 
     /// <param name="width">Line width in characters; null for unlimited.</param>

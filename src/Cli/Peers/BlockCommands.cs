@@ -13,7 +13,7 @@ internal static class BlockCommands
 {
     /// <c>blocked</c>: lists the blocklist.
     public static Command List(RemoteOptions remote) =>
-        Blocked(remote).List("List peers, addresses and subnets that are kept out.", "blocked", hasChains: false);
+        Blocked(remote).List("List blocked and banned peers, addresses and subnets.", "blocked", hasChains: false);
 
     /// <summary>Creates the <c>block</c> or <c>unblock</c> command.</summary>
     /// <param name="name">The command name.</param>
@@ -21,7 +21,7 @@ internal static class BlockCommands
     {
         RemoteCommands<BlockedJson> blocked = Blocked(remote);
         Argument<string> subjectArgument =
-            new("id") { Description = "Id of the peer, IP address, or subnet such as 192.0.2.0/24" };
+            new("id") { Description = "Peer id, IP address, or subnet such as 192.0.2.0/24" };
         return new Command(name, description) { subjectArgument }
             .WithRemoteAction(remote, (parsed, client, isJson, cancellationToken) =>
             {
@@ -42,7 +42,7 @@ internal static class BlockCommands
 
     private static void Print(IReadOnlyList<BlockedJson> blocked) => TextTable.Print(
         blocked,
-        new("kept out", static b => b.Subject),
+        new("blocked", static b => b.Subject),
         new("kind", static b => b.Kind, 2),
         new("by", static b => b.ByOperator ? "operator" : "ban"),
         new(

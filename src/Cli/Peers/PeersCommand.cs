@@ -16,17 +16,17 @@ internal static class PeersCommand
         RemoteCommands<PeerReport> peers = new(
             remote, "peer", "/v1/peers", Print, static p => p.PeerId);
         return peers.Group(
-            "peers", "The peers of a running service.",
+            "peers", "Manage the peers of a running service.",
             peers.List("List peers with score and counters."),
             Add(remote, peers),
-            peers.Remove("Forget peers."),
-            peers.One("show", "Show a peer with its addresses, its work and its ledger.", HttpMethod.Get, "", PrintMore),
-            BlockCommands.Change("block", "Keep a peer, an address or a subnet out until it is unblocked.", remote, peers),
+            peers.Remove("Remove peers."),
+            peers.One("show", "Show a peer with its addresses, ranges and score history.", HttpMethod.Get, "", PrintMore),
+            BlockCommands.Change("block", "Block a peer, an address or a subnet until it is unblocked.", remote, peers),
             BlockCommands.Change(
-                "unblock", "Lift a block, a ban and a rest of a peer, or the block of an address or a subnet.", remote, peers),
+                "unblock", "Unblock a peer, an address or a subnet. Also clears a peer's ban and cooldown.", remote, peers),
             BlockCommands.List(remote),
-            peers.One("protect", "Rest a peer where it would be banned.", HttpMethod.Post, "/protect"),
-            peers.One("unprotect", "Take a protection back.", HttpMethod.Post, "/unprotect"));
+            peers.One("protect", "Protect a peer from bans: it gets a cooldown instead.", HttpMethod.Post, "/protect"),
+            peers.One("unprotect", "Remove a peer's protection from bans.", HttpMethod.Post, "/unprotect"));
     }
 
     private static Command Add(RemoteOptions remote, RemoteCommands<PeerReport> peers)
@@ -36,7 +36,7 @@ internal static class PeersCommand
             Description = "Multiaddr with the peer id, or enode://... of an execution client",
         };
         Option<string?> chain = RemoteChain.Option("the chain it serves");
-        return new Command("add", "Make a peer known and connect to it.") { address, chain }.WithRemoteAction(
+        return new Command("add", "Add a peer and connect to it.") { address, chain }.WithRemoteAction(
             remote, async (parsed, client, isJson, cancellationToken) =>
             {
                 PeerPostJson post = new()
@@ -51,7 +51,7 @@ internal static class PeersCommand
     private static void PrintMore(PeerReport peer)
     {
         foreach (string address in peer.Addresses) Console.WriteLine($"address  {address}");
-        foreach (string range in peer.RangeIds) Console.WriteLine($"works for range  {range}");
+        foreach (string range in peer.RangeIds) Console.WriteLine($"serves range  {range}");
         foreach (PeerLedgerEntry entry in peer.Ledger)
         {
             string reason = Terminal.Clean(DisplayFormat.Reason(entry.Reason));

@@ -14,7 +14,7 @@ internal static class StateCommand
     public static Command Create()
     {
         StoreOptions stores = new();
-        Command command = new("state", "Keep the state of a block: accounts, storage and code.")
+        Command command = new("state", "Manage the stored world state of blocks: accounts, storage and code.")
         {
             StateImportCommand.Create(stores),
             StateFetchCommand.Create(stores),
@@ -45,7 +45,7 @@ internal static class StateCommand
         if (block is { } one) roots = [.. roots.Where(r => r.Block == one)];
         return roots.Count > 0 ? roots : throw new IOException(
             $"{(block is null ? "No state" : $"No complete state of block {block}")} is stored. "
-            + "'opsync state list' shows what is; 'opsync state import' stores one.");
+            + "'opsync state list' lists the stored states; 'opsync state import' stores one.");
     }
 
     public static void Print(bool json, StatesJson result, string text) =>
@@ -53,7 +53,7 @@ internal static class StateCommand
 
     private static Command List(StoreOptions stores)
     {
-        Command command = new("list", "Blocks whose state is stored.");
+        Command command = new("list", "List the blocks whose state is stored.");
         command.SetAction((parsed, ct) => ListAsync(stores, parsed, ct));
         return command;
     }
@@ -104,7 +104,7 @@ internal static class StateCommand
                     // Verify the other states too: they share trie nodes, and a corrupt node is deleted only with all states that
                     // use it.
                     problems.Add($"State of block {root.Block}: {fault} "
-                        + $"Forget it with 'opsync state prune --block {root.Block}', and import it again.");
+                        + $"Delete it with 'opsync state prune --block {root.Block}', and import it again.");
                     continue;
                 }
 

@@ -15,8 +15,8 @@ internal static class StateExportCommand
     public static Command Create(StoreOptions stores)
     {
         Argument<string> file = new("FILE") { Description = NewFile.Help };
-        Option<string?> block = StateCommand.Block("Block whose state is written; without it the highest");
-        Option<bool> force = new("--force") { Description = "Replace the file without a question" };
+        Option<string?> block = StateCommand.Block("Block whose state to export; default: the highest with a stored state");
+        Option<bool> force = new("--force") { Description = "Overwrite the file without confirmation" };
         Command command = new("export", "Write a stored state as JSON lines that 'opsync state import' reads.")
         {
             block, force, file,
@@ -30,7 +30,7 @@ internal static class StateExportCommand
             StateReader reader = new(states!, root.Root);
             string target = parsed.GetValue(file)!;
             if (NewFile.IsStdout(target) && parsed.GetValue(stores.Json))
-                throw new UsageException("--json prints to stdout, where the state goes: name a file.");
+                throw new UsageException("--json cannot be used when the state is written to stdout. Specify a file.");
             await NewFile.WriteAsync(
                 target, parsed.GetValue(force), (stream, token) => WriteAsync(stream, reader, root.Root, token), ct);
             if (NewFile.IsStdout(target)) return ExitCode.Done;
@@ -60,6 +60,6 @@ internal static class StateExportCommand
         }
 
         await output.CompleteAsync();
-        if (reader.Fault is { } fault) throw new IOException($"{fault} 'opsync state verify' looks at all states.");
+        if (reader.Fault is { } fault) throw new IOException($"{fault} Run 'opsync state verify' to check all states.");
     }
 }

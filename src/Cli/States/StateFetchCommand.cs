@@ -23,15 +23,15 @@ internal static class StateFetchCommand
     {
         Option<string> block = new("--block")
         {
-            Description = "Block whose state it is, which must be stored; with --gateway also safe",
+            Description = "Stored block whose state to fetch; with --gateway, 'safe' is also accepted",
             HelpName = "NUMBER:HASH",
             Required = true,
         };
         Option<string[]> peers = Flag.Of<string[]>(
-            "--peer", "MULTIADDR", "OpSync service to ask, with its peer id; those that were asked before are known");
-        RpcEndpointOptions endpoints = new("Execution client that keeps its state by hash and answers debug_dbGet");
+            "--peer", "MULTIADDR", "OpSync service to fetch from, with its peer id; previously used peers are included");
+        RpcEndpointOptions endpoints = new("Execution client that stores its state by hash and supports debug_dbGet");
         Option<double> timeout = Flag.Of<double>(
-            "--timeout", "S", "Seconds until it stops with exit code 3; without it, once nothing has come for a minute");
+            "--timeout", "S", "Timeout in seconds (exit code 3); default: stop after a minute without progress");
         RemoteOptions remote = new();
         Command command = new("fetch", "Fetch the state of a block from other services, verified by its state root.")
         {
@@ -48,7 +48,9 @@ internal static class StateFetchCommand
             bool json = parsed.GetValue(stores.Json);
             if (remote.IsGiven(parsed, [.. stores.Local, .. endpoints.All]))
             {
-                if (endpoints.AnyIn(parsed)) throw new UsageException("Name the endpoints of a service in its configuration.");
+                if (endpoints.AnyIn(parsed))
+                    throw new UsageException(
+                        "--endpoint cannot be used with --gateway. Set a service's endpoints in its configuration.");
                 double timeoutSeconds = RemoteSync.CheckTimeout(parsed.GetValue(timeout));
                 using GatewayClient client = remote.Connect(parsed, timeoutSeconds);
                 string chain = await stores.FindChainAsync(parsed, client, cancellationToken);
@@ -85,7 +87,7 @@ internal static class StateFetchCommand
         if (state.State == StateSyncState.Running)
         {
             Terminal.WriteError(
-                $"The fetch goes on at {client.Address}: the same command watches it again, and 'opsync status' shows it.");
+                $"The fetch continues at {client.Address}. To see its progress, run the same command or 'opsync status'.");
         }
 
         return StatePrinter.Print(state, json);

@@ -94,5 +94,5 @@ internal sealed class StateFile : IDisposable
     }
 
     private static IOException Broken(string name, InvalidDataException e) =>
-        new($"{name} cannot be unpacked, it is cut off or damaged: {e.Message}", e);
+        new($"{name} cannot be decompressed; it is cut off or damaged: {e.Message}", e);
 }

@@ -17,9 +17,9 @@ internal static class StateImportCommand
                 + "tables HashedAccounts, HashedStorages and Bytecodes of 'op-reth db list --json'. Plain or gzip; - for stdin",
             Arity = ArgumentArity.OneOrMore,
         };
-        Option<string?> block = StateCommand.Block("Block whose state it is; it must be stored");
+        Option<string?> block = StateCommand.Block("Stored block that the state belongs to");
         block.Required = true;
-        Command command = new("import", "Store the state of a block from a client's dump, if it has the block's state root.")
+        Command command = new("import", "Import a block's state from a client's dump, verified by the block's state root.")
         {
             block, files,
         };
@@ -50,7 +50,8 @@ internal static class StateImportCommand
             catch (OperationCanceledException)
             {
                 line.Dispose();
-                Terminal.WriteError("Interrupted; the same command goes on. What is stored is not read from yet.");
+                Terminal.WriteError(
+                    "Interrupted. Run the same command again to resume. The partial state is not used until it is complete.");
                 return ExitCode.Incomplete;
             }
 

@@ -12,16 +12,17 @@ internal static class StatePruneCommand
 {
     public static Command Create(StoreOptions stores)
     {
-        Option<string?> block = StateCommand.Block("Forget the state of this block, complete or not");
-        Option<int?> keep = new("--keep") { Description = "Forget all complete states but the highest N", HelpName = "N" };
-        Option<bool> force = new("--force") { Description = "Delete without a question" };
-        Option<bool> dryRun = new("--dry-run") { Description = "Say what would go, and delete nothing" };
-        Command command = new("prune", "Forget states, and delete what no other one needs.") { block, keep, force, dryRun };
+        Option<string?> block = StateCommand.Block("Delete the state of this block, complete or not");
+        Option<int?> keep = new("--keep") { Description = "Delete all complete states except the highest N", HelpName = "N" };
+        Option<bool> force = new("--force") { Description = "Delete without confirmation" };
+        Option<bool> dryRun = new("--dry-run") { Description = "Show what would be deleted, without deleting it" };
+        Command command =
+            new("prune", "Delete states, and the data that no remaining state needs.") { block, keep, force, dryRun };
         command.SetAction(async (parsed, ct) =>
         {
             BlockId? named = StateCommand.ReadBlock(parsed, block);
             int? kept = parsed.GetValue(keep);
-            if ((named is null) == (kept is null)) throw new UsageException("Give either --block NUMBER:HASH or --keep N.");
+            if ((named is null) == (kept is null)) throw new UsageException("Specify either --block NUMBER:HASH or --keep N.");
             if (kept < 0) throw new UsageException($"--keep {kept} is below 0.");
             bool isDry = parsed.GetValue(dryRun);
             await using StoredBlocks store = await stores.OpenAsync(parsed, ct, isWriter: !isDry);
@@ -32,11 +33,11 @@ internal static class StatePruneCommand
                 ? [.. complete.Concat(unfinished).Where(r => r.Block == one)]
                 : [.. complete.SkipLast(kept!.Value)];
             if (named is not null && removed.Length == 0)
-                throw new IOException($"No state of block {named} is stored. 'opsync state list' shows what is.");
+                throw new IOException($"No state of block {named} is stored. 'opsync state list' lists the stored states.");
 
             Terminal.WriteError(removed.Length == 0
-                ? $"No state goes; {complete.Count} stay."
-                : $"The states of these blocks go, and {complete.Except(removed).Count()} stay: {Names(removed)}");
+                ? $"No states to delete; {complete.Count} retained."
+                : $"States to delete ({complete.Except(removed).Count()} retained): {Names(removed)}");
             if (isDry || states is null) return ExitCode.Done;
             if (removed.Length > 0 && !parsed.GetValue(force) && !await Prompt.IsConfirmedAsync("Delete them?", ct))
                 throw new IOException("Nothing was deleted.");
@@ -46,7 +47,7 @@ internal static class StatePruneCommand
             StateRoot[] open = [.. unfinished.Except(removed)];
             string note = open.Length == 0
                 ? ""
-                : $". The rest goes once no state is incomplete: finish or forget {Names(open)}";
+                : $". The remaining data can be pruned once no state is incomplete: finish or delete {Names(open)}";
             StatesJson result = new()
             {
                 ChainId = store.Blocks.ChainId,
@@ -55,7 +56,7 @@ internal static class StatePruneCommand
             };
             StateCommand.Print(
                 parsed.GetValue(stores.Json), result,
-                $"{removed.Length} states forgotten, {deleted} trie nodes, codes and keys deleted{note}");
+                $"{removed.Length} states removed, {deleted} trie nodes, codes and keys deleted{note}");
             return ExitCode.Done;
         });
         return command;
@@ -63,14 +64,14 @@ internal static class StatePruneCommand
 
     private static async Task<long> PruneAsync(ITrieStore states, StateRoot[] removed, CancellationToken cancellationToken)
     {
-        using StateLine line = new("looked at");
+        using StateLine line = new("scanned");
         try
         {
             return await states.PruneAsync([.. removed.Select(static r => r.Root)], line.Show, cancellationToken);
         }
         catch (InvalidDataException e)
         {
-            throw new IOException("A state that stays is damaged: 'opsync state verify' says which. Forget it too.", e);
+            throw new IOException("A retained state is damaged. Run 'opsync state verify' to find it, then delete it too.", e);
         }
     }
 

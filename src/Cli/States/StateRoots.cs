@@ -20,7 +20,7 @@ internal static class StateRoots
             CanonicalEntry? other = await store.Blocks.GetCanonicalAsync(block.Number, cancellationToken);
             throw new IOException(other is { } there
                 ? $"Height {block.Number} is stored as {there.Hash}, not as {block.Hash}."
-                : $"Block {block} is not stored, and its header says what the state must hash to. Get it first: "
+                : $"Block {block} is not stored, and its state root is needed to verify the state. Fetch it first: "
                     + $"'opsync sync --first {block.Number} --last {block.Number} --anchor {block}'.");
         }
 
@@ -28,7 +28,7 @@ internal static class StateRoots
             throw new IOException($"Block {block.Hash} has the height {stored.Number}, not {block.Number}.");
         return ReadRoot(store.Chain, stored) is { } root
             ? new StateRoot(block, root)
-            : throw new IOException($"The stored block {block} is damaged: 'opsync blocks verify' says more.");
+            : throw new IOException($"The stored block {block} is damaged. Run 'opsync blocks verify' for details.");
     }
 
     private static Hash32? ReadRoot(ChainSpec chain, StoredBlock block)

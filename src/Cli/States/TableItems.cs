@@ -39,7 +39,8 @@ internal sealed class TableItems : IStateItems
             if (await rows.PeekAsync(cancellationToken) is { } first)
             {
                 if (!TableRows.IsRow(first))
-                    throw new UsageException($"'{name}' is none of op-reth's tables: give a dump of a whole state by itself.");
+                    throw new UsageException(
+                        $"'{name}' is not an op-reth table. A full state dump must be the only file specified.");
                 tables.Add((first, rows));
             }
             else if (!rows.IsEmpty)
@@ -57,7 +58,8 @@ internal sealed class TableItems : IStateItems
             IEnumerable<(StateDumpItem First, TableRows Rows)> own = tables.Where(static t => t.First is T);
             Queue<TableRows> pages = new(own.OrderBy(static t => TableRows.SortKeyOf(t.First)).Select(static t => t.Rows));
             return pages.Count > 0 ? pages : throw new UsageException(
-                $"The table {table} is missing: give HashedAccounts, HashedStorages and Bytecodes together, as 'op-reth db list' "
+                $"The table {table} is missing: "
+                    + $"specify HashedAccounts, HashedStorages and Bytecodes together, as 'op-reth db list' "
                     + "prints them.");
         }
     }

@@ -17,14 +17,14 @@ internal static class RangesCommand
             remote, "range", "/v1/ranges", Print, static r => r.Id)
         {
             Others = (
-                new Option<bool>("--own") { Description = "Those that the service ordered for itself, to fill gaps" },
+                new Option<bool>("--own") { Description = "List the automatic backfill ranges instead" },
                 "&own=true"),
         };
         return ranges.Group(
-            "ranges", "The ranges of a running service.",
-            ranges.List("List the ranges that people ordered, newest first: the open ones and those that ended lately."),
-            ranges.One("show", "Show a range: what is left, why it waits, and who gave what.", HttpMethod.Get, "", PrintMore),
-            ranges.One("cancel", "End a range; what is stored stays.", HttpMethod.Delete, ""),
+            "ranges", "Manage the block ranges that a running service syncs.",
+            ranges.List("List the active and recently ended ranges that users requested, newest first."),
+            ranges.One("show", "Show a range's progress, stall reason and blocks per source.", HttpMethod.Get, "", PrintMore),
+            ranges.One("cancel", "Cancel a range. Stored blocks are retained.", HttpMethod.Delete, ""),
             ranges.One("pause", "Pause a range.", HttpMethod.Post, "/pause"),
             ranges.One("resume", "Resume a paused range.", HttpMethod.Post, "/resume"),
             Watch(remote, ranges));
@@ -33,7 +33,7 @@ internal static class RangesCommand
     private static Command Watch(RemoteOptions remote, RemoteCommands<RangeReport> ranges)
     {
         Argument<string> id = ranges.Id();
-        Option<double> timeout = Flag.Of<double>("--timeout", "S", "Seconds to wait; without it until the range ends");
+        Option<double> timeout = Flag.Of<double>("--timeout", "S", "Timeout in seconds; default: wait until the range ends");
         Command command = new("watch", "Watch a range until it ends.") { id, timeout, remote.Json };
         remote.AddTo(command);
         command.SetAction(async (parsed, cancellationToken) =>
@@ -64,7 +64,7 @@ internal static class RangesCommand
         // The missing heights are blocking a stalled range, or are simply next for a progressing one.
         if (range.Missing.Length > 0) Line(range.IsStalled ? "waits for" : "next", string.Join(", ", range.Missing));
         foreach (HashConflict c in range.Contradictions)
-            Line("contradiction", $"block {c.Number} must be {c.Expected}, {c.Source} has {c.Found}");
+            Line("hash conflict", $"block {c.Number} must be {c.Expected}, {c.Source} has {c.Found}");
         foreach (PeerContribution share in range.Shares)
             Line("from", string.Create(
                 CultureInfo.InvariantCulture, $"{share.Peer}  {share.Blocks} blocks, {share.Bytes / 1e6:F1} MB"));
@@ -91,7 +91,7 @@ internal static class RangesCommand
                 CultureInfo.InvariantCulture, $"{Math.Floor(1_000.0 * r.Stored / r.Total) / 10:F1} %"), 1),
             new("blocks/s", static r => r.State < RangeState.Complete
                 ? r.BlocksPerSecond.ToString("F0", CultureInfo.InvariantCulture) : "-", 3),
-            new("why it waits", static r => r.StallText) { IsText = true });
+            new("stall reason", static r => r.StallText) { IsText = true });
     }
 
     private static Tone ToneOf(RangeReport range) => range.State switch

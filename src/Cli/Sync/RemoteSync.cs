@@ -55,8 +55,8 @@ internal static class RemoteSync
         if (range.State < RangeState.Complete)
         {
             Terminal.WriteError(
-                $"The range goes on at {client.Address}: 'opsync ranges watch {range.Id}' shows it again, "
-                + $"'opsync ranges cancel {range.Id}' ends it.");
+                $"The range continues at {client.Address}: 'opsync ranges watch {range.Id}' shows its progress, "
+                + $"'opsync ranges cancel {range.Id}' cancels it.");
         }
 
         if (json) await Console.Out.WriteLineAsync(GatewayClient.ToJson(range));

@@ -15,7 +15,7 @@ internal sealed class RpcEndpointOptions(string description)
     private readonly Option<string[]> _urls = new("--endpoint") { Description = description, HelpName = "URL" };
 
     private readonly Option<string?> _headers = Flag.Of<string?>(
-        HeadersName, "FILE", "File with headers for endpoints that want a key there: a URL on a line, and below it NAME: VALUE");
+        HeadersName, "FILE", "File with HTTP headers for endpoints, such as API keys: a URL line followed by NAME: VALUE lines");
 
     public IEnumerable<Option> All => [_urls, _headers];
 

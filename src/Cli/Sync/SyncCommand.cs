@@ -23,32 +23,32 @@ internal static class SyncCommand
     {
         Option<string?> network = CommonOptions.Network();
         Option<string?> rollup = CommonOptions.Rollup();
-        Option<string[]> peers = CommonOptions.Peers("Peer to ask");
-        RpcEndpointOptions endpoints = new("Execution client or provider to ask for blocks too; may be given several times");
+        Option<string[]> peers = CommonOptions.Peers("Peer to fetch blocks from");
+        RpcEndpointOptions endpoints = new("Execution client or RPC provider to fetch blocks from; repeatable");
         Option<string?> to = Flag.Of<string?>("--to", "BLOCK",
             "Sync to one block instead of a range: safe, finalized, unsafe, or the hash of a block that you trust");
         Option<string?> source = Flag.Of<string?>(
-            "--source", "URL", "Trusted op-node or execution client that names the heads for --to");
+            "--source", "URL", "Trusted op-node or execution client that reports the heads for --to");
         Option<string?> sourceKind = Flag.Of<string?>(
-            "--source-kind", "KIND", "What --source is: opNode or execution [found out]");
+            "--source-kind", "KIND", "Type of --source: opNode or execution; default: detected");
         Option<ulong?> first = CommonOptions.HeightOrNone(
-            "--first", "Lowest block, included; with --to it may be left out if blocks are stored already");
-        Option<ulong?> last = CommonOptions.HeightOrNone("--last", "Highest block, included; without it the newest trusted one");
+            "--first", "First block, inclusive; optional with --to if blocks are already stored");
+        Option<ulong?> last = CommonOptions.HeightOrNone("--last", "Last block, inclusive; default: the latest trusted block");
         Option<string?> anchor = CommonOptions.Anchor(
-            "Trusted block: --last, or up to 8192 above it; without it the newest block that the sequencer signed");
+            "Trusted block at --last or up to 8192 above it; default: the latest block signed by the sequencer");
         Option<string?> signer = Flag.Of<string?>("--signer", "ADDRESS", "Address that signs the chain's new blocks");
         Option<string> dataDir = CommonOptions.DataDir();
         RemoteOptions remote = new();
         Option<double?> peerRate = CommonOptions.PeerRate();
         Option<double> timeout = new("--timeout")
         {
-            Description = "Seconds until it gives up with exit code 3; without it, once nothing has moved for a minute",
+            Description = "Timeout in seconds (exit code 3); default: stop after a minute without progress",
             HelpName = "S"
         };
         Option<bool> json = CommonOptions.Json();
         Option<bool> verbose = new("--verbose") { Description = "Log to stderr" };
 
-        Command command = new("sync", "Fill a block range from peers and RPC endpoints, verified by hash chain to an anchor.")
+        Command command = new("sync", "Backfill a block range from peers and RPC endpoints, verified by hash chain to an anchor.")
         {
             network, rollup, peers, to, source, sourceKind, first, last, anchor, signer, dataDir, peerRate, timeout,
             json, verbose,
@@ -66,7 +66,7 @@ internal static class SyncCommand
             {
                 if (endpoints.AnyIn(parsed))
                     throw new UsageException(
-                        "--endpoint is for a sync of this command alone: name the endpoints of a service in its configuration.");
+                        "--endpoint cannot be used with --gateway. Set a service's endpoints in its configuration.");
                 double timeoutSeconds = RemoteSync.CheckTimeout(parsed.GetValue(timeout));
                 BlockId? trusted = parsed.GetValue(anchor) is { } given ? ValueParser.Block("--anchor", given) : null;
                 using GatewayClient client = remote.Connect(parsed, timeoutSeconds);
@@ -84,7 +84,8 @@ internal static class SyncCommand
             string[] addresses = ValueParser.Items(parsed.GetValue(peers));
             if (addresses.Length == 0 && !endpoints.AnyIn(parsed))
                 throw new UsageException(
-                    "Give --peer PEER or --endpoint URL, or --gateway URL to let a running service do it.");
+                    "No block source specified. "
+                    + "Use --peer PEER or --endpoint URL, or --gateway URL to sync in a running service.");
             ChainLocation location = ChainLocation.Find(
                 parsed.GetValue(dataDir), parsed.GetValue(network), parsed.GetValue(rollup));
             SyncPlan plan = endpoints.Complete(MakePlan(
@@ -105,7 +106,8 @@ internal static class SyncCommand
             }
 
             if (plan.Anchor is null && plan.Signer is null)
-                throw new UsageException("Give --anchor NUMBER:HASH, or --signer ADDRESS: nothing is believed without one.");
+                throw new UsageException(
+                    "Cannot verify blocks without a trusted block or signer. Specify --anchor NUMBER:HASH or --signer ADDRESS.");
             location.CheckHeight("--first", plan.First);
             await using DataDirectory store = location.OpenWriter();
             using PeerIdentity identity = IdentityFile.LoadOrCreate(Path.Combine(location.Directory, IdentityFile.DefaultName));
@@ -128,7 +130,7 @@ internal static class SyncCommand
             throw new UsageException($"--to '{to}' is not safe, finalized, unsafe, or a block hash: 0x and 64 hex digits.");
         if (!isHash && plan.Source is null && (to != "unsafe" || plan.Signer is null))
             throw new UsageException(
-                $"Nobody names the {to} head: give --source URL or the hash of a block; for unsafe also --signer ADDRESS.");
+                $"No source for the {to} head. Specify --source URL or a block hash; for unsafe, --signer ADDRESS also works.");
         await using DataDirectory store = location.OpenWriter();
         using PeerIdentity identity = IdentityFile.LoadOrCreate(Path.Combine(location.Directory, IdentityFile.DefaultName));
         using ProgressLine progress = new();
@@ -145,7 +147,8 @@ internal static class SyncCommand
         ulong last = highest ?? trusted?.Number ?? RangePost.ToHead;
         if (trusted is { } anchor) CheckAnchor(last, anchor);
         if (first > last) throw new UsageException($"--first {first} is above --last {last}.");
-        if (last >= long.MaxValue && last != RangePost.ToHead) throw new UsageException($"--last {last} is beyond every chain.");
+        if (last >= long.MaxValue && last != RangePost.ToHead)
+            throw new UsageException($"--last {last} is too large for a block number.");
         if (peerRate is not (null or (> 0 and <= 1e9)))
             throw new UsageException($"--peer-rate {peerRate} must be above 0 and at most 1000000000.");
         if (timeout is not (>= 0 and <= 1e8))
@@ -165,12 +168,12 @@ internal static class SyncCommand
     {
         if (anchor.Number < last)
             throw new UsageException(
-                $"--anchor {anchor.Number} is below --last {last}: an anchor proves the blocks below it only.");
+                $"--anchor {anchor.Number} is below --last {last}: an anchor cannot verify the blocks above it.");
         if (anchor.Number - last > RangeTarget.AnchorDistanceMax)
         {
             throw new UsageException(
                 $"--anchor {anchor.Number} is more than {RangeTarget.AnchorDistanceMax} blocks above --last {last}: "
-                + "raise --last or take a nearer anchor.");
+                + "raise --last or use a closer anchor.");
         }
     }
 
@@ -184,6 +187,6 @@ internal static class SyncCommand
         if (text is null) return Networks.SignerOf(chainId);
         return Address.TryParse(text, out Address address)
             ? address
-            : throw new UsageException($"--signer '{text}' is no address: 0x and 40 hex digits.");
+            : throw new UsageException($"Invalid --signer '{text}'. Expected an address: 0x and 40 hex digits.");
     }
 }

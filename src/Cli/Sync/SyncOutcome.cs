@@ -38,11 +38,11 @@ internal sealed record SyncOutcome(RangeReport Report, IReadOnlyList<PeerReport>
             if (Report.State == RangeState.Complete) return Report.StallText;
             if (Interrupted && Report.State < RangeState.Complete)
                 return $"Interrupted with {Report.Stored} of {Report.Last - Report.First + 1} blocks stored; "
-                    + $"the same command goes on from there.";
+                    + "run the same command again to resume.";
             if (Report.State == RangeState.AnchorMismatch && Report.Contradictions is [.., { } c])
             {
                 return $"anchor mismatch at height {c.Number}: the anchor is {c.Expected}, but {c.Source} has {c.Found}. "
-                    + $"Nobody was charged; check the anchor.";
+                    + "No peer was penalized; check the anchor.";
             }
 
             string unreachable = string.Join(
@@ -53,8 +53,8 @@ internal sealed record SyncOutcome(RangeReport Report, IReadOnlyList<PeerReport>
                 ? Report.StallText.TrimEnd('.')
                 : $"{Report.Stored} of {Report.Last - Report.First + 1} blocks stored when it was stopped";
             if (Report.StallText.Length == 0 && Report.Missing is [ulong next, ..])
-                stall += $"; block {next} was being asked for";
-            return unreachable.Length > 0 ? $"{stall}. What held them up: {unreachable}" : stall;
+                stall += $"; block {next} was being requested";
+            return unreachable.Length > 0 ? $"{stall}. Peer errors: {unreachable}" : stall;
         }
     }
 }

@@ -87,7 +87,7 @@ internal static class SyncPrinter
 
     private static string StateOf(SyncJson.PeerJson peer) =>
         peer.Banned ? "banned" : peer.Problem.Length > 0 ? peer.Problem : peer.Resting ? "resting"
-            : peer is { Requests: > 0, Ok: 0 } ? "of no use" : "ok";
+            : peer is { Requests: > 0, Ok: 0 } ? "served nothing" : "ok";
 
     private static SyncJson.PeerJson ToJson(PeerReport peer) => new()
     {

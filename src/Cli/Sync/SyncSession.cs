@@ -204,7 +204,7 @@ internal sealed class SyncSession(ChainSpec chain, DataDirectory store, PeerIden
         // Peers from earlier runs in this directory are also used, so include them in the report.
         ChainReport known = await grain.GetReport();
         foreach (string id in known.PeerIds) before.TryAdd(id, await grains.GetPeer(id).GetReport());
-        if (before.Count == 0) throw new UsageException("No peer is known here yet: give --peer PEER or --endpoint URL.");
+        if (before.Count == 0) throw new UsageException("No peers are known yet. Specify --peer PEER or --endpoint URL.");
         return (before, known);
     }
 
@@ -218,14 +218,14 @@ internal sealed class SyncSession(ChainSpec chain, DataDirectory store, PeerIden
             // A block that the sequencer signed is the anchor.
             await HeadAsync(
                 grains, static h => h.Unsafe,
-                h => $"No signed block came within {watch.Elapsed.TotalSeconds:0} s: give --anchor NUMBER:HASH, "
+                h => $"No signed block was received within {watch.Elapsed.TotalSeconds:0} s. Specify --anchor NUMBER:HASH, "
                     + $"or a peer that takes part in gossip. {h.Text}",
                 cancellationToken);
         }
 
         RangePostResult posted = await grains.GetChain(chain.ChainId).PostRange(
             new RangePost(plan.First, plan.Last, plan.Anchor, plan.AnchorRank, null, 0));
-        if (posted.RangeId is null) throw new IOException(posted.Refusal ?? "The range was refused.");
+        if (posted.RangeId is null) throw new IOException(posted.Refusal ?? "The range was rejected.");
 
         // Cancel ranges left open by earlier runs, which would otherwise claim overlapping heights.
         foreach (string id in known.RangeIds)

@@ -24,14 +24,14 @@ internal static class TargetPrinter
     {
         string block = string.Create(
             CultureInfo.InvariantCulture, $"block {target.Number?.ToString(CultureInfo.InvariantCulture) ?? "?"} {target.Hash}");
-        string asked = target.Asked.Length == 0 ? "nobody had to be asked" : $"asked {string.Join(", ", target.Asked)}";
+        string asked = target.Asked.Length == 0 ? "no requests were needed" : $"requested from {string.Join(", ", target.Asked)}";
         return target.State switch
         {
             "complete" => $"complete up to {block}; {asked}",
             "sourcesFailed" when target.Note is { } note => $"{block} was not fetched: {note}",
-            "sourcesFailed" => $"no source gave {block}; {asked}",
-            "contradicted" => $"{block} is stored, but the chain has another block there: a safe or a higher one",
-            "deadlinePassed" => $"the time is over for {block}; {asked}",
+            "sourcesFailed" => $"no source served {block}; {asked}",
+            "contradicted" => $"{block} is stored, but is not canonical: it conflicts with a safe or a higher block",
+            "deadlinePassed" => $"timed out fetching {block}; {asked}",
             _ => $"{target.State}: {block}; {asked}",
         };
     }

@@ -84,7 +84,7 @@ internal sealed class PayloadWriter(PayloadFiles files, StorageOptions options, 
         {
             int part = isMove ? MoveShare : _group.Count <= TipBlocksMax ? TipShare : 1;
             if (AvailableBytes(part) < _pending)
-                throw DiskFull.At(files.PathOf(File), "the disk is full but for what the service itself needs");
+                throw DiskFull.At(files.PathOf(File), "the disk is full except for the space reserved for the service");
             _handle ??= Open();
             List<ReadOnlyMemory<byte>> buffers = new(BuffersMax);
             long at = End, written = End;
@@ -162,8 +162,9 @@ internal sealed class PayloadWriter(PayloadFiles files, StorageOptions options, 
         if (file > 0 && new FileInfo(files.PathOf(file)) is var latest && (latest.Exists ? latest.Length : 0) < end)
         {
             throw new DataDirectoryException(DataDirectoryReason.Damaged,
-                $"{latest.FullName} {(latest.Exists ? "is too short" : "is missing")}, and blocks of this chain lie in it. "
-                + "Put it back from where it went, or restore a backup. Without either, move the data directory away and fetch "
+                $"{latest.FullName} {(latest.Exists ? "is too short" : "is missing")}, "
+                + $"and blocks of this chain are stored in it. "
+                + "Put the file back, or restore a backup. If neither is possible, move the data directory away and fetch "
                 + "its blocks again.");
         }
 

@@ -224,7 +224,7 @@ public sealed class PostgresBlockStore : PostgresStore, IBlockStore
         long bytes = await ReadAsync(_partitions.SizeAsync, cancellationToken).ConfigureAwait(false);
         bool isReadOnly = await ReadAsync(
             static c => c.ScalarAsync("SHOW transaction_read_only"), cancellationToken).ConfigureAwait(false) is "on";
-        string? problem = isReadOnly ? $"The database takes no changes. {PostgresFaults.ReadOnlyAdvice}" : null;
+        string? problem = isReadOnly ? $"The database does not accept writes. {PostgresFaults.ReadOnlyAdvice}" : null;
         return new StoreUsage(blocks, bytes, Free: null, problem)
         {
             IsReadOnly = isReadOnly,

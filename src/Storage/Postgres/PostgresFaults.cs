@@ -11,7 +11,7 @@ internal static class PostgresFaults
 
     /// <summary>Advice for the operator when the server is read-only.</summary>
     public const string ReadOnlyAdvice =
-        "It is a standby, or was set read-only. OpSync goes on by itself when its address leads to a server that takes changes.";
+        "It is a standby, or was set read-only. OpSync resumes automatically when the address points to a writable server.";
 
     /// <summary>
     /// True for a transient error. Every call is safe to retry: writes are idempotent or carry an expected version.
@@ -41,24 +41,26 @@ internal static class PostgresFaults
         if (IsFull(e))
         {
             return new StoreFullException(
-                $"The disk of {server} is full: {Text(e)}. Free space there, or prune old blocks; OpSync goes on by itself.", e);
+                $"The disk of {server} is full: {Text(e)}. Free space there, or prune old blocks; OpSync resumes automatically.",
+                e);
         }
-        if (IsReadOnly(e)) return new StoreUnavailableException($"{server} takes no changes: {Text(e)}. {ReadOnlyAdvice}", e);
+        if (IsReadOnly(e))
+            return new StoreUnavailableException($"{server} does not accept writes: {Text(e)}. {ReadOnlyAdvice}", e);
         if (e is PostgresException { SqlState: PostgresErrorCodes.InsufficientPrivilege })
         {
-            const string rights = "The user needs the rights USAGE and CREATE on the schema, and TEMPORARY on the database.";
-            return new IOException($"{server} refused: {Text(e)}. {rights}", e);
+            const string rights = "The user needs the USAGE and CREATE privileges on the schema, and TEMPORARY on the database.";
+            return new IOException($"{server} rejected the request: {Text(e)}. {rights}", e);
         }
 
         if (e is PostgresException { SqlState: PostgresErrorCodes.ProtocolViolation } && e.Message.Contains("search_path"))
         {
-            const string schema = "PgBouncer takes no 'Search Path': name the schema by ALTER ROLE ... SET search_path.";
-            return new IOException($"{server} refused: {Text(e)}. {schema}", e);
+            const string schema = "PgBouncer does not support 'Search Path': set the schema with ALTER ROLE ... SET search_path.";
+            return new IOException($"{server} rejected the request: {Text(e)}. {schema}", e);
         }
 
         return IsTransient(e)
-            ? new StoreUnavailableException($"{server} does not answer: {Text(e)}. OpSync keeps trying while it runs.", e)
-            : new IOException($"{server} refused: {Text(e)}.", e);
+            ? new StoreUnavailableException($"{server} is unreachable: {Text(e)}. A running service retries automatically.", e)
+            : new IOException($"{server} rejected the request: {Text(e)}.", e);
     }
 
     /// <summary>True if the server responds but rejects writes: it is a standby, or its disk is full.</summary>

@@ -38,21 +38,22 @@ public static class PostgresMembers
         Refuse(others.Where(o => o.Has("tls", "plain") == !own.HasTls), DatabaseRefusal.OtherManner, names => own.HasTls
             ? $"Cluster '{clusterId}' has silos without TLS: {names}. All members need cluster.tls, or none. To turn it on, stop "
                 + "them all first."
-            : $"Cluster '{clusterId}' has silos that talk over TLS only: {names}. Give this process a certificate, too: "
+            : $"Cluster '{clusterId}' has silos that require TLS: {names}. Configure a certificate for this process too: "
                 + "cluster.tls.");
         if (own.IsFast is not { } isFast) return;
         Refuse(others.Where(o => o.Has("fast", "usual") == !isFast), DatabaseRefusal.OtherManner, names =>
-            $"Cluster '{clusterId}' has silos whose cluster.fastFailover is {(isFast ? "off" : "on")}: {names}. Beside them, "
-            + "living silos would be taken for dead. To change it, stop them all first.");
+            $"Cluster '{clusterId}' has silos whose cluster.fastFailover is {(isFast ? "off" : "on")}: "
+            + $"{names}. With mixed values, "
+            + "healthy silos would be declared dead. To change it, stop them all first.");
     }
 
     private static void Refuse(IEnumerable<Member> others, DatabaseRefusal reason, Func<string, string> explain)
     {
         string names = string.Join(
-            ", ", others.Select(static o => $"{o.Name} (contract {o.Contract}, last sign of life {o.Age} s ago)"));
+            ", ", others.Select(static o => $"{o.Name} (contract {o.Contract}, last heartbeat {o.Age} s ago)"));
         if (names.Length > 0)
             throw new DatabaseRefusedException(
-                reason, $"{explain(names)} A silo that was killed counts for {HeartbeatTimeout.TotalSeconds:F0} s.");
+                reason, $"{explain(names)} A killed silo is still considered active for {HeartbeatTimeout.TotalSeconds:F0} s.");
     }
 
     private static async Task<IReadOnlyList<Member>> ReadLiveAsync(NpgsqlConnection connection, string clusterId)

@@ -108,12 +108,12 @@ public sealed record PostgresOptions
         catch (Exception e) when (e is ArgumentException or FormatException or KeyNotFoundException)
         {
             throw new DatabaseRefusedException(
-                DatabaseRefusal.BadConnectionString, "The PostgreSQL connection string cannot be read. " + Example);
+                DatabaseRefusal.BadConnectionString, "The PostgreSQL connection string is invalid. " + Example);
         }
         return !string.IsNullOrEmpty(text.Host)
             ? text
             : throw new DatabaseRefusedException(
-                DatabaseRefusal.BadConnectionString, "The PostgreSQL connection string names no host. " + Example);
+                DatabaseRefusal.BadConnectionString, "The PostgreSQL connection string has no host. " + Example);
     }
 
     /// <summary>
@@ -135,7 +135,7 @@ public sealed record PostgresOptions
     private const int HostRecheckSeconds = 60;
 
     private const string Example =
-        "Write it like 'Host=db.example;Database=opsync;Username=opsync;Passfile=/run/secrets/pgpass'.";
+        "Example: 'Host=db.example;Database=opsync;Username=opsync;Passfile=/run/secrets/pgpass'.";
 
     /// <summary>Whether the operator chose a value. The builder "contains" every keyword it knows; its keys are those with a
     /// value.</summary>

@@ -85,14 +85,15 @@ internal static class PostgresSchema
             if (number > known.Count)
             {
                 throw new DatabaseRefusedException(DatabaseRefusal.NewerSchema,
-                    $"Database {connection.Database} has migration {name}; this version of OpSync knows {known.Count}. "
+                    $"Database {connection.Database} has migration {name}; "
+                    + $"this version of OpSync supports migrations up to {known.Count}. "
                     + "Use the newer OpSync that migrated it, or another database or schema.");
             }
             if (number != ++applied || !known[number - 1].Checksum.AsSpan().SequenceEqual(reader.GetFieldValue<byte[]>(2)))
             {
                 throw new DatabaseRefusedException(DatabaseRefusal.ChangedMigration,
-                    $"Migration {name} of database {connection.Database} is not the one that this version of OpSync knows. "
-                    + "Use the OpSync that made the database, or another database or schema.");
+                    $"Migration {name} of database {connection.Database} differs from the one in this version of OpSync. "
+                    + "Use the OpSync version that created the database, or another database or schema.");
             }
         }
         return applied;

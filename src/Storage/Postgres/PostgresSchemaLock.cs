@@ -49,10 +49,11 @@ public sealed class PostgresSchemaLock : IAsyncDisposable
             if (use._time.GetElapsedTime(started) >= TakeTimeout)
             {
                 if (taken is null)
-                    throw new StoreUnavailableException($"{database.Server} takes no changes. {PostgresFaults.ReadOnlyAdvice}");
+                    throw new StoreUnavailableException(
+                        $"{database.Server} does not accept writes. {PostgresFaults.ReadOnlyAdvice}");
                 throw new DatabaseRefusedException(DatabaseRefusal.InUse,
                     $"{database.Server} is in use by {(isShared ? "'opsync up'" : "another OpSync service")}. "
-                        + "Stop that one, or use another database or schema.");
+                        + "Stop that service, or use another database or schema.");
             }
             await Task.Delay(TakePeriod, use._time, cancellationToken).ConfigureAwait(false);
         }

@@ -50,7 +50,7 @@ internal sealed record SchemaDefinition(string Name, int ApplicationId, int Page
         if (version > Migrations.Count)
         {
             throw new DataDirectoryException(DataDirectoryReason.NewerSchema,
-                $"{database.File} has schema {version}; this version of OpSync knows schemas up to {Migrations.Count}. "
+                $"{database.File} has schema {version}; this version of OpSync supports schemas up to {Migrations.Count}. "
                 + "Use the newer OpSync that wrote it, or another data directory.");
         }
     }
@@ -73,7 +73,7 @@ internal sealed record SchemaDefinition(string Name, int ApplicationId, int Page
         return chainId is { } id && genesis is { } hash
             ? new ChainIdentity(id, hash)
             : throw new DataDirectoryException(DataDirectoryReason.Damaged,
-                $"{database.File} does not say which chain it belongs to. Choose another data directory.");
+                $"{database.File} does not record which chain it belongs to. Choose another data directory.");
     }
 
     private void Apply(Database database, int from)

@@ -110,7 +110,7 @@ internal sealed class Database : IDisposable
     public string? CheckStructure()
     {
         string? text = Prepare("PRAGMA integrity_check(1)").First(static r => r.Text(0));
-        return text == "ok" ? null : text ?? "no answer";
+        return text == "ok" ? null : text ?? "the check returned no result";
     }
 
     /// <inheritdoc cref="Transact{T}"/>
@@ -164,7 +164,8 @@ internal sealed class Database : IDisposable
         if (_isUntouched && HasLog(File))
         {
             return new SqliteStoreException(
-                $"{File} is being written again, and this user may not read along. Start this command anew.", raw.SQLITE_BUSY);
+                $"{File} was opened by a writer, and this user lacks permission to read it concurrently. Run the command again.",
+                raw.SQLITE_BUSY);
         }
 
         string text = raw.sqlite3_errmsg(_handle).utf8_to_string();

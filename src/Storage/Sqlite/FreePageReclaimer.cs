@@ -77,7 +77,7 @@ internal sealed class FreePageReclaimer(Database database) : IDisposable
         void Read(uint number, byte[] target)
         {
             if (RandomAccess.Read(_file!, target, (number - 1L) * size) != size)
-                throw new IOException($"{database.File}: page {number} is short.");
+                throw new IOException($"{database.File}: page {number} is truncated.");
         }
     }
 

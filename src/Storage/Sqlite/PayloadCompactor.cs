@@ -92,7 +92,7 @@ internal sealed class PayloadCompactor : IDisposable
         (_sparseFile, long live) = _table.FindSparse(_payloads.File, Percent);
         if (_sparseFile == 0) return false;
         if (live > _payloads.MoveBytesAvailable)
-            throw DiskFull.At(_database.File, "there is no room to move what is left in files that are mostly empty");
+            throw DiskFull.At(_database.File, "not enough space to compact the payload files");
         if (_sparseFile == _payloads.File) _payloads.StartNewFile();   // what is appended goes to another file from now on
         return true;
     }

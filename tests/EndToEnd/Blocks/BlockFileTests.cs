@@ -92,7 +92,7 @@ public sealed class BlockFileTests(SharedChains chains) : IDisposable
 
         Assert.Contains($"--anchor {below}", refused.Error, StringComparison.Ordinal);
         Assert.Contains("5 new blocks stored", taken.Output, StringComparison.Ordinal);
-        Assert.Contains($"breaks off: its last whole block is {below}", taken.Error, StringComparison.Ordinal);
+        Assert.Contains($"is truncated: its last complete block is {below}", taken.Error, StringComparison.Ordinal);
     }
 
     /// <summary>geth begins with the genesis block, and writes one block behind the other: header, transactions, ommers, and from
@@ -140,7 +140,7 @@ public sealed class BlockFileTests(SharedChains chains) : IDisposable
         Opsync.Result refused = await Opsync.RunAsync(
             "import", _temp["later.rlp"], "--anchor", DevnetBlocks.Anchor, "--rollup", DevnetBlocks.Rollup,
             "--data-dir", _temp["new"]);
-        Assert.Contains("an upgrade that this OpSync does not know", refused.ExpectExit(1).Error, StringComparison.Ordinal);
+        Assert.Contains("belongs to an unsupported hardfork", refused.ExpectExit(1).Error, StringComparison.Ordinal);
     }
 
     /// <summary>A chain that is followed begins above its genesis block.</summary>

@@ -29,7 +29,7 @@ public sealed class DataDirectoryTests(SharedChains chains)
         await Opsync.SignalAsync(slow, "-TERM");
         await slow.WaitForExitAsync(TestContext.Current.CancellationToken);
         Opsync.Result interrupted = new Opsync.Result(slow.ExitCode, await output, "").ExpectExit(3);
-        Assert.Contains("the same command goes on", (string?)interrupted.Json["reason"], StringComparison.Ordinal);
+        Assert.Contains("the same command again to resume", (string?)interrupted.Json["reason"], StringComparison.Ordinal);
         Assert.InRange((ulong)interrupted.Json["stored"]!, 1ul, chain.Last - 1);
 
         Opsync.Result elsewhere = (await Opsync.RunAsync([.. sync.Except(chain.Names), "--network", "op-sepolia"])).ExpectExit(1);

@@ -39,9 +39,9 @@ public sealed class GapsTests(SharedChains chains)
         Assert.Equal(expected, string.Join(',', Gaps.Between(Runs(stored), first, genesis: 0)));
 
     [Theory]
-    [InlineData("5..9,12..14", 13ul, "6 blocks go, from 5 to 12; 2 stay.")]
-    [InlineData("5..9,12..14", 5ul, "No block below 5 is stored; all 8 stay.")]
-    [InlineData("5..9", 100ul, "5 blocks go, from 5 to 9; 0 stay.")]
+    [InlineData("5..9,12..14", 13ul, "6 blocks to delete, from 5 to 12; 2 retained.")]
+    [InlineData("5..9,12..14", 5ul, "No block below 5 is stored; all 8 are retained.")]
+    [InlineData("5..9", 100ul, "5 blocks to delete, from 5 to 9; 0 retained.")]
     public void Prune_says_what_goes(string stored, ulong below, string expected) =>
         Assert.Equal(expected, PruneCommand.Describe([.. Runs(stored)], below));
 

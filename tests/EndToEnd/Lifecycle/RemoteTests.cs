@@ -56,7 +56,7 @@ public sealed class RemoteTests : IDisposable
 
         await Opsync.SignalAsync(watch, "-TERM");   // as ctrl-C does; a process in the background may be deaf to that
 
-        Assert.Contains("The range goes on at ", await error, StringComparison.Ordinal);
+        Assert.Contains("The range continues at ", await error, StringComparison.Ordinal);
         Assert.Contains("'opsync ranges watch 10-7'", await error, StringComparison.Ordinal);
     }
 
@@ -117,7 +117,8 @@ public sealed class RemoteTests : IDisposable
         Opsync.Result there = await Opsync.RunBehindAsync(service, sync);
         Assert.Contains("Cannot reach the gateway", there.ExpectExit(1).Error, StringComparison.Ordinal);
         Assert.Contains(
-            "Give --peer", (await Opsync.RunBehindAsync(service, [.. sync, "--data-dir", _temp["data"]])).ExpectExit(2).Error,
+            "No block source specified. Use --peer",
+            (await Opsync.RunBehindAsync(service, [.. sync, "--data-dir", _temp["data"]])).ExpectExit(2).Error,
             StringComparison.Ordinal);
     }
 

@@ -26,7 +26,7 @@ public sealed class StateServiceTests
 
         Opsync.Result fetch = await Opsync.RunAsync(
             ["state", "fetch", "--block", DevnetBlocks.Anchor, "--timeout", "0.5", .. where]);
-        Assert.Contains("The fetch goes on at", fetch.ExpectExit(3).Error);
+        Assert.Contains("The fetch continues at", fetch.ExpectExit(3).Error);
         string expected = $"0.0 % of the state of block {DevnetBlocks.Last}, 0 nodes/s";
         Assert.Contains(expected, fetch.Output);
         string status = await TestTime.UntilAsync(

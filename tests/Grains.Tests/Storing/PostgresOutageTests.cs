@@ -63,7 +63,7 @@ public sealed class PostgresOutageTests
     /// <summary>The range says so, or, if its grain ended by a write that failed, whoever asks for it is told.</summary>
     private static async Task<bool> SaysSoAsync(World world, string range)
     {
-        const string words = "does not answer";
+        const string words = "is unreachable";
         try
         {
             return (await world.Range(range).GetReport()).StallText.Contains(words, StringComparison.Ordinal);

@@ -84,7 +84,7 @@ public sealed partial class SettingsTests
         (_, _, string error) = await ConfigCheck.OpsyncAsync(Arguments(container["args"]), variables, Path.GetTempPath());
 
         Assert.Equal(["OPSYNC_POSTGRES"], variables.Keys);
-        Assert.Contains("names no host", error, StringComparison.Ordinal);
+        Assert.Contains("has no host", error, StringComparison.Ordinal);
     }
 
     private static string[] Arguments(JsonNode? args) => [.. args!.AsArray().Select(a => a!.ToString())];

@@ -56,10 +56,10 @@ public sealed class PostgresFailoverTests : IAsyncLifetime
         _name.LeadTo(_servers[2]);
 
         IOException refused = await Assert.ThrowsAsync<StoreUnavailableException>(() => AppendAsync(store, 1));
-        Assert.Contains("takes no changes", refused.Message, StringComparison.Ordinal);
+        Assert.Contains("does not accept writes", refused.Message, StringComparison.Ordinal);
         StoreUsage room = await store.GetUsageAsync(Token);
         Assert.True(room.IsReadOnly);
-        Assert.Contains("takes no changes", room.Problem, StringComparison.Ordinal);
+        Assert.Contains("does not accept writes", room.Problem, StringComparison.Ordinal);
 
         // What is there is served.
         Assert.Single(await store.ReadAsync(new BlockRange(1, 1), TrustRank.Caller, 1, 1 << 20, Token));

@@ -32,7 +32,7 @@ public sealed class PostgresMembersTests : IAsyncLifetime
         DatabaseRefusedException refused =
             await Assert.ThrowsAsync<DatabaseRefusedException>(() => PostgresMembers.CheckAsync(_options, "c", "self", Token));
         Assert.Equal(DatabaseRefusal.OtherContract, refused.Reason);
-        Assert.Matches(@"silo-1 \(contract 0, last sign of life [3-8][0-9] s ago\)", refused.Message);
+        Assert.Matches(@"silo-1 \(contract 0, last heartbeat [3-8][0-9] s ago\)", refused.Message);
         Assert.Contains("opsync migrate", refused.Message, StringComparison.Ordinal);
         Assert.DoesNotContain('\n', refused.Message);
         await PostgresMembers.CheckAsync(_options, "another", "self", Token);
