@@ -22,7 +22,7 @@ internal static class AlertChecks
         WebhookReceiver receiver = new(url, settings.Keys, http, time, NullLogger.Instance);
         byte[][] note = IncidentPayload.WriteTest(settings.Webhooks, time.GetUtcNow());
         return await receiver.TryAsync(note, cancellationToken) is { } problem
-            ? new CheckResult(about, Severity.Critical, $"It did not take a trial message: {problem}.", Advice)
-            : new CheckResult(about, null, "It took a trial message.");
+            ? new CheckResult(about, Severity.Critical, $"Failed to deliver a test notification: {problem}.", Advice)
+            : new CheckResult(about, null, "Test notification delivered.");
     }
 }

@@ -11,7 +11,7 @@ internal static class AlertsCommand
     public static Command Create()
     {
         Option<string?> config = Flag.Of<string?>(
-            "--config", "FILE", "Configuration that names the receivers; without it opsync.json of this directory");
+            "--config", "FILE", "Configuration file with the receivers; default: opsync.json in the current directory");
         Option<bool> json = new("--json") { Description = "Print JSON" };
         Command attempt = new("test", "Send a test notification to each receiver in alerts.webhook.") { config, json };
         attempt.Aliases.Add("try");
@@ -21,10 +21,10 @@ internal static class AlertsCommand
             ServiceConfig? plan = new ServiceConfigParser(values, Role.Up).Parse();
             if (plan is null) throw new UsageException(string.Join("\n", values.FormatErrors()));
             if (plan.Silo.Webhooks.Urls.Count == 0)
-                throw new UsageException("Nobody hears of incidents: name a receiver in alerts.webhook.");
+                throw new UsageException("No alert receivers are configured. Set alerts.webhook.");
             IReadOnlyList<CheckResult> checks = await AlertChecks.RunAsync(plan.Silo, TimeProvider.System, cancellationToken);
             return CheckPrinter.Print(checks, parsed.GetValue(json));
         });
-        return new Command("alerts", "Whoever is to hear of incidents.") { attempt };
+        return new Command("alerts", "Test the alert receivers.") { attempt };
     }
 }

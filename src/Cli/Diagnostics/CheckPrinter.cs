@@ -14,9 +14,9 @@ internal static class CheckPrinter
         int bad = checks.Count(static t => t.NeedsAction);
         string text = bad switch
         {
-            0 => healthyText ?? (checks.All(static t => t.Level is null) ? "Healthy." : "Nothing has to be changed."),
-            1 => "One thing is to be changed.",
-            _ => $"{bad} things are to be changed.",
+            0 => healthyText ?? (checks.All(static t => t.Level is null) ? "Healthy." : "No action required."),
+            1 => "1 problem requires action.",
+            _ => $"{bad} problems require action.",
         };
         if (json)
         {
@@ -40,12 +40,12 @@ internal static class CheckPrinter
 
     public static void PrintTable(IReadOnlyList<CheckResult> checks) => TextTable.Print(
         checks,
-        new("", static t => t.Level switch { null => "ok", Severity.Notice => "note", _ => "WRONG" })
+        new("", static t => t.Level switch { null => "ok", Severity.Notice => "note", _ => "FAIL" })
         {
             Tone = static t => AnsiColors.ToneOf(t.Level),
         },
-        new("what", static t => t.About),
-        new("how it is", static t => t.FullText) { IsText = true });
+        new("check", static t => t.About),
+        new("result", static t => t.FullText) { IsText = true });
 
     private static string Name(CheckResult check) => check.Level is { } level ? EnumText<Severity>.Of(level) : "ok";
 }

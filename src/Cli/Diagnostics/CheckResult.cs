@@ -20,7 +20,7 @@ internal sealed record CheckResult(string About, Severity? Level, string Text, s
     public CheckResult NoSupernode() => this with
     {
         Level = Level ?? Severity.Notice,
-        Text = $"{Text} It is no op-supernode: other chains can make blocks invalid that it calls safe.",
-        Advice = $"{Advice} Name an op-supernode, or let it follow one with --l2.follow.source.".TrimStart(),
+        Text = $"{Text} The source is not an op-supernode, so other chains can invalidate blocks that it reports as safe.",
+        Advice = $"{Advice} Use an op-supernode, or make the source follow one with --l2.follow.source.".TrimStart(),
     };
 }

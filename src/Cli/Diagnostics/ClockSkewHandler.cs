@@ -30,7 +30,7 @@ internal sealed class ClockSkewHandler(TimeProvider time, HttpMessageHandler inn
             return new CheckResult(
                 clock, Severity.Critical,
                 $"This machine's clock is {OpSync.Cli.Output.DisplayFormat.Duration(Math.Abs(median))} {way} that of the nodes.",
-                "Set it, for instance with systemd-timesyncd or chrony: new blocks and tokens are refused.");
+                "Synchronize it, for example with systemd-timesyncd or chrony. Otherwise new blocks and tokens are rejected.");
         }
 
         return ahead.FirstOrDefault(a => Math.Abs(a.Value) > SkewSecondsMax) is { Key: { } server, Value: var skew }
@@ -38,8 +38,8 @@ internal sealed class ClockSkewHandler(TimeProvider time, HttpMessageHandler inn
                 clock, Severity.Warning,
                 $"The clock of {server} is {OpSync.Cli.Output.DisplayFormat.Duration(Math.Abs(skew))} "
                     + $"{(skew > 0 ? "ahead" : "behind")}.",
-                "Set it there.")
-            : new CheckResult(clock, null, "It agrees with those of the nodes.");
+                "Synchronize that machine's clock.")
+            : new CheckResult(clock, null, "This machine's clock matches the nodes' clocks.");
     }
 
     protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)

@@ -38,8 +38,8 @@ internal sealed class ConfigChecks(
             catch (Exception e) when (e is SocketException or ArgumentException)
             {
                 checks.Add(Task.FromResult(new CheckResult(
-                    $"nodes {group.Name}", Severity.Warning, $"{group.Host} has no address: {e.Message}.",
-                    "Correct the name, or start the first of them.")));
+                    $"nodes {group.Name}", Severity.Warning, $"Failed to resolve {group.Host}: {e.Message}.",
+                    "Correct the DNS name, or start at least one of the nodes.")));
             }
         }
 
@@ -56,17 +56,18 @@ internal sealed class ConfigChecks(
 
         if (plan.Silo.Webhooks.Heartbeat is { } heartbeat)
             checks.Add(CheckReceiverAsync(
-                "heartbeat", heartbeat, "Correct alerts.heartbeat, or its service alarms for nothing.", cancellationToken));
+                "heartbeat", heartbeat,
+                "Correct alerts.heartbeat, or the heartbeat service raises false alerts.", cancellationToken));
         if (plan.Silo.Network.Networks.Count > 0 && plan.Silo.Listen.Count > 0)
         {
             int? port = plan.Silo.Listen[0].TcpPort;
             int? other = plan.Silo.Network.Networks.FirstOrDefault(static n => n.IsOfBase)?.PortBeside(port);
-            string ofBase = other is null ? "" : $", and for Base's execution clients UDP port {other}";
+            string ofBase = other is null ? "" : $", and UDP port {other} for Base's execution clients";
             checks.Add(Task.FromResult(new CheckResult(
                 "firewall", Severity.Notice, string.Create(
                     CultureInfo.InvariantCulture,
-                    $"Peers find this service if TCP and UDP port {port} are open from outside{ofBase}. ")
-                    + "That cannot be seen from here.")));
+                    $"Peer discovery needs inbound access to TCP and UDP port {port}{ofBase}. ")
+                    + "This cannot be checked from this machine.")));
         }
 
         return
@@ -94,8 +95,8 @@ internal sealed class ConfigChecks(
         {
             if (!await prober.IsSupernodeAsync(url, cancellationToken)) continue;
             found.Add(new CheckResult(
-                $"node {name}", Severity.Notice, $"The op-supernode {url.Authority} runs on its machine.",
-                $"If that drives it, nobody else may: add \"driver\": \"{NodeSetup.Supernode}\" to the node."));
+                $"node {name}", Severity.Notice, $"The op-supernode {url.Authority} runs on the same host.",
+                $"If it drives this node, it must be the only driver: add \"driver\": \"{NodeSetup.Supernode}\" to the node."));
         }
 
         return found;
@@ -110,8 +111,8 @@ internal sealed class ConfigChecks(
         string?[] originals = await DuplicateEndpoints.FindAsync(
             names, n => new Uri(plan.Nodes[n].Url), n => plan.Nodes[n].Kind, cancellationToken);
         return names.Zip(originals).Where(static n => n.Second is not null).Select(static n => new CheckResult(
-            $"node {n.First}", Severity.Warning, $"It is the same node as '{n.Second}'.",
-            "Correct the URL of one of them, or take it out."));
+            $"node {n.First}", Severity.Warning, $"This is the same node as '{n.Second}'.",
+            "Correct the URL of one of them, or remove it."));
     }
 
     private Task<CheckResult> CheckNodeAsync(string name, NodeSetup node, CancellationToken cancellationToken) => CheckNodeAsync(
@@ -131,8 +132,8 @@ internal sealed class ConfigChecks(
         if (chain is { Gateway.Sources: [], Following: { Signer: null, L1: null } })
         {
             yield return Task.FromResult(new CheckResult(
-                chain.Name, Severity.Warning, "Nobody vouches for its newest blocks.",
-                "Name a trusted op-node as its source, or the address that signs its blocks."));
+                chain.Name, Severity.Warning, "The chain has no trusted source or signer, so new blocks cannot be verified.",
+                "Set its source to a trusted op-node, or its signer to the address that signs its blocks."));
         }
 
         if (SetupAdvice.FindMissingL1(chain.Name, id, chain.Following.L1 is not null) is { } notice)
@@ -149,9 +150,9 @@ internal sealed class ConfigChecks(
         string about = $"peer {ShortId.Within([peer.Id])(peer.Id)}";
         return await PeerReachability.TryAsync(peer.Address, cancellationToken) is { } problem
             ? new CheckResult(
-                about, Severity.Warning, $"Nobody can be reached at {peer.Address}: {problem}.",
-                "Start it, open its port, or take it out of the configuration.")
-            : new CheckResult(about, null, "No fault was found.");
+                about, Severity.Warning, $"Peer is unreachable at {peer.Address}: {problem}.",
+                "Start it, open its port, or remove it from the configuration.")
+            : new CheckResult(about, null, "No problem found.");
     }
 
     private async Task<CheckResult> CheckSourceAsync(
@@ -173,9 +174,9 @@ internal sealed class ConfigChecks(
         if (found.Fault is null && (found.Kind != wanted || found.Kind == ProbedNodeKind.Engine))
         {
             return new CheckResult(
-                about, Severity.Critical, $"{found.Software} answers, which is another kind of node.",
+                about, Severity.Critical, $"Unexpected kind of node: {found.Software}.",
                 found.Kind == ProbedNodeKind.Engine
-                    ? "Name its JSON-RPC, not its Engine API." : "Leave sourceKind out: it is found out.");
+                    ? "Use its JSON-RPC URL, not its Engine API." : "Remove sourceKind; it is detected automatically.");
         }
 
         CheckResult check = await EvaluateAsync(about, found, [], chain, isDriven: false, cancellationToken);
@@ -211,7 +212,7 @@ internal sealed class ConfigChecks(
         try
         {
             PortCheck.Check(plan);
-            return new CheckResult(about, null, "They are free for the service.");
+            return new CheckResult(about, null, "The service's ports are available.");
         }
         catch (IOException e)
         {
@@ -221,7 +222,7 @@ internal sealed class ConfigChecks(
             Uri url = new($"http://{new IPEndPoint(address, listen.Port)}");
             return await IsOpSyncAsync(url, cancellationToken)
                 ? new CheckResult(
-                    about, null, $"OpSync runs at {url.Authority}: 'opsync doctor --gateway {url}' asks how it stands.")
+                    about, null, $"OpSync is running at {url.Authority}. Check it with 'opsync doctor --gateway {url}'.")
                 : new CheckResult(about, Severity.Critical, e.Message);
         }
     }
@@ -249,9 +250,9 @@ internal sealed class ConfigChecks(
         string about = $"{what} {url.Host}";   // the rest of the URL may be secret
         return await PeerReachability.ConnectAsync(url.IdnHost, url.Port, cancellationToken) is { } problem
             ? new CheckResult(
-                about, Severity.Warning, $"Nobody can be reached at port {url.Port}: {problem}.", advice)
+                about, Severity.Warning, $"Failed to connect to port {url.Port}: {problem}.", advice)
             : new CheckResult(about, null, what == "webhook"
-                ? "It takes connections. With --send-alert it gets a trial message." : "It takes connections.");
+                ? "Reachable. Use --send-alert to send a test notification." : "Reachable.");
     }
 
     /// <summary>Checks a directory's free space and whether the current user can write to it.</summary>
@@ -263,14 +264,14 @@ internal sealed class ConfigChecks(
         {
             return new CheckResult(
                 "disk", Severity.Critical, $"User {Environment.UserName} cannot write to {existingDirectory}: {problem}",
-                "Let the user of the service write there, or try this as that user: sudo -u opsync opsync doctor ...");
+                "Give the service's user write access, or run this check as that user: sudo -u opsync opsync doctor ...");
         }
 
         long free = new DriveInfo(existingDirectory).AvailableFreeSpace;
-        string text = $"{DisplayFormat.Bytes(free)} are free for {directory}, and user {Environment.UserName} may write there.";
+        string text = $"{DisplayFormat.Bytes(free)} free in {directory}, writable by user {Environment.UserName}.";
         return free >= FreeLow ? new CheckResult("disk", null, text) : new CheckResult(
             "disk", free < FreeMin ? Severity.Critical : Severity.Warning, text,
-            "Take a larger one with 'dataDir', or keep less with 'keep', for instance \"30d\".");
+            "Set 'dataDir' to a larger disk, or reduce retention with 'keep', for example \"30d\".");
     }
 
     private static string? WhyNotWritable(string directory)

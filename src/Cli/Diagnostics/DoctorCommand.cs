@@ -20,9 +20,14 @@ internal static class DoctorCommand
     {
         RemoteOptions remote = new();
         Option<string?> config = Flag.Of<string?>(
-            "--config", "FILE", "Configuration whose links are tried from here; without it opsync.json of this directory");
-        Option<bool> sendAlert = new("--send-alert") { Description = "Also post a trial message to each alerts.webhook" };
-        Command command = new("doctor", "Try each link of a service, and say what to change.") { config, sendAlert, remote.Json };
+            "--config", "FILE", "Configuration file to check from this machine; default: opsync.json in the current directory");
+        Option<bool> sendAlert = new("--send-alert") { Description = "Also send a test notification to each alerts.webhook" };
+        Command command = new("doctor", "Check a service's configuration and connections, and suggest fixes.")
+        {
+            config,
+            sendAlert,
+            remote.Json
+        };
         remote.AddTo(command);
         command.SetAction(async (parsed, cancellationToken) =>
         {
@@ -30,7 +35,8 @@ internal static class DoctorCommand
             if (remote.IsGiven(parsed, config) || (parsed.GetValue(config) is null && !AmbientConfig.HasFile))
             {
                 if (parsed.GetValue(sendAlert))
-                    throw new UsageException("--send-alert needs the configuration that names the receivers: --config FILE.");
+                    throw new UsageException(
+                        "--send-alert requires the configuration with the receivers. Specify --config FILE.");
                 using GatewayClient client = remote.Connect(parsed);
                 (IReadOnlyList<CheckResult> checks, string text) = await ServiceChecks.RunAsync(client, cancellationToken);
                 return CheckPrinter.Print(checks, json, text);
@@ -58,7 +64,7 @@ internal static class DoctorCommand
             .. values.Warnings.Select(static w => new CheckResult(about, Severity.Notice, w.ToString())),
         ];
         if (serviceConfig is null) return checks;
-        if (checks.Count == 0) checks.Add(new CheckResult(about, null, "It has no mistakes."));
+        if (checks.Count == 0) checks.Add(new CheckResult(about, null, "The configuration is valid."));
         CertificateExpiryTracker certificates = new(time);
         using ClockSkewHandler clock = new(time, new OutboundHttpHandler(time, certificates));
         using JsonRpcClient rpc = new(time, Keys(serviceConfig), clock);
@@ -66,7 +72,8 @@ internal static class DoctorCommand
         checks.AddRange(await configChecks.RunAsync(cancellationToken));
         checks.AddRange(certificates.Expiring.Select(static c => new CheckResult(
             $"certificate of {c.Whose}", Severity.Warning, string.Create(
-                CultureInfo.InvariantCulture, $"It ends on {c.Ends.UtcDateTime:yyyy-MM-dd}."), "Renew it before.")));
+                CultureInfo.InvariantCulture, $"The certificate expires on {c.Ends.UtcDateTime:yyyy-MM-dd}."),
+            "Renew it before then.")));
         if (clock.Evaluate() is { } clockCheck) checks.Add(clockCheck);
         return checks;
     }

@@ -20,36 +20,37 @@ internal static class NodeChecks
         if (chain is { } wanted && node.ChainId != wanted)
         {
             return new CheckResult(
-                about, Severity.Critical, $"It is of chain {node.ChainId} and not of {wanted}.",
+                about, Severity.Critical, $"The node is on chain {node.ChainId}, expected {wanted}.",
                 "Correct its URL or its chain.");
         }
 
         if (isDriven && !node.AcceptsPayloads)
         {
-            return new CheckResult(about, Severity.Critical, "It takes no blocks.", node.Kind == ProbedNodeKind.OpNode
-                ? "Start op-node with --rpc.enable-admin."
-                : "Name the port of its Engine API, usually 8551.");
+            return new CheckResult(
+                about, Severity.Critical, "The node does not accept payloads.", node.Kind == ProbedNodeKind.OpNode
+                    ? "Start op-node with --rpc.enable-admin."
+                    : "Use the port of its Engine API, usually 8551.");
         }
 
-        if (node.Head is not { } head) return new CheckResult(about, null, $"{node.Software} answers.");
+        if (node.Head is not { } head) return new CheckResult(about, null, $"{node.Software} is reachable.");
         string age =
-            $"{node.Software} answers, at block {head.Number}, {DisplayFormat.Duration((now - head.Time).TotalSeconds)} old.";
+            $"{node.Software} is at block {head.Number}, {DisplayFormat.Duration((now - head.Time).TotalSeconds)} old.";
         if (later is null)
         {
             return now - head.Time > AgeMax
-                ? new CheckResult(about, Severity.Notice, $"{age} Either it is behind, or its chain stands still.")
+                ? new CheckResult(about, Severity.Notice, $"{age} Either it is behind, or its chain is stalled.")
                 : new CheckResult(about, null, age);
         }
 
         if (later.Head is { } next && next.Number > head.Number)
             return new CheckResult(
-                about, Severity.Notice, $"{age} It catches up: {next.Number - head.Number} blocks in seconds.");
+                about, Severity.Notice, $"{age} It is catching up: {next.Number - head.Number} blocks in a few seconds.");
 
         // The service itself reports a stalled node that it drives. A stalled data source is a warning.
         return new CheckResult(
-            about, isDriven ? Severity.Notice : Severity.Warning, $"{age} Its head stands still.",
-            isDriven ? "OpSync brings it to the tip: 'opsync status' says how far it is."
-                : node.Kind == ProbedNodeKind.OpNode ? "Look at its log: is it synced, and does its L1 endpoint answer?"
-                : "Look at its log, and at that of the op-node that drives it.");
+            about, isDriven ? Severity.Notice : Severity.Warning, $"{age} Its head is not advancing.",
+            isDriven ? "OpSync will sync it to the tip; 'opsync status' shows the progress."
+                : node.Kind == ProbedNodeKind.OpNode ? "Check its log: is it synced, and is its L1 endpoint reachable?"
+                : "Check its log, and the log of the op-node that drives it.");
     }
 }

@@ -65,8 +65,8 @@ internal sealed class NodeProber(JsonRpcClient rpc, TimeProvider time)
                 return await ProbeClientAsync(url, node, chain, secret, cancellationToken);
             return await ProbeBehindProxyAsync(url, node) ?? new ProbedNode(url, ProbedNodeKind.Nobody)
             {
-                Fault = "Something answers there, but neither as op-node nor as execution client. Look at the port: "
-                    + "op-node usually has 9545, an execution client 8545, and its Engine API 8551.",
+                Fault = "The server is neither an op-node nor an execution client. Check the port: "
+                    + "op-node usually uses 9545, an execution client 8545, and its Engine API 8551.",
             };
         }
 
@@ -75,7 +75,7 @@ internal sealed class NodeProber(JsonRpcClient rpc, TimeProvider time)
         {
             RequiresSecret = wantsSecret,
             Fault = wantsSecret && secret is null
-                ? "It is an Engine API and wants a JWT secret: name its file with --jwt-secret."
+                ? "This Engine API requires a JWT secret. Specify its file with --jwt-secret."
                 : NodeErrorMessages.Explain(NodeKind.Engine, problem, null).Text,
         };
     }
@@ -90,7 +90,7 @@ internal sealed class NodeProber(JsonRpcClient rpc, TimeProvider time)
             Software = "op-node",
             Head = HeadOf(heads),
             HidesChain = true,
-            Fault = "It is an op-node, and does not say of which chain: let the proxy before it pass optimism_rollupConfig on.",
+            Fault = "The op-node does not report its chain. Allow optimism_rollupConfig in the proxy in front of it.",
         };
     }
 
@@ -122,7 +122,7 @@ internal sealed class NodeProber(JsonRpcClient rpc, TimeProvider time)
             Peer = reached,
             UnreachablePeer = unreached,
             ConnectedPeers = await FindConnectedPeersAsync(node),
-            Fault = isRead ? null : $"Its rollup configuration cannot be used: {error}.",
+            Fault = isRead ? null : $"The op-node's rollup config cannot be used: {error}.",
         };
     }
 

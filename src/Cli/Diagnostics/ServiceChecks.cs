@@ -43,8 +43,8 @@ internal static class ServiceChecks
         {
             string head = node.Head is { } block ? $", at block {block.Number}" : "";
             string executionTime = node.BlockSeconds is { } seconds
-                ? string.Create(CultureInfo.InvariantCulture, $", and takes {1_000 * seconds:0} ms a block") : "";
-            string state = $"It is {DisplayFormat.Humanize(EnumText<NodeState>.Of(node.State))}{head}{executionTime}.";
+                ? string.Create(CultureInfo.InvariantCulture, $", {1_000 * seconds:0} ms per block") : "";
+            string state = $"The node is {DisplayFormat.Humanize(EnumText<NodeState>.Of(node.State))}{head}{executionTime}.";
             Severity? level = node.State switch
             {
                 NodeState.Unreachable or NodeState.Refusing or NodeState.Stopped => Severity.Critical,
@@ -61,8 +61,9 @@ internal static class ServiceChecks
             foreach (SourceJson source in detail.Sources.Where(s => s.Problem is null || !hasProblem))
             {
                 CheckResult check = source.Problem is { } problem
-                    ? new CheckResult($"source {source.Host}", Severity.Warning, $"It tells nothing: {problem}.")
-                    : new CheckResult($"source {source.Host}", null, $"It tells the safe and finalized heads of {chain.Name}.");
+                    ? new CheckResult($"source {source.Host}", Severity.Warning, $"The source reports no heads: {problem}.")
+                    : new CheckResult(
+                        $"source {source.Host}", null, $"The source reports the safe and finalized heads of {chain.Name}.");
                 bool mayMiss = check.Level is null && Networks.HasInterop(chain.ChainId, status.Now)
                     && source.Kind != EnumText<SourceKind>.Of(SourceKind.Supernode);
                 checks.Add(mayMiss ? check.NoSupernode() : check);
@@ -73,15 +74,15 @@ internal static class ServiceChecks
                 chain.Name,
                 chain.Problem is not null ? Severity.Critical
                     : chain.State is "behind" or "waiting" ? Severity.Notice : null,
-                chain.Problem ?? $"It is {DisplayFormat.Humanize(chain.State ?? "off")}; "
-                    + $"{chain.UsablePeers} of {chain.Peers} peers can be asked.",
+                chain.Problem ?? $"The chain is {DisplayFormat.Humanize(chain.State ?? "off")}; "
+                    + $"{chain.UsablePeers} of {chain.Peers} peers are usable.",
                 chain.Note));
             if (chain.Store is { Problem: null, Bytes: > 0 } store)
             {
                 string days = store.DaysLeft is { } left
-                    ? string.Create(CultureInfo.InvariantCulture, $", and the disk lasts {Math.Floor(left)} days") : "";
+                    ? string.Create(CultureInfo.InvariantCulture, $"; enough free space for {Math.Floor(left)} days") : "";
                 checks.Add(
-                    new CheckResult($"disk of {chain.Name}", null, $"{DisplayFormat.Bytes(store.Bytes)} are stored{days}."));
+                    new CheckResult($"disk of {chain.Name}", null, $"{DisplayFormat.Bytes(store.Bytes)} stored{days}."));
             }
         }
 

@@ -21,7 +21,7 @@ internal static class UpgradeCheckCommand
         Option<bool> json = CommonOptions.Json();
         Command command = new(
             "upgrade-check",
-            "Say whether this version opens what another one has stored, how long that takes, and whether there is a way back.")
+            "Check whether this version can open existing data, how long migration takes, and whether rollback is possible.")
         {
             dataDir, postgres, json,
         };
@@ -55,12 +55,12 @@ internal static class UpgradeCheckCommand
 
         return files.Count > 0 ? files.Select(Evaluate)
             : !isAll ? []
-            : throw new UsageException($"'{directory}' holds no data of OpSync. Name its directory with --data-dir.");
+            : throw new UsageException($"'{directory}' contains no OpSync data. Specify the data directory with --data-dir.");
     }
 
     private static CheckResult Evaluate(StoredFile file) => Evaluate(
         file.Name, file.Newest - file.Schema, $"schema {file.Schema} becomes {file.Newest}", file.Blocks,
-        "Make a copy before: 'opsync backup DIR'.");
+        "Create a backup first: 'opsync backup DIR'.");
 
     private static async Task<CheckResult> CheckDatabaseAsync(PostgresOptions options, CancellationToken cancellationToken)
     {
@@ -69,9 +69,9 @@ internal static class UpgradeCheckCommand
         {
             (int applied, long blocks) = await PostgresDatabase.InspectAsync(options, cancellationToken);
             int newest = PostgresMigration.All.Count;
-            return applied == 0 ? new CheckResult(about, null, "It is empty: the first start makes the tables.")
+            return applied == 0 ? new CheckResult(about, null, "The database is empty. The first start creates the tables.")
                 : Evaluate(about, newest - applied, $"schema {applied} becomes {newest}", blocks,
-                    "Make a backup before, for instance with pg_dump.");
+                    "Create a backup first, for example with pg_dump.");
         }
         catch (DatabaseRefusedException e)
         {
@@ -82,9 +82,9 @@ internal static class UpgradeCheckCommand
     private static CheckResult Evaluate(string about, int steps, string change, long blocks, string advice)
     {
         if (steps == 0)
-            return new CheckResult(about, null, "It stays as it is, and the version that wrote it can open it again.");
-        string time = blocks == 0 ? "at once" : $"within about {DisplayFormat.Duration(Math.Max(1, blocks / RowsPerSecond))}";
+            return new CheckResult(about, null, "No migration is needed. The version that wrote the data can still open it.");
+        string time = blocks == 0 ? "immediately" : $"within about {DisplayFormat.Duration(Math.Max(1, blocks / RowsPerSecond))}";
         return new CheckResult(about, Severity.Notice,
-            $"It opens: {change} at the first start, {time}. The older version cannot open it after that.", advice);
+            $"Migration needed: {change} at the first start, {time}. The older version cannot open it after that.", advice);
     }
 }

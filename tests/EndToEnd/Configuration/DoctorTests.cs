@@ -44,8 +44,9 @@ public sealed class DoctorTests : IDisposable
 
         Assert.Contains("--rpc.enable-admin", Of("node closed").FullText, StringComparison.Ordinal);
         Assert.Contains("Compare the JWT secret", Of("node locked").FullText, StringComparison.Ordinal);
-        Assert.Contains("of chain 10 and not of 901", Of("node foreign").FullText, StringComparison.Ordinal);
-        Assert.Contains("stands still", Of("source of chain-901").FullText, StringComparison.Ordinal);   // recorded days ago
+        Assert.Contains("on chain 10, expected 901", Of("node foreign").FullText, StringComparison.Ordinal);
+        // recorded days ago
+        Assert.Contains("head is not advancing", Of("source of chain-901").FullText, StringComparison.Ordinal);
         Assert.Contains("connection refused", Of("peer 16Uiu2HAm26wE").FullText, StringComparison.Ordinal);
         Assert.Contains("cannot write to /proc", Of("disk").FullText, StringComparison.Ordinal);
         Assert.Contains("connection refused", Of("webhook 127.0.0.1").FullText, StringComparison.Ordinal);
@@ -78,8 +79,8 @@ public sealed class DoctorTests : IDisposable
             values, TimeProvider.System, TimeSpan.Zero, sendsAlert: true, Token);
 
         CheckResult trial = Assert.Single(trials, static t => t.About.StartsWith("endpoint", StringComparison.Ordinal));
-        Assert.Contains("client answers, at block ", trial.Text, StringComparison.Ordinal);
-        Assert.Contains(trials, static t => t is { Level: null, Text: "It took a trial message." });
+        Assert.Contains("client is at block ", trial.Text, StringComparison.Ordinal);
+        Assert.Contains(trials, static t => t is { Level: null, Text: "Test notification delivered." });
         Assert.Equal(1, chat.Requests);
     }
 
@@ -102,9 +103,9 @@ public sealed class DoctorTests : IDisposable
             values, TimeProvider.System, TimeSpan.Zero, sendsAlert: false, Token);
 
         CheckResult source = Assert.Single(trials, static t => t.About.StartsWith("source of", StringComparison.Ordinal));
-        Assert.Contains($"op-node answers, at block {DevnetOpNode.Head}", source.Text, StringComparison.Ordinal);
+        Assert.Contains($"op-node is at block {DevnetOpNode.Head}", source.Text, StringComparison.Ordinal);
         CheckResult node = Assert.Single(trials, static t => t.About == "node a");
-        Assert.Contains("pass optimism_rollupConfig on", node.Text, StringComparison.Ordinal);
+        Assert.Contains("Allow optimism_rollupConfig in the proxy", node.Text, StringComparison.Ordinal);
     }
 
     /// <summary>A message from another chain can make a block invalid that an op-node calls safe.</summary>
@@ -131,7 +132,7 @@ public sealed class DoctorTests : IDisposable
 
         CheckResult trial = Assert.Single(trials, static t => t.About.StartsWith("source of", StringComparison.Ordinal));
         Assert.Contains("op-node v", trial.Text, StringComparison.Ordinal);
-        Assert.Equal(isTold, trial.FullText.Contains("Name an op-supernode", StringComparison.Ordinal));
+        Assert.Equal(isTold, trial.FullText.Contains("Use an op-supernode", StringComparison.Ordinal));
     }
 
     [Theory]

@@ -94,7 +94,7 @@ public sealed class UpgradeTests(SharedChains chains) : IDisposable
         byte[][] before = [.. files.Select(f => File.ReadAllBytes(Path.Combine(chain, f)))];
 
         Opsync.Result found = (await Opsync.RunAsync(check)).ExpectExit(0);
-        Assert.Contains("It opens: schema 1 becomes", found.Output, StringComparison.Ordinal);
+        Assert.Contains("Migration needed: schema 1 becomes", found.Output, StringComparison.Ordinal);
         Assert.Equal(before, files.Select(f => File.ReadAllBytes(Path.Combine(chain, f))));
 
         await released.UnpackAsync("blocks.opsync.gz", _temp["blocks.opsync"], Token);
