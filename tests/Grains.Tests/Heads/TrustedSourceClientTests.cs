@@ -147,15 +147,15 @@ public sealed class TrustedSourceClientTests : IDisposable
 
         await SaysAsync("does not know its heads yet");
         _endpoint.Result = Status(5, 4, 2);
-        await SaysAsync("answers: safe 4");
+        await SaysAsync("is responding: safe 4");
         time.SkipWall(TimeSpan.FromDays(2));
-        await SaysAsync("is no op-supernode");
+        await SaysAsync("is not an op-supernode");
         _endpoint.Result = Status(0, 0, 0, isKnown: false);
         await SaysAsync("does not know its heads yet", times: 2);
         _endpoint.Result = Status(6, 5, 2);
-        await SaysAsync("answers: safe 5");
+        await SaysAsync("is responding: safe 5");
         await watch.StopAsync(Token);
-        Assert.Equal(1, CountOf("is no op-supernode"));
+        Assert.Equal(1, CountOf("is not an op-supernode"));
 
         int CountOf(string words) => log.All.Count(l => l.Contains(words, StringComparison.Ordinal));
 
