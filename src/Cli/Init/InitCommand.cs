@@ -20,23 +20,23 @@ internal static class InitCommand
             Arity = ArgumentArity.ZeroOrMore,
         };
         Option<string[]> secrets = Flag.Of<string[]>(
-            "--jwt-secret", "FILE", "File with the secret of the Engine APIs; may be given several times");
+            "--jwt-secret", "FILE", "File with the JWT secret of an Engine API; can be repeated");
         Option<string?> source = Flag.Of<string?>(
-            "--source", "URL", "Which of the nodes is trusted to say what is safe and final, or none [all op-nodes]");
+            "--source", "URL", "Node to trust for safe and finalized heads, or none (default: all op-nodes)");
         Option<string?> signer = Flag.Of<string?>(
-            "--signer", "ADDRESS", "Address that signs the new blocks; that of a known network is built in");
-        Option<string?> l1 = new("--l1") { Description = "L1 endpoint that names this address", HelpName = "URL" };
+            "--signer", "ADDRESS", "Address that signs new blocks; built in for known networks");
+        Option<string?> l1 = new("--l1") { Description = "L1 endpoint from which to read the signer", HelpName = "URL" };
         Option<string?> rollup = CommonOptions.Rollup();
-        rollup.Description = "Rollup configuration of a chain that no op-node tells the rules of";
-        Option<string?> dataDir = new("--data-dir") { Description = "Directory for the blocks [opsync-data]", HelpName = "DIR" };
+        rollup.Description = "Rollup config file, needed if no op-node provides it";
+        Option<string?> dataDir = new("--data-dir") { Description = "Data directory (default: opsync-data)", HelpName = "DIR" };
         Option<string> config = new("--config")
         {
             Description = "File to write",
             HelpName = "FILE",
             DefaultValueFactory = _ => AmbientConfig.DefaultFile,
         };
-        Option<bool> force = new("--force") { Description = "Replace existing files without a question" };
-        Command command = new("init", "Set up a service: ask your own nodes, write opsync.json, and try each link.")
+        Option<bool> force = new("--force") { Description = "Replace existing files without confirmation" };
+        Command command = new("init", "Set up a service: probe your nodes, check connectivity and write opsync.json.")
         {
             urls, secrets, source, signer, l1, rollup, dataDir, config, force,
         };
@@ -51,7 +51,7 @@ internal static class InitCommand
             }
 
             if (named.Length == 0)
-                throw new UsageException("Name your nodes: opsync init http://10.0.0.7:9545 http://10.0.0.8:8551");
+                throw new UsageException("Specify your nodes: opsync init http://10.0.0.7:9545 http://10.0.0.8:8551");
             InitAnswers answers = new()
             {
                 Urls = named,
@@ -90,7 +90,7 @@ internal static class InitCommand
         ProbedNode[] usable = [.. found.Where(static n => n is { Fault: null, DuplicateOf: null })];
         if (usable.Length == 0) throw new IOException("None of these nodes can be used, so nothing was written.");
         if (ask is null && found.Any(static n => n.Fault is not null))
-            throw new IOException("Not all of these nodes can be used, so nothing was written. Mend or leave out the others.");
+            throw new IOException("Not all of these nodes can be used, so nothing was written. Fix or omit the failing ones.");
 
         IReadOnlyList<InitChain> chains = await dialog.ChooseAsync(usable);
         string directory = Path.GetDirectoryName(target)!;
@@ -115,7 +115,7 @@ internal static class InitCommand
         await ExistingConfig.ReplaceAsync(target, json, cancellationToken);
         string name = InitConfigBuilder.Within(target, Environment.CurrentDirectory);
         if (kept is not null) Terminal.WriteError(kept);
-        Console.Out.WriteLine($"\n{name} is written. With it, OpSync");
+        Console.Out.WriteLine($"\nWrote {name}. With this configuration, OpSync");
         foreach (string sentence in sentences) Terminal.WriteOutput($"  - {sentence}.", indent: 4);
         string flag = name == AmbientConfig.DefaultFile ? "" : $" --config {name}";
         Console.Out.WriteLine(await ExistingConfig.DescribeReloadAsync(target, cancellationToken) is { } running
@@ -132,11 +132,11 @@ internal static class InitCommand
         try
         {
             json = ExistingConfig.Merge(target, json, hasDataDir, hasSource);
-            return $"What it said of other things stays, and the former file lies beside it: {backup}.";
+            return $"Kept the other settings of the existing file, and saved it as {backup}.";
         }
         catch (System.Text.Json.JsonException)
         {
-            return $"The former file was no JSON, so nothing of it was kept. It lies beside the new one: {backup}.";
+            return $"The existing file was not valid JSON, so none of its settings were kept. Saved it as {backup}.";
         }
     }
 
@@ -146,26 +146,26 @@ internal static class InitCommand
         if (node.DuplicateOf is { } first)
         {
             yield return new CheckResult(
-                node.DisplayUrl, Severity.Notice, $"This is the same node as {first}, and counts once.",
-                "If a proxy leads to two nodes by their names, add this one with 'opsync nodes add'.");
+                node.DisplayUrl, Severity.Notice, $"This is the same node as {first}, so it is added only once.",
+                "If a proxy routes these names to different nodes, add this one with 'opsync nodes add'.");
             yield break;
         }
 
-        string chain = node.ChainId == 0 ? "" : $" It is of {ValueParser.NetworkOf(node.ChainId) ?? $"chain {node.ChainId}"}.";
+        string chain = node.ChainId == 0 ? "" : $" It is on {ValueParser.NetworkOf(node.ChainId) ?? $"chain {node.ChainId}"}.";
         CheckResult check = NodeChecks.Evaluate(node.DisplayUrl, node, later: null, chain: null, isDriven: false, now);
         yield return check with { Text = check.Text + (node.Fault is null ? chain : "") };
         if (node is { Kind: ProbedNodeKind.OpNode, AcceptsPayloads: false, Fault: null })
         {
             yield return new CheckResult(
-                node.DisplayUrl, Severity.Notice, "OpSync cannot hand it blocks.",
-                "To have it kept at the tip, start it with --rpc.enable-admin.");
+                node.DisplayUrl, Severity.Notice, "OpSync cannot send blocks to this op-node.",
+                "To keep it at the tip, start it with --rpc.enable-admin.");
         }
 
         if (node.UnreachablePeer is { } closed)
         {
             yield return new CheckResult(
-                node.DisplayUrl, Severity.Notice, $"Its own network cannot be reached from here: {closed}.",
-                "Open that port, to get blocks from it.");
+                node.DisplayUrl, Severity.Notice, $"Its P2P port is unreachable from here: {closed}.",
+                "Open that port to receive blocks from the node.");
         }
     }
 
@@ -173,8 +173,8 @@ internal static class InitCommand
     {
         if (!Path.Exists(file) || isForced) return;
         if (ask is null)
-            throw new UsageException($"'{file}' exists: give --force to replace it, or --config FILE for another one.");
-        if (!Prompt.IsYes(await ask($"'{file}' exists. Replace it? [y/N]"))) throw new IOException($"'{file}' stays as it was.");
+            throw new UsageException($"'{file}' exists. Use --force to replace it, or --config FILE to write another file.");
+        if (!Prompt.IsYes(await ask($"'{file}' exists. Replace it? [y/N]"))) throw new IOException($"'{file}' was not changed.");
     }
 
     private static Task WriteAsync(string file, ReadOnlyMemory<byte> content, CancellationToken cancellationToken) =>

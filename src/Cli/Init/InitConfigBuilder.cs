@@ -67,9 +67,9 @@ internal static class InitConfigBuilder
             }
 
             if (!isDriver) continue;
-            summary.Add("looks on while an op-node drives a client, and steps in if that fails"
+            summary.Add("stays on standby while an op-node drives a client, and takes over if the op-node fails"
                 + (chain.Sources is [{ Kind: ProbedNodeKind.OpNode } source, ..]
-                    ? $". The op-node {source.DisplayUrl} goes on: it needs a client of its own" : ""));
+                    ? $". The op-node {source.DisplayUrl} must keep running, with its own execution client" : ""));
         }
 
         string data = dataDir is null ? "opsync-data" : Within(dataDir, directory);
@@ -110,15 +110,16 @@ internal static class InitConfigBuilder
             json["source"] = chain.Sources.Count == 1 ? source.Url.OriginalString
                 : new JsonArray([.. chain.Sources.Select(static s => JsonValue.Create(s.Url.OriginalString))]);
             string trusted = chain.Sources.Count == 1 ? source.DisplayUrl
-                : $"most of {string.Join(", ", chain.Sources.Select(static s => s.DisplayUrl))}";
-            summary.Add($"follows {chain.Name}, and trusts {trusted} to say what is safe and final");
+                : $"the majority of {string.Join(", ", chain.Sources.Select(static s => s.DisplayUrl))}";
+            summary.Add($"follows {chain.Name}, and trusts {trusted} for safe and finalized heads");
             if ((chain.Signer ?? chain.L1) is null && Networks.SignerOf(chain.Id) is null)
-                summary.Add("gets no new block while that is silent. With a signer, the sequencer's signature is enough");
+                summary.Add(
+                    "receives no new blocks while that source is down. Set a signer to accept blocks that the sequencer signed");
         }
         else
         {
             summary.Add(Networks.SignerOf(chain.Id) is null && (chain.Signer ?? chain.L1) is null
-                ? $"knows {chain.Name}, but nobody who vouches for its newest blocks: name a source or a signer"
+                ? $"cannot verify new blocks of {chain.Name}: configure a source or a signer"
                 : $"follows {chain.Name}, and trusts the blocks that its sequencer signed");
         }
 
@@ -127,15 +128,15 @@ internal static class InitConfigBuilder
         if (peers.Length > 0)
         {
             json["peers"] = new JsonArray([.. peers.Select(static p => JsonValue.Create(p))]);
-            summary.Add($"gets new blocks and missing ones from {Count(peers.Length, "peer")} of your network"
-                + (chain.Network is null ? "" : ", and from others that it finds"));
+            summary.Add($"receives new and missing blocks from {Count(peers.Length, "peer")} of your network"
+                + (chain.Network is null ? "" : ", and from discovered peers"));
         }
 
         ProbedNode[] endpoints = [.. nodes.Where(static n => n.Kind == ProbedNodeKind.Execution)];
         if (endpoints.Length > 0)
         {
             json["endpoints"] = new JsonArray([.. endpoints.Select(static n => JsonValue.Create(n.Url.OriginalString))]);
-            summary.Add($"asks {string.Join(" and ", endpoints.Select(static n => n.DisplayUrl))} for missing blocks, too");
+            summary.Add($"also fetches missing blocks from {string.Join(" and ", endpoints.Select(static n => n.DisplayUrl))}");
         }
 
         return json;
@@ -184,7 +185,7 @@ internal static class InitConfigBuilder
         {
             json["driver"] = NodeSetup.Supernode;
             summary.Add(
-                $"looks after {node.Software} {node.DisplayUrl}, as '{name}', and never drives it: its op-supernode does");
+                $"monitors {node.Software} {node.DisplayUrl}, as '{name}', and never drives it: its op-supernode does");
             return json;
         }
 

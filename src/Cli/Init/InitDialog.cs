@@ -50,8 +50,8 @@ internal sealed class InitDialog(InitAnswers answers, NodeProber prober, Func<st
         {
             while (found[i].RequiresSecret && ask is not null)
             {
-                string refused = _secrets.Count > 0 ? "takes another JWT secret" : "wants a JWT secret";
-                string? path = await ask($"{found[i].DisplayUrl} {refused}. Its file, or nothing to leave this node out:");
+                string refused = _secrets.Count > 0 ? "needs a different JWT secret" : "needs a JWT secret";
+                string? path = await ask($"{found[i].DisplayUrl} {refused}. Enter its file (empty to skip this node):");
                 if (string.IsNullOrEmpty(path)) break;
                 try
                 {
@@ -71,8 +71,8 @@ internal sealed class InitDialog(InitAnswers answers, NodeProber prober, Func<st
         if (ask is null && found.FirstOrDefault(static n => n.RequiresSecret) is { } closed)
         {
             throw new UsageException(_secrets.Count == 0
-                ? $"{closed.DisplayUrl} is an Engine API and wants a JWT secret: give --jwt-secret FILE."
-                : $"{closed.DisplayUrl} takes none of the secrets that --jwt-secret names.");
+                ? $"{closed.DisplayUrl} is an Engine API and needs a JWT secret: use --jwt-secret FILE."
+                : $"{closed.DisplayUrl} rejects all secrets specified with --jwt-secret.");
         }
 
         ProbedNode[] marked = await Task.WhenAll(found.Select(n => MarkDriverlessAsync(n, found, cancellationToken)));
@@ -104,7 +104,7 @@ internal sealed class InitDialog(InitAnswers answers, NodeProber prober, Func<st
         }
 
         if (answers.Source is { } source and not NoSource && !chains.Exists(static c => c.Sources.Count > 0))
-            throw new UsageException($"--source '{source}' is none of the nodes that can be used.");
+            throw new UsageException($"--source '{source}' is not one of the usable nodes.");
         return chains;
     }
 
@@ -126,13 +126,13 @@ internal sealed class InitDialog(InitAnswers answers, NodeProber prober, Func<st
         if (answers.Rollup is null && ValueParser.NetworkOf(id) is { } name)
             return new InitChain(id, name, name.Replace('_', '-'), null);
         string? file = answers.Rollup ?? (ask is null ? null
-            : await ask($"Chain {id} is no known network, and no op-node tells its rules. Its rollup.json:"));
+            : await ask($"Chain {id} is not a known network, and no op-node provides its rollup config. Enter its rollup.json:"));
         if (string.IsNullOrEmpty(file))
-            throw new UsageException($"Chain {id} is no known network: name its op-node too, or give --rollup FILE.");
+            throw new UsageException($"Chain {id} is not a known network. Add the URL of its op-node, or use --rollup FILE.");
         RollupFile read = RollupFile.Read(file);
         return read.Chain.ChainId == id
             ? new InitChain(id, null, unnamed, read.Json.ToArray())
-            : throw new UsageException($"'{file}' is of chain {read.Chain.ChainId}, and the nodes are of chain {id}.");
+            : throw new UsageException($"'{file}' is for chain {read.Chain.ChainId}, but the nodes are on chain {id}.");
     }
 
     /// <summary>
@@ -149,8 +149,8 @@ internal sealed class InitDialog(InitAnswers answers, NodeProber prober, Func<st
         if (ask is null)
         {
             throw new UsageException(
-                $"Say who is trusted to tell what is safe and final on {chain.Name}: --source URL, or --source {NoSource}. "
-                + $"It can be {string.Join(", ", candidates.Select(static n => n.DisplayUrl))}.");
+                $"Specify the trusted source of safe and finalized heads for {chain.Name}: --source URL, or --source {NoSource}. "
+                + $"Candidates: {string.Join(", ", candidates.Select(static n => n.DisplayUrl))}.");
         }
 
         for (int i = 0; i < candidates.Length; i++)
@@ -158,7 +158,7 @@ internal sealed class InitDialog(InitAnswers answers, NodeProber prober, Func<st
         while (true)
         {
             string? answer = await ask(
-                $"Whom do you trust to say what is safe and final on {chain.Name}? A number, or nothing for nobody:");
+                $"Select the trusted source of safe and finalized heads for {chain.Name} (a number, or empty for none):");
             if (string.IsNullOrEmpty(answer)) return [];
             if (int.TryParse(answer, out int number) && number >= 1 && number <= candidates.Length)
                 return [candidates[number - 1]];
@@ -208,18 +208,20 @@ internal sealed class InitDialog(InitAnswers answers, NodeProber prober, Func<st
             if (Address.TryParse(text, out _)) return (text, null);
             if (isOnL1 && text.Contains("://", StringComparison.Ordinal)) return (null, ReadUrl(text).OriginalString);
             throw new UsageException(
-                isOnL1 ? $"'{text}' is neither an address, 0x and 40 hex digits, nor a URL."
-                    : $"'{text}' is no address: 0x and 40 hex digits.");
+                isOnL1 ? $"'{text}' is neither an address (0x and 40 hex digits) nor a URL."
+                    : $"'{text}' is not an address. Expected 0x and 40 hex digits.");
         }
     }
 
     /// <summary>Prompts for the L1 endpoint of a known chain, whose built-in signer can be replaced at any time.</summary>
     private async Task<string?> AskForL1Async(InitChain chain)
     {
+        string fallback = ExistingConfig.ChainSetting(config, chain.Id, "l1") is null ? "skip" : "keep the configured one";
         while (ask is not null)
         {
             string? answer = await ask(
-                $"URL of an L1 endpoint, so that OpSync follows changes of the block signer of {chain.Name} (Enter to skip):");
+                $"URL of an L1 endpoint, so that OpSync follows changes of the block signer of {chain.Name} "
+                + $"(Enter to {fallback}):");
             try
             {
                 return string.IsNullOrEmpty(answer) ? null : ReadUrl(answer).OriginalString;
@@ -237,7 +239,7 @@ internal sealed class InitDialog(InitAnswers answers, NodeProber prober, Func<st
         Uri.TryCreate(text.Contains("://", StringComparison.Ordinal) ? text : "http://" + text, UriKind.Absolute, out Uri? url)
             && url is { Scheme: "http" or "https" or "ws" or "wss", Host.Length: > 0 }
             ? url
-            : throw new UsageException($"'{text}' is no URL of a node, for instance http://10.0.0.7:9545.");
+            : throw new UsageException($"'{text}' is not a valid node URL. Example: http://10.0.0.7:9545.");
 
     private static SecretFile ReadSecret(string file) => TextFile.TryReadSecret(file, out JwtSecret? secret, out string? error)
         ? new SecretFile(file, secret) : throw new UsageException($"The secret '{file}' {error}.");

@@ -57,7 +57,7 @@ public sealed class InitTests : IDisposable
         string[] command = ["init", first.Url.ToString(), second.Url.ToString(), "--config", Config];
 
         Assert.Contains(
-            "none of the nodes", (await Opsync.RunAsync([.. command, "--source", "http://127.0.0.1:1"])).ExpectExit(2).Error,
+            "not one of the usable nodes", (await Opsync.RunAsync([.. command, "--source", "http://127.0.0.1:1"])).ExpectExit(2).Error,
             StringComparison.Ordinal);
         Assert.False(File.Exists(Config));
         (await Opsync.RunAsync([.. command, "--l1", "http://10.0.0.9:8545"])).ExpectExit(0);
