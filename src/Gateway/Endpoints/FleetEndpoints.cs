@@ -46,7 +46,7 @@ internal static class FleetEndpoints
     /// <summary>Validates the parameters of a pause. Returns null if they are valid.</summary>
     public static IResult? Check(int? seconds, string? why) =>
         seconds is < 1 or > PauseMax ? Problem.Bad("bad-seconds", $"seconds must be from 1 to {PauseMax}.")
-            : seconds is null && why is not null ? Problem.Bad("bad-reason", "why requires seconds.")
+            : seconds is null && why is not null ? Problem.Bad("bad-reason", "why is allowed only with seconds.")
             : why?.Length > ReasonMax ? Problem.Bad("bad-reason", $"why must be at most {ReasonMax} characters.")
             : null;
 
