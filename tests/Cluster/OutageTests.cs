@@ -18,14 +18,14 @@ public sealed class OutageTests(ClusterFixture fixture)
         await deployment.SaysAsync(ready, "\"ok\":true");
 
         await fixture.Postgres.StopAsync();
-        await deployment.SaysAsync(ready, "The database does not answer since 2");
-        await deployment.SaysAsync(block, "The database does not answer since 2");
+        await deployment.SaysAsync(ready, "The database has not responded since 2");
+        await deployment.SaysAsync(block, "The database has not responded since 2");
         await fixture.Postgres.StartAgainAsync();
         await deployment.SaysAsync(block, "executionPayload");
 
         await deployment.Silos[0].KillAsync();
-        await deployment.SaysAsync(ready, "No silo answers since 2");
-        await deployment.SaysAsync("/v1/status", "No silo answers since 2");
+        await deployment.SaysAsync(ready, "No silo has responded since 2");
+        await deployment.SaysAsync("/v1/status", "No silo has responded since 2");
         await deployment.Silos[0].StartAsync();
         await deployment.SaysAsync(ready, "\"ok\":true");
     }

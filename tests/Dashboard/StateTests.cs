@@ -26,7 +26,7 @@ public sealed class StateTests(Browser browser, DemoChain demo, StateTests.Idle 
 
         await tab.Page.GotoAsync(idle.Address);
         await tab.SeeAsync("#link-text", "connecting");
-        await tab.SeeAsync("#verdict-title", "Looking");
+        await tab.SeeAsync("#verdict-title", "Loading");
         await tab.SeeAsync(".ghosts");
         await tab.SeeNotAsync("#nodes-empty");
         Assert.True(await tab["#open-add"].IsDisabledAsync());
@@ -114,7 +114,7 @@ public sealed class StateTests(Browser browser, DemoChain demo, StateTests.Idle 
 
         await first.KillAsync();
         await tab.SeeAsync("#verdict-title", "The connection is lost.");
-        await tab.SeeAsync("#verdict-more", "What is shown is from");
+        await tab.SeeAsync("#verdict-more", "Showing data from");
         await tab.SeeAsync("#retry");
         Assert.Contains("lost", await tab["#alarm"].TextContentAsync(), StringComparison.Ordinal);
         await tab.SeeAsync(".range");
@@ -177,7 +177,7 @@ public sealed class StateTests(Browser browser, DemoChain demo, StateTests.Idle 
         await tab.SendAsync();
         await tab.SeeAsync(".range .why", "No peer is known");
         await tab.SeeAsync("#ranges-sum", "1 stalled");
-        await tab.SeeAsync(".chain .whole", "of a range that stalls");
+        await tab.SeeAsync(".chain .whole", "in a stalled range");
         await tab.ShootAsync("stalled");
 
         await tab.Page.ClickAsync(".range button:has-text('Pause')");
@@ -185,7 +185,7 @@ public sealed class StateTests(Browser browser, DemoChain demo, StateTests.Idle 
         await tab.Page.ClickAsync(".range button:has-text('Resume')");
         await tab.SeeAsync(".range .chip", "stalled");
         await tab.Page.ClickAsync(".range button:has-text('Cancel')");
-        await tab.SeeAsync("#ask-text", "What is stored stays");
+        await tab.SeeAsync("#ask-text", "Stored blocks are kept");
         await tab.AgreeAsync();
         await tab.SeeAsync(".range .chip", "cancelled");
         Assert.Empty(tab.Complaints);

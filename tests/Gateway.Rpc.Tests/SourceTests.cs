@@ -142,7 +142,8 @@ public sealed class SourceTests
         await using RpcHost host = await RpcHost.StartAsync(Samples.Settings(), over: heads.Over);
         heads.Failure = new IOException("State 'heads' has only 3 bytes.");
         Assert.Contains(
-            "cannot be asked now", (await host.ErrorAsync(Chain, "optimism_syncStatus")).Message, StringComparison.Ordinal);
+            "heads of this chain are unavailable",
+            (await host.ErrorAsync(Chain, "optimism_syncStatus")).Message, StringComparison.Ordinal);
         Assert.False((bool)(await host.ResultAsync(Chain, "eth_syncing"))!);
     }
 

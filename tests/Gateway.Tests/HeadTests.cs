@@ -76,7 +76,7 @@ public sealed class HeadTests
             async () => (chain = (await door.GetAsync("/v1/status"))["chains"]![0]!)["state"] is null,
             () => chain!.ToJsonString());
         Assert.Equal((3, null), ((int)chain!["blocks"]!, chain["problem"]));
-        Assert.Contains("cannot be asked now", (string)chain["note"]!, StringComparison.Ordinal);
+        Assert.Contains("heads of this chain are unavailable", (string)chain["note"]!, StringComparison.Ordinal);
     }
 
     [Theory]

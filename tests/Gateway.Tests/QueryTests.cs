@@ -79,7 +79,7 @@ public sealed class QueryTests
             if (limit.Length == 0) await door.GetAsync($"{path}?limit=");   // as if it were left out
             else
                 Assert.StartsWith(
-                    "limit is a whole number from 1 to 200",
+                    "limit must be a whole number from 1 to 200",
                     (string)(await door.GetAsync($"{path}?limit={limit}", HttpStatusCode.BadRequest))["detail"]!,
                     StringComparison.Ordinal);
         }
@@ -99,7 +99,7 @@ public sealed class QueryTests
             new HttpMethod(method), path, method == "POST" ? TestGateway.RangeBody(1, 2) : null, HttpStatusCode.BadRequest);
         Assert.Equal("unknown-parameter", (string)problem["code"]!);
         Assert.Contains(named, (string)problem["detail"]!, StringComparison.Ordinal);
-        Assert.EndsWith($"this takes {known}.", (string)problem["detail"]!, StringComparison.Ordinal);
+        Assert.EndsWith($"Supported parameters: {known}.", (string)problem["detail"]!, StringComparison.Ordinal);
     }
 
     [Fact]

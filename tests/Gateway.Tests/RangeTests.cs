@@ -236,10 +236,10 @@ public sealed class RangeTests
     }
 
     [Theory]
-    [InlineData("{", "The body is not what this takes")]
+    [InlineData("{", "The body is invalid")]
     [InlineData("", "body")]
     [InlineData("null", "body is missing")]
-    [InlineData("{}", "lacks: 'chain', 'first'")]
+    [InlineData("{}", "missing required fields: 'chain', 'first'")]
     [InlineData("""{"chain":"samples","first":1,"last":2,"frist":1}""", "'frist'")]
     [InlineData("""{"chain":"samples","first":-1,"last":2}""", "at $.first")]
     [InlineData("""{"chain":"samples","first":1,"last":2,"anchor":{"number":"2","hash":"0x"}}""", "at $.anchor.number")]
@@ -254,9 +254,9 @@ public sealed class RangeTests
     }
 
     [Theory]
-    [InlineData("/v1/ranges?limit=x", "limit is a whole number from 1 to 200, not 'x'.")]
+    [InlineData("/v1/ranges?limit=x", "limit must be a whole number from 1 to 200, not 'x'.")]
     [InlineData("/v1/chains/samples/blocks", "The parameter 'from' is missing.")]
-    [InlineData("/v1/chains/samples/blocks?from=x", "from is a height: a whole number, 0 or more, not 'x'.")]
+    [InlineData("/v1/chains/samples/blocks?from=x", "from must be a height: a whole number, 0 or more, not 'x'.")]
     public async Task A_wrong_parameter_is_named(string path, string detail)
     {
         TestGateway door = await SharedTestGateway.GetAsync();
@@ -268,7 +268,7 @@ public sealed class RangeTests
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         using HttpResponseMessage response = await door.Client.GetAsync("/v1/ranges/x", Token);
-        Assert.Contains("There is no range 'x'.", await response.Content.ReadAsStringAsync(Token), StringComparison.Ordinal);
+        Assert.Contains("Range 'x' not found.", await response.Content.ReadAsStringAsync(Token), StringComparison.Ordinal);
     }
 
     [Fact]

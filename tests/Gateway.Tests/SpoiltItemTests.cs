@@ -35,7 +35,7 @@ public sealed class SpoiltItemTests
 
         Assert.Equal(
             [(Spoilt, false), ("honest", true)], listed.Select(p => ((string)p!["peerId"]!, (string)p["state"]! == "ok")));
-        Assert.Contains("cannot be asked", (string)listed[0]!["state"]!, StringComparison.Ordinal);
+        Assert.Contains("Status is unavailable", (string)listed[0]!["state"]!, StringComparison.Ordinal);
         Assert.Equal(["honest", Spoilt], rpc["peers"]!.AsObject().Select(p => p.Key).Order());
     }
 
@@ -54,7 +54,7 @@ public sealed class SpoiltItemTests
         JsonArray listed = (await door.GetAsync("/v1/ranges"))["items"]!.AsArray();
 
         Assert.Equal([(ids[1], "running"), (ids[0], "unknown")], listed.Select(r => ((string)r!["id"]!, (string)r["state"]!)));
-        Assert.Contains("cannot be asked", (string)listed[1]!["stall"]!["text"]!, StringComparison.Ordinal);
+        Assert.Contains("Status is unavailable", (string)listed[1]!["stall"]!["text"]!, StringComparison.Ordinal);
     }
 
     /// <summary>Its grains wait for a disk that hangs. A restart would take the other chain away, and mend nothing.</summary>

@@ -16,7 +16,7 @@ internal sealed class HexFields(JsonElement json, string path = "")
 
     /// <summary>The first error, including the field name; null if there is none.</summary>
     public string? Error { get; private set; } =
-        json.ValueKind == JsonValueKind.Object ? null : $"{path}{(path.Length == 0 ? "it " : "")}is no object";
+        json.ValueKind == JsonValueKind.Object ? null : $"{path}{(path.Length == 0 ? "it " : "")}is not an object";
 
     /// <summary>Whether the field is there and not null.</summary>
     public bool Has(string name) =>
@@ -80,7 +80,7 @@ internal sealed class HexFields(JsonElement json, string path = "")
     {
         if (Value(name) is not { ValueKind: JsonValueKind.Array } array)
         {
-            Fail($"{name}: no array");
+            Fail($"{name}: not an array");
             return default;
         }
 

@@ -219,7 +219,7 @@ public static class PayloadJson
     {
         // The payload version derives from the block number, and the timestamp must agree.
         if (chain.VersionAt(chain.TimestampOf(payload.BlockNumber)) != version)
-            return $"the timestamp {payload.Timestamp} is of another fork than that of block {payload.BlockNumber}";
+            return $"the timestamp {payload.Timestamp} belongs to a different fork than block {payload.BlockNumber}";
         foreach (ReadOnlyMemory<byte> transaction in payload.Transactions)
         {
             if (transaction.IsEmpty) return "a transaction has no bytes";

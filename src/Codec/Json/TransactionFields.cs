@@ -124,7 +124,7 @@ internal static class TransactionFields
             foreach (JsonElement key in entry.Items("storageKeys", TransactionList.CountMax))
             {
                 byte[] bytes = entry.Data(key, "storageKeys", Hash32.Size);
-                if (bytes.Length != Hash32.Size) entry.Fail("storageKeys: a key has not 32 bytes");
+                if (bytes.Length != Hash32.Size) entry.Fail("storageKeys: a key is not 32 bytes long");
                 writer.WriteString(bytes);
             }
 

@@ -60,7 +60,7 @@ public static class TransactionJson
         bytes = [];
         HexFields fields = new(json);
         ulong type = fields.Has("type") ? fields.UInt64("type") : 0;
-        if (type > byte.MaxValue) fields.Fail($"type: {type} is no type of a transaction");
+        if (type > byte.MaxValue) fields.Fail($"type: {type} is not a valid transaction type");
         if (fields.Error is not null) return fields.Error;
 
         bool hasFields = (TransactionType)type != TransactionType.PostExecution && Enum.IsDefined((TransactionType)type);

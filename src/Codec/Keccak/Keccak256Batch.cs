@@ -29,9 +29,9 @@ public static unsafe class Keccak256Batch
         Span<Hash32> hashes,
         KeccakBackend backend = KeccakBackend.Auto)
     {
-        if (hashes.Length < messages.Length) throw new ArgumentException("There is one hash per message.", nameof(hashes));
+        if (hashes.Length < messages.Length) throw new ArgumentException("Expected one hash per message.", nameof(hashes));
         if (!KeccakBackends.IsSupported(backend))
-            throw new ArgumentException($"This processor has no {backend}.", nameof(backend));
+            throw new ArgumentException($"This processor does not support {backend}.", nameof(backend));
         if (backend == KeccakBackend.Auto) backend = KeccakBackends.Best;
 
         bool forceScalar = backend == KeccakBackend.Scalar;

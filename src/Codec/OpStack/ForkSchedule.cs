@@ -26,7 +26,7 @@ public sealed class ForkSchedule : IEquatable<ForkSchedule>
     /// <summary>Builds a schedule.</summary>
     /// <param name="times">Activation per fork in the order of <see cref="Fork"/>; missing ones are never.</param>
     /// <param name="schedule">The schedule, null after an error.</param>
-    /// <param name="error">The rule that is broken, in words, or null. As in op-node a fork needs all earlier ones, none of
+    /// <param name="error">The violated rule, or null. As in op-node a fork needs all earlier ones, none of
     /// them later than itself; Regolith may be left out, which payloads do not show.</param>
     public static bool TryCreate(
         ReadOnlySpan<ulong?> times,

@@ -65,7 +65,7 @@ public static class RollupConfig
         catch (JsonException e)
         {
             error = e.Path is null or "$"
-                ? $"no JSON object of a rollup configuration: {e.Message}"
+                ? $"not a valid rollup configuration object: {e.Message}"
                 : $"{e.Path[2..]}: {Explain(e)}";
         }
 
@@ -117,7 +117,7 @@ public static class RollupConfig
         string key = fault.Path![(fault.Path!.LastIndexOf('.') + 1)..];
         return "must be " + key switch
         {
-            "hash" => "a text",
+            "hash" => "a string",
             "genesis" or "l1" or "l2" or "base" => "an object",
             "opsync_block_times" => "a list",
             _ => key[^1] == ']' ? "an object" : "a whole number, not negative",
@@ -138,7 +138,7 @@ public static class RollupConfig
         if (file.L2ChainId is not { } id || id is { Number: 0, Name: null }) return Fail("l2_chain_id: missing or 0", out error);
         ulong chainId = id.Name is null ? id.Number : SuperchainRegistry.FindId(l2) ?? 0;
         if (chainId == 0)
-            return Fail($"l2_chain_id: '{id.Name}' is the name of no chain that is known here; write its number", out error);
+            return Fail($"l2_chain_id: '{id.Name}' is not a known chain name; use the numeric chain ID", out error);
         if (file.BlockTime is not (> 0 and <= uint.MaxValue and { } blockTime))
             return Fail("block_time: missing, 0 or too large; it is a number of seconds", out error);
 

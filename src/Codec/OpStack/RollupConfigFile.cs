@@ -91,7 +91,7 @@ internal sealed class RollupConfigFile
         Fork.Jovian => JovianTime,
         Fork.Karst => KarstTime,
         Fork.Lagoon => LagoonTime ?? UsableInteropTime,
-        _ => throw new ArgumentOutOfRangeException(nameof(fork), fork, "No key of the file."),
+        _ => throw new ArgumentOutOfRangeException(nameof(fork), fork, "The fork has no key in rollup.json."),
     };
 
     public void SetTime(Fork fork, ulong? time)
@@ -109,7 +109,7 @@ internal sealed class RollupConfigFile
             case Fork.Jovian: JovianTime = time; break;
             case Fork.Karst: KarstTime = time; break;
             case Fork.Lagoon: LagoonTime = time; break;
-            default: throw new ArgumentOutOfRangeException(nameof(fork), fork, "No key of the file.");
+            default: throw new ArgumentOutOfRangeException(nameof(fork), fork, "The fork has no key in rollup.json.");
         }
     }
 }

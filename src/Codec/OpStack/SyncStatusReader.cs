@@ -7,7 +7,7 @@ namespace OpSync.Codec.OpStack;
 internal sealed class SyncStatusReader(JsonElement json)
 {
     /// <summary>The first error, including the key; null if there is none.</summary>
-    public string? Error { get; private set; } = json.ValueKind == JsonValueKind.Object ? null : "the status is no object";
+    public string? Error { get; private set; } = json.ValueKind == JsonValueKind.Object ? null : "the status is not an object";
 
     /// <summary>Whether the key is there.</summary>
     public bool Has(string key) =>
@@ -45,7 +45,7 @@ internal sealed class SyncStatusReader(JsonElement json)
     {
         if (block.TryGetProperty(name, out JsonElement value)
             && value.ValueKind == JsonValueKind.String && Hash32.TryParse(value.GetString(), out Hash32 hash)) return hash;
-        Error ??= $"{key}.{name}: no 32-byte hash";
+        Error ??= $"{key}.{name}: not a 32-byte hash";
         return default;
     }
 
@@ -53,7 +53,7 @@ internal sealed class SyncStatusReader(JsonElement json)
     {
         if (block.TryGetProperty(name, out JsonElement value)
             && value.ValueKind == JsonValueKind.Number && value.TryGetUInt64(out ulong number)) return number;
-        Error ??= $"{key}.{name}: no number";
+        Error ??= $"{key}.{name}: not a number";
         return 0;
     }
 }

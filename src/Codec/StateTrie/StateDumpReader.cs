@@ -67,7 +67,7 @@ public sealed class StateDumpReader
             line = (fault.LineNumber ?? 0) + 1;
         }
 
-        if (line > 0) return $"The dump is no JSON in line {line}{_parser.Position}: it may be cut off.";
+        if (line > 0) return $"The dump is not valid JSON in line {line}{_parser.Position}: it may be cut off.";
         return isLast && !_parser.HasAccounts ? "The dump has no accounts." : null;
     }
 

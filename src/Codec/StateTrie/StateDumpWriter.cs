@@ -44,7 +44,7 @@ public sealed class StateDumpWriter(IBufferWriter<byte> output) : IDisposable
                 Write(account);
                 break;
             default:
-                throw new ArgumentException("There is no such piece of a dump.", nameof(item));
+                throw new ArgumentException("Unknown kind of dump item.", nameof(item));
         }
     }
 

@@ -25,7 +25,7 @@ public sealed class TrieLookup(Hash32 root, Hash32 key)
     /// <exception cref="InvalidOperationException">The lookup is already complete.</exception>
     public bool TryAdvance(ReadOnlyMemory<byte> node)
     {
-        if (Next is null) throw new InvalidOperationException("The way has ended.");
+        if (Next is null) throw new InvalidOperationException("The lookup has already finished.");
         if (!TrieNodeView.TryRead(node.Span, _depth, out TrieNodeView view)) return false;
         _nodes.Add(node);
         Follow(view);

@@ -86,8 +86,8 @@ public sealed record DiscoveryOptions
     public void Validate()
     {
         if (ProtocolId.Length != Packet.ProtocolIdSize || !Ascii.IsValid(ProtocolId))
-            throw new ArgumentException($"{nameof(ProtocolId)} has {Packet.ProtocolIdSize} ASCII characters.");
-        if (TcpPort is < 1 or > IPEndPoint.MaxPort) throw new ArgumentException($"{nameof(TcpPort)} is no port.");
+            throw new ArgumentException($"{nameof(ProtocolId)} must have {Packet.ProtocolIdSize} ASCII characters.");
+        if (TcpPort is < 1 or > IPEndPoint.MaxPort) throw new ArgumentException($"{nameof(TcpPort)} is not a valid port.");
         ArgumentOutOfRangeException.ThrowIfLessThan(SessionsMax, 1);
         ArgumentOutOfRangeException.ThrowIfLessThan(ChallengesMax, 1);
         ArgumentOutOfRangeException.ThrowIfLessThan(HandshakeRate, 1);

@@ -48,7 +48,7 @@ public sealed class ChainFile : IEthBlocks
         while (!content.IsEmpty)
         {
             RlpReader reader = new(content.Span);
-            if (!reader.TryReadList(out RlpReader block)) throw Broken("does not follow as a list");
+            if (!reader.TryReadList(out RlpReader block)) throw Broken("is not an RLP list");
             ReadOnlyMemory<byte> items = content[..^reader.Rest.Length][^block.Rest.Length..];
             content = content[^reader.Rest.Length..];
             if (!block.TryReadList(out _)) throw Broken("has no header");

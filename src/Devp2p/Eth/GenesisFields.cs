@@ -10,7 +10,7 @@ namespace OpSync.Devp2p.Eth;
 internal sealed class GenesisFields(JsonElement json, string name = "The file")
 {
     private readonly JsonElement _json =
-        json.ValueKind == JsonValueKind.Object ? json : throw new InvalidDataException($"{name} is no object");
+        json.ValueKind == JsonValueKind.Object ? json : throw new InvalidDataException($"{name} is not an object");
 
     public IEnumerable<string> Names => _json.EnumerateObject().Select(static property => property.Name);
 
@@ -63,7 +63,7 @@ internal sealed class GenesisFields(JsonElement json, string name = "The file")
             CultureInfo.InvariantCulture,
             out BigInteger number);
         if (!isRead || number.GetByteCount(isUnsigned: true) > sizeMax)
-            throw new InvalidDataException($"{name} is no number of up to {sizeMax} bytes");
+            throw new InvalidDataException($"{name} is not a number of up to {sizeMax} bytes");
         return Codec.Primitives.UInt256.ReadBigEndian(number.ToByteArray(isUnsigned: true, isBigEndian: true));
     }
 }

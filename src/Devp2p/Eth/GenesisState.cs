@@ -27,7 +27,7 @@ internal static class GenesisState
         {
             GenesisFields fields = alloc.Object(name);
             byte[] address = GenesisFields.Pad(name, Address.Size)
-                ?? throw new InvalidDataException($"alloc: {name} is no address");
+                ?? throw new InvalidDataException($"alloc: {name} is not an address");
             Hash32 storageRoot = fields.Has("storage") ? StorageRoot(fields.Object("storage")) : StateAccount.EmptyRoot;
             if (address.AsSpan().SequenceEqual(s_messagePasser)) messagePasser = storageRoot;
             Hash32 codeHash = Keccak256.Hash(fields.Bytes("code"));
@@ -44,7 +44,8 @@ internal static class GenesisState
         Span<byte> value = stackalloc byte[StorageValue.SizeMax];
         foreach (string name in storage.Names)
         {
-            byte[] slot = GenesisFields.Pad(name, Hash32.Size) ?? throw new InvalidDataException($"storage: {name} is no slot");
+            byte[] slot = GenesisFields.Pad(name, Hash32.Size)
+                ?? throw new InvalidDataException($"storage: {name} is not a storage slot");
             UInt256 number = UInt256.ReadBigEndian(storage.Bytes(name, Hash32.Size));
             if (number != default) Add(slots, slot, value[..StorageValue.Write(number, value)]);
         }
@@ -59,7 +60,7 @@ internal static class GenesisState
 
     private static Hash32 Root(TrieEntries entries)
     {
-        if (entries.Sort() is not null) throw new InvalidDataException("alloc names something twice");
+        if (entries.Sort() is not null) throw new InvalidDataException("alloc has a duplicate key");
         StateTrieBuilder builder = new(static (in Hash32 _, ReadOnlySpan<byte> _) => { });
         for (int i = 0; i < entries.Count; i++) builder.Add(entries.KeyAt(i), entries.ValueAt(i));
         return builder.Finish();

@@ -36,7 +36,7 @@ public static class DashboardEndpoints
     private static IResult Send(HttpContext context, string name)
     {
         if (!DashboardAssets.All.TryGetValue(name, out DashboardAsset? asset))
-            return Problem.NotFound("no-such-file", $"The page has no file '{CallerText.Short(name)}'.");
+            return Problem.NotFound("no-such-file", $"Dashboard file '{CallerText.Short(name)}' not found.");
         IHeaderDictionary headers = context.Response.Headers;
         headers.ContentSecurityPolicy = ContentPolicy;
         headers["Cross-Origin-Opener-Policy"] = "same-origin";

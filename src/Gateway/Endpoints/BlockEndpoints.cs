@@ -25,12 +25,13 @@ internal static class BlockEndpoints
         group.MapGet("/{block}", ShowAsync).RequireAuthorization(Policies.Read)
             .Produces(200, contentType: BlockFormats.Ssz, additionalContentTypes: BlockTypes)
             .Produces(StatusCodes.Status304NotModified).WithProblems(400, 404, 406)
-            .WithName("showBlock").WithSummary("A block by height or hash, in the form that Accept or format names.");
+            .WithName("showBlock")
+            .WithSummary("Returns a block by height or hash, in the format selected by Accept or 'format'.");
         group.MapGet("", StreamAsync).RequireAuthorization(Policies.Read).WithMetadata(new DisableRequestTimeoutAttribute())
             .Produces(200, contentType: BlockFormats.SszStream, additionalContentTypes: StreamTypes)
             .WithProblems(400, 404, 406, 409)
             .WithName("streamBlocks")
-            .WithSummary("Blocks in ascending order from 'from' to 'to'; with follow=true it waits for those not there yet.");
+            .WithSummary("Streams blocks in ascending order from 'from' to 'to'. With follow=true, waits for missing blocks.");
     }
 
     private static async Task<IResult> ShowAsync(
@@ -46,8 +47,8 @@ internal static class BlockEndpoints
         if (byHash)
         {
             if (!Hash32.TryParse(block, out Hash32 hash))
-                return Problem.Bad("bad-block", "A hash is 0x and 64 hex digits; a height is decimal.");
-            if (range is not null) return Problem.Bad("bad-block", "A block of a range is named by its height.");
+                return Problem.Bad("bad-block", "Invalid block. Expected a hash (0x and 64 hex digits) or a decimal height.");
+            if (range is not null) return Problem.Bad("bad-block", "A block of a range must be specified by its height.");
 
             await onDemand.FetchAsync(found.Spec, hash);
 
@@ -58,7 +59,7 @@ internal static class BlockEndpoints
         else
         {
             if (!ulong.TryParse(block, NumberStyles.None, CultureInfo.InvariantCulture, out ulong number))
-                return Problem.Bad("bad-block", "A block is named by its decimal height or its hash.");
+                return Problem.Bad("bad-block", "Invalid block. Expected a decimal height or a hash.");
             bool includeCallers = false;
             if (range is not null)
             {
@@ -78,7 +79,7 @@ internal static class BlockEndpoints
         using BlockLoader.Loaded? loaded = await loader.LoadAsync(Caller.Of(context), blockFormat, read, context.RequestAborted);
         if (loaded is null)
             return Problem.Of(
-                StatusCodes.Status503ServiceUnavailable, "busy", "More blocks are asked for than are read at a time; try again.");
+                StatusCodes.Status503ServiceUnavailable, "busy", "Too many concurrent block reads; try again.");
         if (loaded.Block is not { } stored)
             return Problem.NotFound("no-such-block", $"Block {block} is not stored; post a range that has it.");
         string tag = TagOf(stored.Block.Hash, blockFormat);
@@ -108,7 +109,7 @@ internal static class BlockEndpoints
         if (BlockFormats.Of(context.Request, format, stream: true) is not { } blockFormat) return UnsupportedFormat(format);
         // It would otherwise default to 0.
         if (context.Request.Query["from"].ToString().Length == 0) return Problem.Bad("bad-range", "from is missing.");
-        if (from >= long.MaxValue) return Problem.Bad("bad-range", $"from {from} is beyond every chain.");
+        if (from >= long.MaxValue) return Problem.Bad("bad-range", $"from {from} exceeds the maximum block height.");
         if (to < from) return Problem.Bad("bad-range", $"from {from} is above to {to}.");
         await onDemand.FetchAsync(found.Spec, from);
         bool includeCallers = false;
@@ -150,11 +151,11 @@ internal static class BlockEndpoints
     private static IResult UnsupportedFormat(string? format) => format is null
         ? Problem.Of(
             StatusCodes.Status406NotAcceptable, "not-acceptable",
-            $"Blocks come as {BlockFormats.Ssz}, {string.Join(", ", BlockTypes)}; "
-                + $"streams as {BlockFormats.SszStream}, {string.Join(", ", StreamTypes)}.")
-        : Problem.Bad("bad-format", $"format is {BlockFormats.Names}.");
+            $"Supported types for blocks: {BlockFormats.Ssz}, {string.Join(", ", BlockTypes)}; "
+                + $"for streams: {BlockFormats.SszStream}, {string.Join(", ", StreamTypes)}.")
+        : Problem.Bad("bad-format", $"format must be {BlockFormats.Names}.");
 
     private static IResult NotProven() => Problem.Conflict(
         "range-not-complete",
-        "What only a range's own anchor vouches for can be read once the range is complete and without contradictions.");
+        "Blocks verified only by a range's own anchor are readable once the range is complete and has no hash conflicts.");
 }

@@ -19,13 +19,13 @@ internal static class BlockedEndpoints
     {
         RouteGroupBuilder group = routes.MapGroup("/blocked").WithTags("peers");
         group.MapGet("", ListAsync).RequireAuthorization(Policies.Read).Produces<PageJson<BlockedJson>>().WithProblems(400)
-            .WithName("listBlocked").WithSummary("Peers, addresses and subnets that are kept out.");
+            .WithName("listBlocked").WithSummary("Lists blocked and banned peers, addresses and subnets.");
         group.MapPost("", BlockAsync).RequireAuthorization(Policies.Admin).Produces<BlockedJson>().WithProblems(400, 409)
             .WithName("blockNetwork")
-            .WithSummary("Keeps an address or a subnet out for that many seconds, or until it is unblocked.");
+            .WithSummary("Blocks an address or a subnet for a number of seconds, or until it is unblocked.");
         group.MapDelete("", UnblockAsync).RequireAuthorization(Policies.Admin)
             .Produces(StatusCodes.Status204NoContent).WithProblems(400, 404)
-            .WithName("unblockNetwork").WithSummary("Takes the block of exactly this address or subnet back.");
+            .WithName("unblockNetwork").WithSummary("Unblocks exactly this address or subnet.");
     }
 
     private static async Task<IResult> ListAsync(string? cursor, [Range(1, Paging.LimitMax)] int? limit, IGrainFactory grains) =>
@@ -37,7 +37,7 @@ internal static class BlockedEndpoints
     private static async Task<IResult> BlockAsync(BlockPostJson body, IGrainFactory grains, TimeProvider time)
     {
         if (!NetworkText.TryParse(body.Network, out IPNetwork network)) return NoNetwork();
-        if (body.Seconds is < 1) return Problem.Bad("bad-seconds", "seconds is 1 or more, or left out for a block without end.");
+        if (body.Seconds is < 1) return Problem.Bad("bad-seconds", "seconds must be 1 or more. Omit it to block indefinitely.");
         BlockedEntry block = new(
             NetworkText.Write(network), IsPeer: false,
             body.Seconds is { } length ? time.GetUtcNow().AddSeconds(length) : null, [], ByOperator: true);
@@ -45,8 +45,8 @@ internal static class BlockedEndpoints
             ? TypedResults.Ok(Json.JsonMapper.Blocked(block))
             : Problem.Conflict(
                 "blocked-full",
-                "As many addresses and subnets are blocked as there is room for; "
-                    + "unblock some, or block a subnet in the place of its addresses.");
+                "The list of blocked addresses and subnets is full; "
+                    + "unblock some, or block a subnet instead of its addresses.");
     }
 
     private static async Task<IResult> UnblockAsync(string network, IGrainFactory grains)
@@ -59,5 +59,5 @@ internal static class BlockedEndpoints
     }
 
     private static IResult NoNetwork() =>
-        Problem.Bad("bad-network", "network is an IP address or a subnet: 192.0.2.7, 192.0.2.0/24, 2001:db8::/32.");
+        Problem.Bad("bad-network", "network must be an IP address or a subnet: 192.0.2.7, 192.0.2.0/24, 2001:db8::/32.");
 }

@@ -27,16 +27,16 @@ internal static class ChainEndpoints
     {
         RouteGroupBuilder group = routes.MapGroup("/chains").WithTags("chains");
         group.MapGet("", ListAsync).RequireAuthorization(Policies.Read).Produces<PageJson<ChainJson>>().WithProblems(400)
-            .WithName("listChains").WithSummary("Chains with their heads.");
+            .WithName("listChains").WithSummary("Lists the chains with their heads.");
         group.MapGet("/{chain}", ShowAsync).RequireAuthorization(Policies.Read).Produces<ChainDetailJson>().WithProblems(404)
-            .WithName("showChain").WithSummary("A chain: heads, anchors, stored runs, sources, ranges and peers.");
+            .WithName("showChain").WithSummary("Returns a chain's heads, anchors, stored runs, sources, ranges and peers.");
         group.MapGet("/{chain}/anchors", ListAnchorsAsync).RequireAuthorization(Policies.Read)
             .Produces<PageJson<AnchorJson>>().WithProblems(400, 404)
-            .WithName("listAnchors").WithSummary("What is trusted of a chain, highest first.");
+            .WithName("listAnchors").WithSummary("Lists a chain's anchors (trusted blocks), highest first.");
         group.MapPost("/{chain}/anchors", PostAnchorAsync)
             .RequireAuthorization(Policies.Admin).AddEndpointFilter<IdempotencyFilter>()
             .Produces<AnchorJson>(StatusCodes.Status201Created).WithProblems(400, 404, 409, 422)
-            .WithName("postAnchor").WithSummary("Adds a trusted block. Its rank is configured, unless a higher one is claimed.");
+            .WithName("postAnchor").WithSummary("Adds a trusted block. The default rank is 'configured'.");
     }
 
     /// <summary>Lists chains in configuration order. Returns all of them unless a limit is given.</summary>
@@ -44,10 +44,10 @@ internal static class ChainEndpoints
     {
         GatewayChain[] all = [.. chains.All];
         int first = cursor is null ? 0 : Array.FindIndex(all, c => c.Name == cursor) + 1, count = limit ?? int.MaxValue;
-        if (count < 1) return Problem.Bad("bad-limit", "limit is a whole number from 1 on.");
+        if (count < 1) return Problem.Bad("bad-limit", "limit must be a whole number, 1 or more.");
         if (cursor is not null && first == 0)
             return Problem.Bad(
-                "bad-cursor", $"cursor is what a page of this list has as next, not '{CallerText.Short(cursor)}'.");
+                "bad-cursor", $"Invalid cursor '{CallerText.Short(cursor)}'. Expected the 'next' value of the previous page.");
         GatewayChain[] shown = [.. all.Skip(first).Take(count)];
         return TypedResults.Ok(
             new PageJson<ChainJson>(await views.ListAsync(shown), first + shown.Length < all.Length ? shown[^1].Name : null));
@@ -98,11 +98,12 @@ internal static class ChainEndpoints
     private static async Task<IResult> PostAnchorAsync(string chain, AnchorJson body, GatewayChains chains, IGrainFactory grains)
     {
         if (chains.Find(chain) is not { } found) return NoChain(chain);
-        if (!Hash32.TryParse(body.Hash, out Hash32 hash)) return Problem.Bad("bad-hash", "hash is not 0x and 64 hex digits.");
-        if (body.Number >= long.MaxValue) return Problem.Bad("bad-number", $"number {body.Number} is beyond every chain.");
+        if (!Hash32.TryParse(body.Hash, out Hash32 hash)) return Problem.Bad("bad-hash", "hash must be 0x and 64 hex digits.");
+        if (body.Number >= long.MaxValue)
+            return Problem.Bad("bad-number", $"number {body.Number} exceeds the maximum block height.");
         if (Json.JsonMapper.Rank(body.Rank) is not { } rank || rank == TrustRank.Caller)
         {
-            return Problem.Bad("bad-rank", "rank is one of signed, configured, safe and finalized.");
+            return Problem.Bad("bad-rank", "rank must be signed, configured, safe or finalized.");
         }
 
         BlockId block = new(body.Number, hash);
@@ -112,8 +113,9 @@ internal static class ChainEndpoints
             return TypedResults.Created($"/v1/chains/{found.ChainId}/anchors", body with { Hash = hash.ToString() });
         return posted.Conflict is { } other
             ? Problem.Conflict(
-                "anchor-conflict", $"Another anchor of equal or higher rank stands at height {body.Number}: {other}.")
-            : Problem.Refused("anchors-full", "As many anchors as are kept outrank this one or lie above it.");
+                "anchor-conflict", $"Another anchor of equal or higher rank exists at height {body.Number}: {other}.")
+            : Problem.Refused(
+                "anchors-full", "The anchor limit is reached, and all existing anchors outrank this one or are above it.");
     }
 
     /// <summary>Returns an error if a block is incompatible with the chain's genesis, otherwise null.</summary>

@@ -27,14 +27,14 @@ internal static class HealthEndpoints
         // instead.
         routes.MapGet("/healthz", AliveAsync).AllowAnonymous().DisableRateLimiting()
             .Produces<HealthJson>().Produces<HealthJson>(StatusCodes.Status503ServiceUnavailable)
-            .WithTags("health").WithName("healthz").WithSummary("Alive: a restart would not help.");
+            .WithTags("health").WithName("healthz").WithSummary("Liveness probe: succeeds unless a restart would help.");
         routes.MapGet("/readyz", ReadyAsync).AllowAnonymous().DisableRateLimiting()
             .Produces<HealthJson>().Produces<HealthJson>(StatusCodes.Status503ServiceUnavailable)
-            .WithTags("health").WithName("readyz").WithSummary("Ready: every chain and its store answer.");
+            .WithTags("health").WithName("readyz").WithSummary("Readiness probe: succeeds if every chain and its store respond.");
         routes.MapGet("/readyz/reads", ReadsAsync).AllowAnonymous().DisableRateLimiting()
             .Produces<HealthJson>().Produces<HealthJson>(StatusCodes.Status503ServiceUnavailable)
             .WithTags("health").WithName("readsReady")
-            .WithSummary("Ready for reads: what is known is told, whether or not the stores take changes. For load balancers.");
+            .WithSummary("Readiness probe for load balancers: succeeds if reads work, even if the stores reject writes.");
     }
 
     private static async Task<IResult> AliveAsync(
@@ -129,11 +129,11 @@ internal static class HealthEndpoints
         }
         catch (TimeoutException)
         {
-            return $"no answer within {timeout.TotalSeconds:F0} s";
+            return $"no response within {timeout.TotalSeconds:F0} s";
         }
         catch (Exception e) when (UnavailableErrors.Is(e) || e is InvalidOperationException or ArgumentException)
         {
-            return "fails; see the log";
+            return "failed; see the log";
         }
     }
 

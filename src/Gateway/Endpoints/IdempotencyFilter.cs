@@ -22,13 +22,14 @@ internal sealed class IdempotencyFilter(IdempotencyCache cache) : IEndpointFilte
         if (header.Count == 0) return await next(context);
         if (header is not [{ Length: > 0 and <= KeyLengthMax } key] || !Ascii.IsValid(key))
         {
-            return Problem.Bad("bad-idempotency-key", $"{Header} is one text of 1 to {KeyLengthMax} ASCII characters.");
+            return Problem.Bad(
+                "bad-idempotency-key", $"{Header} must be a single value of 1 to {KeyLengthMax} ASCII characters.");
         }
 
         object? body = context.Arguments.FirstOrDefault(
             a => a is not null && a.GetType().Namespace == typeof(Json.GatewayJson).Namespace);
         IdempotencyCache.Name name = new(Caller.Of(http), http.Request.Path, key);
         if (await cache.RunAsync(name, body, async () => await next(context)) is { } first) return first;
-        return Problem.Refused("idempotency-key-reused", $"This {Header} was used with another body.");
+        return Problem.Refused("idempotency-key-reused", $"This {Header} was already used with a different body.");
     }
 }

@@ -24,10 +24,11 @@ internal static class LiveEndpoints
     public static void Map(IEndpointRouteBuilder routes)
     {
         Describe(routes.MapGet("/events", WatchServiceAsync)).WithName("watchService")
-            .WithSummary("Live: every chain, range and peer.");
+            .WithSummary("Streams events for every chain, range and peer.");
         Describe(routes.MapGet("/chains/{chain}/events", WatchChainAsync))
-            .WithName("watchChain").WithSummary("Live: a chain, its ranges and peers.");
-        Describe(routes.MapGet("/ranges/{id}/events", WatchRangeAsync)).WithName("watchRange").WithSummary("Live: one range.");
+            .WithName("watchChain").WithSummary("Streams events for a chain, its ranges and its peers.");
+        Describe(routes.MapGet("/ranges/{id}/events", WatchRangeAsync))
+            .WithName("watchRange").WithSummary("Streams events for one range.");
     }
 
     private static RouteHandlerBuilder Describe(RouteHandlerBuilder route) => route

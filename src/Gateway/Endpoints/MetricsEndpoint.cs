@@ -12,7 +12,7 @@ internal static class MetricsEndpoint
     public static void Map(IEndpointRouteBuilder routes) =>
         routes.MapGet("/metrics", WriteAsync).RequireAuthorization(Policies.Read)
             .Produces(200, contentType: "text/plain").WithTags("health")
-            .WithName("metrics").WithSummary("Measures in Prometheus text.");
+            .WithName("metrics").WithSummary("Returns metrics in the Prometheus text format.");
 
     private static async Task WriteAsync(
         HttpContext context, GatewayMetrics metrics, PrometheusScrape scrape, GatewayChains chains, ChainViewCache views)

@@ -25,10 +25,10 @@ internal static class MonitoringEndpoints
     {
         routes.MapGet("/incidents", ListAsync).RequireAuthorization(Policies.Read).Produces<PageJson<Incident>>()
             .WithProblems(400, 404).WithTags("status").WithName("listIncidents")
-            .WithSummary("What is not well, and what was not within the last week, the newest first.");
+            .WithSummary("Lists open incidents and those of the last week, newest first.");
         routes.MapGet("/chains/{chain}/history", ShowHistoryAsync).RequireAuthorization(Policies.Read).Produces<HistoryReport>()
             .WithProblems(400, 404).WithTags("chains").WithName("showHistory")
-            .WithSummary("Speed and lag of a chain and its nodes over the last hours, a week at most.");
+            .WithSummary("Returns the sync rate and lag history of a chain and its nodes, for up to a week.");
     }
 
     private static async Task<IResult> ListAsync(
@@ -37,7 +37,7 @@ internal static class MonitoringEndpoints
     {
         if (chain is not null && chains.Find(chain) is null) return ChainEndpoints.NoChain(chain);
         if (node is not null && !NodeGrainKey.IsValidName(node))
-            return Problem.Bad("bad-name", $"node is the name of a node, not '{CallerText.Short(node)}'.");
+            return Problem.Bad("bad-name", $"node must be a node name, not '{CallerText.Short(node)}'.");
         ulong? id = chain is null ? null : chains.Find(chain)!.ChainId;
         Incident[] all = await grains.GetHealthMonitor().GetIncidents();
         return await Paging.PageAsync(
@@ -51,7 +51,7 @@ internal static class MonitoringEndpoints
         string chain, [Range(1, HoursMax)] int? hours, GatewayChains chains, IGrainFactory grains)
     {
         if (chains.Find(chain) is not { } found) return ChainEndpoints.NoChain(chain);
-        if (hours is < 1 or > HoursMax) return Problem.Bad("bad-hours", $"hours is {HoursAllowed}.");
+        if (hours is < 1 or > HoursMax) return Problem.Bad("bad-hours", $"hours must be {HoursAllowed}.");
         return TypedResults.Ok(await grains.GetHistory(found.ChainId).Get(hours ?? HoursDefault));
     }
 }

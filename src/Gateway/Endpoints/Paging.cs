@@ -23,10 +23,10 @@ internal static class Paging
         where TShown : class
     {
         int count = limit ?? LimitDefault;
-        if (count is < 1 or > LimitMax) return Problem.Bad("bad-limit", $"limit is {LimitAllowed}.");
+        if (count is < 1 or > LimitMax) return Problem.Bad("bad-limit", $"limit must be {LimitAllowed}.");
         if (cursor is not null && !isKey(cursor))
             return Problem.Bad(
-                "bad-cursor", $"cursor is what a page of this list has as next, not '{CallerText.Short(cursor)}'.");
+                "bad-cursor", $"Invalid cursor '{CallerText.Short(cursor)}'. Expected the 'next' value of the previous page.");
         List<(string Key, T Item)> rest =
         [
             .. all.Select(i => (key(i), i)).Where(p => cursor is null || string.CompareOrdinal(p.Item1, cursor) < 0)

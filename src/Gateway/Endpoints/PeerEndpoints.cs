@@ -19,27 +19,27 @@ internal static class PeerEndpoints
     {
         RouteGroupBuilder group = routes.MapGroup("/peers").WithTags("peers");
         group.MapGet("", ListAsync).RequireAuthorization(Policies.Read).Produces<PageJson<PeerReport>>().WithProblems(400, 404)
-            .WithName("listPeers").WithSummary("Peers with score, ledger and counters.");
+            .WithName("listPeers").WithSummary("Lists peers with their scores, ledgers and counters.");
         group.MapGet("/{peer}", ShowAsync).RequireAuthorization(Policies.Read).Produces<PeerReport>().WithProblems(404)
-            .WithName("showPeer").WithSummary("One peer.");
+            .WithName("showPeer").WithSummary("Returns one peer.");
         group.MapPost("", AddAsync).RequireAuthorization(Policies.Admin).AddEndpointFilter<IdempotencyFilter>()
             .Produces<PeerReport>(StatusCodes.Status201Created).WithProblems(400, 404)
-            .WithName("addPeer").WithSummary("Makes a peer known and connects to it.");
+            .WithName("addPeer").WithSummary("Adds a peer and connects to it.");
         group.MapDelete("/{peer}", RemoveAsync).RequireAuthorization(Policies.Admin)
             .Produces(StatusCodes.Status204NoContent).WithProblems(404, 409)
-            .WithName("removePeer").WithSummary("Forgets a peer on every chain. Its ban, if it has one, stays.");
+            .WithName("removePeer").WithSummary("Removes a peer from every chain. An existing ban remains.");
         group.MapPost("/{peer}/block", BlockAsync).RequireAuthorization(Policies.Admin)
             .Produces<PeerReport>().WithProblems(400, 404)
-            .WithName("blockPeer").WithSummary("Keeps a peer out for that many seconds, or until it is unblocked.");
+            .WithName("blockPeer").WithSummary("Blocks a peer for a number of seconds, or until it is unblocked.");
         group.MapPost("/{peer}/unblock", UnblockAsync)
             .RequireAuthorization(Policies.Admin).Produces<PeerReport>().WithProblems(404)
-            .WithName("unblockPeer").WithSummary("Lifts a block, a ban and a rest, and forgives.");
+            .WithName("unblockPeer").WithSummary("Clears a peer's block, ban, cooldown and penalties.");
         group.MapPost("/{peer}/protect", ProtectAsync)
             .RequireAuthorization(Policies.Admin).Produces<PeerReport>().WithProblems(404)
-            .WithName("protectPeer").WithSummary("Rests a peer where it would be banned.");
+            .WithName("protectPeer").WithSummary("Protects a peer: it gets a cooldown instead of a ban.");
         group.MapPost("/{peer}/unprotect", UnprotectAsync)
             .RequireAuthorization(Policies.Admin).Produces<PeerReport>().WithProblems(404)
-            .WithName("unprotectPeer").WithSummary("Takes a protection back.");
+            .WithName("unprotectPeer").WithSummary("Removes a peer's protection from bans.");
     }
 
     private static async Task<IResult> ListAsync(
@@ -64,7 +64,7 @@ internal static class PeerEndpoints
         {
             return Problem.Bad(
                 "bad-address",
-                "address is a TCP multiaddr that ends in the peer id, as /ip4/10.0.0.7/tcp/9222/p2p/16Uiu2HA..., "
+                "address must be a TCP multiaddr that ends in the peer id, such as /ip4/10.0.0.7/tcp/9222/p2p/16Uiu2HA..., "
                     + "or enode://KEY@HOST:PORT of an execution client.");
         }
 
@@ -78,7 +78,7 @@ internal static class PeerEndpoints
         if (!await IsKnownAsync(peer, chains, grains)) return NoPeer(peer);
         if (!await grains.GetPeer(peer).Forget())
         {
-            return Problem.Conflict("peer-configured", "The configuration names this peer; take it out there.");
+            return Problem.Conflict("peer-configured", "This peer is defined in the configuration. Remove it there.");
         }
 
         foreach (GatewayChain chain in chains.All) await grains.GetChain(chain.ChainId).ForgetPeer(peer);
@@ -89,7 +89,7 @@ internal static class PeerEndpoints
     private static async Task<IResult> BlockAsync(
         string peer, [Range(1, int.MaxValue)] int? seconds, HttpRequest request, IGrainFactory grains, TimeProvider time)
     {
-        if (!PeerAddress.IsName(peer)) return Problem.Bad("bad-peer", $"'{CallerText.Short(peer)}' is no base58 peer id.");
+        if (!PeerAddress.IsName(peer)) return Problem.Bad("bad-peer", $"'{CallerText.Short(peer)}' is not a base58 peer id.");
 
         // Reject a body, so that a duration sent there does not result in a permanent block. Some clients send an empty object
         // with every POST.
@@ -97,8 +97,8 @@ internal static class PeerEndpoints
         int size = await request.Body.ReadAtLeastAsync(
             body, body.Length, throwOnEndOfStream: false, request.HttpContext.RequestAborted);
         if (size == body.Length || Encoding.UTF8.GetString(body, 0, size).Trim() is not ("" or "{}" or "null"))
-            return Problem.Bad("bad-body", "This takes no body: seconds goes into the query.");
-        if (seconds is < 1) return Problem.Bad("bad-seconds", "seconds is 1 or more, or left out for a block without end.");
+            return Problem.Bad("bad-body", "This route does not accept a body. Pass seconds in the query string.");
+        if (seconds is < 1) return Problem.Bad("bad-seconds", "seconds must be 1 or more. Omit it to block indefinitely.");
         DateTimeOffset? until = seconds is { } length ? time.GetUtcNow().AddSeconds(length) : null;
         return TypedResults.Ok(await grains.GetPeer(peer).Block(until));
     }
@@ -135,5 +135,5 @@ internal static class PeerEndpoints
     }
 
     private static IResult NoPeer(string peer) =>
-        Problem.NotFound("no-such-peer", $"No chain knows a peer '{CallerText.Short(peer)}', and it is not kept out.");
+        Problem.NotFound("no-such-peer", $"Peer '{CallerText.Short(peer)}' not found on any chain or in the blocklist.");
 }

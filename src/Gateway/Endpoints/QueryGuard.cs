@@ -22,7 +22,7 @@ internal sealed class QueryGuard(RequestDelegate next)
         string known = names.All.Length == 0 ? "none" : string.Join(", ", names.All);
         return Problem.WriteAsync(
             context, StatusCodes.Status400BadRequest, "unknown-parameter",
-            $"There is no parameter '{CallerText.Short(unknown)}' here; this takes {known}.");
+            $"Unknown parameter '{CallerText.Short(unknown)}'. Supported parameters: {known}.");
     }
 
     /// <summary>

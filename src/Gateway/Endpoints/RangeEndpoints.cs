@@ -20,24 +20,25 @@ internal static class RangeEndpoints
         RouteGroupBuilder group = routes.MapGroup("/ranges").WithTags("ranges");
         group.MapPost("", PostAsync).RequireAuthorization(Policies.Sync).AddEndpointFilter<IdempotencyFilter>()
             .Produces<RangeReport>(StatusCodes.Status202Accepted).WithProblems(400, 404, 409, 422)
-            .WithName("postRange").WithSummary("Fetches a range of blocks. The same range posted again is the same job.")
+            .WithName("postRange")
+            .WithSummary("Fetches a range of blocks. Posting the same range again returns the existing job.")
             .WithDescription(
-                "An open range that is posted again takes the priority and the preferred peer of the latest post, "
-                + "where it names them. "
-                    + "It is the same if chain, heights, anchor, lower link and deadline are; "
-                    + "a range with another deadline is another one, since it must not end for those who want it longer. "
+                "Posting an open range again updates its priority and preferred peer, "
+                + "if the request specifies them. "
+                    + "Two ranges are the same if chain, heights, anchor, lower link and deadline are equal. "
+                    + "The deadline is included so that one caller's deadline does not end another caller's range. "
                     + "Overlapping ranges share their downloads.");
         group.MapGet("", ListAsync).RequireAuthorization(Policies.Read).Produces<PageJson<RangeReport>>().WithProblems(400, 404)
-            .WithName("listRanges").WithSummary("Ranges, newest first: the open ones and those that ended lately.")
-            .WithDescription("Those that people ordered. With own=true the open ones that the service ordered for itself: "
-                + "to fill gaps, and to bring nodes to the tip.");
+            .WithName("listRanges").WithSummary("Lists open and recently ended ranges, newest first.")
+            .WithDescription("By default, lists the ranges that users requested. With own=true, lists the open automatic ranges, "
+                + "which backfill gaps and bring nodes to the tip.");
         group.MapGet("/{id}", ShowAsync).RequireAuthorization(Policies.Read).Produces<RangeReport>().WithProblems(404)
-            .WithName("showRange").WithSummary("Where a range stands, and why it does not move if it does not.");
+            .WithName("showRange").WithSummary("Returns a range's progress and, if it is stalled, the reason.");
         group.MapDelete("/{id}", CancelAsync).RequireAuthorization(Policies.Sync).Produces<RangeReport>().WithProblems(404, 409)
-            .WithName("cancelRange").WithSummary("Ends a range; what is stored stays.");
+            .WithName("cancelRange").WithSummary("Cancels a range. Stored blocks are kept.");
         group.MapPost("/{id}/pause", PauseAsync).RequireAuthorization(Policies.Sync)
             .Produces<RangeReport>().WithProblems(404, 409)
-            .WithName("pauseRange").WithSummary("Pauses a range; others that wait for its heights take them over.");
+            .WithName("pauseRange").WithSummary("Pauses a range. Other ranges that need its heights take them over.");
         group.MapPost("/{id}/resume", ResumeAsync).RequireAuthorization(Policies.Sync)
             .Produces<RangeReport>().WithProblems(404, 409)
             .WithName("resumeRange").WithSummary("Resumes a paused range.");
@@ -48,21 +49,22 @@ internal static class RangeEndpoints
     {
         if (chains.Find(body.Chain) is not { } chain) return ChainEndpoints.NoChain(body.Chain);
         if (body.First > body.Last) return Problem.Bad("bad-range", $"first {body.First} is above last {body.Last}.");
-        if (body.First >= long.MaxValue) return Problem.Bad("bad-range", $"first {body.First} is beyond every chain.");
-        if (body.Last >= long.MaxValue) return Problem.Bad("bad-range", $"last {body.Last} is beyond every chain.");
+        if (body.First >= long.MaxValue) return Problem.Bad("bad-range", $"first {body.First} exceeds the maximum block height.");
+        if (body.Last >= long.MaxValue) return Problem.Bad("bad-range", $"last {body.Last} exceeds the maximum block height.");
         if (body.First < chain.Spec.Genesis.Number)
             return Problem.Bad("bad-range", $"first {body.First} is below the genesis block {chain.Spec.Genesis.Number}.");
         if (body.Deadline <= time.GetUtcNow())
-            return Problem.Bad("bad-deadline", $"deadline {body.Deadline:O} has passed already.");
+            return Problem.Bad("bad-deadline", $"deadline {body.Deadline:O} has already passed.");
         if (Math.Abs((long)(body.Priority ?? 0)) > RangePostJson.PriorityMax)
-            return Problem.Bad("bad-priority", $"priority is from -{RangePostJson.PriorityMax} to {RangePostJson.PriorityMax}.");
+            return Problem.Bad(
+                "bad-priority", $"priority must be from -{RangePostJson.PriorityMax} to {RangePostJson.PriorityMax}.");
         if (!TryRead(body.Anchor, out BlockId? anchor))
-            return Problem.Bad("bad-hash", "anchor.hash is not 0x and 64 hex digits.");
+            return Problem.Bad("bad-hash", "anchor.hash must be 0x and 64 hex digits.");
         if (!TryRead(body.LowerLink, out BlockId? lowerLink))
-            return Problem.Bad("bad-hash", "lowerLink.hash is not 0x and 64 hex digits.");
+            return Problem.Bad("bad-hash", "lowerLink.hash must be 0x and 64 hex digits.");
 
         if (body.PreferredPeer is { } peer && !PeerAddress.IsName(peer))
-            return Problem.Bad("bad-peer", "preferredPeer is a base58 peer id or the name of an endpoint.");
+            return Problem.Bad("bad-peer", "preferredPeer must be a base58 peer id or the name of an endpoint.");
 
         if (anchor is { } given && ChainEndpoints.FindGenesisFault(chain, given) is { } fault) return fault;
 
@@ -82,7 +84,7 @@ internal static class RangeEndpoints
         string? chain, [AllowedValues("open", "ended")] string? state, string? cursor, [Range(1, Paging.LimitMax)] int? limit,
         bool? own, GatewayChains chains, IGrainFactory grains, GrainReportReader reports)
     {
-        if (state is not (null or "open" or "ended")) return Problem.Bad("bad-state", "state is open or ended.");
+        if (state is not (null or "open" or "ended")) return Problem.Bad("bad-state", "state must be open or ended.");
         if (chain is not null && chains.Find(chain) is null) return ChainEndpoints.NoChain(chain);
         List<(ulong ChainId, string RangeId)> all = [];
         foreach (GatewayChain one in chain is null ? chains.All : [chains.Find(chain)!])
@@ -128,7 +130,7 @@ internal static class RangeEndpoints
         return report.State == RangeState.Unknown ? null : report;
     }
 
-    public static IResult NoRange(string id) => Problem.NotFound("no-such-range", $"There is no range '{CallerText.Short(id)}'.");
+    public static IResult NoRange(string id) => Problem.NotFound("no-such-range", $"Range '{CallerText.Short(id)}' not found.");
 
     private static bool TryRead(BlockIdJson? json, out BlockId? block)
     {

@@ -20,14 +20,14 @@ internal static class StateEndpoints
         group.MapPost("", PostAsync).RequireAuthorization(Policies.Sync).AddEndpointFilter<IdempotencyFilter>()
             .Produces<StateReport>(StatusCodes.Status202Accepted).WithProblems(400, 404, 422)
             .WithName("postState").WithSummary(
-                "Fetches accounts, storage and code as they are after a block. It takes the place of an older one under way.");
+                "Fetches the world state (accounts, storage, code) after a block. Replaces a running fetch of an older state.");
         group.MapGet("", ListAsync).RequireAuthorization(Policies.Read).Produces<PageJson<StateReport>>().WithProblems(404)
-            .WithName("listStates").WithSummary("States that are kept, being fetched, or were given up; the highest first.");
+            .WithName("listStates").WithSummary("Lists stored, running and abandoned states, highest first.");
         group.MapGet("/{state}", ShowAsync).RequireAuthorization(Policies.Read).Produces<StateReport>().WithProblems(404)
-            .WithName("showState").WithSummary("How the state of a block stands, by the hash of the block.");
+            .WithName("showState").WithSummary("Returns the status of a state, by block hash.");
         group.MapDelete("/{state}", RemoveAsync).RequireAuthorization(Policies.Admin).Produces(StatusCodes.Status204NoContent)
             .WithProblems(404, 409).WithName("removeState")
-            .WithSummary("Gives up the fetch of a state, or forgets one that is kept. What no other state needs is deleted.");
+            .WithSummary("Cancels a state fetch or removes a stored state. Data that no other state needs is deleted.");
     }
 
     private static async Task<IResult> PostAsync(
@@ -41,7 +41,7 @@ internal static class StateEndpoints
             if (parts.Length != 2 || !Hash32.TryParse(parts[1], out Hash32 hash)
                 || !ulong.TryParse(parts[0], NumberStyles.None, CultureInfo.InvariantCulture, out ulong number))
             {
-                return Problem.Bad("bad-block", "block is safe, or NUMBER:HASH with 0x and 64 hex digits.");
+                return Problem.Bad("bad-block", "block must be safe, or NUMBER:HASH with 0x and 64 hex digits.");
             }
 
             block = new BlockId(number, hash);
@@ -78,7 +78,7 @@ internal static class StateEndpoints
             ? await states.Cancel(report.Root) : await states.Prune([report.Root]);
         views.Invalidate(found.ChainId);
         return isDone ? TypedResults.NoContent() : Problem.Conflict(
-            "state-moved", "The state was ended or ordered anew at this moment: look again.");
+            "state-moved", "The state fetch was ended or restarted concurrently. Check its status.");
     }
 
     private static async Task<StateReport?> FindAsync(ulong chainId, string state, IGrainFactory grains) =>
@@ -86,5 +86,5 @@ internal static class StateEndpoints
             ? Array.Find(await grains.GetStateSync(chainId).List(), r => r.Block.Hash == hash) : null;
 
     private static IResult NoState(string state) =>
-        Problem.NotFound("no-such-state", $"There is no state of a block '{CallerText.Short(state)}'.");
+        Problem.NotFound("no-such-state", $"State of block '{CallerText.Short(state)}' not found.");
 }

@@ -13,7 +13,7 @@ internal static class StatusEndpoints
     public static void Map(IEndpointRouteBuilder routes) =>
         routes.MapGet("/status", ShowAsync).RequireAuthorization(Policies.Read).Produces<StatusJson>()
             .WithTags("status").WithName("showStatus")
-            .WithSummary("Version, uptime, every chain in short, the nodes, and whether all is well.");
+            .WithSummary("Returns the version, uptime, chain summaries, nodes and health status.");
 
     private static async Task<IResult> ShowAsync(
         GatewaySettings settings, GatewayChains chains, ChainViewCache views,

@@ -19,11 +19,11 @@ internal static class TargetEndpoints
         group.MapPost("", PostAsync).RequireAuthorization(Policies.Sync).AddEndpointFilter<IdempotencyFilter>()
             .Produces<TargetJson>(StatusCodes.Status202Accepted).WithProblems(400, 403, 404, 422)
             .WithName("postTarget").WithSummary(
-                "Makes the chain complete up to a block: one of its heads, or one that an administrator trusts.");
+                "Syncs the chain up to a block: one of its heads, or a hash that an administrator trusts.");
         group.MapGet("", ListAsync).RequireAuthorization(Policies.Read).Produces<PageJson<TargetJson>>().WithProblems(404)
-            .WithName("listTargets").WithSummary("Targets, newest first: the open ones and those that ended lately.");
+            .WithName("listTargets").WithSummary("Lists open and recently ended targets, newest first.");
         group.MapGet("/{hash}", ShowAsync).RequireAuthorization(Policies.Read).Produces<TargetJson>().WithProblems(404)
-            .WithName("showTarget").WithSummary("How the sync to a block stands, and who was asked for it.");
+            .WithName("showTarget").WithSummary("Returns the progress of a sync to a block, and the sources that were queried.");
     }
 
     private static async Task<IResult> PostAsync(
@@ -31,11 +31,11 @@ internal static class TargetEndpoints
     {
         if (chains.Find(chain) is not { } found) return ChainEndpoints.NoChain(chain);
         if (body.Source is { } source && !PeerAddress.IsName(source))
-            return Problem.Bad("bad-peer", "source is a base58 peer id or the name of an endpoint.");
+            return Problem.Bad("bad-peer", "source must be a base58 peer id or the name of an endpoint.");
         if (body.Deadline <= time.GetUtcNow())
-            return Problem.Bad("bad-deadline", $"deadline {body.Deadline:O} has passed already.");
+            return Problem.Bad("bad-deadline", $"deadline {body.Deadline:O} has already passed.");
         if (body.Number >= long.MaxValue || body.First >= long.MaxValue)
-            return Problem.Bad("bad-number", "number and first are heights of the chain.");
+            return Problem.Bad("bad-number", "number and first must be valid block heights.");
         if (body.First < found.Spec.Genesis.Number)
             return Problem.Bad("bad-range", $"first {body.First} is below the genesis block {found.Spec.Genesis.Number}.");
         HeadsReport heads = await grains.GetHeads(found.ChainId).GetReport();
@@ -51,13 +51,14 @@ internal static class TargetEndpoints
         else if (rank != TrustRank.Configured)
             return Problem.Refused(
                 "no-head",
-                $"The chain has no {body.To} head yet: a trusted source or the signer names it. {heads.Text}".TrimEnd());
+                ($"The chain has no {body.To} head yet: "
+                    + $"neither a trusted source nor the signer has reported one. {heads.Text}").TrimEnd());
         else if (!Hash32.TryParse(body.To, out hash))
-            return Problem.Bad("bad-target", "to is safe, finalized, unsafe, or a block hash: 0x and 64 hex digits.");
+            return Problem.Bad("bad-target", "to must be safe, finalized, unsafe, or a block hash: 0x and 64 hex digits.");
         else if (!Caller.May(context.User, Policies.Admin))
             return Problem.Of(
                 StatusCodes.Status403Forbidden, "forbidden",
-                "A hash is believed on the word of an administrator: this needs a token with the scope admin.");
+                "Syncing to a hash makes it trusted, so it requires a token with the scope admin.");
         TargetPostResult posted = await grains.GetSyncManager(found.ChainId).Post(
             new TargetPost(hash, head?.Id.Number ?? body.Number, rank, body.First, body.Source, body.Deadline));
         return posted.Report is { } report
@@ -80,7 +81,7 @@ internal static class TargetEndpoints
         TargetReport? target = Hash32.TryParse(hash, out Hash32 wanted)
             ? Array.Find(await grains.GetSyncManager(found.ChainId).List(), t => t.Hash == wanted) : null;
         return target is null
-            ? Problem.NotFound("no-such-target", $"There is no target '{CallerText.Short(hash)}'.")
+            ? Problem.NotFound("no-such-target", $"Target '{CallerText.Short(hash)}' not found.")
             : TypedResults.Ok(Json.JsonMapper.Target(found.ChainId, target));
     }
 }

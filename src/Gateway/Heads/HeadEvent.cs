@@ -36,7 +36,7 @@ internal readonly record struct HeadEvent(BlockId Block, Hash32 ParentHash, Hash
         && Hex.TryDecode(root.GetProperty("logsBloom"u8).GetString(), out byte[]? bloom)
         && bloom.Length == Codec.Receipts.LogsBloom.Size
             ? new HeadEvent(block, parent, receiptsRoot, bloom)
-            : throw new InvalidDataException("A head was told in another form.");
+            : throw new InvalidDataException("A head event has an unexpected format.");
 }
 
 /// <summary>A range of blocks that is too long to publish individually.</summary>

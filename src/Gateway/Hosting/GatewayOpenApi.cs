@@ -69,7 +69,7 @@ internal static class GatewayOpenApi
             document.Info.Title = "OpSync";
             document.Info.Version = context.ApplicationServices.GetRequiredService<GatewaySettings>().Version;
             document.Info.Description =
-                "Fills missing blocks of OP Stack nodes: verified by hash chain to an anchor, stored, and served on.";
+                "Backfills missing blocks for OP Stack nodes. Blocks are verified by hash chain to an anchor, stored and served.";
             document.Servers = [];
             document.Components ??= new OpenApiComponents();
             document.Components.SecuritySchemes ??= new Dictionary<string, IOpenApiSecurityScheme>();
@@ -77,7 +77,8 @@ internal static class GatewayOpenApi
             {
                 Type = SecuritySchemeType.Http,
                 Scheme = "bearer",
-                Description = "A token of 'opsync token new', or an HS256 JWT with iat within 60 s under the configured secret.",
+                Description =
+                    "A token from 'opsync token new', or an HS256 JWT with iat within 60 s signed with the configured secret.",
             };
             return Task.CompletedTask;
         });

@@ -45,7 +45,7 @@ internal static partial class BadRequestText
         foreach ((string name, string allowed, Func<string, bool> takes) in s_parameters)
         {
             if (request.Query[name].ToString() is { Length: > 0 } text && !takes(text))
-                return Short($"{name} is {allowed}, not '{CallerText.Short(text)}'.");
+                return Short($"{name} must be {allowed}, not '{CallerText.Short(text)}'.");
         }
 
         return null;
@@ -55,18 +55,19 @@ internal static partial class BadRequestText
     {
         string text = e.Message, location = e.Path is { Length: > 1 } path ? $" at {path}" : "";
         if (text.Contains("could not be mapped", StringComparison.Ordinal))
-            return $"The body has a member that this does not take{location}{Quoted(text)}.";
+            return $"The body has an unknown field{location}{Quoted(text)}.";
         int missing = text.IndexOf("including: ", StringComparison.Ordinal);
         if (missing >= 0)
-            return $"The body lacks{location}: {text[(missing + "including: ".Length)..].Split(". ")[0].TrimEnd('.')}.";
+            return $"The body is missing required fields{location}: "
+                + $"{text[(missing + "including: ".Length)..].Split(". ")[0].TrimEnd('.')}.";
         if (text.Contains("could not be converted", StringComparison.Ordinal))
-            return $"The body has a value of another kind, or out of bounds{location}.";
+            return $"The body has a value of the wrong type or out of range{location}.";
         if (text.StartsWith("Duplicate", StringComparison.Ordinal))
-            return $"The body has a member twice{location}{Quoted(text)}.";
+            return $"The body has a duplicate field{location}{Quoted(text)}.";
         if (text.Contains("allow null values", StringComparison.Ordinal))
             return $"The body has null{location}, which must have a value.";
         int end = text.IndexOf(" Path: ", StringComparison.Ordinal);
-        return $"The body is not what this takes{location}: {(end < 0 ? text : text[..end])}";
+        return $"The body is invalid{location}: {(end < 0 ? text : text[..end])}";
     }
 
     private static string Quoted(string text) => text.Split('\'') is [_, var name, ..] ? $": '{name}'" : "";

@@ -32,8 +32,9 @@ internal enum UnavailableComponent
 internal sealed record Outage(UnavailableComponent What, DateTimeOffset Since, bool IsConfirmed = false)
 {
     /// <summary>A description that is safe to show to any caller.</summary>
-    public string Text => (What == UnavailableComponent.Silos ? "No silo answers" : "The database does not answer")
-        + FormattableString.Invariant($" since {Since.UtcDateTime:yyyy-MM-dd HH:mm:ss}Z. This goes on by itself when it does.");
+    public string Text => (What == UnavailableComponent.Silos ? "No silo has responded" : "The database has not responded")
+        + FormattableString.Invariant(
+            $" since {Since.UtcDateTime:yyyy-MM-dd HH:mm:ss}Z. Service resumes automatically when it does.");
 }
 
 /// <summary>A grain call was rejected without being sent because of an outage.</summary>

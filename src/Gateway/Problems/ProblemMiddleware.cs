@@ -30,14 +30,14 @@ internal sealed class ProblemMiddleware(
             if (e is not OutageException) Log.Unavailable(log, context.Request.Path, e);
             await FailAsync(
                 context, StatusCodes.Status503ServiceUnavailable, "unavailable",
-                outages.Current?.Text ?? "The service could not answer in time; try again.");
+                outages.Current?.Text ?? "The service did not respond in time; try again.");
             return;
         }
         catch (Exception e)
         {
             Log.Failed(log, context.Request.Path, e);
             await FailAsync(
-                context, StatusCodes.Status500InternalServerError, "internal", "An error of the service; its log has more.");
+                context, StatusCodes.Status500InternalServerError, "internal", "Internal error. See the OpSync log for details.");
             return;
         }
 
@@ -62,11 +62,11 @@ internal sealed class ProblemMiddleware(
     private static string DetailOf(HttpRequest request, int status) => status switch
     {
         400 =>
-            BadRequestText.OfQuery(request) ?? "A part of the request has a value that this does not take; see /openapi/v1.json.",
-        404 => "There is nothing here; see /openapi/v1.json.",
-        405 => "This takes another method; see /openapi/v1.json.",
+            BadRequestText.OfQuery(request) ?? "The request contains an invalid value; see /openapi/v1.json.",
+        404 => "Route not found; see /openapi/v1.json.",
+        405 => "This route does not support the HTTP method; see /openapi/v1.json.",
         415 => "Send a body of type application/json.",
-        504 => "It took longer than a request may.",
-        _ => "The request cannot be answered.",
+        504 => "The request timed out.",
+        _ => "The request failed.",
     };
 }

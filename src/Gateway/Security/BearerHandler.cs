@@ -36,7 +36,7 @@ internal sealed class BearerHandler(
         {
             return Task.FromResult(_tokens.Find(key) is { Scopes: GatewayScopes.Read } reader
                 ? Success(reader.Name, reader.Scopes)
-                : AuthenticateResult.Fail("The key in the path is not known, or may do more than read."));
+                : AuthenticateResult.Fail("The key in the path is not known, or is not read-only."));
         }
 
         if (header.Count == 0) return Task.FromResult(Anonymous());
@@ -55,7 +55,7 @@ internal sealed class BearerHandler(
                 Context, StatusCodes.Status401Unauthorized, "unauthorized",
                 _tokens.Find(key) is null
                     ? "The key in the path is not known here."
-                    : "This token may do more than read, and paths are written down by many: make one for this place with "
+                    : "Only read-only tokens are accepted in the URL path, because URLs are often logged. Create one with "
                         + "'opsync token new --scope read'.");
         }
 
@@ -65,7 +65,7 @@ internal sealed class BearerHandler(
             wrong
                 ? IsBearer(Request.Headers.Authorization)
                     ? "The token is not known here, or has expired."
-                    : "The header Authorization is not 'Bearer TOKEN'."
+                    : "The Authorization header must be 'Bearer TOKEN'."
                 : LocalGuard.Refusal(Context, settings) ?? "This needs a token: send 'Authorization: Bearer TOKEN'.");
     }
 

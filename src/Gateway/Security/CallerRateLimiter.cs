@@ -63,7 +63,7 @@ internal sealed class CallerRateLimiter : IDisposable
             : "1";
         await Problem.WriteAsync(
             context, StatusCodes.Status429TooManyRequests, "too-many-requests",
-            "More requests than this caller may make; wait as long as Retry-After says.");
+            "Rate limit exceeded for this caller. Retry after the time in the Retry-After header.");
         return true;
     }
 

@@ -24,14 +24,15 @@ internal sealed class HostGuard(RequestDelegate next, IOptionsMonitor<GatewaySet
         {
             return Problem.WriteAsync(
                 context, StatusCodes.Status421MisdirectedRequest, "wrong-service",
-                "Another OpSync answers here than the one whose configuration was read. Start that one, or name this one: "
+                "The OpSync instance at this address is not the one in the configuration. "
+                    + "Start that one, or select this one with "
                     + "--gateway URL.");
         }
 
         if (settings.Hosts.Count == 0 || IsAllowed(context.Request.Host.Host, settings)) return next(context);
         return Problem.WriteAsync(
             context, StatusCodes.Status421MisdirectedRequest, "wrong-host",
-            "This gateway does not answer to that host name; the setting http.hosts has those it does.");
+            "This gateway does not accept that host name. Allowed names are in the setting http.hosts.");
     }
 
     private static bool IsAllowed(string host, GatewaySettings settings) =>

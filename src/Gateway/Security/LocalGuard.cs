@@ -21,22 +21,22 @@ internal static class LocalGuard
         if (settings.HasCredentials) return null;
         HttpRequest request = context.Request;
         if (context.Connection.RemoteIpAddress is { } remote && !IPAddress.IsLoopback(remote))
-            return "Without a configured token only this machine is answered.";
+            return "Without a configured token, only requests from this machine are accepted.";
         if (!IsLoopback(request.Host.Host))
-            return "Without a configured token only requests to 127.0.0.1, ::1 or localhost are answered.";
+            return "Without a configured token, only requests to 127.0.0.1, ::1 or localhost are accepted.";
         if (Array.Exists(ProxyHeaders, request.Headers.ContainsKey))
-            return "Without a configured token no forwarded request is answered.";
+            return "Without a configured token, forwarded requests are rejected.";
         if (IsForeignPage(request))
         {
             // A cross-origin page is allowed only if its origin is configured.
             return IsNamedOrigin(request, settings) ? null
-                : "Without a configured token no request of another site or of a browser's extension is answered, unless the "
+                : "Without a configured token, requests from another site or a browser extension are rejected, unless the "
                     + $"setting http.corsOrigins has its origin{OriginOf(request)}.";
         }
 
         StringValues site = request.Headers["Sec-Fetch-Site"];
         return site.Count > 0 && site[0] is not ("same-origin" or "none")
-            ? "Without a configured token no request of another site is answered."
+            ? "Without a configured token, requests from another site are rejected."
             : null;
     }
 

@@ -27,8 +27,8 @@ internal sealed class StreamSlots(string what, string limit, Func<(long Total, l
         bool isCallers = _slots.HeldBy(caller) >= perCaller;
         metrics.Refused(isCallers ? "Caller" + limit : limit);
         return isCallers
-            ? (StatusCodes.Status429TooManyRequests, $"This caller has {perCaller} {what} open.")
-            : (StatusCodes.Status503ServiceUnavailable, $"{total} {what} are open.");
+            ? (StatusCodes.Status429TooManyRequests, $"Limit reached: this caller has {perCaller} {what} open.")
+            : (StatusCodes.Status503ServiceUnavailable, $"Limit reached: {total} {what} are open.");
     }
 
     public void Leave(Caller caller) => _slots.Return(caller, 1);

@@ -66,7 +66,7 @@ internal sealed class ChainViewCache(
     {
         ChainId = chain.ChainId,
         Name = chain.Name,
-        Problem = "It cannot be asked how it stands; the log of the gateway says why.",
+        Problem = "Chain status is unavailable. See the gateway log for the cause.",
     };
 
     private async Task<ChainView> LoadAsync(GatewayChain chain)
@@ -114,9 +114,9 @@ internal sealed class ChainViewCache(
     /// Returns the higher of the trusted source's head and the highest anchor of at least the given rank. An unknown head is
     /// null, never zero or another head.
     /// </summary>
-    private static BlockId? Head(ChainReport report, TrustRank rankMin, BlockId? told)
+    private static BlockId? Head(ChainReport report, TrustRank rankMin, BlockId? reported)
     {
         BlockId? anchor = report.Anchors.Where(a => a.Rank >= rankMin).Select(a => (BlockId?)a.Block).MaxBy(b => b?.Number);
-        return anchor is { } a && !(told?.Number > a.Number) ? anchor : told;
+        return anchor is { } a && !(reported?.Number > a.Number) ? anchor : reported;
     }
 }

@@ -14,7 +14,7 @@ namespace OpSync.Gateway.Views;
 /// <remarks>A timeout still fails the whole list, because many timeouts in sequence would take too long.</remarks>
 internal sealed class GrainReportReader(IGrainFactory grains, ILogger<GrainReportReader> log)
 {
-    private const string Problem = "It cannot be asked how it stands; the log of the gateway says why.";
+    private const string Problem = "Status is unavailable. See the gateway log for the cause.";
     private const int LoggedMax = 1_024;
 
     /// <summary>

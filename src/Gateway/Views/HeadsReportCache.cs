@@ -8,7 +8,7 @@ internal sealed class HeadsReportCache(
     IGrainFactory grains, GrainReportReader reports, GatewayChains chains, TimeProvider time)
 {
     /// <summary>Status message for a chain whose heads are unavailable.</summary>
-    public const string Unreadable = "The heads of this chain cannot be asked now; the log of the gateway says why.";
+    public const string Unreadable = "The heads of this chain are unavailable. See the gateway log for the cause.";
 
     private readonly PerChainCache<HeadsReport> _reports = new(async chainId => await grains.GetHeads(chainId).GetReport(), time);
 

@@ -72,7 +72,8 @@ internal abstract class GrainWithDocument<T>(IPersistentState<StateBlob> state, 
         async Task WriteAfterAsync(Task before)
         {
             await before.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
-            if (_isClosed) throw new OrleansException($"This activation of {this.GetGrainId()} has ended, and writes no more.");
+            if (_isClosed)
+                throw new OrleansException($"This activation of {this.GetGrainId()} has ended and can no longer write.");
             if (epoch.Value == 0) Document.Epoch++;
             byte[] json = JsonSerializer.SerializeToUtf8Bytes(Document, Json);
 
@@ -147,7 +148,7 @@ internal abstract class GrainWithDocument<T>(IPersistentState<StateBlob> state, 
         if (state.State.Version > T.CurrentVersion + (Box is null ? 0 : 1))
         {
             throw new InvalidOperationException($"The stored {typeof(T).Name} has version {state.State.Version}; "
-                + $"this program knows up to {T.CurrentVersion}. Run the newer program.");
+                + $"this build supports up to {T.CurrentVersion}. Run a newer version of OpSync.");
         }
 
         byte[]? json = state.State.Json;

@@ -26,15 +26,16 @@ internal sealed class PeerStatus(LinkState link, PeerSnapshot snapshot)
         string text = snapshot.BannedUntil == DateTimeOffset.MaxValue ? "is blocked until an operator unblocks it"
             : snapshot.BannedUntil is { } end
                 ? $"is {(snapshot.Blocked ? "blocked" : "banned")} until {FormatTime(end)}{FormatReason(snapshot)}"
-            : snapshot.CooldownUntil is { } cooldownEnd ? $"rests until {FormatTime(cooldownEnd)}{FormatReason(snapshot)}"
-            : !link.Connected ? $"{(link.Problem.Length > 0 ? link.Problem : "is not connected")}, is dialled again"
+            : snapshot.CooldownUntil is { } cooldownEnd
+                ? $"is in cooldown until {FormatTime(cooldownEnd)}{FormatReason(snapshot)}"
+            : !link.Connected ? $"{(link.Problem.Length > 0 ? link.Problem : "is not connected")}, reconnecting"
             : !Serves(link, chain) ? PeerAvailabilityUpdate.OtherChain
             : Limits.Length > 0 ? $"is {Limits}"
             : "";
         return text.Length <= ProblemLengthMax ? text : text[..ProblemLengthMax];
 
         static string FormatReason(PeerSnapshot snapshot) =>
-            snapshot.Blocked ? "" : snapshot.Offense.Length > 0 ? $": it {snapshot.Offense}" : ": it did not answer in time";
+            snapshot.Blocked ? "" : snapshot.Offense.Length > 0 ? $": it {snapshot.Offense}" : ": it timed out";
 
         static string FormatTime(DateTimeOffset time) =>
             time.UtcDateTime.ToString("yyyy-MM-dd HH:mm:ss'Z'", CultureInfo.InvariantCulture);

@@ -30,8 +30,8 @@ internal sealed partial class ChainGrain
         {
             return !_onChain.Contains(range.Id)
                 ? null
-                : $"The chain has left the anchor {previous.Number}, {previous.Hash}: another "
-                    + "block stands there by now. Order the range again, without an anchor or with that one.";
+                : $"The anchor {previous.Number}, {previous.Hash} was reorged out. "
+                    + "Request the range again, without an anchor or with the block that is now at that height.";
         }
 
         RangePost post = new(target.Range.First, target.Range.Last, null, TrustRank.None, null, range.Priority);

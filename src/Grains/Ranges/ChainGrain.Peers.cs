@@ -150,7 +150,7 @@ internal sealed partial class ChainGrain
             && _problems.Values.All(static t => t.Problem == PeerAvailabilityUpdate.OtherChain);
         if (!isOtherChain) return named;
         return stores.SpecOf(ChainId)?.Network is { } network
-            ? $"{named}; do they serve another chain than {network}?"
-            : $"{named}; is rollup.json that of another chain? Its `l2_chain_id` is {ChainId}";
+            ? $"{named}; check that they serve {network}"
+            : $"{named}; check that rollup.json is for the right chain: its `l2_chain_id` is {ChainId}";
     }
 }

@@ -64,14 +64,14 @@ internal sealed partial class ChainGrain(
         if (post.Last == RangePost.ToHead)
         {
             if (await _anchors.FindHeadAsync() is not { } head)
-                return Refuse("No block of this chain is trusted yet: give the last height and an anchor.");
+                return Refuse("No block of this chain is trusted yet: specify the last height and an anchor.");
             post = post with { Last = post.Anchor?.Number ?? head.Number };
         }
 
         if (RangePostRules.Check(post) is { } refusal) return Refuse(refusal);
         if (await _anchors.ChooseAsync(post) is not { } anchor)
             return Refuse(
-                "No anchor of the chain lies at or above the last height, up to 8,192 blocks away: give one with the range.");
+                "The chain has no anchor at the last height or up to 8,192 blocks above it. Specify an anchor with the range.");
 
         if (_anchors.At(anchor.Number) is { } own && own.Hash != anchor.Hash && own.Rank >= anchor.Rank)
         {
@@ -82,9 +82,9 @@ internal sealed partial class ChainGrain(
         if (RangePostRules.CheckTarget(post, anchor) is { } problem) return Refuse(problem);
         if (await ReorgExecutor.FindAboveAsync(stores.Find(ChainId)!, anchor) is { } above)
         {
-            return Refuse($"Another block stands at height {anchor.Number}, and the chain's block {above}, which counts as much "
+            return Refuse($"A different block is stored at height {anchor.Number}, and block {above}, which is trusted as much "
                 + $"as the anchor given, descends from it. "
-                + $"If that is wrong too, give an anchor at height {above.Number} or above.");
+                + $"If that block is also wrong, specify an anchor at height {above.Number} or above.");
         }
 
         // Internal ranges skip this check: their anchors were signed or reported by the trusted source.

@@ -40,9 +40,9 @@ internal static class RangePostRules
     public static string? CheckTarget(RangePost post, Anchor anchor)
     {
         if (anchor.Rank == TrustRank.None || !Enum.IsDefined(anchor.Rank))
-            return $"There is no rank {(byte)anchor.Rank} that an anchor could have.";
+            return $"Invalid anchor rank {(byte)anchor.Rank}.";
         if (anchor.Number - post.First >= 1UL << 62) return "The range is too long.";
-        if (post.PreferredPeer is { Length: > PeerIdLengthMax }) return "The preferred peer is no peer id.";
+        if (post.PreferredPeer is { Length: > PeerIdLengthMax }) return "The preferred peer is not a valid peer id.";
         return post.LowerLink is { } link && (post.First == 0 || link.Number != post.First - 1)
             ? $"The lower link's height {link.Number} is not directly below the first height {post.First}."
             : null;
@@ -60,10 +60,10 @@ internal static class RangePostRules
         ulong highest = Math.Max(known ?? 0, chain.ExpectedNumberAt(seconds) ?? chain.Genesis.Number);
         if (height <= highest) return null;
         string advice = chain.Network is { } network
-            ? $"If the built-in times of {network} are old, give --rollup FILE of a node in step."
-            : "If there are more, compare the clock, and the block time in rollup.json.";
-        return $"Block {height} cannot exist yet: by the clock of this machine and the chain's block time, {highest} is the "
-            + $"highest that can. {advice}";
+            ? $"If the built-in block times of {network} are outdated, pass --rollup FILE from a synced node."
+            : "If the chain has more blocks, check the system clock and the block time in rollup.json.";
+        return $"Block {height} cannot exist yet: by the system clock and the chain's block time, {highest} is the "
+            + $"highest possible block. {advice}";
     }
 
     /// <summary>
@@ -74,6 +74,6 @@ internal static class RangePostRules
     {
         int max = post.Purpose is null ? UserRangesMax : InternalRangesMax;
         return open.Count(r => r.Wish is null == post.Purpose is null) < max
-            ? null : $"{max} ranges of this chain are open already; cancel one or wait.";
+            ? null : $"{max} ranges of this chain are already open; cancel one or wait.";
     }
 }

@@ -45,13 +45,16 @@ internal sealed partial class SyncRangeGrain
         CanonicalEntry? canonical = await store.GetCanonicalAsync(top.Number, CancellationToken.None);
         string advice = canonical?.Rank switch
         {
-            TrustRank.Finalized => "Those are finalized, and nothing replaces them: is the anchor of this chain? If they are "
-                + "wrong, begin with a new data directory.",
-            TrustRank.Safe => "Those are safe, as the trusted source said: they give way when it names others. "
-                + "Without a source, begin with a new data directory.",
+            TrustRank.Finalized => "The conflicting blocks are finalized and cannot be replaced. "
+                + "Check that the anchor is for this chain. If they are "
+                + "wrong, resync into a new data directory.",
+            TrustRank.Safe =>
+                "The trusted source reported the conflicting blocks as safe, so they are replaced only when it reports others. "
+                    + "If no source is configured, resync into a new data directory.",
             _ => "To replace them, post the range with an anchor as an administrator.",
         };
-        return $"{end.NotCanonical} blocks are stored, but other blocks of their heights stay canonical: at height {top.Number} "
+        return $"{end.NotCanonical} blocks are stored, but other blocks at their heights remain canonical: "
+            + $"at height {top.Number} "
             + $"{canonical?.Hash}, not {top.Hash}. {advice}";
     }
 }

@@ -75,8 +75,8 @@ internal sealed class StateFetchRunner
             return status with
             {
                 Text = noSourceServes
-                    ? $"None of the {_sources.Length} known sources gives states. Add an OpSync service that has this one, or "
-                        + "an execution client that keeps its state by hash and answers debug_dbGet."
+                    ? $"None of the {_sources.Length} known sources serves state. Add an OpSync service that has this one, or "
+                        + "an execution client that keeps its state by hash and supports debug_dbGet."
                     : _storeError,
             };
         }
@@ -205,7 +205,7 @@ internal sealed class StateFetchRunner
             }
             catch (Exception e) when (e is not (OperationCanceledException or ObjectDisposedException))
             {
-                _storeError = $"The store of the states fails, and is tried again: {e.GetBaseException().Message}";
+                _storeError = $"The state store failed; retrying: {e.GetBaseException().Message}";
                 Log.CallFailed(_log, "state store", e);
             }
 

@@ -89,13 +89,13 @@ internal sealed class StateSyncGrain(
     public async Task<StateSyncPostResult> Post(BlockId? block)
     {
         if (await tries.GetOrCreateAsync(ChainId, CancellationToken.None) is not { } store)
-            return new StateSyncPostResult(null, $"States of chain {ChainId} are not kept here.");
+            return new StateSyncPostResult(null, $"State storage is not enabled for chain {ChainId}.");
         if (block is null)
         {
             block = await _targetFinder.FindSafeAsync();
             if (block is null)
                 return new StateSyncPostResult(
-                    null, "No safe block is known. Name a block, or configure a source that tells it.");
+                    null, "No safe block is known. Specify a block, or configure a trusted source.");
         }
 
         if (await tries.FindRootAsync(ChainId, block.Value, CancellationToken.None) is not { } root)
@@ -105,7 +105,7 @@ internal sealed class StateSyncGrain(
         if (_queue.Requested is { } newer && newer.Number > block.Value.Number)
         {
             return new StateSyncPostResult(
-                null, $"The state of the newer block {newer.Number} is being fetched. Wait until it is here, or give it up with "
+                null, $"The state of the newer block {newer.Number} is being fetched. Wait for it, or cancel it with "
                     + $"DELETE /v1/chains/{ChainId}/states/{newer.Hash}.");
         }
 
@@ -262,7 +262,7 @@ internal sealed class StateSyncGrain(
             {
                 _changed = new CancellationTokenSource();
                 ITrieStore store = await tries.GetOrCreateAsync(ChainId, _deactivating.Token)
-                    ?? throw new InvalidOperationException($"States of chain {ChainId} are not kept here any more.");
+                    ?? throw new InvalidOperationException($"State storage is no longer enabled for chain {ChainId}.");
                 if (_queue.Running is { } entry) await FetchAsync(store, entry, _changed.Token);
                 else await PruneAsync(store, _changed.Token);
             }
@@ -323,7 +323,7 @@ internal sealed class StateSyncGrain(
                 _deactivating.Token.ThrowIfCancellationRequested();
             }
 
-            throw new InvalidOperationException($"The fetch of {entry.Root} met a fault of ours, and begins again.");
+            throw new InvalidOperationException($"The fetch of {entry.Root} failed with an internal error and restarts.");
         }
         finally
         {
@@ -402,12 +402,12 @@ internal sealed class StateSyncGrain(
             IsFollowed = entry.IsFollowed,
         };
         if (entry.State != StateSyncState.Running) return report;
-        if (entry != _queue.Running) return report with { Text = "It waits until the state that was ordered is here." };
+        if (entry != _queue.Running) return report with { Text = "Waiting for the requested state to be fetched first." };
         if (_runner?.Status is not { } status || status.Root != entry.Root) return report;
         string text = entry.IsFollowed && status.Result == StateFetchResult.NobodyHas
-            ? "No source has it yet. It is asked for again every few seconds." : status.Text;
+            ? "No source has this state yet. Retrying every few seconds." : status.Text;
         if (text.Length == 0 && (status.Converges == false || status.TimeLeft.High > LongFetch))
-            text = "Where devp2p is at hand, the snap sync of an execution client is faster.";
+            text = "If devp2p is available, an execution client's snap sync is faster.";
         return report with
         {
             Text = text,

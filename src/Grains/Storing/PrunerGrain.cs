@@ -76,8 +76,8 @@ internal sealed class PrunerGrain(IBlockStores stores, DiskForecast forecast, IL
         double blocks = reserve * (double)usage.Blocks / Math.Max(1, usage.Bytes);
         double hours = blocks * chain.BlockTimes[^1].Milliseconds / 3_600_000;
         string length = hours < 1 ? "less than an hour" : hours < 2 ? "about an hour" : hours < 48
-            ? string.Create(CultureInfo.InvariantCulture, $"about {hours:F0} hours") : "some days";
-        return $"The disk of {disk} is full. New blocks go on from a reserve, for {length}; all others wait. Free space there, "
+            ? string.Create(CultureInfo.InvariantCulture, $"about {hours:F0} hours") : "several days";
+        return $"The disk of {disk} is full. Reserved space holds new blocks for {length}; other writes wait. Free space there, "
             + "or delete old blocks with 'opsync blocks prune --below N'.";
     }
 
@@ -115,8 +115,8 @@ internal sealed class PrunerGrain(IBlockStores stores, DiskForecast forecast, IL
             Need? hold = isFull ? await FindNodeHoldAsync(span) : await FindHoldAsync(span);
             ulong allowed = retention.FindEnd(chain, cut, span.First, span.Last, hold?.Height);
             _holdReason = isFull && allowed <= span.First && hold is not null
-                ? $"The chain's rule lets blocks below {end} go, but {hold.By}, still needs them: bring it on, take it out, or "
-                    + $"prune with --force. A node that is away counts for {NodeRetentionHold.UnavailableMax.Days} days."
+                ? $"Retention allows pruning blocks below {end}, but {hold.By}, still needs them: let it catch up, remove it, or "
+                    + $"prune with --force. An unavailable node holds blocks for {NodeRetentionHold.UnavailableMax.Days} days."
                 : null;
             if (allowed <= span.First) return;
             if (stores.RetentionOf(ChainId) != retention) return;   // the policy changed during the slow size calculation

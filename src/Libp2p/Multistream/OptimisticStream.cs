@@ -43,7 +43,7 @@ public sealed class OptimisticStream(Libp2pStream inner, string protocol) : Libp
 
     private async ValueTask<int> ConfirmAndReadAsync(Memory<byte> buffer, CancellationToken cancellationToken)
     {
-        if (!_proposed) throw new InvalidOperationException("An optimistic stream is written to before it is read.");
+        if (!_proposed) throw new InvalidOperationException("An optimistic stream must be written to before it is read.");
         MultistreamResult result = await MultistreamSelect.ConfirmAsync(inner, protocol, cancellationToken);
         if (!result.IsSelected) throw new ProtocolRefusedException(protocol, result.Verdict);
         _confirmed = true;

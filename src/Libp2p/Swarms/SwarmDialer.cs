@@ -100,7 +100,7 @@ internal sealed class SwarmDialer(
         catch (OperationCanceledException) when (overall.HasPassed)
         {
             LimitMetrics.Refused(nameof(options.DialTimeout));
-            worst = Worse(new DialResult(DialOutcome.Timeout, null, $"{string.Join(", ", own)}: no answer in time"), worst);
+            worst = Worse(new DialResult(DialOutcome.Timeout, null, $"{string.Join(", ", own)}: timed out"), worst);
         }
         finally
         {
@@ -108,7 +108,7 @@ internal sealed class SwarmDialer(
         }
         worst = leftOut.OfType<DialResult>().Aggregate(worst, Worse);
         return race.Fault is { } fault
-            ? Worse(worst, new DialResult(DialOutcome.Unreachable, null, $"{fault.Address}: nobody answers")) : worst;
+            ? Worse(worst, new DialResult(DialOutcome.Unreachable, null, $"{fault.Address}: unreachable")) : worst;
 
         bool IsOwn(Multiaddr address) => expected is null || address.PeerId is null || address.PeerId == expected;
 
@@ -137,7 +137,7 @@ internal sealed class SwarmDialer(
         }
         catch (OperationCanceledException) when (attempt.HasPassed)
         {
-            return new DialResult(DialOutcome.Timeout, null, $"{won.Address}: no answer in time");
+            return new DialResult(DialOutcome.Timeout, null, $"{won.Address}: timed out");
         }
     }
 

@@ -8,17 +8,17 @@ internal static class YamuxGoAway
     /// <summary>Returns a human-readable reason, to follow "closed by the peer:".</summary>
     public static string Explain(uint code) => code switch
     {
-        0 => "it is done",
-        1 => "it saw an error in the protocol",
-        2 => "it had an internal error",
-        0x1000 => "no protocol was agreed on",
-        0x1001 => "it has reached a limit of its resources",
-        0x1002 => "it was asked too often",
-        0x1003 => "it saw the protocol violated",
-        0x1004 => "another connection has taken the place of this one",
-        0x1005 => "it has too many connections and let go of this one",
-        0x1006 => "it is shutting down",
-        0x1007 => "it does not let this node in",
+        0 => "normal termination",
+        1 => "protocol error",
+        2 => "internal error",
+        0x1000 => "protocol negotiation failed",
+        0x1001 => "resource limit exceeded",
+        0x1002 => "rate limited",
+        0x1003 => "protocol violation",
+        0x1004 => "replaced by another connection",
+        0x1005 => "too many connections",
+        0x1006 => "shutting down",
+        0x1007 => "this node is blocked",
         _ => $"code 0x{code:x}",
     };
 }

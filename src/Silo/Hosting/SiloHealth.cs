@@ -60,7 +60,7 @@ public sealed class SiloHealth
         if (_lifetime.ApplicationStopping.IsCancellationRequested) problems.Add("stopping");
         if (SiloOrleans.MembershipProblem(_services) is { } outside) problems.Add(outside);
         if (!_swarm.IsReady) problems.Add("the swarm has not started");
-        else if (_swarm.Value.ListenAddresses.Count() < _settings.Listen.Count) problems.Add("the swarm does not listen");
+        else if (_swarm.Value.ListenAddresses.Count() < _settings.Listen.Count) problems.Add("the swarm is not listening");
         Task<string?>[] stores = [.. _chains.Chains.Select(c => CheckStoreAsync(c, mustBeWritable))];
         await foreach (Task<string?> store in Task.WhenEach(stores).ConfigureAwait(false))
         {
@@ -92,11 +92,11 @@ public sealed class SiloHealth
         }
         catch (TimeoutException)
         {
-            return $"no answer within {timeout.TotalSeconds:F0} s";
+            return $"no response within {timeout.TotalSeconds:F0} s";
         }
         catch (Exception e) when (TransientErrors.IsTransient(e))
         {
-            return "fails; see the log";
+            return "failed; see the log";
         }
     }
 }

@@ -25,7 +25,7 @@ internal static class SiloOrleans
     {
         SiloAddress self = services.GetRequiredService<ILocalSiloDetails>().SiloAddress;
         SiloStatus status = services.GetRequiredService<IClusterMembershipService>().CurrentSnapshot.GetSiloStatus(self);
-        return status == SiloStatus.Active ? null : $"the cluster has this silo as {status}";
+        return status == SiloStatus.Active ? null : $"this silo's cluster membership status is {status}";
     }
 
     public static void Add(IHostApplicationBuilder builder, SiloSettings settings)

@@ -209,9 +209,9 @@ internal sealed class PeerLink : SourceLink
     private static string Describe(string reason) => Enum.TryParse(reason, out YamuxEnd end) ? end switch
     {
         YamuxEnd.RemoteClose or YamuxEnd.RemoteGoAway => "closed the connection",
-        YamuxEnd.Silent or YamuxEnd.WriteStalled => "does not answer any more",
-        YamuxEnd.None or YamuxEnd.LocalClose or YamuxEnd.ChannelBroken => "is not connected any more",
-        _ => $"broke the rules of the connection ({reason})",
+        YamuxEnd.Silent or YamuxEnd.WriteStalled => "stopped responding",
+        YamuxEnd.None or YamuxEnd.LocalClose or YamuxEnd.ChannelBroken => "is no longer connected",
+        _ => $"violated the connection protocol ({reason})",
     } : reason;
 
     private static string Describe(DialResult result)
@@ -219,11 +219,11 @@ internal sealed class PeerLink : SourceLink
         string what = result.Outcome switch
         {
             DialOutcome.Unreachable => "cannot be reached",
-            DialOutcome.Timeout => "does not answer in time",
-            DialOutcome.WrongPeer => "another peer answers at this address",
-            DialOutcome.SecurityFailed => "the secured handshake failed",
+            DialOutcome.Timeout => "timed out while connecting",
+            DialOutcome.WrongPeer => "has a different peer id at this address",
+            DialOutcome.SecurityFailed => "failed the security handshake",
             DialOutcome.MuxerFailed => "no common stream muxer",
-            DialOutcome.Forbidden => "is kept out by a rule of this silo",
+            DialOutcome.Forbidden => "is blocked by a rule of this silo",
             DialOutcome.SelfDial => "is this process itself",
             _ => result.Outcome.ToString(),
         };

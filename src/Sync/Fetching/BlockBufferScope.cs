@@ -32,4 +32,4 @@ public sealed class BlockBufferScope(Func<int, bool>? reserve = null) : IDisposa
 }
 
 /// <summary>The memory budget currently has no capacity for a block. This is not a store failure.</summary>
-public sealed class MemoryBudgetExceededException() : IOException("There is no room in memory for this block now.");
+public sealed class MemoryBudgetExceededException() : IOException("The memory budget has no room for this block.");

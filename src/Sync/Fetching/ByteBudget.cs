@@ -53,7 +53,8 @@ public sealed class ByteBudget : IByteBudget
         lock (_lock)
         {
             if (TryTakeLocked(bytes, urgent, priority)) return ValueTask.CompletedTask;
-            if (_urgent.Count + _others.Count >= WaitersMax) throw new InvalidOperationException("Too many wait for memory.");
+            if (_urgent.Count + _others.Count >= WaitersMax)
+                throw new InvalidOperationException("Too many callers are waiting for memory.");
             waiter = new Waiter(bytes, urgent, priority);
             waiter.Node = Queue(urgent ? _urgent : _others, waiter);
         }
@@ -66,7 +67,7 @@ public sealed class ByteBudget : IByteBudget
         ArgumentOutOfRangeException.ThrowIfNegative(bytes);
         lock (_lock)
         {
-            if (bytes > _used) throw new InvalidOperationException("More was returned than was taken.");
+            if (bytes > _used) throw new InvalidOperationException("More bytes were released than were reserved.");
             Interlocked.Add(ref _used, -bytes);
             Serve();
         }

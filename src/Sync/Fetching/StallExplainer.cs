@@ -18,14 +18,14 @@ internal sealed class StallExplainer(HeightOrder order, RequestWindow window, Pe
         if (now < bytes.LowMemoryUntil)
         {
             return (StallReason.MemoryShort,
-                $"Block {height} could not be taken in here: memory is short, or the log says why. "
-                    + "It is asked for again shortly.");
+                $"Failed to process block {height} locally: memory is low, or see the log for the cause. "
+                    + "Retrying shortly.");
         }
 
         if (peers.Count > 0) return null;
         return (StallReason.NoPeers, PeerProblems.Length > 0
-            ? $"No peer can be asked for block {height}: {PeerProblems}."
-            : $"No peer is known that could be asked for block {height}. Add one that has it.");
+            ? $"No peer is available for block {height}: {PeerProblems}."
+            : $"No peer is known that could serve block {height}. Add one that has it.");
     }
 
     /// <summary>Explains why a height is waiting although peers exist.</summary>
@@ -38,11 +38,11 @@ internal sealed class StallExplainer(HeightOrder order, RequestWindow window, Pe
             if (window[offset].IsLocallyBlocked)
             {
                 return (StallReason.StoreStalled,
-                    $"Block {height} could not be taken in here; the log says why. It is asked for again in {wait:0.#} s.");
+                    $"Failed to process block {height} locally; see the log for the cause. Retrying in {wait:0.#} s.");
             }
 
             return (StallReason.NobodyHasHeight,
-                $"No peer gave block {height}. Asked: {DescribeTried(offset)}. Next round in {wait:0.#} s.");
+                $"No peer served block {height}. Tried: {DescribeTried(offset)}. Retrying in {wait:0.#} s.");
         }
 
         return peers.AnyAvailable || !window.Wanted[offset] ? (StallReason.None, "") : ExplainCooldowns(height, now);
@@ -63,7 +63,7 @@ internal sealed class StallExplainer(HeightOrder order, RequestWindow window, Pe
             }
         }
 
-        if (names.Count == 0) return "nobody";
+        if (names.Count == 0) return "none";
         return more == 0 ? string.Join(", ", names) : $"{string.Join(", ", names)} and {more} more";
     }
 
@@ -73,13 +73,13 @@ internal sealed class StallExplainer(HeightOrder order, RequestWindow window, Pe
         if (reasons.Count == 0) return (StallReason.None, "");   // a cooldown has just ended: the next step sends a request
 
         double wait = Math.Max(0, (peers.NextCooldownEnd(now) - now).TotalSeconds);
-        string until = wait < TimeSpan.FromDays(1).TotalSeconds ? $" The next may be asked in {wait:0.#} s." : "";
+        string until = wait < TimeSpan.FromDays(1).TotalSeconds ? $" The next is available in {wait:0.#} s." : "";
         if (!reasons.Contains(RefusalReason.RateLimited) && !reasons.Contains(RefusalReason.InFlightFull))
             return (StallReason.NoPeers,
-                $"None of {peers.Count} peers can be asked for block {height} ({string.Join(", ", reasons)}).{until}");
+                $"None of {peers.Count} peers is available for block {height} ({string.Join(", ", reasons)}).{until}");
         return (StallReason.RateLimited, (peers.Count == 1
-            ? $"The only peer that could be asked for block {height} is at its limit."
-            : $"All {peers.Count} peers that could be asked for block {height} are at their limits.") + until + Known());
+            ? $"The only peer that could serve block {height} is at its limit."
+            : $"All {peers.Count} peers that could serve block {height} are at their limits.") + until + Known());
 
         string Known() => PeerProblems.Length > 0 ? $" {PeerProblems}." : "";
     }

@@ -255,7 +255,7 @@ public sealed class PeerPolicy
     public PeerSanction Penalize(FetchOutcome outcome, TimeSpan now, DateTimeOffset wall, ulong chainId = 0, ulong number = 0)
     {
         if (!SyncPeerScorer.IsRejected(outcome))
-            throw new ArgumentException($"{outcome} is no fault that can be proven.", nameof(outcome));
+            throw new ArgumentException($"{outcome} is not a provable fault.", nameof(outcome));
         return Record(outcome, now, wall, chainId == 0 ? null : new ProvenMisbehavior(chainId, number, outcome));
     }
 
@@ -374,7 +374,7 @@ public sealed class PeerPolicy
             ReplyTime = _replyTime,
             Outcomes = _ledger.Outcomes,
             Ledger = [.. _ledger.Entries.Reverse()],
-            Offense = _bans.IsPenalized ? _bans.Offense?.Text ?? "gave a wrong answer" : "",
+            Offense = _bans.IsPenalized ? _bans.Offense?.Text ?? "sent an invalid response" : "",
             Pardons = _pardons,
         };
     }

@@ -82,7 +82,7 @@ public sealed record PeerPolicyOptions
     public void Validate()
     {
         if (!(Rate > 0) || !double.IsFinite(Rate))
-            throw new ArgumentOutOfRangeException(nameof(Rate), Rate, "Above 0 and finite.");
+            throw new ArgumentOutOfRangeException(nameof(Rate), Rate, "Must be positive and finite.");
         ArgumentOutOfRangeException.ThrowIfLessThan(Burst, 1, nameof(Burst));
         ArgumentOutOfRangeException.ThrowIfLessThan(InFlightMax, 1, nameof(InFlightMax));
         ArgumentOutOfRangeException.ThrowIfLessThan(InFlightStart, 1, nameof(InFlightStart));

@@ -11,12 +11,12 @@ public sealed record ProvenMisbehavior(ulong ChainId, ulong Number, FetchOutcome
     public string Text => Gap switch
     {
         ChainRulesMismatchKind.NewerFork =>
-            $"sent a payload of a newer fork than the chain has at block {Number} by the rules here",
+            $"sent a payload of a newer fork than the local chain rules expect at block {Number}",
         ChainRulesMismatchKind.OlderFork =>
-            $"sent a payload of an older fork than the chain has at block {Number} by the rules here",
-        ChainRulesMismatchKind.OtherTime => $"sent a block {Number} with another timestamp than the rules here give it",
+            $"sent a payload of an older fork than the local chain rules expect at block {Number}",
+        ChainRulesMismatchKind.OtherTime => $"sent block {Number} with a timestamp that does not match the local chain rules",
         ChainRulesMismatchKind.UnknownFork => $"sent a payload of a fork that does not exist at block {Number}",
-        _ when Outcome == FetchOutcome.HashMismatch => $"sent another block {Number} than the chain has",
-        _ => $"sent bytes that are no block {Number}",
+        _ when Outcome == FetchOutcome.HashMismatch => $"sent block {Number} with the wrong hash",
+        _ => $"sent malformed data for block {Number}",
     };
 }

@@ -22,7 +22,7 @@ public sealed class TokenBucket
     public TokenBucket(double rate, int burst, TimeSpan now, double? tokens = null)
     {
         if (!(rate > 0) || !double.IsFinite(rate))
-            throw new ArgumentOutOfRangeException(nameof(rate), rate, "Above 0 and finite.");
+            throw new ArgumentOutOfRangeException(nameof(rate), rate, "Must be positive and finite.");
         ArgumentOutOfRangeException.ThrowIfLessThan(burst, 1);
         Rate = rate;
         Burst = burst;
@@ -97,7 +97,7 @@ public sealed class TokenBucket
     public void SetRate(double rate, TimeSpan now, int? burst = null)
     {
         if (!(rate > 0) || !double.IsFinite(rate))
-            throw new ArgumentOutOfRangeException(nameof(rate), rate, "Above 0 and finite.");
+            throw new ArgumentOutOfRangeException(nameof(rate), rate, "Must be positive and finite.");
         Advance(now);
         Rate = rate;
         Burst = Math.Max(1, burst ?? Burst);

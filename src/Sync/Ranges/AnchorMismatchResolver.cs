@@ -88,10 +88,10 @@ internal sealed class AnchorMismatchResolver(RangeSyncContext range, FaultAttrib
         string who = senders.Count == 1 ? "the only peer that has the block has" : $"{senders.Count} of the peers asked have";
         string hint = (parties > 1, range.Network is null) switch
         {
-            (true, true) => "Is the anchor wrong, or rollup.json that of another chain?",
+            (true, true) => "Is the anchor wrong, or is rollup.json for another chain?",
             (true, false) => "Is the anchor wrong?",
-            (false, true) => "Either the anchor is wrong, or rollup.json is that of another chain, or who sent it lies.",
-            (false, false) => "Either the anchor is wrong, or who sent it lies.",
+            (false, true) => "Either the anchor is wrong, rollup.json is for another chain, or the sender is faulty.",
+            (false, false) => "Either the anchor is wrong, or the sender is faulty.",
         };
         return $"The anchor {anchor.Number} is {anchor.Hash}, but {who} {hash}: {names}. {hint}";
     }

@@ -44,7 +44,8 @@ public sealed class AnchorSet
     /// <exception cref="ArgumentException">The anchor is below chain rank.</exception>
     public AnchorAddResult Add(Anchor anchor, string source, out HashConflict? conflict)
     {
-        if (!anchor.IsChainRank) throw new ArgumentException($"{anchor.Rank} is no rank of a chain's anchor.", nameof(anchor));
+        if (!anchor.IsChainRank)
+            throw new ArgumentException($"{anchor.Rank} is not a valid rank for a chain anchor.", nameof(anchor));
         conflict = null;
         if (!_anchors.TryGetValue(anchor.Number, out Anchor known))
         {

@@ -73,11 +73,11 @@ internal sealed class ChainRulesMismatchDetector(string? network)
             : senders.Count == present.Count && senders.Count > 0 ? $"all {senders.Count} peers send"
             : $"{Math.Max(1, senders.Count)} of {Math.Max(1, present.Count)} peers send";
         string text = $"From block {from} on, {who} {Describe(in mismatch)}. {Advise(in mismatch)}";
-        if (IsProven) return one ? $"{text} The peer is no liar: its block has the hash that is expected." : text;
+        if (IsProven) return one ? $"{text} The peer is not at fault: its block has the expected hash." : text;
         if (senders.Exists(s => s.Origin.IsOperatorConfigured) || PeerOrigin.CountParties(senders) > 1) return text;
         return one
-            ? $"{text} Or else the peer lies: ask another one."
-            : $"{text} Or else they lie: all are of one subnet, and may be one party. Ask another one.";
+            ? $"{text} Otherwise the peer is faulty: try another one."
+            : $"{text} Otherwise the peers are faulty: they share a subnet and may have one operator. Try another peer.";
     }
 
     private string Describe(in ChainRulesMismatch mismatch) => mismatch.Kind switch
@@ -99,8 +99,8 @@ internal sealed class ChainRulesMismatchDetector(string? network)
     private string Advise(in ChainRulesMismatch mismatch) => mismatch.Kind switch
     {
         ChainRulesMismatchKind.NewerFork or ChainRulesMismatchKind.OlderFork when network is not null =>
-            $"It is about {mismatch.Fork}: give --rollup FILE of a node in step.",
-        ChainRulesMismatchKind.OtherTime when network is not null => "Give --rollup FILE of a node in step.",
+            $"The fork is {mismatch.Fork}: pass --rollup FILE from a synced node.",
+        ChainRulesMismatchKind.OtherTime when network is not null => "Pass --rollup FILE from a synced node.",
         ChainRulesMismatchKind.NewerFork => $"Is `{mismatch.ForkKey}` {(mismatch.IsForkSet ? "too late" : "missing")}?",
         ChainRulesMismatchKind.OlderFork => $"Is `{mismatch.ForkKey}` too early?",
         ChainRulesMismatchKind.OtherTime when mismatch.BlockTime > 0 =>

@@ -115,7 +115,7 @@ internal sealed class HashChainLinker(RangeSyncContext range, BlockWindow blocks
         if (slot.State == SlotState.Open || (slot.State == SlotState.Held && !DecideHeld(cursor, range.CursorHash))) return false;
         ulong height = range.HeightAt(cursor);
         if (slot.First.Hash != range.CursorHash)
-            throw new UnreachableException($"Block {height} was promoted with another hash than its child names.");
+            throw new UnreachableException($"Block {height} was promoted with a hash that differs from its child's parent hash.");
         MoveCursor(cursor + 1, slot.First.Parent, isParentKnown: true);
         return true;
     }

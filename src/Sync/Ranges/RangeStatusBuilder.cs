@@ -35,7 +35,7 @@ internal sealed class RangeStatusBuilder(
             RangeResult.AnchorMismatch or RangeResult.DoesNotAttach => (StallReason.None, endText),
             _ when promotions.NotCanonical == 0 => (StallReason.None, endText),
             _ => (StallReason.None,
-                $"{promotions.NotCanonical} blocks are stored, but other blocks of their heights stay canonical."),
+                $"{promotions.NotCanonical} blocks are stored, but other blocks at their heights remain canonical."),
         };
         RateMeter rate = _requests.Rate;
         rate.Advance(now);
@@ -72,7 +72,7 @@ internal sealed class RangeStatusBuilder(
 
         // An in-flight request is not a stall reason, but the block that it is for explains the missed deadline.
         if (why.Length == 0 && blocks.NextMissing(_window.Base) is >= 0 and var depth)
-            why = $"No peer had given block {range.HeightAt(depth)} yet.";
+            why = $"No peer had served block {range.HeightAt(depth)} yet.";
         return $"The deadline passed with {promotions.Stored} of {range.Target.Range.Count} blocks stored. {why}".TrimEnd();
     }
 
@@ -98,14 +98,14 @@ internal sealed class RangeStatusBuilder(
         if (blocks.Linked > 0 && (isBelowShare || (isCursor && _bytes.Linked >= _bytes.Allowed)))
         {
             string waiting = $"{blocks.Linked} blocks ({_bytes.Linked / (1 << 20)} MiB)";
-            string text = $"{waiting} are linked and wait for the store, from {range.HeightAt(_window.Base)} downwards.";
+            string text = $"{waiting} are linked and waiting to be stored, from {range.HeightAt(_window.Base)} downwards.";
             return (StallReason.StoreSlow, text);
         }
 
         if (depth < 0) return (StallReason.None, "");
         ulong height = range.HeightAt(depth);
         if (isCursor && faults.ExplainRules() is { } rules) return (StallReason.RulesMismatch, rules);
-        if (linker.IsWithheld(depth)) return (StallReason.WaitingForOtherRange, $"Another range fetches block {height}.");
+        if (linker.IsWithheld(depth)) return (StallReason.WaitingForOtherRange, $"Another range is fetching block {height}.");
         if (_window[depth].Open > 0 && !(depth == 0 && faults.Anchor.IsOpen)) return (StallReason.None, "");
         if (_requests.Stalls.ExplainNoPeers(depth, now) is { } noPeers) return noPeers;
         if (isCursor && faults.Mismatch is { } wrong)
@@ -113,7 +113,7 @@ internal sealed class RangeStatusBuilder(
             string tried = _requests.Stalls.DescribeTried(depth);
             return (
                 StallReason.HashMismatch,
-                $"Block {height} must be {range.CursorHash}, but peers sent {wrong}. Asked so far: {tried}.");
+                $"Block {height} must be {range.CursorHash}, but peers sent {wrong}. Tried so far: {tried}.");
         }
 
         return _requests.Stalls.ExplainWait(depth, now);
@@ -123,13 +123,13 @@ internal sealed class RangeStatusBuilder(
     {
         ulong left = range.Target.Range.Count - promotions.Stored;
         if (result != RangeResult.None || left == 0) return new TimeLeft(TimeSpan.Zero, TimeSpan.Zero, "");
-        if (!rate.IsKnown) return new TimeLeft(null, null, "Too early to tell.");
+        if (!rate.IsKnown) return new TimeLeft(null, null, "Too early to estimate.");
         double slow = rate.Blocks - rate.BlocksSpread, fast = rate.Blocks + rate.BlocksSpread;
         if (slow > rate.Blocks / TimeLeftSpreadMax && TimeSpan.MaxValue.TotalSeconds / 2 > left / slow)
             return new TimeLeft(TimeSpan.FromSeconds(left / fast), TimeSpan.FromSeconds(left / slow), "");
         return new TimeLeft(null, null, stall.Length > 0 ? stall : rate.Blocks < 1.0 / TimeLeftSpreadMax
-            ? "No block became durable lately."
-            : "The rate varies too much to tell.");
+            ? "No block was stored recently."
+            : "The rate varies too much to estimate.");
     }
 
     private List<ulong> Missing()

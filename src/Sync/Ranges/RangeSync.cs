@@ -204,7 +204,7 @@ public sealed class RangeSync
         bool isGood = reply.Outcome == FetchOutcome.Good;
         bool isOfOtherBlock = reply.Block is { } sent && (sent.Number != reply.Number || sent.Size < 0);
         if (isGood != reply.Block.HasValue || isOfOtherBlock || reply.Outcome == FetchOutcome.HashMismatch)
-            throw new ArgumentException($"A reply of {reply.Outcome} for {reply.Number} contradicts itself.", nameof(reply));
+            throw new ArgumentException($"Inconsistent response: {reply.Outcome} for block {reply.Number}.", nameof(reply));
 
         // A block is used whenever it arrives, if it is still needed. For other outcomes, only the first one per request counts.
         _requests.TryClose(in reply, _range.Now, out InFlightRequest? request);

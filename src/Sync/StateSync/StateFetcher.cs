@@ -207,22 +207,22 @@ public sealed class StateFetcher
                 return "";
             case StateFetchResult.NobodyHas:
                 string what = _failedHash == _trie.Root ? "this state" : $"all of this state: {_failedHash} is missing";
-                return $"No source has {what}. They keep the states of some of the newest blocks: take another block, try again "
+                return $"No source has {what}. Sources keep only recent states: choose another block, try again "
                     + "later, or import a dump.";
             case StateFetchResult.Malformed:
-                return $"{_trie.Root} is no state root: {_failedHash} below it is no part of a state. "
+                return $"{_trie.Root} is not a state root: {_failedHash} below it is not a state trie node. "
                     + "Check the block that was given.";
         }
 
         PeerTable peers = _requests.Sources.Peers;
         if (peers.Count == 0) return "No source of the state is known. Add one that has it.";
         if (_requests.Count > 0) return "";
-        if (_storing is not null && _trie.Waiting > 0) return "The store takes nodes slower than they come.";
+        if (_storing is not null && _trie.Waiting > 0) return "Trie nodes arrive faster than the store writes them.";
         if (_lookups.Count > 0) return "";
         TimeSpan wait = peers.NextCooldownEnd(_now);
         return peers.CooldownReasons(_now) is { Count: > 0 } reasons && wait < TimeSpan.MaxValue
-            ? $"None of {peers.Count} sources can be asked ({string.Join(", ", reasons)}). "
-                + $"The next may be asked in {(wait - _now).TotalSeconds:0.#} s."
+            ? $"None of {peers.Count} sources is available ({string.Join(", ", reasons)}). "
+                + $"The next is available in {(wait - _now).TotalSeconds:0.#} s."
             : "";
     }
 }

@@ -85,7 +85,7 @@ public sealed class StateImport
         Slots++;
         IEnumerable<TrieItem> built = _storage.Add(slot.Key, _value.AsMemory(0, StorageValue.Write(slot.Value, _value)));
         if (_storage.IsFull)
-            Fault = $"An account has more than {_storage.Count - 1} slots in no order of their hashes, which do not fit into "
+            Fault = $"An account has more than {_storage.Count - 1} slots not sorted by hash, which do not fit into "
                 + $"{_slotBytesMax >> 20} MB.";
         return slot.Preimage is { } key ? built.Append(new TrieItem(slot.Key, key.ToArray(), TrieItemKind.Preimage)) : built;
     }
@@ -93,7 +93,7 @@ public sealed class StateImport
     private IEnumerable<TrieItem> TakeCode(string name, Hash32 hash, ReadOnlyMemory<byte> code)
     {
         if (code.Length <= CodeSizeMax) return [new TrieItem(StateAccount.CodeKey(hash), code, TrieItemKind.Code)];
-        Fault = $"The code {name} has {code.Length} bytes, and a store takes {CodeSizeMax} at most.";
+        Fault = $"The code {name} has {code.Length} bytes, but the store's limit is {CodeSizeMax}.";
         return [];
     }
 
@@ -141,8 +141,8 @@ public sealed class StateImport
         StateAccount value = new(account.Nonce, account.Balance, root, codeHash);
         foreach (TrieItem node in _state.Add(account.Key, _value.AsMemory(0, value.Write(_value)))) yield return node;
         if (_state.IsFull)
-            Fault = $"The dump has its accounts in no order, from the key {_state.FirstUnorderedKey} on, "
-                + $"and is too large to be sorted "
+            Fault = $"The dump's accounts are unsorted from the key {_state.FirstUnorderedKey} on, "
+                + $"and it is too large to be sorted "
                 + "here. Sort its lines by key.";
     }
 }

@@ -86,15 +86,15 @@ internal sealed class StateProgress
     public TimeLeft EstimateTimeLeft(string stall, TimeSpan now)
     {
         if (Converges == false)
-            return new TimeLeft(null, null, "It does not converge: the chain changes more of the state than arrives meanwhile.");
+            return new TimeLeft(null, null, "The sync does not converge: the state changes faster than it is downloaded.");
         RateMeter rate = _share;
         rate.Advance(now);
-        if (!rate.IsKnown) return new TimeLeft(null, null, "Too early to tell.");
+        if (!rate.IsKnown) return new TimeLeft(null, null, "Too early to estimate.");
         double left = (1 - _shareDone) / ShareUnit;
         double slow = rate.Blocks - rate.BlocksSpread, fast = rate.Blocks + rate.BlocksSpread;
         if (slow > rate.Blocks / SpreadMax && left / slow < TimeSpan.MaxValue.TotalSeconds / 2)
             return new TimeLeft(TimeSpan.FromSeconds(left / fast), TimeSpan.FromSeconds(left / slow), "");
-        return new TimeLeft(null, null, stall.Length > 0 ? stall : "The rate varies too much to tell.");
+        return new TimeLeft(null, null, stall.Length > 0 ? stall : "The rate varies too much to estimate.");
     }
 
     /// <summary>

@@ -69,8 +69,9 @@ public sealed class StateWalk
         foreach ((int position, Step step) in _requested)
         {
             if (Fault is not null) return;
-            if (found[position] is not { } bytes) Fault = $"The state is not whole: {step.Key.Hash} is missing.";
-            else if (Keccak256.Hash(bytes) != step.Key.Hash) Fault = $"The state is damaged: {step.Key.Hash} has other bytes.";
+            if (found[position] is not { } bytes) Fault = $"The state is incomplete: {step.Key.Hash} is missing.";
+            else if (Keccak256.Hash(bytes) != step.Key.Hash)
+                Fault = $"The state is damaged: {step.Key.Hash} does not match its content.";
         }
     }
 
@@ -90,7 +91,7 @@ public sealed class StateWalk
             else if (!TrieNodeView.TryRead(bytes, step.Depth, out TrieNodeView view)
                 || !TryVisit(view, step, step.Path, step.Depth, items))
             {
-                Fault = $"{step.Key.Hash} is no part of a state.";
+                Fault = $"{step.Key.Hash} is not a state trie node.";
             }
         }
     }

@@ -25,7 +25,7 @@ public static class TrieLinks
             return links;
         }
 
-        throw new InvalidDataException("The bytes are no node of a state.");
+        throw new InvalidDataException("The bytes are not a state trie node.");
     }
 
     private static void Visit(TrieNodeView view, int depth, List<Hash32> links)

@@ -93,8 +93,8 @@ public class BlockJsonTests
     [InlineData("logsBloom", "0x00", "logsBloom: not 256 bytes")]
     [InlineData("extraData", "0x0", "extraData: not 0x and up to 32 bytes in hex")]
     [InlineData("blockHash", "0x0000000000000000000000000000000000000000000000000000000000000000", PayloadJson.BadHash)]
-    [InlineData("timestamp", "0x1", "withdrawals: not empty|another fork|bad block hash|missing")]
-    [InlineData("transactions", "0x", "transactions: no array")]
+    [InlineData("timestamp", "0x1", "withdrawals: not empty|a different fork|bad block hash|missing")]
+    [InlineData("transactions", "0x", "transactions: not an array")]
     [InlineData("blockAccessList", "0x", "executionPayload.blockAccessList: a field of an upgrade that this OpSync")]
     public void Changed_envelope_is_refused_with_the_field_that_is_wrong(string field, object? value, string problem)
     {

@@ -62,7 +62,7 @@ public class RollupConfigTests
         Assert.Equal(10UL, Read(named).ChainId);
         file["genesis"]!["l2"]!["hash"] = default(Hash32).ToString();
         Assert.False(RollupConfig.TryRead(Encoding.UTF8.GetBytes(file.ToJsonString()), out _, out string? error));
-        Assert.Contains($"'{name}' is the name of no chain that is known here", error, StringComparison.Ordinal);
+        Assert.Contains($"'{name}' is not a known chain name", error, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -152,7 +152,7 @@ public class RollupConfigTests
         "\"block_time\": 2", "\"block_time\": 2, \"opsync_block_times\": [5]", "opsync_block_times[0]: must be an object")]
     [InlineData(
         "\"hash\": \"0x438335a20d98863a4c0c97999eb2481921ccd28553eac6f913af7c12aec04108\"",
-        "\"hash\": 5", "genesis.l1.hash: must be a text")]
+        "\"hash\": 5", "genesis.l1.hash: must be a string")]
     [InlineData("\"block_time\": 2", "\"block_time\": 0", "block_time")]
     [InlineData("\"block_time\": 2", "\"block_time\": 2, \"block_time\": 1", "block_time")]
     [InlineData("\"block_time\": 2", "\"block_time\": 18446744073709551615", "block_time")]

@@ -298,7 +298,7 @@ function gaps(now) {
 
 /** One of two chains cannot be read. */
 function unread(now) {
-  const problem = 'It cannot be asked how it stands; the log of the gateway says why.';
+  const problem = 'Chain status is unavailable. See the gateway log for the cause.';
   const lost = { ...healthyBase(now).chain, problem, stored: null, safe: null, finalized: null, unsafe: null, state: null,
     blocks: 0, store: null };
   return scene(now, {

@@ -34,7 +34,7 @@ test('A node is an execution client or an op-node, never both', () => {
   assert.deepEqual(node({ kind: 'opNode', jwtSecret: 'left over' }).body, { name: 'n-1', chain: 'a',
     opNode: 'http://10.0.0.1:8551' });
   assert.throws(() => node({ name: 'node 1' }), /no spaces/);
-  assert.throws(() => node({ url: '10.0.0.1:8551' }), /lacks its beginning/);
+  assert.throws(() => node({ url: '10.0.0.1:8551' }), /has no URL scheme/);
 });
 
 test('A pause has an end and a reason, or neither', () => {

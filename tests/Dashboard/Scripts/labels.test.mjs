@@ -40,7 +40,7 @@ test('Nodes that are ahead or paused are counted as what they are, and a busy on
 test('A second service for the same fleet has its say, unless nobody can tell it anything', () => {
   const told = pair => headline({ verdict: { ...verdict([]), pair }, nodes: [], chains: [] }, live).more;
   const pair = { address: 'http://10.0.0.9:8645', problem: null, verdict: 'All is well.' };
-  assert.equal(told(pair), 'The second service at http://10.0.0.9:8645 says: All is well.');
+  assert.equal(told(pair), 'The other instance at http://10.0.0.9:8645 reports: All is well.');
   assert.equal(told({ ...pair, problem: 'nobody listens there' }), '');   // the list of troubles has it
   assert.equal(told({ ...pair, verdict: null }), '');
 });
@@ -49,7 +49,7 @@ test('What a node names, has executed, refuses and does not tell stand apart', (
   const at = number => ({ block: { number }, since: '2026-12-01T09:00:00Z', note: null });
   const refused = { ...at(400), note: 'wrong root' };
   const known = knownOf({ facts: { named: at(400), executed: at(399), refused, untold: null } });
-  assert.deepEqual(known.slice(0, 2), [['Names', 'block 400'], ['Has executed', 'block 399']]);
+  assert.deepEqual(known.slice(0, 2), [['Reported head', 'block 400'], ['Executed head', 'block 399']]);
   assert.match(known[2][1], /^block 400, wrong root, since /);
   assert.equal(known[3][1], null);
   assert.ok(knownOf({}).every(([, text]) => !text));   // an older service tells none
@@ -78,15 +78,15 @@ test('The speed of a chain is that of the last seconds', () => {
 
 test('A service that gives no verdict, or cannot be heard, is never called well', () => {
   const nothing = { verdict: null, nodes: [], chains: [] }, well = { ...nothing, verdict: verdict([]) };
-  assert.match(headline(nothing, live).title, /cannot be told/);
-  assert.match(headline(well, { state: 'lost', since: '09:00:00', wait: 3 }).more, /from 09:00:00\. Next try in 3 s/);
-  assert.equal(headline(well, { state: 'lost', since: null, wait: 0 }).title, 'The service does not answer.');
+  assert.match(headline(nothing, live).title, /health status is unavailable/);
+  assert.match(headline(well, { state: 'lost', since: '09:00:00', wait: 3 }).more, /from 09:00:00\. Retrying in 3 s/);
+  assert.equal(headline(well, { state: 'lost', since: null, wait: 0 }).title, 'The service is unreachable.');
 });
 
 test('The disk is spoken of only while its end is in sight', () => {
   const lasting = daysLeft => headline({ verdict: verdict([]), nodes: [], chains: [{ ...chains(['a'])[0],
     store: { daysLeft } }] }, live).more;
-  assert.equal(lasting(9.7), 'a is live. The disk lasts 9 more days.');
+  assert.equal(lasting(9.7), 'a is live. The disk will be full in 9 days.');
   assert.equal(lasting(5_000), 'a is live.');
   assert.equal(lasting(null), 'a is live.');
 });
@@ -97,13 +97,13 @@ test('A thing is alarming only where the verdict says so', () => {
   assert.deepEqual(nodeState({ state: 'syncing' }, { level: 'notice' }), ['busy', 'syncing']);
   assert.deepEqual(nodeState({ state: 'newState' }), ['plain', 'new state']);
   assert.deepEqual(chainState({ state: 'caughtUp', problem: null }, { level: 'critical', code: 'chainSilent' }), ['bad',
-    'stands still']);
+    'stalled']);
 });
 
 test('Every trusted source is told of, whether its word counts or not', () => {
   const [one, other, dead] = ['a:1', 'b:2', 'c:3'].map(host => ({ kind: 'opNode', host, problem: null }));
   dead.problem = 'it does not answer';
-  const why = 'The word of c:3 does not count: it does not answer';
+  const why = 'Source c:3 is ignored: it does not answer';
   assert.deepEqual(sourcesTold([one, dead, other]), ['2 of 3 trusted sources count: a:1, b:2.', why]);
   assert.deepEqual(sourcesTold([one]), ['The trusted source is a:1.', '']);
   assert.deepEqual(sourcesTold([dead]), ['', why]);
@@ -116,7 +116,7 @@ test('A range that does not move says why, and one that ended how', () => {
   assert.deepEqual(rangeState(range(now, { first: 1, last: 2, stall })), ['warn', 'stalled', 'Nobody has it.']);
   assert.deepEqual(rangeState(range(now, { first: 1, last: 2, state: 'complete' })).slice(0, 2), ['good', 'complete']);
   assert.deepEqual(rangeState(range(now, { first: 1, last: 2, state: 'doesNotAttach' })), ['bad', 'does not attach',
-    'It ended: does not attach.']);
+    'Ended: does not attach.']);
 });
 
 test('Ranges that wait for the same say so once', () => {
@@ -144,8 +144,8 @@ test('What happened comes from the service, newest first, with what ended and wh
   const told = happenings({ incidents: standingsOf([late, down], null), details, ranges, peers });
   assert.deepEqual(told.map(t => [t.who?.slice(0, 6) ?? null, t.text, t.length]), [
     ['Peer 1', 'sent a wrong block.', ''],
-    ['n', 'Down.', 'still so'],
-    ['b', 'Blocks from 9 on gave way to others: a reorganisation.', ''],
+    ['n', 'Down.', 'ongoing'],
+    ['b', 'Reorg: blocks from 9 on were replaced.', ''],
     [null, 'Range 1 – 2 ended: complete.', ''],
     ['b', 'Late.', 'for 60 s'],
   ]);
@@ -174,7 +174,7 @@ test('An incident that is open counts before a later one that ended', () => {
 
 test('An incident that the verdict has dropped is over, though the service has not ended it yet', () => {
   const calm = incident(now, { node: 'n', began: 100 }), [seen] = standingsOf([calm], verdict([]));
-  assert.equal(whenWas(seen, now), 'just over');
+  assert.equal(whenWas(seen, now), 'just resolved');
   assert.equal(whenWas(standingsOf([calm], verdict([calm]))[0], now), 'for 2 min now');
   assert.equal(whenWas(standingsOf([{ ...calm, ended: ago(now, 40) }], verdict([]))[0], now), '40 s ago, for 60 s');
   const model = new Model();

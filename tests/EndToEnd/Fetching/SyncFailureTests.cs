@@ -103,8 +103,8 @@ public sealed class SyncFailureTests(SharedChains chains) : IAsyncLifetime
         await Opsync.RunUntilAsync(
             j => new[]
             {
-                $"{stranger} another peer answers", $"{unreachableId} cannot be reached",
-                $"{otherChain.PeerId} does not serve this chain", "is dialled again"
+                $"{stranger} has a different peer id", $"{unreachableId} cannot be reached",
+                $"{otherChain.PeerId} does not serve this chain", ", reconnecting"
             }
                 .All(text => ((string)j["reason"]!).Contains(text, StringComparison.Ordinal)),
             ["sync", .. _chain.Names, "--first", $"{_chain.First}", .. Target, .. useless]);
@@ -113,7 +113,7 @@ public sealed class SyncFailureTests(SharedChains chains) : IAsyncLifetime
 
         Dictionary<string, JsonNode> peers = json["peers"]!.AsArray().ToDictionary(p => (string)p!["peerId"]!, p => p!);
         Assert.Equal((long)(_chain.Last - _chain.First + 1), (long)peers[_chain.Server.PeerId]["ok"]!);
-        Assert.Contains("another peer answers", (string?)peers[stranger]["problem"], StringComparison.Ordinal);
+        Assert.Contains("has a different peer id", (string?)peers[stranger]["problem"], StringComparison.Ordinal);
         Assert.Contains("cannot be reached", (string?)peers[unreachableId]["problem"], StringComparison.Ordinal);
         Assert.Equal(0, (long)peers[otherChain.PeerId]["ok"]!);
         Assert.All(peers.Values, p => Assert.Equal((0L, 0L), ((long)p["rejected"]!, (long)p["malformed"]!)));

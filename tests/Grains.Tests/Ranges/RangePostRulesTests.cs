@@ -28,8 +28,8 @@ public sealed class RangePostRulesTests
     [Theory]
     [InlineData(TrustRank.Caller, null)]
     [InlineData(TrustRank.Finalized, null)]
-    [InlineData(TrustRank.None, "There is no rank 0 that an anchor could have.")]
-    [InlineData((TrustRank)31, "There is no rank 31 that an anchor could have.")]
+    [InlineData(TrustRank.None, "Invalid anchor rank 0.")]
+    [InlineData((TrustRank)31, "Invalid anchor rank 31.")]
     public void Anchor_has_a_rank(TrustRank rank, string? refusal) =>
         Assert.Equal(refusal, CheckTarget(Post(1, 9, 9) with { AnchorRank = rank }));
 
@@ -40,9 +40,9 @@ public sealed class RangePostRulesTests
 
     [Theory]
     [InlineData(255, 512, null, null)]
-    [InlineData(256, 0, null, "256 ranges of this chain are open already; cancel one or wait.")]
+    [InlineData(256, 0, null, "256 ranges of this chain are already open; cancel one or wait.")]
     [InlineData(256, 511, "head", null)]
-    [InlineData(0, 512, "head", "512 ranges of this chain are open already; cancel one or wait.")]
+    [InlineData(0, 512, "head", "512 ranges of this chain are already open; cancel one or wait.")]
     public void People_and_the_service_have_each_their_own_room(int ordered, int own, string? wish, string? refusal)
     {
         IEnumerable<ChainDocument.OpenRange> open = Enumerable.Repeat(new ChainDocument.OpenRange(), ordered)

@@ -66,7 +66,7 @@ public sealed class RangeTests
 
         RangeReport report = await world.UntilAsync(range, r => r.StallCode == nameof(StallReason.NoPeers));
         Assert.Equal((RangeState.Running, 0), (report.State, report.InFlight));
-        Assert.Contains("None of 3 peers can be asked for block 600 (Unreachable)", report.StallText, StringComparison.Ordinal);
+        Assert.Contains("None of 3 peers is available for block 600 (Unreachable)", report.StallText, StringComparison.Ordinal);
     }
 
     /// <summary>It finds the height out of range, by its own clock: the question was ours.</summary>

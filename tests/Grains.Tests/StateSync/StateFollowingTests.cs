@@ -48,7 +48,8 @@ public sealed class StateFollowingTests
         _crowd.Allow(int.MaxValue / 2);
         BlockId block = await MoveAsync(world, Interval);
         await World.UntilAsync(
-            async () => (await FindAsync(world, block))?.Text.Contains("No source has it yet", StringComparison.Ordinal) ?? false,
+            async () => (await FindAsync(world, block))?.Text.Contains("No source has this state yet", StringComparison.Ordinal)
+                ?? false,
             "It does not say what it waits for.");
         await world.BudgetReturnsAsync();
 

@@ -104,7 +104,7 @@ public sealed class StateSyncGrainTests
         // Peers that have blocks only are no help, and the status says so.
         _crowd.IsSpoken = false;
         await States(world).Post(await StateBlocks.AddAsync(world.Store, 5, _state.Root));
-        await UntilAsync(world, r => r.Text.Contains("None of the 2 known sources gives states", StringComparison.Ordinal));
+        await UntilAsync(world, r => r.Text.Contains("None of the 2 known sources serves state", StringComparison.Ordinal));
     }
 
     private static IStateSyncGrain States(World world) => world.Grains.GetStateSync(TestChain.Id);

@@ -352,10 +352,10 @@ public sealed class YamuxSessionTests
     }
 
     [Theory]
-    [InlineData(1, "closed by the peer: it saw an error in the protocol")]
-    [InlineData(0x1001, "closed by the peer: it has reached a limit of its resources")]
-    [InlineData(0x1005, "closed by the peer: it has too many connections and let go of this one")]
-    [InlineData(0x1007, "closed by the peer: it does not let this node in")]
+    [InlineData(1, "closed by the peer: protocol error")]
+    [InlineData(0x1001, "closed by the peer: resource limit exceeded")]
+    [InlineData(0x1005, "closed by the peer: too many connections")]
+    [InlineData(0x1007, "closed by the peer: this node is blocked")]
     [InlineData(0x1234, "closed by the peer: code 0x1234")]
     public async Task Code_of_a_go_away_is_told_in_words(uint code, string expected)
     {

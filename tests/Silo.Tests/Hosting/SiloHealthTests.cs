@@ -41,7 +41,7 @@ public sealed class SiloHealthTests : IDisposable
         await TestTime.UntilAsync(health.CheckReadsAsync, static problems => problems.Count == 0);
 
         silence.SetException(new IOException("The disk is gone."));
-        Assert.Contains($"store of chain {own.ChainId}: fails; see the log", await health.CheckReadyAsync());
+        Assert.Contains($"store of chain {own.ChainId}: failed; see the log", await health.CheckReadyAsync());
         second.BeforeRoom = silence.Task;
         Assert.Equal(2, (await health.CheckReadsAsync()).Count);
         (first.BeforeRoom, second.BeforeRoom) = (Task.CompletedTask, Task.CompletedTask);

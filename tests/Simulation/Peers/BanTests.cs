@@ -183,8 +183,8 @@ public sealed class BanTests
 
     /// <summary>Its rest would have lasted ten minutes.</summary>
     [Theory]
-    [InlineData(false, "rests until .*: it sent another block 3[01][0-9] than the chain has")]
-    [InlineData(true, "is banned until .*: it sent another block [1-9] than the chain has")]
+    [InlineData(false, "is in cooldown until .*: it sent block 3[01][0-9] with the wrong hash")]
+    [InlineData(true, "is banned until .*: it sent block [1-9] with the wrong hash")]
     public void Unblocked_peer_is_asked_at_once_by_a_range_that_waits(bool isBanned, string reason)
     {
         _world = Start(Forked("peer") with { Manner = PeerBehavior.HalfFork });

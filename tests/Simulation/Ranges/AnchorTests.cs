@@ -128,8 +128,8 @@ public sealed class AnchorTests
     [InlineData(Signed, Configured, null)]
     [InlineData(Configured, Configured, null)]   // the later word of an operator counts
     [InlineData(Configured, Safe, null)]
-    [InlineData(Safe, Configured, "safe, as the trusted source said")]
-    [InlineData(Finalized, Configured, "begin with a new data directory")]
+    [InlineData(Safe, Configured, "trusted source reported the conflicting blocks as safe")]
+    [InlineData(Finalized, Configured, "resync into a new data directory")]
     [InlineData(Signed, Caller, "post the range with an anchor as an administrator")]
     public void Range_replaces_stored_blocks_unless_a_higher_rank_stands(TrustRank stands, TrustRank rank, string? advice)
     {
@@ -178,7 +178,7 @@ public sealed class AnchorTests
 
         Assert.Equal(RangeState.AnchorMismatch, report.State);
         Assert.StartsWith(
-            $"The chain has left the anchor 600, {Id(600).Hash}: another block stands there by now.", report.StallText,
+            $"The anchor 600, {Id(600).Hash} was reorged out.", report.StallText,
             StringComparison.Ordinal);
         world.Until(() => !world.ChainReport.OpenRangeIds.Any());
     }

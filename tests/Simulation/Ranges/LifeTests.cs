@@ -170,6 +170,6 @@ public sealed class LifeTests
     {
         World world = Start(Honest("a") with { Chains = [11] }, Honest("b") with { Chains = [11] });
         RangeReport report = world.Until(world.Post(Wish(1, 20)), static r => r.IsStalled);
-        Assert.EndsWith("is rollup.json that of another chain? Its `l2_chain_id` is 10.", report.StallText);
+        Assert.EndsWith("check that rollup.json is for the right chain: its `l2_chain_id` is 10.", report.StallText);
     }
 }

@@ -13,12 +13,12 @@ public sealed class PostTests
     {
         { Wish(9, 8), "The first height 9 is above the last 8." },
         { Wish(1, 9) with { Anchor = null, Last = RangePost.ToHead }, "No block of this chain is trusted yet" },
-        { Wish(1, 9) with { Anchor = null }, "No anchor of the chain lies at or above the last height" },
-        { Wish(1, 9, (TrustRank)31), "There is no rank 31 that an anchor could have." },
-        { Wish(1, 9) with { PreferredPeer = new string('x', 1_000) }, "The preferred peer is no peer id." },
+        { Wish(1, 9) with { Anchor = null }, "The chain has no anchor at the last height or up to 8,192 blocks above it" },
+        { Wish(1, 9, (TrustRank)31), "Invalid anchor rank 31." },
+        { Wish(1, 9) with { PreferredPeer = new string('x', 1_000) }, "The preferred peer is not a valid peer id." },
         {
             Wish(1, 20_000_000),
-            "Block 20000000 cannot exist yet: by the clock of this machine and the chain's block time, 14000030 is the highest"
+            "Block 20000000 cannot exist yet: by the system clock and the chain's block time, 14000030 is the highest"
         },
     };
 
@@ -148,7 +148,7 @@ public sealed class PostTests
         World world = Start();
         string[] open = [.. Enumerable.Range(1, 256).Select(n => world.Post(Wish((ulong)n, (ulong)n)))];
 
-        Assert.Equal("256 ranges of this chain are open already; cancel one or wait.", world.Offer(Wish(300, 300)).Refusal);
+        Assert.Equal("256 ranges of this chain are already open; cancel one or wait.", world.Offer(Wish(300, 300)).Refusal);
         world.Post(Wish(300, 300, Signed) with { Purpose = "head/Chain" });   // the service has room of its own
         world.Wait(world.ChainGrain.CancelRange(open[^1]));
         world.Post(Wish(300, 300));

@@ -35,7 +35,7 @@ public sealed class PeerPolicyRulesTests
         Assert.Equal(PeerSanction.Banned, Accept(policy, 3));
         Assert.Empty(policy.PendingPenalties);
         Assert.Equal(
-            "sent a payload of a newer fork than the chain has at block 3 by the rules here",
+            "sent a payload of a newer fork than the local chain rules expect at block 3",
             policy.Snapshot(default, s_wall).Offense);
     }
 

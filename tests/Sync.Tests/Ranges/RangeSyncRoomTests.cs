@@ -45,7 +45,8 @@ public sealed class RangeSyncRoomTests
         foreach (ulong number in script.Open.Values.Select(o => o.Item.Number).ToArray())
             script.Fail(number, FetchOutcome.OurFault);
         Assert.Equal(StallReason.MemoryShort, script.Status.Stall);
-        Assert.Contains("or the log says why", script.Status.StallText, StringComparison.Ordinal);   // it may be another fault
+        // it may be another fault
+        Assert.Contains("or see the log for the cause", script.Status.StallText, StringComparison.Ordinal);
         script.Wait(script.WakeAt - script.Now);
         Assert.Equal(32, script.Open.Count);
         Assert.Empty(script.Charges);
@@ -62,7 +63,7 @@ public sealed class RangeSyncRoomTests
         Assert.Equal(64, script.Promoted.Count);
         Assert.Empty(script.Open);
         Assert.Equal(StallReason.StoreSlow, script.Status.Stall);
-        Assert.Contains("wait for the store", script.Status.StallText);
+        Assert.Contains("waiting to be stored", script.Status.StallText);
         Assert.InRange(script.Status.QuarantinedBytes, 0, 64 * MiB);
 
         int asked = script.Asked.Count;

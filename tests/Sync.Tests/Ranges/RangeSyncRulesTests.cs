@@ -47,18 +47,18 @@ public sealed class RangeSyncRulesTests
     }
 
     [Theory]
-    [InlineData(ChainRulesMismatchKind.NewerFork, "payloads of a newer fork than ", " know. It is about Isthmus: give")]
-    [InlineData(ChainRulesMismatchKind.OlderFork, "payloads of an older fork than ", " have there. It is about Isthmus: give")]
+    [InlineData(ChainRulesMismatchKind.NewerFork, "payloads of a newer fork than ", " know. The fork is Isthmus: pass")]
+    [InlineData(ChainRulesMismatchKind.OlderFork, "payloads of an older fork than ", " have there. The fork is Isthmus: pass")]
     [InlineData(
         ChainRulesMismatchKind.OtherTime, "blocks with other timestamps than ",
-        " give them (1012 and not 1024 for block 12). Give")]
+        " give them (1012 and not 1024 for block 12). Pass")]
     public void Who_gave_no_file_hears_of_none(ChainRulesMismatchKind kind, string sent, string advice)
     {
         Script script = new Script(Script.Target(10, 12), null, "x-mainnet", []).Peers("a", "b");
         ChainRulesMismatch gap = new(kind, 12, TestChain.Hash(12), Fork.Isthmus, false, 1_012, 1_024, 0);
         for (int i = 0; i < 2; i++) Break(script, 12, gap);
         Assert.Equal(
-            $"From block 12 on, all 2 peers send {sent}the built-in times of x-mainnet{advice} --rollup FILE of a node in step.",
+            $"From block 12 on, all 2 peers send {sent}the built-in times of x-mainnet{advice} --rollup FILE from a synced node.",
             script.Status.StallText);
     }
 
@@ -72,7 +72,7 @@ public sealed class RangeSyncRulesTests
                 + "Is `isthmus_time` missing?",
             script.Status.StallText, StringComparison.Ordinal);
         Assert.EndsWith(
-            "The peer is no liar: its block has the hash that is expected.", script.Status.StallText, StringComparison.Ordinal);
+            "The peer is not at fault: its block has the expected hash.", script.Status.StallText, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -82,7 +82,7 @@ public sealed class RangeSyncRulesTests
         Break(script, 12, Unknown(12));
         Assert.Equal(
             "From block 12 on, the only peer, a, sends payloads of a fork that this OpSync does not know. "
-                + "Is there a newer version of OpSync? Or else the peer lies: ask another one.",
+                + "Is there a newer version of OpSync? Otherwise the peer is faulty: try another one.",
             script.Status.StallText);
     }
 
@@ -100,7 +100,8 @@ public sealed class RangeSyncRulesTests
             "From block 12 on, all 3 peers send payloads of a fork that this OpSync does not know.",
             script.Status.StallText, StringComparison.Ordinal);
         Assert.Equal(
-            areSuspects, script.Status.StallText.Contains("Or else they lie: all are of one subnet", StringComparison.Ordinal));
+            areSuspects,
+            script.Status.StallText.Contains("Otherwise the peers are faulty: they share a subnet", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -116,7 +117,7 @@ public sealed class RangeSyncRulesTests
         script.Good(12, fork: 1, peer: "d");
         Assert.Equal(RangeResult.AnchorMismatch, script.Core.Result);
         Assert.EndsWith(
-            "Is the anchor wrong, or rollup.json that of another chain?", script.Status.StallText, StringComparison.Ordinal);
+            "Is the anchor wrong, or is rollup.json for another chain?", script.Status.StallText, StringComparison.Ordinal);
         Assert.Empty(script.Charges);
     }
 
@@ -129,7 +130,7 @@ public sealed class RangeSyncRulesTests
         Break(script, 12, Newer(12) with { Hash = TestChain.Hash(12, fork: 1) });
         Assert.Equal(RangeResult.AnchorMismatch, script.Core.Result);
         Assert.EndsWith(
-            "Is the anchor wrong, or rollup.json that of another chain?", script.Status.StallText, StringComparison.Ordinal);
+            "Is the anchor wrong, or is rollup.json for another chain?", script.Status.StallText, StringComparison.Ordinal);
         Assert.Empty(script.Charges);
     }
 

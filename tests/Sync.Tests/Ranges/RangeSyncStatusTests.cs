@@ -34,7 +34,7 @@ public sealed class RangeSyncStatusTests
     public void Time_left_is_unknown_with_a_reason_when_nothing_comes()
     {
         Script script = new Script(1, 100).Peers("a");
-        Assert.Equal("Too early to tell.", script.Status.TimeLeft.Unknown);
+        Assert.Equal("Too early to estimate.", script.Status.TimeLeft.Unknown);
         for (ulong number = 100; number > 90; number--) script.Good(number).Ack(number).Wait(TimeSpan.FromSeconds(1));
         Assert.NotNull(script.Status.TimeLeft.Low);
         Assert.InRange(script.Status.BlocksPerSecond, 0.9, 1.1);
@@ -51,14 +51,14 @@ public sealed class RangeSyncStatusTests
     public void Stall_for_want_of_peers_names_those_that_are_out_and_why()
     {
         Script script = new Script(1, 100);
-        script.Step(new RangeEvent.PeersChanged([], "a cannot be reached, is dialled again; b is banned until noon"));
+        script.Step(new RangeEvent.PeersChanged([], "a cannot be reached, reconnecting; b is banned until noon"));
         Assert.Equal(
             (StallReason.NoPeers,
-                "No peer can be asked for block 100: a cannot be reached, is dialled again; b is banned until noon."),
+                "No peer is available for block 100: a cannot be reached, reconnecting; b is banned until noon."),
             (script.Status.Stall, script.Status.StallText));
 
         script.Step(new RangeEvent.PeersChanged([]));
-        Assert.Equal("No peer is known that could be asked for block 100. Add one that has it.", script.Status.StallText);
+        Assert.Equal("No peer is known that could serve block 100. Add one that has it.", script.Status.StallText);
     }
 
     [Fact]
@@ -135,7 +135,7 @@ public sealed class RangeSyncStatusTests
         Assert.Equal(0, script.Status.InFlight);
         Assert.Equal(StallReason.DeadlinePassed, script.Status.Stall);
         Assert.Contains("1 of 10", script.Status.StallText);
-        Assert.Contains("No peer gave block 9", script.Status.StallText);
+        Assert.Contains("No peer served block 9", script.Status.StallText);
         Assert.Equal(TimeSpan.MaxValue, script.WakeAt);
     }
 
@@ -144,7 +144,7 @@ public sealed class RangeSyncStatusTests
     {
         Script script = new Script(1, 10).Peers("a").Good(10).Ack(10);
         script.Step(new RangeEvent.Deadline(script.Now));
-        Assert.Equal("The deadline passed with 1 of 10 blocks stored. No peer had given block 9 yet.", script.Status.StallText);
+        Assert.Equal("The deadline passed with 1 of 10 blocks stored. No peer had served block 9 yet.", script.Status.StallText);
     }
 
     [Fact]

@@ -202,7 +202,7 @@ public class StateFetcherTests
         StateReply reply = new(ask.RequestId, a.Peer, FetchOutcome.Good, [sent], 1, TimeSpan.FromMilliseconds(5));
         core.Step(new StateFetchEvent.Replied(reply), TimeSpan.Zero);
         Assert.Equal((StateFetchResult.Malformed, hash), (core.Result, core.FailedHash));
-        Assert.Contains("no state root", core.Status.Text);
+        Assert.Contains("not a state root", core.Status.Text);
     }
 
     [Theory]

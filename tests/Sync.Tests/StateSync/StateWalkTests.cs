@@ -51,9 +51,9 @@ public class StateWalkTests
         {
             byte[] bytes = store[key.StoreKey];
             store.Remove(key.StoreKey);
-            Assert.Equal($"The state is not whole: {key.Hash} is missing.", Dump(state.Root, store, 10).Fault);
+            Assert.Equal($"The state is incomplete: {key.Hash} is missing.", Dump(state.Root, store, 10).Fault);
             store[key.StoreKey] = [.. bytes[..^1], (byte)(bytes[^1] ^ 1)];
-            Assert.Equal($"The state is damaged: {key.Hash} has other bytes.", Dump(state.Root, store, 10).Fault);
+            Assert.Equal($"The state is damaged: {key.Hash} does not match its content.", Dump(state.Root, store, 10).Fault);
             store[key.StoreKey] = bytes;
         }
 

@@ -1,17 +1,17 @@
-// What a click on a thing does: the request, and the question before something is lost.
+// Button actions: the request, and a confirmation before anything destructive.
 
 import { count, short } from './format.js';
 import { ask } from './forms.js';
 import { call, get } from './gateway.js';
 import { peerName, rangeName } from './labels.js';
 
-/** model() and draw() belong to the page; open(wish, values) shows a form. */
+/** model() and draw() belong to the page; open(form, values) shows a form. */
 export function actions({ model, draw, open, reload }) {
   async function carryOut(action) {
     try {
       await action();
     } catch (error) {
-      await ask('That did not work', error.message);
+      await ask('The action failed', error.message);
     }
 
     draw();
@@ -27,7 +27,7 @@ export function actions({ model, draw, open, reload }) {
       if (
         !(await ask(
           `Remove ${node.name}?`,
-          'It gets no more blocks, and its address and secret are forgotten. The node keeps what it has.',
+          'OpSync stops sending it blocks and deletes its address and secret. Its data is not affected.',
           'Remove',
         ))
       )
@@ -40,7 +40,7 @@ export function actions({ model, draw, open, reload }) {
       if (
         !(await ask(
           'Cancel this range?',
-          `Nothing more is fetched of ${rangeName(range)}. What is stored stays.`,
+          `Stops fetching ${rangeName(range)}. Stored blocks are kept.`,
           'Cancel the range',
         ))
       )
@@ -52,9 +52,9 @@ export function actions({ model, draw, open, reload }) {
       if (verb !== 'remove') return take(call('POST', `${path}/${verb}`), 'setPeer');
       if (
         !(await ask(
-          `Forget ${peerName(peer.peerId)}?`,
-          'Its score and addresses are forgotten. Its ban, if it has one, stays.',
-          'Forget',
+          `Remove ${peerName(peer.peerId)}?`,
+          'Its score and addresses are deleted. An existing ban remains.',
+          'Remove',
         ))
       )
         return undefined;
@@ -64,13 +64,13 @@ export function actions({ model, draw, open, reload }) {
     state: ({ chainId, job }) => carryOut(async () => {
       const running = job.state === 'running', name = job.number === null ? short(job.hash) : count(job.number);
       const what = running
-        ? 'What was fetched is deleted, if no other state needs it.'
+        ? 'Fetched data is deleted, unless another state needs it.'
         : 'Its accounts, storage and code are deleted, except what other states share.';
       if (
         !(await ask(
-          `${running ? 'Cancel' : 'Forget'} the state of block ${name}?`,
+          `${running ? 'Cancel' : 'Remove'} the state of block ${name}?`,
           what,
-          running ? 'Cancel the fetch' : 'Forget',
+          running ? 'Cancel the fetch' : 'Remove',
         ))
       )
         return;
@@ -83,8 +83,8 @@ export function actions({ model, draw, open, reload }) {
     }),
 
     /**
-     * The block above a gap names the hash of the highest block in it: no other anchor is needed. How far down the lowest gap is
-     * wanted, a person says.
+     * The block above a gap contains the hash of the gap's highest block, so no other anchor is needed. For the lowest
+     * gap, the user chooses the first block.
      */
     chain: (verb, chain, gap) => carryOut(async () => {
       if (verb !== 'fetch') return open(verb, { chain: chain.name });

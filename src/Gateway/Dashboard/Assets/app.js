@@ -1,4 +1,4 @@
-// The page: loads a whole picture, follows the live events, and shows what changed.
+// Dashboard entry point: loads a snapshot, follows live events, and renders changes.
 
 import { actions } from './actions.js';
 import { byId, attribute, text } from './dom.js';
@@ -34,8 +34,8 @@ const refresher = new Refresher(detail => {
 const open = forms({
   chains: () => model.chains.map(c => c.name),
   status: () => model.status,
-  async done(wish, answer, values) {
-    const set = { node: 'setNode', pause: 'setNode', range: 'setRange', peer: 'setPeer' }[wish];
+  async done(form, answer, values) {
+    const set = { node: 'setNode', pause: 'setNode', range: 'setRange', peer: 'setPeer' }[form];
     if (set) await model.answer(answer, thing => model[set](thing));
     else await answer;
     if (values.chain) refresher.ask(values.chain);
@@ -54,7 +54,7 @@ const showVerdict = verdictView((remedy, incident) => {
   else open(remedy, chain ? { chain: chain.name } : {});
 }, draw);
 
-// --- What is shown -------------------------------------------------------------------------------------------------
+// --- Rendering -----------------------------------------------------------------------------------------------------
 
 function draw() {
   if (drawing) return;
@@ -89,16 +89,16 @@ function setState(state) {
   for (const button of document.querySelectorAll('#open-add, [data-add]')) button.disabled = state !== 'ready';
 }
 
-// --- What is heard -------------------------------------------------------------------------------------------------
+// --- Live events ---------------------------------------------------------------------------------------------------
 
 const namesOf = verdict => `${verdict?.state} ${verdict?.troubles.map(t => t.id).join()}`;
 
 function take(type, data) {
-  const isNews = type === 'verdict' && namesOf(data) !== namesOf(model.verdict);   // figures in it change all the time
+  const hasChanged = type === 'verdict' && namesOf(data) !== namesOf(model.verdict);   // ignores changing numbers
   if (type === 'chain' || type === 'reorganisation') refresher.ask(data.name ?? data.chain);
   else model.hear(type, data);
-  if (type === 'range') refresher.ask(model.nameOfChain(data.chainId));   // its blocks are on the picture of the chain
-  if (isNews) {
+  if (type === 'range') refresher.ask(model.nameOfChain(data.chainId));   // the chain panel shows its blocks
+  if (hasChanged) {
     text(byId('announcer'), data.text);
     reload();
   }
@@ -113,7 +113,7 @@ function start() {
   link = 'connecting';
   lostAt = null;
   setState('loading');
-  text(byId('verdict-title'), 'Looking …');
+  text(byId('verdict-title'), 'Loading …');
   text(byId('verdict-more'), '');
   attribute(byId('verdict'), 'data-tone', 'plain');
   draw();

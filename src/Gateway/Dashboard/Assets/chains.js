@@ -1,4 +1,4 @@
-// A panel for each chain: where its tip is, how fast it grows, and what of it is stored.
+// One panel per chain: its tip, sync rate and stored blocks.
 
 import { summary } from './curve.js';
 import { attribute, make, text } from './dom.js';
@@ -9,17 +9,17 @@ import { gapsOf, lacks, pieces, stretches } from './scale.js';
 import { chainState, isEnded, sourcesTold } from './labels.js';
 
 const gapsListed = 20;
-const onlyMissing = /^(\S+ )?blocks? (is|are) missing up to block [0-9]+\.$/i;   // the strip of pieces says more
+const onlyMissing = /^(\S+ )?blocks? (is|are) missing up to block [0-9]+\.$/i;   // from FollowStatus.cs; the strip shows it
 const kinds = { stored: 'stored', missing: 'missing', running: 'being fetched', stalled: 'stalled', paused: 'paused' };
 
 const fates = {
   running: 'being fetched',
-  stalled: 'of a range that stalls',
-  paused: 'of a paused range',
-  missing: 'wanted by no range',
+  stalled: 'in a stalled range',
+  paused: 'in a paused range',
+  missing: 'not in any range',
 };
 
-/** What the strip of pieces means, in a sentence; with a tone. */
+/** Returns the tone and a one-sentence summary of the block strip. */
 function wholeness(lack) {
   if (lack.total === 0) return [null, 'Nothing is stored yet.'];
   if (lack.blocks === 0) return [null, `${plural(lack.total, 'block')} without a gap.`];
@@ -36,13 +36,13 @@ function wholeness(lack) {
   ];
 }
 
-/** The present value, and the greatest of the last hours where that is much above it. Before it is known, the last one counts. */
+/** Formats the current value (the last recorded one if unknown), and the period's peak if that is much higher. */
 function nowAndMost(present, values, words) {
   const { last, most } = summary(values) ?? { last: null, most: 0 }, now = present ?? last;
   return now === null ? 'not known yet' : `${words(now)} now${most > now * 2 + 1 ? `, ${words(most)} at most` : ''}`;
 }
 
-/** The safe and the finalized head, each at its true place below the newest one. */
+/** Shows the safe and finalized heads, to scale, below the latest block. */
 function headsView() {
   const names = [['finalized', 'Finalized'], ['safe', 'Safe'], ['unsafe', 'Newest']];
   const marks = names.map(([key]) => make(`i.${key}`)), line = make('div.ruler', { 'aria-hidden': 'true' }, ...marks);
@@ -74,7 +74,7 @@ function headsView() {
           || (waiting > 0
             ? `${plural(waiting, 'block')} above the safe one wait for other chains.`
             : sources.length === 0 && line.hidden && chain.state !== 'off'
-              ? 'No trusted source is configured that tells safe and finalized heads.'
+              ? 'No trusted source is configured, so safe and finalized heads are unknown.'
               : ''),
       );
       attribute(none, 'data-tone', silent ? 'warn' : null);
@@ -154,20 +154,20 @@ export function chainView(act, model) {
     const lasts = store?.daysLeft != null && `for about ${plural(Math.floor(store.daysLeft), 'day')}`;
     showFacts(facts, [
       ['Stored', `${plural(blocks, 'block')}${store ? `, ${bytes(store.bytes)}` : ''}`],
-      ['Kept', store?.keep ? `the newest ${store.keep}` : 'all'],
-      ['Room', store?.problem ?? [free, lasts].filter(Boolean).join(', ')],
-      ['Deleting', store?.pruning ? `blocks below ${count(store.pruning)}` : null],
-      ['Peers', `${count(usablePeers)} of ${count(peers)} can be asked`],
+      ['Retention', store?.keep ? `the newest ${store.keep}` : 'all'],
+      ['Disk space', store?.problem ?? [free, lasts].filter(Boolean).join(', ')],
+      ['Pruning', store?.pruning ? `blocks below ${count(store.pruning)}` : null],
+      ['Peers', `${count(usablePeers)} of ${count(peers)} usable`],
       [
         'Signer',
-        signer && `${signer.address}${signer.from === 'L1' ? ', as L1 says' : signer.from ? ` from the ${signer.from}` : ''}`,
+        signer && `${signer.address}${signer.from === 'L1' ? ' from L1' : signer.from ? ` from the ${signer.from}` : ''}`,
       ],
     ]);
   }
 
   const titled = (name, value) => make('p', {}, make('span', {}, name), value);
   const stock = make('div.stock', {}, whole, strip, make('p.axis', {}, low, high), legend);
-  const days = make('div.days', {}, titled('Blocks a second', speedNow), speed.svg, titled('Lag', lagNow), lag.svg,
+  const days = make('div.days', {}, titled('Blocks per second', speedNow), speed.svg, titled('Lag', lagNow), lag.svg,
     make('p.axis', {}, begin, make('span', {}, 'now')));
   const newest = make('p.newest', {}, tip, age), parts = make('div.parts', {}, make('div', {}, heads.root, stock), days);
   const root = make('article.panel.chain', {}, make('header', {}, name, word, make('span.grow'), newest), note, parts, more, box);

@@ -1,4 +1,4 @@
-// Pictures of the last hours: lag, and blocks a second.
+// History charts: lag and blocks per second.
 
 import { curve, lagHeight, periodOf, place, stepAt, summary } from './curve.js';
 import { attribute, makeSvg } from './dom.js';
@@ -22,7 +22,7 @@ function canvas() {
   };
 }
 
-/** The lag of a day, with the incidents of that time behind it. */
+/** Chart of the lag over the last day, with incidents as background bands. */
 export function lagPicture() {
   const { svg, drawLine } = canvas(), bands = makeSvg('g');
   svg.prepend(bands);
@@ -46,13 +46,13 @@ export function lagPicture() {
       }));
       drawLine(values ?? [], lagHeight);
       const sum = summary(values ?? []);
-      const told = sum && `Lag of ${who} over the last hours: ${about(sum.last)} now, ${about(sum.most)} at most.`;
-      attribute(svg, 'aria-label', told ?? `No lag of ${who} is known yet.`);
+      const label = sum && `Lag of ${who} over the last hours: ${about(sum.last)} now, ${about(sum.most)} at most.`;
+      attribute(svg, 'aria-label', label ?? `No lag of ${who} is known yet.`);
     },
   };
 }
 
-/** Blocks a second over the last day. */
+/** Chart of blocks per second over the last day. */
 export function speedPicture() {
   const { svg, drawLine } = canvas();
   let drawn = null;
@@ -66,9 +66,9 @@ export function speedPicture() {
       if (drawn === history) return;
       drawn = history;
       const { last, most } = summary(history.blocksPerSecond) ?? { last: 0, most: 1 };
-      const top = Math.max(most * 1.1, last * 2) || 1;   // a usual day lies in the middle
+      const top = Math.max(most * 1.1, last * 2) || 1;   // puts a typical rate at half height
       drawLine(history.blocksPerSecond, speed => speed / top);
-      attribute(svg, 'aria-label', `Blocks of ${name} stored a second over the last hours.`);
+      attribute(svg, 'aria-label', `Blocks of ${name} stored per second over the last hours.`);
     },
   };
 }

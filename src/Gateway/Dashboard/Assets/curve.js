@@ -1,12 +1,12 @@
-// Lines of the last hours, as paths of an svg with the view box 0 0 1 1 turned upside down by whoever draws.
+// Computes the SVG paths and scales of the history charts.
 
 const holdMax = 10;               // seconds
-const calm = 3, worst = 86_400;   // seconds of lag at the foot and at the top of a picture
+const calm = 3, worst = 86_400;   // seconds of lag at the bottom and the top of a chart
 
-/** The same for all lags, so that two pictures can be compared: 12 s are an eighth of the height, 10 min a half. */
+/** One logarithmic scale for all lag charts, so that they are comparable: 12 s is 1/8 of the height, 10 min is half. */
 export const lagHeight = seconds => Math.min(1, Math.log(Math.max(seconds, calm) / calm) / Math.log(worst / calm));
 
-/** Where a moment lies between two others, from 0 to 1. */
+/** Returns the position of a time between two others, from 0 to 1. */
 export const place = (from, to) => moment => Math.min(1, Math.max(0, (moment - from) / (to - from)));
 
 /** The period that a history covers. */
@@ -15,7 +15,7 @@ export const periodOf = ({ start, stepSeconds, lag }) => {
   return { from, to: from + Math.max(1, lag.length) * stepSeconds * 1000 };
 };
 
-/** How many hours before now the first thing is known. */
+/** Returns the age of the oldest recorded value, in hours. */
 export function hoursKnown({ lag, blocksPerSecond, nodes, stepSeconds }) {
   const first = [lag, blocksPerSecond, ...nodes.map(n => n.lag)]
     .map(values => values.findIndex(v => v !== null))
@@ -24,8 +24,8 @@ export function hoursKnown({ lag, blocksPerSecond, nodes, stepSeconds }) {
 }
 
 /**
- * A line that keeps its height for each step, and breaks where nothing is known; and the area below it. Both for a picture of
- * that size, with y from the top down.
+ * Returns the SVG paths of a step line, broken where values are missing, and of the area below it, for a chart of
+ * the given size. The y axis points down.
  */
 export function curve(values, heightOf, width, height) {
   const x = i => (i / values.length * width).toFixed(1), y = value => (height - heightOf(value) * height).toFixed(1);
@@ -46,7 +46,7 @@ export function curve(values, heightOf, width, height) {
   return { line, area };
 }
 
-/** The step at a place of the picture: when it began, and its value. */
+/** Returns the start time and value of the step at a position in the chart. */
 export function stepAt({ start, stepSeconds }, values, share) {
   const i = Math.floor(share * values.length);
   return { when: new Date(Date.parse(start) + i * stepSeconds * 1000), value: values[i] ?? null };
@@ -59,8 +59,8 @@ export function summary(values) {
 }
 
 /**
- * A small lag goes up and down with every block. Gives a function that keeps the greatest one of the last seconds. The first one
- * may be that of an old answer, and is not kept.
+ * A small lag fluctuates with every block. Returns a function that holds the peak of the last few seconds. The first
+ * value may come from a stale response, so it is not held.
  */
 export function steadyLag() {
   let value = null, until = 0;

@@ -21,7 +21,7 @@ export function makeSvg(tag, attributes = {}) {
   return element;
 }
 
-/** Sets a text if it differs, so that a selection and a screen reader are left in peace. */
+/** Sets the text only if it differs, to preserve the selection and avoid screen reader announcements. */
 export function text(element, value) {
   if (element.textContent !== value) element.textContent = value;
 }

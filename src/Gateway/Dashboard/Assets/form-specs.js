@@ -1,4 +1,4 @@
-// What can be asked of the service with a form: its fields, and the request that follows from them.
+// Form definitions: the fields of each form, and the request built from them.
 
 import { count, readHash, readNumber } from './format.js';
 
@@ -7,7 +7,7 @@ const hashOf = (name, label) => ({ name, label, mono: true, placeholder: '0x and
 const isGiven = text => Boolean(text?.trim());
 const ofChain = ({ chain: name }, part) => `v1/chains/${encodeURIComponent(name)}/${part}`;
 
-/** A block as NUMBER:HASH in the field of the hash, as the command line takes it, or in two fields; null if there is none. */
+/** Parses a block from NUMBER:HASH in the hash field (as on the command line) or from two fields; null if empty. */
 function readBlock(number, hash, otherwise = null) {
   const [, before = number ?? '', digits] = (hash ?? '').match(/^(?:(.*):)?(.*)$/s);
   if (!isGiven(digits)) {
@@ -20,8 +20,8 @@ function readBlock(number, hash, otherwise = null) {
 }
 
 /**
- * By name: title, why, verb of the button, fields, and read(values), which gives path and body or throws what is wrong. With a
- * question, which is asked before something is lost.
+ * Forms by name: title, why (description), verb (button label), fields, and read(values), which returns the path and
+ * body or throws a validation error. Destructive forms also have a confirmation question.
  */
 export const wishes = {
   node: {
@@ -34,7 +34,7 @@ export const wishes = {
       chain,
       {
         name: 'kind',
-        label: 'It is',
+        label: 'Type',
         kind: 'choice',
         options: [
           ['engine', 'an execution client'],
@@ -50,7 +50,7 @@ export const wishes = {
         hint: ({ kind }) =>
           kind === 'opNode'
             ? 'Its RPC. It must run with --rpc.enable-admin.'
-            : 'Its Engine API. Its op-node may go on: OpSync steps in when that one fails.',
+            : 'Its Engine API. Its op-node may keep running: OpSync takes over if that fails.',
       },
       {
         name: 'jwtSecret',
@@ -58,22 +58,22 @@ export const wishes = {
         kind: 'secret',
         placeholder: '64 digits',
         when: v => v.kind !== 'opNode',
-        hint: () => 'What stands in the client’s jwt.hex. No answer ever shows it.',
+        hint: () => 'The content of the client’s jwt.hex. The API never returns it.',
       },
       {
         name: 'syncMode',
-        label: 'If it is far behind',
+        label: 'Sync mode when far behind',
         kind: 'choice',
         when: v => v.kind !== 'opNode',
         isExtra: true,
         options: [
-          ['consensus-layer', 'OpSync hands over every block'],
-          ['execution-layer', 'it fetches from its own peers'],
+          ['consensus-layer', 'OpSync sends every block'],
+          ['execution-layer', 'the client syncs from its own peers'],
         ],
       },
       {
         name: 'skip',
-        label: 'Do not ask L1 which of its heads still count',
+        label: 'Skip the startup check of its heads against L1',
         kind: 'check',
         when: v => v.kind !== 'opNode',
         isExtra: true,
@@ -81,9 +81,9 @@ export const wishes = {
     ],
     read(v) {
       if (!/^[A-Za-z0-9][A-Za-z0-9._-]*$/.test(v.name.trim()))
-        throw new Error('A name has letters, digits, dots, dashes and underscores, and no spaces.');
+        throw new Error('A name may contain letters, digits, dots, dashes and underscores, but no spaces.');
       if (!/^(https?|wss?):\/\/./i.test(v.url.trim()))
-        throw new Error('The address lacks its beginning. It looks like http://10.0.0.21:8551.');
+        throw new Error('The address has no URL scheme. Example: http://10.0.0.21:8551.');
       const body = { name: v.name.trim(), chain: v.chain, [v.kind]: v.url.trim() };
       if (v.kind === 'engine') {
         if (isGiven(v.jwtSecret)) body.jwtSecret = v.jwtSecret.trim();
@@ -95,24 +95,24 @@ export const wishes = {
   },
   pause: {
     title: 'Pause a node',
-    why: 'It gets no more blocks. Everybody who looks sees why, and until when.',
+    why: 'Stops sending blocks to the node. Its status shows the reason and the end time.',
     verb: 'Pause',
     fields: [
       { name: 'node', label: 'Node', isFixed: true },
       {
         name: 'seconds',
-        label: 'Until',
+        label: 'Duration',
         kind: 'choice',
         options: [
-          ['', 'somebody resumes it'],
-          ['600', '10 minutes are over'],
-          ['3600', 'an hour is over'],
-          ['28800', '8 hours are over'],
-          ['86400', 'a day is over'],
-          ['604800', 'a week is over'],
+          ['', 'until resumed'],
+          ['600', '10 minutes'],
+          ['3600', '1 hour'],
+          ['28800', '8 hours'],
+          ['86400', '1 day'],
+          ['604800', '1 week'],
         ],
       },
-      { name: 'why', label: 'Why', maxLength: 200, placeholder: 'Its disk is changed', when: v => v.seconds !== '' },
+      { name: 'why', label: 'Reason', maxLength: 200, placeholder: 'Disk replacement', when: v => v.seconds !== '' },
     ],
     read({ node, seconds, why }) {
       const query = seconds && `?seconds=${seconds}${isGiven(why) ? `&why=${encodeURIComponent(why.trim())}` : ''}`;
@@ -121,7 +121,7 @@ export const wishes = {
   },
   range: {
     title: 'Fetch a range',
-    why: 'Blocks that the chain lacks. They are proven from a trusted block down.',
+    why: 'Backfills missing blocks. They are verified downward from a trusted block.',
     verb: 'Fetch',
     inMenu: true,
     fields: [
@@ -131,11 +131,11 @@ export const wishes = {
       {
         ...hashOf('hash', 'Hash of a trusted block'),
         hint: () =>
-          'Of the last block or one up to 8,192 above. Not needed where the chain’s anchors or its newest block do.',
+          'The last block or one up to 8,192 above it. Optional if an anchor or the latest block covers the range.',
       },
       { name: 'number', label: 'Its number', kind: 'number', placeholder: 'as the last block' },
       { name: 'priority', label: 'Priority, from −100 to 100', kind: 'number', placeholder: '0', isExtra: true },
-      { name: 'peer', label: 'Peer to ask first', mono: true, placeholder: 'its id', isExtra: true },
+      { name: 'peer', label: 'Preferred peer', mono: true, placeholder: 'its id', isExtra: true },
     ],
     read(v) {
       const first = readNumber(v.first, 'The first block'),
@@ -146,7 +146,7 @@ export const wishes = {
       if (anchor) body.anchor = anchor;
       if (isGiven(v.priority)) {
         body.priority = Number(v.priority.replace('−', '-'));
-        if (!Number.isInteger(body.priority)) throw new Error('The priority is a whole number from −100 to 100.');
+        if (!Number.isInteger(body.priority)) throw new Error('The priority must be a whole number from −100 to 100.');
       }
 
       if (isGiven(v.peer)) body.preferredPeer = v.peer.trim();
@@ -155,7 +155,7 @@ export const wishes = {
   },
   peer: {
     title: 'Add a peer',
-    why: 'An op-node, an execution client or another OpSync that can be asked for blocks.',
+    why: 'An op-node, an execution client or another OpSync to fetch blocks from.',
     verb: 'Add',
     inMenu: true,
     fields: [
@@ -174,7 +174,7 @@ export const wishes = {
   },
   target: {
     title: 'Sync to a block',
-    why: 'Makes the chain complete up to a block, from the stored ones on.',
+    why: 'Fetches all blocks between the stored ones and a target block.',
     verb: 'Sync',
     inMenu: true,
     fields: [
@@ -208,7 +208,7 @@ export const wishes = {
   },
   state: {
     title: 'Fetch a state',
-    why: 'Accounts, storage and code as they are after a block. It takes the place of an older fetch.',
+    why: 'Downloads the accounts, storage and code after a block. Replaces an older fetch.',
     verb: 'Fetch',
     inMenu: true,
     fields: [
@@ -233,7 +233,7 @@ export const wishes = {
   },
   anchor: {
     title: 'Trust a block',
-    why: 'Makes it an anchor of the chain: everything below it is proven by it. Compare the hash with a node that you trust.',
+    why: 'Adds an anchor: all lower blocks are verified against it. Compare the hash with a node that you trust.',
     verb: 'Trust it',
     inMenu: true,
     fields: [
@@ -248,13 +248,13 @@ export const wishes = {
     },
   },
   blocked: {
-    title: 'Keep somebody out',
-    why: 'An address or a subnet that may not connect any more. Open connections end at once.',
-    verb: 'Keep out',
+    title: 'Block an address',
+    why: 'Rejects connections from an address or a subnet. Open connections are closed immediately.',
+    verb: 'Block',
     inMenu: true,
     fields: [
       { name: 'network', label: 'Address or subnet', mono: true, required: true, placeholder: '198.51.100.0/24' },
-      { name: 'hours', label: 'For so many hours', kind: 'number', placeholder: 'until it is let in again' },
+      { name: 'hours', label: 'Duration in hours', kind: 'number', placeholder: 'until unblocked' },
     ],
     read(v) {
       const body = { network: v.network.trim() };
@@ -264,15 +264,15 @@ export const wishes = {
   },
   prune: {
     title: 'Delete old blocks',
-    why: 'Frees space at once. What is deleted must be fetched again if it is wanted later.',
+    why: 'Frees space immediately. Deleted blocks must be fetched again if they are needed later.',
     verb: 'Delete',
     fields: [
       chain,
       { name: 'below', label: 'Delete everything below block', kind: 'number', required: true },
-      { name: 'force', label: 'Also what a node, a range or a state still needs', kind: 'check' },
+      { name: 'force', label: 'Include blocks that a node, a range or a state still needs', kind: 'check' },
     ],
     question: ({ below, force }) =>
-      `Every block below ${count(below)} goes${force ? ', also what a node, a range or a state still needs' : ''}.`,
+      `Every block below ${count(below)} will be deleted${force ? ', even if a node, a range or a state still needs it' : ''}.`,
     read: v => ({ path: ofChain(v, 'prune'), body: { below: readNumber(v.below, 'The block'), force: Boolean(v.force) } }),
   },
 };

@@ -1,4 +1,4 @@
-// Figures and times as people read them. All text, never markup.
+// Formats numbers and times as plain text, never markup.
 
 const whole = new Intl.NumberFormat('en-US', { maximumFractionDigits: 0 });
 const clockTime = new Intl.DateTimeFormat('en-GB', { hour: '2-digit', minute: '2-digit', second: '2-digit' });
@@ -17,7 +17,7 @@ export function bytes(n) {
   return `${i === 0 ? whole.format(n) : n < 99.95 ? n.toFixed(1) : whole.format(n)} ${units[i]}`;
 }
 
-/** A length of time in the two units that matter. */
+/** Formats a duration in its two most significant units. */
 export function span(seconds) {
   const s = Math.max(0, Math.round(seconds));
   if (s < 60) return `${s} s`;
@@ -26,7 +26,7 @@ export function span(seconds) {
   return `${whole.format(Math.floor(s / 86400))} days`;
 }
 
-/** A length of time in the one unit that matters. */
+/** Formats a duration in its most significant unit. */
 export function about(seconds) {
   const s = Math.max(0, seconds);
   if (s < 99.5) return `${Math.round(s)} s`;
@@ -63,18 +63,18 @@ export const clock = date => clockTime.format(date);
 
 export const moment = date => fullTime.format(date);
 
-/** The ends of an id or a hash: enough to tell two apart. */
+/** Abbreviates an id or a hash to its start and end. */
 export const short = (text, head = 6, tail = 6) =>
   text.length <= head + tail + 1 ? text : `${text.slice(0, head)}…${text.slice(-tail)}`;
 
-/** A sentence with its hashes and peer ids cut short: who needs them whole finds them where the thing itself is shown. */
+/** Abbreviates the hashes and peer ids in a sentence. The full values are shown with the item itself. */
 export const calm = text => text.replace(/0x[0-9a-f]{64}/gi, hash => short(hash, 10, 6))
   .replace(/\b(16Uiu2|12D3Koo)[0-9A-Za-z]{40,}/g, id => short(id, 4, 8));
 
-/** Words out of a code such as nobodyHasHeight or NotFound. */
+/** Splits a code such as nobodyHasHeight or NotFound into lowercase words. */
 export const words = code => code.replace(/([a-z])([A-Z])/g, '$1 $2').toLowerCase();
 
-/** What an entry of a peer's ledger says, in words. */
+/** Returns the human-readable reason of a peer ledger entry. */
 export const reason = code =>
   code.replace(
     /^[A-Za-z]+/,
@@ -82,12 +82,12 @@ export const reason = code =>
       ({
         Good: 'good block',
         NotFound: 'does not have the block',
-        RateLimited: 'was asked too fast',
-        Timeout: 'no answer in time',
-        Failed: 'gave no answer',
-        Malformed: 'sent a malformed answer',
+        RateLimited: 'rate limited the request',
+        Timeout: 'timed out',
+        Failed: 'request failed',
+        Malformed: 'sent a malformed response',
         HashMismatch: 'sent a wrong block',
-        Unsupported: 'does not speak the protocol',
+        Unsupported: 'does not support the protocol',
         OurFault: 'was not at fault',
         NotAsked: 'was not asked',
       })[word] ?? words(word),
@@ -95,14 +95,14 @@ export const reason = code =>
 
 export const plural = (n, one, many = one + 's') => `${count(n)} ${n === 1 ? one : many}`;
 
-/** A whole number as people and this page write it: 1000, 1,000 or 1 000. */
+/** Parses a whole number with optional separators: 1000, 1,000 or 1 000. */
 export function readNumber(text, what) {
   const digits = text.replace(/[,_'’\s]/g, '');
-  if (!/^[0-9]{1,15}$/.test(digits)) throw new Error(`${what} is a whole number such as 109,279,679, not '${text.trim()}'.`);
+  if (!/^[0-9]{1,15}$/.test(digits)) throw new Error(`${what} must be a whole number such as 109,279,679, not '${text.trim()}'.`);
   return Number(digits);
 }
 
-/** A hash, with or without 0x. */
+/** Parses a hash, with or without 0x. */
 export function readHash(text) {
   const digits = text.trim().replace(/^0x/i, '');
   if (/…|\.\.\./.test(digits)) throw new Error('This hash is cut short. Copy all of it.');

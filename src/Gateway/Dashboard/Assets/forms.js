@@ -1,4 +1,4 @@
-// The dialogs: choose what to add, one form for every wish, a question before something is lost, and the token.
+// Dialogs: the Add menu, the forms, confirmations, and the token.
 
 import { attribute, byId, make, text } from './dom.js';
 import { call, newKey, token } from './gateway.js';
@@ -6,7 +6,7 @@ import { wishes } from './form-specs.js';
 
 for (const box of document.querySelectorAll('dialog')) box.querySelector('.cancel')?.addEventListener('click', () => box.close());
 
-/** Sends a form. It stays open if send() gives false, or fails: then it says why. */
+/** Submits a form. The dialog stays open if send() returns false or throws; an error is shown in it. */
 function onSubmit(form, send) {
   const fault = form.querySelector('.fault'), button = form.querySelector('button.primary');
   form.addEventListener('submit', async event => {
@@ -23,7 +23,7 @@ function onSubmit(form, send) {
   });
 }
 
-/** Asks before something is lost. Gives true for yes. */
+/** Asks for confirmation. Resolves to true if the user agrees. */
 export function ask(title, what, yes) {
   const box = byId('ask-dialog');
   text(byId('ask-title'), title);
@@ -60,10 +60,10 @@ function field(given, chains, change) {
   return { given, input, root, hint };
 }
 
-/** The one form: built anew for each wish. done(name, answer) takes the promise of the answer; chains() names the chains. */
+/** The shared form, rebuilt for each spec. done(name, answer) receives the response promise; chains() lists the chains. */
 function wishForm({ chains, done }) {
   const form = byId('wish-form'), place = byId('wish-fields'), box = byId('wish-dialog');
-  let wish = null, name = null, fields = [], extra = null, key = '', sent = '';
+  let spec = null, name = null, fields = [], extra = null, key = '', sent = '';
 
   const values = () =>
     Object.fromEntries(fields.map(f => [f.given.name, f.given.kind === 'check' ? f.input.checked : f.input.value]));
@@ -84,9 +84,9 @@ function wishForm({ chains, done }) {
       throw new Error(`${empty.given.label} is missing.`);
     }
 
-    // The key of a post stays the same until its content changes: sending again after a lost answer does nothing twice.
-    const { path, body } = wish.read(values()), content = path + JSON.stringify(body);
-    if (wish.question && !await ask(`${wish.title}?`, wish.question(body), wish.verb)) return false;
+    // The idempotency key changes only with the content, so a retry after a lost response has no second effect.
+    const { path, body } = spec.read(values()), content = path + JSON.stringify(body);
+    if (spec.question && !await ask(`${spec.title}?`, spec.question(body), spec.verb)) return false;
     if (content !== sent) [key, sent] = [newKey(), content];
     await done(name, call('POST', path, body, { key }), values());
     sent = '';
@@ -94,15 +94,15 @@ function wishForm({ chains, done }) {
   });
 
   return (wanted, given = {}) => {
-    [wish, name] = [wishes[wanted], wanted];
-    fields = wish.fields.map(f => field(f, chains(), change));
+    [spec, name] = [wishes[wanted], wanted];
+    fields = spec.fields.map(f => field(f, chains(), change));
     extra = make('details', {}, make('summary', {}, 'More'), ...fields.filter(f => f.given.isExtra).map(f => f.root));
     place.replaceChildren(...fields.filter(f => !f.given.isExtra).map(f => f.root), extra);
     for (const f of fields) if (given[f.given.name] !== undefined) f.input.value = given[f.given.name];
     attribute(form, 'data-wish', wanted);
-    text(byId('wish-title'), wish.title);
-    text(byId('wish-why'), wish.why);
-    text(form.querySelector('button.primary'), wish.verb);
+    text(byId('wish-title'), spec.title);
+    text(byId('wish-why'), spec.why);
+    text(form.querySelector('button.primary'), spec.verb);
     text(form.querySelector('.fault'), '');
     change();
     box.showModal();
@@ -139,19 +139,19 @@ function accessForm(status, changed) {
     const held = token.get() !== null;
     forget.hidden = !held;
     text(byId('token-state'), held ? 'A token is in use.' : {
-      all: 'No token is configured here: this machine may do everything.',
-      read: 'Reading is open to everybody; changes need a token.',
+      all: 'No token is configured: requests from this machine have full access.',
+      read: 'Anonymous read access is enabled; changes need a token.',
     }[status()?.anonymous] ?? 'This gateway needs a token.');
     text(form.querySelector('.fault'), '');
     byId('token-dialog').showModal();
   });
 }
 
-/** Gives open(wish, values), which opens a form. hooks: chains(), status(), done(name, answer, values) and tokenChanged(). */
+/** Returns open(name, values), which opens a form. hooks: chains(), status(), done(name, answer, values), tokenChanged(). */
 export function forms(hooks) {
   const open = wishForm(hooks), menu = byId('add-dialog');
-  byId('choices').replaceChildren(...Object.entries(wishes).filter(([, wish]) => wish.inMenu).map(([name, wish]) => {
-    const button = make('button', { type: 'button' }, make('b', {}, wish.title), make('span.quiet', {}, wish.why));
+  byId('choices').replaceChildren(...Object.entries(wishes).filter(([, spec]) => spec.inMenu).map(([name, spec]) => {
+    const button = make('button', { type: 'button' }, make('b', {}, spec.title), make('span.quiet', {}, spec.why));
     attribute(button, 'data-choose', name);
     button.addEventListener('click', () => {
       menu.close();

@@ -1,11 +1,11 @@
-// The one way to the service: requests with the token, and the live events with resumption.
+// API client: authenticated requests, and the resumable live event stream.
 
 const tokenKey = 'opsync.token';
-const silenceMax = 40_000;        // the service sends a sign of life every 15 s
+const silenceMax = 40_000;        // the service sends a heartbeat every 15 s
 const retryMax = 15_000;
 const requestMax = 15_000;
 const bufferMax = 4 << 20;        // characters of one event
-const lookPeriod = 4_000;         // of a tab without a seat
+const lookPeriod = 4_000;         // polling period of a tab without a connection slot
 
 export class Refused extends Error {
   constructor(status, code, detail) {
@@ -36,7 +36,7 @@ async function refusal(response) {
     const problem = await response.json();
     return new Refused(response.status, problem.code, problem.detail);
   } catch {
-    return new Refused(response.status, 'error', `The gateway answered ${response.status}.`);
+    return new Refused(response.status, 'error', `The gateway returned HTTP ${response.status}.`);
   }
 }
 
@@ -51,7 +51,7 @@ export async function call(method, path, body, { key, withToken } = {}) {
       cache: 'no-store', credentials: 'omit', redirect: 'error', signal: AbortSignal.timeout(requestMax),
     });
   } catch {
-    throw new Error('The gateway cannot be reached.');   // the browser's own words are for programmers
+    throw new Error('The gateway cannot be reached.');   // the browser's message is not useful to users
   }
 
   if (!response.ok) throw await refusal(response);
@@ -60,7 +60,7 @@ export async function call(method, path, body, { key, withToken } = {}) {
 
 export const get = path => call('GET', path);
 
-/** A name for one post: sending it again after a lost answer does nothing twice. Also where there is no secure context. */
+/** Creates an idempotency key, so that a retried POST has no second effect. Works without a secure context. */
 export function newKey() {
   return Array.from(crypto.getRandomValues(new Uint8Array(16)), b => b.toString(16).padStart(2, '0')).join('');
 }
@@ -82,7 +82,7 @@ export class Live {
 
   /**
    * handlers: begin() before each connection, open(), event(type, data), lost(error, delay), refused(error).
-   * seats: says whether this tab may hold a connection; else it begins anew every few seconds.
+   * seats: decides whether this tab may hold a connection; if not, the tab polls every few seconds.
    */
   constructor(handlers, seats = { hasOne: true }) {
     this.#handlers = handlers;
@@ -96,8 +96,8 @@ export class Live {
   }
 
   /**
-   * Gives the connection back while nobody looks. A browser has six to a host for all its tabs together, and a seventh tab would
-   * wait for one without a word.
+   * Releases the connection while the tab is hidden. A browser allows six connections per host across all tabs,
+   * and a seventh tab would wait silently.
    */
   rest(rests) {
     this.#rests = rests;

@@ -1,4 +1,4 @@
-// The head of the page: whether all is well, what is not, and what to do.
+// The dashboard's headline: health status, active problems and suggested actions.
 
 import { attribute, byId, Keyed, make, text } from './dom.js';
 import { about, calm, count } from './format.js';
@@ -17,11 +17,11 @@ export function verdictView(remedy, redraw) {
   const few = shorten(byId('troubles-rest'), byId('troubles-all'), troublesShown, redraw);
 
   return (model, connection) => {
-    const told = headline(
+    const summary = headline(
       { verdict: model.verdict, nodes: model.nodes, chains: model.chains, lagOf: node => model.lagOf(node) }, connection);
-    attribute(root, 'data-tone', told.tone);
-    text(title, told.title);
-    text(more, told.more);
+    attribute(root, 'data-tone', summary.tone);
+    text(title, summary.title);
+    text(more, summary.more);
     const { state, troubles: known = [] } = model.verdict ?? {};
     const all = connection.state === 'lost' ? [] : together(known.filter(t => state !== 'catchingUp' || !isCatchingUp(t)));
     const shown = few(all), wrong = model.verdict?.count ?? 0;
@@ -32,7 +32,7 @@ export function verdictView(remedy, redraw) {
   };
 }
 
-/** A row for all nodes that have the same trouble. */
+/** A row for all nodes that have the same problem. */
 function troubleView(remedy) {
   let incident = null, named = '';
   const who = make('span.who'), what = make('span'), advice = make('p.quiet'), age = make('span.age');

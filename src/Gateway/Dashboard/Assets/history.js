@@ -1,4 +1,4 @@
-// What happened: incidents, reorganisations, ranges that ended, and what peers did wrong.
+// The timeline: incidents, reorgs, ended ranges and peer misbehavior.
 
 import { attribute, byId, make } from './dom.js';
 import { calm, day, hour, moment } from './format.js';
@@ -6,7 +6,7 @@ import { happenings } from './incidents.js';
 
 const shownMax = 40;
 
-/** Gives update(model), which draws anew only where something changed. */
+/** Returns update(model), which renders only if something changed. */
 export function pastView() {
   const list = byId('past');
   let drawn = null;

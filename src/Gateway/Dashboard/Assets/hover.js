@@ -1,11 +1,11 @@
-// A small text beside the pointer that says what a picture shows there.
+// A tooltip that shows a chart's value at the pointer.
 
 import { make, text } from './dom.js';
 
 const tip = make('div.tip-box', { 'aria-hidden': 'true', hidden: true });
 document.body.append(tip);
 
-/** describe(share) gives the text for a place of the picture, from 0 at its left end to 1; or null. */
+/** describe(share) returns the text for a position in the chart, from 0 (left) to 1 (right), or null. */
 export function readout(picture, describe) {
   picture.addEventListener('pointermove', event => {
     const box = picture.getBoundingClientRect(),

@@ -1,27 +1,27 @@
-// What was not well: whom it is about, what can be done, and what happened when.
+// Incidents: their subjects, suggested actions and timeline.
 
 import { about, count, reason } from './format.js';
 import { isEnded, levelTone, listed, peerName, rangeName, rangeState } from './labels.js';
 
-const verdictMax = 256;           // troubles that a verdict names at most
+const verdictMax = 256;           // maximum number of problems in a health status
 const namesMax = 3;
-const sinsTold = /^(HashMismatch|Malformed|Banned|Blocked)/;
+const shownReasons = /^(HashMismatch|Malformed|Banned|Blocked)/;
 
-/** Whom an incident is about: its node, or its chain where there are several; else null. */
+/** Returns an incident's subject: its node, or its chain if there are several; otherwise null. */
 export const subjectOf = (incident, chains) =>
   incident.node ?? (chains.length > 1 ? (chains.find(c => c.chainId === incident.chainId)?.name ?? null) : null);
 
-/** Where on the page that is. */
+/** Returns the link to an incident's subject. */
 export const placeOf = ({ node, range, peer, chainId }) =>
   node ? `#node-${node}` : range ? `#range-${range}` : peer ? `#peer-${peer}` : `#chain-${chainId}`;
 
-/** What a click can do about it: the name of a form, or resume; null where only a person can. */
+/** Returns the action offered for an incident: a form name or 'resume'; null if there is none. */
 export const remedyOf = ({ code }) =>
   ({ noPeers: 'peer', storeFull: 'prune', diskFills: 'prune', nodeStopped: 'resume', nodePaused: 'resume' })[code] ?? null;
 
 /**
- * Incidents, each with how it stands: open, over or ended. The service ends one only after a quiet minute; what the verdict has
- * dropped is over until then.
+ * Adds a status to each incident: open, over or ended. The service ends an incident only after a quiet minute;
+ * until then, one that is no longer in the health status is 'over'.
  */
 export function standingsOf(incidents, verdict) {
   const named = new Set(verdict?.troubles.map(t => t.id)), isWhole = verdict !== null && named.size < verdictMax;
@@ -34,17 +34,17 @@ export const latestOf = (incidents, node) => {
   return own.find(i => i.standing === 'open') ?? own[0] ?? null;
 };
 
-/** How long an incident took, or has taken so far, in words. */
+/** Formats an incident's duration so far. */
 const lengthOf = ({ began, ended }, now) => about(((ended ? Date.parse(ended) : now) - Date.parse(began)) / 1000);
 
-/** When an incident was, seen from now. */
+/** Formats when an incident occurred, relative to now. */
 export const whenWas = (incident, now) => ({
   open: () => `for ${lengthOf(incident, now)} now`,
-  over: () => 'just over',
+  over: () => 'just resolved',
   ended: () => `${about((now - Date.parse(incident.ended)) / 1000)} ago, for ${lengthOf(incident, now)}`,
 })[incident.standing]();
 
-/** What has one cause is one incident to a reader, as the service says. Gives lists. */
+/** Groups incidents by the cause that the service reports. */
 export function together(incidents) {
   const groups = new Map();
   for (const one of incidents) {
@@ -55,7 +55,7 @@ export function together(incidents) {
   return [...groups.values()];
 }
 
-/** From the first begin of a group to its last end. */
+/** Merges a group into one incident, from its earliest start to its latest end. */
 const wholeOf = group => ({
   ...group[0],
   began: group.reduce((first, { began }) => (Date.parse(began) < Date.parse(first) ? began : first), group[0].began),
@@ -69,11 +69,11 @@ export const namesOf = (group, chains) => {
   return { names: names.slice(0, shown), others: names.length - shown };
 };
 
-/** What catches up has not happened yet: the head of the page, its node and its chain say how far it is. */
+/** Catching up is omitted from the timeline: the headline and the node and chain rows show its progress. */
 export const isCatchingUp = ({ code }) => /CatchingUp$/.test(code);
 const isUnderWay = incident => incident.standing === 'open' && isCatchingUp(incident);
 
-/** What happened, newest first, as the service remembers it: { when, tone, who, text, length }. */
+/** Returns the timeline, newest first: { when, tone, who, text, length }. */
 export function happenings({ incidents, details, ranges, peers }) {
   const all = [], chains = details.map(d => d.chain);
   const add = (when, tone, who, text, length = '') => {
@@ -81,13 +81,13 @@ export function happenings({ incidents, details, ranges, peers }) {
   };
   for (const group of together(incidents.filter(i => !isUnderWay(i)))) {
     const one = wholeOf(group), { names, others } = namesOf(group, chains);
-    const length = { open: 'still so', over: 'just over', ended: `for ${lengthOf(one)}` }[one.standing];
+    const length = { open: 'ongoing', over: 'just resolved', ended: `for ${lengthOf(one)}` }[one.standing];
     const who = listed(others > 0 ? [...names, `${count(others)} others`] : names) || null;
     add(one.began, levelTone[one.level] ?? 'warn', who, one.text, length);
   }
 
   for (const fork of details.flatMap(d => d.reorganisations)) {
-    add(fork.at, 'busy', fork.chain, `Blocks from ${count(fork.first)} on gave way to others: a reorganisation.`);
+    add(fork.at, 'busy', fork.chain, `Reorg: blocks from ${count(fork.first)} on were replaced.`);
   }
 
   for (const range of ranges) {
@@ -97,7 +97,7 @@ export function happenings({ incidents, details, ranges, peers }) {
   }
 
   for (const peer of peers) {
-    for (const entry of peer.ledger.filter(e => sinsTold.test(e.reason)))
+    for (const entry of peer.ledger.filter(e => shownReasons.test(e.reason)))
       add(entry.when, 'warn', `Peer ${peerName(peer.peerId)}`, `${reason(entry.reason)}.`);
   }
 

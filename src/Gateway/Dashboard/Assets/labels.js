@@ -1,4 +1,4 @@
-// What the page says of a thing: a tone and words. No picture, no element: tests ask for the same.
+// Tones and labels for the dashboard. No DOM access, so that tests can call these functions.
 
 import { about, count, left, moment, percent, plural, short, words } from './format.js';
 
@@ -14,16 +14,16 @@ export const isTrouble = incident => incident.level !== 'notice';
 
 export const levelTone = { critical: 'bad', warning: 'warn', notice: 'busy' };
 
-/** What is known of a node's blocks, as pairs of a name and a text. None of these stands for another. */
+/** Returns a node's block facts as label and text pairs. Each fact is independent of the others. */
 export function knownOf({ facts }) {
-  const told = (fact, hasTime) => fact && [
+  const describe = (fact, hasTime) => fact && [
     fact.block && `block ${count(fact.block.number)}`, fact.note, hasTime && `since ${moment(new Date(fact.since))}`,
   ].filter(Boolean).join(', ');
   return [
-    ['Names', told(facts?.named, false)],
-    ['Has executed', told(facts?.executed, false)],
-    ['Calls invalid', told(facts?.refused, true)],
-    ['Does not tell', told(facts?.untold, true)],
+    ['Reported head', describe(facts?.named, false)],
+    ['Executed head', describe(facts?.executed, false)],
+    ['Rejected as invalid', describe(facts?.refused, true)],
+    ['Unavailable', describe(facts?.untold, true)],
   ];
 }
 
@@ -48,18 +48,18 @@ const chainStates = {
   live: ['good', 'live'],
 };
 
-/** What the verdict has about a thing sets its tone: no part of the page is alarmed where the head says that all is well. */
-const withTrouble = ([tone, word], trouble) => [trouble && isTrouble(trouble) ? levelTone[trouble.level] : tone, word];
+/** An active problem sets the tone, so that each row agrees with the overall health status. */
+const withTrouble = ([tone, word], problem) => [problem && isTrouble(problem) ? levelTone[problem.level] : tone, word];
 
-/** Tone and word of a node's state; an unknown one is shown as it is. trouble: what the verdict has about it, if anything. */
+/** Returns the tone and label of a node's state; unknown states are shown as is. problem: its active problem, if any. */
 export const nodeState = ({ state }, trouble) => withTrouble(nodeStates[state] ?? ['plain', words(state)], trouble);
 
-/** The same of a chain. */
+/** Returns the tone and label of a chain's state. */
 export const chainState = ({ state, problem }, trouble) =>
-  withTrouble(problem ? ['bad', 'not readable'] : trouble?.code === 'chainSilent' ? ['bad', 'stands still']
+  withTrouble(problem ? ['bad', 'unavailable'] : trouble?.code === 'chainSilent' ? ['bad', 'stalled']
     : chainStates[state] ?? ['plain', words(state ?? 'unknown')], trouble);
 
-/** Tone, word and sentence of a range. */
+/** Returns the tone, label and description of a range. */
 export function rangeState(range) {
   const name = isStalled(range) ? 'stalled' : words(range.state);
   const tone =
@@ -70,39 +70,39 @@ export function rangeState(range) {
     range.stall?.text
     ?? {
       complete: 'Every block is stored and linked to the trusted one.',
-      running: 'Blocks are coming in.',
+      running: 'Fetching blocks.',
       paused: 'Nothing is fetched until it is resumed.',
-      cancelled: 'What was stored stays.',
+      cancelled: 'Stored blocks are kept.',
     }[range.state]
-    ?? `It ended: ${words(range.state)}.`;
+    ?? `Ended: ${words(range.state)}.`;
   return [tone, name, sentence];
 }
 
-/** Ranges, each with whether one above has told why it stalls: forty of them mostly wait for the same. */
+/** Marks the ranges whose stall reason an earlier range already shows, because many ranges often share one. */
 export function withReasons(ranges) {
-  const told = new Set();
+  const shown = new Set();
   return ranges.map(range => {
-    const reason = isStalled(range) ? `${range.chainId} ${range.stall.code}` : null, isTold = told.has(reason);
-    if (reason) told.add(reason);
+    const reason = isStalled(range) ? `${range.chainId} ${range.stall.code}` : null, isTold = shown.has(reason);
+    if (reason) shown.add(reason);
     return { range, isTold };
   });
 }
 
-/** Tone, word and further words of a sync to a block. */
+/** Returns the tone, label and details of a sync to a block. */
 export function targetState(target) {
   const [tone, name] = {
     running: ['busy', 'running'],
     complete: ['good', 'complete'],
-    sourcesFailed: ['bad', 'nobody has it'],
+    sourcesFailed: ['bad', 'no source has it'],
     deadlinePassed: ['bad', 'deadline passed'],
     contradicted: ['bad', 'not of this chain'],
   }[target.state] ?? ['plain', words(target.state)];
   const asked =
-    target.state === 'running' && target.asked.length > 0 ? `${plural(target.asked.length, 'source')} asked so far.` : '';
+    target.state === 'running' && target.asked.length > 0 ? `${plural(target.asked.length, 'source')} tried so far.` : '';
   return [tone, name, target.note ?? asked];
 }
 
-/** The same of the state of a block. */
+/** Returns the tone, label and details of a state fetch. */
 export function stateState(state) {
   const tone = { running: state.converges === false ? 'warn' : 'busy', complete: 'good', failed: 'bad' }[state.state] ?? 'plain';
   const remaining = state.state === 'running' ? left(state.timeLeft) : null;
@@ -115,7 +115,7 @@ export function stateState(state) {
   ];
 }
 
-/** How a peer stands: ok, trouble or out. */
+/** Returns a peer's status class: 'ok', 'trouble' or 'out' (banned or blocked). */
 export function standing(peer) {
   if (peer.state === 'banned' || peer.state === 'blocked') return 'out';
   return peer.state === 'ok' && peer.connected ? 'ok' : 'trouble';
@@ -123,50 +123,50 @@ export function standing(peer) {
 
 const forever = 100 * 365 * 86_400;
 
-/** Tone, word and further words of a peer. */
+/** Returns the tone, label and details of a peer. */
 export function peerState(peer, now) {
   const during = date => {
     const seconds = date ? (Date.parse(date) - now) / 1000 : Infinity;
     return seconds > forever ? 'until lifted' : `for ${about(seconds)}`;
   };
   if (standing(peer) === 'out') return ['bad', peer.state, during(peer.bannedUntil)];
-  if (peer.restingUntil && Date.parse(peer.restingUntil) > now) return ['warn', 'resting', during(peer.restingUntil)];
+  if (peer.restingUntil && Date.parse(peer.restingUntil) > now) return ['warn', 'cooldown', during(peer.restingUntil)];
   if (peer.state === 'ok' || peer.state === 'resting')
     return peer.connected ? ['good', 'ok', ''] : ['plain', 'not connected', ''];
-  return ['warn', 'trouble', peer.state];
+  return ['warn', 'problem', peer.state];
 }
 
-/** What a peer did wrong, in words; empty if it is nothing. */
+/** Describes a peer's misbehavior; empty if there is none. */
 export function wrongs(peer) {
   const did = [
     [peer.rejected, 'wrong block'],
-    [peer.malformed, 'malformed answer'],
+    [peer.malformed, 'malformed response'],
   ]
     .filter(([n]) => n > 0)
     .map(([n, what]) => plural(n, what));
   return did.length > 0 ? `sent ${did.join(' and ')}` : '';
 }
 
-/** Names as a sentence has them. */
+/** Joins names with commas and a final "and". */
 export const listed = names => names.length < 2 ? names.join('') : `${names.slice(0, -1).join(', ')} and ${names.at(-1)}`;
 
-/** Whose word on safe and finalized blocks counts, as `opsync status` says it, and why that of others does not. */
+/** Describes which trusted sources are counted for safe and finalized heads, and why the others are not. */
 export function sourcesTold(sources) {
   const [good, bad] = [sources.filter(s => !s.problem), sources.filter(s => s.problem)];
   const hosts = good.map(s => s.host).join(', ');
   return [
     sources.length > 1 ? `${good.length} of ${sources.length} trusted sources count${hosts && `: ${hosts}`}.`
       : hosts && `The trusted source is ${hosts}.`,
-    bad.map(s => `The word of ${s.host} does not count: ${s.problem}`).join('. '),
+    bad.map(s => `Source ${s.host} is ignored: ${s.problem}`).join('. '),
   ];
 }
 
-/** The period of the pictures in words: the last so many hours. */
+/** Returns the label of the charts' period. */
 export const periodName = hours => hours === 1 ? 'the last hour' : `${hours} hours`;
 
-const roomNotable = 400;          // days that a disk lasts; more is no news
+const roomNotable = 400;          // days until the disk is full; longer estimates are not shown
 
-const lagFew = 10;                // seconds; a node with so young a block is at the tip, whatever it is doing
+const lagFew = 10;                // seconds; a node with less lag counts as at the tip, even while it is busy
 
 /** How many nodes are at the tip, in a sentence. lagOf(node) gives the age of its newest block in seconds, or null. */
 function fleetSentence(nodes, lagOf) {
@@ -181,13 +181,13 @@ function fleetSentence(nodes, lagOf) {
   return `${[first, ...others.map(([state, n]) => `${count(n)} ${n === 1 ? 'is' : 'are'} ${state}`)].join(', ')}.`;
 }
 
-/** The head of the page: how all stands. connection: live, connecting or lost, since when, and seconds to the next try. */
+/** Returns the headline. connection: its state (live, connecting or lost), since when, and seconds until the retry. */
 export function headline({ verdict, nodes, chains, lagOf = node => node.lag }, connection) {
   if (connection.state === 'lost') {
-    const next = connection.wait > 0 ? `Next try in ${about(connection.wait)}.` : 'Trying …';
+    const next = connection.wait > 0 ? `Retrying in ${about(connection.wait)}.` : 'Reconnecting …';
     return connection.since
-      ? { tone: 'bad', title: 'The connection is lost.', more: `What is shown is from ${connection.since}. ${next}` }
-      : { tone: 'bad', title: 'The service does not answer.', more: next };
+      ? { tone: 'bad', title: 'The connection is lost.', more: `Showing data from ${connection.since}. ${next}` }
+      : { tone: 'bad', title: 'The service is unreachable.', more: next };
   }
 
   const more = [];
@@ -195,14 +195,14 @@ export function headline({ verdict, nodes, chains, lagOf = node => node.lag }, c
   const live = chains.filter(c => c.state === 'live').map(c => c.name);
   if (live.length > 0 && live.length < 4) more.push(`${listed(live)} ${live.length === 1 ? 'is' : 'are'} live.`);
   const pair = verdict?.pair;
-  if (pair?.verdict && !pair.problem) more.push(`The second service at ${pair.address} says: ${pair.verdict}`);
+  if (pair?.verdict && !pair.problem) more.push(`The other instance at ${pair.address} reports: ${pair.verdict}`);
   const days = Math.min(...chains.map(c => c.store?.daysLeft ?? Infinity));
-  if (days > 0 && days < roomNotable) more.push(`The disk lasts ${plural(Math.floor(days), 'more day')}.`);
+  if (days > 0 && days < roomNotable) more.push(`The disk will be full in ${plural(Math.floor(days), 'day')}.`);
   if (!verdict)
     return {
       tone: 'plain',
       title: 'The health status is unavailable.',
-      more: `The service gives no verdict. ${more.join(' ')}`.trim(),
+      more: `The service did not report it. ${more.join(' ')}`.trim(),
     };
   const tone = verdict.state === 'catchingUp' ? 'busy' : verdict.ok ? 'good'
     : verdict.troubles.some(t => t.level === 'critical') ? 'bad' : 'warn';

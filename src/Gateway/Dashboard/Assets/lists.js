@@ -1,4 +1,4 @@
-// Everything below the head of the page, drawn from what the model knows.
+// Renders everything below the headline from the model.
 
 import { chainView } from './chains.js';
 import { Keyed, attribute, byId, make, text } from './dom.js';
@@ -12,7 +12,7 @@ import { isEnded, isStalled, nodeState, periodName, standing, withReasons } from
 
 const nodesShown = 12, rangesShown = 8, peersShown = 8, jobsShown = 6;
 
-/** What hides behind a short list: a tile for each node, in the colour of its state. */
+/** Shows one tile per collapsed node, in the color of its state. */
 function showHidden(hidden) {
   const tiles = byId('nodes-tiles'), tones = hidden.map(n => nodeState(n)[0]), state = tones.join();
   if (tiles.drawn === state) return;
@@ -23,7 +23,7 @@ function showHidden(hidden) {
 }
 
 function blockedView(act) {
-  const subject = make('code'), until = make('span.quiet'), button = make('button.small', { type: 'button' }, 'Let in');
+  const subject = make('code'), until = make('span.quiet'), button = make('button.small', { type: 'button' }, 'Unblock');
   button.addEventListener('click', () => act.unblock(subject.textContent));
   return {
     root: make('li', {}, subject, until, button),
@@ -31,14 +31,14 @@ function blockedView(act) {
       text(subject, entry.subject);
       text(
         until,
-        entry.until && Date.parse(entry.until) < 8e12 ? `until ${moment(new Date(entry.until))}` : 'until it is let in',
+        entry.until && Date.parse(entry.until) < 8e12 ? `until ${moment(new Date(entry.until))}` : 'until unblocked',
       );
-      attribute(button, 'aria-label', `Let ${entry.subject} in`);
+      attribute(button, 'aria-label', `Unblock ${entry.subject}`);
     },
   };
 }
 
-/** act has what can be done, by the kind of thing. Gives a function that draws. */
+/** Returns the render function. act holds the actions for each kind of item. */
 export function lists(act, model, redraw) {
   const nodes = new Keyed(byId('nodes'), () => nodeView(act.node, model), byId('node-head')),
     chains = new Keyed(byId('chains'), () => chainView(act.chain, model));
@@ -91,7 +91,7 @@ export function lists(act, model, redraw) {
       byId('peers-sum'),
       all.length === 0
         ? ''
-        : `${count(all.filter(p => standing(p) === 'ok').length)} of ${plural(all.length, 'peer')} can be asked`,
+        : `${count(all.filter(p => standing(p) === 'ok').length)} of ${plural(all.length, 'peer')} usable`,
     );
     const networks = known.blocked.filter(b => b.kind !== 'peer' && b.byOperator);
     blocked.show(networks, entry => entry.subject);

@@ -1,13 +1,13 @@
-// What is asked of the service: the whole picture at the start, and what its live events leave out.
+// Loads the initial snapshot, and the data that live events omit.
 
 import { get } from './gateway.js';
 import { hoursKnown } from './curve.js';
 import { endedMax } from './model.js';
 
-const pageMax = 200;              // the most that one page of a list has
-const nodesMax = 1_024;           // as many as a service can have
+const pageMax = 200;              // maximum page size of the API
+const nodesMax = 1_024;           // maximum number of nodes
 const incidentsMax = 200;
-const detailDelay = 400;          // a chain is asked for so much after it changed; the service looks once a second
+const detailDelay = 400;          // ms between a chain's change and its reload; the service polls once per second
 
 const of = chain => `v1/chains/${encodeURIComponent(chain.name)}`;
 
@@ -33,7 +33,7 @@ export async function loadPicture() {
   return { status, details, ranges: [...open, ...ended.items], peers, nodes };
 }
 
-/** A chain that cannot be read now is shown with that as its problem. */
+/** Placeholder details for a chain whose status is unavailable. */
 const unread = chain => ({
   chain,
   genesis: { number: 0 },
@@ -44,7 +44,7 @@ const unread = chain => ({
   reorganisations: [],
 });
 
-/** Incidents, who is kept out, syncs and states. What cannot be told leaves what is known. */
+/** Loads incidents, the blocklist, syncs and states. A failed request leaves the previous data in place. */
 export async function loadRest(model) {
   const keep = (request, take) => request.then(take, () => {});
   await Promise.all([
@@ -55,7 +55,7 @@ export async function loadRest(model) {
   ]);
 }
 
-/** Speed and lag of the last day, or of the hours of which something is known: else the first ones would be a sliver. */
+/** Loads the rate and lag history: a day, or fewer hours if little is recorded, so that it fills the chart. */
 export async function loadHistories(model) {
   const load = hours => Promise.all(model.chains.map(chain => get(`${of(chain)}/history?hours=${hours}`).catch(() => null)));
   let histories = (await load(24)).filter(Boolean), hours = 24;
@@ -69,7 +69,7 @@ export async function loadHistories(model) {
   model.histories = new Map(histories.map(h => [h.chainId, h]));
 }
 
-/** Asks for chains in full soon after they changed, each once at a time: no answer overtakes another. */
+/** Reloads a chain shortly after it changes. One request per chain at a time keeps responses in order. */
 export class Refresher {
   #due = new Map();               // chain name -> { timer, again }: whether it changed since it was asked for
   #take;
@@ -88,9 +88,9 @@ export class Refresher {
     this.#due.set(name, turn);
     turn.timer = setTimeout(async () => {
       turn.again = false;
-      // The stream tells whether the service is there; the next change asks again.
+      // Errors are ignored: the event stream detects outages, and the next change retries.
       const detail = await get(of({ name })).catch(() => null);
-      if (this.#due.get(name) !== turn) return;                   // the page began anew
+      if (this.#due.get(name) !== turn) return;                   // the dashboard was restarted
       this.#due.delete(name);
       if (detail) this.#take(detail);
       if (turn.again) this.ask(name);

@@ -1,4 +1,4 @@
-// What the page knows: the latest state of every thing, as the service told it.
+// The dashboard's data: the latest state of every item, as reported by the service.
 
 import { standingsOf } from './incidents.js';
 import { Pace } from './rate.js';
@@ -12,15 +12,15 @@ export class Model {
   status = null;
   details = new Map();            // by chain id: { chain, genesis, anchors, islands, islandCount, sources, ... }
   histories = new Map();          // by chain id
-  hours = 24;                     // that the histories go back
+  hours = 24;                     // period that the histories cover
   jobs = new Map();               // by chain id: { targets, states }
   blocked = [];
   #verdict = null;
-  #incidents = [];                // newest first, with how each stands
+  #incidents = [];                // newest first, each with its status
   #ranges = new Map();
   #peers = new Map();
   #nodes = new Map();
-  #questions = new Set();         // of sets: ids of what was heard of since a question was asked
+  #questions = new Set();         // one set per in-flight request: ids updated by events since it was sent
   #clockOffset = 0;
   #paces = new Map();             // by chain id: of its newest stored block
 
@@ -29,7 +29,7 @@ export class Model {
     return Date.now() + this.#clockOffset;
   }
 
-  /** A whole picture, as the REST interface gives it. */
+  /** Loads a full snapshot from the REST API. */
   load({ status, details, ranges, peers, nodes }) {
     this.status = status;
     this.verdict = status.verdict ?? null;
@@ -65,7 +65,7 @@ export class Model {
     return this.details.get(id)?.chain.name ?? `chain ${id}`;
   }
 
-  /** Events of a chain leave out what changes all the time. */
+  /** Stores a chain's details. Chain events omit the values that change constantly. */
   setDetail(detail) {
     const { chainId, stored } = detail.chain;
     this.details.set(chainId, detail);
@@ -85,7 +85,7 @@ export class Model {
     this.#nodes.set(node.name, node);
   }
 
-  /** Blocks of a chain that are stored a second at the moment: by its ranges, and new ones. Null while that is not known. */
+  /** Returns the blocks stored per second for a chain, from its ranges and new heads; null while unknown. */
   speedOf({ chainId, state }) {
     const fetched = [...this.#ranges.values()].filter(r => r.chainId === chainId && r.state === 'running')
       .reduce((sum, r) => sum + r.blocksPerSecond, 0);
@@ -105,27 +105,27 @@ export class Model {
       .filter(n => unsafe && n.chainId === chainId && n.state === 'atTip' && n.head).map(n => n.head.number));
   }
 
-  /** The worst that the verdict has about a node, or about a chain itself; undefined if there is nothing. */
+  /** Returns the most severe active problem of a node or of a chain itself; undefined if there is none. */
   troubleOf({ name, chainId }, isNode) {
     return this.verdict?.troubles.find(t => isNode ? t.node === name : t.chainId === chainId && t.node === null);
   }
 
-  /** True if an open incident has the cause of another one: then the head of the page has told it for all. */
+  /** True if an open incident shares its cause with another, in which case the headline already shows it. */
   isShared({ id, cause, standing }) {
     return standing === 'open' && Boolean(cause) && this.verdict.troubles.some(t => t.cause === cause && t.id !== id);
   }
 
-  /** True if the verdict says the same, whatever its figures are. */
+  /** True if the health status already contains this sentence, ignoring digits. */
   isTold(sentence) {
     const bare = text => text.replace(/[0-9]/g, ''), { text = '', troubles = [] } = this.verdict ?? {};
-    return [text, ...troubles.map(t => t.text)].some(told => bare(told).includes(bare(sentence)));
+    return [text, ...troubles.map(t => t.text)].some(shown => bare(shown).includes(bare(sentence)));
   }
 
-  /** Those of which the verdict speaks first, the worst on top; then by chain and name. */
+  /** Nodes with problems first, most severe on top; then by chain and name. */
   get nodes() {
-    const told = [...new Set((this.verdict?.troubles ?? []).map(t => t.node).filter(Boolean))],
-      place = new Map(told.map((name, i) => [name, i]));
-    const rank = node => place.get(node.name) ?? told.length;
+    const affected = [...new Set((this.verdict?.troubles ?? []).map(t => t.node).filter(Boolean))],
+      place = new Map(affected.map((name, i) => [name, i]));
+    const rank = node => place.get(node.name) ?? affected.length;
     const chains = [...this.details.keys()];
     return [...this.#nodes.values()].sort((a, b) => rank(a) - rank(b)
       || chains.indexOf(a.chainId) - chains.indexOf(b.chainId) || byName.compare(a.name, b.name));
@@ -139,7 +139,7 @@ export class Model {
     return [...open, ...all.filter(isEnded).sort(newest).slice(0, endedMax)];
   }
 
-  /** Those that can be asked first, and of them the ones that the configuration names. */
+  /** Usable peers first, and among them the configured ones. */
   get peers() {
     const order = { ok: 0, trouble: 1, out: 2 };
     return [...this.#peers.values()].sort(
@@ -147,10 +147,10 @@ export class Model {
     );
   }
 
-  /** An event of the stream about one thing. */
+  /** Applies a live event. */
   hear(type, data) {
     const id = data.peerId ?? data.id ?? data.name;
-    for (const heard of this.#questions) heard.add(id);
+    for (const updated of this.#questions) updated.add(id);
     switch (type) {
       case 'range': this.setRange(data); break;
       case 'peer': this.setPeer(data); break;
@@ -160,19 +160,19 @@ export class Model {
     }
   }
 
-  /** Takes the answer to a request that has just been sent. What the stream has told of the same thing meanwhile is newer. */
+  /** Applies the response to a request, unless a live event has updated the same item in the meantime. */
   async answer(request, take) {
-    const heard = new Set();
-    this.#questions.add(heard);
+    const updated = new Set();
+    this.#questions.add(updated);
     try {
       const thing = await request;
-      if (!heard.has(thing.peerId ?? thing.id ?? thing.name)) take(thing);
+      if (!updated.has(thing.peerId ?? thing.id ?? thing.name)) take(thing);
     } finally {
-      this.#questions.delete(heard);
+      this.#questions.delete(updated);
     }
   }
 
-  /** Something was removed or forgotten. */
+  /** Removes an item that the service no longer has. */
   remove(kind, id) {
     ({ range: this.#ranges, node: this.#nodes, peer: this.#peers })[kind]?.delete(id);
   }

@@ -8,10 +8,10 @@ import { lagPicture } from './charts.js';
 import { chip, tableRow } from './row.js';
 import { knownOf, levelTone, nodeState } from './labels.js';
 
-const columns = ['Node', 'State', 'Lag', 'Head', 'Lag until now', 'Last incident'];
+const columns = ['Node', 'State', 'Lag', 'Head', 'Lag history', 'Last incident'];
 const syncModes = {
-  'consensus-layer': 'OpSync hands it every block (consensus-layer)',
-  'execution-layer': 'it fetches from its own peers (execution-layer)',
+  'consensus-layer': 'OpSync sends every block (consensus-layer)',
+  'execution-layer': 'the client syncs from its own peers (execution-layer)',
 };
 
 /** act(verb, node) carries out pause, resume and remove. model() is asked for what else is known. */
@@ -35,25 +35,25 @@ export function nodeView(act, model) {
       ['Address', node.address],
       ['Kind', node.kind === 'opNode' ? 'an op-node' : 'an execution client'],
       ['Chain', model().nameOfChain(node.chainId)],
-      ['Program', node.version],
-      ['Executes a block in', node.blockSeconds ? `${count(Math.round(node.blockSeconds * 1000))} ms` : null],
+      ['Client version', node.version],
+      ['Block execution time', node.blockSeconds ? `${count(Math.round(node.blockSeconds * 1000))} ms` : null],
       ['Safe', node.safe ? `block ${count(node.safe.number)}` : null],
       ['Finalized', node.finalized ? `block ${count(node.finalized.number)}` : null],
-      ['Kept', node.keptAt ? `at ${node.keptAt}, on purpose` : null],
-      ['Says', node.note],
+      ['Held', node.keptAt ? `at ${node.keptAt}, on purpose` : null],
+      ['Status', node.note],
       [nodeState(node)[1], `since ${moment(new Date(node.since))}`],
       ...knownOf(node),
-      ['Far behind', node.kind === 'engine' ? syncModes[node.syncMode] : null],
-      ['Named by', node.configured ? 'the configuration' : 'a command or this page'],
+      ['Sync mode', node.kind === 'engine' ? syncModes[node.syncMode] : null],
+      ['Added by', node.configured ? 'the configuration' : 'a command or the dashboard'],
     ]);
     text(toggle, isHalted() ? 'Resume' : 'Pause');
     remove.disabled = node.configured;
-    attribute(remove, 'title', node.configured ? 'The configuration names this node: take it out there.' : null);
+    attribute(remove, 'title', node.configured ? 'This node is defined in the configuration. Remove it there.' : null);
   }
 
   function showLast(incidents, now) {
     const latest = latestOf(incidents, node.name);
-    text(said, !latest ? 'none this week' : model().isShared(latest) ? 'As said above' : latest.text);
+    text(said, !latest ? 'none this week' : model().isShared(latest) ? 'See above' : latest.text);
     attribute(said, 'title', latest?.text);
     attribute(said, 'data-tone', !latest ? 'none' : latest.standing === 'open' ? levelTone[latest.level] : null);
     text(when, latest ? whenWas(latest, now) : '');

@@ -1,24 +1,24 @@
-// Whom blocks are asked of: how each stands, and what it gave.
+// The peer table: each peer's status and the data received from it.
 
 import { attribute, make, text } from './dom.js';
 import { bytes, count, hour, moment, plural, rate, reason, signed } from './format.js';
 import { chip, tableRow } from './row.js';
 import { peerName, peerState, standing, wrongs } from './labels.js';
 
-const columns = ['Peer', 'State', 'Gave', 'Now'];
+const columns = ['Peer', 'State', 'Received', 'Activity'];
 
 /** act(verb, peer) carries out block, unblock, protect, unprotect and remove. */
 export function peerView(act, model) {
   let peer = null;
   const button = label => make('button.small', { type: 'button' }, label);
-  const forgive = button('Forgive'), block = button('Block'), protect = button('Protect'), remove = button('Remove');
+  const forgive = button('Clear cooldown'), block = button('Block'), protect = button('Protect'), remove = button('Remove');
   const row = tableRow(columns, [], [forgive, block, protect, remove], describe), [, state, gave, doing] = row.cells;
   const word = chip(), stateMore = make('span.sub'), fill = make('div.fill'), given = make('span'), ledger = make('ol.ledger');
   state.append(word, stateMore);
   gave.append(given, make('div.share', {}, fill));
   const isOut = () => standing(peer) === 'out',
     isResting = () => peer.restingUntil && Date.parse(peer.restingUntil) > model().now();
-  forgive.addEventListener('click', () => act('unblock', peer));   // lifts a rest too
+  forgive.addEventListener('click', () => act('unblock', peer));   // also clears a cooldown
   block.addEventListener('click', () => act(isOut() ? 'unblock' : 'block', peer));
   protect.addEventListener('click', () => act(peer.protected ? 'unprotect' : 'protect', peer));
   remove.addEventListener('click', () => act('remove', peer));
@@ -27,7 +27,7 @@ export function peerView(act, model) {
     const ends = [
       [peer.ok, 'answered'],
       [peer.notFound, 'not found'],
-      [peer.rateLimited, 'refused for rate'],
+      [peer.rateLimited, 'rate limited'],
       [peer.timeouts, 'timed out'],
       [peer.failed, 'failed'],
     ].filter(([n]) => n > 0);
@@ -37,13 +37,13 @@ export function peerView(act, model) {
       ['Id', peer.peerId],
       ['Address', peer.addresses.join(', ')],
       ['Agent', peer.agent],
-      ['Asked', asked],
-      ['Did wrong', wrongs(peer)],
+      ['Requests', asked],
+      ['Misbehavior', wrongs(peer)],
       ['Score', signed(peer.score)],
-      ['Pace', peer.rate > 0 && peer.rate < 1e5 ? `up to ${rate(peer.rate)} requests a second` : ''],
+      ['Rate limit', peer.rate > 0 && peer.rate < 1e5 ? `up to ${rate(peer.rate)} requests per second` : ''],
       [
-        'Standing',
-        [peer.configured ? 'named in the configuration' : '', peer.protected ? 'protected from bans' : '']
+        'Flags',
+        [peer.configured ? 'defined in the configuration' : '', peer.protected ? 'protected from bans' : '']
           .filter(Boolean)
           .join(', '),
       ],
@@ -66,7 +66,7 @@ export function peerView(act, model) {
     text(block, isOut() ? 'Unblock' : 'Block');
     text(protect, peer.protected ? 'Unprotect' : 'Protect');
     remove.disabled = peer.configured;
-    attribute(remove, 'title', peer.configured ? 'The configuration names this peer: take it out there.' : null);
+    attribute(remove, 'title', peer.configured ? 'This peer is defined in the configuration. Remove it there.' : null);
   }
 
   return {

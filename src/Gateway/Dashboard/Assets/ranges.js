@@ -1,4 +1,4 @@
-// Ranges, syncs to a block and states: what was asked for, how far it is, and why not further.
+// Ranges, syncs to a block and state fetches: their progress and stall reasons.
 
 import { attribute, make, text } from './dom.js';
 import { bytes, calm, count, left, moment, percent, plural, rate, short } from './format.js';
@@ -29,23 +29,23 @@ export function rangeView(act, model) {
     const hash = text => short(text, 10, 6);
     const when = time => time && moment(new Date(time));
     showFacts(facts, [
-      ['Waits for', range.missing.map(count).join('; ')],
+      ['Waiting for', range.missing.map(count).join('; ')],
       ['Linked', range.cursor === null || isEnded(range) ? '' : `down to ${count(range.cursor + 1)}`],
       [
-        'In doubt',
+        'Hash conflicts',
         range.contradictions
           .map(c => `block ${count(c.number)} must be ${hash(c.expected)}, ${peerName(c.source)} has ${hash(c.found)}`)
           .join('; '),
       ],
       [
-        'Under way',
+        'In progress',
         isEnded(range)
           ? ''
           : `${plural(range.inFlight, 'request')} open, ${plural(range.quarantined, 'block')} fetched and not stored yet`,
       ],
-      ['Began', when(range.began)],
+      ['Started', when(range.began)],
       ['Ended', when(range.ended)],
-      ['Ends', when(range.deadline)],
+      ['Deadline', when(range.deadline)],
       ['Priority', String(range.priority)],
       ['Id', range.id],
     ]);
@@ -65,7 +65,7 @@ export function rangeView(act, model) {
       const ended = isEnded(range),
         done = percent(range.stored, range.total),
         [tone, state, reason] = rangeState(range),
-        sentence = item.isTold ? 'It waits for the same.' : calm(reason),
+        sentence = item.isTold ? 'Stalled for the same reason.' : calm(reason),
         name = rangeName(range);
       attribute(this.root, 'id', `range-${range.id}`);
       attribute(this.root, 'data-range', range.id);
@@ -96,7 +96,7 @@ export function rangeView(act, model) {
       fill.style.inlineSize = `${done}%`;
       attribute(bar, 'aria-valuenow', done);
       attribute(bar, 'aria-label', `Stored of range ${name}`);
-      why.hidden = tone === 'good'; // the word says it
+      why.hidden = tone === 'good'; // the status label is enough
       text(why, ended ? sentence : `${count(range.stored)} of ${plural(range.total, 'block')} are stored. ${sentence}`);
       showDetail();
     },
@@ -126,7 +126,7 @@ export function jobView(act, model) {
       text(chain, model().chains.length > 1 ? model().nameOfChain(chainId) : '');
       text(why, more);
       remove.hidden = kind !== 'state';
-      text(remove, job.state === 'running' ? 'Cancel' : 'Forget');
+      text(remove, job.state === 'running' ? 'Cancel' : 'Remove');
       attribute(remove, 'aria-label', `${remove.textContent} the state of ${block}`);
     },
   };

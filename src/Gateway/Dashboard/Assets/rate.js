@@ -1,6 +1,6 @@
-// How fast something grows at the moment.
+// Measures the current growth rate of a counter.
 
-const period = 20_000, least = 4_000;   // milliseconds that are looked back, and after which something can be said
+const period = 20_000, least = 4_000;   // ms: the sliding window, and the minimum for an estimate
 
 /** Keeps the latest values of a number that only grows. */
 export class Pace {
@@ -10,7 +10,7 @@ export class Pace {
     if (this.#seen.at(-1)?.[1] !== value) this.#seen.push([now, value]);
   }
 
-  /** What was added a second over the last seconds; null while that is not known. */
+  /** Returns the increase per second over the window; null while unknown. */
   at(now) {
     while (this.#seen.length > 1 && this.#seen[1][0] <= now - period) this.#seen.shift();
     if (this.#seen.length === 0) return null;

@@ -2,7 +2,7 @@
 
 import { attribute, make, text } from './dom.js';
 
-/** A coloured word that says how a thing stands. */
+/** A colored status label. */
 export function chip() {
   const root = make('span.chip');
   return Object.assign(root, {
@@ -55,7 +55,7 @@ export function showFacts(list, pairs) {
   list.replaceChildren(...shown.map(([name, value]) => make('div', {}, make('dt', {}, name), make('dd', {}, value))));
 }
 
-/** Shows some of a long list, and says what is left out. */
+/** Collapses a long list, with a button to expand it. */
 export function shorten(line, button, least, changed) {
   let isOpen = false;
   button.addEventListener('click', () => {

@@ -1,15 +1,15 @@
-// What of a chain is stored, being fetched and missing, in true proportion.
+// Computes which blocks of a chain are stored, being fetched and missing, to scale.
 
 import { isEnded, isStalled } from './labels.js';
 
 const piecesMax = 48;
 const shareMin = 1 / 250;         // a piece below this would be hard to see
 
-/** How an open range treats what it has not got yet. The most telling one counts where several want the same. */
+/** Returns the status of a range's missing blocks. Where ranges overlap, the last status in `order` wins. */
 const kindOf = range => range.state === 'paused' ? 'paused' : isStalled(range) ? 'stalled' : 'running';
 const order = ['missing', 'paused', 'stalled', 'running'];
 
-/** The heights that a picture shows, or null. Above the stored ones only what is known to be missing counts. */
+/** Returns the heights that the strip shows, or null. Above the stored blocks, only known gaps are included. */
 function extent({ chain, islands }, ranges) {
   const lows = [islands[0]?.first, ...ranges.map(r => r.first)].filter(n => n !== undefined);
   const highs = [islands.at(-1)?.last, ...ranges.map(r => r.last)].filter(n => n !== undefined);
@@ -18,7 +18,7 @@ function extent({ chain, islands }, ranges) {
   return { first: Math.min(...lows), last: Math.max(...highs) };
 }
 
-/** Stretches without a break, ascending: stored, missing, or wanted by a range that is running, stalled or paused. */
+/** Returns contiguous segments in ascending order: stored, missing, or in a running, stalled or paused range. */
 export function stretches(detail, allRanges) {
   const ranges = allRanges.filter(r => r.chainId === detail.chain.chainId && !isEnded(r)), whole = extent(detail, ranges);
   if (!whole) return [];
@@ -50,7 +50,7 @@ export function stretches(detail, allRanges) {
 
 const length = ({ first, last }) => last - first + 1;
 
-/** What is not there, all kinds together, and by kind. */
+/** Counts the missing blocks, in total and by kind. */
 export function lacks(all) {
   const sum = { blocks: 0, total: 0, running: 0, stalled: 0, paused: 0, missing: 0 };
   for (const one of all) {
@@ -102,11 +102,11 @@ export function pieces(all) {
 
 /**
  * Heights that are neither stored nor wanted by an open range, the highest first. One right below a stored block can be fetched:
- * that block names the hash it needs.
+ * that block's parent hash is its anchor.
  */
 export function gapsOf({ islands, islandCount, genesis }, ranges) {
   const gaps = [], stored = new Set(islands), bottom = genesis.number + 1, isWhole = islandCount === islands.length;
-  let next = isWhole ? bottom : islands[0].first;   // of very many runs only the highest are told
+  let next = isWhole ? bottom : islands[0].first;   // with very many runs, the service reports only the highest
   for (const span of [...islands, ...ranges].sort((a, b) => a.first - b.first)) {
     if (span.first > next)
       gaps.unshift({ first: next, last: span.first - 1, isLowest: next === bottom, isBelowStored: stored.has(span) });

@@ -1,26 +1,26 @@
 // Which tabs hold a connection for live events.
 
-const seatsMax = 3;               // of the six connections; the others are for questions
-const silenceMax = 15_000;        // three times what passes between two calls of tell()
+const seatsMax = 3;               // of the six connections; the others are for requests
+const silenceMax = 15_000;        // three heartbeat periods; see tell()
 
 /**
- * The tabs of one browser that somebody sees, in the order in which they came into view:
+ * The visible tabs of one browser, in the order in which they became visible:
  *
  *   1  2  3  4  5  6  7
- *   x  x  x               these follow live events; the others look in every few seconds
+ *   x  x  x               these follow live events; the others poll every few seconds
  *
- * They tell each other that they are there. One that is silent counts as closed.
+ * Tabs exchange heartbeats. A tab that stops sending them counts as closed.
  */
 export class Seats {
-  /** Called when this tab has to give its seat up. */
+  /** Called when this tab must release its connection. */
   lost = () => {};
 
   #channel;
   #id = Array.from(crypto.getRandomValues(new Uint32Array(2))).join('-');
   #since = null;
-  #others = new Map();   // id -> { since, heard }
+  #others = new Map();   // id -> { since, seenAt }
 
-  /** channel: a BroadcastChannel; null where there is none, and each tab has a seat. */
+  /** channel: a BroadcastChannel, or null if unsupported, in which case every tab may connect. */
   constructor(channel) {
     this.#channel = channel;
     channel?.addEventListener('message', ({ data }) => this.#hear(data));
@@ -28,8 +28,8 @@ export class Seats {
 
   get hasOne() {
     const now = Date.now();
-    const isBefore = ([id, { since, heard }]) =>
-      now - heard < silenceMax && (since < this.#since || (since === this.#since && id < this.#id));
+    const isBefore = ([id, { since, seenAt }]) =>
+      now - seenAt < silenceMax && (since < this.#since || (since === this.#since && id < this.#id));
     return [...this.#others].filter(isBefore).length < seatsMax;
   }
 
@@ -40,7 +40,7 @@ export class Seats {
     this.#tell(isSeen);
   }
 
-  /** Says that the tab is still there. To be called every few seconds. */
+  /** Sends a heartbeat. Call it every few seconds. */
   tell() {
     if (this.#since !== null) this.#tell(false);
   }
@@ -52,7 +52,7 @@ export class Seats {
   #hear({ id, since, asks }) {
     const had = this.hasOne;
     if (since === null) this.#others.delete(id);
-    else this.#others.set(id, { since, heard: Date.now() });
+    else this.#others.set(id, { since, seenAt: Date.now() });
     if (asks) this.tell();
     if (had && !this.hasOne) this.lost();
   }

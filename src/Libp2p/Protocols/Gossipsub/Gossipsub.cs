@@ -49,7 +49,7 @@ public sealed class Gossipsub : ISwarmObserver, IAsyncDisposable, ILimitSource
     public void Start()
     {
         if (_heartbeat is not null)
-            throw new InvalidOperationException("Gossipsub was started before.");
+            throw new InvalidOperationException("Gossipsub has already been started.");
         foreach (string protocol in GossipProtocols.All)
             _swarm.Handle(protocol, _receiver.ServeAsync);
         _heartbeat = _time.CreateTimer(
@@ -138,7 +138,7 @@ public sealed class Gossipsub : ISwarmObserver, IAsyncDisposable, ILimitSource
     private static void CheckTopic(string topic)
     {
         if (topic.Length == 0 || Encoding.UTF8.GetByteCount(topic) > GossipRpc.TopicSizeMax)
-            throw new ArgumentException($"A topic has 1 to {GossipRpc.TopicSizeMax} bytes.", nameof(topic));
+            throw new ArgumentException($"A topic must have 1 to {GossipRpc.TopicSizeMax} bytes.", nameof(topic));
     }
 }
 
