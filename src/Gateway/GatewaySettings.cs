@@ -57,8 +57,10 @@ public sealed record GatewaySettings
     /// <summary>Peer id of the silo in the same process; null where there is none.</summary>
     public string? Identity { get; init; }
 
-    /// <summary>True if any token or a JWT secret is configured.</summary>
-    public bool HasCredentials => Tokens.Count > 0 || JwtSecret is not null;
+    /// <summary>
+    /// True if a token or a JWT secret is configured, or was before a reload. Removing the last one must not open the gateway.
+    /// </summary>
+    public bool HasCredentials { get => field || Tokens.Count > 0 || JwtSecret is not null; private init; }
 
     /// <summary>
     /// Returns a copy with the settings that support hot reload taken from another snapshot. Each chain keeps its name and its
@@ -66,6 +68,7 @@ public sealed record GatewaySettings
     /// </summary>
     public GatewaySettings WithReloaded(GatewaySettings updated) => this with
     {
+        HasCredentials = HasCredentials,
         Tokens = updated.Tokens,
         JwtSecret = updated.JwtSecret,
         OpenRead = updated.OpenRead,

@@ -25,8 +25,8 @@ internal static class BackgroundServiceSupervisor
         Task[] running = [.. services.Select(static p => p.ExecuteTask).OfType<Task>()];
         await Task.WhenAny([stopRequested.Task, .. running]).WaitAsync(cancellationToken);
         return Array.Find(services, static p => p.ExecuteTask is { IsCompleted: true }) is not { } ended
-            ? "A part of it has told the service to end. Its log says why."
-            : $"{ended.GetType().Name} has ended, and the service with it: "
-                + (ended.ExecuteTask!.Exception?.GetBaseException().Message ?? "nobody has stopped it.");
+            ? "A component requested a shutdown. See the log for the cause."
+            : $"{ended.GetType().Name} has exited, so the service is shutting down: "
+                + (ended.ExecuteTask!.Exception?.GetBaseException().Message ?? "no stop was requested.");
     }
 }

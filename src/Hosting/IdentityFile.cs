@@ -16,7 +16,7 @@ internal static class IdentityFile
     public static PeerIdentity Load(string path) => PeerIdentity.TryLoad(path, out PeerIdentity? identity, out KeyFileFault fault)
         ? identity
         : throw new UsageException(
-            $"The key file '{path}' cannot be used: {Explain(path, fault)}. Make one with 'opsync key new --out FILE'.");
+            $"The key file '{path}' cannot be used: {Explain(path, fault)}. Create one with 'opsync key new --out FILE'.");
 
     public static PeerIdentity LoadOrCreate(string path)
     {

@@ -30,7 +30,7 @@ internal static class PortCheck
     }
 
     private static IOException RunsAlready(string store) => new(
-        $"OpSync runs already with {store}. 'opsync status' shows how it stands. It takes a change of its configuration over "
+        $"OpSync is already running with {store}. 'opsync status' shows its status. It reloads configuration changes "
             + "by itself.");
 
     /// <summary>Checks the addresses without querying the database.</summary>
@@ -57,9 +57,9 @@ internal static class PortCheck
         {
             string reason = e.SocketErrorCode switch
             {
-                SocketError.AddressAlreadyInUse => "another program has this port",
+                SocketError.AddressAlreadyInUse => "another program is using this port",
                 SocketError.AddressNotAvailable => "this machine does not have this address",
-                SocketError.AccessDenied => "this port needs more rights",
+                SocketError.AccessDenied => "permission denied for this port",
                 _ => e.Message,
             };
             throw new IOException(

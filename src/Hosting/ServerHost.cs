@@ -4,7 +4,6 @@ using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Hosting.Systemd;
 using Microsoft.Extensions.Logging;
-using OpSync.Contracts;
 using OpSync.Gateway.Hosting;
 using OpSync.Hosting.Cluster;
 using OpSync.Hosting.Configuration;
@@ -67,8 +66,8 @@ internal static class ServerHost
         {
             LogMessages.Warning(
                 app.Services.GetRequiredService<ILogger<ServiceConfig>>(),
-                "The secrets of nodes that are added by command lie in the database as they are. "
-                    + "Give all silos one cluster.secret.");
+                "The secrets of nodes that are added by command are stored unencrypted in the database. "
+                    + "Set the same cluster.secret on all silos.");
         }
 
         try
@@ -105,7 +104,7 @@ internal static class ServerHost
     private static async Task<string> LostAsync(ServerStores? stores, CancellationToken cancellationToken)
     {
         await (stores?.Lost ?? Task.Delay(Timeout.Infinite, cancellationToken)).WaitAsync(cancellationToken);
-        return "Another OpSync process took the database while it could not be reached; this one has stopped.";
+        return "Another OpSync process took over the database while it was unreachable, so this process has stopped.";
     }
 
     private static async Task StopAsync(WebApplication app)
@@ -153,7 +152,7 @@ internal static class ServerHost
         console.AddLogging(
             builder.Logging.SetLevels(plan.LogLevel, () => isStopping || stop.IsCancellationRequested), plan.JsonLogs);
         RedactingLoggerFactory.AddTo(builder.Services);
-        new ReloadableOptions<ServiceConfig>(plan).AddTo(builder.Services);
+        builder.Services.AddSingleton(plan);
         builder.Services.AddSingleton<IHostLifetime, CommandLifetime>();
         builder.Services.Configure<HostOptions>(o => o.ShutdownTimeout = StopTimeout);
         if (stores is not null)
@@ -165,7 +164,8 @@ internal static class ServerHost
                 Database = stores.Database,
                 Identity = identity!,
                 SecretKeys = IdentityFile.SecretKeys(
-                    plan.Role, plan.HasKeyDir ? Path.GetDirectoryName(plan.KeyFile) : null, plan.ClusterSecret, identity!),
+                    plan.Role, plan.HasKeyDir ? Path.GetDirectoryName(plan.KeyFile) : null, plan.ClusterSecret?.Reveal(),
+                    identity!),
             });
         }
 

@@ -30,8 +30,8 @@ public sealed class OwnFileTests : IDisposable
 
     [Theory]
     [InlineData("engine", "10.0.0.3", "This is not an http")]
-    [InlineData("opNode", "http://10.0.0.3:9545", "and not both")]
-    [InlineData("engine", "http://10.0.0.1:8551", "it is the client of 'one'")]
+    [InlineData("opNode", "http://10.0.0.3:9545", "exactly one of engine")]
+    [InlineData("engine", "http://10.0.0.1:8551", "it has the same URL as 'one'")]
     public async Task Node_that_would_be_a_mistake_is_not_saved(string setting, string url, string why)
     {
         JsonObject node = new() { ["name"] = "two", [setting] = url };

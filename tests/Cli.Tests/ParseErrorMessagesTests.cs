@@ -19,7 +19,7 @@ public sealed class ParseErrorMessagesTests
         "See 'opsync sync --help'.")]
     [InlineData("sync --last 2", "Option '--first' is required.", "See 'opsync sync --help'.")]
     [InlineData(
-        "sync --first 1 --last one", "'one' is no height: give a whole number such as 109279679 or 109,279,679.",
+        "sync --first 1 --last one", "'one' is not a block number: expected a whole number such as 109279679 or 109,279,679.",
         "See 'opsync sync --help'.")]
     [InlineData("version please", "Unrecognized command or argument 'please'.", "See 'opsync version --help'.")]
     [InlineData("quite-another-thing", "Unknown command 'quite-another-thing' for 'opsync'.", "See 'opsync --help'.")]

@@ -9,18 +9,18 @@ namespace OpSync.Cli.Tests;
 /// <summary>What settings are called, and that docs/settings.md has those of the program.</summary>
 public sealed class SettingsTableTests
 {
-    private const string Again = "OPSYNC_WRITE_DOCS=1 dotnet test -c Release tests/EndToEnd --filter SettingsTable";
+    private const string Again = "OPSYNC_WRITE_DOCS=1 dotnet test -c Release tests/Cli.Tests --filter SettingsTable";
 
     [Fact]
     public async Task The_page_of_settings_has_the_table_of_the_program()
     {
-        const string Head = "| setting | without it | what it is | a change counts |\n|---|---|---|---|\n";
+        const string Head = "| setting | default | description | a change takes effect |\n|---|---|---|---|\n";
         string path = RepositoryRoot.Combine("docs", "settings.md");
         string page = await File.ReadAllTextAsync(path, TestContext.Current.CancellationToken);
         string table = string.Concat(
             SettingTable.All.Select(
-                static s => $"| `{s.Path}` | {(s.Default.Length == 0 ? "none" : s.Default)} | {s.Description} | "
-                    + $"{(s.IsLive ? "at once" : "after a restart")} |\n"));
+                static s => $"| `{s.Path}` | {(s.DefaultText.Length == 0 ? "none" : s.DefaultText)} | {s.Help} | "
+                    + $"{(s.IsLive ? "immediately" : "after a restart")} |\n"));
         int start = page.IndexOf(Head, StringComparison.Ordinal) + Head.Length;
         int end = page.IndexOf("\n\n", start, StringComparison.Ordinal) + 1;
 

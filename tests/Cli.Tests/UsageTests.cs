@@ -74,7 +74,7 @@ public sealed class UsageTests
     [InlineData("2147483647d")]
     [InlineData("99999999999s")]
     public async Task Time_that_no_clock_can_add_is_refused(string time) => Assert.Contains(
-        $"'{time}' is no time", (await Opsync.RunAsync("nodes", "pause", "a", "--for", time)).ExpectExit(2).Error,
+        $"'{time}' is not a duration", (await Opsync.RunAsync("nodes", "pause", "a", "--for", time)).ExpectExit(2).Error,
         StringComparison.Ordinal);
 
     [Theory]
@@ -100,7 +100,8 @@ public sealed class UsageTests
             "serve", "--network", "op-mainnet", "--data-dir", "none", "--listen", "/ip4/127.0.0.1/tcp/0/,/ip4/x/tcp/0");
 
         Assert.Contains("\"scopes\": [\"read\", \"sync\"]", token.ExpectExit(0).Error, StringComparison.Ordinal);
-        Assert.Contains("'read,write' must be of read, sync and admin", wrong.ExpectExit(2).Error, StringComparison.Ordinal);
+        Assert.Contains(
+            "'read,write' is invalid: expected read, sync or admin", wrong.ExpectExit(2).Error, StringComparison.Ordinal);
         Assert.Contains("--listen '/ip4/x/tcp/0' must be", serve.ExpectExit(2).Error, StringComparison.Ordinal);
     }
 

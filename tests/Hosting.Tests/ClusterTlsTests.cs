@@ -93,6 +93,6 @@ public sealed class ClusterTlsTests : IDisposable
         Assert.NotNull(new ServiceConfigParser(values, Role.Silo).Parse());
 
         Assert.Equal(
-            warnings, values.Warnings.Count(static w => w.Text.Contains("ports 11111 and 30000", StringComparison.Ordinal)));
+            warnings, values.Warnings.Count(static w => w.Text.Contains("Ports 11111 and 30000", StringComparison.Ordinal)));
     }
 }

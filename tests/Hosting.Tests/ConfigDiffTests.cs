@@ -124,14 +124,15 @@ public sealed class ConfigDiffTests : IDisposable
 
     /// <summary>Its addresses stay, and everybody could do everything.</summary>
     [Fact]
-    public void Last_token_stays_while_other_machines_reach_the_gateway()
+    public void Last_token_removed_is_revoked_and_the_gateway_stays_closed()
     {
         (ConfigSource source, ServiceConfig started) = Start(
             Config(more: """, "p2p": { "listen": "none" }""", listen: "0.0.0.0:8645"));
         Write("opsync.json", """{ "dataDir": "data", "chains": [ { "network": "op-mainnet" } ] }""");
         ConfigDiff changes = Find(source, started);
         Assert.Contains("http.tokens", changes.Restart);
-        Assert.Equal("reader", Assert.Single(changes.Plan.Gateway!.Tokens).Name);
+        Assert.Empty(changes.Plan.Gateway!.Tokens);
+        Assert.True(changes.Plan.Gateway.HasCredentials);
     }
 
     [Fact]
@@ -193,7 +194,7 @@ public sealed class ConfigDiffTests : IDisposable
         SettingValues values = Values(Config(nodes: Node1 + """, { "name": "twin", "engine": "http://10.0.0.1:8551/" }"""));
         ServiceConfig plan = new ServiceConfigParser(values, Role.Up).Parse()!;
         Assert.Equal("one", Assert.Single(plan.Nodes).Key);
-        Assert.Contains(values.Warnings, static w => w.Text == "'twin' is left out: it is the client of 'one'.");
+        Assert.Contains(values.Warnings, static w => w.Text == "'twin' is skipped: it has the same URL as 'one'.");
     }
 
     /// <summary>The one that is left out is fed as soon as the other one has gone, and the other way round.</summary>
@@ -390,6 +391,60 @@ public sealed class ConfigDiffTests : IDisposable
         SettingValues values = Values(config);
         values.AddText("http.tokens[0].hash", Convert.ToHexStringLower(Hash("four")), "variable");
         Assert.Equal(Hash("four"), new ServiceConfigParser(values, Role.Up).Parse()!.Gateway!.Tokens[0].Hash);
+    }
+
+    [Fact]
+    public void Edits_made_while_the_chain_is_replaced_are_applied_when_it_is_restored()
+    {
+        string first = Config(nodes: Node1)
+            .Replace("\"network\"", "\"name\": \"mine\", \"keep\": \"all\", \"network\"", StringComparison.Ordinal);
+        string edited = first.Replace("\"all\"", "\"30d\"", StringComparison.Ordinal)
+            .Replace("10.0.0.1", "10.0.0.9", StringComparison.Ordinal);
+        (ConfigSource source, ServiceConfig started) = Start(first);
+        Write("opsync.json", edited.Replace("op-mainnet", "op-sepolia", StringComparison.Ordinal));
+        ConfigDiff replaced = Find(source, started);
+        Assert.Empty(replaced.Steps);
+        Assert.Contains("chain 10 'mine'", Assert.Single(replaced.Warnings), StringComparison.Ordinal);
+
+        Write("opsync.json", edited);
+        ConfigDiff restored = ConfigDiff.Find(started, replaced.Plan, source.Read(out _)!);
+
+        Assert.Empty(restored.Warnings);
+        Assert.Equal("30d", $"{Assert.Single(restored.Steps.OfType<ConfigChange.Chain>()).Current.Keep}");
+        Assert.Equal("http://10.0.0.9:8551/", Assert.Single(restored.Steps.OfType<ConfigChange.Node>()).Setup!.Url);
+    }
+
+    [Fact]
+    public void File_mounted_alone_is_reported_once_it_was_replaced_on_the_host()
+    {
+        Write("mountinfo", """
+            901 880 254:1 /srv/opsync.json//deleted /etc/my\040opsync.json ro,relatime - ext4 /dev/vda1 rw
+            902 880 254:1 /srv/jwt.hex /etc/jwt.hex ro,relatime - ext4 /dev/vda1 rw
+            903 880 254:1 /srv/other//deleted /etc/other ro,relatime - ext4 /dev/vda1 rw
+            """);
+
+        string message = Assert.Single(StaleMounts.Find(["/etc/my opsync.json", "/etc/jwt.hex"], _temp["mountinfo"]));
+
+        Assert.StartsWith("/etc/my opsync.json is mounted as a single file", message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Secrets_are_listed_for_redaction_and_do_not_print()
+    {
+        Write("headers", "https://rpc.example\nAuthorization: Bearer header-key-1\n");
+        (_, ServiceConfig config) = Start(Config(nodes: Node1, more: """
+            , "postgres": "Host=db.invalid;Password=pw"
+            """));
+
+        Assert.Equal(
+            new[]
+            {
+                "header-key-1", "pw", new string('1', 64), Convert.ToHexStringLower(Hash("one"))
+            }
+                .Order(),
+            config.Secrets.Select(static s => s.Reveal()).Order());
+        Assert.All(config.Secrets, static s => Assert.Equal("***", $"{s}"));
+        Assert.Equal("Rejected ***", OpSync.Codec.Primitives.Redactor.Redact("Rejected header-key-1"));
     }
 
     private static ConfigDiff Find(ConfigSource source, ServiceConfig running) =>

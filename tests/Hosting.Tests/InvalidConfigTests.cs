@@ -14,16 +14,16 @@ public sealed class InvalidConfigTests
     [InlineData("""{"chains":"op-mainnet"}""", "chains (x.json): must be a list of objects")]
     [InlineData("""{"chains":["op-mainnet"]}""", "chains[0] (x.json): must be an object")]
     [InlineData("""{"chains":[{"network":"op-mainnet"}],"http":"0.0.0.0:1"}""", "http (x.json): must be an object")]
-    [InlineData("""{"chains":[{"network":"op-mainnet"}],"chains":[{"network":"op-sepolia"}]}""", "x.json: names something twice")]
+    [InlineData("""{"chains":[{"network":"op-mainnet"}],"chains":[{"network":"op-sepolia"}]}""", "x.json: has a duplicate key")]
     [InlineData(
         """{"chains":[{"network":"op-mainnet","name":"Main"},{"network":"op-sepolia","name":"main"}]}""",
-        "chains[1]: Chain 11155420 'main' has the id or the name of another one")]
+        "chains[1]: Chain 11155420 'main' has the same ID or name as chain")]
     [InlineData(
         """{"chains":[{"network":"op-mainnet","dataDir":"d"},{"network":"op-sepolia","dataDir":"d"}]}""",
         "is the directory of chain 'op-mainnet'")]
     [InlineData(
         """{"chains":[{"network":"op-mainnet","anchors":["7:0x352169a828ac9ccb594e907135d07bfa7a75b3ebe5c53fb256f27e8b264cca83"]}]}""",
-        "is none of this chain, whose genesis block is 105235063")]
+        "does not belong to this chain, whose genesis block is 105235063")]
     [InlineData("""{"chains":[{"network":"op-mainnet","sourceKind":"geth"}]}""", "'geth' is not opNode, execution or supernode")]
     [InlineData("""{"chains":[{"network":"op-mainnet"}],"http":{"listen":["::1:8645"]}}""", "'::1:8645' is not ADDRESS:PORT")]
     [InlineData("""{"chains":[{"network":"op-mainnet"}],"http":{"listen":["[::1]"]}}""", "'[::1]' is not ADDRESS:PORT")]
@@ -84,7 +84,7 @@ public sealed class InvalidConfigTests
         string[] told = [.. values.FormatErrors()];
         Assert.Equal(21, told.Length);
         Assert.Contains("line 10 of the file", string.Join('\n', told), StringComparison.Ordinal);
-        Assert.Equal($"There are {101_000 - 20} more mistakes like these.", told[^1]);
+        Assert.Equal($"There are {101_000 - 20} more errors like these.", told[^1]);
     }
 
     [Theory]
@@ -156,7 +156,7 @@ public sealed class InvalidConfigTests
 
         values.AddText("chains[0].state.follow", "true", "test");
         Assert.True(new ServiceConfigParser(values, Role.Up).Parse()!.Chains[0].Following.KeepsStates);
-        Assert.Contains("name a source", Assert.Single(values.Warnings).Text, StringComparison.Ordinal);
+        Assert.Contains("requires a trusted source", Assert.Single(values.Warnings).Text, StringComparison.Ordinal);
     }
 
     /// <summary>With two votes, one op-node could outvote an honest source.</summary>
@@ -174,7 +174,7 @@ public sealed class InvalidConfigTests
 
         Assert.Equal(sources.Split(',').Length, plan.Chains[0].Gateway.Sources.Count);
         Assert.Equal(told, plan.Chains[0].Following.Sources.Count(s => s.DuplicateOf == plan.Chains[0].Following.Sources[0].Key));
-        Assert.Equal(told, values.Warnings.Count(static w => w.Text.Contains("the same voice", StringComparison.Ordinal)));
+        Assert.Equal(told, values.Warnings.Count(static w => w.Text.Contains("is a duplicate of", StringComparison.Ordinal)));
     }
 
     [Fact]
@@ -185,7 +185,7 @@ public sealed class InvalidConfigTests
         values.AddText("chains[0].keep", "some", "test");
 
         Assert.Null(new ServiceConfigParser(values, Role.Up).Parse());
-        Assert.StartsWith("'some' is no rule", Assert.Single(values.Problems).Text, StringComparison.Ordinal);
+        Assert.StartsWith("'some' is not a retention policy", Assert.Single(values.Problems).Text, StringComparison.Ordinal);
     }
 
     [Fact]

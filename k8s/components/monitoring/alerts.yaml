@@ -217,6 +217,11 @@ spec:
           annotations:
             summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}A file that the configuration refers to is missing."
             description: "Restore the file, or mount its volume."
+        - alert: OpSyncConfigurationNotApplied
+          expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="configurationNotApplied"}[1m]))
+          annotations:
+            summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}A configuration change was not applied, or cannot be detected."
+            description: "If the change is unintended, revert it. Otherwise restart OpSync."
         - alert: OpSyncStoreFull
           expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="storeFull"}[1m]))
           annotations:
@@ -232,6 +237,11 @@ spec:
           annotations:
             summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}The disk will be full within 7 days."
             description: "Set a retention limit with --keep, free space with 'opsync blocks prune', or enlarge the disk."
+        - alert: OpSyncPruningPending
+          expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="pruningPending"}[1m]))
+          annotations:
+            summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}A reloaded retention policy will delete many blocks or receipts within 10 minutes."
+            description: "If that is unintended, correct the setting now. To delete blocks immediately, run 'opsync blocks prune'."
         - alert: OpSyncCertificateEnds
           expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="certificateEnds"}[1m]))
           annotations:

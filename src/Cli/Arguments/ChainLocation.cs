@@ -36,7 +36,7 @@ internal sealed record ChainLocation(ChainSpec Chain, string Directory, ReadOnly
         return postgres is null
             ? dataDir
             : throw new UsageException(
-                "Give --data-dir DIR or --gateway URL: the service that is set up here keeps its blocks in PostgreSQL.");
+                "Give --data-dir DIR or --gateway URL: the locally configured service stores its blocks in PostgreSQL.");
     }
 
     /// <summary>Opens the directory for writing, creating it if necessary.</summary>
@@ -55,7 +55,7 @@ internal sealed record ChainLocation(ChainSpec Chain, string Directory, ReadOnly
 
     /// <summary>Creates the error for a directory locked by another process, suggesting --gateway.</summary>
     public static IOException InUseError(DataDirectoryException inUse) =>
-        new($"{inUse.Message} If that is a service, --gateway URL lets it do the work.", inUse);
+        new($"{inUse.Message} If that process is a service, use --gateway URL to run the command through it.", inUse);
 
     /// <summary>Rejects a height below the chain's genesis block.</summary>
     public void CheckHeight(string option, ulong height)

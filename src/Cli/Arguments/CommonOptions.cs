@@ -11,23 +11,24 @@ internal static class CommonOptions
 {
     public static Option<string?> Network() => new("--network")
     {
-        Description = "Name of a known network as op-node has it, for instance op-mainnet, op-sepolia or unichain-mainnet; "
-            + "a name that is not known lists all",
+        Description = "Name of a known network as in op-node, for example op-mainnet, op-sepolia or unichain-mainnet; "
+            + "an unknown name prints the full list",
         HelpName = "NAME"
     };
 
     public static Option<string?> Rollup() =>
-        new("--rollup") { Description = "Rollup configuration file, as op-node writes it", HelpName = "FILE" };
+        new("--rollup") { Description = "Rollup config file, in op-node's format", HelpName = "FILE" };
 
     public static Option<string> DataDir() => new("--data-dir")
     {
-        Description = "Directory of the stored blocks; without it that of the service set up here, or opsync-data",
+        Description = "Directory of the stored blocks; defaults to that of the locally configured service, or opsync-data",
         HelpName = "DIR"
     };
 
     /// <summary>The data directory of a service.</summary>
     public static Option<string?> ServiceDir() =>
-        Flag.Of<string?>("--data-dir", "DIR", "Data directory; without it that of the service set up here, or opsync-data");
+        Flag.Of<string?>(
+            "--data-dir", "DIR", "Data directory; defaults to that of the locally configured service, or opsync-data");
 
     /// <summary>
     /// Environment variable that specifies the database if no flag does. <c>opsync up</c> uses the same variable.
@@ -36,7 +37,7 @@ internal static class CommonOptions
 
     public static Option<string?> Postgres() => new("--postgres")
     {
-        Description = $"Connection string; without it the environment variable {PostgresVariable}",
+        Description = $"Connection string; defaults to the environment variable {PostgresVariable}",
         HelpName = "TEXT"
     };
 
@@ -44,8 +45,8 @@ internal static class CommonOptions
 
     public static Option<double?> PeerRate() => new("--peer-rate")
     {
-        Description = "Blocks per second to ask of one peer, whatever it grants; "
-            + "without it 4, as op-node grants, or what the peer turns out to grant",
+        Description = "Fixed number of blocks per second to request from one peer; "
+            + "by default the rate adapts, starting at op-node's limit of 4",
         HelpName = "R"
     };
 
@@ -65,11 +66,11 @@ internal static class CommonOptions
     {
         string text = result.Tokens[0].Value;
         if (!BlockArgumentParser.TryHeight(text, out ulong height))
-            result.AddError($"'{text}' is no height: give a whole number such as 109279679 or 109,279,679.");
+            result.AddError($"'{text}' is not a block number: expected a whole number such as 109279679 or 109,279,679.");
         return height;
     }
 
     /// <summary>Creates an option for peers in the formats that <see cref="NamedPeer"/> parses.</summary>
     public static Option<string[]> Peers(string what) => Flag.Of<string[]>("--peer", "PEER",
-        $"{what}: a multiaddr with its peer id, or enode://... of an execution client; may be given several times");
+        $"{what}: a multiaddr with its peer id, or enode://... of an execution client; repeatable");
 }

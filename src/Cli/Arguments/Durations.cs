@@ -17,7 +17,7 @@ internal static class Durations
         {
             string text = result.Tokens[0].Value;
             if (TryRead(text, out TimeSpan time)) return time;
-            result.AddError($"'{text}' is no time: write 90s, 10m, 2h or 1d.");
+            result.AddError($"'{text}' is not a duration: expected, for example, 90s, 10m, 2h or 1d.");
             return null;
         },
     };

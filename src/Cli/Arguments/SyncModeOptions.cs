@@ -8,7 +8,8 @@ namespace OpSync.Cli.Arguments;
 internal sealed class SyncModeOptions
 {
     private readonly Option<string?> _mode = Flag.Of<string?>("--sync-mode", "MODE",
-        "Who fetches blocks for a client that is far behind: consensus-layer (OpSync) or execution-layer (itself)", "--syncmode");
+        "How a client that is far behind gets blocks: consensus-layer (from OpSync) or execution-layer (its peers)",
+        "--syncmode");
 
     private readonly Option<bool?> _engineSync = new("--l2.engine-sync")
     {
@@ -18,7 +19,7 @@ internal sealed class SyncModeOptions
 
     private readonly Option<bool?> _skips = new("--skip-sync-start-check", "--l2.skip-sync-start-check")
     {
-        Description = "Do not look for a common L1 block below the client's safe head",
+        Description = "Do not search for a common L1 block below the client's safe head",
     };
 
     public void AddTo(Command command)
@@ -33,7 +34,8 @@ internal sealed class SyncModeOptions
         string? mode = parsed.GetValue(_mode);
         if (parsed.GetValue(_engineSync) is not { } isOn) return mode is null || SyncModeText.Find(mode) is not null
             ? mode : throw new UsageException($"--sync-mode '{mode}' is not consensus-layer or execution-layer.");
-        if (mode is not null) throw new UsageException("--l2.engine-sync and --sync-mode say the same: give --sync-mode alone.");
+        if (mode is not null)
+            throw new UsageException("--l2.engine-sync and --sync-mode cannot be combined: use only --sync-mode.");
         return SyncModeText.Format(isOn ? NodeSyncMode.ExecutionLayer : NodeSyncMode.ConsensusLayer);
     }
 

@@ -10,12 +10,12 @@ internal sealed class UpOptions
 {
     private readonly Option<string?> _config = new("--config")
     {
-        Description = "Configuration file; without it opsync.json of this directory, if there is one",
+        Description = "Configuration file; defaults to opsync.json in the current directory, if it exists",
         HelpName = "FILE"
     };
     private readonly Option<string[]> _set = new("--set")
     {
-        Description = "Any setting by its path, for instance --set chains[1].network=op-sepolia",
+        Description = "Any setting by its path, for example --set chains[1].network=op-sepolia",
         HelpName = "PATH=VALUE"
     };
     private readonly List<(string Path, Option Option)> _flags = [];
@@ -26,21 +26,21 @@ internal sealed class UpOptions
         ("chains[0].rollup", CommonOptions.Rollup()),
         ("chains[0].peers", CommonOptions.Peers("Peer of the first chain")),
         ("chains[0].endpoints", Flag.Of<string[]>("--endpoint", "URL",
-            "Execution client or provider to ask for blocks of the first chain; may be given several times")),
+            "Execution client or provider to fetch blocks of the first chain from; repeatable")),
         ("chains[0].signer", Flag.Of<string?>("--signer", "ADDRESS", "Address that signs the new blocks of the first chain")),
-        ("chains[0].l1", Flag.Of<string?>("--l1", "URL", "L1 endpoint that names the signer of the first chain")),
+        ("chains[0].l1", Flag.Of<string?>("--l1", "URL", "L1 endpoint from which the first chain's signer is read")),
         ("chains[0].source", Flag.Of<string[]>(
-            "--source", "URL", "Trusted op-node or execution client of the first chain; may be given several times")),
+            "--source", "URL", "Trusted op-node or execution client of the first chain; repeatable")),
         ("chains[0].keep", Flag.Of<string?>("--keep", "AMOUNT",
-            "How much of the first chain is kept: blocks (100000), days (30d) or a size (50GB); the oldest goes")),
+            "Block retention of the first chain: blocks (100000), days (30d) or a size (50GB)")),
         ("chains[0].anchors",
             new Option<string[]>("--anchor")
             {
-                Description = "Trusted block of the first chain; may be given several times",
+                Description = "Trusted block of the first chain; repeatable",
                 HelpName = "NUMBER:HASH"
             }),
         ("nodes[0].engine", Flag.Of<string?>("--engine", "URL",
-            "Engine API of an execution client to keep at the tip; more of them go into the configuration", "--l2")),
+            "Engine API of an execution client to keep at the tip; list further clients in the configuration file", "--l2")),
         ("nodes[0].jwtSecret", Flag.Of<string?>(
             "--engine-jwt", "FILE", "File with the secret of that Engine API", "--l2.jwt-secret")),
     ];
@@ -49,7 +49,7 @@ internal sealed class UpOptions
     {
         foreach (Setting setting in SettingTable.All.Where(s => !s.IsIndexed))
         {
-            string description = setting.Default.Length == 0 ? setting.Description : $"{setting.Description} [{setting.Default}]";
+            string description = setting.DefaultText.Length == 0 ? setting.Help : $"{setting.Help} [{setting.DefaultText}]";
             _flags.Add((setting.Path, setting.Kind switch
             {
                 SettingKind.List => new Option<string[]>(setting.Flag) { Description = description, HelpName = "TEXT" },
@@ -86,7 +86,7 @@ internal sealed class UpOptions
         {
             int sign = text.IndexOf('=', StringComparison.Ordinal);
             if (sign > 0) values.AddText(text[..sign], text[(sign + 1)..], "--set");
-            else throw new UsageException($"--set '{text}' is not PATH=VALUE.");
+            else throw new UsageException("Invalid --set: expected PATH=VALUE.");
         }
 
         return values;

@@ -22,12 +22,6 @@ internal sealed class BackupConfig
     /// <summary>Settings whose files contain no secrets.</summary>
     private static readonly string[] s_public = ["chains[].rollup", "cluster.tls.certificate", "cluster.tls.ca"];
 
-    private static readonly string[] s_urls =
-    [
-        "chains[].endpoints", "chains[].source", "chains[].l1", "nodes[].engine", "nodes[].rpc", "nodes[].opNode", "pair.url",
-        "otlp.endpoint",
-    ];
-
     private readonly List<(string Name, byte[] Content)> _files = [];
     private readonly List<string> _missing = [];
     private readonly DataPaths _paths;
@@ -90,7 +84,7 @@ internal sealed class BackupConfig
                 if (path == "dataDir" || value.Length == 0) return null;
                 // An unknown setting may be a misspelled secret. A list item's path is the list's path plus an index.
                 Setting? setting = SettingTable.Find(path) ?? SettingTable.Find(path[..Math.Max(0, path.LastIndexOf('['))]);
-                string? full = setting is { Kind: SettingKind.Path } ? Path.GetFullPath(value, directory) : null;
+                string? full = setting is { Kind: SettingKind.Path } ? Expansion.FullPath(value, directory) : null;
                 bool isRelocated = _hasSecrets && setting?.Path is "p2p.key" or "chains[].dataDir";
                 if (full is not null && (isRelocated || Path.Exists(full))) return Relocate(setting!.Path, full);
 
@@ -117,7 +111,7 @@ internal sealed class BackupConfig
         || (setting == "http.tokens[].hash" && (value.Length != 64 || !value.All(char.IsAsciiHexDigit)))
         || value.Split(',').Any(item => Uri.TryCreate(item.Trim(), UriKind.Absolute, out Uri? url)
             && url.Scheme is "http" or "https" or "ws" or "wss"
-                ? url.UserInfo.Length > 0 || url.PathAndQuery != "/" : s_urls.Contains(setting));
+                ? url.UserInfo.Length > 0 || url.PathAndQuery != "/" : SettingTable.Get(setting).Secrecy == Secrecy.Url);
 
     /// <summary>
     /// Returns the path in the backup of a file or directory that a setting references, or null to leave the setting unchanged.

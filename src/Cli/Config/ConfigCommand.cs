@@ -1,36 +1,51 @@
 using System.CommandLine;
 using OpSync.Cli.Arguments;
 using OpSync.Cli.Output;
+using OpSync.Contracts.Nodes;
 using OpSync.Hosting.Configuration;
 
 namespace OpSync.Cli.Config;
 
-/// <c>opsync config check</c>: validates a configuration and reports all errors together.
+/// <summary><c>opsync config</c>: validates and prints a configuration, and prints its JSON Schema.</summary>
 internal static class ConfigCommand
 {
     public static Command Create()
     {
+        Command check = Validating(
+            new Command("check", "Validate a configuration and explain every error."), static (_, _, config) => Describe(config));
+        Option<bool> json = new("--json") { Description = "Print one JSON object" };
+        Command show = Validating(
+            new Command("show", "Print the effective settings and the origin of each, without secrets.") { json },
+            (parsed, values, _) => parsed.GetValue(json) ? [EffectiveConfig.ToJson(values)] : EffectiveConfig.ToLines(values));
+        Command schema = new("schema", "Print the JSON Schema of the configuration file, for editors and validators.");
+        schema.SetAction(static _ => Console.Out.WriteLine(ConfigSchema.Create().ToJsonString(JsonMerge.Indented)));
+        return new Command("config", "The configuration of 'opsync up', 'silo' and 'gateway'.") { check, show, schema };
+    }
+
+    /// <summary>Makes a command read the configuration as the service does, and print a result if it is valid.</summary>
+    private static Command Validating(Command command, Func<ParseResult, SettingValues, ServiceConfig, IEnumerable<string>> print)
+    {
         UpOptions options = new();
         Option<Role> role = new("--role")
         {
-            Description = "Who will read it: up, silo or gateway; what that one does not use is not looked at",
+            Description = "Role to validate for: up, silo or gateway. Settings that the role does not use are not validated",
             HelpName = "ROLE",
             DefaultValueFactory = _ => Role.Up
         };
-        Command check = new("check", "Check a configuration and explain every mistake.") { role };
-        options.AddTo(check);
-        check.SetAction(async parsed =>
+        command.Options.Add(role);
+        options.AddTo(command);
+        command.SetAction(async parsed =>
         {
             SettingValues values = options.Read(parsed);
             if (values.Note is { } note) Terminal.WriteError(note);
-            ServiceConfig? plan = new ServiceConfigParser(values, parsed.GetValue(role)).Parse();
+            ServiceConfig? config = new ServiceConfigParser(values, parsed.GetValue(role)).Parse();
             foreach (ConfigProblem warning in values.Warnings) Terminal.WriteError($"warning: {warning}");
             foreach (string problem in values.FormatErrors()) Terminal.WriteError(problem);
-            if (plan is null) return ExitCode.Usage;
-            foreach (string line in Describe(plan)) await Console.Out.WriteLineAsync(line);
+            if (config is null) return ExitCode.Usage;
+            foreach (string line in print(parsed, values, config)) await Console.Out.WriteLineAsync(line);
             return ExitCode.Done;
         });
-        return new Command("config", "The configuration of 'opsync up', 'silo' and 'gateway'.") { check };
+        return command;
     }
 
     /// <summary>Summarizes the resolved configuration, one line per component.</summary>
@@ -40,6 +55,15 @@ internal static class ConfigCommand
         {
             yield return $"chain {chain.Spec.ChainId} '{chain.Name}': {chain.Peers.Count} peers, {chain.Anchors.Count} anchors, "
                 + $"blocks in {(plan.Postgres is null ? chain.DataDir : "PostgreSQL")}";
+            foreach (Uri source in chain.Gateway.Sources.Select(static s => s.Url))
+                yield return $"  trusted source {Secret.Redact(Secrecy.Url, source.AbsoluteUri)}";
+            foreach ((string name, NodeSetup node) in plan.Nodes.Select(static n => (n.Key, n.Value))
+                .Concat(plan.NodeGroups.Select(static g => ($"{g.Name}-ADDRESS", g.Setup))))
+            {
+                if (node.ChainId != chain.Spec.ChainId) continue;
+                string kind = node.Kind == NodeKind.Engine ? "execution client" : "op-node";
+                yield return $"  node '{name}': {kind} at {Secret.Redact(Secrecy.Url, node.Url)}";
+            }
         }
 
         if (plan.Gateway is { } gateway)
@@ -47,7 +71,7 @@ internal static class ConfigCommand
             yield return $"http on {string.Join(", ", gateway.Listen)}: " + (gateway.HasCredentials
                 ? $"{gateway.Tokens.Count} tokens{(gateway.JwtSecret is null ? "" : " and a JWT secret")}, "
                     + $"reads {(gateway.OpenRead ? "are open" : "need a token")}"
-                : "no token, so only this machine is answered, and every program on it may do everything");
+                : "no token, so only local requests are allowed, and they have full access");
         }
 
         if (plan.Role != Role.Gateway)

@@ -263,7 +263,8 @@ internal static class ExistingConfig
         try
         {
             string? rollup = Text(chain, "rollup");
-            return ValueParser.Chain(Text(chain, "network"), rollup is null ? null : Path.GetFullPath(rollup, directory)).ChainId;
+            return ValueParser.Chain(
+                Text(chain, "network"), rollup is null ? null : Expansion.FullPath(rollup, directory)).ChainId;
         }
         catch (UsageException)
         {

@@ -64,7 +64,11 @@ internal static class Examples
         ["state"] = ["opsync state", "opsync state fetch --gateway http://127.0.0.1:8645 --block safe"],
         ["backup"] = ["opsync backup /mnt/backup/opsync", "opsync backup - | ssh HOST opsync restore -"],
         ["restore"] = ["opsync restore /mnt/backup/opsync"],
-        ["config"] = ["opsync config check --config opsync.json"],
+        ["config"] =
+        [
+            "opsync config check --config opsync.json", "opsync config show --json",
+            "opsync config schema > opsync.schema.json",
+        ],
         ["key"] = ["opsync key new --out opsync.key"],
         ["token"] = ["opsync token new --name grafana --scope read"],
         ["migrate"] = ["opsync migrate --postgres 'Host=10.0.0.5;Database=opsync'"],

@@ -199,7 +199,7 @@ internal sealed class ConfigFileNodeEditor(GatewayClient client, string file)
     private bool HasSecret(JsonObject entry, string? secret) =>
         entry["jwtSecret"] is JsonValue value && value.TryGetValue(out string? path) && path.Length > 0
         && TextFile.TryReadSecret(
-            Path.GetFullPath(path, Path.GetDirectoryName(Path.GetFullPath(file))!), out JwtSecret? present, out _)
+            Expansion.FullPath(path, Path.GetDirectoryName(Path.GetFullPath(file))!), out JwtSecret? present, out _)
         && Convert.ToHexStringLower(present.Bytes) == secret;
 
     /// <summary>True if a node's report shows that it comes from the file and has the requested settings.</summary>

@@ -19,7 +19,7 @@ internal static class KeyCommand
         Option<string> type =
             new("--type") { Description = "secp256k1 (as op-node) or ed25519", DefaultValueFactory = _ => "secp256k1" };
         type.AcceptOnlyFromAmong("secp256k1", "ed25519");
-        Command create = new("new", "Make an identity and print its peer id.") { target, type };
+        Command create = new("new", "Generate an identity key and print its peer ID.") { target, type };
         create.SetAction(parsed =>
         {
             string path = parsed.GetValue(target)!;

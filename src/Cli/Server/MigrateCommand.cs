@@ -14,7 +14,7 @@ internal static class MigrateCommand
     {
         Option<string?> postgres = CommonOptions.Postgres();
         Command command = new(
-            "migrate", "Bring a PostgreSQL database to the schema of this version. Safe to repeat, and beside running processes.")
+            "migrate", "Migrate a PostgreSQL database to this version's schema. Safe to repeat, and while OpSync is running.")
         {
             postgres
         };
@@ -22,7 +22,7 @@ internal static class MigrateCommand
         {
             string? connection = parsed.GetValue(postgres) ?? Variables.Get(CommonOptions.PostgresVariable);
             if (string.IsNullOrEmpty(connection))
-                throw new UsageException($"Name the database with --postgres or {CommonOptions.PostgresVariable}.");
+                throw new UsageException($"Specify the database with --postgres or {CommonOptions.PostgresVariable}.");
             PostgresOptions options = ValueParser.Database(connection);
             IReadOnlyList<PostgresMigration> applied = await PostgresDatabase.MigrateAsync(options, cancellationToken);
             foreach (PostgresMigration migration in applied) await Console.Out.WriteLineAsync($"applied {migration.Name}");

@@ -18,8 +18,8 @@ internal static class RoleCommand
         Command command = role switch
         {
             Role.Silo => new("silo", "Run a silo of a cluster: fetch, store and serve, until SIGTERM."),
-            Role.Gateway => new("gateway", "Run a gateway of a cluster: answer HTTP, until SIGTERM."),
-            _ => new("up", "Run the service in one process: fetch, store, serve, and answer HTTP, until SIGTERM."),
+            Role.Gateway => new("gateway", "Run a gateway of a cluster: serve HTTP, until SIGTERM."),
+            _ => new("up", "Run the service in one process: fetch, store and serve blocks, and serve HTTP, until SIGTERM."),
         };
         options.AddTo(command);
         command.SetAction(async (parsed, cancellationToken) =>
@@ -28,9 +28,7 @@ internal static class RoleCommand
             using StartLog log = new(values.Switch("log.json"));
             if (values.Note is { } note) log.Note(note);
             ConfigSource source = new(values, role);
-            // With a terminal, SIGHUP may mean that it was closed.
-            bool hasTerminal = !Console.IsInputRedirected || !Console.IsErrorRedirected;
-            if (!hasTerminal) StopSignals.HangUp = source.RequestReload;
+            StopSignals.HangUp = source.RequestReload;
             try
             {
                 if (role != Role.Gateway) await WaitForDisksAsync(values, log, cancellationToken);

@@ -17,6 +17,6 @@ internal static class StartupBanner
         Console.Out.WriteLine($"\nOpSync {version} runs until ctrl-C. It can be reached at\n");
         int margin = addresses.Max(static a => a.For.Length);
         foreach ((string use, string address) in addresses) Console.Out.WriteLine($"  {use.PadRight(margin)}  {address}");
-        Console.Out.WriteLine("\n'opsync status --watch' in another window shows how everything stands.\n");
+        Console.Out.WriteLine("\n'opsync status --watch' in another terminal shows its status.\n");
     }
 }

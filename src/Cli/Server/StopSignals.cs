@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using OpSync.Hosting.Configuration;
 
 namespace OpSync.Cli.Server;
 
@@ -14,6 +15,9 @@ internal sealed class StopSignals : IDisposable
     private readonly TaskCompletionSource<int> _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly PosixSignalRegistration _interrupt, _terminate, _hangUp;
 
+    /// <summary>The descriptors of stdin and stderr, if they were terminals at startup.</summary>
+    private readonly int[] _terminals = Array.FindAll([0, 2], SpecialFile.IsTerminal);
+
     public StopSignals()
     {
         _terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, OnSignal);
@@ -22,7 +26,7 @@ internal sealed class StopSignals : IDisposable
     }
 
     /// <summary>
-    /// A service's SIGHUP handler. If null, SIGHUP means that the terminal was closed and is treated like SIGTERM.
+    /// A service's SIGHUP handler. If it is null, or the terminal was closed, SIGHUP is treated like SIGTERM.
     /// </summary>
     public static Action? HangUp { get; set; }
 
@@ -42,7 +46,7 @@ internal sealed class StopSignals : IDisposable
 
     private void OnHangUp(PosixSignalContext context)
     {
-        if (HangUp is { } handler)
+        if (HangUp is { } handler && !OperatingSystem.IsWindows() && Array.TrueForAll(_terminals, SpecialFile.IsTerminal))
         {
             context.Cancel = true;
             handler();

@@ -21,19 +21,20 @@ internal static class TokenCommand
             DefaultValueFactory = _ => "operator"
         };
         Option<string[]> scopes =
-            new("--scope") { Description = "read, sync or admin; may be given several times", DefaultValueFactory = _ => All };
+            new("--scope") { Description = "read, sync or admin; repeatable", DefaultValueFactory = _ => All };
         scopes.CompletionSources.Add(All);
-        Command create = new("new", "Make a token: it is printed once, the configuration keeps its hash.") { name, scopes };
+        Command create =
+            new("new", "Generate a token. It is printed once; the configuration stores only its hash.") { name, scopes };
         create.SetAction(parsed =>
         {
             string[] given = [.. ValueParser.Items(parsed.GetValue(scopes)).Distinct()];
             if (given.Length == 0 || given.Except(All).Any())
-                throw new UsageException($"--scope '{string.Join(',', given)}' must be of read, sync and admin.");
+                throw new UsageException($"--scope '{string.Join(',', given)}' is invalid: expected read, sync or admin.");
             (string token, byte[] hash) = TokenRegistry.Create();
             string granted = string.Join(", ", given.Select(s => $"\"{s}\""));
             Console.Out.WriteLine(token);
             Terminal.WriteError(
-                "The token is on stdout and is not kept anywhere. Put this into http.tokens of the configuration:");
+                "The token is on stdout and is not stored anywhere. Add this to http.tokens of the configuration:");
             Console.Error.WriteLine(
                 $"{{ \"name\": \"{JsonEncodedText.Encode(parsed.GetValue(name)!)}\", \"hash\": "
                 + $"\"sha256:{Convert.ToHexStringLower(hash)}\", \"scopes\": [{granted}] }}");

@@ -196,6 +196,10 @@ public static class Conditions
         "configurationFileMissing", Warning, "A file that the configuration refers to is missing.",
         "Restore the file, or mount its volume."));
 
+    public static readonly Condition ConfigurationNotApplied = Add(new(
+        "configurationNotApplied", Warning, "A configuration change was not applied, or cannot be detected.",
+        "If the change is unintended, revert it. Otherwise restart OpSync."));
+
     public static readonly Condition RestartNeeded = Add(new(
         "restartNeeded", Notice, "Changed settings require a restart.",
         "Restart OpSync when convenient."));
@@ -214,6 +218,10 @@ public static class Conditions
         "diskFills", Warning, "The disk will be full within 7 days.",
         "Set a retention limit with --keep, free space with 'opsync blocks prune', or enlarge the disk.")
     { CriticalWhen = "less than a day is left" });
+
+    public static readonly Condition PruningPending = Add(new(
+        "pruningPending", Warning, "A reloaded retention policy will delete many blocks or receipts within 10 minutes.",
+        "If that is unintended, correct the setting now. To delete blocks immediately, run 'opsync blocks prune'."));
 
     public static readonly Condition CertificateEnds = Add(new(
         "certificateEnds", Warning, "A TLS certificate has expired or expires soon.",

@@ -42,8 +42,11 @@ public sealed record ConfigReloadStatus(
     [property: Id(0)] string Process, [property: Id(1)] string? Error, [property: Id(2)] string[] Restart,
     [property: Id(3)] string[] Missing)
 {
+    /// <summary>Why a valid change was not applied, or why changes cannot be detected; null if neither is the case.</summary>
+    [Id(4)] public string? NotApplied { get; init; }
+
     /// <summary>True if there is nothing to report.</summary>
-    public bool IsHealthy => this is { Error: null, Restart: [], Missing: [] };
+    public bool IsHealthy => this is { Error: null, Restart: [], Missing: [], NotApplied: null };
 }
 
 /// <summary>A certificate that has expired or expires soon.</summary>

@@ -158,6 +158,7 @@ public static class GatewayHosting
         app.UseResponseCompression();
         app.UseRequestTimeouts();
         app.UseAuthentication();
+        app.UseMiddleware<RevocationGuard>();
         app.UseMiddleware<RateGuard>();
         app.UseAuthorization();
         app.UseMiddleware<AuditLog>();

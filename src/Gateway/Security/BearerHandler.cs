@@ -35,7 +35,7 @@ internal sealed class BearerHandler(
         if (header.Count == 0 && PathKeys.Of(Context) is { } key)
         {
             return Task.FromResult(_tokens.Find(key) is { Scopes: GatewayScopes.Read } reader
-                ? Success(reader.Name, reader.Scopes)
+                ? Success(reader, reader.Scopes)
                 : AuthenticateResult.Fail("The key in the path is not known, or is not read-only."));
         }
 
@@ -43,7 +43,7 @@ internal sealed class BearerHandler(
         GatewayToken? token = IsBearer(header) ? _tokens.Find(header.ToString()[Start.Length..].Trim()) : null;
         return Task.FromResult(token is null
             ? AuthenticateResult.Fail("The token is not known.")
-            : Success(token.Name, token.Scopes));
+            : Success(token, token.Scopes));
     }
 
     protected override Task HandleChallengeAsync(AuthenticationProperties properties)
@@ -92,10 +92,11 @@ internal sealed class BearerHandler(
         return scopes == GatewayScopes.None ? AuthenticateResult.NoResult() : Success(null, scopes);
     }
 
-    private AuthenticateResult Success(string? name, GatewayScopes scopes)
+    private AuthenticateResult Success(GatewayToken? token, GatewayScopes scopes)
     {
+        Context.Features.Set(new AccessGrant(scopes, token, settings));
         ClaimsIdentity identity = new(SchemeName);
-        if (name is not null) identity.AddClaim(new Claim(NameClaim, name));
+        if (token is not null) identity.AddClaim(new Claim(NameClaim, token.Name));
         if (scopes.HasFlag(GatewayScopes.Read)) identity.AddClaim(new Claim(ScopeClaim, Policies.Read));
         if (scopes.HasFlag(GatewayScopes.Sync)) identity.AddClaim(new Claim(ScopeClaim, Policies.Sync));
         if (scopes.HasFlag(GatewayScopes.Admin)) identity.AddClaim(new Claim(ScopeClaim, Policies.Admin));

@@ -46,6 +46,8 @@ internal static class ChainHealthRules
         HealthFinding?[] all =
         [
             CheckStore(snapshot.Store),
+            snapshot.Store?.PendingPruning is { } pending
+                ? new HealthFinding(Conditions.PruningPending, pending) { GracePeriod = TimeSpan.Zero } : null,
             heads.ClockProblem is { } clock ? new HealthFinding(Conditions.ClockOff, clock) { Advice = null } : null,
             heads.Dispute is { } dispute
                 ? new HealthFinding(Conditions.SourcesDiffer, dispute) { Advice = null, GracePeriod = TimeSpan.Zero } : null,

@@ -33,6 +33,9 @@ internal sealed class ConfigReloadRules
             };
         }
 
+        if (Join(all, static n => n.NotApplied) is { } reason)
+            yield return new HealthFinding(Conditions.ConfigurationNotApplied, reason) { GracePeriod = TimeSpan.Zero };
+
         if (Join(all, static n => n.Missing is [] ? null : string.Join(' ', n.Missing)) is { } files)
         {
             yield return new HealthFinding(Conditions.ConfigurationFileMissing, files)

@@ -15,7 +15,7 @@ namespace OpSync.Grains.Storing;
 /// configuration, and a prune request interrupted by a crash must be issued again.
 /// </summary>
 [GrainType("storekeeper")]
-internal sealed class PrunerGrain(IBlockStores stores, DiskForecast forecast, ILogger<PrunerGrain> log)
+internal sealed class PrunerGrain(IBlockStores stores, DiskForecast forecast, TimeProvider time, ILogger<PrunerGrain> log)
     : Grain, IPrunerGrain
 {
     private const double SecondsPerDay = 86_400;
@@ -26,6 +26,9 @@ internal sealed class PrunerGrain(IBlockStores stores, DiskForecast forecast, IL
     /// </summary>
     private const int MissesMax = 3;
 
+    private readonly RetentionChangeDelay _blockDelay = new(), _receiptDelay = new();
+    private string? _pendingBlocks, _pendingReceipts;   // deletions that wait for those delays
+    private ulong _receiptsEnd;   // receipts below this height have been deleted
     private Task _pruning = Task.CompletedTask, _deciding = Task.CompletedTask, _pruningReceipts = Task.CompletedTask;
     private ulong? _end;   // exclusive end of the heights being pruned
     private bool _cannotPruneReceipts;   // log once: reconcile passes are frequent
@@ -35,6 +38,8 @@ internal sealed class PrunerGrain(IBlockStores stores, DiskForecast forecast, IL
     private string? _holdReason;   // why a full disk is not pruned although the policy allows it
 
     private ulong ChainId => ChainGrainKey.Parse(this);
+
+    private TimeSpan Now => time.GetElapsedTime(0);
 
     private IBlockStore Store =>
         stores.Find(ChainId) ?? throw new InvalidOperationException($"This silo has no store for chain {ChainId}.");
@@ -50,7 +55,8 @@ internal sealed class PrunerGrain(IBlockStores stores, DiskForecast forecast, IL
         // Health probes wait for this response, so prune in the background: an unresponsive node must not delay it.
         if (!usage.IsReadOnly && _pruning.IsCompleted && _deciding.IsCompleted)
         {
-            if (policy != _policy) (_policy, _isAnnounced, _misses) = (policy, false, 0);
+            if (policy != _policy) (_policy, _isAnnounced, _misses, _pendingBlocks) = (policy, false, 0, null);
+            _blockDelay.Observe(policy, stores.IsRetentionReloaded(ChainId), Now);
             if (policy is { } retention && _misses < MissesMax) _deciding = DecideAsync(store, chain, retention, usage);
         }
 
@@ -65,6 +71,8 @@ internal sealed class PrunerGrain(IBlockStores stores, DiskForecast forecast, IL
             DaysLeft = DaysLeft(chain, usage, policy),
             Keep = policy?.ToString(),
             Pruning = _end,
+            PendingPruning = $"{(policy == _policy ? _pendingBlocks : null)} {_pendingReceipts}".Trim() is [_, ..] pending
+                ? pending : null,
             Problem = ProblemOf(chain, usage) is { } problem ? $"{problem} {_holdReason}".TrimEnd() : null,
         };
     }
@@ -106,7 +114,7 @@ internal sealed class PrunerGrain(IBlockStores stores, DiskForecast forecast, IL
             {
                 // Checking the retention holds takes many calls and passes are frequent, so prune at least a minute's blocks at a
                 // time.
-                _holdReason = null;
+                (_holdReason, _pendingBlocks) = (null, null);
                 return;
             }
 
@@ -118,7 +126,8 @@ internal sealed class PrunerGrain(IBlockStores stores, DiskForecast forecast, IL
                 ? $"Retention allows pruning blocks below {end}, but {hold.By}, still needs them: let it catch up, remove it, or "
                     + $"prune with --force. An unavailable node holds blocks for {NodeRetentionHold.UnavailableMax.Days} days."
                 : null;
-            if (allowed <= span.First) return;
+            _pendingBlocks = DescribePending(_blockDelay, "keep", $"{retention}", "blocks", span.First, allowed);
+            if (allowed <= span.First || _pendingBlocks is not null) return;
             if (stores.RetentionOf(ChainId) != retention) return;   // the policy changed during the slow size calculation
             if (!_isAnnounced)
                 RetentionLog.PruningStarted(log, ChainId, retention, span.First, allowed - 1, span.Last - allowed + 1, span.Last);
@@ -147,7 +156,14 @@ internal sealed class PrunerGrain(IBlockStores stores, DiskForecast forecast, IL
             ulong end = policy is { IsNothing: true }
                 ? ulong.MaxValue
                 : policy?.FindEnd(chain, 0, 0, span.Last, needed: null) ?? 0;
+            _receiptDelay.Observe(policy, stores.IsRetentionReloaded(ChainId), Now);
+            ulong above = Math.Min(end, span.Last + 1);
+            _pendingReceipts = DescribePending(
+                _receiptDelay, "receipts", policy is { IsNothing: true } ? "none" : $"{policy}", "the receipts of blocks",
+                Math.Max(span.First, _receiptsEnd), above);
+            if (_pendingReceipts is not null) return;
             await receipts.DeleteAsync(span.First, end, CancellationToken.None);
+            _receiptsEnd = above;
             _cannotPruneReceipts = false;
         }
         catch (Exception e)
@@ -156,6 +172,14 @@ internal sealed class PrunerGrain(IBlockStores stores, DiskForecast forecast, IL
             _cannotPruneReceipts = true;
         }
     }
+
+    /// <summary>Describes the deletion of the heights from first up to end if it has to wait; otherwise returns null.</summary>
+    private string? DescribePending(
+        RetentionChangeDelay delay, string setting, string value, string what, ulong first, ulong end) =>
+        end > first && delay.Remaining(end - first, Now) is { } left
+            ? $"'{setting}' was changed to {value}, so {what} {first} to {end - 1} will be deleted in "
+                + $"{Math.Ceiling(left.TotalMinutes)} min."
+            : null;
 
     private static async Task<ulong> FindCutAsync(IBlockStore store, RetentionPolicy retention, StoreUsage usage)
     {

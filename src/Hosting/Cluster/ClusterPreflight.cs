@@ -30,7 +30,7 @@ internal static class ClusterPreflight
             }
             catch (StoreUnavailableException e) when (plan.Role == Role.Gateway)
             {
-                if (tries % RetriesPerMessage == 0) notify($"This gateway waits for its database: {e.Message}");
+                if (tries % RetriesPerMessage == 0) notify($"The gateway is waiting for its database: {e.Message}");
                 await Task.Delay(RetryAfter, cancellationToken);
             }
         }

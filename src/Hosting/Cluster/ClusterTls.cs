@@ -93,7 +93,7 @@ internal sealed class ClusterTls
         catch (Exception e) when (e is CryptographicException or ArgumentException)
         {
             string what = chain[0].PublicKey.Oid.Value is Ed25519 or Ed448
-                ? $"{files.Certificate} has an Ed25519 or Ed448 key, which .NET cannot use for TLS. Make one with ECDSA or RSA."
+                ? $"{files.Certificate} has an Ed25519 or Ed448 key, which .NET cannot use for TLS. Use ECDSA or RSA."
                 : $"{files.Key} does not hold the key of {files.Certificate}, in PEM form and without a password.";
             fault = new ConfigProblem(TlsFiles.KeySetting, "", what);
             return false;

@@ -14,27 +14,27 @@ internal sealed class ClusterConfigParser(SettingValues values)
     /// <summary>TLS credentials for connections between cluster members, or null if TLS is disabled.</summary>
     public ClusterTls? Tls { get; private set; }
 
-    public string Service => Name("cluster.service", "opsync");
+    public string Service => Name("cluster.service");
 
     public SiloCluster Cluster(Role role)
     {
         string siloName = Name("cluster.siloName", Environment.MachineName);
-        int siloPort = values.Integer("cluster.siloPort", 11111, 1, ushort.MaxValue);
-        int gatewayPort = values.Integer("cluster.gatewayPort", 30000, 1, ushort.MaxValue);
+        int siloPort = values.Integer("cluster.siloPort");
+        int gatewayPort = values.Integer("cluster.gatewayPort");
         if (siloPort == gatewayPort)
-            values.AddError("cluster.gatewayPort", $"{gatewayPort} is the port for other silos, cluster.siloPort, too.");
+            values.AddError("cluster.gatewayPort", $"{gatewayPort} is already used by cluster.siloPort.");
         IPAddress? address = Address();
         Tls = ReadTls();
         if (role == Role.Silo && !values.Has(TlsFiles.CertificateSetting) && (address is null || !IPAddress.IsLoopback(address)))
         {
             values.Warnings.Add(new ConfigProblem(TlsFiles.CertificateSetting, "",
-                $"Whoever reaches ports {siloPort} and {gatewayPort} of this silo may call everything, without a token. "
-                + "Let only silos and gateways reach them, or name certificates here."));
+                $"Ports {siloPort} and {gatewayPort} of this silo allow full access without a token. "
+                + "Restrict them to silos and gateways, or configure TLS certificates."));
         }
 
         return new SiloCluster
         {
-            ClusterId = Name("cluster.id", "opsync"),
+            ClusterId = Name("cluster.id"),
             ServiceId = Service,
             SiloName = siloName,
             Address = address,
@@ -52,7 +52,7 @@ internal sealed class ClusterConfigParser(SettingValues values)
     public string KeyFile(string fallback, string siloName)
     {
         if (values.Text("p2p.keyDir") is not { } directory) return values.Text("p2p.key") ?? fallback;
-        if (values.Has("p2p.key")) values.AddError("p2p.keyDir", "p2p.key names the identity already: give one of them.");
+        if (values.Has("p2p.key")) values.AddError("p2p.keyDir", "cannot be combined with p2p.key. Set only one of them.");
         string digits = siloName[(siloName.LastIndexOf('-') + 1)..];
         if (!int.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out int ordinal)
             || digits.Length == siloName.Length)
@@ -60,7 +60,7 @@ internal sealed class ClusterConfigParser(SettingValues values)
             values.AddError(
                 "p2p.keyDir",
                 $"The silo's name '{siloName}' must end in a dash and a number, as opsync-silo-0 does: "
-                    + $"it says which key is its own. Set cluster.siloName.");
+                    + $"the number selects its key. Set cluster.siloName.");
         }
 
         return Path.Combine(directory, string.Create(CultureInfo.InvariantCulture, $"opsync-silo-{ordinal}.key"));
@@ -68,8 +68,8 @@ internal sealed class ClusterConfigParser(SettingValues values)
 
     public IPEndPoint HealthListen() =>
         values.One("health.listen", static t => SettingValues.TryEndPoint(t, out IPEndPoint? endpoint)
-            ? endpoint : throw new UsageException($"'{t}' is not ADDRESS:PORT, for instance 127.0.0.1:8646 or 0.0.0.0:8646."))
-        ?? new IPEndPoint(IPAddress.Loopback, 8646);
+            ? endpoint : throw new UsageException($"'{t}' is not ADDRESS:PORT, for example 127.0.0.1:8646 or 0.0.0.0:8646."))
+        ?? IPEndPoint.Parse(SettingTable.Get("health.listen").Default!);
 
     private ClusterTls? ReadTls()
     {
@@ -84,12 +84,12 @@ internal sealed class ClusterConfigParser(SettingValues values)
         return tls;
     }
 
-    private string Name(string path, string fallback)
+    private string Name(string path, string? fallback = null)
     {
-        string name = values.Text(path) ?? fallback;
+        string name = values.Text(path) ?? fallback ?? values.TextOrDefault(path);
         if (name.Length > NameLengthMax || !name.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '.' or '_'))
         {
-            values.AddError(path, $"'{name}' must be of letters, digits, dashes, dots and underscores, {NameLengthMax} at most.");
+            values.AddError(path, $"'{name}' must have at most {NameLengthMax} letters, digits, dashes, dots and underscores.");
         }
 
         return name;

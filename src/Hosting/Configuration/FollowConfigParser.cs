@@ -20,13 +20,13 @@ internal sealed class FollowConfigParser(SettingValues values)
     {
         Address? known = Networks.SignerOf(spec.ChainId);
         Address? configured = values.One<Address?>($"{at}.signer", static t => Address.TryParse(t, out Address address)
-            ? address : throw new UsageException($"'{t}' is no address: 0x and 40 hex digits."));
+            ? address : throw new UsageException($"'{t}' is not an address: expected 0x and 40 hex digits."));
         Address? systemConfig = SystemConfigOf(rollup ?? NetworkRollups.Write(spec));
         if (l1 is not null && systemConfig is null)
             values.AddError(
                 $"{at}.l1",
-                $"The rollup configuration has no {SystemConfigKey}, so nobody can say where L1 keeps the signer. "
-                    + "Add it, or name the signer itself.");
+                $"The rollup configuration has no {SystemConfigKey}, so the signer cannot be read from L1. "
+                    + "Add that key, or set signer.");
         (bool isOn, ulong depth) = Depth($"{at}.follow.depth");
         if (keep is { } rule) depth = Clip($"{at}.follow.depth", depth, rule, spec);
         return new FollowOptions
@@ -43,17 +43,31 @@ internal sealed class FollowConfigParser(SettingValues values)
     }
 
     /// <summary>Parses the block retention policy. Null retains all blocks.</summary>
-    public RetentionPolicy? Keep(string at) => values.One<RetentionPolicy?>($"{at}.keep", static t =>
-        t.Equals("all", StringComparison.OrdinalIgnoreCase) ? null : RetentionPolicy.TryParse(t, out RetentionPolicy rule) ? rule
-            : throw new UsageException($"'{t}' is no rule: give a number of blocks (100000), days (30d), a size (50GB) or all."));
+    public RetentionPolicy? Keep(string at)
+    {
+        RetentionPolicy? keep = values.One<RetentionPolicy?>($"{at}.keep", static t =>
+            t.Equals("all", StringComparison.OrdinalIgnoreCase) ? null : Policy(t) ?? throw new UsageException(
+                $"'{t}' is not a retention policy: expected a number of blocks (100000), days (30d), a size (50GB) or all."));
+        if (keep is { Unit: RetentionUnit.Blocks, Amount: < (long)RetentionPolicy.NewestKept and var blocks })
+        {
+            values.AddWarning(
+                $"{at}.keep",
+                $"{blocks} is a number of blocks, below the minimum of {RetentionPolicy.NewestKept} that are always retained. "
+                    + $"For days, write {blocks}d.");
+        }
+
+        return keep;
+    }
 
     /// <summary>Parses the receipt retention policy. Null retains receipts as long as their blocks.</summary>
-    public RetentionPolicy? Receipts(string at) => !values.Has($"{at}.receipts") ? RetentionPolicy.Day
-        : values.One<RetentionPolicy?>($"{at}.receipts", static t =>
-            t.Equals("all", StringComparison.OrdinalIgnoreCase) ? null
-            : t.Equals("none", StringComparison.OrdinalIgnoreCase) ? RetentionPolicy.Nothing
-            : RetentionPolicy.TryParse(t, out RetentionPolicy rule) && rule.Unit != RetentionUnit.Bytes ? rule
-            : throw new UsageException($"'{t}' is no rule: give days (30d), a number of blocks (100000), all or none."));
+    public RetentionPolicy? Receipts(string at) => values.One<RetentionPolicy?>($"{at}.receipts", static t =>
+        t.Equals("all", StringComparison.OrdinalIgnoreCase) ? null
+        : t.Equals("none", StringComparison.OrdinalIgnoreCase) ? RetentionPolicy.Nothing
+        : Policy(t) is { Unit: not RetentionUnit.Bytes } policy ? policy
+        : throw new UsageException($"'{t}' is not a retention policy: expected days (30d), a number of blocks, all or none."));
+
+    private static RetentionPolicy? Policy(string text) =>
+        RetentionPolicy.TryParse(JsonText.WholeNumber(text) ?? text, out RetentionPolicy policy) ? policy : null;
 
     /// <summary>Limits the follow depth to the retention policy, to avoid fetching blocks that would be pruned.</summary>
     private ulong Clip(string path, ulong depth, RetentionPolicy keep, ChainSpec spec)
@@ -78,7 +92,7 @@ internal sealed class FollowConfigParser(SettingValues values)
         {
             values.Warnings.Add(new ConfigProblem(
                 path, values.SourceOf(path),
-                "Nobody tells which blocks are safe, and only their states are fetched: name a source."));
+                "Only states of safe blocks are fetched, which requires a trusted source: set source."));
         }
 
         return true;
@@ -86,18 +100,16 @@ internal sealed class FollowConfigParser(SettingValues values)
 
     private (bool IsOn, ulong Depth) Depth(string path)
     {
-        string? text = values.Text(path)?.ToLowerInvariant();
+        string text = values.TextOrDefault(path).ToLowerInvariant();
         switch (text)
         {
-            case null:
-                return (true, 0);
             case "none":
                 return (false, 0);
             case "all":
                 return (true, FollowOptions.All);
             default:
                 if (ulong.TryParse(
-                    OpSync.Hosting.Configuration.BlockArgumentParser.Ungroup(text),
+                    JsonText.WholeNumber(text) ?? BlockArgumentParser.Ungroup(text),
                     NumberStyles.None, CultureInfo.InvariantCulture, out ulong depth))
                     return (true, depth);
                 values.AddError(path, $"'{text}' is not a number of blocks, all or none.");

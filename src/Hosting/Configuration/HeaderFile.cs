@@ -31,7 +31,7 @@ internal sealed class HeaderFile(SettingValues values)
         foreach ((int number, string line) in Lines(text))
         {
             if (Header(line) is { } header) headers.Add(header);
-            else faults.Add(Fault(number, "is no header of a request, NAME: VALUE."));
+            else faults.Add(Fault(number, "is not a request header, NAME: VALUE."));
         }
 
         return headers;
@@ -48,7 +48,7 @@ internal sealed class HeaderFile(SettingValues values)
             if (isUrl) server = url;
             else if (Header(line) is not { } header) faults.Add(Fault(number, "is neither a URL nor a header, NAME: VALUE."));
             else if (server is null)
-                faults.Add(Fault(number, "is a header for nobody: put the URL of the server on a line above it."));
+                faults.Add(Fault(number, "is a header without a server: put the URL of the server on a line above it."));
             else headers.Add((server, header.Name, header.Value));
         }
 

@@ -1,19 +1,35 @@
 using System.Globalization;
+using System.Text;
 using System.Text.Json;
+using System.Text.RegularExpressions;
 
 namespace OpSync.Hosting.Configuration;
 
 /// <summary>Lenient parsing of hand-written JSON files and of number formats produced by common tools.</summary>
-internal static class JsonText
+internal static partial class JsonText
 {
     /// <summary>Parser options that allow comments and trailing commas.</summary>
     public static JsonDocumentOptions Options { get; } =
         new() { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true, MaxDepth = 16 };
 
-    /// <summary>Describes a JSON parse error, phrased to follow the file name.</summary>
-    public static string Explain(JsonException fault) => fault.LineNumber is { } line
-        ? $"is not JSON, line {line + 1}: {fault.Message.Split('.')[0]}"
-        : $"names something twice: {fault.Message.Split('.')[0]}";
+    /// <summary>
+    /// Describes a JSON parse error, phrased to follow the file name. Never quotes a value, which may be secret.
+    /// </summary>
+    public static string Explain(JsonException fault, ReadOnlySpan<byte> text)
+    {
+        string reason = fault.Message.Split('.')[0];
+        if (fault.LineNumber is not { } line) return $"has a duplicate key: {reason}";
+        if (OtherFormat().IsMatch(Encoding.UTF8.GetString(text))) return "is not JSON: the file must be JSON, not YAML or TOML";
+        if (fault.Message.Contains("is invalid after a value", StringComparison.Ordinal)
+            && reason is ['\'', '"' or '{' or '[', ..]) reason = "missing comma";
+        else if (fault.Message.Contains("invalid JSON literal", StringComparison.Ordinal))
+            reason = "text must be in double quotes";
+        return $"is not JSON, line {line + 1}: {reason}";
+    }
+
+    /// <summary>Matches a first line of YAML or TOML, after any comments: a document marker, a key or a table header.</summary>
+    [GeneratedRegex(@"\A\s*(?>#.*\s*)*(---|[\w.-]+\s*[:=]|\[\[?[A-Za-z][\w.-]*\])")]
+    private static partial Regex OtherFormat();
 
     /// <summary>
     /// Normalizes an integer to plain digits, or returns null. Spreadsheets write 12 as 12.0, and Kubernetes templates write

@@ -21,6 +21,6 @@ internal sealed record NamedPeer(string Id, string Address)
             ? new NamedPeer(ExecutionKey.Of(url.PublicKey.Id).Value, url.ToString())
             : throw new UsageException(
                 $"{option} '{text}' is not enode://KEY@HOST:PORT, where KEY has 128 hex digits. "
-                    + "'admin_nodeInfo' of an execution client tells its own.");
+                    + "'admin_nodeInfo' returns an execution client's enode URL.");
     }
 }

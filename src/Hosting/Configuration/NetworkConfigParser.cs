@@ -20,7 +20,7 @@ internal sealed class NetworkConfigParser(SettingValues values)
         bool isKnown = isOpen && chains.Any(static c => c.Rollup is null);
         bool isOn = values.Has("p2p.discovery") ? values.Switch("p2p.discovery") : isKnown || bootnodes.Count > 0;
         List<DiscoveryNetwork> networks = [];
-        int? basePort = values.Has("eth.basePort") ? values.Integer("eth.basePort", 0, 0, IPEndPoint.MaxPort) : null;
+        int? basePort = (int?)values.Number("eth.basePort");
         if (isOn) networks.Add(new(IsOfBase: false, bootnodes.Count > 0 ? bootnodes : KnownBootnodes.All));
         if (isOn && chains.Any(static c => c.Spec.IsBaseChain))
             networks.Add(new(IsOfBase: true, bootnodes.Count > 0 ? bootnodes : KnownBootnodes.OfBase, basePort));
@@ -29,7 +29,7 @@ internal sealed class NetworkConfigParser(SettingValues values)
         {
             Networks = networks,
             Advertise = values.One("p2p.advertise", static t => IPAddress.TryParse(t, out IPAddress? address)
-                ? address : throw new UsageException($"'{t}' is no IP address.")),
+                ? address : throw new UsageException($"'{t}' is not an IP address.")),
             ServesClients = servesClients,
             ClientListen = own,
         };

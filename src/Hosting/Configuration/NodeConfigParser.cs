@@ -18,12 +18,12 @@ internal sealed class NodeConfigParser(SettingValues values)
     {
         Dictionary<string, NodeSetup> nodes = [];
         IReadOnlyList<int> entries = values.Entries("nodes");
-        if (entries.Count > NodesMax) values.AddError("nodes", $"{entries.Count} nodes are more than {NodesMax}.");
+        if (entries.Count > NodesMax) values.AddError("nodes", $"{entries.Count} nodes exceed the limit of {NodesMax}.");
         foreach (int i in entries.Take(NodesMax))
         {
             string at = $"nodes[{i}]", name = values.Text($"{at}.name") ?? $"node-{i}";
             if (!NodeGrainKey.IsValidName(name))
-                values.AddError($"{at}.name", $"'{name}' must be of letters, digits, dots, dashes and underscores.");
+                values.AddError($"{at}.name", $"'{name}' must consist of letters, digits, dots, dashes and underscores.");
             if (Read(at, chains) is { } node)
             {
                 NodeGroup? group = values.Switch($"{at}.eachAddress") ? new NodeGroup(name, node) : null;
@@ -35,7 +35,7 @@ internal sealed class NodeConfigParser(SettingValues values)
                     // Only warn, so that a service that already ran with this configuration keeps driving the other nodes.
                     values.Warnings.Add(new ConfigProblem(
                         at, values.SourceOf(node.Kind == NodeKind.Engine ? $"{at}.engine" : $"{at}.opNode"),
-                        $"'{name}' is left out: it is the client of '{duplicate}'."));
+                        $"'{name}' is skipped: it has the same URL as '{duplicate}'."));
                 }
                 else if (group is not null) Add(at, group);
                 else nodes.Add(name, node);
@@ -49,9 +49,10 @@ internal sealed class NodeConfigParser(SettingValues values)
     {
         if (group.Name.Length > NodeGroup.NameLengthMax)
             values.AddError(
-                $"{at}.name", $"'{group.Name}' has more than {NodeGroup.NameLengthMax} characters, and an address follows.");
+                $"{at}.name",
+                $"'{group.Name}' has more than {NodeGroup.NameLengthMax} characters, which leaves no room for an address.");
         if (NodeSetup.TryReadUrl(group.Setup.Rpc, out Uri? rpc) && rpc.IdnHost != group.Host)
-            values.AddError($"{at}.rpc", "With eachAddress, its host must be that of engine: both are of one client.");
+            values.AddError($"{at}.rpc", "With eachAddress, the host must be that of engine, because both belong to one client.");
         _groups.Add(group);
     }
 
@@ -64,11 +65,11 @@ internal sealed class NodeConfigParser(SettingValues values)
         if (chain is null && chains.Count > 0)
             values.AddError(
                 $"{at}.chain", named is null
-                    ? "Name the chain of this node: there are several." : $"'{named}' is none of the chains.");
+                    ? "is required, because several chains are configured." : $"'{named}' is not a configured chain.");
         string? engine = values.Text($"{at}.engine"), opNode = values.Text($"{at}.opNode");
         if (engine is null == opNode is null)
         {
-            values.AddError(at, "A node has engine, the Engine API of an execution client, or opNode, and not both.");
+            values.AddError(at, "A node needs exactly one of engine (an execution client's Engine API) and opNode.");
             return null;
         }
 
@@ -78,7 +79,7 @@ internal sealed class NodeConfigParser(SettingValues values)
         string? rpc = values.Text($"{at}.rpc");
         if (rpc is not null && !NodeSetup.TryReadUrl(rpc, out _))
             values.AddError($"{at}.rpc", "This is not an http, https, ws or wss URL.");
-        string mode = values.Text($"{at}.syncMode") ?? "consensus-layer";
+        string mode = values.TextOrDefault($"{at}.syncMode");
         if (SyncModeText.Find(mode) is null)
             values.AddError($"{at}.syncMode", $"'{mode}' is not consensus-layer or execution-layer.");
         string? head = values.Text($"{at}.head") is { } text && text != "newest" ? text : null;
@@ -86,7 +87,8 @@ internal sealed class NodeConfigParser(SettingValues values)
             values.AddError(
                 $"{at}.head", $"'{head}' is not newest, safe, finalized, or a time up to 30 days such as 90m, 1h or 2d.");
         else if (head is not null && engine is null)
-            values.AddError($"{at}.head", "Only an execution client (engine) can be kept behind: an op-node reads L1 itself.");
+            values.AddError(
+                $"{at}.head", "Only an execution client (engine) can follow a lagging head: an op-node reads L1 itself.");
         string? driver = values.Text($"{at}.driver");
         if (driver is not (null or NodeSetup.Supernode or NodeSetup.SoleDriver))
             values.AddError($"{at}.driver", $"'{driver}' is not {NodeSetup.Supernode} or {NodeSetup.SoleDriver}. "
@@ -98,9 +100,10 @@ internal sealed class NodeConfigParser(SettingValues values)
         if (values.Text($"{at}.jwtSecret") is { } file && !TextFile.TryReadSecret(file, out secret, out string? error))
         {
             // A client generates its secret on first start. The file is picked up once it exists.
-            if (error is TextFile.Missing or TextFile.Empty) missingSecret = $"Its JWT secret is missing: {file} {error}.";
+            if (error is TextFile.Missing or TextFile.Empty)
+                missingSecret = values.WithoutSecret($"{at}.jwtSecret", $"The client's JWT secret is missing: {file} {error}.");
             if (missingSecret is null) values.AddError($"{at}.jwtSecret", $"{file} {error}.");
-            else values.Warnings.Add(new ConfigProblem($"{at}.jwtSecret", values.SourceOf($"{at}.jwtSecret"), missingSecret));
+            else values.AddWarning($"{at}.jwtSecret", missingSecret);
         }
 
         return chain is null || !isUrl ? null : new NodeSetup

@@ -11,10 +11,10 @@ internal sealed class PairConfigParser(SettingValues values)
         if (file is not null && !TextFile.TryReadTrimmed(file, out token, out string? error))
             values.AddError("pair.token", $"{file} {error}.");
         else if (token.AsSpan().ContainsAnyExceptInRange('!', '~'))
-            values.AddError("pair.token", $"{file} holds no token: that is one line of letters, digits and signs.");
+            values.AddError("pair.token", $"{file} does not contain a token: expected one line of printable ASCII.");
         if (values.Text("pair.url") is not { } text)
         {
-            if (file is not null) values.AddError("pair.token", "It is for pair.url, which is missing.");
+            if (file is not null) values.AddError("pair.token", "This setting is for pair.url, which is missing.");
             return null;
         }
 

@@ -19,15 +19,21 @@ internal sealed record RollupFile(ChainSpec Chain, ReadOnlyMemory<byte> Json, IR
         try
         {
             using JsonDocument document = JsonDocument.Parse(text, JsonText.Options);
-            json = JsonText.ToStrict(document.RootElement);
+            JsonElement root = document.RootElement;
+
+            // A saved response of optimism_rollupConfig has the rollup config under "result".
+            if (root.ValueKind == JsonValueKind.Object && !root.TryGetProperty("genesis", out _)
+                && root.TryGetProperty("result", out JsonElement result) && result.ValueKind == JsonValueKind.Object)
+                root = result;
+            json = JsonText.ToStrict(root);
         }
         catch (JsonException e)
         {
-            throw new UsageException($"The rollup file '{path}' {JsonText.Explain(e)}.");
+            throw new UsageException($"The rollup file '{path}' {JsonText.Explain(e, text.Span)}.");
         }
         catch (InvalidOperationException)
         {
-            throw new UsageException($"The rollup file '{path}' has a text that is no Unicode.");
+            throw new UsageException($"The rollup file '{path}' contains a string that is not valid Unicode.");
         }
 
         bool isRead = RollupConfig.TryRead(json, out ChainSpec? chain, out string? problem);

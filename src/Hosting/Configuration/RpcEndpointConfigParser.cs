@@ -7,7 +7,6 @@ namespace OpSync.Hosting.Configuration;
 internal sealed class RpcEndpointConfigParser(SettingValues values)
 {
     private const int EndpointsMax = 64;
-    private const double RateMax = 1e6;
 
     /// <param name="others">The chains parsed so far.</param>
     public IReadOnlyList<BlockEndpoint> Parse(
@@ -18,18 +17,16 @@ internal sealed class RpcEndpointConfigParser(SettingValues values)
         foreach (BlockEndpoint endpoint in values.List(path, t => Read(t, sources)))
         {
             if (others.SelectMany(static c => c.Endpoints).Any(e => e.Key == endpoint.Key))
-                values.AddError(path, $"{endpoint.Address} is an endpoint of another chain too: each has one chain.");
+                values.AddError(path, $"{endpoint.Address} is already an endpoint of another chain.");
             else if (!endpoints.Exists(e => e.Key == endpoint.Key)) endpoints.Add(endpoint);
         }
 
-        if (endpoints.Count > EndpointsMax) values.AddError(path, $"{endpoints.Count} endpoints are more than {EndpointsMax}.");
+        if (endpoints.Count > EndpointsMax)
+            values.AddError(path, $"{endpoints.Count} endpoints exceed the limit of {EndpointsMax}.");
         return endpoints;
     }
 
-    public RpcEndpointLimits Limits() => new()
-    {
-        Rate = values.Has("fetch.endpointRate") ? values.Decimal("fetch.endpointRate", 1, RateMax) : null,
-    };
+    public RpcEndpointLimits Limits() => new() { Rate = values.Number("fetch.endpointRate") };
 
     /// <summary>Parses an endpoint URL. The error omits the URL because it may contain an API key.</summary>
     public static Uri Url(string text) =>
@@ -37,13 +34,13 @@ internal sealed class RpcEndpointConfigParser(SettingValues values)
             && url is { Scheme: "http" or "https" or "ws" or "wss", Host.Length: > 0 }
             ? url
             : throw new UsageException(
-                "An endpoint is no http, https, ws or wss URL. In a user or a password write %23 for # and %2F for /.");
+                "An endpoint is not an http, https, ws or wss URL. In a user name or password, write %23 for # and %2F for /.");
 
     private BlockEndpoint Read(string text, IReadOnlyList<TrustedSourceSettings> sources)
     {
         Uri url = Url(text);
         bool isTrusted = sources.Any(s => url.IdnHost.Equals(s.Url.IdnHost, StringComparison.OrdinalIgnoreCase));
-        PeerPreference order = (values.Text("fetch.prefer") ?? "trusted") switch
+        PeerPreference order = values.TextOrDefault("fetch.prefer") switch
         {
             "trusted" => isTrusted ? PeerPreference.First : PeerPreference.Usual,
             "p2p" => PeerPreference.Last,

@@ -63,7 +63,10 @@ internal sealed record ServiceConfig
     public required ClusterTls? ClusterTls { get; init; }
 
     /// <summary>Secret shared by all silos to encrypt stored secrets, or null.</summary>
-    public string? ClusterSecret { get; init; }
+    public Secret? ClusterSecret { get; init; }
+
+    /// <summary>The secrets in the settings and their files, other than those in well-formed URLs.</summary>
+    public IReadOnlyList<Secret> Secrets { get; init; } = [];
 
     /// <summary>Address of a silo's health endpoints. Null for other roles, which use the gateway.</summary>
     public required IPEndPoint? HealthListen { get; init; }

@@ -34,6 +34,8 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role)
 
     public ServiceConfig? Parse()
     {
+        Secret[] secrets = [.. values.FindSecrets()];
+        Secret.Register(secrets);   // even if the configuration is invalid
         string dataDir = values.DataDir;
         if (role == Role.Up && !values.Has("postgres") && !values.HasUnreadFile) InferChains(dataDir);
         IReadOnlyList<ChainConfig> chains = Chains(dataDir);
@@ -42,7 +44,7 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role)
             ? new Dictionary<string, NodeSetup>() : nodeParser.Parse(chains);
         SiloCluster? cluster = role == Role.Up ? null : _cluster.Cluster(role);
         SiloSettings silo = Silo(chains, cluster);
-        LogLevel level = values.One<LogLevel?>("log.level", static t => Level(t)) ?? LogLevel.Information;
+        LogLevel level = values.One("log.level", Level);
         string keyFile = KeyFile(dataDir, cluster);
         Uri? otlp = Url("otlp.endpoint");
         GatewaySettings? gateway = role == Role.Silo ? null : Gateway(chains, otlp);
@@ -68,12 +70,13 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role)
             JsonLogs = values.Switch("log.json"),
             Gateway = gateway,
             ClusterTls = _cluster.Tls,
-            ClusterSecret = role == Role.Silo ? values.Text("cluster.secret") : null,
+            ClusterSecret = role == Role.Silo ? values.One("cluster.secret", static t => new Secret(t)) : null,
             HealthListen = health,
             OtlpEndpoint = otlp,
             Fingerprints = [.. values.Fingerprints(_chainNames, _rollups)],
             Warnings = [.. values.Warnings.Select(static w => w.ToString())],
             Missing = _missing,
+            Secrets = secrets,
         };
     }
 
@@ -85,7 +88,7 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role)
         IReadOnlyList<Multiaddr> listen = P2pListen();
         bool allowOnly = values.Switch("p2p.allowOnly");
         if (allowOnly && !values.Has("p2p.allow"))
-            values.AddError("p2p.allowOnly", "Nobody could connect, and nobody would be dialled: name in p2p.allow who may.");
+            values.AddError("p2p.allowOnly", "requires p2p.allow. Otherwise no peer could connect or be dialed.");
         return settings with
         {
             Listen = listen,
@@ -93,13 +96,13 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role)
             Block = Access("p2p.block"),
             AllowOnly = allowOnly,
             Network = new NetworkConfigParser(values).Parse(chains, listen),
-            Peers = RateSettings.PeerOptions(values.Has("p2p.peerRate") ? values.Decimal("p2p.peerRate", 4, 1e6) : null),
+            Peers = RateSettings.PeerOptions(values.Number("p2p.peerRate")),
             Endpoints = _endpoints.Limits(),
             Keys = new HeaderFile(values).ReadServers("fetch.headers"),
             Webhooks = new WebhookConfigParser(values).Parse(chains, cluster?.ServiceId),
             Pair = new PairConfigParser(values).Parse(),
-            Serve = RateSettings.ServeOptions(values.Decimal("p2p.serveRate", 20, 1e6)),
-            MemoryBudget = (long)values.Integer("memoryBudgetMib", 128, 32, 1 << 20) << 20,
+            Serve = RateSettings.ServeOptions(values.Number("p2p.serveRate")),
+            MemoryBudget = (long)values.Integer("memoryBudgetMib") << 20,
         };
     }
 
@@ -138,15 +141,15 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role)
             if (role != Role.Up)
                 values.AddError(
                     "postgres",
-                    "A cluster is held together by its database: name it, here or with OPSYNC_POSTGRES. "
-                        + "One process alone runs with 'opsync up'.");
+                    "A cluster requires a database: set it here or with OPSYNC_POSTGRES. "
+                        + "For a single process, use 'opsync up'.");
             return null;
         }
 
         PostgresOptions options = new()
         {
             ConnectionString = connection,
-            MigrateAtStart = !values.Has("postgresMigrate") || values.Switch("postgresMigrate")
+            MigrateAtStart = values.Switch("postgresMigrate")
         };
         try
         {
@@ -170,7 +173,7 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role)
                 "chains",
                 "At least one chain is needed: {\"network\": \"op-mainnet\"} or {\"rollup\": \"rollup.json\"}; "
                     + "on the command line --network or --rollup.");
-        if (entries.Count > ChainsMax) values.AddError("chains", $"{entries.Count} chains are more than {ChainsMax}.");
+        if (entries.Count > ChainsMax) values.AddError("chains", $"{entries.Count} chains exceed the limit of {ChainsMax}.");
         foreach (int i in entries.Take(ChainsMax))
         {
             string at = $"chains[{i}]";
@@ -179,17 +182,17 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role)
             if (name.Length > 64 || name.Any(c => !char.IsAsciiLetterOrDigit(c) && c != '-') || name.All(char.IsAsciiDigit))
             {
                 values.AddError(
-                    $"{at}.name", $"'{name}' must be of letters, digits and dashes, with at least one that is no digit.");
+                    $"{at}.name", $"'{name}' must consist of letters, digits and dashes, and not only of digits.");
             }
 
             if (chains.Find(
                 c => c.Spec.ChainId == spec.ChainId || c.Name.Equals(name, StringComparison.OrdinalIgnoreCase)) is { } duplicate)
-                values.AddError(at, $"Chain {spec.ChainId} '{name}' has the id or the name of another one, '{duplicate.Name}'.");
+                values.AddError(at, $"Chain {spec.ChainId} '{name}' has the same ID or name as chain '{duplicate.Name}'.");
             _chainNames[i] = name;
             string directory = Path.GetFullPath(values.Text($"{at}.dataDir") ?? ChainDirectory.Of(dataDir, spec.ChainId));
             if (chains.Find(c => c.DataDir == directory) is { } other)
                 values.AddError(
-                    $"{at}.dataDir", $"'{directory}' is the directory of chain '{other.Name}': each chain has its own.");
+                    $"{at}.dataDir", $"'{directory}' is the directory of chain '{other.Name}'. Each chain needs its own.");
             GatewayChain served = Served(at, name, spec, rollup);
             FollowConfigParser follow = new(values);
             RetentionPolicy? keep = follow.Keep(at);
@@ -241,7 +244,7 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role)
         BlockId anchor = ValueParser.Block("Anchor", text);
         return anchor.Number > spec.Genesis.Number || anchor == spec.Genesis
             ? anchor
-            : throw new UsageException($"Anchor '{text}' is none of this chain, whose genesis block is {spec.Genesis}.");
+            : throw new UsageException($"Anchor '{text}' does not belong to this chain, whose genesis block is {spec.Genesis}.");
     }
 
     private GatewayChain Served(string at, string name, ChainSpec spec, ReadOnlyMemory<byte>? rollup) => new(name, spec)
@@ -261,7 +264,7 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role)
             if (values.Has($"{at}.rollup") && rollup is { } rules) _rollups[path] = rules;
             return chain;
 
-            void Warn(string note) => values.Warnings.Add(new ConfigProblem(path, values.SourceOf(path), note));
+            void Warn(string note) => values.AddWarning(path, note);
         }
         catch (UsageException e)
         {
@@ -282,25 +285,29 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role)
             || TextFile.TryRead(file, out _, out string? error) || error != TextFile.Missing) return file;
         IReadOnlyList<string> directories = values.Text($"{at}.dataDir") is { } own ? [own] : ChainDirectory.In(values.DataDir);
         if (ChainDirectory.FindSavedRollup(directories, file) is not { } kept) return file;
-        string text = $"The rollup file '{file}' {error}. What it said at the last start counts until it is there.";
+        string text = $"The rollup file '{file}' {error}. The copy from the last start is used until it appears.";
         _missing.Add(text);
-        values.Warnings.Add(new ConfigProblem($"{at}.rollup", values.SourceOf($"{at}.rollup"), text));
+        values.AddWarning($"{at}.rollup", text);
         return kept;
     }
 
     private IReadOnlyList<Multiaddr> P2pListen()
     {
         const string path = "p2p.listen";
-        if (!values.Has(path)) return [ValueParser.ListenAddress("/ip4/0.0.0.0/tcp/9223")];
         return values.List(path) is ["none"] ? [] : values.List(path, static t => ValueParser.ListenAddress(t, "Address"));
     }
 
     private List<AccessEntry> Access(string path) => values.List(path, static t => AccessEntry.TryParse(t, out AccessEntry? entry)
         ? entry : throw new UsageException($"'{t}' is neither a peer id nor an IP address nor a subnet such as 192.0.2.0/24."));
 
-    private static LogLevel Level(string text) =>
-        Enum.TryParse(text, ignoreCase: true, out LogLevel level) && level is >= LogLevel.Trace and <= LogLevel.Error
-            ? level : throw new UsageException($"'{text}' is not trace, debug, information, warning or error.");
+    private static LogLevel Level(string text) => text.ToLowerInvariant() switch
+    {
+        "info" => LogLevel.Information,
+        "warn" => LogLevel.Warning,
+        _ when Enum.TryParse(text, ignoreCase: true, out LogLevel level) && level is >= LogLevel.Trace and <= LogLevel.Error =>
+            level,
+        _ => throw new UsageException($"'{text}' is not trace, debug, information, warning or error."),
+    };
 
     private GatewaySettings Gateway(IReadOnlyList<ChainConfig> chains, Uri? otlp)
     {
@@ -319,8 +326,8 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role)
                     + $"configure a token first ('opsync token new'), or listen on 127.0.0.1.");
         }
 
-        long blockBytes = (long)values.Integer("http.limits.blockBytesMib", 64, 16, 1 << 20) << 20;
-        int rpcBlocks = values.Integer("http.limits.rpcBlocks", 4, 1, 1_024);
+        long blockBytes = (long)values.Integer("http.limits.blockBytesMib") << 20;
+        int rpcBlocks = values.Integer("http.limits.rpcBlocks");
         return new GatewaySettings
         {
             Chains = [.. chains.Select(static c => c.Gateway)],
@@ -333,20 +340,20 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role)
             OtlpEndpoint = otlp,
             Limits = defaults with
             {
-                AnonymousRate = values.Integer("http.limits.anonymousRate", defaults.AnonymousRate, 1, 1_000_000),
-                TokenRate = values.Integer("http.limits.tokenRate", defaults.TokenRate, 1, 1_000_000),
-                ConnectionsMax = values.Integer("http.limits.connections", defaults.ConnectionsMax, 16, 1_000_000),
-                BodyBytesMax = values.Integer("http.limits.bodyBytes", defaults.BodyBytesMax, 1 << 10, 16 << 20),
-                StreamsMax = values.Integer("http.limits.streams", defaults.StreamsMax, 1, 100_000),
-                CallerStreamsMax = values.Integer("http.limits.callerStreams", defaults.CallerStreamsMax, 1, 100_000),
-                SubscribersMax = values.Integer("http.limits.subscribers", defaults.SubscribersMax, 1, 100_000),
-                CallerSubscribersMax = values.Integer("http.limits.callerSubscribers", defaults.CallerSubscribersMax, 1, 100_000),
+                AnonymousRate = values.Integer("http.limits.anonymousRate"),
+                TokenRate = values.Integer("http.limits.tokenRate"),
+                ConnectionsMax = values.Integer("http.limits.connections"),
+                BodyBytesMax = values.Integer("http.limits.bodyBytes"),
+                StreamsMax = values.Integer("http.limits.streams"),
+                CallerStreamsMax = values.Integer("http.limits.callerStreams"),
+                SubscribersMax = values.Integer("http.limits.subscribers"),
+                CallerSubscribersMax = values.Integer("http.limits.callerSubscribers"),
                 BlockBytesMax = blockBytes,
                 CallerBlockBytesMax = Math.Min(defaults.CallerBlockBytesMax, blockBytes),
             },
             RpcLimits = new RpcLimits
             {
-                AnswersBytesMax = (long)values.Integer("http.limits.rpcAnswersMib", 96, 48, 1 << 20) << 20,
+                AnswersBytesMax = (long)values.Integer("http.limits.rpcAnswersMib") << 20,
                 BlocksMax = rpcBlocks,
                 CallerBlocksMax = (rpcBlocks + 1) / 2,
             },
@@ -361,7 +368,7 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role)
         foreach (string origin in origins.Where(static o => o != GatewaySettings.EveryOrigin && !IsOrigin(o)))
             values.AddError(
                 path,
-                $"'{origin}' is no origin: scheme, host and port as in https://app.example, without a path or a slash; or *.");
+                $"'{origin}' is not an origin: expected * or, for example, https://app.example without a path or slash.");
         return origins;
 
         // Browser extensions have their own URL schemes.
@@ -375,16 +382,15 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role)
         const string path = "http.hosts";
         IReadOnlyList<string> hosts = values.List(path);
         foreach (string host in hosts.Where(static h => Uri.CheckHostName(h) == UriHostNameType.Unknown))
-            values.AddError(path, $"'{host}' is no host name; leave scheme and port out.");
+            values.AddError(path, $"'{host}' is not a host name. Omit the scheme and port.");
         return [.. hosts.Select(static h => h.TrimEnd('.'))];   // a trailing dot denotes the DNS root
     }
 
     private List<IPEndPoint> HttpListen()
     {
         const string path = "http.listen";
-        if (!values.Has(path)) return [new IPEndPoint(IPAddress.Loopback, GatewaySettings.DefaultPort)];
         List<IPEndPoint> listen = values.List(path, static t => SettingValues.TryEndPoint(t, out IPEndPoint? endpoint)
-            ? endpoint : throw new UsageException($"'{t}' is not ADDRESS:PORT, for instance 127.0.0.1:8645 or [::1]:8645."));
+            ? endpoint : throw new UsageException($"'{t}' is not ADDRESS:PORT, for example 127.0.0.1:8645 or [::1]:8645."));
         if (values.List(path).Count == 0) values.AddError(path, "At least one address is needed.");
         return listen;
     }
@@ -393,7 +399,7 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role)
     {
         List<GatewayToken> tokens = [];
         IReadOnlyList<int> entries = values.Entries("http.tokens");
-        if (entries.Count > TokensMax) values.AddError("http.tokens", $"{entries.Count} tokens are more than {TokensMax}.");
+        if (entries.Count > TokensMax) values.AddError("http.tokens", $"{entries.Count} tokens exceed the limit of {TokensMax}.");
         foreach (int i in entries.Take(TokensMax))
         {
             string at = $"http.tokens[{i}]";
@@ -405,7 +411,7 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role)
                 else values.AddError($"{at}.scopes", $"'{text}' is not read, sync or admin.");
             }
 
-            if (scopes == GatewayScopes.None) values.AddError($"{at}.scopes", "grants nothing: name read, sync or admin.");
+            if (scopes == GatewayScopes.None) values.AddError($"{at}.scopes", "is empty: expected read, sync or admin.");
             string name = values.Text($"{at}.name") ?? $"token-{i}";
             if (name.Length > 64 || tokens.Exists(t => t.Name == name))
                 values.AddError($"{at}.name", $"'{name}' must be unique and have at most 64 characters.");
@@ -427,7 +433,7 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role)
         {
             path = $"{at}.hashFile";
             if (!TextFile.TryReadTrimmed(file, out text, out error))
-                values.Warnings.Add(new ConfigProblem(path, values.SourceOf(path), $"{file} {error}, so no token fits."));
+                values.AddWarning(path, $"{file} {error}, so this token is not accepted.");
         }
 
         byte[] hash = new byte[32];
@@ -438,5 +444,5 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role)
 
     private Uri? Url(string path) => values.One(path, static t =>
         Uri.TryCreate(t, UriKind.Absolute, out Uri? url) && url.Scheme is "http" or "https" ? url : throw new UsageException(
-            "This is not an http or https URL. In a user or a password write %23 for # and %2F for /."));
+            "This is not an http or https URL. In a user name or password, write %23 for # and %2F for /."));
 }

@@ -21,23 +21,46 @@ internal enum SettingKind
     Switch,
 }
 
-/// <summary>A setting's path in the configuration file, and the flag and environment variable derived from it.</summary>
-/// <param name="Path">Dot-separated names; <c>[]</c> is a placeholder for a list index.</param>
-/// <param name="Default">Human-readable default.</param>
-/// <param name="Description">Human-readable description.</param>
-internal sealed record Setting(string Path, SettingKind Kind, string Default, string Description)
+/// <summary>Which part of a setting's value is secret.</summary>
+internal enum Secrecy
 {
-    /// <summary>Settings that support hot reload. All others require a restart.</summary>
-    private static readonly string[] s_live =
-    [
-        "chains[].rollup", "chains[].peers", "chains[].endpoints", "chains[].anchors", "chains[].source", "chains[].signer",
-        "chains[].l1", "chains[].follow.", "chains[].keep", "chains[].receipts", "chains[].state.", "chains[].trustPosted",
-        "nodes[].", "fetch.", "p2p.peerRate", "p2p.serveRate", "http.hosts", "http.openRead", "http.jwtSecret", "http.tokens[].",
-        "http.limits.", "cluster.tls.", "alerts.", "pair.",
-    ];
+    None,
+
+    /// <summary>The whole value.</summary>
+    Value,
+
+    /// <summary>The user info, path and query of a URL.</summary>
+    Url,
+
+    /// <summary>The passwords of a database connection string.</summary>
+    ConnectionString,
+
+    /// <summary>The content of the referenced file. The value is secret only if that content was pasted by accident.</summary>
+    File,
+}
+
+/// <summary>The declaration of a setting. Its flag and environment variable are derived from its path.</summary>
+/// <param name="Path">Dot-separated names; <c>[]</c> is a placeholder for a list index.</param>
+/// <param name="Default">The value if the setting is unset; null if there is none or it is computed.</param>
+/// <param name="Description">Human-readable description.</param>
+internal sealed record Setting(string Path, SettingKind Kind, string? Default, string Description)
+{
+    /// <summary>Human-readable default; empty if there is none.</summary>
+    public string DefaultText { get; init; } = Default ?? "";
 
     /// <summary>True if a change takes effect without a restart.</summary>
-    public bool IsLive => Array.Exists(s_live, l => Path.StartsWith(l, StringComparison.Ordinal));
+    public bool IsLive { get; init; }
+
+    public Secrecy Secrecy { get; init; }
+
+    /// <summary>Lower bound of a number: inclusive for an integer, exclusive for a decimal.</summary>
+    public int Min { get; init; }
+
+    /// <summary>Inclusive upper bound of a number.</summary>
+    public int Max { get; init; } = int.MaxValue;
+
+    /// <summary>The description, followed by the bounds of an integer.</summary>
+    public string Help => Kind == SettingKind.Whole ? $"{Description} ({Min} to {Max})" : Description;
 
     /// <summary>True if the setting references a file whose content is also watched for changes.</summary>
     public bool HasContent => Kind == SettingKind.Path && IsLive;

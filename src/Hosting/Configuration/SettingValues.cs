@@ -33,6 +33,12 @@ internal sealed partial class SettingValues
 
     private readonly Dictionary<string, (IReadOnlyList<string> Items, string Source)> _values = new(StringComparer.Ordinal);
 
+    /// <summary>Values that were given for a secret file but look like its content, by setting path.</summary>
+    private readonly Dictionary<string, Secret> _pasted = [];
+
+    /// <summary>Paths of the settings that refer to an unset variable, and names of all referenced variables.</summary>
+    private readonly HashSet<string> _unresolved = [], _referenced = [];
+
     /// <summary>The steps that produced these values, replayed on reload.</summary>
     private readonly List<Action<SettingValues>> _steps = [];
 
@@ -110,7 +116,7 @@ internal sealed partial class SettingValues
             yield return format is null ? problem.ToString() : format(problem);
         }
 
-        if (left > 0) yield return $"There are {left} more mistakes like these.";
+        if (left > 0) yield return $"There are {left} more errors like these.";
     }
 
     public void AddFile(string file)
@@ -137,11 +143,11 @@ internal sealed partial class SettingValues
         }
         catch (JsonException e)
         {
-            Refuse(source, $"{JsonText.Explain(e)}.");
+            Refuse(source, $"{JsonText.Explain(e, text.Span)}.");
         }
         catch (InvalidOperationException)
         {
-            Refuse(source, "has a text that is no Unicode.");
+            Refuse(source, "contains a string that is not valid Unicode.");
         }
 
         void Refuse(string what, string text)
@@ -160,10 +166,12 @@ internal sealed partial class SettingValues
             if (NoSetting().IsMatch(name)) continue;
             string? path = SettingTable.All.Select(s => s.PathOf(name)).FirstOrDefault(p => p is not null);
             string text = Variables.WithoutQuotes((string)variables[name]!);
+            if (path is null && _referenced.Contains(name)) continue;
             if (path is null)
                 Warnings.Add(new ConfigProblem(
                     name, "",
-                    "is no setting and is ignored." + NameSuggester.Hint(name, SettingTable.All.Select(s => s.Variable))));
+                    "is not a known setting and is ignored."
+                        + NameSuggester.Hint(name, SettingTable.All.Select(s => s.Variable))));
             else if (text.Length > 0 || SettingTable.Find(path)!.Kind == SettingKind.List)
                 SetDerived(path, text, $"variable {name}");
         }
@@ -196,22 +204,51 @@ internal sealed partial class SettingValues
     }
 
     /// <summary>Records an error in the value of a setting.</summary>
-    public void AddError(string path, string text) => Problems.Add(new ConfigProblem(path, SourceOf(path), text));
+    public void AddError(string path, string text)
+    {
+        // An unset variable has been reported, and explains every other error in its value.
+        if (!_unresolved.Contains(path)) Problems.Add(new ConfigProblem(path, SourceOf(path), WithoutSecret(path, text)));
+    }
+
+    /// <summary>Records a warning about the value of a setting.</summary>
+    public void AddWarning(string path, string text) =>
+        Warnings.Add(new ConfigProblem(path, SourceOf(path), WithoutSecret(path, text)));
+
+    /// <summary>Returns a message about a setting's file, or a substitute if the file name is probably a secret.</summary>
+    public string WithoutSecret(string path, string text) => _pasted.ContainsKey(path)
+        ? $"{path} must be the path of a file, and that file {TextFile.Missing}. The value is not shown because it looks like "
+            + "the secret itself. Save the secret in a file and set its path."
+        : text;
+
+    /// <summary>Returns the secrets in all values and in the referenced secret files, whether or not they are valid.</summary>
+    public IEnumerable<Secret> FindSecrets() => _pasted.Values.Concat(
+        from pair in _values
+        let secrecy = SettingTable.Get(pair.Key).Secrecy
+        from item in pair.Value.Items
+        from secret in secrecy == Secrecy.File ? SecretFileReader.Read(item) : Secret.In(secrecy, item)
+        select secret);
+
+    /// <summary>Returns the items of a setting for display, without secrets; the default if it is unset.</summary>
+    public IReadOnlyList<string> Display(string path) => _pasted.ContainsKey(path) ? [Secret.Mask]
+        : [.. List(path).Where(static t => t.Length > 0).Select(t => Secret.Redact(SettingTable.Get(path).Secrecy, t))];
 
     /// <summary>A message for the user about where the values come from, or null.</summary>
     public string? Note { get; set; }
 
-    /// <summary>True if a file could not be read. Settings are then not reported as missing.</summary>
+    /// <summary>
+    /// True if the file could not be read, or does not tell where data is stored. Settings are then not reported as missing.
+    /// </summary>
     public bool HasUnreadFile { get; private set; }
 
     /// <summary>
-    /// Parses ADDRESS:PORT. An IPv6 address needs brackets; otherwise .NET parses the port as part of the address.
+    /// Parses ADDRESS:PORT. An IPv6 address needs brackets; otherwise .NET parses the port as part of the address. An
+    /// empty address means all interfaces, as in Go programs.
     /// </summary>
     public static bool TryEndPoint(string text, [NotNullWhen(true)] out IPEndPoint? endpoint) =>
-        IPEndPoint.TryParse(text, out endpoint)
+        IPEndPoint.TryParse(text.LastIndexOf(':') == 0 ? $"0.0.0.0{text}" : text, out endpoint)
         && (text.StartsWith('[') ? text.Contains("]:", StringComparison.Ordinal) : text.Count(static c => c == ':') == 1);
 
-    public string DataDir => Path.GetFullPath(Text("dataDir") ?? "opsync-data");
+    public string DataDir => Path.GetFullPath(TextOrDefault("dataDir"));
 
     public string SourceOf(string path) => _values.TryGetValue(path, out var value) ? value.Source : "";
 
@@ -224,7 +261,12 @@ internal sealed partial class SettingValues
     public string? Text(string path) =>
         _values.TryGetValue(path, out var value) && value.Items is [{ Length: > 0 } text] ? text : null;
 
-    public IReadOnlyList<string> List(string path) => _values.TryGetValue(path, out var value) ? value.Items : [];
+    /// <summary>Returns the value of a setting that has a default in the table.</summary>
+    public string TextOrDefault(string path) => Text(path) ?? SettingTable.Get(path).Default!;
+
+    /// <summary>Returns the items of a setting, or its default.</summary>
+    public IReadOnlyList<string> List(string path) =>
+        Has(path) ? _values[path].Items : SettingTable.Get(path).Default is { } fallback ? [fallback] : [];
 
     /// <summary>Parses the items of a list. An item that <paramref name="read"/> rejects is recorded as an error.</summary>
     public List<T> List<T>(string path, Func<string, T> read)
@@ -245,30 +287,28 @@ internal sealed partial class SettingValues
         return items;
     }
 
-    /// <summary>Parses a single value. Returns the default if it is missing or invalid.</summary>
-    public T? One<T>(string path, Func<string, T> read) => Text(path) is null ? default : List(path, read).FirstOrDefault();
+    /// <summary>Parses a single value. Returns null if it is invalid, or unset without a default.</summary>
+    public T? One<T>(string path, Func<string, T> read) => List(path, read).FirstOrDefault();
 
-    public bool Switch(string path) => Text(path) == "true";
+    public bool Switch(string path) => List(path) is ["true"];
 
-    /// <summary>Returns an integer within bounds, or the default.</summary>
-    public int Integer(string path, int fallback, int min, int max)
+    /// <summary>Returns an integer setting that has a default in the table. An invalid value is recorded as an error.</summary>
+    public int Integer(string path) => (int)Number(path)!;
+
+    /// <summary>Returns a numeric setting, or its default if it is unset or out of bounds; null if there is no default.</summary>
+    public double? Number(string path)
     {
-        if (Text(path) is not { } text || !int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int value))
-            return fallback;
-        if (value >= min && value <= max) return value;
-        AddError(path, $"{value} is not from {min} to {max}.");
-        return fallback;
-    }
+        Setting setting = SettingTable.Get(path);
+        if (Text(path) is { } text)
+        {
+            double value = double.Parse(text, CultureInfo.InvariantCulture);
+            bool isWhole = setting.Kind == SettingKind.Whole;
+            if ((isWhole ? value >= setting.Min : value > setting.Min) && value <= setting.Max) return value;
+            string lower = isWhole ? $"from {setting.Min} to" : $"above {setting.Min} and at most";
+            AddError(path, $"{text} is not {lower} {setting.Max}.");
+        }
 
-    /// <summary>A number above 0 within bounds, or the default.</summary>
-    public double Decimal(string path, double fallback, double max)
-    {
-        if (Text(path) is not { } text
-            || !double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out double value))
-            return fallback;
-        if (value > 0 && value <= max) return value;
-        AddError(path, $"{text} is not above 0 and at most {max.ToString(CultureInfo.InvariantCulture)}.");
-        return fallback;
+        return setting.Default is null ? null : double.Parse(setting.Default, CultureInfo.InvariantCulture);
     }
 
     /// <summary>Indices of the entries of a list that have any value, ascending.</summary>
@@ -285,6 +325,7 @@ internal sealed partial class SettingValues
             case JsonValueKind.Object when SettingTable.Find(path) is null:
                 foreach (JsonProperty property in element.EnumerateObject())
                 {
+                    if (path.Length == 0 && property.Name == ConfigSchema.Key) continue;
                     AddElement(path.Length == 0 ? property.Name : $"{path}.{property.Name}", property.Value, source, directory);
                 }
 
@@ -310,6 +351,7 @@ internal sealed partial class SettingValues
         }
 
         List<string> items = [];
+        string? pasted = null;
         foreach (JsonElement item in element.ValueKind == JsonValueKind.Array && setting.Kind == SettingKind.List
             ? element.EnumerateArray().ToArray()
             : [element])
@@ -329,22 +371,40 @@ internal sealed partial class SettingValues
             }
 
             string text = item.ValueKind == JsonValueKind.String ? item.GetString()! : item.GetRawText();
-            items.Add(setting.Kind == SettingKind.Path && text.Length > 0 ? Path.GetFullPath(text, directory) : text);
+            bool isPath = setting.Kind == SettingKind.Path && text.Length > 0;
+            items.Add(isPath ? Expansion.FullPath(text, directory, OnVariable) : Expansion.Text(text, OnVariable));
+            if (isPath) pasted = Expansion.Text(text);
         }
 
-        Add(setting, path, items, source);
+        if (_unresolved.Contains(path) && setting.Kind is SettingKind.Whole or SettingKind.Decimal or SettingKind.Switch) return;
+        if (items is [""]) Warnings.Add(new ConfigProblem(path, source, "is empty. Set a value, or remove the key."));
+        Add(setting, path, items, source, pasted);
+
+        void OnVariable(string name, bool isSet)
+        {
+            _referenced.Add(name);
+            if (isSet) return;
+            _unresolved.Add(path);
+            HasUnreadFile |= setting.Path is "dataDir" or "postgres" or "chains[].dataDir";
+            Problems.Add(new ConfigProblem(
+                path, source, $"The environment variable {name} is not set. For the literal text, write $${{{name}}}."));
+        }
     }
 
     /// <summary>Normalizes and validates a value in any of the formats that users and tools write.</summary>
-    private void Add(Setting setting, string path, IReadOnlyList<string> given, string source)
+    /// <param name="written">A path as it was written, before it was made absolute; null if it is unchanged.</param>
+    private void Add(Setting setting, string path, IReadOnlyList<string> given, string source, string? written = null)
     {
         foreach (string value in given) Redactor.RegisterUrlsIn(value);   // in any setting, since a URL may be misplaced
+        _pasted.Remove(path);
+        if (setting.Secrecy == Secrecy.File && given is [var file] && Secret.LooksPasted(written ??= file) && !Path.Exists(file))
+            _pasted[path] = new Secret(written.Trim());
         IReadOnlyList<string> items = setting.Kind switch
         {
             SettingKind.List => ValueParser.Items(given),
             SettingKind.Whole => [.. given.Select(static t => JsonText.WholeNumber(BlockArgumentParser.Ungroup(t.Trim())) ?? t)],
             SettingKind.Switch => [.. given.Select(static t => t.Trim().ToLowerInvariant())],
-            SettingKind.Path => given,
+            SettingKind.Path => [.. given.Select(Expansion.Home)],
             _ => [.. given.Select(static t => t.Trim())],
         };
         bool fits = setting.Kind switch
@@ -374,7 +434,7 @@ internal sealed partial class SettingValues
 
         // Suggestions are expensive, so skip them for errors that will not be shown. There can be 100,000 of those.
         string hint = Problems.Count < ReportedErrorsMax ? NameSuggester.Hint(generic, SettingTable.All.Select(s => s.Path)) : "";
-        return new(path, source, "is no setting." + hint);
+        return new(path, source, "is not a known setting." + hint);
     }
 
     private static string DescribeKind(SettingKind kind) => kind switch
@@ -382,7 +442,7 @@ internal sealed partial class SettingValues
         SettingKind.Whole => "a whole number",
         SettingKind.Decimal => "a number",
         SettingKind.Switch => "true or false",
-        SettingKind.List => "a list of texts",
-        _ => "a text",
+        SettingKind.List => "a list of strings",
+        _ => "a string",
     };
 }

@@ -13,11 +13,11 @@ internal sealed class SourceConfigParser(SettingValues values, Role role)
         string path = $"{at}.source", headers = $"{at}.sourceHeaders";
         SourceKind? kind = values.One<SourceKind?>($"{at}.sourceKind", static t => KindOf(t));
         Uri[] urls = [.. Urls(path).DistinctBy(static u => u.AbsoluteUri)];
-        if (urls.Length > SourcesMax) values.AddError(path, $"{urls.Length} sources are more than {SourcesMax}.");
+        if (urls.Length > SourcesMax) values.AddError(path, $"{urls.Length} sources exceed the limit of {SourcesMax}.");
         if (urls.Length > 1 && values.Has(headers))
         {
             values.AddError(
-                headers, "Several sources are named: put the headers of each below its URL, in the file of fetch.headers.");
+                headers, "Several sources are configured: put the headers of each below its URL, in the file of fetch.headers.");
         }
 
         Uri?[] originals = DuplicateSourceDetector.FindOriginals(urls);
@@ -40,8 +40,8 @@ internal sealed class SourceConfigParser(SettingValues values, Role role)
         {
             if (first is null) continue;
             values.Warnings.Add(new ConfigProblem(
-                path, values.SourceOf(path), $"{url.Authority} speaks with the same voice as {first.Authority}: they stand in "
-                    + "for each other, and have one vote together on what is safe."));
+                path, values.SourceOf(path), $"{url.Authority} is a duplicate of {first.Authority}: they back each "
+                    + "other up, but share one vote on the safe head."));
         }
     }
 
@@ -68,7 +68,7 @@ internal sealed class SourceConfigParser(SettingValues values, Role role)
         {
             if (Uri.TryCreate(text, UriKind.Absolute, out Uri? url) && url is { Scheme: "http" or "https", Host.Length: > 0 })
                 yield return url;
-            else values.AddError(path, "is no http or https URL. In a user or a password write %23 for # and %2F for /.");
+            else values.AddError(path, "is not an http or https URL. In a user name or password, write %23 for # and %2F for /.");
         }
     }
 }

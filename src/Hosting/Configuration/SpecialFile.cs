@@ -19,6 +19,12 @@ internal static partial class SpecialFile
             && (MemoryMarshal.Read<ushort>(status[ModeAt..]) & TypeMask) != Regular;
     }
 
+    /// <summary>True if a Unix file descriptor is a terminal. It stops being one when the terminal hangs up.</summary>
+    public static bool IsTerminal(int descriptor) => !OperatingSystem.IsWindows() && IsATty(descriptor) == 1;
+
+    [LibraryImport("libc", EntryPoint = "isatty")]
+    private static partial int IsATty(int descriptor);
+
     [LibraryImport("libc", EntryPoint = "statx", StringMarshalling = StringMarshalling.Utf8)]
     private static partial int GetStatus(int directory, string path, int flags, uint wanted, ref byte status);
 }

@@ -41,7 +41,7 @@ internal static class ValueParser
             {
                 throw new UsageException(
                     $"Unknown network '{network}'. Known networks: {string.Join(", ", SuperchainRegistry.Names)}. "
-                    + "For another chain, for instance Mantle or opBNB, give --rollup FILE.");
+                    + "For another chain, for example Mantle or opBNB, give --rollup FILE.");
             }
 
             json = rules;
@@ -83,14 +83,14 @@ internal static class ValueParser
         ? block
         : throw new UsageException(
             $"{option} '{text}' is not NUMBER:HASH, "
-            + $"for instance 109279679:0x352169a828ac9ccb594e907135d07bfa7a75b3ebe5c53fb256f27e8b264cca83.");
+            + $"for example 109279679:0x352169a828ac9ccb594e907135d07bfa7a75b3ebe5c53fb256f27e8b264cca83.");
 
     /// <summary>An address of this machine to listen on.</summary>
     public static Multiaddr ListenAddress(string text, string option = "--listen") =>
         Multiaddr.TryParse(text, out Multiaddr? address) && address is { TcpPort: not null, IpAddress: not null }
             ? address
             : throw new UsageException(
-                $"{option} '{text}' must be a TCP multiaddr of an IP address, for instance /ip4/0.0.0.0/tcp/9223.");
+                $"{option} '{text}' must be a TCP multiaddr of an IP address, for example /ip4/0.0.0.0/tcp/9223.");
 
     /// <summary>A multiaddr; with <paramref name="needsPeer"/> it must end in /p2p/ID.</summary>
     public static Multiaddr Address(string option, string text, bool needsPeer)
@@ -98,14 +98,14 @@ internal static class ValueParser
         if (!Multiaddr.TryParse(text, out Multiaddr? address) || !address.CanBeDialled)
         {
             throw new UsageException(
-                $"{option} '{text}' is not a TCP multiaddr, for instance /ip4/10.0.0.7/tcp/9222/p2p/16Uiu2HA... "
+                $"{option} '{text}' is not a TCP multiaddr, for example /ip4/10.0.0.7/tcp/9222/p2p/16Uiu2HA... "
                 + $"or /dnsaddr/peers.example/p2p/16Uiu2HA...");
         }
 
         return !needsPeer || address.PeerId is not null
             ? address
             : throw new UsageException(
-                $"{option} '{text}' does not name the peer: "
-                + $"it must end in /p2p/PEER-ID, so that nobody else can answer in its place.");
+                $"{option} '{text}' has no peer ID: "
+                + $"it must end in /p2p/PEER-ID, so that the peer can be authenticated.");
     }
 }

@@ -15,7 +15,7 @@ internal sealed class WebhookConfigParser(SettingValues values)
         Uri? page = values.One(PagePath, static t => Read(t, "This"));
         if (!values.Has(Path)) return new WebhookSettings { Heartbeat = heartbeat };
         List<Uri> urls = values.List(Path, static t => Read(t, "One"));
-        if (urls.Count > UrlsMax) values.AddError(Path, $"{urls.Count} are more than {UrlsMax}.");
+        if (urls.Count > UrlsMax) values.AddError(Path, $"{urls.Count} URLs exceed the limit of {UrlsMax}.");
         return new WebhookSettings
         {
             Urls = urls,
@@ -29,5 +29,5 @@ internal sealed class WebhookConfigParser(SettingValues values)
     /// <summary>Parses a URL. The error omits it because webhook URLs are secrets.</summary>
     private static Uri Read(string text, string which) =>
         Uri.TryCreate(text, UriKind.Absolute, out Uri? url) && url.Scheme is "http" or "https" ? url : throw new UsageException(
-            $"{which} is no http or https URL. In a user or a password write %23 for # and %2F for /.");
+            $"{which} is not an http or https URL. In a user name or password, write %23 for # and %2F for /.");
 }

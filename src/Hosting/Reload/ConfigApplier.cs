@@ -53,7 +53,7 @@ internal sealed class ConfigApplier(IGrainFactory grains, ILogger<ConfigApplier>
     public Task SetAsync(string name, NodeSetup setup) => TryAsync(name, async () =>
     {
         if (await grains.GetNodeRegistry().Add(name)) await grains.GetNode(name).Configure(setup);
-        else LogMessages.Warning(log, $"Node {name} is left out: there are {INodeRegistryGrain.NodesMax} already.");
+        else LogMessages.Warning(log, $"Node {name} was skipped: the limit of {INodeRegistryGrain.NodesMax} nodes is reached.");
     });
 
     /// <summary>Reconfigures a node if it is rejecting requests.</summary>

@@ -1,4 +1,3 @@
-using System.Net;
 using OpSync.Contracts.Nodes;
 using OpSync.Gateway;
 using OpSync.Hosting.Cluster;
@@ -68,6 +67,9 @@ internal abstract record ConfigChange
 internal sealed record ConfigDiff(
     ServiceConfig Plan, IReadOnlyList<ConfigChange> Steps, IReadOnlyList<string> Names, IReadOnlyList<string> Restart)
 {
+    /// <summary>Messages about changes that were not applied and are probably unintended.</summary>
+    public IReadOnlyList<string> Warnings { get; init; } = [];
+
     /// <param name="started">The configuration at process start.</param>
     /// <param name="running">The configuration currently in effect.</param>
     /// <param name="wanted">The configuration in the files.</param>
@@ -78,22 +80,55 @@ internal sealed record ConfigDiff(
         List<string> restart = [.. Diff(started, wanted).Where(f => !CanChange(f))
             .Select(f => IsNewOrGone(f.Owner, started, wanted) ? f.Owner : f.Path).Distinct()];
         ChainConfig[] chains = [.. running.Chains.Select(c => Current(c, wanted, time, restart))];
-        SettingFingerprint[] live =
-            [.. Diff(running, wanted).Where(f => CanChange(f) && !(IsRollup(f) && restart.Contains(f.Path)))];
-        HashSet<string> changed = [.. live.Select(static f => f.Owner.Length > 0 ? f.Owner : f.Setting.Path)];
+        ChainConfig[] replaced = wanted.Chains.All(w => running.Chains.Any(c => c.Spec.ChainId == w.Spec.ChainId)) ? []
+            : [.. running.Chains.Where(c => wanted.Chains.All(w => w.Spec.ChainId != c.Spec.ChainId))];
+
+        // Chains that the file cannot update keep their fingerprints, so that edits made meanwhile are applied later.
+        HashSet<string> frozen = [.. running.Chains
+            .Where(c => !wanted.Chains.Any(w => w.Name == c.Name && w.Spec.ChainId == c.Spec.ChainId))
+            .Select(static c => $"chains[{c.Name}]")];
+        SettingFingerprint[] fingerprints =
+        [
+            .. wanted.Fingerprints.Where(f => !frozen.Contains(f.Owner)),
+            .. running.Fingerprints.Where(f => frozen.Contains(f.Owner)),
+        ];
+        HashSet<string> changed = [.. Diff(running, wanted with { Fingerprints = fingerprints })
+            .Where(f => CanChange(f) && !(IsRollup(f) && restart.Contains(f.Path)))
+            .Where(static f => !f.Owner.StartsWith("nodes[", StringComparison.Ordinal))   // nodes are compared by value
+            .Select(static f => f.Owner.Length > 0 ? f.Owner : f.Setting.Path)];
         changed.UnionWith(running.Chains.Zip(chains).Where(static c => !RollupOf(c.First).SequenceEqual(RollupOf(c.Second)))
             .Select(static c => $"chains[{c.First.Name}]"));
 
+        // A node stays as it is while the file assigns it to a chain that is not running, or replaces its chain.
         Dictionary<string, NodeSetup> nodes = wanted.Nodes.Where(n => IsServed(n.Value))
             .ToDictionary(static n => n.Key, n => WithSecret(n.Value, running.Nodes.GetValueOrDefault(n.Key)));
-        NodeGroup[] groups = [.. wanted.NodeGroups.Where(g => IsServed(g.Setup)).Select(
-            g => g with { Setup = WithSecret(g.Setup, running.NodeGroups.FirstOrDefault(f => f.Name == g.Name)?.Setup) })];
+        foreach ((string name, NodeSetup node) in running.Nodes)
+        {
+            if (wanted.Nodes.ContainsKey(name) || IsReplaced(node)) nodes.TryAdd(name, node);
+        }
+
+        NodeGroup[] groups =
+        [
+            .. wanted.NodeGroups.Where(g => IsServed(g.Setup))
+                .Select(
+                    g => g with { Setup = WithSecret(g.Setup, running.NodeGroups.FirstOrDefault(f => f.Name == g.Name)?.Setup) })
+                .Concat(running.NodeGroups.Where(g => wanted.NodeGroups.Any(w => w.Name == g.Name) || IsReplaced(g.Setup)))
+                .DistinctBy(static g => g.Name),
+        ];
+        List<string> warnings =
+        [
+            .. replaced.Select(static c => $"The configuration now has another chain instead of chain {c.Spec.ChainId} "
+                + $"'{c.Name}', which keeps running with its nodes. Check 'network' and the rollup file, or restart to switch."),
+        ];
         GatewaySettings? gateway = wanted.Gateway is { } given
-            ? PreserveCredentials(given, started.Gateway!, running.Gateway!, restart) with
-            {
-                Chains = [.. chains.Select(static c => c.Gateway)],
-            }
+            ? running.Gateway!.WithReloaded(given with { Chains = [.. chains.Select(static c => c.Gateway)] })
             : null;
+        if (gateway is { HasCredentials: true } && !wanted.Gateway!.HasCredentials)
+        {
+            restart.Add("http.tokens");
+            warnings.Add("The last token was removed, so the gateway rejects all requests that need one. Add a token, or restart "
+                + "to give local callers full access.");
+        }
 
         List<ConfigChange> steps = [];
         if (Has("cluster.tls.")) steps.Add(new ConfigChange.Certificate(wanted.ClusterTls!));
@@ -110,25 +145,34 @@ internal sealed record ConfigDiff(
         if (gateway is not null && (Has("http.") || Has("chains["))) steps.Add(new ConfigChange.Access(gateway));
         foreach (string name in running.Nodes.Keys.Union(nodes.Keys))
         {
-            // A node that was skipped as a duplicate appears or disappears when the node it duplicates changes.
             NodeSetup? previous = running.Nodes.GetValueOrDefault(name), current = nodes.GetValueOrDefault(name);
-            if (changed.Contains($"nodes[{name}]") || (previous is null) != (current is null))
-                steps.Add(new ConfigChange.Node(name, current) { AppliesAfterClientRestart = HasOtherSecret(previous, current) });
+            if (AreEqual(previous, current)) continue;
+            changed.Add($"nodes[{name}]");
+            steps.Add(new ConfigChange.Node(name, current) { AppliesAfterClientRestart = HasOtherSecret(previous, current) });
         }
 
         foreach (string name in running.NodeGroups.Concat(groups).Select(static g => g.Name).Distinct())
         {
             NodeGroup? previous = running.NodeGroups.FirstOrDefault(g => g.Name == name);
             NodeGroup? current = Array.Find(groups, g => g.Name == name);
-            if (changed.Contains($"nodes[{name}]"))
-                steps.Add(new ConfigChange.Group(previous, current)
-                {
-                    AppliesAfterClientRestart = HasOtherSecret(previous?.Setup, current?.Setup)
-                });
+            if (AreEqual(previous?.Setup, current?.Setup)) continue;
+            changed.Add($"nodes[{name}]");
+            steps.Add(new ConfigChange.Group(previous, current)
+            {
+                AppliesAfterClientRestart = HasOtherSecret(previous?.Setup, current?.Setup)
+            });
         }
 
-        ServiceConfig plan = wanted with { Chains = chains, Nodes = nodes, NodeGroups = groups, Gateway = gateway, Silo = silo };
-        return new ConfigDiff(plan, steps, [.. changed.Order(StringComparer.Ordinal)], restart);
+        ServiceConfig plan = wanted with
+        {
+            Chains = chains,
+            Nodes = nodes,
+            NodeGroups = groups,
+            Gateway = gateway,
+            Silo = silo,
+            Fingerprints = fingerprints,
+        };
+        return new ConfigDiff(plan, steps, [.. changed.Order(StringComparer.Ordinal)], restart) { Warnings = warnings };
 
         // Adding or removing a chain, the HA pair or TLS requires a restart.
         bool CanChange(SettingFingerprint fingerprint) =>
@@ -145,6 +189,8 @@ internal sealed record ConfigDiff(
         static bool IsRollup(SettingFingerprint fingerprint) => fingerprint.Setting.Path == "chains[].rollup";
 
         bool Has(string start) => changed.Any(c => c.StartsWith(start, StringComparison.Ordinal));
+
+        bool IsReplaced(NodeSetup node) => replaced.Any(c => c.Spec.ChainId == node.ChainId);
 
         bool IsServed(NodeSetup node) => running.Chains.Any(c => c.Spec.ChainId == node.ChainId);
     }
@@ -193,20 +239,11 @@ internal sealed record ConfigDiff(
         current.Lacks is not null && previous is { JwtSecret: { } secret } && previous.Url == current.Url
             ? current with { JwtSecret = secret, Lacks = null } : current;
 
-    /// <summary>True if the secret was replaced and nothing else changed.</summary>
+    private static bool AreEqual(NodeSetup? previous, NodeSetup? current) => previous == current
+        || (HasOtherSecret(previous, current) && previous!.JwtSecret.AsSpan().SequenceEqual(current!.JwtSecret));
+
+    /// <summary>True if both have a secret and nothing but the secret differs.</summary>
     private static bool HasOtherSecret(NodeSetup? previous, NodeSetup? current) =>
         previous is { JwtSecret: not null } && current is { JwtSecret: not null }
         && (previous with { JwtSecret = current.JwtSecret }) == current;
-
-    /// <summary>
-    /// Keeps the existing credentials if the last one is removed while the gateway is reachable remotely, because listen
-    /// addresses change only on restart.
-    /// </summary>
-    private static GatewaySettings PreserveCredentials(
-        GatewaySettings wanted, GatewaySettings started, GatewaySettings running, List<string> restart)
-    {
-        if (wanted.HasCredentials || started.Listen.All(static e => IPAddress.IsLoopback(e.Address))) return wanted;
-        restart.Add("http.tokens");
-        return wanted with { Tokens = running.Tokens, JwtSecret = running.JwtSecret };
-    }
 }

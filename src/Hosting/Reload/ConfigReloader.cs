@@ -46,6 +46,7 @@ internal sealed class ConfigReloader(
     private ServiceConfig? _running;                        // null until the first reload
     private ConfigReloadStatus _status = new("", null, [], [.. started.Missing]);
     private ConfigReloadStatus? _lastReported;
+    private IReadOnlyList<string> _warnings = [];   // from the last valid configuration
     private long _reportedAt, _readAt;
     private string? _fault;
     private bool _hasFailed;   // in the current reconcile pass
@@ -58,7 +59,7 @@ internal sealed class ConfigReloader(
     /// <summary>Logs a failure once. The failed step keeps being retried.</summary>
     private void LogFailure(Exception fault)
     {
-        if (fault.Message != _fault) LogMessages.Warning(log, $"The configuration waits, and is tried again: {fault.Message}");
+        if (fault.Message != _fault) LogMessages.Warning(log, $"Failed to apply the configuration; retrying: {fault.Message}");
         (_fault, _hasFailed) = (fault.Message, true);
     }
 
@@ -93,6 +94,9 @@ internal sealed class ConfigReloader(
         }
 
         if (!_hasFailed) _fault = null;
+        string? notApplied = string.Join(' ', _warnings.Concat(StaleMounts.Find(Source.Files))) is [_, ..] text ? text : null;
+        if (notApplied is not null && notApplied != _status.NotApplied) LogMessages.Warning(log, notApplied);
+        _status = _status with { NotApplied = notApplied };
         await ReportStatusAsync(stop);
     }
 
@@ -139,15 +143,14 @@ internal sealed class ConfigReloader(
         ServiceConfig? read = Source.Read(out string errors);
         if (errors.Length > 0 && !(isRetry && errors == _status.Error))
         {
-            LogMessages.Warning(log, $"{Source.Name} has a mistake. The former configuration stays in use. {errors}");
+            LogMessages.Warning(log, $"Failed to reload {Source.Name}. The previous configuration stays in use. {errors}");
             _status = _status with { Error = errors };
         }
 
         if (read is not { } wanted) return;
         foreach (string warning in wanted.Warnings.Except((_running ?? started).Warnings)) LogMessages.Warning(log, warning);
-        services.GetRequiredService<ReloadableOptions<ServiceConfig>>().Publish(wanted);
         ConfigDiff changes = ConfigDiff.Find(started, _running ?? started, wanted, time);
-        _running = changes.Plan;
+        (_running, _warnings) = (changes.Plan, changes.Warnings);
         foreach (ConfigChange step in changes.Steps)
         {
             int at = _steps.FindIndex(s => s.Subject == step.Subject);
@@ -155,14 +158,18 @@ internal sealed class ConfigReloader(
             else _steps[at] = step.After(_steps[at]);
         }
 
-        _status = new ConfigReloadStatus(
-            "", errors.Length > 0 ? errors : null, [.. changes.Restart], [.. wanted.Missing]);
+        _status = _status with
+        {
+            Error = errors.Length > 0 ? errors : null,
+            Restart = [.. changes.Restart],
+            Missing = [.. wanted.Missing],
+        };
         string names = string.Join(", ", changes.Names.Take(LoggedNamesMax));
         if (changes.Names.Count > LoggedNamesMax) names += $" and {changes.Names.Count - LoggedNamesMax} more";
-        LogMessages.Note(log, names.Length > 0 ? $"{Source.Name} has changed, and counts as it is now: {names}."
-            : $"{Source.Name} was read again. Nothing that counts at once has changed.");
+        LogMessages.Note(log, names.Length > 0 ? $"Reloaded {Source.Name}. Changed: {names}."
+            : $"Reloaded {Source.Name}. No setting that supports hot reload has changed.");
         if (changes.Restart is not [])
-            LogMessages.Warning(log, $"Changed, and counts after a restart: {string.Join(", ", changes.Restart)}.");
+            LogMessages.Warning(log, $"Restart required for changed settings: {string.Join(", ", changes.Restart)}.");
     }
 
     private async Task ApplyAsync(ConfigChange change)

@@ -31,7 +31,10 @@ internal sealed class ConfigSource
     public string? File => _first.ConfigFile is { } file && !SpecialFile.Is(file) ? Path.GetFullPath(file) : null;
 
     /// <summary>Display name of the configuration file.</summary>
-    public string Name => _first.ConfigFile is { } file ? Path.GetFileName(file) : "The configuration";
+    public string Name => _first.ConfigFile is { } file ? Path.GetFileName(file) : "the configuration";
+
+    /// <summary>The files that are watched for changes.</summary>
+    public IEnumerable<string> Files => _last.Files;
 
     /// <summary>Completes when a reload is requested.</summary>
     public Task ReloadRequested => _reloadRequested.Task;

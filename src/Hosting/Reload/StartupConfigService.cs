@@ -33,7 +33,7 @@ internal sealed class StartupConfigService(
             }
             catch (IOException e) when (plan.Chains.Count > 1 || chains.Find(chain.Spec.ChainId) is DeferredStoreProxy)
             {
-                LogMessages.Warning(log, $"Chain {chain.Name} has to wait for its store, and the rest does not: {e.Message}");
+                LogMessages.Warning(log, $"Chain {chain.Name} is waiting for its store; startup continues: {e.Message}");
                 _ = ConfigureLaterAsync(chain);
             }
         }
@@ -52,7 +52,7 @@ internal sealed class StartupConfigService(
                 await Task.Delay(DeferredRetryInterval, time, stop);
                 await applier.ConfigureAgainAsync(chain.Spec.ChainId);
                 await done.CancelAsync();
-                LogMessages.Note(log, $"Chain {chain.Name} is served, too.");
+                LogMessages.Note(log, $"Chain {chain.Name} has opened its store and is now served.");
             },
             static _ => { }, done.Token);
     }
@@ -71,7 +71,7 @@ internal sealed class StartupConfigService(
                 e is TimeoutException or OrleansException && plan.Silo.Cluster is not null
                     && time.GetElapsedTime(started) < RetryTimeout)
             {
-                LogMessages.Warning(log, $"The cluster does not take this silo's configuration yet. It tries again: {e.Message}");
+                LogMessages.Warning(log, $"Failed to apply this silo's configuration to the cluster; retrying: {e.Message}");
                 await Task.Delay(RetryDelay, time, cancellationToken);
             }
         }

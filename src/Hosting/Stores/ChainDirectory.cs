@@ -66,11 +66,11 @@ internal static class ChainDirectory
         if (File.Exists(rollup)) return (null, rollup);
         if (DataDirectory.Identify(directory) is not { } chain)
             throw new UsageException(
-                $"Give --network NAME or --rollup FILE: '{directory}' holds nothing yet that tells the chain.");
+                $"Give --network NAME or --rollup FILE: '{directory}' does not identify a chain yet.");
         return (
             ValueParser.NetworkOf(chain)
                 ?? throw new UsageException(
-                    $"'{directory}' belongs to chain {chain.ChainId}, which is no known network: give --rollup FILE."),
+                    $"'{directory}' belongs to chain {chain.ChainId}, which is not a known network: give --rollup FILE."),
             null);
     }
 

@@ -40,7 +40,8 @@ internal sealed partial class MountCheck(string mounted = "/proc/self/mounts", s
             && disk != NameOf(directory))
         {
             throw new DiskNotMountedException(
-                $"{directory} waits for its disk: its blocks were on {disk}. Mount that, or delete {recordFile} to begin anew.");
+                $"{directory} waits for its disk: its blocks were on {disk}. "
+                + $"Mount that, or delete {recordFile} to start with an empty store.");
         }
     }
 
@@ -78,7 +79,7 @@ internal sealed partial class MountCheck(string mounted = "/proc/self/mounts", s
             && !m.Options.Split(',').Contains("noauto") && (IsWithin(real, m.Point) || IsWithin(directory, m.Point))
             && !mountPoints.Contains(Resolve(m.Point)));
         return missing is null ? null
-            : $"{directory} waits for its disk: {missing.Point} is not mounted. Mount it, or take it out of {listed}.";
+            : $"{directory} waits for its disk: {missing.Point} is not mounted. Mount it, or remove it from {listed}.";
     }
 
     private static bool IsWithin(string path, string point) =>

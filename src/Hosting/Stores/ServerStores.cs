@@ -140,7 +140,7 @@ internal sealed class ServerStores : IAsyncDisposable
 
             ChainStore store = Own(opening.IsCompletedSuccessfully ? await opening : DeferredStoreProxy.Create(
                 ChainIdentity.Of(chain.Spec), () => open(chain), opening,
-                $"{chain.DataDir} is not open yet. Its disk hangs, or its files are brought up to date."));
+                $"{chain.DataDir} is not open yet. Its disk is not responding, or its files are being migrated."));
             _chains.Add(chain.On(store.Blocks, store.Tries));
         }
 

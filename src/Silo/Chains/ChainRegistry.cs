@@ -32,6 +32,8 @@ public sealed class ChainRegistry : IBlockStores, ITrieStores
     public RetentionPolicy? ReceiptRetentionOf(ulong chainId) =>
         _chains.TryGetValue(chainId, out ServedChain? chain) ? chain.Receipts : RetentionPolicy.Nothing;
 
+    public bool IsRetentionReloaded(ulong chainId) => _chains.GetValueOrDefault(chainId)?.IsRetentionReloaded == true;
+
     public ChainSpec? SpecOf(ulong chainId) => _chains.GetValueOrDefault(chainId)?.Spec;
 
     public IBlockStore? Find(ulong chainId) => _chains.GetValueOrDefault(chainId)?.Store;

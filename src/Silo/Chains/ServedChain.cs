@@ -77,6 +77,9 @@ public sealed class ServedChain
     /// </summary>
     public bool IsOnlyLinked { get; set; }
 
+    /// <summary>True once a reload has changed the retention of blocks or receipts.</summary>
+    public bool IsRetentionReloaded { get; private set; }
+
     /// <summary>Both spellings of the protocol id, the one op-node registers first.</summary>
     public IReadOnlyList<string> Protocols { get; }
 
@@ -85,6 +88,7 @@ public sealed class ServedChain
     {
         Spec.AdoptForkTimes(spec);
         Rules = FingerprintOf(Spec);
+        IsRetentionReloaded |= (options.Retention, options.Receipts) != (Retention, Receipts);
         _options = options;
     }
 }

@@ -23,6 +23,8 @@ namespace OpSync.Silo.Hosting;
 /// </summary>
 public sealed record SiloSettings
 {
+    public const long DefaultMemoryBudget = 128L << 20;
+
     /// <summary>Chains with their open stores. The caller closes the stores after the silo has stopped.</summary>
     public required IReadOnlyList<ServedChain> Chains { get; init; }
 
@@ -51,7 +53,7 @@ public sealed record SiloSettings
     /// <summary>
     /// Memory budget for payloads, 32 MiB or more. Covers payloads being read, in quarantine, or queued for the store.
     /// </summary>
-    public long MemoryBudget { get; init; } = 128L << 20;
+    public long MemoryBudget { get; init; } = DefaultMemoryBudget;
 
     /// <summary>
     /// Maximum total number of heights in the windows of all ranges, 64 or more. Each may be an active grain with its payload.

@@ -28,7 +28,10 @@ public readonly record struct RetentionPolicy(RetentionUnit Unit, long Amount)
         ("MiB", 1L << 20), ("GiB", 1L << 30), ("TiB", 1L << 40),
     ];
 
-    /// <summary>Parses <c>100000</c> (blocks), <c>30d</c> (days) or <c>50GB</c>. Returns false for anything else.</summary>
+    /// <summary>
+    /// Parses <c>100000</c> (blocks), <c>30d</c> (days), <c>720h</c> (rounded up to days), <c>50GB</c> or <c>50Gi</c>. Returns
+    /// false for anything else.
+    /// </summary>
     public static bool TryParse(string text, out RetentionPolicy rule)
     {
         rule = default;
@@ -39,8 +42,11 @@ public readonly record struct RetentionPolicy(RetentionUnit Unit, long Amount)
         string unit = text[digits..].Trim();
         if (unit.Length == 0) rule = new RetentionPolicy(RetentionUnit.Blocks, amount);
         else if (unit.Equals("d", StringComparison.OrdinalIgnoreCase)) rule = new RetentionPolicy(RetentionUnit.Days, amount);
+        else if (unit.Equals("h", StringComparison.OrdinalIgnoreCase))
+            rule = new RetentionPolicy(RetentionUnit.Days, ((amount - 1) / 24) + 1);
         else
         {
+            if (unit[^1] is 'i' or 'I') unit += "B";   // Kubernetes quantities
             long size = Sizes.FirstOrDefault(s => s.Name.Equals(unit, StringComparison.OrdinalIgnoreCase)).Bytes;
             if (size == 0 || amount > long.MaxValue / size) return false;
             rule = new RetentionPolicy(RetentionUnit.Bytes, amount * size);

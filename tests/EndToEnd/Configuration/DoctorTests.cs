@@ -51,7 +51,7 @@ public sealed class DoctorTests : IDisposable
         Assert.Contains("cannot write to /proc", Of("disk").FullText, StringComparison.Ordinal);
         Assert.Contains("connection refused", Of("webhook 127.0.0.1").FullText, StringComparison.Ordinal);
         Assert.Contains("connection refused", Of("heartbeat 127.0.0.1").FullText, StringComparison.Ordinal);
-        const string twin = "'copied' is left out: it is the client of 'closed'";
+        const string twin = "'copied' is skipped: it has the same URL as 'closed'";
         Assert.Contains(trials, static t => t.Text.Contains(twin, StringComparison.Ordinal));
         Assert.DoesNotContain(trials, static t => t.FullText.Contains("SECRET", StringComparison.Ordinal));
         Assert.All(trials.Where(static t => t.About is "clock" or "ports"), static t => Assert.Null(t.Level));

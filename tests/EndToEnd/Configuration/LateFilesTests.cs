@@ -123,7 +123,7 @@ public sealed class LateFilesTests(SharedChains chains) : IDisposable
             [.. chain.Names, "--data-dir", _temp["data"], "--engine", $"{engine.Url}", "--engine-jwt", secret]);
         await service.SignalAsync("-HUP");
         JsonNode refused = await UntilAsync("refusing");
-        Assert.Equal($"Its JWT secret is missing: {secret} does not exist.", (string?)refused["note"]);
+        Assert.Equal($"The client's JWT secret is missing: {secret} does not exist.", (string?)refused["note"]);
 
         await File.WriteAllTextAsync(secret, Convert.ToHexStringLower(engine.JwtSecret), Token);
         await TestTime.UntilAsync(

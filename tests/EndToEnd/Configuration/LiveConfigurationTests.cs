@@ -62,7 +62,7 @@ public sealed class LiveConfigurationTests : IDisposable
         await UntilTroubleAsync(service, "two", null);
 
         // A second start here, and a command, know the service by the same file.
-        Assert.Contains("OpSync runs already", (await Opsync.RunAsync(
+        Assert.Contains("OpSync is already running", (await Opsync.RunAsync(
             "up", "--config", _temp["opsync.json"])).ExpectExit(1).Error, StringComparison.Ordinal);
 
         // A command that has read the file of another service names that one.
@@ -110,7 +110,7 @@ public sealed class LiveConfigurationTests : IDisposable
         string database = await postgres.CreateDatabaseAsync();
         string[] settings = ["--rollup", DevnetBlocks.Rollup, "--data-dir", _temp["data"], "--postgres"];
         await using Service service = await Service.StartAsync([.. settings, database]);
-        Assert.Contains("OpSync runs already", await StartAgainAsync(database), StringComparison.Ordinal);
+        Assert.Contains("OpSync is already running", await StartAgainAsync(database), StringComparison.Ordinal);
         Assert.Contains("another program", await StartAgainAsync(await postgres.CreateDatabaseAsync()), StringComparison.Ordinal);
 
         // So 'opsync init' knows it, too.

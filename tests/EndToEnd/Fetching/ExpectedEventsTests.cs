@@ -37,7 +37,7 @@ public sealed class ExpectedEventsTests(SharedChains chains)
         string message = Assert.Throws<IOException>(
             () => PortCheck.Check(new ServiceConfigParser(values, Role.Up).Parse()!)).Message;
 
-        Assert.Contains($":{port}: another program has this port. {expected}", message, StringComparison.Ordinal);
+        Assert.Contains($":{port}: another program is using this port. {expected}", message, StringComparison.Ordinal);
         Assert.DoesNotContain('\n', message);
     }
 

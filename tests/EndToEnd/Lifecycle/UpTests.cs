@@ -127,7 +127,7 @@ public sealed class UpTests(SharedChains chains) : IDisposable
 
         foreach (string expected in new[]
         {
-            "dataDri (wrong.json): is no setting. Did you mean 'dataDir'?",
+            "dataDri (wrong.json): is not a known setting. Did you mean 'dataDir'?",
             "memoryBudgetMib", "chains[0].network", "chains[1].peers", "http.tokens[0].hash",
             "http.tokens[0].scopes", "log.level", "otlp.endpoint (--set)",
         })
@@ -153,7 +153,7 @@ public sealed class UpTests(SharedChains chains) : IDisposable
             "--http-listen", "127.0.0.1:0", "--p2p-listen", $"/ip4/127.0.0.1/tcp/{port}");
 
         Assert.Contains(
-            $"Cannot listen on 127.0.0.1:{port}: another program has this port.",
+            $"Cannot listen on 127.0.0.1:{port}: another program is using this port.",
             up.ExpectExit(1).Error, StringComparison.Ordinal);
     }
 

@@ -88,6 +88,37 @@ public sealed class StoreKeeperTests
     }
 
     [Fact]
+    public async Task Reloaded_policy_that_deletes_many_blocks_waits_ten_minutes()
+    {
+        FakeTime time = new();
+        await using World world = await World.StartAsync(new WorldOptions { Time = time });
+        await FillAsync(world.Store, last: 7_000);
+
+        Change(world, new RetentionPolicy(RetentionUnit.Blocks, 30));
+        await UntilPendingAsync("'keep' was changed to 30, so blocks 1 to 1999 will be deleted in 10 min.");
+        time.Advance(TimeSpan.FromMinutes(9));
+        await UntilPendingAsync("'keep' was changed to 30, so blocks 1 to 1999 will be deleted in 1 min.");
+        Assert.Equal(7_000, (await Keeper(world).Reconcile()).Blocks);
+        time.Advance(TimeSpan.FromMinutes(1));
+
+        await World.UntilAsync(
+            async () => await Keeper(world).Reconcile() is { Blocks: 5_001, PendingPruning: null }, "Nothing was pruned.");
+
+        Task UntilPendingAsync(string text) =>
+            World.UntilAsync(async () => (await Keeper(world).Reconcile()).PendingPruning == text, $"Not reported: {text}");
+    }
+
+    [Fact]
+    public async Task Policy_from_startup_deletes_many_blocks_immediately()
+    {
+        await using World world = await World.StartAsync(
+            new WorldOptions { Keep = new RetentionPolicy(RetentionUnit.Blocks, 30) });
+        await FillAsync(world.Store, last: 7_000);
+
+        await World.UntilAsync(async () => (await Keeper(world).Reconcile()).Blocks == 5_001, "Nothing was pruned.");
+    }
+
+    [Fact]
     public async Task Order_to_delete_what_an_open_range_needs_wants_force()
     {
         await using World world = await World.StartAsync(new WorldOptions());
@@ -155,10 +186,10 @@ public sealed class StoreKeeperTests
     private static async Task<IReadOnlyList<BlockRun>> IslandsAsync(IBlockStore store) =>
         await store.GetIslandsAsync(new BlockRange(0, long.MaxValue), TrustRank.None, Token);
 
-    private static async Task FillAsync(IBlockStore store, Func<ulong, int>? length = null)
+    private static async Task FillAsync(IBlockStore store, Func<ulong, int>? length = null, ulong last = Last)
     {
         const ulong group = 500;
-        for (ulong first = 1; first < Last; first += group)
+        for (ulong first = 1; first < last; first += group)
         {
             AppendItem[] items = new AppendItem[group];
             for (ulong i = 0; i < group; i++)

@@ -1,0 +1,272 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Net.WebSockets;
+using System.Security.Cryptography;
+using System.Text;
+using System.Text.Json.Nodes;
+using Microsoft.Extensions.DependencyInjection;
+using OpSync.Codec.Primitives;
+using OpSync.Model;
+using OpSync.Silo.Chains;
+using OpSync.Sync.Storing;
+using OpSync.TestKit;
+using Xunit;
+
+namespace OpSync.Hosting.Tests;
+
+/// <summary>Edits the configuration of a running service, and checks its nodes, pauses, blocks and access.</summary>
+public sealed class ReloadSafetyTests : IDisposable
+{
+    private const int Blocks = 7_000;
+    private const string Operator = "operator", StorePath = "/v1/chains/901/store";
+
+    private static readonly string[] s_nodes = ["a", "b", "c"], s_tokens = ["x", "y"];
+
+    private readonly TempDirectory _temp = new();
+    private readonly TcpListener _clients = new(IPAddress.Loopback, 0);   // accepts connections and never responds
+
+    public ReloadSafetyTests() => _clients.Start();
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    public void Dispose()
+    {
+        _clients.Dispose();
+        _temp.Dispose();
+    }
+
+    [Fact]
+    public async Task Rollup_file_of_another_chain_keeps_the_nodes_and_raises_an_incident()
+    {
+        Files files = new(["a", "b"], [Operator]);
+        await using RunningService service = await StartAsync(files);
+        await PauseAsync(service, "a");
+
+        await SaveAsync(service, files with { IsOtherChain = true });
+
+        Assert.Equal(["a paused", "b"], await NodesAsync(service));
+        await UntilIncidentAsync(service, "configurationNotApplied");
+    }
+
+    [Fact]
+    public async Task Mistyped_retention_deletes_nothing_and_raises_an_incident()
+    {
+        Files files = new([], [Operator]);
+        await using RunningService service = await StartAsync(files);
+        await FillAsync(service);
+
+        await SaveAsync(service, files with { Keep = "30" });
+
+        JsonNode store = await UntilDecidedAsync(service);
+        Assert.Equal(Blocks, (int)store["blocks"]!);
+        Assert.Contains("blocks 1 to 1999", (string)store["pendingPruning"]!, StringComparison.Ordinal);
+        await UntilIncidentAsync(service, "pruningPending");
+        await SaveAsync(service, files with { Keep = "30d" });
+        Assert.Null((await service.GetAsync(StorePath, Operator))["pendingPruning"]);
+
+        await SaveAsync(service, files with { Receipts = "30" });
+        Assert.Contains(
+            "receipts of blocks 1 to 1999",
+            (string)(await UntilDecidedAsync(service))["pendingPruning"]!, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Revoked_token_loses_its_WebSocket_and_event_stream_and_other_tokens_keep_theirs()
+    {
+        Files files = new([], [Operator, "x"]);
+        await using RunningService service = await StartAsync(files);
+        using ClientWebSocket revoked = await ConnectAsync(service, "x"), kept = await ConnectAsync(service, Operator);
+        using HttpResponseMessage events = await service.SendAsync(HttpMethod.Get, "/v1/events", "x");
+        Stream stream = await events.EnsureSuccessStatusCode().Content.ReadAsStreamAsync(Token);
+
+        await SaveAsync(service, files with { Tokens = [Operator] });
+
+        Assert.Equal((false, true), (await RespondsAsync(revoked), await RespondsAsync(kept)));
+        await Assert.ThrowsAnyAsync<IOException>(() => stream.CopyToAsync(Stream.Null, Token).WaitAsync(TestTime.Max, Token));
+    }
+
+    [Fact]
+    public async Task First_token_closes_anonymous_connections_and_removing_it_leaves_the_gateway_closed()
+    {
+        Files files = new([], []);
+        await using RunningService service = await StartAsync(files);
+        using ClientWebSocket anonymous = await ConnectAsync(service, null);
+        await SaveAsync(service, files with { Tokens = ["x"] });
+
+        await SaveAsync(service, files);
+
+        Assert.Equal(HttpStatusCode.Unauthorized, await service.StatusOfAsync(HttpMethod.Post, "/v1/fleet/pause", null));
+        Assert.Equal(HttpStatusCode.Unauthorized, await service.StatusOfAsync(HttpMethod.Get, "/v1/nodes", "x"));
+        Assert.False(await RespondsAsync(anonymous));
+        Assert.Contains(service.Lines, static l => l.Contains("last token was removed", StringComparison.Ordinal));
+        await SaveAsync(service, files with { Tokens = ["y"] });
+        Assert.Equal(HttpStatusCode.OK, await service.StatusOfAsync(HttpMethod.Get, "/v1/nodes", "y"));
+    }
+
+    [Fact]
+    public async Task Random_edits_change_the_service_only_as_the_last_valid_file_says()
+    {
+        const int Seed = 72;
+        Random random = Seeds.Create(Seed);
+        Files valid = new(s_nodes, [Operator, .. s_tokens]);
+        await using RunningService service = await StartAsync(valid);
+        await FillAsync(service);
+        string[] nodes = valid.Nodes;
+        HashSet<string> paused = ["a"];   // 'a' is in every valid file, so it must stay paused
+        await PauseAsync(service, "a");
+        List<string> history = [Seeds.Describe(Seed)];
+        for (int edit = 0; edit < Rounds.Of(30, 500); edit++)
+        {
+            string holder = valid.Tokens[random.Next(valid.Tokens.Length)];
+            using ClientWebSocket socket = await ConnectAsync(service, holder);
+            Files next = new(
+                ["a", .. s_nodes[1..].Where(_ => random.Next(2) == 0)], [Operator, .. s_tokens.Where(_ => random.Next(2) == 0)])
+            {
+                Keep = random.GetItems<string>(["all", "30d", "720h", "30", "1MB"], 1)[0],
+                OpenRead = random.Next(3) == 0,
+                IsOtherChain = random.Next(4) == 0,
+                Error = random.Next(3) == 0 ? random.Next(1, 7) : 0,
+            };
+            history.Add($"{next} nodes {string.Join(',', next.Nodes)} tokens {string.Join(',', next.Tokens)}");
+            await SaveAsync(service, next);
+            if (next.Error == 0) (valid, nodes) = (next, next.IsOtherChain ? nodes : next.Nodes);
+
+            if (valid is { Keep: "30", IsOtherChain: false }) await UntilDecidedAsync(service);
+            string expected = Describe(
+                nodes.Select(n => paused.Contains(n) ? $"{n} paused" : n), s_tokens.Where(valid.Tokens.Contains), valid.OpenRead,
+                valid.Tokens.Contains(holder), Blocks);
+            List<string> accepted = [];
+            foreach (string token in s_tokens)
+            {
+                if (await service.StatusOfAsync(HttpMethod.Get, "/v1/nodes", token) == HttpStatusCode.OK) accepted.Add(token);
+            }
+
+            string actual = Describe(
+                await NodesAsync(service), accepted,
+                await service.StatusOfAsync(HttpMethod.Get, "/v1/nodes", null) == HttpStatusCode.OK, await RespondsAsync(socket),
+                (int)(await service.GetAsync(StorePath, Operator))["blocks"]!);
+            Assert.True(expected == actual, $"Expected {expected}\nbut found {actual}\nafter {string.Join('\n', history)}");
+        }
+
+        static string Describe(IEnumerable<string> nodes, IEnumerable<string> tokens, bool openRead, bool socket, int blocks) =>
+            $"nodes [{string.Join(", ", nodes)}], tokens [{string.Join(", ", tokens)}], open read {openRead}, "
+            + $"socket open {socket}, {blocks} blocks";
+    }
+
+    private Task<RunningService> StartAsync(Files files)
+    {
+        Write(files);
+        return RunningService.StartAsync(_temp["opsync.json"]);
+    }
+
+    private Task SaveAsync(RunningService service, Files files)
+    {
+        Write(files);
+        return service.ReloadAsync();
+    }
+
+    private void Write(Files files)
+    {
+        JsonNode rollup = JsonNode.Parse(File.ReadAllText(DevnetBlocks.Rollup))!;
+        if (files.IsOtherChain) rollup["l2_chain_id"] = 902;
+        IEnumerable<string> nodes = files.Nodes.Select(
+            n => $$"""{ "name": "{{n}}", "opNode": "http://{{_clients.LocalEndpoint}}/{{n}}" }""");
+        IEnumerable<string> tokens = files.Tokens.Select(static t => $$"""
+            { "name": "{{t}}", "hash": "{{Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(t)))}}",
+              "scopes": "read,admin" }
+            """);
+        string text = $$"""
+            { "dataDir": "data", "p2p": { "listen": "none" }, "nodes": [ {{string.Join(", ", nodes)}} ],
+              "chains": [ { "rollup": "rollup-{{rollup["l2_chain_id"]}}.json", "keep": "{{files.Keep}}",
+                            "receipts": "{{files.Receipts}}", "follow": { "depth": "none" } } ],
+              "http": { "listen": "127.0.0.1:0", "openRead": "{{files.OpenRead}}", "tokens": [ {{string.Join(", ", tokens)}} ] } }
+            """;
+
+        // The service also polls the files, so each version has to appear atomically.
+        Replace($"rollup-{rollup["l2_chain_id"]}.json", rollup.ToJsonString());
+        Replace("opsync.json", files.Error switch
+        {
+            1 => text[..(text.Length / 2)],
+            2 => "",
+            3 => text.Replace("\"nodes\"", "\"node\"", StringComparison.Ordinal),
+            4 => text.Replace("\"data\",", "\"data\"", StringComparison.Ordinal),
+            5 => text.Replace("read,admin", "read,root", StringComparison.Ordinal),
+            6 => text.Replace("\"data\"", "\"${UNSET_IN_RELOAD_TESTS}\"", StringComparison.Ordinal),
+            _ => text,
+        });
+
+        void Replace(string name, string content)
+        {
+            File.WriteAllText(_temp["next"], content);
+            File.Move(_temp["next"], _temp[name], overwrite: true);
+        }
+    }
+
+    private static async Task PauseAsync(RunningService service, string node) =>
+        Assert.Equal(HttpStatusCode.OK, await service.StatusOfAsync(HttpMethod.Post, $"/v1/nodes/{node}/pause", Operator));
+
+    private static async Task<string[]> NodesAsync(RunningService service) =>
+    [
+        .. (await service.GetAsync("/v1/nodes", Operator))["items"]!.AsArray()
+            .Select(static n => (string)n!["state"]! == "paused" ? $"{n["name"]} paused" : $"{n["name"]}").Order(),
+    ];
+
+    /// <summary>Waits until the pruner has either deleted blocks or announced a deletion.</summary>
+    private static Task<JsonNode> UntilDecidedAsync(RunningService service) => TestTime.UntilAsync(
+        () => service.GetAsync(StorePath, Operator), static s => s["pendingPruning"] is not null || (int)s["blocks"]! < Blocks);
+
+    private static Task<string> UntilIncidentAsync(RunningService service, string code) => TestTime.UntilAsync(
+        async () => (await service.GetAsync("/v1/incidents", Operator)).ToJsonString(),
+        text => text.Contains($"\"{code}\"", StringComparison.Ordinal), static text => text);
+
+    private static async Task<ClientWebSocket> ConnectAsync(RunningService service, string? token)
+    {
+        ClientWebSocket socket = new();
+        if (token is not null) socket.Options.SetRequestHeader("Authorization", $"Bearer {token}");
+        await socket.ConnectAsync(new Uri($"ws://{service.Address.Authority}/rpc/901"), Token);
+        Assert.True(await RespondsAsync(socket));
+        return socket;
+    }
+
+    private static async Task<bool> RespondsAsync(ClientWebSocket socket)
+    {
+        try
+        {
+            await socket.SendAsync(
+                """{"jsonrpc":"2.0","id":1,"method":"eth_chainId"}"""u8.ToArray(), WebSocketMessageType.Text, true, Token);
+            return (await socket.ReceiveAsync(new byte[1_024], Token)).MessageType == WebSocketMessageType.Text;
+        }
+        catch (WebSocketException)
+        {
+            return false;
+        }
+    }
+
+    private static async Task FillAsync(RunningService service)
+    {
+        IBlockStore store = service.Services.GetRequiredService<ChainRegistry>().Get(901).Store;
+        foreach (int[] numbers in Enumerable.Range(1, Blocks).Chunk(500))
+        {
+            await store.AppendAsync(
+                numbers.Select(static n => new AppendItem(
+                    new StoredBlock((ulong)n, HashOf(n), HashOf(n - 1), (ulong)n, new byte[500]), TrustRank.Safe)).ToArray(),
+                Token);
+        }
+
+        static Hash32 HashOf(int number) => new(SHA256.HashData(BitConverter.GetBytes(number)));
+    }
+
+    private sealed record Files(string[] Nodes, string[] Tokens)
+    {
+        public string Keep { get; init; } = "all";
+
+        public string Receipts { get; init; } = "all";
+
+        public bool OpenRead { get; init; }
+
+        public bool IsOtherChain { get; init; }
+
+        /// <summary>Selects a way to make the file invalid; 0 for none.</summary>
+        public int Error { get; init; }
+    }
+}
