@@ -4,6 +4,7 @@ using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Heads;
 using OpSync.Contracts.Receipts;
+using OpSync.Contracts.Serving;
 using OpSync.Gateway.Rpc.Tests.Kit;
 using OpSync.SiloKit;
 using OpSync.SimulationKit;
@@ -77,6 +78,29 @@ public sealed class UnavailableDataTests : IAsyncDisposable
         await _host.GrowAsync(6, Last);
         Assert.Equal(
             "0xa", (string?)(await _host.Rpc.ResultAsync(Chain, "eth_getTransactionByHash", parameters))?["blockNumber"]);
+    }
+
+    [Fact]
+    public async Task Batch_of_old_receipts_checks_each_block_once()
+    {
+        JsonNode[] transactions =
+            [.. ((ulong[])[3, 4]).Select(static n => JsonNode.Parse(s_chain.BlockJsonAt(n, isFull: true))!["transactions"]![1]!)];
+        _host.Client.Transaction =
+            hash => Encoding.UTF8.GetBytes(transactions.First(t => (string?)t["hash"] == hash).ToJsonString());
+        int checks = 0;
+        await _host.StartAsync(Last, s_shortScan, grains => StubProxy.Over(grains, (method, _) =>
+            method.ReturnType == typeof(IBlockReaderGrain) ? Count(grains.GetReader(Chain)) : null));
+        IEnumerable<string> calls = transactions.Select(static (t, i) =>
+            $$"""{"jsonrpc":"2.0","id":{{i}},"method":"eth_getTransactionReceipt","params":["{{t["hash"]}}"]}""");
+        string body = (await _host.Rpc.SendAsync(Chain, $"[{string.Join(',', calls)}]")).Body;
+        Assert.Equal(["0x3", "0x4"], JsonNode.Parse(body)!.AsArray().Select(static r => (string)r!["result"]!["blockNumber"]!));
+        Assert.InRange(checks, 0, transactions.Length);
+
+        IBlockReaderGrain Count(IBlockReaderGrain reader) => StubProxy.Over(reader, (method, _) =>
+        {
+            if (method.Name == nameof(IBlockReaderGrain.GetRank)) Interlocked.Increment(ref checks);
+            return null;
+        });
     }
 
     /// <summary>A silo of release 3a1ee15b returns null both for an unknown transaction and after a failed call.</summary>

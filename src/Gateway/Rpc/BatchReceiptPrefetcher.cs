@@ -28,6 +28,7 @@ internal sealed class BatchReceiptPrefetcher(RecentTransactions transactions, Bl
                     new RpcCall(chain, c.GetProperty("method"u8).GetString()!, c.GetProperty("params"u8), nullWriter, 0, caller)),
         ];
         if (calls.Length < 2) return;
+        caller.Located = new();
         try
         {
             // Run the first lookup alone, so that the others find the recent blocks in the cache.
@@ -74,9 +75,11 @@ internal sealed class BatchReceiptPrefetcher(RecentTransactions transactions, Bl
         bool isHash = call.TryGetHash(0, out Hash32 hash);
         if (call.Method.StartsWith("eth_getTransaction", StringComparison.Ordinal))
         {
+            if (!isHash || await transactions.FindAsync(call, hash) is not { } found) return null;
+            call.Caller.Located![hash] = found;
+
             // Few transactions need their receipt to be returned, so only locate them.
-            ReceiptsBlockRef? found = isHash ? (await transactions.FindAsync(call, hash))?.Block : null;
-            return call.Method == "eth_getTransactionReceipt" ? found : null;
+            return call.Method == "eth_getTransactionReceipt" ? found.Block : null;
         }
 
         BlockSelector? name = isHash ? BlockSelector.Of(hash)

@@ -19,6 +19,9 @@ internal sealed class RecentTransactions(
     /// <exception cref="RpcException">It is unknown whether the chain contains the transaction.</exception>
     public async Task<TransactionLocation?> FindAsync(RpcCall call, Hash32 transaction)
     {
+        // A location from this request needs no second check. It is used once, so that a retry after a reorg searches again.
+        if (call.Caller.Located is { } located && located.TryRemove(transaction, out TransactionLocation ahead)) return ahead;
+
         // Try the most likely source first: scanning recent blocks is slow, and endpoints are rate limited.
         bool isRecent = _chains[call.Chain.ChainId].Contains(transaction);
         LookupResult<TransactionLocation> stored = isRecent ? default : await older.FindStoredAsync(call, transaction);

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Globalization;
 using System.Text.Json;
 using OpSync.Codec.Primitives;
@@ -85,6 +86,9 @@ internal sealed record RpcCaller(
 
     /// <summary>Total time that this request's calls have waited for optional receipts.</summary>
     public TimeSpan Waited { get; set; }
+
+    /// <summary>Transactions that were located ahead of this batch's calls; null if there are none.</summary>
+    public ConcurrentDictionary<Hash32, TransactionLocation>? Located { get; set; }
 
     /// <summary>The connection's subscriptions; null over HTTP, which has no notifications.</summary>
     public Subscriptions? Subscriptions { get; init; }
