@@ -81,6 +81,18 @@ public sealed class UnavailableDataTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task Transaction_in_a_gap_without_an_endpoint_is_an_uncached_error()
+    {
+        await using RpcHost host = await RpcHost.StartAsync(new GatewaySettings { Chains = [RpcHost.Chain(s_chain.Spec)] });
+        await s_chain.StoreAsync(host.Directory.Blocks, Token, ..5);
+        await s_chain.StoreAsync(host.Directory.Blocks, Token, 17..);
+        string parameters = Report(inBlock: 10);
+        Assert.Equal(-32603, (await host.ErrorAsync(Chain, "eth_getTransactionByHash", parameters)).Code);
+        await s_chain.StoreAsync(host.Directory.Blocks, Token, 5..17);
+        Assert.Equal("0xa", (string?)(await host.ResultAsync(Chain, "eth_getTransactionByHash", parameters))?["blockNumber"]);
+    }
+
+    [Fact]
     public async Task Batch_of_old_receipts_checks_each_block_once()
     {
         JsonNode[] transactions =

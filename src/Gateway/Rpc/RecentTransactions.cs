@@ -27,20 +27,24 @@ internal sealed class RecentTransactions(
         LookupResult<TransactionLocation> stored = isRecent ? default : await older.FindStoredAsync(call, transaction);
         if (stored.Value is { } indexed) return indexed;
         BlockId? head = await latest.FindAsync(call.Chain.ChainId);
-        LookupResult<TransactionLocation> found = await FindRecentAsync(call, transaction, head);
+        (LookupResult<TransactionLocation> found, string? gap) = await FindRecentAsync(call, transaction, head);
         if (found.Problem is null) return found.Value;
         if (isRecent && (stored = await older.FindStoredAsync(call, transaction)).Value is { } old) return old;
         found = await older.FindRemoteAsync(call, transaction);
         if (found.Value is { } reported) return reported;
-        if ((found.Problem ?? stored.Problem) is { } problem)
+        if ((found.Problem ?? stored.Problem ?? gap) is { } problem)
             throw new RpcException(RpcError.TryAgain($"the lookup of transaction {transaction} failed: {problem}"));
         if (head is { } searched) older.CacheAbsence(call.Chain.ChainId, transaction, searched);
         return null;
     }
 
     /// <summary>Scans down from the head. Absence is proven on reaching a block up to which it was proven earlier.</summary>
-    private async Task<LookupResult<TransactionLocation>> FindRecentAsync(RpcCall call, Hash32 transaction, BlockId? next)
+    /// <returns>The result, and a description of the gap if the scan ended at a block that is yet to be stored.</returns>
+    private async Task<(LookupResult<TransactionLocation> Result, string? Gap)> FindRecentAsync(
+        RpcCall call, Hash32 transaction, BlockId? next)
     {
+        LookupResult<TransactionLocation> unscanned =
+            LookupResult.Unavailable<TransactionLocation>("older blocks were not scanned");
         BlockTransactionsCache cache = _chains[call.Chain.ChainId];
         BlockId? absentUpTo = older.FindAbsence(call.Chain.ChainId, transaction);
         int seen = 0;
@@ -48,20 +52,29 @@ internal sealed class RecentTransactions(
             next is { } id && depth < settings.RpcLimits.RecentBlocksMax && seen < settings.RpcLimits.RecentTransactionsMax;
             depth++)
         {
-            if (id == absentUpTo) return LookupResult.Absent<TransactionLocation>();
+            if (id == absentUpTo) return (LookupResult.Absent<TransactionLocation>(), null);
             BlockTransactions? block = cache.Find(id.Hash);
             bool isNew = block is null;
             block ??= await blocks.ReadTransactionsAsync(call, id, cache);
-            if (block is null) break;
+            if (block is null)
+            {
+                bool isGap = id.Number > call.Chain.Spec.Genesis.Number
+                    && (await blocks.NotStoredAsync(call, id.Number)).Error != RpcError.Pruned(id.Number);
+                return (unscanned, isGap ? $"block {id.Number} is not stored yet" : null);
+            }
 
             // Another call may have read the block meanwhile.
             if ((isNew || cache.Contains(transaction)) && Array.IndexOf(block.Transactions, transaction) is >= 0 and int index)
-                return LookupResult.Found(new TransactionLocation(new ReceiptsBlockRef(block.Block, block.ReceiptsRoot), index));
+            {
+                TransactionLocation location = new(new ReceiptsBlockRef(block.Block, block.ReceiptsRoot), index);
+                return (LookupResult.Found(location), null);
+            }
+
             seen += block.Transactions.Length;
             next = id.Number == 0 ? null : new BlockId(id.Number - 1, block.ParentHash);
         }
 
-        return LookupResult.Unavailable<TransactionLocation>("older blocks were not scanned");
+        return (unscanned, null);
     }
 }
 
