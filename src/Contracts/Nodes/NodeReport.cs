@@ -10,6 +10,9 @@ namespace OpSync.Contracts.Nodes;
 [GenerateSerializer, Immutable, Alias("opsync.node-report")]
 public sealed record NodeReport
 {
+    /// <summary>The highest <see cref="LateSeconds"/> at which a node passes the default load balancer health check.</summary>
+    public const double HealthyLateSecondsMax = 30;
+
     /// <summary>Node name.</summary>
     [Id(0)] public required string Name { get; init; }
 

@@ -13,9 +13,6 @@ namespace OpSync.Gateway.Endpoints;
 /// <summary>Reports to load balancers whether a node is fresh, and to orchestrators whether to restart it.</summary>
 internal static class NodeHealthEndpoint
 {
-    /// <summary>Default limit, in seconds, on how far a node's head may lag behind its target.</summary>
-    private const double LateMax = 30;
-
     private const double LagMax = 86_400;
 
     public static void Map(IEndpointRouteBuilder routes)
@@ -63,7 +60,7 @@ internal static class NodeHealthEndpoint
     {
         if (node.IsSilent) return (false, "The node is unreachable.");
         (double? lag, double? limit) = lagMax is null && behindMax is null
-            ? (node.LateSeconds, LateMax) : (node.LagSeconds, lagMax);
+            ? (node.LateSeconds, NodeReport.HealthyLateSecondsMax) : (node.LagSeconds, lagMax);
         if ((limit is not null && lag is null) || (behindMax is not null && node.Behind is null))
             return (false, "The node's head is unknown.");
         string text = string.Create(

@@ -214,7 +214,8 @@ internal sealed class FleetGrain(
     {
         IsAtTip = isFresh && node.KeptAt is null && IsInPlace(node),
         IsAtTarget = isFresh && IsInPlace(node),
-        IsUnknown = !isFresh || node.State == NodeState.Starting,
+        MayServe = !isFresh || node.State == NodeState.Starting
+            || node is { IsSilent: false, LateSeconds: <= NodeReport.HealthyLateSecondsMax },
         IsKeptBehind = node.KeptAt is not null,
         IsPaused = node.State == NodeState.Paused,
         IsStuck = isFresh && node.IsStuck,

@@ -13,8 +13,8 @@ public sealed record FleetNode(string Name, ulong ChainId)
     /// </summary>
     public bool IsAtTarget { get => field || IsAtTip; init; }
 
-    /// <summary>True if the node did not report its status, so it may still be at the tip.</summary>
-    public bool IsUnknown { get; init; }
+    /// <summary>True if load balancers may still use the node: it passes their health check, or its status is unknown.</summary>
+    public bool MayServe { get; init; }
 
     /// <summary>True if the node is held at a lagging head, and therefore never serves traffic.</summary>
     public bool IsKeptBehind { get; init; }

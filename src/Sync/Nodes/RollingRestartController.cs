@@ -149,7 +149,7 @@ public sealed class RollingRestartController(RollingRestartState? order, Instant
         if (node.IsPaused) return new RollingRestartWaitReason(node.Name, 0, 0, []);
 
         // A node that serves no traffic costs no availability. After a missed hardfork, that may be every node.
-        if (node is { IsAtTarget: false, IsUnknown: false }) return null;
+        if (node is { IsAtTarget: false, MayServe: false }) return null;
         HashSet<string> gone = [.. Out, node.Name];
         FleetNode[] others = [.. fleet.Where(f => f.ChainId == node.ChainId && !f.IsKeptBehind && !gone.Contains(f.Name))];
         int least = State!.Rules.MinAvailable(SizeOf(node, fleet)), there = others.Count(static f => f.IsAtTip);

@@ -157,7 +157,7 @@ public sealed class RollingRestartControllerTests
         Fill("a", "b", "c");
         Assert.Null(_turn.Begin(new RollingRestartSpec("one", null, new RollingRestartOptions()), [.. _fleet.Values], _now));
         Assert.Equal("Leaving Waiting Waiting", Pass(2));
-        foreach (string name in (string[])["b", "c"]) _fleet[name] = Behind(name, 100) with { IsUnknown = true };
+        foreach (string name in (string[])["b", "c"]) _fleet[name] = Behind(name, 100) with { MayServe = true };
         Assert.Equal("Waiting Waiting Waiting", Pass(2));
         Assert.Equal(("a", 2, 0), (_turn.Wait!.Node, _turn.Wait.Least, _turn.Wait.AtTip));
         Assert.Equal(["b", "c"], _turn.Wait.Late);
