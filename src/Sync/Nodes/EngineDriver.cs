@@ -239,6 +239,10 @@ public sealed class EngineDriver : NodeDriver
         (_polledAt, _mustPoll) = (now, false);
         _elSync.OnHeads(heads, now);
         _failover.OnHeads(heads, _elSync.IsOn || heads.Progress is not null, now);
+
+        // On standby no payload is sent, so only the client's head shows that it was upgraded.
+        if (_failover.IsStandby && polled.Relation == HeadRelation.Canonical && heads.Unsafe.Number >= Refused?.Number)
+            Refused = null;
         switch (_heads.OnHeads(polled, _blocks))
         {
             case HeadsComparison.AsSent:

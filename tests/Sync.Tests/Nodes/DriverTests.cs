@@ -21,6 +21,17 @@ public sealed class DriverTests
     }
 
     [Fact]
+    public void Rejection_ends_when_another_driver_advances_the_client_past_it()
+    {
+        EngineDriverOptions options = new() { Refused = new ListStore().At(290) };
+        EngineWorld world = new(options, ClientKind.Reth, isAlone: false) { Top = 300 };
+        Drive(world, 300);
+        for (int n = 0; n < 30; n++) Produce(world, isDriven: true);
+        Assert.Equal(NodeState.Standby, world.Queue.Status.State);
+        Assert.Null(world.Queue.Refused);
+    }
+
+    [Fact]
     public void Client_whose_driver_dies_is_taken_over_and_given_back()
     {
         EngineWorld world = Start();
