@@ -53,7 +53,10 @@ internal sealed class ClientHeads
         if (_ranked is var (head, rank) && head == taken)
         {
             NodeSyncTarget own = tip.At(head, rank);
-            tip = tip with { Safe = own.Safe ?? tip.Safe, Finalized = own.Finalized ?? tip.Finalized };
+
+            // A safe head above a gap may be on another branch than the blocks that were marked safe before it.
+            BlockId? safe = tip.Safe?.Number <= tip.Top.Number ? own.Safe : null;
+            tip = tip with { Safe = safe ?? tip.Safe, Finalized = own.Finalized ?? tip.Finalized };
         }
 
         bool isHead = blocks.SinceForkchoice == 0 && !blocks.NeedsForkchoice && heads.Unsafe == taken;

@@ -20,6 +20,16 @@ public sealed class ClientTagTests
     }
 
     [Fact]
+    public void Client_below_a_gap_does_not_get_its_own_head_as_safe()
+    {
+        EngineWorld world = new() { Top = 119, SafeLag = 16 };
+        world.RunUntilTip();
+        world.SafeAboveGap = world.At(150);
+        world.RunFor(TimeSpan.FromMinutes(1));
+        Assert.Equal(world.At(103), world.Engine.Safe);
+    }
+
+    [Fact]
     public void Nethermind_without_a_trusted_source_keeps_its_tags()
     {
         EngineWorld world = new(kind: ClientKind.Nethermind) { Top = 300 };

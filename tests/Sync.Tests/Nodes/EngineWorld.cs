@@ -29,6 +29,9 @@ internal sealed class EngineWorld : ListStore
     /// source.</summary>
     public ulong? SafeLag { get; set; } = 20;
 
+    /// <summary>A safe head that is stored above a gap; it replaces the one at <see cref="SafeLag"/>.</summary>
+    public BlockId? SafeAboveGap { get; set; }
+
     public bool FailsTagQueries { get; set; }
 
     public bool HasPeers { set => Engine.Peers = value ? FindOnChain : null; }
@@ -47,7 +50,7 @@ internal sealed class EngineWorld : ListStore
     public bool IsAtTip => Queue.Status.State == NodeState.AtTip && Engine.Head == Chain[(int)Top];
 
     public NodeSyncTarget Tip => new(
-        Chain[(int)Top], SafeLag is { } lag ? At(Top - Math.Min(Top, lag)) : null,
+        Chain[(int)Top], SafeAboveGap ?? (SafeLag is { } lag ? At(Top - Math.Min(Top, lag)) : null),
         SafeLag is { } twice ? At(Top - Math.Min(Top, 2 * twice)) : null);
 
     public void RunUntilTip()
