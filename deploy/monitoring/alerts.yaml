@@ -171,6 +171,31 @@ groups:
         annotations:
           summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}The trusted sources diverge from each other or from the sequencer."
           description: "Run 'opsync status' for the block at which they diverge. Check whether a source missed a hardfork."
+      - alert: OpSyncSourceWrongChain
+        expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="sourceWrongChain"}[1m]))
+        annotations:
+          summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}A trusted source belongs to another chain and is ignored."
+          description: "Correct chains[].source."
+      - alert: OpSyncSourceForkMismatch
+        expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="sourceForkMismatch"}[1m]))
+        annotations:
+          summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}A trusted source and OpSync have different hardfork times."
+          description: "Upgrade the source if its time is missing or wrong; from that time on, its safe and finalized heads need the sequencer's signature. Otherwise upgrade OpSync or update chains[].rollup."
+      - alert: OpSyncFinalityHeld
+        expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="finalityHeld"}[1m]))
+        annotations:
+          summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}A client rejects an unsigned block that the trusted sources report as safe."
+          description: "Check whether the source or the client missed a hardfork. Finality resumes when the client executes the block or is removed, or when the source leaves that branch."
+      - alert: OpSyncSourceMissing
+        expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="sourceMissing"}[1m]))
+        annotations:
+          summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}A chain with nodes no longer has a trusted source."
+          description: "Set chains[].source. Without it, the safe and finalized heads do not advance."
+      - alert: OpSyncSignerUnknown
+        expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="signerUnknown"}[1m]))
+        annotations:
+          summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}Gossiped blocks are signed by an unknown key and are rejected."
+          description: "The sequencer has probably changed its key. Set chains[].l1 to read the signer from L1, or update chains[].signer."
       - alert: OpSyncNoPeers
         expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="noPeers"}[1m]))
         annotations:

@@ -22,13 +22,14 @@ internal sealed class LookBench(IBlockStore store, ulong tip, Func<ulong, Hash32
         FollowOptions following = new() { Depth = FollowOptions.All };
         _look = new HeadReconciler(
             _chain, following, new Unranked(store, _chain), this, static _ => default, new PersistedHeadState(), _now);
+        _look.Sources.SetSources(["source"]);
         await _look.OnSignedBlockAsync(Block(tip), _now);
         await LookAsync();
     }
 
     public async Task LookAsync()
     {
-        _look.OnQuorum(new QuorumHeads(Block(tip), Block(tip - 400), Block(tip - 900)));
+        _look.Sources.OnResponse("source", new SourceHeads(Block(tip), Block(tip - 400), Block(tip - 900)), _now);
         await _look.TickAsync(_now);
         if (_look.Heads.ContiguousHead?.Number != tip || _look.Heads.ForkChoice?.Finalized?.Number != tip - 900)
             throw new InvalidOperationException($"The look has found {_look.Heads}");

@@ -95,6 +95,12 @@ public sealed record HeadsReport
 
     /// <summary>True if no stored block is known to be on the correct branch, in which case nodes receive no blocks.</summary>
     [Id(21)] public bool IsUnsure { get; init; }
+
+    /// <summary>Describes the rejected block below which the finalized head is held; null if there is none.</summary>
+    [Id(22)] public string? FinalityHold { get; init; }
+
+    /// <summary>Address in hex that signs the blocks of several peers in place of the known signer; or null.</summary>
+    [Id(23)] public string? UnknownSigner { get; init; }
 }
 
 /// <summary>Status of one trusted source of a chain, or of all of them combined.</summary>
@@ -114,4 +120,14 @@ public sealed record SourceReport(
     [property: Id(3)] byte[]? StatusJson,
     [property: Id(4)] BlockId? Safe = null,
     [property: Id(5)] string? Trouble = null,
-    [property: Id(6)] DateTimeOffset? SilentSince = null);
+    [property: Id(6)] DateTimeOffset? SilentSince = null)
+{
+    /// <summary>Describes a hardfork for which the source has a different time than OpSync; null if there is none.</summary>
+    [Id(7)] public string? HardforkMismatch { get; init; }
+
+    /// <summary>The earlier of the two activation times, in Unix seconds.</summary>
+    [Id(8)] public ulong? HardforkTime { get; init; }
+
+    /// <summary>True if the source responds but does not report its hardfork times.</summary>
+    [Id(9)] public bool LacksHardforkTimes { get; init; }
+}

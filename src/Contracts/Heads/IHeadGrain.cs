@@ -164,7 +164,25 @@ public sealed record SourceUpdate(
     [property: Id(6)] string? Source = null,
     [property: Id(7)] L2BlockRef? At = null,
     [property: Id(8)] ulong L1 = 0,
-    [property: Id(9)] SourceKind? Kind = null);
+    [property: Id(9)] SourceKind? Kind = null)
+{
+    /// <summary>True if <see cref="Problem"/> is that the source belongs to another chain.</summary>
+    [Id(10)] public bool IsWrongChain { get; init; }
+
+    /// <inheritdoc cref="SourceReport.HardforkMismatch"/>
+    [Id(11)] public string? HardforkMismatch { get; init; }
+
+    /// <inheritdoc cref="SourceReport.HardforkTime"/>
+    [Id(12)] public ulong? HardforkTime { get; init; }
+
+    /// <summary>
+    /// Unix time from which its safe and finalized heads count only if they are signed; null if they always do.
+    /// </summary>
+    [Id(13)] public ulong? TrustedBefore { get; init; }
+
+    /// <inheritdoc cref="SourceReport.LacksHardforkTimes"/>
+    [Id(14)] public bool LacksHardforkTimes { get; init; }
+}
 
 /// <summary>Result of reading the signer from the L1 endpoint.</summary>
 /// <param name="Signer">Address in hex, or null if the read failed.</param>
@@ -173,7 +191,7 @@ public sealed record SourceUpdate(
 public sealed record SignerUpdate([property: Id(0)] string? Signer, [property: Id(1)] string? Problem = null);
 
 /// <summary>Trusted sources from a gateway's configuration.</summary>
-/// <param name="Url">HTTP JSON-RPC endpoint.</param>
+/// <param name="Url">HTTP JSON-RPC endpoint; empty if the gateway withdraws its sources.</param>
 /// <param name="Kind">The <c>SourceKind</c> of the endpoint.</param>
 /// <param name="Headers">Alternating header names and values.</param>
 /// <param name="IsKindInferred">True if the kind was not configured, so <paramref name="Kind"/> is a guess.</param>

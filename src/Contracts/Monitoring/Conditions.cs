@@ -155,8 +155,37 @@ public static class Conditions
     { IsShared = true });
 
     public static readonly Condition SourcesDiffer = Add(new(
-        "sourcesDiffer", Warning, "The trusted sources diverge from each other or from the sequencer.",
+        "sourcesDiffer", Critical, "The trusted sources diverge from each other or from the sequencer.",
         "Run 'opsync status' for the block at which they diverge. Check whether a source missed a hardfork.")
+    { IsShared = true });
+
+    public static readonly Condition SourceWrongChain = Add(new(
+        "sourceWrongChain", Critical, "A trusted source belongs to another chain and is ignored.",
+        "Correct chains[].source."));
+
+    public static readonly Condition SourceForkMismatch = Add(new(
+        "sourceForkMismatch", Warning, "A trusted source and OpSync have different hardfork times.",
+        "Upgrade the source if its time is missing or wrong; from that time on, its safe and finalized heads need the "
+            + "sequencer's signature. Otherwise upgrade OpSync or update chains[].rollup.")
+    { CriticalWhen = "the hardfork is less than 2 days away or has passed", IsShared = true });
+
+    public static readonly Condition SourceForkUnknown = Add(new(
+        "sourceForkUnknown", Notice, "OpSync cannot check whether a trusted source is ready for the next hardfork.",
+        "Compare the source's version with its release notes, or use an op-node that serves optimism_rollupConfig."));
+
+    public static readonly Condition FinalityHeld = Add(new(
+        "finalityHeld", Critical, "A client rejects an unsigned block that the trusted sources report as safe.",
+        "Check whether the source or the client missed a hardfork. Finality resumes when the client executes the block or is "
+            + "removed, or when the source leaves that branch.")
+    { IsShared = true });
+
+    public static readonly Condition SourceMissing = Add(new(
+        "sourceMissing", Warning, "A chain with nodes no longer has a trusted source.",
+        "Set chains[].source. Without it, the safe and finalized heads do not advance."));
+
+    public static readonly Condition SignerUnknown = Add(new(
+        "signerUnknown", Warning, "Gossiped blocks are signed by an unknown key and are rejected.",
+        "The sequencer has probably changed its key. Set chains[].l1 to read the signer from L1, or update chains[].signer.")
     { IsShared = true });
 
     // Downloads and peers

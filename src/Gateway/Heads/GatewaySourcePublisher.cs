@@ -32,8 +32,15 @@ internal sealed class GatewaySourcePublisher(
     private async Task ReconcileAsync(GatewayChain chain)
     {
         GatewaySourceConfig[] offers = [.. chain.Sources.Select(OfferOf)];
-        if (offers.Length == 0) return;
-        string keys = string.Join('\n', offers.SelectMany(static o => o.Headers));
+        if (offers.Length == 0)
+        {
+            if (!_offered.ContainsKey(chain.ChainId)) return;
+            await grains.GetHeads(chain.ChainId).OfferSource(new GatewaySourceConfig("", SourceKind.OpNode, []));
+            _offered.TryRemove(chain.ChainId, out _);
+            return;
+        }
+
+        string keys = string.Join('\n', offers.SelectMany(static o => o.Headers.Prepend(o.Url)));
         bool isKnown = _offered.TryGetValue(chain.ChainId, out (long At, string Keys) last) && last.Keys == keys;
         if (isKnown && time.GetElapsedTime(last.At) < OfferPeriod) return;
 

@@ -24,6 +24,9 @@ internal sealed class ForkChoiceStoreEntry
 
     public L2BlockRef? Safe { get; set; }
 
+    /// <summary>Null in documents of 3a1ee15b and earlier.</summary>
+    public bool? IsSupernode { get; set; }
+
     public List<L2BlockRef> Named { get; set; } = [];
 
     public List<ClientObservation> Clients { get; set; } = [];
@@ -46,6 +49,7 @@ internal sealed class ForkChoiceStoreEntry
         HasSpoken = store.HasSeenSignature,
         Unsafe = store.Unsafe,
         Safe = store.Safe,
+        IsSupernode = store.IsSupernode,
         Named = [.. store.SourceBlocks],
         Clients = [.. store.Clients.Values],
         Replaced = [.. store.Replaced],
@@ -78,6 +82,7 @@ internal sealed class ForkChoiceStoreEntry
         HasSeenSignature = HasSpoken,
         Unsafe = Unsafe,
         Safe = Safe,
+        IsSupernode = IsSupernode ?? Replaced.Count > 0,
         SourceBlocks = [.. Named],
         Clients = Clients.ToImmutableDictionary(static c => c.Said.Node),
         Replaced = [.. Replaced],

@@ -37,8 +37,7 @@ internal sealed class HeadGrain(
     private static readonly TimeSpan FailureBackoff = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// Gateways send their trusted sources twice a minute. If none has done so for this long, the sources are considered removed.
-    /// The first timeout is longer because gateways may start later than the silos.
+    /// The heads of a removed source are discarded after this long. Gateways may supply sources, and may start after the silos.
     /// </summary>
     private static readonly TimeSpan GatewaySourceTimeout = TimeSpan.FromMinutes(2),
         FirstGatewaySourceTimeout = TimeSpan.FromMinutes(10);
@@ -83,9 +82,9 @@ internal sealed class HeadGrain(
         _written = Document.ToRecord();
         _reconciler = new HeadReconciler(chain, followOptions, _store, _ranges, WriteAsync, _written, _steady.Now);
         _signers = new HeadSigners(followOptions, Document, time);
-        _source = new HeadSourceState(followOptions, time, ChainId)
+        _source = new HeadSourceState(followOptions, chain, _reconciler.Sources, _steady)
         {
-            Offered = _source?.Offered ?? [],
+            Offered = followOptions.Sources.Count > 0 ? [] : _source?.Offered ?? [],
         };
         HeadPublisher? previous = _publisher;
         _offersAwaited = (time.GetTimestamp(), previous is null ? FirstGatewaySourceTimeout : GatewaySourceTimeout);
@@ -120,10 +119,7 @@ internal sealed class HeadGrain(
 
     public Task ReportSourceHeads(SourceUpdate update)
     {
-        if (!_isServed) return Task.CompletedTask;
-        _source.Apply(update);
-        QuorumHeads agreed = _source.ComputeQuorum(_reconciler.SignedAt);
-        if (!agreed.IsEmpty && update.Problem is null) _inbox.SetSourceHeads(agreed);
+        if (_isServed) _source.Apply(update);
         return Task.CompletedTask;
     }
 
@@ -205,7 +201,7 @@ internal sealed class HeadGrain(
 
     private void EnsurePolling()
     {
-        ulong? height = _source.ComparisonHeight ?? _reconciler.Heads.ForkChoice?.QueryHeight;
+        ulong? height = _reconciler.Heads.ForkChoice?.QueryHeight;
         if (_reconciler.Record.From is not null || _signers.HasSigner || _source.HasSources)
             poller.KeepPolling(ChainId, _source.Offered, _silos.HasUnknownSigner, height);
         else if (_signers.IsAwaited) poller.KeepPolling(ChainId, [], _silos.HasUnknownSigner);
@@ -248,7 +244,7 @@ internal sealed class HeadGrain(
     {
         _isDue = false;
         if (!_source.HasSources && time.GetElapsedTime(_offersAwaited.Since) >= _offersAwaited.For) _reconciler.ClearSources();
-        _reconciler.IsGossipUnavailable = _silos.IsGossipUnavailable(isNew: !_reconciler.Record.Inputs.HasSeenSignature);
+        _reconciler.IsGossipUnavailable = _silos.IsGossipUnavailable;
         foreach (string range in _reconciler.Record.Backfills.Keys.Order(StringComparer.Ordinal))
         {
             if ((await _ranges.FindAsync(range)).IsOver) _reconciler.Wake();

@@ -19,7 +19,6 @@ internal sealed class HeadInbox(ulong chainId, ILogger log)
 
     private readonly Queue<L2BlockRef> _signed = [];
     private readonly List<ClientHeadStatus> _clients = [];   // per client, one report for each block that it rejects
-    private QuorumHeads? _sourceHeads;
     private L2BlockRef? _reached;
 
     /// <summary>True if a received block has not been passed to the reconciler yet.</summary>
@@ -30,8 +29,6 @@ internal sealed class HeadInbox(ulong chainId, ILogger log)
         if (_signed.Count == BlocksMax) _signed.Dequeue();
         _signed.Enqueue(block);
     }
-
-    public void SetSourceHeads(in QuorumHeads agreed) => _sourceHeads = agreed;
 
     public void SetReached(L2BlockRef block) => _reached = block;
 
@@ -46,7 +43,6 @@ internal sealed class HeadInbox(ulong chainId, ILogger log)
     /// <summary>Passes all buffered updates to the reconciler.</summary>
     public async Task DrainAsync(HeadReconciler reconciler, SteadyTime steady)
     {
-        if (_sourceHeads is { } sourceHeads) reconciler.OnQuorum(sourceHeads);
         if (_reached is { } reached) reconciler.OnAdminTarget(reached);
         foreach (ClientHeadStatus status in _clients)
         {
@@ -56,7 +52,7 @@ internal sealed class HeadInbox(ulong chainId, ILogger log)
             reconciler.OnClientStatus(status, steady.Now);
         }
 
-        (_sourceHeads, _reached) = (null, null);
+        _reached = null;
         _clients.Clear();
         while (_signed.TryDequeue(out L2BlockRef block)) await reconciler.OnSignedBlockAsync(block, steady.Now);
     }

@@ -21,7 +21,7 @@ internal sealed class HeadPublisher(
     private readonly LegacyFollowState _before = before;
     private readonly CatchUpDetector _catchUp = new(StallThresholdMin);
     private TaskCompletionSource _changed = NewSignal();
-    private (FollowState, BlockId?, BlockId?, BlockId?, BlockId?, long) _published;
+    private (FollowState, BlockId?, BlockId?, BlockId?, BlockId?, long, bool) _published;
     private BlockId? _contiguousHead;
     private long _lastReorgSequence = LatestOf(before);
 
@@ -60,9 +60,10 @@ internal sealed class HeadPublisher(
             Log.ChainReorged(log, chain.ChainId, reorg.First, reorg.Left, reorg.Taken);
         _lastReorgSequence = LatestOf(View);
         FollowState previous = _published.Item1, state = EvaluateStatus(now).State;
-        if ((state, View.ContiguousHead, View.Unsafe?.Id, View.Safe?.Id, View.Finalized?.Id, _lastReorgSequence) is var current
-            && current == _published)
-            return;
+        var current = (
+            state, View.ContiguousHead, View.Unsafe?.Id, View.Safe?.Id, View.Finalized?.Id, _lastReorgSequence,
+            reconciler.Heads.IsUnconfirmed);
+        if (current == _published) return;
         if (state != previous && View.ContiguousHead is { } top) Log.FollowStateChanged(log, chain.ChainId, state, top.Number);
         else if (state != previous) Log.FollowStateChangedWithoutBlocks(log, chain.ChainId, state);
         _published = current;
@@ -92,7 +93,7 @@ internal sealed class HeadPublisher(
             PreviousSigner = signers.Set.Previous,
             SignerFrom = signers.From,
             SignerReadAt = signers.ReadAt,
-            Source = source.ReportAll(View),
+            Source = ReportSources(),
             Sources = source.ReportEach(),
             Dispute = source.DescribeDispute(View.Dispute),
             MeshPeers = silos.Peers,
@@ -100,8 +101,12 @@ internal sealed class HeadPublisher(
             IsUnsure = reconciler.Heads.IsUnconfirmed,
             LocalSafe = View.Dispute is null ? source.LocalSafe : null,
             ClockProblem = silos.ClockProblem,
+            FinalityHold = source.DescribeHold(reconciler.Heads.ForkChoice?.Hold),
+            UnknownSigner = silos.UnknownSigner,
         };
     }
+
+    private SourceReport? ReportSources() => source.ReportAll(View, hasSafe: reconciler.Record.Inputs.Quorum.Safe is not null);
 
     private FollowStatus EvaluateStatus(DateTimeOffset now)
     {
@@ -110,8 +115,8 @@ internal sealed class HeadPublisher(
         if (!signers.HasSigner && !signers.IsAwaited && !source.HasSources)
         {
             return new FollowStatus(FollowState.Off,
-                "Nobody vouches for the tip of this chain, so only posted ranges are filled. "
-                    + "Name its signer, an L1 endpoint (l1) or a trusted source (source).");
+                "This chain has no trusted input for its tip, so only requested ranges are downloaded. "
+                    + "Set its signer, an L1 endpoint (l1) or a trusted source (source).");
         }
 
         string? outage = signers.HasSigner || signers.IsAwaited ? null : source.OutageText;
@@ -122,26 +127,26 @@ internal sealed class HeadPublisher(
             ? $"{status.Text} {ranges.DescribeStall(View.Backfills)}".TrimEnd() : status.Text;
         if (silos.UnknownSigner is { } unknownSigner && status.State != FollowState.Live)
             text +=
-                $" Peers send blocks signed by {unknownSigner}, but {signers.Set.Current} is known here: has the signer changed?";
+                $" Peers send blocks signed by {unknownSigner}, but the expected signer is {signers.Set.Current}.";
         if (reconciler.Heads.ForkChoice?.Rejected is [.., var root] && status.State != FollowState.Live)
         {
-            text += $" Blocks on top of {root} are refused, and so is that one: the trusted source has another one there, or "
-                + "execution clients call it invalid."
+            text += $" Block {root} and its descendants are rejected: the trusted source has a different block there, or "
+                + "execution clients returned INVALID for it."
                 + (signers.HasSigner ? ""
-                    : " If the source missed an upgrade, mend it. With the chain's signer, OpSync would know.");
+                    : " Check whether the source missed a hardfork. Set chains[].signer so that OpSync can detect that.");
         }
 
         if (snapshot.Broken is { } broken)
         {
-            text += $" Block {broken} is missing: what is stored at its height belongs to another branch. It is fetched with "
-                + "what it descends from.";
+            text += $" Block {broken} is missing: the stored block at its height is on another branch. It is being fetched "
+                + "with its ancestors.";
         }
 
         if (silos.ClockProblem is { } clock) text = $"{clock} {text}";
 
         bool isReported = outage is not null && status.Text.EndsWith(outage, StringComparison.Ordinal);
         if (!isReported && source is { HasSources: true, IsAnyResponding: false }
-            && source.ReportAll(View)?.Problem is { } sourceProblem)
+            && ReportSources()?.Problem is { } sourceProblem)
             text += $" {char.ToUpperInvariant(sourceProblem[0])}{sourceProblem[1..]}.";
         if (signers.Problem is { } problem) text += $" The signer cannot be read from L1: {problem}.";
         return status with { Text = text.TrimStart() };

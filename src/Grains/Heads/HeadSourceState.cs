@@ -4,26 +4,19 @@ using System.Text.Json;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Heads;
+using OpSync.Contracts.Monitoring;
 using OpSync.Sync.Heads;
+using OpSync.Sync.Heads.ForkChoice;
 
 namespace OpSync.Grains.Heads;
 
 /// <summary>
 /// The head grain's view of a chain's trusted sources: their endpoints, their latest responses and their quorum.
 /// </summary>
-/// <param name="chainId">The chain, on which interop may activate at run time.</param>
-internal sealed class HeadSourceState(FollowOptions options, TimeProvider time, ulong chainId = 0)
+internal sealed class HeadSourceState(FollowOptions options, ChainSpec chain, SourceQuorum quorum, SteadyTime steady)
 {
-    /// <summary>Age at which a response expires.</summary>
-    private static readonly TimeSpan StaleAfter = TimeSpan.FromSeconds(60);
-
-    private readonly long _began = time.GetTimestamp();
-    private readonly SteadyTime _steady = new(time);
-    private readonly SourceQuorum _quorum = new(default);
     private readonly Dictionary<string, Answer> _responses = new(StringComparer.Ordinal);
-    private BlockId? _safe;   // the latest quorum safe head
     private BlockId? _localSafe;
-    private SourceSplit? _split;
     private (byte[] Status, Head? Safe, Head? Finalized, byte[] Shown)? _sanitized;
 
     /// <summary>Trusted sources supplied by a gateway, used if the silos have none.</summary>
@@ -40,27 +33,20 @@ internal sealed class HeadSourceState(FollowOptions options, TimeProvider time, 
 
     /// <summary>Explains why a chain without a signer receives no new blocks; null while any trusted source responds.</summary>
     public string? OutageText => HasSources && Endpoints.All(e => _responses.GetValueOrDefault(e.Key) is { Problem: not null })
-        ? "Only its trusted source vouches for new blocks, and that says nothing: "
-            + string.Join(
-                "; ", Endpoints.Select(e => $"{e.DisplayAddress}: {FailureReason(_responses.GetValueOrDefault(e.Key))}"))
-            + ". Start it; or name the chain's signer, and new blocks come without it."
+        ? "The chain has no signer, and its trusted source is not responding: "
+            + $"{ListFailures()}. Start the source, or set chains[].signer to receive new blocks without it."
         : null;
 
     /// <summary>The sources' latest block derived from L1; null if none reports it or none responds.</summary>
     public BlockId? LocalSafe => IsAnyResponding ? _localSafe : null;
 
-    /// <summary>Height at which the sources' blocks should be compared, or null.</summary>
-    public ulong? ComparisonHeight => _quorum.QueryHeight;
-
     private IReadOnlyList<SourceEndpoint> Endpoints => options.Sources.Count > 0 ? options.Sources : Offered;
 
     private bool IsResponding(SourceEndpoint endpoint) =>
-        _responses.GetValueOrDefault(endpoint.Key)?.At is { } at && time.GetElapsedTime(at) <= StaleAfter;
+        HealthOf(endpoint) is not (SourceHealth.Unresponsive or SourceHealth.WrongChain);
 
     private bool IsSupernode(SourceEndpoint endpoint) =>
-        _responses.GetValueOrDefault(endpoint.Key)?.Kind == SourceKind.Supernode && IsResponding(endpoint);
-
-    private TimeSpan Now => time.GetElapsedTime(_began);
+        _responses.GetValueOrDefault(endpoint.Key)?.Last?.Kind == SourceKind.Supernode && IsResponding(endpoint);
 
     /// <summary>Applies a trusted source's response or failure.</summary>
     public void Apply(SourceUpdate update)
@@ -69,37 +55,32 @@ internal sealed class HeadSourceState(FollowOptions options, TimeProvider time, 
         // removed, or not yet supplied by a gateway
         if (endpoint is null && (Endpoints.Count > 0 || update.Source is not null)) return;
         string key = endpoint?.Key ?? "";
-        _quorum.SetSources(
+        quorum.SetSources(
             endpoint is null ? [key] : [.. Endpoints.Select(static e => e.Key)],
             name => Endpoints.FirstOrDefault(e => e.Key == name)?.DuplicateOf ?? name);
-        _responses.TryGetValue(key, out Answer? before);
-        _responses[key] = update.Problem is { } problem
-            ? (before ?? new Answer(null, null, null)) with { Problem = problem }
-            : new Answer(update.StatusJson, null, time.GetTimestamp())
-            {
-                Kind = update.Kind ?? endpoint?.Kind,
-                Received = _steady.Now
-            };
-        if (update.Problem is null) _localSafe = update.LocalSafe?.Id;
-        SourceHeads heads = new(update.Unsafe, update.Safe, update.Finalized, update.At, update.L1);
-        if (update.Kind != SourceKind.Supernode && HasSupernode && Networks.HasInterop(chainId, time.GetUtcNow()))
+        update = update with { Kind = update.Kind ?? endpoint?.Kind };
+        if (update.Problem is not null)
+        {
+            Answer before = _responses.GetValueOrDefault(key) ?? new Answer(null, null);
+            _responses[key] = before with { Problem = update.Problem, IsWrongChain = update.IsWrongChain };
+            quorum.OnResponse(key, null, steady.Now);
+            return;
+        }
+
+        (_responses[key], _localSafe) = (new Answer(update, steady.Now), update.LocalSafe?.Id);
+        SourceHeads heads = new(update.Unsafe, update.Safe, update.Finalized, update.At, update.L1)
+        {
+            IsSupernode = update.Kind == SourceKind.Supernode,
+            TrustedBefore = update.TrustedBefore,
+            HasUnknownHardfork = update is { HardforkMismatch: not null, TrustedBefore: null },
+        };
+        if (!heads.IsSupernode && HasSupernode && Networks.HasInterop(chain.ChainId, steady.TimeOfDay(steady.Now)))
             heads = heads with { Safe = null, Finalized = null };   // this source cannot know which blocks were replaced
-        _quorum.OnResponse(key, update.Problem is null ? heads : null, Now);
+        quorum.OnResponse(key, heads, steady.Now);
     }
 
     /// <summary>Records that the chain has a newer block.</summary>
-    public void OnChainAdvanced() => _quorum.OnChainAdvanced(Now);
-
-    /// <summary>Computes the heads on which a quorum of the sources agrees.</summary>
-    /// <param name="signedAt">Returns the sequencer's block at a height, or null.</param>
-    public QuorumHeads ComputeQuorum(Func<ulong, Hash32?> signedAt)
-    {
-        QuorumHeads agreed = _quorum.ComputeQuorum(signedAt, Now);
-        _split = agreed.Split;
-        // Otherwise the comparison is still in progress.
-        if (!agreed.IsEmpty || _quorum.QueryHeight is null) _safe = agreed.Safe?.Id;
-        return agreed;
-    }
+    public void OnChainAdvanced() => quorum.OnChainAdvanced(steady.Now);
 
     /// <summary>Applies the trusted sources supplied by a gateway.</summary>
     public void Offer(GatewaySourceConfig offer)
@@ -115,7 +96,8 @@ internal sealed class HeadSourceState(FollowOptions options, TimeProvider time, 
             { DuplicateOf = one.DuplicateOf });
         }
 
-        if (offered.Count > 0) Offered = offered;
+        // A single process offers its own sources too. They must not outlive their removal from the configuration.
+        if (options.Sources.Count == 0 && (offered.Count > 0 || offer.Url.Length == 0)) Offered = offered;
     }
 
     /// <summary>Returns the status of each trusted source, for display.</summary>
@@ -124,12 +106,18 @@ internal sealed class HeadSourceState(FollowOptions options, TimeProvider time, 
         Answer? response = _responses.GetValueOrDefault(e.Key);
         (string? code, string? problem) = Explain(e, response);
         return new SourceReport(
-            response?.Kind ?? e.Kind ?? SourceKind.OpNode, e.DisplayAddress, problem, null, null, code,
-            HealthOf(e) == SourceHealth.Unresponsive ? ReceivedAt(response) : null);
+            response?.Last?.Kind ?? e.Kind ?? SourceKind.OpNode, e.DisplayAddress, problem, null, null, code,
+            HealthOf(e) == SourceHealth.Unresponsive ? ReceivedAt(response) : null)
+        {
+            HardforkMismatch = response?.Last?.HardforkMismatch,
+            HardforkTime = response?.Last?.HardforkTime,
+            LacksHardforkTimes = response?.Last?.LacksHardforkTimes == true,
+        };
     })];
 
     /// <summary>Returns the combined status of the trusted sources, for display and for the gateways.</summary>
-    public SourceReport? ReportAll(LegacyFollowState record)
+    /// <param name="hasSafe">True if the sources' last vote produced a safe head.</param>
+    public SourceReport? ReportAll(LegacyFollowState record, bool hasSafe)
     {
         if (Endpoints is not [var first, ..]) return null;
         SourceEndpoint? good = Endpoints.FirstOrDefault(e => HealthOf(e) == SourceHealth.Healthy)
@@ -138,19 +126,17 @@ internal sealed class HeadSourceState(FollowOptions options, TimeProvider time, 
         Answer? response = _responses.GetValueOrDefault(shown.Key);
 
         // Older silos and gateways support only two kinds.
-        SourceKind kind = (response?.Kind ?? shown.Kind) == SourceKind.Execution ? SourceKind.Execution : SourceKind.OpNode;
+        SourceKind kind = (response?.Last?.Kind ?? shown.Kind) == SourceKind.Execution ? SourceKind.Execution : SourceKind.OpNode;
         if (good is null)
         {
             string problem = Endpoints.Count == 1 ? Explain(first, response).Problem!
-                : $"none of the {Endpoints.Count} trusted sources of this chain (setting source) answers. "
-                    + string.Join(
-                        "; ", Endpoints.Select(e => $"{e.DisplayAddress}: {FailureReason(_responses.GetValueOrDefault(e.Key))}"));
-            return new SourceReport(kind, shown.DisplayAddress, problem, null, null, "sourceSilent");
+                : $"none of the {Endpoints.Count} trusted sources of this chain (setting source) answers. {ListFailures()}";
+            return new SourceReport(kind, shown.DisplayAddress, problem, null, null, Conditions.SourceSilent.Code);
         }
 
         return new SourceReport(
-            kind, shown.DisplayAddress, null, SanitizeStatus(response?.StatusJson, record),
-            record.Dispute is null ? _safe : record.Safe?.Id);
+            kind, shown.DisplayAddress, null, SanitizeStatus(response?.Last?.StatusJson, record),
+            hasSafe ? record.Safe?.Id : null);
     }
 
     /// <summary>Describes a divergence among the trusted sources or from the sequencer; null if they agree.</summary>
@@ -158,40 +144,55 @@ internal sealed class HeadSourceState(FollowOptions options, TimeProvider time, 
     {
         if (dispute is not null)
         {
-            string subject = Endpoints.Count == 1 ? $"The trusted source {Endpoints[0].DisplayAddress}"
-                : $"The trusted sources {NamesOf(Endpoints.Where(e => HealthOf(e) != SourceHealth.Unresponsive))}";
             return string.Create(CultureInfo.InvariantCulture,
-                $"{subject} and the sequencer have different blocks from block {dispute.First:N0} on. New blocks follow the "
-                + $"sequencer; safe and finalized stay at the last block that both have. Probably the source missed an upgrade: "
-                + $"compare its version with the release notes.");
+                $"{NameResponding()} and the sequencer have different blocks from block {dispute.First:N0} on. The unsafe head "
+                + $"follows the sequencer; safe and finalized stay at the common ancestor. The source has probably missed a "
+                + $"hardfork: compare its version with the release notes. If the source is right, set "
+                + $"chains[].follow.onConflict to \"sources\" until the conflict ends; no restart is needed.");
         }
 
-        if (_split is not { } split) return null;
+        if (quorum.Split is not { } split) return null;
         string sides = string.Join(" against ", split.Sides.Select(s => NamesOf(Endpoints.Where(e => s.Contains(e.Key)))));
         return string.Create(CultureInfo.InvariantCulture,
-            $"Trusted sources have different blocks at height {split.Number:N0}: {sides}. Until one of them is mended or taken "
-            + $"out, no block becomes safe or final. Another source that others run, or the signer of the chain, would decide.");
+            $"Trusted sources have different blocks at height {split.Number:N0}: {sides}. The safe and finalized heads do not "
+            + $"advance until one side is repaired or removed. A third independent source, or gossip, would break the tie.");
     }
+
+    /// <summary>Describes why the finalized head is held; null if it is not.</summary>
+    public string? DescribeHold(FinalityHold? hold) => hold is not { } held ? null
+        : $"{NameResponding()} reported a safe chain that contains block {held.Block}, but the client {held.Node} returned "
+            + "INVALID for that block and no signature covers it. The finalized head stays below it.";
+
+    private string NameResponding() => Endpoints.Count == 1 ? $"The trusted source {Endpoints[0].DisplayAddress}"
+        : $"The trusted sources {NamesOf(Endpoints.Where(IsResponding))}";
+
+    private string ListFailures() =>
+        string.Join("; ", Endpoints.Select(e => $"{e.DisplayAddress}: {FailureReason(_responses.GetValueOrDefault(e.Key))}"));
 
     private static string NamesOf(IEnumerable<SourceEndpoint> endpoints) =>
         string.Join(", ", endpoints.Select(static e => e.DisplayAddress));
 
-    private SourceHealth HealthOf(SourceEndpoint endpoint) => _responses.GetValueOrDefault(endpoint.Key) is { At: not null }
-        ? _quorum.HealthOf(endpoint.Key, Now) : SourceHealth.Unresponsive;
+    private SourceHealth HealthOf(SourceEndpoint endpoint) => _responses.GetValueOrDefault(endpoint.Key) is { IsWrongChain: true }
+        ? SourceHealth.WrongChain : quorum.HealthOf(endpoint.Key, steady.Now);
 
     private (string? Trouble, string? Problem) Explain(SourceEndpoint endpoint, Answer? response) => HealthOf(endpoint) switch
     {
         SourceHealth.Unresponsive => (
-            "sourceSilent",
+            Conditions.SourceSilent.Code,
             $"the trusted source of this chain (setting source) has not answered {FormatLastResponse(response)}: "
                 + $"{FailureReason(response)}"),
         SourceHealth.Stopped => (
-            "sourceStopped",
-            "it answers, but its safe blocks stand still while the chain goes on: look whether it has its L1 endpoint"),
+            Conditions.SourceStopped.Code, "the source responds, but its safe head is not advancing: check its L1 endpoint"),
         SourceHealth.Lagging => (
-            "sourceLate", "it is minutes behind the other sources, and is not waited for: look at its L1 endpoint and its load"),
+            Conditions.SourceLate.Code, "the source is minutes behind the others and is ignored: check its L1 endpoint and load"),
         SourceHealth.Diverged => (
-            "sourceElsewhere", "it has other blocks than most sources, and counts for nothing: probably it missed an upgrade"),
+            Conditions.SourceElsewhere.Code,
+            "the source, or a node behind its URL, is on a different branch and is ignored: check whether it missed a hardfork"),
+        SourceHealth.WrongChain => (
+            Conditions.SourceWrongChain.Code,
+            "the trusted source is ignored because "
+                + (response is { IsWrongChain: true } ? response.Problem : "its block timestamps do not fit this chain")
+                + ": correct chains[].source"),
         _ => (null, null),
     };
 
@@ -201,7 +202,7 @@ internal sealed class HeadSourceState(FollowOptions options, TimeProvider time, 
             ? string.Create(CultureInfo.InvariantCulture, $"since {at:yyyy-MM-dd HH:mm:ss} UTC")
             : "yet";
 
-    private DateTimeOffset? ReceivedAt(Answer? response) => response?.Received is { } at ? _steady.TimeOfDay(at) : null;
+    private DateTimeOffset? ReceivedAt(Answer? response) => response?.At is { } at ? steady.TimeOfDay(at) : null;
 
     private static string FailureReason(Answer? response) => response?.Problem ?? "it was not asked yet";
 
@@ -228,14 +229,8 @@ internal sealed class HeadSourceState(FollowOptions options, TimeProvider time, 
         return bytes;
     }
 
-    /// <param name="StatusJson">Its latest sync status; null for an execution client.</param>
+    /// <param name="Last">The last successful response; null if there was none.</param>
+    /// <param name="At">The time of that response.</param>
     /// <param name="Problem">Reason why the last request failed; null if it succeeded.</param>
-    /// <param name="At">Time of its last response; null if it has never responded.</param>
-    private sealed record Answer(byte[]? StatusJson, string? Problem, long? At)
-    {
-        public SourceKind? Kind { get; init; }
-
-        /// <summary>The same as <see cref="At"/>, convertible to wall-clock time.</summary>
-        public Instant? Received { get; init; }
-    }
+    private sealed record Answer(SourceUpdate? Last, Instant? At, string? Problem = null, bool IsWrongChain = false);
 }

@@ -1,4 +1,5 @@
 using OpSync.Contracts.Heads;
+using OpSync.Sync.Heads.ForkChoice;
 
 namespace OpSync.Grains.Heads;
 
@@ -8,20 +9,8 @@ internal sealed class SiloGossipStatus(TimeProvider time)
     /// <summary>A silo that has not reported for this long is treated as having no peers.</summary>
     private static readonly TimeSpan SiloTimeout = TimeSpan.FromSeconds(20);
 
-    /// <summary>
-    /// After this long without mesh peers, gossip is considered unavailable. The timeout is short if no signed block was ever
-    /// received, because some instances have only a trusted source.
-    /// </summary>
-    private static readonly TimeSpan NoPeersTimeout = TimeSpan.FromHours(1), InitialNoPeersTimeout = TimeSpan.FromMinutes(1);
-
-    /// <summary>
-    /// If there are peers but no signed block arrives for this long, the sequencer is assumed to have changed its key, and fork
-    /// choice relies on the trusted sources.
-    /// </summary>
-    private static readonly TimeSpan NoSignatureTimeout = TimeSpan.FromHours(3);
-
     private readonly Dictionary<string, (int Peers, long? ClockAhead, long At)> _silos = [];
-    private long _peersAt = time.GetTimestamp(), _signedAt = time.GetTimestamp();
+    private long _peersAt = time.GetTimestamp();
 
     /// <summary>Address that signs blocks in place of the known signer; null if none is known.</summary>
     public string? UnknownSigner { get; private set; }
@@ -43,19 +32,15 @@ internal sealed class SiloGossipStatus(TimeProvider time)
     private IEnumerable<KeyValuePair<string, (int Peers, long? ClockAhead, long At)>> ActiveSilos =>
         _silos.Where(s => time.GetElapsedTime(s.Value.At) < SiloTimeout);
 
+    /// <summary>True if no silo has had a mesh peer recently.</summary>
+    public bool IsGossipUnavailable => time.GetElapsedTime(_peersAt) > ForkChoiceTimeouts.Default.FirstPeer;
+
     public void Apply(GossipedBlocks gossip)
     {
         long now = time.GetTimestamp();
         _silos[gossip.Silo] = (gossip.MeshPeers, gossip.ClockAhead, now);
         if (gossip.MeshPeers > 0) _peersAt = now;
-        if (gossip.Blocks.Length > 0) _signedAt = now;
         UnknownSigner = gossip.Blocks.Length > 0 ? null : gossip.UnknownSigner ?? UnknownSigner;
         HasUnknownSigner = gossip.HasUnknownSigner;
     }
-
-    /// <summary>True if sequencer-signed blocks are not reaching this instance.</summary>
-    /// <param name="isNew">True if none has ever been received.</param>
-    public bool IsGossipUnavailable(bool isNew) =>
-        time.GetElapsedTime(_peersAt) > (isNew ? InitialNoPeersTimeout : NoPeersTimeout)
-            || time.GetElapsedTime(_signedAt) > NoSignatureTimeout;
 }

@@ -110,6 +110,7 @@ internal sealed class HealthMonitorGrain(
                 .OfType<HealthFinding>())
             .Concat(inService.SelectMany(n => NodeStabilityRules.Evaluate(n, now, isPaired)))
             .Concat(NodeHealthRules.FindDuplicates(chain.Nodes))
+            .Concat(SourceHealthRules.Evaluate(chain, now))
             .Concat(HardforkReadinessRules.Evaluate(chain.Spec, chain.Nodes, now))
             .Concat(SlowNodeRules.Evaluate(chain.Spec, chain.Nodes));
     }

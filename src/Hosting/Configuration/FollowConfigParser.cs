@@ -34,6 +34,12 @@ internal sealed class FollowConfigParser(SettingValues values)
             IsOn = isOn,
             Depth = depth,
             KeepsStates = KeepsStates($"{at}.state.follow", sources.Count > 0),
+            FollowsSourcesInConflict = values.One<bool?>($"{at}.follow.onConflict", static t => t switch
+            {
+                "sequencer" => false,
+                "sources" => true,
+                _ => throw new UsageException($"Invalid value '{t}': expected sequencer or sources."),
+            }) ?? false,
             Signer = configured ?? known,
             IsNetworkSigner = configured is null && known is not null,
             L1 = l1,

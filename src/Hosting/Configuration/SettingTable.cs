@@ -53,6 +53,9 @@ internal static class SettingTable
         { IsLive = true, Secrecy = Secrecy.Url },
         new("chains[].follow.depth", SettingKind.Text, "0",
             "Blocks to backfill below the first head seen: a number, all, or none to disable following") { IsLive = true },
+        new("chains[].follow.onConflict", SettingKind.Text, "sequencer",
+            "Whose branch to follow while the trusted sources conflict with the sequencer: sequencer or sources")
+        { IsLive = true },
         new("chains[].keep", SettingKind.Text, "all",
             "Block retention: a number of blocks (100000), days (30d), a size (50GB) or all. The oldest blocks are pruned")
         { IsLive = true },

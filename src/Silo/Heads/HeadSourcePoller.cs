@@ -85,15 +85,17 @@ internal sealed class HeadSourcePoller(
         ulong chainId = chain.ChainId;
         Dictionary<string, Asked> sources = [];
         long signerAt = long.MinValue;
+        Task signer = Task.CompletedTask;
         while (!_stopping.IsCancellationRequested && time.GetElapsedTime(polled.RenewedAt) < LeaseDuration)
         {
             try
             {
                 following = Find(chainId)?.Following ?? following;   // the configuration may have changed
-                if (following is { L1: { } l1, SystemConfig: { } contract } && IsSignerDue(signerAt, polled))
+                if (following is { L1: { } l1, SystemConfig: { } contract }
+                    && signer.IsCompleted && IsSignerDue(signerAt, polled))
                 {
                     signerAt = time.GetTimestamp();
-                    await PollSignerAsync(chainId, l1, contract, polled).ConfigureAwait(false);
+                    signer = PollSignerAsync(chainId, l1, contract, polled);   // a slow L1 must not delay the sources
                 }
 
                 // Poll all sources concurrently, without waiting for slow ones.
@@ -117,7 +119,7 @@ internal sealed class HeadSourcePoller(
             await Task.Delay(options.SourcePeriod, time, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
-        await Task.WhenAll(sources.Values.Select(static s => s.Pending)).ConfigureAwait(false);
+        await Task.WhenAll(sources.Values.Select(static s => s.Pending).Append(signer)).ConfigureAwait(false);
     }
 
     private bool IsSignerDue(long last, PolledChain polled) =>
@@ -154,11 +156,19 @@ internal sealed class HeadSourcePoller(
 
     private async Task PollSignerAsync(ulong chainId, Uri l1, Address contract, PolledChain polled)
     {
-        (SignerUpdate update, CallProblem? problem) = await L1SignerReader.ReadAsync(
-            client, l1, contract, _stopping.Token).ConfigureAwait(false);
-        if (problem is not null && polled.SignerProblem is null) Log.SignerNotRead(log, NameOf(l1), chainId, problem.ForLog());
-        polled.SignerProblem = problem?.Text;
-        await grains.GetHeads(chainId).ReportSigner(update).ConfigureAwait(false);
+        try
+        {
+            (SignerUpdate update, CallProblem? problem) = await L1SignerReader.ReadAsync(
+                client, l1, contract, _stopping.Token).ConfigureAwait(false);
+            if (problem is not null && polled.SignerProblem is null)
+                Log.SignerNotRead(log, NameOf(l1), chainId, problem.ForLog());
+            polled.SignerProblem = problem?.Text;
+            await grains.GetHeads(chainId).ReportSigner(update).ConfigureAwait(false);
+        }
+        catch (Exception e)
+        {
+            if (!_stopping.IsCancellationRequested) Log.DeliveryFailed(log, nameof(IHeadGrain), 1, e);
+        }
     }
 
     private static string NameOf(Uri url) => url.GetComponents(UriComponents.SchemeAndServer, UriFormat.UriEscaped);

@@ -22,7 +22,8 @@ internal static class L1SignerReader
         if (problem is null)
         {
             if (TryRead(result.GetString(), out Address signer)) return (new SignerUpdate(signer.ToString()), null);
-            problem = new CallProblem($"the contract {systemConfig} names no signer: is this the L1 of the chain?");
+            problem = new CallProblem(
+                $"the contract {systemConfig} holds no signer: check that chains[].l1 is the L1 of this chain");
         }
 
         return (new SignerUpdate(null, problem.Text), problem);

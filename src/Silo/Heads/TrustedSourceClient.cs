@@ -7,6 +7,7 @@ using OpSync.Codec.Primitives;
 using OpSync.Contracts.Heads;
 using OpSync.Silo.Http;
 using OpSync.Sync.Heads;
+using OpSync.Sync.Heads.ForkChoice;
 
 namespace OpSync.Silo.Heads;
 
@@ -23,12 +24,16 @@ internal sealed class TrustedSourceClient(
 
     private const string StatusMethod = "optimism_syncStatus", BlockMethod = "eth_getBlockByNumber";
 
+    /// <summary>Interval for repeating the probes of kind and rollup config. An error never settles their result.</summary>
+    private static readonly TimeSpan ProbePeriod = TimeSpan.FromSeconds(30);
+
+    private readonly SourceConfigCheck _config = new(client, chain);
+    private long? _probedAt;   // null after a failed poll: the source may have restarted with another version
     private SyncStatus? _previous;
 
     /// <summary>The API used for polling; null until detected. A node that follows a supernode may be of any kind.</summary>
     private SourceKind? _kind = endpoint.Kind == SourceKind.Supernode ? null : endpoint.Kind;
     private SourceEndpoint _target = endpoint;
-    private bool _hasBlocks = true;
     private L2BlockRef? _finalized;   // last reported finalized block that L1 has finalized
     private ulong _finalTime;   // timestamp of the latest finalized L1 block
 
@@ -39,14 +44,28 @@ internal sealed class TrustedSourceClient(
     /// <param name="height">Also request the source's block at this height.</param>
     public async Task<(SourceUpdate News, CallProblem? Problem)> PollAsync(ulong? height, CancellationToken cancellationToken)
     {
-        if (_kind is null) await DetectKindAsync(cancellationToken).ConfigureAwait(false);
-        (SourceUpdate? update, CallProblem? problem) = _kind == SourceKind.Execution
-            ? await PollExecutionAsync(height, cancellationToken).ConfigureAwait(false)
+        bool isProbeDue = _config.IsPending || _probedAt is not { } probed || time.GetElapsedTime(probed) >= ProbePeriod;
+
+        // supernode_syncStatus fails while any of the supernode's chains is down, so a plain op-node is probed again.
+        if (_kind is null || (isProbeDue && _kind == SourceKind.OpNode && Endpoint.Kind is null))
+            await DetectKindAsync(cancellationToken).ConfigureAwait(false);
+        if (isProbeDue && _kind is not null)
+        {
+            _probedAt = time.GetTimestamp();
+            await _config.ProbeAsync(
+                _target, _kind == SourceKind.Execution, (ulong)time.GetUtcNow().ToUnixTimeSeconds(), cancellationToken)
+                .ConfigureAwait(false);
+        }
+
+        (SourceUpdate? update, CallProblem? problem) = _config.WrongChain is { } wrong ? (null, new CallProblem(wrong))
+            : _kind == SourceKind.Execution ? await PollExecutionAsync(height, cancellationToken).ConfigureAwait(false)
             : await PollOpNodeAsync(height, cancellationToken).ConfigureAwait(false);
+        if (problem is not null) _probedAt = null;
 
         // A different implementation may now run at this address.
         if (problem?.Code == NoMethod && IsAutoDetected) (_kind, _target) = (null, Endpoint);
-        update ??= new SourceUpdate(null, null, null, null, problem!.Text);
+        update = update is not null ? _config.Annotate(update)
+            : new SourceUpdate(null, null, null, null, problem!.Text) { IsWrongChain = _config.WrongChain is not null };
         return (update with { Source = Endpoint.Key, Kind = Endpoint.Kind ?? _kind }, problem);
     }
 
@@ -117,30 +136,19 @@ internal sealed class TrustedSourceClient(
     private static L2BlockRef? Known(L2BlockRef block) => SyncStatus.IsKnown(block) ? block : null;
 
     /// <summary>
-    /// Returns the source's block at a height. Falls back to its latest block if the source does not support the method.
+    /// Returns the source's block at a height; null if the request fails.
     /// </summary>
     /// <returns>The block and the status from the same response, because several nodes may share one address.</returns>
     private async Task<(L2BlockRef? Block, SyncStatus Status)> GetBlockAtAsync(
         ulong height, SyncStatus status, CancellationToken cancellationToken)
     {
         if (height > status.UnsafeL2.Id.Number) return (null, status);
-        if (_hasBlocks)
-        {
-            string parameters = string.Create(CultureInfo.InvariantCulture, $"[\"0x{height:x}\"]");
-            (JsonElement result, CallProblem? problem) = await client.CallAsync(
-                _target, "optimism_outputAtBlock", parameters, JsonValueKind.Object, cancellationToken).ConfigureAwait(false);
-            if (problem is null)
-            {
-                bool hasStatus = SyncStatus.Read(result.Member("syncStatus"), out SyncStatus? embedded) is null
-                    && embedded!.HasHeads;
-                return (SyncStatus.ReadBlock(result, "blockRef"), hasStatus ? embedded! : status);
-            }
-
-            if (problem.Code != NoMethod) return (null, status);
-            _hasBlocks = false;
-        }
-
-        return (Known(status.UnsafeL2), status);
+        string parameters = string.Create(CultureInfo.InvariantCulture, $"[\"0x{height:x}\"]");
+        (JsonElement result, CallProblem? problem) = await client.CallAsync(
+            _target, "optimism_outputAtBlock", parameters, JsonValueKind.Object, cancellationToken).ConfigureAwait(false);
+        if (problem is not null) return (null, status);
+        bool hasStatus = SyncStatus.Read(result.Member("syncStatus"), out SyncStatus? embedded) is null && embedded!.HasHeads;
+        return (SyncStatus.ReadBlock(result, "blockRef"), hasStatus ? embedded! : status);
     }
 
     private async Task<(SourceUpdate?, CallProblem?)> PollExecutionAsync(ulong? height, CancellationToken cancellationToken)
@@ -185,7 +193,7 @@ internal sealed class TrustedSourceClient(
             }
         }
 
-        return timestamp <= (ulong)(time.GetUtcNow() - FinalityCheck.AgeMin).ToUnixTimeSeconds();
+        return timestamp <= (ulong)(time.GetUtcNow() - ForkChoiceTimeouts.Default.FinalizedAge).ToUnixTimeSeconds();
     }
 
     private async Task<(L2BlockRef Block, CallProblem? Problem)> ReadBlockAsync(string tag, CancellationToken cancellationToken)

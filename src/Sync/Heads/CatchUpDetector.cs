@@ -1,8 +1,8 @@
 namespace OpSync.Sync.Heads;
 
-/// <summary>Decides whether a chain that brings nothing new has come to its end here, or only comes slowly.</summary>
+/// <summary>Distinguishes a chain that has no newer blocks from one whose blocks arrive slowly.</summary>
 /// <remarks>
-/// Peers may claim any height, so claims count for nothing. Verified blocks have true times, and our clock is ours. With
+/// Heights claimed by peers are ignored; only the timestamps of verified blocks and our clock are used. With
 /// <c>gap</c>, the mean time between the latest blocks, <c>age</c>, the age of the newest, and <c>silence</c>, the time since it
 /// came:
 /// <code>
@@ -11,9 +11,9 @@ namespace OpSync.Sync.Heads;
 /// otherwise                 caught up if silence >= 0.6 gap + age / far * (floor - 0.6 gap)
 /// </code>
 /// Far behind is 100 gaps, and 200 s at least: 100 blocks of a fast chain are soon made.
-/// So somebody who gives blocks no faster than they are made cannot keep us waiting for ever.
+/// A peer that serves blocks no faster than they are produced therefore cannot delay the result indefinitely.
 /// </remarks>
-/// <param name="floor">Longest silence that may be chance.</param>
+/// <param name="floor">The longest silence that can occur by chance.</param>
 public sealed class CatchUpDetector(TimeSpan floor)
 {
     private const int GapsKept = 10;
@@ -28,7 +28,7 @@ public sealed class CatchUpDetector(TimeSpan floor)
     /// <summary>Mean time between the latest blocks; zero while unknown.</summary>
     public TimeSpan BlockInterval => _gaps.Count < GapsMin ? TimeSpan.Zero : TimeSpan.FromSeconds(_gaps.Average());
 
-    /// <summary>A verified block came that is newer than all before.</summary>
+    /// <summary>Records a verified block that is newer than all previous ones.</summary>
     /// <param name="time">The block's own time.</param>
     /// <param name="blocks">How many blocks it is above the one before.</param>
     public void OnBlock(DateTimeOffset time, ulong blocks, DateTimeOffset now)
@@ -44,10 +44,10 @@ public sealed class CatchUpDetector(TimeSpan floor)
         _receivedAt = now;
     }
 
-    /// <summary>Something was heard that shows that more is to come: the silence begins anew.</summary>
+    /// <summary>Restarts the silence, because more blocks are expected.</summary>
     public void Begin(DateTimeOffset now) => _receivedAt = now;
 
-    /// <summary>True if the silence means that there is nothing more.</summary>
+    /// <summary>True if the silence shows that there are no newer blocks.</summary>
     public bool IsCaughtUp(DateTimeOffset now)
     {
         if (_newest is not { } newest) return false;

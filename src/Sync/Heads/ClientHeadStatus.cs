@@ -2,17 +2,15 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Sync.Heads;
 
-/// <summary>Where an execution client stands.</summary>
+/// <summary>The head status of an execution client.</summary>
 /// <param name="Node">Its name.</param>
-/// <param name="Client">Which program it is; empty if it does not say, and then its no does not count.</param>
-/// <param name="Machine">Where it runs; empty if nobody knows.</param>
-/// <param name="Executed">The newest block that it has executed; null while it is away.</param>
-/// <param name="Refused">The block that it called invalid last. Those before count on, though the chain may have left
-/// them.</param>
-/// <param name="Run">Another one if the client has another version, or was resumed: it takes back what it called invalid.</param>
-/// <param name="IsKept">True if it says so once, and its word counts for ever. Others repeat theirs.</param>
-/// <param name="IsWitness">True if it is not offered the newest blocks, or cannot refuse them. What it has executed counts, and
-/// nobody waits for its say.</param>
+/// <param name="Client">Its implementation; empty if not reported, in which case it cannot make a block invalid.</param>
+/// <param name="Machine">Its IP address; empty if unknown.</param>
+/// <param name="Executed">Its latest executed block; null while it is unreachable.</param>
+/// <param name="Refused">The last block for which it returned INVALID. Earlier ones still count.</param>
+/// <param name="Run">Changes when the client is upgraded, restarted or resumed, which retracts its INVALID votes.</param>
+/// <param name="IsKept">True if the status is reported only once and never expires.</param>
+/// <param name="IsWitness">True if it is not sent the latest blocks or cannot reject them, so its vote is never awaited.</param>
 public sealed record ClientHeadStatus(
     string Node, string Client, string Machine, BlockId? Executed, BlockId? Refused, string Run = "", bool IsKept = false,
     bool IsWitness = false);

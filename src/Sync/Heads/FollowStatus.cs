@@ -4,24 +4,24 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Sync.Heads;
 
-/// <summary>Where a chain stands towards its tip, and why, in words for a person.</summary>
-/// <remarks>It rests on verified blocks, their times and our clock alone. What peers claim to have decides nothing.</remarks>
-/// <param name="Text">Why, and what can be done; empty if there is nothing to say.</param>
+/// <summary>The sync status of a chain, with a human-readable reason.</summary>
+/// <remarks>Based only on verified blocks, their timestamps and our clock, never on heights that peers claim.</remarks>
+/// <param name="Text">The reason and the suggested action; may be empty.</param>
 public readonly record struct FollowStatus(FollowState State, string Text)
 {
-    /// <summary>Age up to which the newest stored block counts as the tip: room for a few blocks that come late.</summary>
+    /// <summary>Maximum age of the latest stored block for the chain to be live.</summary>
     private static readonly TimeSpan LiveAge = TimeSpan.FromSeconds(10);
 
-    /// <summary>On a slow chain, so many late blocks count as the tip too.</summary>
+    /// <summary>The same limit in blocks, for slow chains.</summary>
     private const ulong LiveBlocks = 5;
 
     /// <param name="chain">Rules of the chain.</param>
     /// <param name="snapshot">What is known of the chain.</param>
-    /// <param name="tracker">How blocks came lately.</param>
-    /// <param name="isGossiping">True if a peer passes new blocks on.</param>
+    /// <param name="tracker">The recent arrival times of blocks.</param>
+    /// <param name="isGossiping">True if there is a gossip peer.</param>
     /// <param name="isSourceResponding">True if the trusted source answers.</param>
     /// <param name="hasSource">True if there is a trusted source, which may not answer.</param>
-    /// <param name="outage">Why nobody can tell of new blocks, whatever peers do; null if somebody can.</param>
+    /// <param name="outage">The reason why no new blocks can arrive regardless of peers; or null.</param>
     public static FollowStatus Evaluate(
         ChainSpec chain, FollowSnapshot snapshot, CatchUpDetector tracker,
         bool isGossiping, bool isSourceResponding, DateTimeOffset now,
@@ -29,20 +29,20 @@ public readonly record struct FollowStatus(FollowState State, string Text)
     {
         LegacyFollowState record = snapshot.Record;
         string silence = outage is not null ? $" {outage}"
-            : isGossiping || isSourceResponding ? "" : hasSource ? " No peer passes new blocks on."
-            : " No peer passes new blocks on: name peers of this chain, or see in 'opsync peers list' what keeps them away.";
+            : isGossiping || isSourceResponding ? "" : hasSource ? " No peer is gossiping new blocks."
+            : " No peer is gossiping new blocks: add peers of this chain, or run 'opsync peers list' to see why they fail.";
         string height = snapshot.Impossible is not { } i ? "" : string.Create(CultureInfo.InvariantCulture,
-            $" Block {i.Number} was signed when the chain could have {i.Highest} blocks: ")
-            + (chain.Network is { } name ? $"if the built-in times of {name} are old, give --rollup FILE of a node in step."
-                : "are genesis and block time right?");
+            $" Block {i.Number} is too high for its timestamp, which allows at most {i.Highest}: ")
+            + (chain.Network is { } name ? $"if the built-in config of {name} is outdated, pass --rollup FILE."
+                : "check the genesis and block time in the rollup config.");
         if (record.Unsafe is not { } head)
-            return new(FollowState.Waiting, "No block of the tip was heard yet." + height + silence);
+            return new(FollowState.Waiting, "No trusted block has been received yet." + height + silence);
         if (snapshot.ConflictingSafe is { } conflicting)
         {
             return new(
                 FollowState.Behind,
-                $"The trusted source names block {conflicting}, which contradicts what it called final before: "
-                    + $"{record.Finalized?.Id}. If it is right now, begin with a new data directory.");
+                $"The trusted source reports the safe block {conflicting}, which contradicts the finalized block "
+                    + $"{record.Finalized?.Id}. If the source is right, start with a new data directory.");
         }
 
         if (snapshot.Obstacle is { } obstacle)
@@ -50,8 +50,8 @@ public readonly record struct FollowStatus(FollowState State, string Text)
             string rank = obstacle.Rank.ToString().ToLowerInvariant();
             return new(
                 FollowState.Behind,
-                $"The newest blocks descend from {obstacle.Wanted}, but {obstacle.Stands.Hash} of rank {rank} stands there. "
-                    + "If the newest blocks are right, post a range that has the former as its anchor, as an administrator.");
+                $"The tip descends from {obstacle.Wanted}, but {obstacle.Stands.Hash} of rank {rank} is canonical there. "
+                    + "If the tip is right, request a range anchored at the first of these blocks, with an admin token.");
         }
 
         ulong contiguous = record.ContiguousHead?.Number ?? 0;
@@ -71,9 +71,9 @@ public readonly record struct FollowStatus(FollowState State, string Text)
 
         ulong expected = chain.ExpectedNumberAt((ulong)Math.Max(0, now.ToUnixTimeSeconds())) ?? contiguous;
         string old = string.Create(CultureInfo.InvariantCulture,
-            $"The newest block is {Describe(age)} old, and by its block time the chain would be at {expected} now.");
+            $"The latest block is {Describe(age)} old; by its block time, the chain should be at {expected}.");
         return silence.Length == 0 && tracker.IsCaughtUp(now)
-            ? new(FollowState.CaughtUp, $"{old} Nothing newer has come, so the chain may stand still.")
+            ? new(FollowState.CaughtUp, $"{old} No newer block has arrived, so the chain may have halted.")
             : new(FollowState.Behind, old + height + silence);
     }
 
@@ -83,21 +83,19 @@ public readonly record struct FollowStatus(FollowState State, string Text)
         : string.Create(CultureInfo.InvariantCulture, $"{age.TotalHours:0} h");
 }
 
-/// <summary>How a chain stands, for <see cref="FollowStatus"/> and reports.</summary>
+/// <summary>The state of a chain, for <see cref="FollowStatus"/> and reports.</summary>
 public sealed record FollowSnapshot(LegacyFollowState Record)
 {
     /// <summary>Blocks that are missing below the head.</summary>
     public ulong Missing { get; init; }
 
-    /// <summary>Where a higher rank holds a height of the head's chain: the block that belongs there, the one that stands, and
-    /// its rank.</summary>
+    /// <summary>A block of the head's chain, the higher-ranked block at its height, and that block's rank.</summary>
     public (BlockId Wanted, BlockId Stands, TrustRank Rank)? Obstacle { get; init; }
 
-    /// <summary>A safe block of the trusted sources that contradicts what they called final before.</summary>
+    /// <summary>A safe block of the trusted sources that contradicts the finalized head.</summary>
     public BlockId? ConflictingSafe { get; init; }
 
-    /// <summary>If the latest signed block was too high for its time: its height, and the highest one that is possible by the
-    /// chain's rules.</summary>
+    /// <summary>Set if the latest signed block was too high for its timestamp: its height and the maximum.</summary>
     public (ulong Number, ulong Highest)? Impossible { get; init; }
 
     /// <summary>The highest missing block where what is stored belongs to another branch.</summary>

@@ -2,36 +2,36 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Sync.Heads;
 
-/// <summary>Heights that are missing, and the hash of the highest of them, which the block above names.</summary>
+/// <summary>A range of missing blocks, anchored by the parent hash of the block above.</summary>
 /// <param name="Last">Hash of the highest block.</param>
 /// <param name="Below">The stored block to which the lowest one must attach, or null.</param>
-/// <param name="IsClaim">True if nobody may have these blocks before it is shown that they hang on the chain.</param>
-/// <param name="Purpose">What the blocks are wanted for.</param>
+/// <param name="IsClaim">True if the blocks are untrusted and are fetched only to resolve ancestry.</param>
+/// <param name="Purpose">Why the blocks are needed.</param>
 public readonly record struct Gap(
     BlockRange Range, Hash32 Last, BlockId? Below = null, bool IsClaim = false, GapPurpose Purpose = GapPurpose.Chain)
 {
     /// <summary>The highest block.</summary>
     public BlockId Top => new(Range.Last, Last);
 
-    /// <summary>True if one range has to do for both.</summary>
+    /// <summary>True if one range replaces the other.</summary>
     public bool HasSamePurpose(Gap other) => (Purpose, IsClaim) == (other.Purpose, other.IsClaim);
 }
 
-/// <summary>What the blocks of a gap are wanted for.</summary>
+/// <summary>Why the blocks of a gap are needed.</summary>
 public enum GapPurpose : byte
 {
-    /// <summary>Nothing any more.</summary>
+    /// <summary>No longer needed.</summary>
     None = 0,
 
     /// <summary>The chain below the head.</summary>
     Chain = 1,
 
-    /// <summary>The same, beside a range that takes longer.</summary>
+    /// <summary>The chain below the head, in parallel with a longer range.</summary>
     Beside = 2,
 
-    /// <summary>The branch that a head is on, down to where it leaves the stored chain.</summary>
+    /// <summary>The head's branch, down to its fork point.</summary>
     Branch = 3,
 
-    /// <summary>The branch that the chain is on, below what is stored of it. Only in documents of former versions.</summary>
+    /// <summary>The chain's branch below its stored blocks. Only in documents of older releases.</summary>
     Below = 4,
 }

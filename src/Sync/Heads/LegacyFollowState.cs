@@ -2,10 +2,10 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Sync.Heads;
 
-/// <summary>How a followed chain stands, in the words of reports and of documents that former versions can read.</summary>
+/// <summary>The state of a followed chain, as used by reports and by documents of releases up to b6754b9c.</summary>
 public sealed class LegacyFollowState
 {
-    /// <summary>The chain is to be whole from this height on; null before the first head.</summary>
+    /// <summary>The chain is kept contiguous from this height on; null before the first head.</summary>
     public ulong? From { get; set; }
 
     /// <summary>The depth by which <see cref="From"/> was chosen.</summary>
@@ -23,22 +23,21 @@ public sealed class LegacyFollowState
     /// <summary>Finalized head of the trusted source.</summary>
     public Head? Finalized { get; set; }
 
-    /// <summary>The highest stored block that the sequencer signed, or built on, with nothing missing below it. Null if no
-    /// signature was ever heard.</summary>
+    /// <summary>The highest valid signed block; null if there is none.</summary>
     public BlockId? Signed { get; set; }
 
     /// <summary>Set while the trusted sources and the sequencer are on different branches.</summary>
     public SourceDispute? Dispute { get; set; }
 
-    /// <summary>Signed blocks that are wrong all the same, with all that descends from them.</summary>
+    /// <summary>Rejected signed blocks. Their descendants are rejected too.</summary>
     public IReadOnlyList<BlockId> Refused { get; set; } = [];
 
     /// <summary>Gaps that ranges fill now, by the ranges' ids.</summary>
     public Dictionary<string, Gap> Backfills { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>The latest reorganisations, oldest first.</summary>
+    /// <summary>The latest reorgs, oldest first.</summary>
     public List<Reorg> Reorgs { get; } = [];
 
-    /// <summary>The last change of stored blocks that is among them.</summary>
+    /// <summary>Sequence number of the last reorg read from the store.</summary>
     public long ChangesSeen { get; set; }
 }

@@ -3,8 +3,7 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Sync.Heads;
 
-/// <summary>Walks down from a block to where its chain meets the canonical one, and says what has to change. It is told what the
-/// store has.</summary>
+/// <summary>Plans a reorg by walking down from a block to the canonical chain. The caller supplies the stored entries.</summary>
 /// <remarks>
 /// <code>
 /// canonical   ====|====|====|====|        each turn: the canonical entry of the height, then the block's parent
@@ -17,10 +16,10 @@ public sealed class ReorgPlanner(SetCanonicalRequest request, int depthMax)
     private readonly List<BlockId> _changes = [];   // highest first
     private int _depth;
 
-    /// <summary>The block that is looked at.</summary>
+    /// <summary>The current block of the walk.</summary>
     public BlockId At { get; private set; } = request.Target;
 
-    /// <summary>What came of it; null while it goes on. If done, <see cref="Changes"/> are to be made canonical.</summary>
+    /// <summary>The result; null while the walk continues. If done, <see cref="Changes"/> must be made canonical.</summary>
     public SetCanonicalResult? Outcome { get; private set; }
 
     /// <summary>Blocks that get their height or a rank, ascending.</summary>

@@ -3,28 +3,30 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Sync.Heads;
 
-/// <summary>The blocks that were taken on one gossip topic, by height. A sequencer that signs many blocks of one height must not
-/// fill anybody's disk (op-node p2p/gossip.go).</summary>
-/// <param name="heights">Heights remembered; the one used longest ago is forgotten first.</param>
+/// <summary>
+/// Tracks the accepted blocks of one gossip topic by height, so that an equivocating sequencer cannot fill the disk (op-node
+/// p2p/gossip.go).
+/// </summary>
+/// <param name="heights">Capacity of the LRU cache, in heights.</param>
 public sealed class SeenBlocks(int heights = SeenBlocks.HeightsMin)
 {
-    /// <summary>Heights remembered at least, as many as op-node remembers.</summary>
+    /// <summary>Minimum capacity, as in op-node.</summary>
     public const int HeightsMin = 1_000;
 
-    /// <summary>Blocks taken of one height.</summary>
+    /// <summary>Maximum number of accepted blocks per height.</summary>
     public const int OfHeightMax = 6;
 
     private readonly Dictionary<ulong, LinkedListNode<(ulong Number, List<Hash32> Hashes)>> _heights = [];
     private readonly LinkedList<(ulong Number, List<Hash32> Hashes)> _byUse = new();   // latest first
 
-    /// <summary>For the blocks of a chain: remembers each height whose block is young enough to be taken.</summary>
+    /// <summary>Creates a cache that covers all heights whose timestamps gossip accepts.</summary>
     public static SeenBlocks Of(ChainSpec chain)
     {
         TimeSpan young = TimeSpan.FromSeconds(GossipTimes.PastMaxSeconds + GossipTimes.FutureMaxSeconds);
         return new((int)Math.Max(HeightsMin, chain.BlocksIn(young, ulong.MaxValue)));
     }
 
-    /// <summary>Judges a block that broke no other rule, and remembers it if it is taken.</summary>
+    /// <summary>Validates a block that passed all other rules, and records it if it is accepted.</summary>
     public GossipRule Validate(BlockId block)
     {
         if (!_heights.TryGetValue(block.Number, out LinkedListNode<(ulong Number, List<Hash32> Hashes)>? height))

@@ -3,79 +3,83 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Sync.Heads;
 
-/// <summary>What a trusted source said of its chain in one answer. Null stands for a block that it does not know.</summary>
-/// <param name="At">Its block at the height that it was asked for, if it was.</param>
-/// <param name="L1">Height of L1 as it sees it; 0 if it does not say.</param>
+/// <summary>One response of a trusted source. A head that it does not know is null.</summary>
+/// <param name="At">Its block at the requested height, if one was requested.</param>
+/// <param name="L1">Its L1 height; 0 if not reported.</param>
 public sealed record SourceHeads(
     L2BlockRef? Unsafe, L2BlockRef? Safe, L2BlockRef? Finalized, L2BlockRef? At = null, ulong L1 = 0)
 {
-    /// <summary>The block that it named at a height, or null.</summary>
-    public L2BlockRef? BlockAt(ulong number)
-    {
-        foreach (L2BlockRef? named in (ReadOnlySpan<L2BlockRef?>)[Safe, At, Finalized, Unsafe])
-        {
-            if (named?.Id.Number == number) return named;
-        }
+    /// <summary>True if the source is or follows an op-supernode.</summary>
+    public bool IsSupernode { get; init; }
 
-        return null;
-    }
+    /// <summary>The Unix time from which its hardfork schedule differs from ours; null if it does not.</summary>
+    public ulong? TrustedBefore { get; init; }
+
+    /// <summary>True if it schedules a hardfork that OpSync does not know, which may change the block time.</summary>
+    public bool HasUnknownHardfork { get; init; }
+
+    public IEnumerable<L2BlockRef> Blocks => new[] { Unsafe, Safe, Finalized, At }.OfType<L2BlockRef>();
 }
 
-/// <summary>What a source's word on final and safe blocks is worth, beside what L1 has finalized.</summary>
-/// <remarks>An op-node whose client has just fetched the chain by itself calls the newest block safe and final, though L1 may
-/// never have it. Such a final block counts for nothing, and a safe one only above it: what is derived from L1 there names it as
-/// an ancestor.</remarks>
-/// <param name="Claimed">The block that the source calls final, if L1 has not finalized it; null if it has.</param>
+/// <summary>Discounts safe and finalized blocks that L1 has not confirmed.</summary>
+/// <remarks>
+/// After execution-layer sync, op-node reports its latest block as safe and finalized, although L1 may never include it. Only
+/// a safe block above that one proves that it was derived from L1.
+/// </remarks>
+/// <param name="Claimed">The block that the source reports as finalized, if L1 has not finalized it; otherwise null.</param>
 public readonly record struct FinalityCheck(BlockId? Claimed)
 {
-    /// <summary>Without an L1 to ask, a final block has to be this old. L1 needs more than two epochs for it.</summary>
-    public static readonly TimeSpan AgeMin = TimeSpan.FromMinutes(10);
-
-    /// <summary>Checks an op-node by its own answer.</summary>
+    /// <summary>Checks an op-node against its own L1 heads.</summary>
     public static FinalityCheck Of(SyncStatus status, ChainSpec chain) => Of(
         status.FinalizedL2,
         status.FinalizedL1.Id.Hash != default && status.FinalizedL2.L1Origin?.Number <= status.FinalizedL1.Id.Number, chain);
 
-    /// <param name="isOfL1">True if L1 has finalized what the block was derived from.</param>
+    /// <param name="isOfL1">True if L1 has finalized the block's origin.</param>
     public static FinalityCheck Of(in L2BlockRef finalized, bool isOfL1, ChainSpec chain) =>
         new(isOfL1 || finalized.Id == chain.Genesis ? null : finalized.Id);
 
-    /// <summary>The source's final block, if it is one.</summary>
+    /// <summary>Returns the source's finalized block if it passes the check.</summary>
     public L2BlockRef? Final(L2BlockRef? finalized) => Claimed is null ? finalized : null;
 
-    /// <summary>A block that the source calls derived from L1, if it is.</summary>
+    /// <summary>Returns a safe block if it was derived from L1.</summary>
     public L2BlockRef? Derived(L2BlockRef? block) => Claimed is { } top && block?.Id.Number <= top.Number ? null : block;
 }
 
-/// <summary>How a trusted source stands towards the others and the chain.</summary>
+/// <summary>The status of a trusted source.</summary>
 public enum SourceHealth : byte
 {
-    /// <summary>It answers, and its word counts.</summary>
+    /// <summary>It responds, and its reports count.</summary>
     Healthy = 0,
 
-    /// <summary>The endpoint does not respond.</summary>
+    /// <summary>It does not respond.</summary>
     Unresponsive = 1,
 
-    /// <summary>It answers, and says the same all the time while the chain goes on.</summary>
+    /// <summary>It responds, but derives nothing new while the chain advances.</summary>
     Stopped = 2,
 
-    /// <summary>It is far behind the others.</summary>
+    /// <summary>It is minutes behind another source.</summary>
     Lagging = 3,
 
-    /// <summary>It is on another branch than most.</summary>
+    /// <summary>It is on a different branch than the majority, or one of the nodes behind its URL is.</summary>
     Diverged = 4,
+
+    /// <summary>Its blocks do not fit the chain. It is excluded.</summary>
+    WrongChain = 5,
 }
 
-/// <summary>What the trusted sources say together. Null stands for nothing new.</summary>
-/// <param name="At">A block of their chain above the safe one, if one of them was asked for it.</param>
-/// <param name="Split">Where they disagree and nobody decides between them; null if they agree.</param>
-public readonly record struct QuorumHeads(
-    L2BlockRef? Unsafe, L2BlockRef? Safe, L2BlockRef? Finalized, L2BlockRef? At = null, SourceSplit? Split = null)
+/// <summary>The result of the sources' vote. A head without a majority is null.</summary>
+/// <param name="At">A block of their chain at the requested height.</param>
+public readonly record struct QuorumHeads(L2BlockRef? Unsafe, L2BlockRef? Safe, L2BlockRef? Finalized, L2BlockRef? At = null)
 {
-    /// <summary>True if there is nothing new.</summary>
+    /// <summary>The unsafe head of a report that supports the safe and finalized blocks, and so descends from them.</summary>
+    public BlockId? Witness { get; init; }
+
+    /// <summary>True if an op-supernode supports the safe block.</summary>
+    public bool IsSupernode { get; init; }
+
     public bool IsEmpty => (Unsafe, Safe, Finalized) is (null, null, null);
 }
 
-/// <summary>A height at which trusted sources have different blocks, and nobody decides between them.</summary>
+/// <summary>A height at which trusted sources have different blocks and neither side has a majority.</summary>
 /// <param name="Sides">The sources of each side.</param>
 public sealed record SourceSplit(ulong Number, IReadOnlyList<IReadOnlyList<string>> Sides);

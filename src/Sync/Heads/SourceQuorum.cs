@@ -1,252 +1,135 @@
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
+using OpSync.Sync.Heads.ForkChoice;
 
 namespace OpSync.Sync.Heads;
 
-/// <summary>Makes one word of those of all trusted sources of a chain.</summary>
+/// <summary>Computes the heads on which a majority of a chain's trusted sources agrees.</summary>
 /// <remarks>
 /// <code>
-/// A  ====|====|====S       S: safe heads. Most sources have reached height h, and most have the same block there:
-/// B  ====|====S            that one is safe. C is elsewhere, and costs nothing.
-/// C  ====\----|----S
-///             h
+/// our chain  ====|====|====|====|====H
+/// A          ====|====|====S             Each source is compared with our chain. The safe head is the highest block that a
+/// B          ====|====S                  majority has reached: B's. Duplicate sources share one vote.
+/// C          ====\----|----S
 /// </code>
-/// The heads of two sources are seldom the same block, so all are asked for their block at <see cref="QueryHeight"/>. Where two
-/// sides are equally strong, the sequencer decides: the block that it signed, or built on, wins.
-/// Sources with one voice, such as two names of one op-node, stand in for each other and share one vote.
 /// </remarks>
-public sealed class SourceQuorum
+public sealed class SourceQuorum(ChainSpec chain, Instant start)
 {
-    /// <summary>A source that has said nothing new for so long is named.</summary>
-    public static readonly TimeSpan UnresponsiveAfter = TimeSpan.FromSeconds(30);
-
-    /// <summary>One that sees no new block of L1 for so long has lost it: three in a row are seldom missing. It may hear the
-    /// newest blocks of the chain all the same.</summary>
-    private static readonly TimeSpan L1GracePeriod = TimeSpan.FromSeconds(40);
-
-    /// <summary>A word counts beside others for so long: a few rounds of questions.</summary>
-    private static readonly TimeSpan ReportAgeMax = TimeSpan.FromSeconds(15);
-
-    /// <summary>A source that has not come up to where another one was this long ago is not waited for. Some wait for ten blocks
-    /// of L1 before they believe in them.</summary>
-    private static readonly TimeSpan LaggingAfter = TimeSpan.FromMinutes(3);
-
-    /// <summary>Who disagrees with others and falls silent may have been right all the same.</summary>
-    private static readonly TimeSpan SplitAge = TimeSpan.FromHours(1);
-
-    /// <summary>Some name a block of long ago as final for a moment after a restart. If so many blocks are taken back, it has to
-    /// last for a while.</summary>
-    private const ulong FinalBackMax = 1_000;
-
-    private static readonly TimeSpan RegressionGracePeriod = TimeSpan.FromSeconds(30);
-
-    /// <summary>Parts of a vote. Up to 16 sources can share it evenly.</summary>
+    /// <summary>Parts of a vote. Up to 16 duplicates can share it evenly.</summary>
     private const int Vote = 720_720;
 
-    private readonly Dictionary<string, Source> _sources = new(StringComparer.Ordinal);
-    private readonly TimeSpan _began;
-    private TimeSpan _chainAdvancedAt;
+    private static readonly ForkChoiceTimeouts Timeouts = ForkChoiceTimeouts.Default;
 
-    /// <param name="now">Times are of a clock that only goes forward.</param>
-    public SourceQuorum(TimeSpan now) => _began = _chainAdvancedAt = now;
+    private readonly OrderedDictionary<string, SourceHistory> _sources = new(StringComparer.Ordinal);
+    private readonly Instant _start = start;
+    private Instant _chainAdvancedAt = start;
 
-    /// <summary>Height at which the sources are to be compared; null if what they say is enough.</summary>
-    public ulong? QueryHeight { get; private set; }
+    /// <summary>Increases with each response.</summary>
+    public long Version { get; private set; }
 
-    /// <summary>Heights of which <see cref="ComputeQuorum"/> may want to know the sequencer's block.</summary>
-    public IEnumerable<ulong> Heights => _sources.Values
-        .SelectMany(static s => (L2BlockRef?[])[s.Heads?.Safe, s.Heads?.At]).OfType<L2BlockRef>()
-        .Select(static b => b.Id.Number).Distinct();
+    /// <summary>The undecided disagreement found by the last vote, or null.</summary>
+    public SourceSplit? Split { get; private set; }
 
-    /// <summary>Says who the sources are.</summary>
-    /// <param name="groupOf">Whose voice a source has; null if each has its own.</param>
+    /// <param name="groupOf">Returns the name of the source that another duplicates, or its own name.</param>
     public void SetSources(IReadOnlyCollection<string> names, Func<string, string>? groupOf = null)
     {
         foreach (string gone in _sources.Keys.Except(names).ToArray()) _sources.Remove(gone);
         foreach (string name in names)
         {
-            _sources.TryAdd(name, new Source { MovedAt = _began });
+            _sources.TryAdd(name, new SourceHistory(name, _start));
             _sources[name].Group = groupOf?.Invoke(name) ?? name;
         }
     }
 
-    /// <summary>Takes the answer of a source; null if it gave none.</summary>
-    public void OnResponse(string name, SourceHeads? heads, TimeSpan now)
+    /// <summary>Records a source's response; null if the poll failed.</summary>
+    public void OnResponse(string name, SourceHeads? heads, Instant now)
     {
-        if (!_sources.TryGetValue(name, out Source? source)) return;
-        source.IsPolled = true;
-        if (heads is null) return;
-
-        if (source.IsFinalityRegression(heads, now)) heads = heads with { Safe = null, Finalized = null };
-        if (source.Heads is not { } before || (before.Unsafe, before.Safe, before.L1) != (heads.Unsafe, heads.Safe, heads.L1))
-            source.MovedAt = _chainAdvancedAt = now;
-        if ((source.Heads?.Safe, source.Heads?.L1) != (heads.Safe, heads.L1)) source.DerivedAt = now;
-        (source.Heads, source.At) = (heads, now);
-        if (heads.Safe is { } safe) source.RecordSafe(safe.Id.Number, now);
+        if (!_sources.TryGetValue(name, out SourceHistory? source)) return;
+        Version++;
+        if (source.Add(heads, chain, now)) _chainAdvancedAt = now;
     }
 
-    /// <summary>The chain has a newer block, whoever says so.</summary>
-    public void OnChainAdvanced(TimeSpan now) => _chainAdvancedAt = now;
+    /// <summary>Records that the chain has a newer block.</summary>
+    public void OnChainAdvanced(Instant now) => _chainAdvancedAt = now;
 
-    /// <summary>How a source stands.</summary>
-    public SourceHealth HealthOf(string name, TimeSpan now) =>
-        !_sources.TryGetValue(name, out Source? source) || now - (source.At ?? _began) >= UnresponsiveAfter
-            ? SourceHealth.Unresponsive
-        : source.IsDiverged ? SourceHealth.Diverged
-        : IsStalled(source, now) ? SourceHealth.Stopped
-        : IsLagging(source, now) ? SourceHealth.Lagging : SourceHealth.Healthy;
+    public SourceHealth HealthOf(string name, Instant now) =>
+        _sources.TryGetValue(name, out SourceHistory? source)
+            ? source.HealthAt(now, _chainAdvancedAt)
+            : SourceHealth.Unresponsive;
 
-    /// <summary>What the sources say together now.</summary>
-    /// <param name="signedAt">The block of a height that the sequencer signed, or built on; null if unknown.</param>
-    public QuorumHeads ComputeQuorum(Func<ulong, Hash32?> signedAt, TimeSpan now)
+    /// <summary>Takes the vote. It may be repeated as more ancestry becomes known.</summary>
+    public QuorumHeads Compute(ForkChoiceContext context)
     {
-        QueryHeight = null;
-        if (_sources.Count == 1) return FromSingleSource(_sources.Values.Single());
+        (AncestryIndex ancestry, Instant now) = (context.Ancestry, context.Now);
 
-        // At the start the first to answer may be the one that is wrong.
-        bool isEarly = now - _began < ReportAgeMax && _sources.Values.Any(static s => !s.IsPolled);
-        KeyValuePair<string, Source>[] responding = [.. _sources.Where(
-            s => s.Value.At is { } at && now - at < (s.Value.IsSplit ? SplitAge : ReportAgeMax))];
-        KeyValuePair<string, Source>[] voters = [.. responding.Where(
-            s => s.Value.Heads!.Safe is not null && (!s.Value.IsInMajority || HealthOf(s.Key, now) == SourceHealth.Healthy))];
-        if (isEarly || voters.Length == 0) return default;
+        // After a start, the first source to respond may be the faulty one.
+        bool isStarting = now - _start < Timeouts.ReportLifetime;
+        if (isStarting && _sources.Values.Any(static s => !s.IsPolled)) return default;
+        bool isSigned = context.IsSequencerSigning
+            && ancestry.Relate(context.CanonicalHead, context.Inputs.HighestSigned) != Ancestry.Diverged;
+        SourceBallot[] responding = [.. _sources.Values.Select(s => s.Select(context, isSigned)).OfType<SourceBallot>()];
+        SourceBallot[] all = [.. responding.Where(static b => b.Heads.Safe is not null)];
+        ulong highest = all.Where(static b => b.IsOnChain).Select(static b => b.Safe.Number).DefaultIfEmpty().Max();
+        foreach (SourceBallot ballot in all) ballot.Source.TrackLag(ballot.Safe.Number, ballot.IsOnChain ? highest : 0, now);
 
-        foreach (var group in voters.GroupBy(static v => v.Value.Group))
-            foreach ((_, Source source) in group) source.Share = Vote / group.Count();
-        int all = CountVotes(voters), majority = (all / 2) + 1;
-        ulong reached = Enough(
-            voters.Select(static v => v.Value).OrderByDescending(static s => s.SafeNumber), majority)!.SafeNumber;
-        SourceSplit? split = null;
-        foreach (ulong height in voters.Select(static v => v.Value.Heads!.At?.Id.Number).OfType<ulong>()
-            .Append(reached).Where(h => h <= reached).Distinct().OrderDescending())
+        // A slow source on our chain is not awaited. One on another branch may be right, unless the sequencer breaks the tie.
+        SourceBallot[] voters = all.Any(b => b.IsOnChain && !IsSlow(b)) ? [.. all.Where(b => !b.IsOnChain || !IsSlow(b))] : all;
+        int opposed = CountVotes(voters, static b => b.IsOffChain), total = CountVotes(voters, static _ => true);
+        if (isSigned && 2 * opposed <= total) voters = [.. voters.Where(static b => !b.IsOffChain)];
+        int majority = (CountVotes(voters, static _ => true) / 2) + 1;
+        SourceBallot? winner = voters.OrderByDescending(static b => b.Safe.Number)
+            .FirstOrDefault(c => CountVotes(voters, b => b.HasReached(c, ancestry)) >= majority);
+
+        Split = winner is null ? FindSplit(voters, ancestry) : null;
+        bool isTie = Split is not null || (!isSigned && opposed > 0 && 2 * opposed == total);
+        foreach (SourceBallot ballot in all)
         {
-            var sides = voters.Where(v => v.Value.SafeNumber >= height && v.Value.Heads!.BlockAt(height) is not null)
-                .GroupBy(v => v.Value.Heads!.BlockAt(height)!.Value.Id.Hash).OrderByDescending(CountVotes).ToArray();
-            int known = sides.Sum(CountVotes);
-            bool isTie = known == all && sides.Length > 1 && 2 * CountVotes(sides[0]) == known;
-            var winner = sides.FirstOrDefault(s => CountVotes(s) >= majority)
-                ?? (isTie ? sides.FirstOrDefault(s => 2 * CountVotes(s) == known && s.Key == signedAt(height)) : null);
-            if (winner is not null)
-            {
-                if (height < reached) QueryHeight = reached;
-                return Decide(
-                    height, [.. winner.Select(static w => w.Value)], Math.Min(majority, CountVotes(winner)),
-                    responding.Select(static a => a.Value));
-            }
-
-            if (known < all) continue;
-            split ??= new SourceSplit(height, [.. sides.Select(static s => (string[])[.. s.Select(static v => v.Key)])]);
-            foreach ((_, Source source) in voters) (source.IsInMajority, source.IsSplit) = (false, true);
+            ballot.Source.IsInTie = isTie;
+            ballot.Source.IsOutvoted = winner is not null
+                && ((ballot.IsOffChain && winner.IsOnChain) || ancestry.Relate(ballot.Safe, winner.Safe) == Ancestry.Diverged);
         }
 
-        QueryHeight = reached;
-        return new QuorumHeads(null, null, null, Split: split);
-    }
+        // The unsafe head does not depend on the vote. A source whose safe head counts is less likely to be on a dead branch.
+        L2BlockRef? tip = responding
+            .Where(b => b.Unsafe is not null && (b.Heads.Safe is null || !b.Source.IsOutvoted))
+            .MaxBy(b => (b.Heads.Safe is not null && b.Source.IsAdvancing(now), b.Unsafe!.Value.Id.Number))?.Unsafe;
 
-    private static int CountVotes(IEnumerable<KeyValuePair<string, Source>> voters) => voters.Sum(static v => v.Value.Share);
+        // Reports are not persisted, so after a start a lower safe head waits as it would behind a recent higher report.
+        L2BlockRef? current = context.Inputs.Safe;
+        bool isLower = current?.Id.Number > winner?.Safe.Number
+            && ancestry.Relate(context.CanonicalHead, current?.Id) != Ancestry.Diverged;
+        if (winner is null || (isLower && isStarting)) return new QuorumHeads(tip, null, null);
 
-    /// <summary>The first one, in their order, with whom they have so many votes together; null if all have fewer.</summary>
-    private static Source? Enough(IEnumerable<Source> ordered, int votes) =>
-        ordered.FirstOrDefault(s => (votes -= s.Share) <= 0);
+        SourceBallot[] side = [.. voters.Where(b => b.HasReached(winner, ancestry))];
+        SourceBallot? finalizing = side.Where(b => b.Heads.Finalized?.Id.Number <= winner.Safe.Number)
+            .OrderByDescending(static b => b.Heads.Finalized!.Value.Id.Number).FirstOrDefault(c => majority
+                <= CountVotes(voters, b => side.Contains(b) && b.Heads.Finalized?.Id.Number >= c.Heads.Finalized?.Id.Number));
+        L2BlockRef? at = side.Select(static b => b.At).FirstOrDefault(
+            a => a is not null && CountVotes(voters, b => side.Contains(b) && b.At == a) >= majority);
 
-    private static QuorumHeads FromSingleSource(Source source)
-    {
-        source.IsDiverged = false;
-        return source.Heads is { } heads ? new QuorumHeads(heads.Unsafe, heads.Safe, heads.Finalized, heads.At) : default;
-    }
-
-    /// <summary>These sources have one chain up to a height. Most call it safe there.</summary>
-    /// <param name="votes">What a final block needs.</param>
-    private static QuorumHeads Decide(ulong height, Source[] side, int votes, IEnumerable<Source> responding)
-    {
-        L2BlockRef safe = side[0].Heads!.BlockAt(height)!.Value;
-        foreach (Source source in responding)
+        // A source that rejoins the vote does not lower the safe head while another one still reports it.
+        bool isHeld = isLower && side.Any(b => b.IsOnChain && b.Safe.Number >= current?.Id.Number);
+        return new QuorumHeads(tip, isHeld ? current : winner.Heads.Safe, finalizing?.Heads.Finalized, at)
         {
-            if (source.Heads!.BlockAt(height) is not { } own) continue;
-            (source.IsInMajority, source.IsDiverged, source.IsSplit) = (own.Id == safe.Id, own.Id != safe.Id, false);
+            Witness = (finalizing ?? winner).Heads.Unsafe?.Id,
+            IsSupernode = side.Any(static b => b.Heads.IsSupernode),
+        };
+
+        bool IsSlow(SourceBallot b) => b.Source.HealthAt(now, _chainAdvancedAt) is SourceHealth.Stopped or SourceHealth.Lagging;
+    }
+
+    private static int CountVotes(SourceBallot[] voters, Func<SourceBallot, bool> isInFavor) =>
+        voters.GroupBy(static b => b.Source.Group).Sum(g => g.Count(isInFavor) * (Vote / g.Count()));
+
+    private static SourceSplit? FindSplit(SourceBallot[] voters, AncestryIndex ancestry)
+    {
+        foreach (SourceBallot one in voters.OrderBy(static b => b.Safe.Number))
+        {
+            ILookup<bool, string> sides = voters.ToLookup(
+                b => ancestry.Relate(b.Safe, one.Safe) == Ancestry.Diverged, static b => b.Source.Name);
+            if (sides.Contains(true)) return new SourceSplit(one.Safe.Number, [[.. sides[false]], [.. sides[true]]]);
         }
 
-        IEnumerable<Source> final = side.Where(s => s.Heads!.Finalized?.Id.Number <= height)
-            .OrderByDescending(static s => s.Heads!.Finalized!.Value.Id.Number);
-
-        // A block below the safe one shows where they and the sequencer part, so it needs the votes too.
-        L2BlockRef? at = side.Select(static s => s.Heads!.At).Where(a => a?.Id.Number > height).MaxBy(static b => b?.Id.Number)
-            ?? side.GroupBy(static s => s.Heads!.At).FirstOrDefault(g => g.Sum(static s => s.Share) >= votes)?.Key;
-        return new QuorumHeads(
-            side.Select(static s => s.Heads!.Unsafe).MaxBy(static b => b?.Id.Number), safe,
-            Enough(final, votes)?.Heads!.Finalized, at);
-    }
-
-    /// <summary>True if the chain has gone on without it.</summary>
-    private bool IsStalled(Source source, TimeSpan now)
-    {
-        bool hasLostL1 = source.Heads?.L1 > 0 && now - source.DerivedAt >= L1GracePeriod;
-        TimeSpan since = hasLostL1 ? source.DerivedAt : source.MovedAt;
-        return now - since >= UnresponsiveAfter && _chainAdvancedAt - since >= UnresponsiveAfter / 2;
-    }
-
-    private bool IsLagging(Source source, TimeSpan now) => source.IsInMajority && _sources.Values.Any(
-        s => s.IsInMajority && now - s.At < ReportAgeMax && s.SafeNumberAt(now - LaggingAfter) > source.SafeNumber);
-
-    private sealed class Source
-    {
-        private readonly Queue<(TimeSpan At, ulong Number)> _safe = [];
-        private ulong _final;
-        private TimeSpan? _regressedAt;
-
-        /// <summary>Sources with the same one have one vote together.</summary>
-        public string Group { get; set; } = "";
-
-        /// <summary>Its part of that vote.</summary>
-        public int Share { get; set; }
-
-        public SourceHeads? Heads { get; set; }
-
-        /// <summary>When it answered last.</summary>
-        public TimeSpan? At { get; set; }
-
-        /// <summary>When it last said anything new.</summary>
-        public TimeSpan MovedAt { get; set; }
-
-        /// <summary>When it last had a new block of L1, or a new safe one.</summary>
-        public TimeSpan DerivedAt { get; set; }
-
-        /// <summary>True once it has answered, or failed to.</summary>
-        public bool IsPolled { get; set; }
-
-        public bool IsDiverged { get; set; }
-
-        /// <summary>True if it was on the chain of most when they were compared last. Only such a one is left out while it is
-        /// behind: another may be right.</summary>
-        public bool IsInMajority { get; set; }
-
-        public ulong SafeNumber => Heads?.Safe?.Id.Number ?? 0;
-
-        /// <summary>True while it disagrees with others, and nobody decides between them.</summary>
-        public bool IsSplit { get; set; }
-
-        /// <summary>True if a word takes back what was final long ago.</summary>
-        public bool IsFinalityRegression(SourceHeads heads, TimeSpan now)
-        {
-            if (heads.Finalized is not { } final) return false;
-            if (final.Id.Number + FinalBackMax >= _final || now - _regressedAt >= RegressionGracePeriod)
-            {
-                (_final, _regressedAt) = (final.Id.Number, null);
-                return false;
-            }
-
-            _regressedAt ??= now;
-            return true;
-        }
-
-        public void RecordSafe(ulong safe, TimeSpan now)
-        {
-            _safe.Enqueue((now, safe));
-            while (_safe.Count > 2 && _safe.ElementAt(1).At <= now - LaggingAfter) _safe.Dequeue();
-        }
-
-        /// <summary>Height of its safe head at a time; 0 if unknown.</summary>
-        public ulong SafeNumberAt(TimeSpan time) => _safe.TryPeek(out (TimeSpan At, ulong Number) first) && first.At <= time
-            ? first.Number : 0;
+        return null;
     }
 }

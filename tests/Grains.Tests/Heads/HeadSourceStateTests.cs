@@ -2,15 +2,33 @@ using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Heads;
 using OpSync.Grains.Heads;
+using OpSync.Grains.Monitoring;
 using OpSync.Sync.Heads;
+using OpSync.Sync.Heads.ForkChoice;
 using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.Grains.Tests.Heads;
 
-/// <summary>What several trusted sources say together.</summary>
+/// <summary>The head grain's view of the trusted sources, and the incidents that follow from it.</summary>
 public sealed class HeadSourceStateTests
 {
+    private static readonly ChainSpec Chain = Networks.OpMainnet;
+    private static readonly ulong Lagoon = Chain.Forks[Fork.Lagoon]!.Value;
+    private static readonly SourceEndpoint First = new(new Uri("http://source-1.example/"), null, []);
+    private static readonly SourceEndpoint Second = First with { Url = new Uri("http://source-2.example/") };
+    private static readonly GatewaySourceConfig Offer = new("http://offered.example/", SourceKind.OpNode, []);
+
+    private readonly FakeTime _time = new(DateTimeOffset.FromUnixTimeSeconds((long)Lagoon - 1));
+    private readonly SteadyTime _steady;
+    private readonly SourceQuorum _quorum;
+
+    public HeadSourceStateTests()
+    {
+        _steady = new SteadyTime(_time);
+        _quorum = new SourceQuorum(Chain, _steady.Now);
+    }
+
     /// <summary>Messages of other chains can replace a block. An op-node by itself calls it safe all the same, and the sequencer
     /// signs on it for a while.</summary>
     [Theory]
@@ -18,17 +36,11 @@ public sealed class HeadSourceStateTests
     [InlineData(false)]
     public void Supernode_alone_says_what_is_safe_where_blocks_can_be_replaced(bool hasInterop)
     {
-        SourceEndpoint[] endpoints = [.. Enumerable.Range(1, 2).Select(
-            static i => new SourceEndpoint(new Uri($"http://source-{i}.example/"), null, []))];
-        FakeTime time = new(DateTimeOffset.FromUnixTimeSeconds((long)Networks.OpMainnet.Forks[Fork.Lagoon]!.Value - 1));
-        HeadSourceState sources = new(new FollowOptions { Sources = endpoints }, time, Networks.OpMainnet.ChainId);
-        if (hasInterop) time.Advance(TimeSpan.FromSeconds(1));   // Lagoon begins while the service runs
-        Tell(endpoints[0], SourceKind.Supernode, 1);
-        Tell(endpoints[1], SourceKind.OpNode, 2);
-        Assert.Equal(Block(hasInterop ? 1 : 2), sources.ComputeQuorum(static _ => Block(2).Id.Hash).Safe);
-
-        void Tell(SourceEndpoint source, SourceKind kind, byte branch) => sources.Apply(
-            new SourceUpdate(Block(branch), Block(branch), null, null, Source: source.Key, L1: 5, Kind: kind));
+        HeadSourceState sources = Create(First, Second);
+        if (hasInterop) _time.Advance(TimeSpan.FromSeconds(1));   // Lagoon begins while the service runs
+        sources.Apply(Update(First, 1) with { Kind = SourceKind.Supernode });
+        sources.Apply(Update(Second, 2) with { Kind = SourceKind.OpNode });
+        Assert.Equal(Block(hasInterop ? 1 : 2), Vote(signed: Block(2)).Safe);
     }
 
     [Theory]
@@ -36,7 +48,7 @@ public sealed class HeadSourceStateTests
     [InlineData(SourceKind.OpNode, null)]   // a guess
     public void Source_that_a_gateway_names_stays_one_that_follows_a_supernode(SourceKind offered, SourceKind? expected)
     {
-        HeadSourceState sources = new(new FollowOptions(), new FakeTime());
+        HeadSourceState sources = Create();
         sources.Offer(new GatewaySourceConfig("http://source.example/", offered, [], IsKindInferred: true));
         Assert.Equal(expected, Assert.Single(sources.Offered).Kind);
     }
@@ -44,15 +56,81 @@ public sealed class HeadSourceStateTests
     [Fact]
     public void Two_names_of_one_source_do_not_outvote_another_one()
     {
-        SourceEndpoint first = new(new Uri("http://source-1.example/"), null, []);
-        SourceEndpoint twin = first with { Url = new Uri("http://source-2.example/"), DuplicateOf = first.Key };
-        SourceEndpoint other = first with { Url = new Uri("http://source-3.example/") };
-        HeadSourceState sources = new(new FollowOptions { Sources = [first, twin, other] }, new FakeTime());
-        foreach ((SourceEndpoint source, int branch) in ((SourceEndpoint, int)[])[(first, 1), (twin, 1), (other, 2)])
-            sources.Apply(new SourceUpdate(Block(branch), Block(branch), null, null, Source: source.Key, L1: 5));
-        Assert.Equal(Block(2), sources.ComputeQuorum(static _ => Block(2).Id.Hash).Safe);   // the sequencer decides
+        SourceEndpoint twin = First with { Url = new Uri("http://source-3.example/"), DuplicateOf = First.Key };
+        HeadSourceState sources = Create(First, twin, Second);
+        foreach (SourceUpdate update in (SourceUpdate[])[Update(First, 1), Update(twin, 1), Update(Second, 2)])
+            sources.Apply(update);
+        Assert.Equal(Block(2), Vote(signed: Block(2)).Safe);   // the sequencer decides
     }
 
-    private static L2BlockRef Block(int branch) =>
-        new(new BlockId(100, new Hash32([.. Enumerable.Repeat((byte)branch, Hash32.Size)])), default, 100, null, 0);
+    [Fact]
+    public void Offered_source_is_dropped_when_withdrawn_and_not_kept_beside_configured_ones()
+    {
+        HeadSourceState offered = Create(), configured = Create(First);
+        offered.Offer(Offer);
+        configured.Offer(Offer);
+        Assert.Equal((true, 0), (offered.HasSources, configured.Offered.Count));
+        offered.Offer(Offer with { Url = "" });
+        Assert.False(offered.HasSources);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Source_of_another_chain_is_excluded_and_named(bool isKnownFromConfig)
+    {
+        HeadSourceState sources = Create(First);
+        sources.Apply(isKnownFromConfig
+            ? new SourceUpdate(null, null, null, null, "it is a node of chain 5", Source: First.Key) { IsWrongChain = true }
+            : Update(First, 1) with { Safe = Block(1) with { Timestamp = 5 } });
+        Assert.Equal((true, "sourceWrongChain"), (Vote(signed: Block(1)).IsEmpty, Assert.Single(sources.ReportEach()).Trouble));
+    }
+
+    [Theory]
+    [InlineData(10, Severity.Warning)]
+    [InlineData(1, Severity.Critical)]
+    public void Hardfork_mismatch_raises_an_incident_in_advance_that_names_the_source(int days, Severity expected)
+    {
+        HeadSourceState sources = Create(First);
+        sources.Apply(Update(First, 1) with { HardforkMismatch = "it has no time", HardforkTime = Lagoon });
+        HealthFinding finding = Assert.Single(Evaluate(Report with { Sources = sources.ReportEach() }, days));
+        Assert.Equal(("sourceForkMismatch", expected), (finding.Code, finding.Level));
+        Assert.Contains("source-1.example", finding.Text, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Unverifiable_source_held_finality_and_unknown_signer_each_raise_an_incident()
+    {
+        HeadSourceState sources = Create(First);
+        sources.Apply(Update(First, 1) with { LacksHardforkTimes = true });
+        HeadsReport report = Report with
+        {
+            Sources = sources.ReportEach(),
+            FinalityHold = sources.DescribeHold(new FinalityHold(Block(1).Id, "reth-1")),
+            UnknownSigner = "0x01",
+        };
+        Assert.Equal(["sourceForkUnknown", "finalityHeld", "signerUnknown"], Evaluate(report, 10).Select(static f => f.Code));
+        Assert.Matches("source-1.example.*reth-1", report.FinalityHold);
+        Assert.Equal(["finalityHeld", "signerUnknown"], Evaluate(report, 40).Select(static f => f.Code));
+    }
+
+    private static HeadsReport Report => HeadsReport.Of(Chain.ChainId, 1, FollowState.Live);
+
+    private static IEnumerable<HealthFinding> Evaluate(HeadsReport heads, int daysBeforeLagoon) => SourceHealthRules.Evaluate(
+        new ChainSnapshot(Chain) { Heads = heads }, DateTimeOffset.FromUnixTimeSeconds((long)Lagoon).AddDays(-daysBeforeLagoon));
+
+    private static SourceUpdate Update(SourceEndpoint source, int branch) =>
+        new(Block(branch), Block(branch), null, null, Source: source.Key, L1: 5);
+
+    private static L2BlockRef Block(int branch) => new(
+        new BlockId(100, new Hash32([.. Enumerable.Repeat((byte)branch, Hash32.Size)])),
+        default, Chain.TimestampOf(100), null, 0);
+
+    private HeadSourceState Create(params SourceEndpoint[] endpoints) =>
+        new(new FollowOptions { Sources = endpoints }, Chain, _quorum, _steady);
+
+    private QuorumHeads Vote(L2BlockRef signed) => _quorum.Compute(new ForkChoiceContext(
+        new ForkChoiceStore().WithSignedBlock(signed, isRecent: true, _steady.Now), new AncestryIndex(), Chain,
+        new FollowOptions(), _steady.Now)
+    { CanonicalHead = signed.Id });
 }

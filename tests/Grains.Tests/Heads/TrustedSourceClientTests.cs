@@ -277,6 +277,78 @@ public sealed class TrustedSourceClientTests : IDisposable
         Assert.Contains("eth_getStorageAt", _endpoint.Asked, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task Supernode_whose_status_method_fails_at_first_is_probed_again()
+    {
+        TrustedSourceClient poll = Poll(null);
+        (_endpoint.Known, _endpoint.Result) = (["/ optimism_syncStatus"], Status(5, 4, 2));
+        Assert.Equal(SourceKind.OpNode, (await poll.PollAsync(null, Token)).News.Kind);
+        _endpoint.Known = ["/ optimism_syncStatus", "/ supernode_syncStatus"];
+        _time.Advance(TimeSpan.FromSeconds(30));
+        Assert.Equal(SourceKind.Supernode, (await poll.PollAsync(null, Token)).News.Kind);
+    }
+
+    [Theory]
+    [InlineData("lagoon_time", 0, false, false)]
+    [InlineData("lagoon_time", null, true, true)]
+    [InlineData("lagoon_time", -60, true, true)]
+    [InlineData("marsh_time", 60, true, false)]
+    public async Task Hardfork_time_of_a_source_is_compared_with_ours(string key, int? offset, bool isReported, bool isLimited)
+    {
+        long lagoon = (long)Networks.OpMainnet.Forks[Fork.Lagoon]!.Value;
+        (_endpoint.Result, _endpoint.Config) = (Status(5, 4, 2), JsonNode.Parse(RollupConfig.Write(Networks.OpMainnet)));
+        _endpoint.Config![key] = lagoon + offset;
+        SourceUpdate update = (await Poll(SourceKind.OpNode).PollAsync(null, Token)).News;
+        Assert.Equal((isReported, false), (update.HardforkMismatch is not null, update.LacksHardforkTimes));
+        Assert.Equal(isLimited ? (ulong)(lagoon + (offset ?? 0)) : null, update.TrustedBefore);
+    }
+
+    [Fact]
+    public async Task Hardfork_mismatch_of_one_node_behind_a_url_outlasts_the_responses_of_another()
+    {
+        TrustedSourceClient poll = Poll(SourceKind.OpNode);
+        (_endpoint.Result, _endpoint.Config) = (Status(5, 4, 2), JsonNode.Parse(RollupConfig.Write(Networks.OpMainnet)));
+        _endpoint.Config!["lagoon_time"] = null;
+        for (int probe = 0; probe <= 10; probe++)
+        {
+            Assert.Equal(probe < 10, (await poll.PollAsync(null, Token)).News.TrustedBefore is not null);
+            _endpoint.Config = JsonNode.Parse(RollupConfig.Write(Networks.OpMainnet));
+            _time.Advance(TimeSpan.FromSeconds(30));
+        }
+    }
+
+    [Fact]
+    public async Task Source_with_another_genesis_reports_no_heads()
+    {
+        (_endpoint.Result, _endpoint.Config) = (Status(5, 4, 2), JsonNode.Parse(RollupConfig.Write(Networks.OpSepolia)));
+        SourceUpdate update = (await Poll(SourceKind.OpNode).PollAsync(null, Token)).News;
+        Assert.Equal((true, null, null), (update.IsWrongChain, update.Unsafe, update.Safe));
+    }
+
+    [Fact]
+    public async Task Source_is_polled_while_the_L1_endpoint_hangs()
+    {
+        (_endpoint.Result, _endpoint.IsL1Hanging) = (Status(5, 4, 2), true);
+        TaskCompletionSource<string> firstCall = new();
+        IHeadGrain heads = StubProxy.Of<IHeadGrain>((method, _) =>
+        {
+            firstCall.TrySetResult(method.Name);
+            return Task.CompletedTask;
+        });
+        FollowOptions following = new() { L1 = new Uri("http://l1.example"), SystemConfig = default(Address) };
+        using HeadSourcePoller poller = new(
+            _client, new ChainRegistry([new ServedChain(Networks.OpMainnet, null!) { Following = following }]), null!,
+            StubProxy.Of<IGrainFactory>((_, _) => heads), new HeadSourcePollerOptions(), TimeProvider.System,
+            new LogLines<HeadSourcePoller>());
+        poller.KeepPolling(10, [new SourceEndpoint(new Uri("http://source.example"), null, [])]);
+        Assert.Equal(nameof(IHeadGrain.ReportSourceHeads), await firstCall.Task.WaitAsync(Token));
+        await poller.StopAsync(Token);
+    }
+
+    [Fact]
+    public void Built_in_signer_of_Unichain_is_the_key_in_use_since_November_2026() =>
+        Assert.Equal("0xfaaca0a10e4a23c5e01485de07767547d4d8056d", $"{Networks.SignerOf(130)}", ignoreCase: true);
+
     private TrustedSourceClient Poll(SourceKind? kind, Uri? l1 = null) =>
         PollOf(new SourceEndpoint(new Uri("http://source.example"), kind, []), l1);
 
@@ -320,6 +392,11 @@ public sealed class TrustedSourceClientTests : IDisposable
         /// <summary>The finalized block; null if that is the same.</summary>
         public JsonNode? Finalized { get; set; }
 
+        /// <summary>The rollup config; null to return <see cref="Result"/>.</summary>
+        public JsonNode? Config { get; set; }
+
+        public bool IsL1Hanging { get; set; }
+
         /// <summary>What L1 answers; null if that is the same.</summary>
         public JsonNode? OfL1 { get; set; }
 
@@ -339,6 +416,7 @@ public sealed class TrustedSourceClientTests : IDisposable
         protected override async Task<HttpResponseMessage> SendAsync(
             HttpRequestMessage request, CancellationToken cancellationToken)
         {
+            if (IsL1Hanging && request.RequestUri!.Host == "l1.example") await Task.Delay(Timeout.Infinite, cancellationToken);
             Headers = request.Headers.ToDictionary(
                 static h => h.Key, static h => string.Join(' ', h.Value), StringComparer.OrdinalIgnoreCase);
             Asked = await request.Content!.ReadAsStringAsync(cancellationToken);
@@ -346,6 +424,7 @@ public sealed class TrustedSourceClientTests : IDisposable
             Path = request.RequestUri!.AbsolutePath;
             string method = (string)JsonNode.Parse(Asked)!["method"]!;
             JsonNode? result = OfL1 is not null && request.RequestUri.Host == "l1.example" ? OfL1
+                : Config is not null && method == "optimism_rollupConfig" ? Config
                 : Finalized is not null && Asked.Contains("finalized", StringComparison.Ordinal) ? Finalized : Result;
             string text = Known?.Contains($"{Path} {method}") == false
                 ? """{"jsonrpc":"2.0","id":1,"error":{"code":-32601,"message":"the method does not exist"}}""" : Answer

@@ -23,7 +23,10 @@ public sealed class SourceHealthRulesTests
     public SourceHealthRulesTests()
     {
         SourceEndpoint endpoint = new(new Uri("http://10.0.0.7:9545"), SourceKind.OpNode, []);
-        _sources = new HeadSourceState(new FollowOptions { Sources = [endpoint] }, _time);
+        SteadyTime steady = new(_time);
+        _sources = new HeadSourceState(
+            new FollowOptions { Sources = [endpoint] }, TestChain.Right.Spec, new SourceQuorum(TestChain.Right.Spec, steady.Now),
+            steady);
     }
 
     private enum Manner
@@ -101,5 +104,5 @@ public sealed class SourceHealthRulesTests
     }
 
     private static L2BlockRef RefOf(ulong number) =>
-        new(new BlockId(number, TestChain.Right.IdAt(1).Hash), default, number, null, 0);
+        new(new BlockId(number, TestChain.Right.IdAt(1).Hash), default, TestChain.Right.Spec.TimestampOf(number), null, 0);
 }

@@ -61,7 +61,7 @@ public sealed class HeadTests
 
         Hear(360, Other);
 
-        Until(static r => r.Text.Contains("of rank configured stands there", StringComparison.Ordinal));
+        Until(static r => r.Text.Contains("of rank configured is canonical there", StringComparison.Ordinal));
         _world.Holds(250, 340, Configured);
     }
 
@@ -126,7 +126,7 @@ public sealed class HeadTests
     public void Heads_of_the_trusted_source_are_anchors_of_which_only_the_latest_stay()
     {
         _world = Follow(new FollowOptions());
-        Assert.Equal((FollowState.Off, true), (Report.State, Report.Text.Contains("vouches", StringComparison.Ordinal)));
+        Assert.Equal((FollowState.Off, true), (Report.State, Report.Text.Contains("no trusted input", StringComparison.Ordinal)));
         _world.Wait(Heads.OfferSource(s_source));
         _world.Add(Honest());
 
@@ -171,7 +171,7 @@ public sealed class HeadTests
 
         Assert.StartsWith("The clock of this machine is about 20 s behind", Report.Text, StringComparison.Ordinal);
         Assert.Contains("(setting source) has not answered yet: the connection fails", Report.Text, StringComparison.Ordinal);
-        Assert.DoesNotContain("name peers", Report.Text, StringComparison.Ordinal);
+        Assert.DoesNotContain("add peers", Report.Text, StringComparison.Ordinal);
     }
 
     /// <summary>Without a signer, peers cannot help, and the chain does not stand still.</summary>
@@ -182,12 +182,12 @@ public sealed class HeadTests
         _world.Store().Import(100, 100, Signed);
         _world.Wait(Heads.OfferSource(s_source));
         Tell(100, 90, 80);
-        Assert.DoesNotContain("says nothing", Until(static r => r.Stored == Id(100)).Text, StringComparison.Ordinal);
+        Assert.DoesNotContain("not responding", Until(static r => r.Stored == Id(100)).Text, StringComparison.Ordinal);
 
         _world.Wait(Heads.ReportSourceHeads(new SourceUpdate(null, null, null, null, "connection refused")));
 
-        Assert.Contains("that says nothing: 127.0.0.1:1: connection refused. Start it", Report.Text, StringComparison.Ordinal);
-        Assert.DoesNotContain("stand still", Report.Text, StringComparison.Ordinal);
+        Assert.Contains("not responding: 127.0.0.1:1: connection refused. Start", Report.Text, StringComparison.Ordinal);
+        Assert.DoesNotContain("halted", Report.Text, StringComparison.Ordinal);
         Assert.DoesNotContain("peer", Report.Text, StringComparison.Ordinal);
     }
 

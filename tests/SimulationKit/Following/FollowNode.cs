@@ -21,7 +21,6 @@ public sealed class FollowNode
     private SignerRotation _signers = new(null, null, default);
     private SeenBlocks _seen = new();
     private CatchUpDetector _tracker = new(SilenceMin);
-    private SourceQuorum _votes = new(default);
     private (BlockSigners Signers, DateTimeOffset ChangedAt) _writtenSigners;
     private PersistedHeadState _written = new();
     private HeadReconciler _look = null!;
@@ -89,12 +88,11 @@ public sealed class FollowNode
             _writtenSigners.Signers.Current, _writtenSigners.Signers.Previous, _writtenSigners.ChangedAt);
         (_seen, _taken) = (new SeenBlocks(), default);
         _tracker = new CatchUpDetector(SilenceMin);
-        _votes = new SourceQuorum(_world.Agenda.Now);
-        _votes.SetSources([.. Sources.Select(static s => s.Name)]);
         _begun = (Now, _world.Agenda.Now);
         _store.CallsLeft = null;
         FollowOptions following = new() { Depth = _plan.Depth, Signer = _world.Signer };
         _look = new HeadReconciler(_world.Chain, following, _store, _ranges, WriteAsync, _written, Steady);
+        _look.Sources.SetSources([.. Sources.Select(static s => s.Name)]);
         Record = LegacyHeadProjection.ToLegacyState(_look);
         _solid = Record.ContiguousHead;
         if (_solid is { } solid) Came(solid, 0);
@@ -184,6 +182,7 @@ public sealed class FollowNode
     /// <summary>Happens before each call.</summary>
     private void Disturb()
     {
+        Checks.OnTold(_look.Record.Inputs.Quorum);
         if (_world.Roll(_world.Plan.Outages / 20)) throw new IOException("the store is away for a moment");
         if (_world.Roll(_world.Plan.Outages / 200)) _store.CallsLeft = 0;
         if (!_world.Plan.HasOthers || !_world.Roll(0.002)) return;
@@ -252,17 +251,15 @@ public sealed class FollowNode
 
     private void AskSources()
     {
-        ulong? ask = _votes.QueryHeight ?? _look.Heads.ForkChoice?.QueryHeight;
+        ulong? ask = _look.Heads.ForkChoice?.QueryHeight;
         foreach (SimSource source in Sources)
         {
-            _votes.OnResponse(source.Name, _world.Roll(_world.Plan.Outages) ? null : source.Say(ask), _world.Agenda.Now);
-            QuorumHeads agreed = _votes.ComputeQuorum(_look.SignedAt, _world.Agenda.Now);
-            if (agreed.IsEmpty) continue;
-            Checks.OnTold(agreed);
+            SourceHeads? heads = _world.Roll(_world.Plan.Outages) ? null : source.Say(ask);
+            _look.Sources.OnResponse(source.Name, heads, Steady);
+            if (heads is null) continue;
             _world.Trace.Add(
-                _world.Agenda.Now, $"{Name} told {EventText.Of(agreed.Unsafe?.Id)}, safe {EventText.Of(agreed.Safe?.Id)}, "
-                    + $"final {EventText.Of(agreed.Finalized?.Id)}, at {EventText.Of(agreed.At?.Id)}");
-            _look.OnQuorum(agreed);
+                _world.Agenda.Now, $"{Name} told {EventText.Of(heads.Unsafe?.Id)}, safe {EventText.Of(heads.Safe?.Id)}, "
+                    + $"final {EventText.Of(heads.Finalized?.Id)}, at {EventText.Of(heads.At?.Id)}");
         }
 
         After(TimeSpan.FromSeconds(_world.IsCalm ? 2 : 12), AskSources);

@@ -30,6 +30,9 @@ public sealed class SimHeadStore : HeadStore, IHeadStore
         };
     }
 
+    /// <summary>Blocks that execute a message from another chain.</summary>
+    public HashSet<Hash32> ExecutingMessages { get; } = [];
+
     public bool IsAway { get; set; }
 
     /// <summary>Calls until the process dies; null if it lives.</summary>
@@ -53,8 +56,9 @@ public sealed class SimHeadStore : HeadStore, IHeadStore
     ValueTask<KnownBlock?> IHeadStore.FindAsync(BlockId block)
     {
         Call();
-        return new(_rows.Has(block.Hash)
-            ? new KnownBlock(_tree.Find(block.Hash)!.Value, _replacements.Contains(block.Hash)) : null);
+        BlockContent content = _replacements.Contains(block.Hash) ? BlockContent.Deposits
+            : ExecutingMessages.Contains(block.Hash) ? BlockContent.ExecutingMessage : BlockContent.Transactions;
+        return new(_rows.Has(block.Hash) ? new KnownBlock(_tree.Find(block.Hash)!.Value, content) : null);
     }
 
     public override ValueTask LowerAsync(BlockRange heights, TrustRank most)

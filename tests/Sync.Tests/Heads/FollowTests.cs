@@ -182,8 +182,8 @@ public sealed class FollowTests
         At(world, 101, () => world.Hear(high, isStored: false));
         Assert.Equal((world.Block(100).Id, (1UL << 60, 101UL)), (world.Record.Unsafe?.Id, world.Heads.Impossible));
         Assert.Empty(world.Asked);
-        Assert.Contains("are genesis and block time right?", Advice(world.Spec), StringComparison.Ordinal);
-        Assert.Contains("times of op-mainnet are old, give --rollup", Advice(Networks.OpMainnet), StringComparison.Ordinal);
+        Assert.Contains("check the genesis and block time", Advice(world.Spec), StringComparison.Ordinal);
+        Assert.Contains("op-mainnet is outdated, pass --rollup", Advice(Networks.OpMainnet), StringComparison.Ordinal);
         At(world, 101, () => world.Hear(world.Block(101)));
         Assert.Equal((world.Block(101).Id, null), (world.Record.ContiguousHead, world.Heads.Impossible));
 

@@ -16,6 +16,7 @@ internal sealed class FollowWorld
     private readonly SimHeadStore _store;
     private readonly SimHeadRanges _ranges;
     private readonly Dictionary<(ulong Number, ulong Fork), L2BlockRef> _blocks = [];
+    private readonly HashSet<Hash32> _depositOnly = [];
     private readonly bool _isSigned;
     private PersistedHeadState _written = new();
     private HeadReconciler _look;
@@ -25,10 +26,10 @@ internal sealed class FollowWorld
     {
         _isSigned = isSigned;
         Spec = new ChainSpec(
-            1, new BlockId(0, TestChain.Hash(0)), 1_700_000_000, default, ForkSchedule.FromGenesis(Fork.Isthmus),
+            1, new BlockId(0, TestChain.Hash(0)), 1_700_000_000, default, ForkSchedule.FromGenesis(Fork.Lagoon),
             new BlockTime(0, 2_000));
         _tree = new BlockTree(Spec);
-        _store = new SimHeadStore(_rows, _tree, new HashSet<Hash32>());
+        _store = new SimHeadStore(_rows, _tree, _depositOnly);
         _ranges = new SimHeadRanges(_rows, _tree.Find, static () => { });
         _look = Begin(depth);
     }
@@ -76,6 +77,16 @@ internal sealed class FollowWorld
         (ulong, ulong) KeyOf(ulong n) => (n, n >= splitAt ? fork : 0);
     }
 
+    /// <summary>Gives two blocks of one height the content of an interop replacement.</summary>
+    public void Replace(L2BlockRef signed, L2BlockRef replacement)
+    {
+        _store.ExecutingMessages.Add(signed.Id.Hash);
+        _depositOnly.Add(replacement.Id.Hash);
+    }
+
+    /// <summary>Lets the sequencer's next block become overdue.</summary>
+    public void StopSigning() => Now += TimeSpan.FromSeconds(12);
+
     /// <summary>Does something at the time of a block.</summary>
     public void At(ulong number, Action act)
     {
@@ -97,7 +108,7 @@ internal sealed class FollowWorld
     /// <summary>The trusted sources tell their heads.</summary>
     public void Tell(L2BlockRef? head, L2BlockRef? safe, L2BlockRef? finalized, L2BlockRef? at = null)
     {
-        _look.OnQuorum(new QuorumHeads(head, safe, finalized, at));
+        _look.Report(new SourceHeads(head, safe, finalized, at) { IsSupernode = true }, (Instant)Now);
         Tick();
     }
 
@@ -129,6 +140,17 @@ internal sealed class FollowWorld
         }
     }
 
+    /// <summary>Runs a few rounds of backfill while the clock stands still.</summary>
+    public void FetchWithoutDelay()
+    {
+        for (int round = 0; round < 30; round++)
+        {
+            Fetch();
+            _look.Wake();
+            Tick();
+        }
+    }
+
     /// <summary>Each open range gets some blocks, from the top down.</summary>
     public void Fetch() => _ranges.Advance();
 
@@ -142,10 +164,17 @@ internal sealed class FollowWorld
     public void Append(L2BlockRef block, TrustRank rank) => _rows.Append(block.Id, block.ParentHash, rank);
 
     /// <summary>The process ends, and another one goes on with what was persisted.</summary>
-    public void Restart(ulong depth = 0) => _look = Begin(depth);
+    public void Restart(ulong depth = 0, bool followsSources = false) => _look = Begin(depth, followsSources);
 
-    private HeadReconciler Begin(ulong depth) => new(
-        Spec, new FollowOptions { Depth = depth, Signer = _isSigned ? default(Address) : null }, _store, _ranges, record =>
+    private HeadReconciler Begin(ulong depth, bool followsSources = false) => new(
+        Spec,
+        new FollowOptions
+        {
+            Depth = depth,
+            Signer = _isSigned ? default(Address) : null,
+            FollowsSourcesInConflict = followsSources
+        },
+        _store, _ranges, record =>
         {
             _written = record;
             return default;

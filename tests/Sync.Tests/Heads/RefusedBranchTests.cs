@@ -7,17 +7,19 @@ namespace OpSync.Sync.Tests.Heads;
 public sealed class RefusedBranchTests
 {
     [Fact]
-    public void Safe_head_falls_at_once_and_the_blocks_above_have_their_signature_alone()
+    public void Safe_head_after_30_s_of_lower_reports_decreases_and_the_blocks_above_lose_their_rank()
     {
         FollowWorld world = Signed(100, 110);
         world.Tell(null, world.Block(108), world.Block(101));
         world.Tell(null, world.Block(102), null);
+        Assert.Equal(world.Block(108).Id, world.Record.Safe?.Id);
+        world.At(125, () => world.Tell(null, world.Block(102), null));
         Assert.Equal(world.Block(102).Id, world.Record.Safe?.Id);
         Assert.Equal((TrustRank.Safe, TrustRank.Signed), (world.RankAt(102), world.RankAt(103)));
 
         // The sequencer builds on what L1 has now, and its signature is enough.
-        L2BlockRef tip = world.Block(115, fork: 1, splitAt: 105);
-        world.At(115, () => world.Hear(tip));
+        L2BlockRef tip = world.Block(126, fork: 1, splitAt: 105);
+        world.At(126, () => world.Hear(tip));
         world.FillAll();
         world.AssertWhole(100, tip.Id);
         Assert.Null(world.Heads.Obstacle);
@@ -28,7 +30,7 @@ public sealed class RefusedBranchTests
     {
         FollowWorld world = Signed(100, 110);
         world.Tell(null, world.Block(108), world.Block(104));
-        world.Tell(null, world.Block(103), world.Block(90));
+        world.At(125, () => world.Tell(null, world.Block(103), world.Block(90)));
         Assert.Equal(
             (world.Block(104).Id, world.Block(104).Id),
             (world.Record.Safe?.Id, world.Record.Finalized?.Id));
@@ -42,11 +44,13 @@ public sealed class RefusedBranchTests
         FollowWorld world = Signed(1_000, 2_600);
         world.Tell(null, world.Block(1_050), world.Block(1_040));
         L2BlockRef safe = world.Block(1_120, fork: 1, splitAt: 1_101);
+        world.Replace(world.Block(1_101), world.Block(1_101, fork: 1, splitAt: 1_101));
         world.Tell(null, safe, null);
 
-        // Nobody gets what is known to be wrong, from the first word of the source on.
-        Assert.Equal((TrustRank.None, TrustRank.None), (world.RankAt(1_120), world.RankAt(2_600)));
-        Assert.Equal(world.Block(1_040).Id, world.Record.ContiguousHead);
+        // The replaced blocks are removed as soon as the replacement has been fetched and inspected.
+        Assert.Equal(world.Block(2_600).Id, world.Record.ContiguousHead);
+        world.FetchWithoutDelay();
+        Assert.Equal(TrustRank.None, world.RankAt(2_600));
         world.FillAll();
         world.AssertWhole(1_000, safe.Id);
         Assert.Equal(safe.Id, world.Record.Unsafe?.Id);
@@ -90,7 +94,7 @@ public sealed class RefusedBranchTests
         FollowWorld world = Signed(100, 200);
         world.Tell(null, world.Block(150, fork: 1, splitAt: 141), null);
         world.FillAll();
-        world.Tell(null, world.Block(160), null);
+        for (int poll = 0; poll < 2; poll++) world.Tell(null, world.Block(160), null);
         world.FillAll();
         world.AssertWhole(100, world.Block(160).Id);
         world.At(201, () => world.Hear(world.Block(201)));
@@ -259,14 +263,14 @@ public sealed class RefusedBranchTests
         FollowWorld world = Signed(100, 120);
         world.Tell(null, world.Block(110), world.Block(105));
         L2BlockRef other = world.Block(112, fork: 1, splitAt: 103);
-        world.Tell(null, other, null);
+        for (int poll = 0; poll < 2; poll++) world.Tell(null, other, null);
         world.FillAll();
         Assert.Equal((world.Block(105).Id, other.Id), (world.Record.Safe?.Id, world.Facts.ConflictingSafe));
         world.At(121, () => world.Hear(world.Block(121)));
         world.FillAll();
         world.AssertWhole(100, world.Block(121).Id);
         string text = world.Verdict.Text;
-        Assert.Contains("contradicts what it called final", text, StringComparison.Ordinal);
+        Assert.Contains("contradicts the finalized block", text, StringComparison.Ordinal);
         world.Tell(null, world.Block(111), null);
         Assert.Equal((world.Block(111).Id, null), (world.Record.Safe?.Id, world.Facts.ConflictingSafe));
     }

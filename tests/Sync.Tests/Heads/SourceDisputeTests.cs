@@ -1,4 +1,5 @@
 using OpSync.Codec.OpStack;
+using OpSync.Codec.Primitives;
 using OpSync.Sync.Heads;
 
 namespace OpSync.Sync.Tests.Heads;
@@ -248,6 +249,69 @@ public sealed class SourceDisputeTests
         world.At(1_301, () => world.Tell(world.Block(1_301), world.Block(1_000), world.Block(700)));
         world.FillAll();
         Assert.Equal((world.Block(1_301).Id, world.Block(700).Id), (world.Record.ContiguousHead, world.Record.Finalized?.Id));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Deposit_only_block_of_a_supernode_replaces_a_signed_block_only_with_an_executing_message(bool hasMessage)
+    {
+        Begin();
+        _world.Replace(hasMessage ? Good(SplitAt) : Good(SplitAt + 1), Lost(SplitAt));
+        for (ulong n = 201; n <= 230; n++)
+        {
+            Hear(n);
+            _world.Tell(Lost(SplitAt), Lost(SplitAt), Good(110));
+            _world.FetchWithoutDelay();
+            Assert.Equal(hasMessage ? Lost(SplitAt).Id : Good(n).Id, Record.ContiguousHead);
+        }
+
+        Assert.Equal(hasMessage, Record.Dispute is null);
+    }
+
+    [Fact]
+    public void Conflict_with_the_operator_setting_follows_the_sources_and_finalizes_nothing()
+    {
+        Dispute();
+        BlockId? finalized = Record.Finalized?.Id;
+        _world.Restart(followsSources: true);
+        for (ulong n = 250; n <= 260; n++)
+        {
+            Hear(n);
+            Tell(n, isLost: true);
+            _world.FetchWithoutDelay();
+        }
+
+        Assert.Equal((Lost(210).Id, Lost(210).Id, finalized), (Record.ContiguousHead, Record.Safe?.Id, Record.Finalized?.Id));
+    }
+
+    [Fact]
+    public void Finality_without_signatures_is_held_below_a_rejected_block_until_that_client_executes_it()
+    {
+        FollowWorld world = new(depth: FollowOptions.All, isSigned: false);
+        world.At(200, () => world.Tell(world.Block(200), world.Block(130), world.Block(110)));
+        world.FillAll();
+        world.Say("old", "Geth", null, executed: world.Block(200).Id);
+        world.Say("new", "reth", world.Block(141).Id, executed: world.Block(140).Id);
+        world.Say("new", "reth", null, run: "restarted");
+        world.FillAll();
+        world.Restart(FollowOptions.All);
+        world.Tell(world.Block(200), world.Block(190), world.Block(180));
+        Assert.Equal((world.Block(140).Id, "new"), (world.Record.Finalized?.Id, world.Heads.ForkChoice!.Hold?.Node));
+
+        world.Say("new", "reth", null, executed: world.Block(200).Id, run: "restarted");
+        world.Tell(world.Block(200), world.Block(190), world.Block(180));
+        Assert.Equal((world.Block(180).Id, null), (world.Record.Finalized?.Id, world.Heads.ForkChoice!.Hold));
+    }
+
+    [Fact]
+    public void Heads_after_a_restart_are_unconfirmed_until_the_first_reconcile_pass()
+    {
+        Dispute();
+        _world.Restart();
+        Assert.True(_world.Heads.IsUnconfirmed);
+        _world.Tick();
+        Assert.False(_world.Heads.IsUnconfirmed);
     }
 
     private L2BlockRef Good(ulong number) => _world.Block(number);

@@ -1,7 +1,9 @@
 using System.Globalization;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
+using OpSync.SimulationKit;
 using OpSync.Sync.Heads;
+using OpSync.Sync.Heads.ForkChoice;
 using OpSync.Sync.Tests.Ranges;
 
 namespace OpSync.Sync.Tests.Heads;
@@ -14,23 +16,27 @@ public sealed class SourceQuorumTests
 
     private static readonly TimeSpan Period = TimeSpan.FromSeconds(4);
 
+    private static readonly ChainSpec Chain = new(
+        1, new BlockId(0, TestChain.Hash(0)), 0, default, ForkSchedule.FromGenesis(Fork.Lagoon), new BlockTime(0, 1_000));
+
+    private static readonly Instant Start = (Instant)DateTimeOffset.UnixEpoch;
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
     public void Block_below_the_safe_one_is_passed_on_if_most_sources_name_it(bool isOneOther)
     {
-        SourceQuorum votes = new(default);
-        votes.SetSources(["a", "b"]);
+        World world = new(new Random(1), 2);
         L2BlockRef safe = Block(2_000, isOther: false), asked = Block(1_500, isOther: false);
-        votes.OnResponse("a", new SourceHeads(safe, safe, null, Block(1_500, isOneOther), 7), Period);
-        votes.OnResponse("b", new SourceHeads(safe, safe, null, asked, 7), Period);
-        Assert.Equal(isOneOther ? null : asked, votes.ComputeQuorum(static _ => null, Period).At);
+        world.Votes.OnResponse("0", new SourceHeads(safe, safe, null, Block(1_500, isOneOther), 7), Start);
+        world.Votes.OnResponse("1", new SourceHeads(safe, safe, null, asked, 7), Start);
+        Assert.Equal(isOneOther ? null : asked, world.Vote().At);
     }
 
     [Fact]
     public void Most_sources_are_believed_whatever_becomes_of_the_others()
     {
-        for (int seed = 0; seed < 400; seed++)
+        Assert.Empty(SeedRun.Play(usual: 50, static seed =>
         {
             Random random = new(seed);
             int count = random.Next(3, 8), bad = random.Next((count + 1) / 2);
@@ -43,7 +49,8 @@ public sealed class SourceQuorumTests
                 static b => b!.Value.Id != Block(b.Value.Id.Number, isOther: false).Id);
             string manners = string.Join(' ', world.Sources.Select(static s => s.Manner));
             Assert.True(dead is null, $"seed {seed}: misled by {manners} to {dead}");
-        }
+            return null;
+        }));
     }
 
     [Fact]
@@ -53,13 +60,13 @@ public sealed class SourceQuorumTests
         Assert.True(world.Run(rounds: 20) <= 40);
         world.Sources[1].Manner = Manner.Elsewhere;
         world.Run(rounds: 100);
-        Assert.Equal(["0", "1"], world.Last.Split!.Sides.SelectMany(static s => s).Order());
+        Assert.Equal(["0", "1"], world.Votes.Split!.Sides.SelectMany(static s => s).Order());
         Assert.All(world.Told, static b => Assert.True(b.Id.Number < SplitAt));
 
         // Mended, it costs nothing more.
         world.Sources[1].Manner = Manner.Good;
         Assert.True(world.Run(rounds: 10) <= 40);
-        Assert.Null(world.Last.Split);
+        Assert.Null(world.Votes.Split);
     }
 
     [Fact]
@@ -88,7 +95,7 @@ public sealed class SourceQuorumTests
         Assert.All(world.Told, static b => Assert.Equal(Block(b.Id.Number, isOther: false).Id, b.Id));
         Assert.Equal(SourceHealth.Healthy, world.Votes.HealthOf("2", world.Now));
         if (isSigned) Assert.True(late <= 40);
-        else Assert.Equal(["0 1", "2"], world.Last.Split!.Sides.Select(static s => string.Join(' ', s.Order())).Order());
+        else Assert.Equal(["0 1", "2"], world.Votes.Split!.Sides.Select(static s => string.Join(' ', s.Order())).Order());
     }
 
     [Fact]
@@ -117,15 +124,46 @@ public sealed class SourceQuorumTests
     }
 
     [Fact]
-    public void Final_block_of_long_ago_is_doubted()
+    public void Vote_after_a_lower_report_keeps_the_recent_higher_one()
     {
-        SourceQuorum votes = new(default);
-        votes.SetSources(["one"]);
-        L2BlockRef old = Block(10, false), now = Block(50_000, false);
-        votes.OnResponse("one", new SourceHeads(now, now, now), default);
-        votes.OnResponse("one", new SourceHeads(now, old, old), Period);
-        QuorumHeads agreed = votes.ComputeQuorum(static _ => null, Period);
-        Assert.Equal((now, null, null), (agreed.Unsafe, agreed.Safe, agreed.Finalized));
+        World world = new(new Random(1), 1);
+        L2BlockRef old = Block(10, false), now = Block(2_000, false);
+        world.Votes.OnResponse("0", new SourceHeads(now, now, now), Start);
+        world.Votes.OnResponse("0", new SourceHeads(now, old, old), Start + Period);
+        QuorumHeads agreed = world.Vote();
+        Assert.Equal((now, now, now), (agreed.Unsafe, agreed.Safe, agreed.Finalized));
+    }
+
+    [Fact]
+    public void Vote_with_one_source_a_batch_behind_selects_the_lower_safe_head()
+    {
+        World world = new(new Random(1), 2);
+        world.Votes.OnResponse("0", new SourceHeads(Block(600, false), Block(500, false), null), Start);
+        world.Votes.OnResponse("1", new SourceHeads(Block(600, false), Block(380, false), null), Start);
+        Assert.Equal(Block(380, false), world.Vote().Safe);
+    }
+
+    [Fact]
+    public void Vote_with_a_tie_and_one_side_falling_silent_stays_undecided()
+    {
+        World world = new(new Random(1), 2);
+        world.Sources[1].Manner = Manner.Elsewhere;
+        world.Run(rounds: 100);
+        world.Sources[0].Manner = Manner.Silent;
+        world.Run(rounds: 50);
+        Assert.All(world.Told, static b => Assert.True(b.Id.Number < SplitAt));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Vote_of_a_source_past_a_mismatched_hardfork_counts_only_if_signed(bool isSigned)
+    {
+        World world = new(new Random(1), 1) { IsSigned = isSigned };
+        SourceHeads heads = new(Block(600, false), Block(500, false), Block(450, false)) { TrustedBefore = 500 };
+        world.Votes.OnResponse("0", heads, Start);
+        QuorumHeads agreed = world.Vote();
+        Assert.Equal((heads.Unsafe, isSigned, isSigned), (agreed.Unsafe, agreed.Safe is not null, agreed.Finalized is not null));
     }
 
     private static L2BlockRef Block(ulong number, bool isOther)
@@ -160,28 +198,33 @@ public sealed class SourceQuorumTests
     private sealed class World
     {
         private readonly Random _random;
+        private readonly AncestryIndex _ancestry = new();
 
         /// <param name="voiceOf">Whose voice each of them has; null if each has its own.</param>
         public World(Random random, int count, Func<int, int>? voiceOf = null)
         {
             _random = random;
+            for (ulong n = 1; n < 3_000; n++)
+            {
+                _ancestry.Add(new KnownBlock(Block(n, isOther: false)));
+                if (n >= SplitAt) _ancestry.Add(new KnownBlock(Block(n, isOther: true)));
+            }
+
             Sources = [.. Enumerable.Range(0, count).Select(static _ => new Source())];
             Votes.SetSources(
                 [.. Enumerable.Range(0, count).Select(static i => $"{i}")],
                 voiceOf is null ? null : name => $"{voiceOf(int.Parse(name, CultureInfo.InvariantCulture))}");
         }
 
-        public SourceQuorum Votes { get; } = new(default);
+        public SourceQuorum Votes { get; } = new(Chain, Start);
 
         public IReadOnlyList<Source> Sources { get; }
 
-        public TimeSpan Now { get; private set; }
+        public Instant Now { get; private set; } = Start;
 
         public ulong Safe { get; private set; } = 500;
 
         public bool IsSigned { get; init; }
-
-        public QuorumHeads Last { get; private set; }
 
         /// <summary>Every block that was called safe or final.</summary>
         public List<L2BlockRef> Told { get; } = [];
@@ -195,20 +238,24 @@ public sealed class SourceQuorumTests
             {
                 Now += Period;
                 Safe += (ulong)_random.Next(0, 20);
-                ulong? ask = Votes.QueryHeight;
-                foreach ((int i, Source source) in Sources.Index())
-                {
-                    Votes.OnResponse($"{i}", Say(source, ask), Now);
-                    Last = Votes.ComputeQuorum(n => IsSigned ? Block(n, isOther: false).Id.Hash : null, Now);
-                    Told.AddRange(((L2BlockRef?[])[Last.Safe, Last.Finalized]).OfType<L2BlockRef>());
-                    safe = Last.Safe?.Id.Number ?? safe;
-                }
+                foreach ((int i, Source source) in Sources.Index()) Votes.OnResponse($"{i}", Say(source), Now);
+                QuorumHeads agreed = Vote();
+                Told.AddRange(((L2BlockRef?[])[agreed.Safe, agreed.Finalized]).OfType<L2BlockRef>());
+                safe = agreed.Safe?.Id.Number ?? safe;
             }
 
             return Safe - safe;
         }
 
-        private SourceHeads? Say(Source source, ulong? ask)
+        public QuorumHeads Vote()
+        {
+            L2BlockRef tip = Block(Safe + 100, isOther: false);
+            ForkChoiceStore inputs = IsSigned ? new ForkChoiceStore().WithSignedBlock(tip, isRecent: true, Now) : new();
+            return Votes.Compute(
+                new ForkChoiceContext(inputs, _ancestry, Chain, new FollowOptions(), Now) { CanonicalHead = tip.Id });
+        }
+
+        private SourceHeads? Say(Source source)
         {
             if (source.Manner == Manner.Silent) return null;
             if (source.Manner == Manner.Restarting && _random.Next(3) == 0) return null;
@@ -219,8 +266,8 @@ public sealed class SourceQuorumTests
             ulong safe = isOld ? 2 : source.Safe, tip = (source.Manner == Manner.WithoutL1 ? Safe : safe) + 100;
             L2BlockRef At(ulong n) => Block(n, source.Manner == Manner.Elsewhere);
             return new SourceHeads(
-                At(tip), At(safe), At(isOld ? 2 : safe - Math.Min(safe - 1, 200)), ask is { } n && n <= tip ? At(n) : null,
-                isStill ? 7 : (ulong)Now.TotalSeconds);
+                At(tip), At(safe), At(isOld ? 2 : safe - Math.Min(safe - 1, 200)), null,
+                isStill ? 7 : (ulong)(Now - Start).TotalSeconds);
         }
     }
 }

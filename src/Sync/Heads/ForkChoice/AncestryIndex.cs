@@ -3,45 +3,44 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Sync.Heads.ForkChoice;
 
-/// <summary>Who descends from whom, as far as anybody has told. Parents never change, so nothing here can be outdated, and all
-/// of it may be forgotten at any moment.</summary>
+/// <summary>Caches parent links. A link never changes, so entries cannot become stale and may be evicted at any time.</summary>
 /// <remarks>
 /// <code>
-/// ====|====A====|====B          B descends from A:                        AreKin is true
-///           \====|====C         C and B are of one height, and differ:    AreKin is false
-///            ? ==|====D         nobody has told D's grandparent:          AreKin is null, and the question is noted
+/// ====|====A====|====B          B descends from A:              SameBranch
+///           \====|====C         C and B differ at one height:   Diverged
+///            ? ==|====D         D's grandparent is not known:   Unknown, and the query is recorded
 /// </code>
-/// Whoever looks at the store answers the noted questions, and asks again.
+/// The reconciler resolves the recorded queries from the store and repeats the computation.
 /// </remarks>
 public sealed class AncestryIndex
 {
-    /// <summary>Blocks and steps remembered: hours of the fastest chain.</summary>
+    /// <summary>Maximum number of blocks, and of shortcuts: hours of the fastest chain.</summary>
     private const int Max = 1 << 16;
 
     private readonly Dictionary<Hash32, KnownBlock> _blocks = [];
-    private readonly Dictionary<(Hash32 Block, ulong Height), BlockId> _steps = [];   // ancestors further down
+    private readonly Dictionary<(Hash32 Block, ulong Height), BlockId> _steps = [];   // shortcuts to lower ancestors
     private readonly HashSet<(BlockId Block, ulong Height)> _unresolved = [];
 
-    /// <summary>Takes a block that was heard, told or stored.</summary>
+    /// <summary>Adds a block that was received, reported or stored.</summary>
     public void Add(in KnownBlock known)
     {
         if (_blocks.Count >= Max) _blocks.Clear();
-        if (known.Block.ParentHash == default && known.Block.Id.Number > 0) return;   // nobody said what it hangs on
+        if (known.Block.ParentHash == default && known.Block.Id.Number > 0) return;   // the parent was not reported
         Hash32 hash = known.Block.Id.Hash;
         if (known.IsStored || !_blocks.ContainsKey(hash)) _blocks[hash] = known;
     }
 
-    /// <summary>Takes an ancestor of a block that lies on the way down to a height.</summary>
+    /// <summary>Adds an ancestor of a block on the way down to a height.</summary>
     public void Add(BlockId block, ulong height, BlockId ancestor)
     {
         if (_steps.Count >= Max) _steps.Clear();
         _steps[(block.Hash, height)] = ancestor;
     }
 
-    /// <summary>What is known of a block, or null.</summary>
+    /// <summary>Returns a cached block, or null.</summary>
     public KnownBlock? Find(BlockId block) => _blocks.TryGetValue(block.Hash, out KnownBlock known) ? known : null;
 
-    /// <summary>The ancestor of a block at a height. If the links end above that: the lowest one that is known.</summary>
+    /// <summary>Returns the ancestor of a block at a height, or the lowest known ancestor if the links end above it.</summary>
     public BlockId AncestorAt(BlockId block, ulong height)
     {
         BlockId at = block;
@@ -57,27 +56,40 @@ public sealed class AncestryIndex
         return at;
     }
 
-    /// <summary>True if one of two blocks descends from the other, or is the other. Null while nobody knows.</summary>
-    public bool? AreOnSameBranch(BlockId one, BlockId other)
+    /// <summary>Returns how two blocks are related; unknown if one is null.</summary>
+    public Ancestry Relate(BlockId? one, BlockId? other)
     {
-        (BlockId low, BlockId high) = one.Number < other.Number ? (one, other) : (other, one);
+        if (one is not { } a || other is not { } b) return Ancestry.Unknown;
+        (BlockId low, BlockId high) = a.Number < b.Number ? (a, b) : (b, a);
         BlockId down = AncestorAt(high, low.Number);
-        return down.Number > low.Number ? null : down == low;
+        return down.Number > low.Number ? Ancestry.Unknown : down == low ? Ancestry.SameBranch : Ancestry.Diverged;
     }
 
-    /// <summary>True if a block is another one or descends from it. Unknown counts as no.</summary>
-    public bool Descends(BlockId block, BlockId from) => block.Number >= from.Number && AreOnSameBranch(block, from) == true;
-
-    /// <summary>True if a block has no transaction of a user. Null while it is not stored.</summary>
-    public bool? HasOnlyDeposits(BlockId block)
+    /// <summary>
+    /// Relates a block of a source's report to a tip. If the links between them are not stored, the unsafe head of the same
+    /// report stands in for the block, because it descends from it.
+    /// </summary>
+    public Ancestry Relate(BlockId? tip, BlockId block, BlockId? reportedUnsafe)
     {
-        if (Find(block) is { IsStored: true } known) return known.HasOnlyDeposits;
-        _unresolved.Add((block, block.Number));
-        return null;
+        Ancestry direct = Relate(tip, block);
+        bool isLinked = direct == Ancestry.Unknown && reportedUnsafe is { } top && top.Number >= block.Number
+            && Relate(tip, top) == Ancestry.SameBranch;
+        return isLinked ? Ancestry.SameBranch : direct;
     }
 
-    /// <summary>What was asked and nobody knew: where the links of a block go on towards a height; or, at its own height, what
-    /// the block holds.</summary>
+    /// <summary>True if a block is known to be another one or its descendant.</summary>
+    public bool Descends(BlockId? block, BlockId? from) =>
+        block is { } b && from is { } f && b.Number >= f.Number && Relate(b, f) == Ancestry.SameBranch;
+
+    /// <summary>Returns the kind of a block's transactions, and records a query if the block is not known to be stored.</summary>
+    public BlockContent ContentOf(BlockId block)
+    {
+        if (Find(block) is { IsStored: true } known) return known.Content;
+        _unresolved.Add((block, block.Number));
+        return BlockContent.Unknown;
+    }
+
+    /// <summary>Returns and clears the unresolved queries. A query at a block's own height is for its content.</summary>
     public IReadOnlyList<(BlockId Block, ulong Height)> TakeUnresolved()
     {
         (BlockId, ulong)[] open = [.. _unresolved];
@@ -86,12 +98,39 @@ public sealed class AncestryIndex
     }
 }
 
-/// <summary>What is known of a block for ever.</summary>
-/// <param name="HasOnlyDeposits">True if no user sent a transaction in it: so is each block that takes the place of a replaced
-/// one. Null if the block was only heard of, and is not stored as far as is known.</param>
-public readonly record struct KnownBlock(L2BlockRef Block, bool? HasOnlyDeposits = null)
+/// <summary>How two blocks are related.</summary>
+public enum Ancestry
 {
-    public bool IsStored => HasOnlyDeposits is not null;
+    /// <summary>Blocks between them are missing.</summary>
+    Unknown,
+
+    /// <summary>They are equal, or one descends from the other.</summary>
+    SameBranch,
+
+    /// <summary>Neither descends from the other.</summary>
+    Diverged,
+}
+
+/// <summary>The transactions of a block, as far as they matter for an interop replacement.</summary>
+public enum BlockContent
+{
+    /// <summary>The block is not known to be stored.</summary>
+    Unknown,
+
+    /// <summary>Deposits only.</summary>
+    Deposits,
+
+    /// <summary>User transactions without an executing message.</summary>
+    Transactions,
+
+    /// <summary>At least one transaction that executes a message from another chain.</summary>
+    ExecutingMessage,
+}
+
+/// <summary>The immutable facts about a block.</summary>
+public readonly record struct KnownBlock(L2BlockRef Block, BlockContent Content = BlockContent.Unknown)
+{
+    public bool IsStored => Content != BlockContent.Unknown;
 
     public BlockId Parent => new(Block.Id.Number - Math.Min(1, Block.Id.Number), Block.ParentHash);
 }

@@ -3,10 +3,10 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Sync.Heads.ForkChoice;
 
-/// <summary>The heads of a chain as everybody is told of them. All of them are of one look.</summary>
+/// <summary>The published heads of a chain, all from the same reconcile pass.</summary>
 public sealed record ChainHeads
 {
-    /// <summary>Why they are what they are; null before the first look.</summary>
+    /// <summary>The fork choice result behind them; null before the first reconcile pass.</summary>
     public ForkChoiceResult? ForkChoice { get; init; }
 
     public Head? Unsafe { get; init; }
@@ -15,20 +15,18 @@ public sealed record ChainHeads
 
     public Head? Finalized { get; init; }
 
-    /// <summary>The highest block to which readers have everything.</summary>
+    /// <summary>The highest block up to which the canonical chain is contiguous.</summary>
     public BlockId? ContiguousHead { get; init; }
 
-    /// <summary>True if readers have blocks, and none of them is known to be right.</summary>
+    /// <summary>True if blocks are stored, but none is known to be on the right branch.</summary>
     public bool IsUnconfirmed { get; init; }
 
-    /// <summary>Blocks that readers lack between that one and the head.</summary>
+    /// <summary>Number of blocks missing between <see cref="ContiguousHead"/> and the unsafe head.</summary>
     public ulong Missing { get; init; }
 
-    /// <summary>What keeps the head's chain from readers: the block that belongs there, and the one that stands; null for
-    /// nothing.</summary>
+    /// <summary>A block of the head's chain and the higher-ranked entry that occupies its height; or null.</summary>
     public (BlockId Wanted, CanonicalEntry Stands)? Obstacle { get; init; }
 
-    /// <summary>If the latest signed block was too high for its time: its height, and the highest one that is possible by the
-    /// chain's rules.</summary>
+    /// <summary>Set if the latest signed block was too high for its timestamp: its height and the maximum.</summary>
     public (ulong Number, ulong Highest)? Impossible { get; init; }
 }

@@ -1,61 +1,97 @@
-using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 
 namespace OpSync.Sync.Heads.ForkChoice;
 
-/// <summary>Which block clients are told as final. Who once heard of a dead block as final never comes back, so the sources' word
-/// is not enough: a witness has to build on it.</summary>
+/// <summary>
+/// Decides which block is finalized. A client cannot recover from a wrong finalized block, so the sources' report is not enough.
+/// </summary>
 /// <remarks>
 /// <code>
-/// the sources call F final    ====F====|====S
-/// the sequencer still signs   ====F====|====|====L    L descends from F, link by link: F is final
-/// nobody signs, or is heard   ====F====|====S         S is safe above F, so L1 has what builds on F: F is final
+/// the sources report F   ====F====|====S
+/// with gossip            ====F====|====|====L    the recent signed tip L descends from F
+/// without gossip         ====F====|====S         the safe block S is above F, and no client rejects F or an ancestor
 /// </code>
 /// </remarks>
 internal static class FinalityRule
 {
-    /// <summary>After so long a silence the sequencer counts for nothing: probably somebody else signs now.</summary>
-    public static readonly TimeSpan SequencerTimeout = TimeSpan.FromHours(3);
-
-    /// <summary>A first signature is waited for so long.</summary>
-    private static readonly TimeSpan FirstSignatureTimeout = TimeSpan.FromMinutes(10);
-
-    /// <summary>An older block of the sequencer proves nothing, whenever it was heard: it may have left that since.</summary>
-    private static readonly TimeSpan Fresh = TimeSpan.FromSeconds(30);
-
-    /// <param name="lead">The sequencer's newest block, or null.</param>
-    /// <param name="from">Blocks below this height are not kept. Nobody gets them, so there the word of the sources will
-    /// do.</param>
-    public static BlockId? Compute(
-        ForkChoiceStore inputs, AncestryIndex ancestry, ChainSpec chain, FollowOptions following, Instant now, BlockId? lead,
-        SourceDivergence divergence, bool isGossipUnavailable, ulong from)
+    /// <param name="lead">The signed tip, or null.</param>
+    /// <param name="hold">The lowest unsigned block that a client rejects, or null.</param>
+    public static BlockId? Compute(ForkChoiceContext context, BlockId? lead, SourceDivergence divergence, FinalityHold? hold)
     {
-        BlockId? before = inputs.Finalized?.Id, safe = inputs.Quorum.Safe?.Id;
-        if (inputs.Quorum.Finalized?.Id is not { } final) return before;
-        if (divergence.IsDispute)
+        (ForkChoiceStore inputs, AncestryIndex ancestry) = (context.Inputs, context.Ancestry);
+        BlockId? previous = inputs.Finalized?.Id;
+        if (inputs.Quorum.Finalized?.Id is not { } final || divergence.State == SourceRelation.FollowingSources) return previous;
+        if (divergence.State == SourceRelation.Conflict)
         {
-            if (divergence.CommonAncestor is not { } shared || !ancestry.Descends(final, shared)) return before;
-            final = shared;
+            if (divergence.CommonAncestor is not { } common || ancestry.Relate(final, common) != Ancestry.SameBranch)
+                return previous;
+            if (common.Number < final.Number) final = common;
+        }
+        else if (divergence.Since is not null)
+        {
+            return previous;
         }
 
-        // It never goes back, and never leaves its branch. Where the blocks between both are kept, they have to prove that.
-        if (before is { } b && (final.Number <= b.Number || !(ancestry.AreOnSameBranch(final, b) ?? b.Number < from)))
-            return before;
-        if (divergence.IsDispute || final == chain.Genesis) return final;
-        if (divergence.IsDiverged || (lead is { } l && ancestry.AreOnSameBranch(l, final) == false)) return before;
+        if (hold is { Block.Number: var rejected } && rejected <= final.Number)
+        {
+            final = ancestry.AncestorAt(final, rejected - 1);
+            if (final.Number >= rejected) return previous;
+        }
 
-        bool isAwaited = following is not { Signer: null, L1: null };
-        bool sourcesOnly = isGossipUnavailable
-            || now - inputs.LastSignedAt >= (inputs.HasSeenSignature ? SequencerTimeout
-                : isAwaited ? FirstSignatureTimeout
-                : TimeSpan.Zero);
-        if (!sourcesOnly
-            && (lead is not { } signed || now.TimeOfDay(inputs.ClockAdjustment) - chain.TimeOf(signed.Number) > Fresh))
-            return before;
-        BlockId? descendant = sourcesOnly ? safe : lead;
-        if (descendant is not { } confirming || confirming.Number < final.Number + (sourcesOnly ? 1UL : 0)) return before;
-        bool isProven = ancestry.AreOnSameBranch(confirming, final)
-            ?? (final.Number < from && safe is { } s && s.Number >= final.Number && ancestry.Descends(confirming, s));
-        return isProven ? final : before;
+        return Extends(context, final, previous) && IsConfirmed(context, final, lead, divergence) ? final : previous;
+    }
+
+    /// <summary>Finds the lowest block of the sources' chain that a client rejects and that no signature covers.</summary>
+    public static FinalityHold? FindHold(ForkChoiceContext context)
+    {
+        (ForkChoiceStore inputs, AncestryIndex ancestry) = (context.Inputs, context.Ancestry);
+        if (inputs.Safe?.Id is not { } safe) return null;
+        ulong finalized = inputs.Finalized?.Id.Number ?? 0;
+        IEnumerable<FinalityHold?> holds =
+            from client in inputs.Clients.Values
+            where client.Said is not { IsKept: true, Executed: null }   // from an older release: it could never be cleared
+            from block in client.Invalid.Select(static i => i.Block).Concat(client.Retracted ?? [])
+            where block.Number > finalized && block.Number <= safe.Number && ancestry.Relate(safe, block) != Ancestry.Diverged
+                && !client.HasExecuted(block, ancestry) && !inputs.Signed.Exists(s => Covers(s.Tip.Id, block))
+            orderby block.Number, client.Said.Node
+            select (FinalityHold?)new FinalityHold(block, client.Said.Node);
+        return holds.FirstOrDefault();
+
+        // Unknown ancestry is enough while finality requires a signed descendant anyway.
+        bool Covers(BlockId tip, BlockId block) => tip.Number >= block.Number && ancestry.Relate(tip, block) switch
+        {
+            Ancestry.SameBranch => true,
+            Ancestry.Unknown => context.IsSignatureExpected,
+            _ => false,
+        };
+    }
+
+    /// <summary>The finalized head never decreases or leaves its branch. Stored blocks must prove that.</summary>
+    private static bool Extends(ForkChoiceContext context, BlockId final, BlockId? previous) =>
+        previous is not { } before || (final.Number > before.Number && context.Ancestry.Relate(final, before) switch
+        {
+            Ancestry.SameBranch => true,
+            Ancestry.Unknown => before.Number < context.From,
+            _ => false,
+        });
+
+    private static bool IsConfirmed(ForkChoiceContext context, BlockId final, BlockId? lead, SourceDivergence divergence)
+    {
+        (ForkChoiceStore inputs, AncestryIndex ancestry) = (context.Inputs, context.Ancestry);
+        if (final == context.Chain.Genesis) return true;
+        if (ancestry.Relate(lead, final) == Ancestry.Diverged) return false;
+        if (!context.IsSignatureExpected)
+        {
+            return divergence.State == SourceRelation.Conflict
+                || (inputs.Quorum.Safe?.Id is { } safe && safe.Number > final.Number && IsAncestorOf(safe));
+        }
+
+        return lead is { } tip && tip.Number >= final.Number && inputs.IsRecent(context.Chain.TimeOf(tip.Number), context.Now)
+            && IsAncestorOf(tip);
+
+        // Below the stored blocks there are no links. There, a higher block of the same report stands in.
+        bool IsAncestorOf(BlockId top) => ancestry.Descends(top, final) || (final.Number < context.From
+            && (ancestry.Relate(top, final, inputs.Quorum.Safe?.Id) == Ancestry.SameBranch
+                || ancestry.Relate(top, final, inputs.Quorum.Witness) == Ancestry.SameBranch));
     }
 }

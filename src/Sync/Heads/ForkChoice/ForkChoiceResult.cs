@@ -1,102 +1,96 @@
-using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 
 namespace OpSync.Sync.Heads.ForkChoice;
 
-/// <summary>Which blocks are the chain: what follows from the evidence, and from nothing else. It has no memory.</summary>
+/// <summary>The heads that follow from the inputs. <see cref="Compute"/> is a pure function; ADR 10 has its rules.</summary>
 /// <remarks>
 /// <code>
-///                      safe            head         The head is the highest block that somebody vouches for, that hangs on the
-/// ====F====|====|====|==S==|====|====|==H           safe block, and on no wrong one.
-///   final           \                               Wrong are blocks that clients call invalid, and blocks that the sources
-///                    \==W==|====|====|====|         have replaced (W): nothing above them counts, however high it is.
+/// ====F====|====|====|==S==|====|====|==H       The head is the highest trusted block that descends from the safe block and
+///                   \                           from no rejected one. Rejected are blocks that clients found invalid, and
+///                    \==R==|====|====|====|     signed blocks that the sources' branch has replaced.
 /// </code>
-/// <see cref="Compute"/> takes the steps in this order: safe, wrong, the sequencer's word, where it and the sources part,
-/// replaced blocks, final, head.
 /// </remarks>
 public sealed record ForkChoiceResult
 {
-    /// <summary>The newest block of the chain; null if nobody has named any.</summary>
+    /// <summary>The unsafe head; null if no block is known.</summary>
     public BlockId? Head { get; private init; }
 
     public BlockId? Safe { get; private init; }
 
     public BlockId? Finalized { get; private init; }
 
-    /// <summary>The highest block that the sequencer signed or built on, wrong ones aside. Null after hours of silence,
-    /// unless there is a dispute.</summary>
+    /// <summary>The highest valid signed block. Null after hours without a signature, unless there is a conflict.</summary>
     public BlockId? Signed { get; private init; }
 
-    /// <summary>Whether the sources and the sequencer are on different branches.</summary>
     public SourceDivergence Divergence { get; private init; }
 
-    /// <summary>True if the sources' safe block contradicts what clients were told as final.</summary>
+    /// <summary>The block below which the finalized head is held, or null.</summary>
+    public FinalityHold? Hold { get; private init; }
+
+    /// <summary>True if the sources' safe block contradicts the finalized head.</summary>
     public bool IsContradicted { get; private init; }
 
-    /// <summary>The lowest blocks that are refused, with all that descends from them.</summary>
+    /// <summary>The lowest rejected blocks. Their descendants are rejected too.</summary>
     public IReadOnlyList<BlockId> Rejected { get; private init; } = [];
 
-    /// <summary>Those of them in whose place the sources have others.</summary>
+    /// <summary>The rejected blocks that the sources' branch has replaced.</summary>
     public IReadOnlyList<BlockId> Replaced { get; private init; } = [];
 
-    /// <summary>Blocks that could be the head, or decide about it, once it is known where they belong. The best one comes
-    /// first.</summary>
+    /// <summary>Candidates for the head whose ancestry must be fetched first, the best one first.</summary>
     public IReadOnlyList<BlockId> Unresolved { get; private init; } = [];
 
-    /// <summary>True while something is refused, or the newest signed blocks do not hang on the safe one.</summary>
+    /// <summary>True while a block is rejected, or a signed branch does not descend from the safe block.</summary>
     public bool RequiresAncestryCheck { get; private init; }
 
-    /// <summary>Height at which the sources are to be asked for their block, or null.</summary>
+    /// <summary>Height at which to query the sources for their block, or null.</summary>
     public ulong? QueryHeight { get; private init; }
 
-    /// <summary>Chooses.</summary>
-    /// <param name="canonicalHead">The top of the chain that readers have now, or null.</param>
-    /// <param name="isGossipUnavailable">True if nobody passes on what the sequencer signs.</param>
-    /// <param name="from">Blocks below this height are not kept.</param>
-    public static ForkChoiceResult Compute(
-        ForkChoiceStore inputs, AncestryIndex ancestry, ChainSpec chain,
-        FollowOptions following, Instant now, BlockId? canonicalHead,
-        bool isGossipUnavailable, ulong from)
+    public static ForkChoiceResult Compute(ForkChoiceContext context)
     {
-        // What the sources call safe counts, unless it contradicts what clients were told as final.
-        BlockId? final = inputs.Finalized?.Id, reportedSafe = inputs.Safe?.Id;
-        bool isContradicted = reportedSafe is { } t && final is { } f && ancestry.AreOnSameBranch(t, f) == false;
-        BlockId? source = isContradicted ? null : reportedSafe;
-        BlockId? safe = source is null || source.Value.Number < final?.Number ? final : source;
+        (ForkChoiceStore inputs, AncestryIndex ancestry) = (context.Inputs, context.Ancestry);
+        BlockId? final = inputs.Finalized?.Id;
+        bool isContradicted = ancestry.Relate(inputs.Safe?.Id, final) == Ancestry.Diverged;
+        BlockId? source = isContradicted ? null : inputs.Safe?.Id;
+        List<BlockId> rejected = InvalidBlockQuorum.Find(inputs, ancestry, Higher(final, source), context.Now);
 
-        List<BlockId> rejected = InvalidBlockQuorum.Find(inputs, ancestry, safe, now);
+        // Replaced blocks still count here: only they can show that the sequencer continues on its own branch.
+        (BlockId Tip, Instant At)[] signed =
+        [
+            .. from branch in inputs.Signed
+               let tip = HighestValidAncestor(branch.Tip.Id, rejected, ancestry)
+               where tip is not null
+               orderby tip.Value.Number descending, branch.HeardAt
+               select (tip.Value, branch.HeardAt),
+        ];
+        SourceDivergence divergence = SourceDivergence.Find(context, source, signed);
+        bool isConflict = divergence.State == SourceRelation.Conflict;
 
-        // The sequencer's word is its highest block. What lies below a wrong one still counts. So do blocks that the sources have
-        // replaced: only by them can it show that it goes on.
-        BlockId[] signed = [.. inputs.Signed.OrderBy(static s => s.HeardAt)
-            .Select(s => HighestValidAncestor(s.Tip.Id, rejected, ancestry)).OfType<BlockId>().Distinct()
-            .OrderByDescending(static b => b.Number)];
-        bool hasCeased = now - inputs.LastSignedAt >= FinalityRule.SequencerTimeout;
-        SourceDivergence divergence = hasCeased && (inputs.DivergedAt ?? inputs.Disputed) is null ? default
-            : SourceDivergence.Find(inputs, ancestry, chain, source, signed);
+        // Silence does not end a confirmed conflict, or the sources' branch would be finalized.
+        if (context.IsSequencerAbsent && !isConflict)
+            (signed, divergence) = ([], default(SourceDivergence) with { Confirmed = divergence.Confirmed });
+        BlockId? lead = signed is [var (highest, _), ..] ? highest : null;
 
-        // After hours of silence it counts for nothing. But silence ends no dispute: the sources' fork would become final.
-        if (hasCeased && !divergence.IsDispute)
-            (signed, divergence) = ([], new SourceDivergence { Disputed = divergence.Disputed });
-        BlockId? lead = signed is [var highest, ..] ? highest : null;
-
-        if (divergence.IsDispute)
-            safe = divergence.CommonAncestor is { } shared && !(shared.Number <= final?.Number) ? shared : final;
-
-        List<BlockId> replaced = divergence.IsDispute ? [] : FindReplaced(inputs, ancestry, source, from);
+        // An unverified safe block waits for the backfill, unless it is below the stored blocks and can never be verified.
+        bool isWaiting = divergence.State == SourceRelation.Unverified && context.IsSequencerSigning
+            && source is { } reported && reported.Number >= context.From;
+        BlockId? safe = isConflict || isWaiting
+            ? Higher(divergence.CommonAncestor, UncontestedSafe(context, divergence, lead, source))
+            : source;
+        List<BlockId> replaced = isConflict ? [] : FindReplaced(context, isWaiting ? null : source);
         rejected.AddRange(replaced);
-        bool requiresAncestryCheck = rejected.Count > 0 || (!divergence.IsDispute && safe is { } s
-            && signed.Any(b => b.Number > s.Number && ancestry.AreOnSameBranch(b, s) == false));
 
-        final = FinalityRule.Compute(inputs, ancestry, chain, following, now, lead, divergence, isGossipUnavailable, from);
-        if (final is not null && !(safe?.Number >= final.Value.Number)) safe = final;
+        FinalityHold? hold = FinalityRule.FindHold(context);
+        final = FinalityRule.Compute(context, lead, divergence, hold);
+        safe = Higher(final, safe);
+        bool requiresAncestryCheck = rejected.Count > 0 || (!isConflict && safe is { } s
+            && signed.Any(b => b.Tip.Number > s.Number && ancestry.Relate(b.Tip, s) == Ancestry.Diverged));
 
         HeadCandidates candidates = new(ancestry, safe, rejected, requiresAncestryCheck);
         foreach (SignedBranch branch in inputs.Signed.OrderBy(static s => s.HeardAt)) candidates.Add(branch.Tip.Id);
-        if (!divergence.AreSourcesLost) candidates.Add(inputs.Unsafe?.Id);
+        if (!isConflict && divergence.Confirmed is null) candidates.Add(inputs.Unsafe?.Id);
         candidates.Add(inputs.AdminTarget?.Id);
         candidates.Add(safe);
-        (BlockId? head, List<BlockId> unresolved) = candidates.Choose(canonicalHead);
+        (BlockId? head, List<BlockId> unresolved) = candidates.Choose(context.CanonicalHead);
         return new ForkChoiceResult
         {
             Head = head,
@@ -104,6 +98,7 @@ public sealed record ForkChoiceResult
             Finalized = final,
             Signed = lead,
             Divergence = divergence,
+            Hold = hold,
             IsContradicted = isContradicted,
             Rejected = rejected,
             Replaced = replaced,
@@ -113,7 +108,22 @@ public sealed record ForkChoiceResult
         };
     }
 
-    /// <summary>The highest ancestor of a block that hangs on no wrong one; null if nobody knows it.</summary>
+    /// <summary>Returns the higher block; the first one if both have the same height.</summary>
+    private static BlockId? Higher(BlockId? first, BlockId? second) =>
+        first is { } a && second is { } b ? (b.Number > a.Number ? b : a) : first ?? second;
+
+    /// <summary>Returns the previous safe head, unless the sequencer or the sources have left it or it is in dispute.</summary>
+    private static BlockId? UncontestedSafe(
+        ForkChoiceContext context, SourceDivergence divergence, BlockId? lead, BlockId? source)
+    {
+        if (context.PreviousSafe is not { } previous || context.Ancestry.Relate(lead, previous) == Ancestry.Diverged) return null;
+        if (divergence.State != SourceRelation.Conflict) return previous;
+        bool isContested = context.Inputs.Replaced.Count > 0 || context.Ancestry.Relate(source, previous) == Ancestry.Diverged
+            || previous.Number >= (divergence.FirstDivergent ?? source)?.Number;
+        return isContested ? null : previous;
+    }
+
+    /// <summary>Returns the highest ancestor of a block that descends from no rejected one; null if it is not known.</summary>
     private static BlockId? HighestValidAncestor(BlockId block, List<BlockId> rejected, AncestryIndex ancestry)
     {
         foreach (BlockId root in rejected.OrderByDescending(static w => w.Number))
@@ -126,19 +136,22 @@ public sealed record ForkChoiceResult
         return block;
     }
 
-    /// <summary>Signed blocks at the height of the sources' safe block that are not on its chain. When the safe block goes back,
-    /// as it does after each restart of op-node, they stay refused until they are safe themselves.</summary>
-    private static List<BlockId> FindReplaced(ForkChoiceStore inputs, AncestryIndex ancestry, BlockId? source, ulong from)
+    /// <summary>
+    /// Returns the signed blocks at the height of the sources' safe block that differ from it. They stay rejected when the safe
+    /// head decreases, as it does after each restart of op-node.
+    /// </summary>
+    private static List<BlockId> FindReplaced(ForkChoiceContext context, BlockId? source)
     {
-        if (source is not { } safe) return [.. inputs.Replaced];
-        List<BlockId> replaced = [.. inputs.Replaced.Where(r => !ancestry.Descends(safe, r))];
-        if (inputs.Finalized?.Id is { } final && final.Number >= from && !ancestry.Descends(safe, final))
-            return replaced;   // that word may contradict what is final: it refuses nothing yet
+        (ForkChoiceStore inputs, AncestryIndex ancestry) = (context.Inputs, context.Ancestry);
+        List<BlockId> replaced = [.. inputs.Replaced.Where(r => !ancestry.Descends(source, r))];
 
-        foreach (SignedBranch branch in inputs.Signed)
+        // A safe block that may contradict the finalized head rejects nothing.
+        if (source is not { } safe
+            || (inputs.Finalized?.Id is { } final && final.Number >= context.From && !ancestry.Descends(safe, final)))
+            return replaced;
+        foreach (BlockId tip in inputs.Signed.Select(static s => s.Tip.Id))
         {
-            BlockId tip = branch.Tip.Id;
-            if (tip.Number < safe.Number || ancestry.AreOnSameBranch(tip, safe) != false) continue;
+            if (tip.Number < safe.Number || ancestry.Relate(tip, safe) != Ancestry.Diverged) continue;
             BlockId lowest = ancestry.AncestorAt(tip, safe.Number);
             if (!replaced.Exists(r => ancestry.Descends(lowest, r))) replaced.Add(lowest);
         }

@@ -4,87 +4,75 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Sync.Heads.ForkChoice;
 
-/// <summary>Who said what about the tip of a chain, and when. <see cref="ForkChoiceResult"/> says what follows from it.</summary>
-/// <remarks>
-/// <code>
-/// the sequencer    Signed     the newest block of each branch that it signed
-/// the sources      Word       what they said last, together; Named: blocks of their chain up to their safe one
-/// the clients      Clients    which block each of them executed last, and which one it calls invalid
-/// we ourselves     Final      what clients were told; Replaced, Apart, Disputed: where sources and sequencer parted
-/// </code>
-/// Never changed in place: whoever keeps an older one can tell whether anything is new.
-/// </remarks>
+/// <summary>The immutable inputs of fork choice: signed blocks, source reports, client results and previous decisions.</summary>
 public sealed record ForkChoiceStore
 {
     private const int SignedMax = 32, ReplacedMax = 64, NamedMax = 32, ClientsMax = 1_024, InvalidMax = 8;
 
-    /// <summary>A client that has said nothing for so long is gone, or is another one now.</summary>
-    private static readonly TimeSpan ClientExpiry = TimeSpan.FromMinutes(2);
-
-    /// <summary>Whoever repeats an older block says nothing about where the sequencer stands.</summary>
-    private const long FreshAgeMax = 60;
+    private static readonly ForkChoiceTimeouts Timeouts = ForkChoiceTimeouts.Default;
 
     public ImmutableList<SignedBranch> Signed { get; init; } = [];
 
-    /// <summary>When a new block was heard with the sequencer's signature, or this process began.</summary>
+    /// <summary>When a recent signed block was last received, or when this process started.</summary>
     public Instant LastSignedAt { get; init; }
 
-    /// <summary>How far the time of day was set since the clock began that all times here are of.</summary>
+    /// <summary>Total adjustment of the wall clock since the monotonic clock started.</summary>
     public TimeSpan ClockAdjustment { get; init; }
 
-    /// <summary>True if the sequencer had been silent for hours when somebody chose last: a new process does not begin to wait
-    /// anew.</summary>
+    /// <summary>True if the sequencer was absent in the last reconcile pass, so that a restart does not reset the wait.</summary>
     public bool IsSequencerInactive { get; init; }
 
-    /// <summary>True if a signature was ever heard.</summary>
+    /// <summary>True if a signed block was ever received.</summary>
     public bool HasSeenSignature { get; init; }
 
-    /// <summary>Their last word as a whole: all its blocks are of one chain.</summary>
+    /// <summary>The result of the sources' last vote. Not persisted.</summary>
     public QuorumHeads Quorum { get; init; }
 
-    /// <summary>The newest block that the sources told last, if ever.</summary>
+    /// <summary>The last unsafe head that the sources reported.</summary>
     public L2BlockRef? Unsafe { get; init; }
 
-    /// <summary>The safe block that the sources told last, if ever.</summary>
+    /// <summary>The last safe head on which the sources agreed.</summary>
     public L2BlockRef? Safe { get; init; }
 
-    /// <summary>Blocks that the sources named, ascending, up to their safe one.</summary>
+    /// <summary>True if an op-supernode reported <see cref="Safe"/>.</summary>
+    public bool IsSupernode { get; init; }
+
+    /// <summary>Blocks that the sources reported, ascending, up to their safe head.</summary>
     public ImmutableList<L2BlockRef> SourceBlocks { get; init; } = [];
 
-    /// <summary>By their names.</summary>
+    /// <summary>The execution clients, by node name.</summary>
     public ImmutableDictionary<string, ClientObservation> Clients { get; init; } =
         ImmutableDictionary<string, ClientObservation>.Empty;
 
-    /// <summary>Signed blocks in whose place the sources have others.</summary>
+    /// <summary>Signed blocks that the sources' branch has replaced.</summary>
     public ImmutableList<BlockId> Replaced { get; init; } = [];
 
-    /// <summary>How high the sequencer was when it and the sources were first seen on different branches; null while they are
-    /// on one.</summary>
+    /// <summary>See <see cref="SourceDivergence.Since"/>.</summary>
     public ulong? DivergedAt { get; init; }
 
-    /// <summary>The height at which both had different blocks in a dispute; null once they have the same one there.</summary>
+    /// <summary>See <see cref="SourceDivergence.Confirmed"/>.</summary>
     public ulong? Disputed { get; init; }
 
-    /// <summary>The top of the last range that an administrator ordered.</summary>
+    /// <summary>The top of the last range that an administrator requested.</summary>
     public L2BlockRef? AdminTarget { get; init; }
 
-    /// <summary>What clients were told as final. It never goes back.</summary>
+    /// <summary>The finalized head. It never decreases.</summary>
     public L2BlockRef? Finalized { get; init; }
 
-    /// <summary>The highest block that the sequencer signed, right or wrong.</summary>
+    /// <summary>The highest signed block, valid or not.</summary>
     public BlockId? HighestSigned => Signed.MaxBy(static s => s.Tip.Id.Number)?.Tip.Id;
 
-    /// <summary>All blocks that are named here with their parents.</summary>
+    /// <summary>All blocks in the store whose parent is known.</summary>
     public IEnumerable<L2BlockRef> Blocks => Signed.Select(static s => s.Tip).Concat(SourceBlocks).Concat(
         new[]
         {
             Unsafe, Safe, AdminTarget, Finalized, Quorum.Unsafe, Quorum.Safe, Quorum.Finalized, Quorum.At
         }.OfType<L2BlockRef>());
 
-    /// <summary>A process begins with what a former one wrote. The clock may have been set back in between.</summary>
+    /// <summary>Adapts persisted inputs to a new process. The clock may have been set back in between.</summary>
     public ForkChoiceStore Restore(Instant now) => this with
     {
-        LastSignedAt = IsSequencerInactive ? now - FinalityRule.SequencerTimeout : now,
+        LastSignedAt = IsSequencerInactive ? now - Timeouts.SequencerAbsence : now,
         ClockAdjustment = default,
         Signed = [.. Signed.Select(s => s with { HeardAt = Earlier(s.HeardAt, now) })],
         Clients = Clients.ToImmutableDictionary(static c => c.Key, c => c.Value with
@@ -95,15 +83,15 @@ public sealed record ForkChoiceStore
         }),
     };
 
-    /// <summary>True if a block was made just now.</summary>
-    public bool IsNew(L2BlockRef block, Instant now) =>
-        now.TimeOfDay(ClockAdjustment).ToUnixTimeSeconds() - (long)block.Timestamp <= FreshAgeMax;
+    /// <summary>True if a block with this time shows where the sequencer is now. A replayed older one does not.</summary>
+    public bool IsRecent(DateTimeOffset blockTime, Instant now) =>
+        now.TimeOfDay(ClockAdjustment) - blockTime <= Timeouts.SignatureAge;
 
-    /// <summary>The sequencer signed a block. It takes the place of its parent.</summary>
-    public ForkChoiceStore WithSignedBlock(L2BlockRef block, Instant now)
+    /// <summary>Adds a signed block, which replaces its parent as the tip of its branch.</summary>
+    public ForkChoiceStore WithSignedBlock(L2BlockRef block, bool isRecent, Instant now)
     {
         if (block.Id.Number <= Finalized?.Id.Number) return this with { HasSeenSignature = true };
-        ForkChoiceStore updated = this with { HasSeenSignature = true, LastSignedAt = IsNew(block, now) ? now : LastSignedAt };
+        ForkChoiceStore updated = this with { HasSeenSignature = true, LastSignedAt = isRecent ? now : LastSignedAt };
         if (Signed.Exists(s => s.Tip.Id == block.Id)) return updated;
         ImmutableList<SignedBranch> signed = Signed.RemoveAll(s => s.Tip.Id.Hash == block.ParentHash)
             .Add(new SignedBranch(block, now));
@@ -113,22 +101,28 @@ public sealed record ForkChoiceStore
         };
     }
 
-    /// <summary>The sources said something.</summary>
+    /// <summary>Applies the result of the sources' vote.</summary>
     public ForkChoiceStore WithQuorum(in QuorumHeads quorum)
     {
         L2BlockRef? safe = quorum.Safe ?? Safe;
         SortedDictionary<ulong, L2BlockRef> named = [];
-        L2BlockRef? at = quorum.Safe is null ? null : quorum.At;   // else it may be of another chain than the safe block
+        L2BlockRef? at = quorum.Safe is null ? null : quorum.At;   // otherwise it may be on another branch
         foreach (L2BlockRef? block in (L2BlockRef?[])[.. SourceBlocks, quorum.Finalized, quorum.Safe, at])
         {
             if (block is { } b && !(b.Id.Number > safe?.Id.Number)) named[b.Id.Number] = b;
         }
 
-        return this with { Quorum = quorum, Unsafe = quorum.Unsafe ?? Unsafe, Safe = safe, SourceBlocks = [.. named.Values] };
+        return this with
+        {
+            Quorum = quorum,
+            Unsafe = quorum.Unsafe ?? Unsafe,
+            Safe = safe,
+            IsSupernode = quorum.Safe is null ? IsSupernode : quorum.IsSupernode,
+            SourceBlocks = [.. named.Values],
+        };
     }
 
-    /// <summary>An execution client says where it stands. What it called invalid before counts on, until it is another version
-    /// or was resumed.</summary>
+    /// <summary>Applies a client's status. Its earlier INVALID votes count until its run changes.</summary>
     public ForkChoiceStore WithClientStatus(ClientHeadStatus status, Instant now)
     {
         ClientObservation? before = Clients.GetValueOrDefault(status.Node);
@@ -136,26 +130,32 @@ public sealed record ForkChoiceStore
         ClientPendingBlock? waits = status.IsWitness || status.Executed is not { } head ? null
             : before?.Said.Run == status.Run && before.Waits?.On == head ? before.Waits : new ClientPendingBlock(head, now);
 
-        // A client that goes back has executed its blocks all the same, unless it refuses one of them now. A witness cannot say
-        // that, so only what it has counts.
+        // A rewound client has still executed its previous blocks, unless it now rejects one. A witness cannot reject, so only
+        // its current head counts.
         if (before?.Said.Executed is { } had && had.Number > (status.Executed?.Number ?? 0)
             && !(status.Refused?.Number <= had.Number) && (!status.IsWitness || status.Executed is null))
             status = status with { Executed = had };
         ImmutableList<InvalidBlockVote> invalid = before?.Said.Run == status.Run ? before.Invalid : [];
         if (status.Refused is { } block && !invalid.Exists(i => i.Block == block))
             invalid = invalid.RemoveRange(0, Math.Max(0, invalid.Count - InvalidMax + 1)).Add(new InvalidBlockVote(block, now));
-        return this with { Clients = Clients.SetItem(status.Node, new ClientObservation(status, invalid, now, waits)) };
+        ImmutableList<BlockId>? retracted = before is null || before.Said.Run == status.Run || before.Invalid.IsEmpty
+            ? before?.Retracted
+            : [.. (before.Retracted ?? []).Union(before.Invalid.Select(static i => i.Block)).TakeLast(InvalidMax)];
+        return this with
+        {
+            Clients = Clients.SetItem(status.Node, new ClientObservation(status, invalid, now, waits, retracted))
+        };
     }
 
-    /// <summary>Forgets clients that have fallen silent.</summary>
+    /// <summary>Removes clients that are no longer reported.</summary>
     public ForkChoiceStore ExpireClients(Instant now)
     {
         string[] gone =
-            [.. Clients.Where(c => !c.Value.Said.IsKept && now - c.Value.At >= ClientExpiry).Select(static c => c.Key)];
+            [.. Clients.Where(c => !c.Value.Said.IsKept && now - c.Value.At >= Timeouts.ClientExpiry).Select(static c => c.Key)];
         return gone.Length == 0 ? this : this with { Clients = Clients.RemoveRange(gone) };
     }
 
-    /// <summary>There is no trusted source any more.</summary>
+    /// <summary>Discards the reports of the trusted sources, after the last one was removed.</summary>
     public ForkChoiceStore ClearSources() => (Quorum.IsEmpty, Unsafe, Safe, Replaced.Count) is (true, null, null, 0) ? this
         : this with
         {
@@ -168,35 +168,39 @@ public sealed record ForkChoiceStore
             Disputed = null
         };
 
-    /// <summary>Keeps what a choice has found, and drops what it has settled.</summary>
-    public ForkChoiceStore Apply(ForkChoiceResult choice, AncestryIndex ancestry, Instant now)
+    /// <summary>Records the decisions of a fork choice result, and prunes inputs below the finalized head.</summary>
+    public ForkChoiceStore Apply(ForkChoiceResult choice, AncestryIndex ancestry, ChainSpec chain, Instant now)
     {
         BlockId? top = HighestSigned;
-        L2BlockRef? final = choice.Finalized is not { } id || id == Finalized?.Id ? Finalized : Blocks.First(b => b.Id == id);
+        L2BlockRef? final = choice.Finalized is not { } id || id == Finalized?.Id ? Finalized
+            : Blocks.FirstOrDefault(
+                b => b.Id == id, ancestry.Find(id)?.Block ?? new L2BlockRef(id, default, chain.TimestampOf(id.Number), null, 0));
         ulong settled = final?.Id.Number ?? 0;
         return this with
         {
             Finalized = final,
-            IsSequencerInactive = now - LastSignedAt >= FinalityRule.SequencerTimeout,
+            IsSequencerInactive = now - LastSignedAt >= Timeouts.SequencerAbsence,
             DivergedAt = choice.Divergence.Since,
-            Disputed = choice.Divergence.Disputed > settled ? choice.Divergence.Disputed : null,
+            Disputed = choice.Divergence.Confirmed > settled ? choice.Divergence.Confirmed : null,
             Replaced = [.. choice.Replaced.Where(r => r.Number > settled).TakeLast(ReplacedMax)],
             Signed = Signed.RemoveAll(
                 s => s.Tip.Id != top && (s.Tip.Id.Number <= settled || ancestry.Descends(top!.Value, s.Tip.Id))),
-            Clients = Clients.Values.Any(c => c.Invalid.Exists(i => i.Block.Number <= settled))
+            Clients = Clients.Values.Any(
+                c => c.Invalid.Exists(i => i.Block.Number <= settled) || c.Retracted?.Exists(b => b.Number <= settled) == true)
                 ? Clients.ToImmutableDictionary(static c => c.Key, c => c.Value with
                 {
                     Invalid = c.Value.Invalid.RemoveAll(i => i.Block.Number <= settled),
+                    Retracted = c.Value.Retracted?.RemoveAll(b => b.Number <= settled),
                 })
                 : Clients,
             SourceBlocks = Near(
                 SourceBlocks.RemoveAll(
-                    n => n.Id.Number < settled || (Safe is { } safe && ancestry.AreOnSameBranch(safe.Id, n.Id) == false)),
+                    n => n.Id.Number < settled || ancestry.Relate(Safe?.Id, n.Id) == Ancestry.Diverged),
                 choice.Divergence.FirstDivergent),
         };
     }
 
-    /// <summary>Of the named blocks, those around the place where the sources and the sequencer part.</summary>
+    /// <summary>Limits the reported blocks to those around the fork point.</summary>
     private static ImmutableList<L2BlockRef> Near(ImmutableList<L2BlockRef> named, BlockId? differs)
     {
         if (named.Count <= NamedMax) return named;
@@ -212,14 +216,23 @@ public sealed record ForkChoiceStore
 /// <param name="Tip">Its newest block.</param>
 public sealed record SignedBranch(L2BlockRef Tip, Instant HeardAt);
 
-/// <summary>What an execution client said last.</summary>
-/// <param name="Invalid">Blocks that it calls invalid.</param>
-/// <param name="Waits">Null while it is away, and of a witness.</param>
+/// <summary>The last status of an execution client.</summary>
+/// <param name="Invalid">Blocks for which it returned INVALID.</param>
+/// <param name="Waits">Null while it is unreachable, and for a witness.</param>
+/// <param name="Retracted">
+/// Blocks that it rejected before a restart, an upgrade or a pause. They hold finality until it executes them.
+/// </param>
 public sealed record ClientObservation(
-    ClientHeadStatus Said, ImmutableList<InvalidBlockVote> Invalid, Instant At, ClientPendingBlock? Waits = null);
+    ClientHeadStatus Said, ImmutableList<InvalidBlockVote> Invalid, Instant At, ClientPendingBlock? Waits = null,
+    ImmutableList<BlockId>? Retracted = null)
+{
+    /// <summary>True if a block is an ancestor of the client's highest block ever, or of its current head.</summary>
+    public bool HasExecuted(BlockId block, AncestryIndex ancestry) =>
+        ancestry.Descends(Said.Executed, block) || ancestry.Descends(Waits?.On, block);
+}
 
 /// <summary>The block on which a client waits for the next one, and since when.</summary>
 public readonly record struct ClientPendingBlock(BlockId On, Instant Since);
 
-/// <summary>A block that a client calls invalid, and since when.</summary>
+/// <summary>A block for which a client returned INVALID, and when it first did.</summary>
 public readonly record struct InvalidBlockVote(BlockId Block, Instant Since);

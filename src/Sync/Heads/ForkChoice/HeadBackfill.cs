@@ -2,25 +2,25 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Sync.Heads.ForkChoice;
 
-/// <summary>Has fetched what is missing below the head, and what is needed to tell where a block belongs.</summary>
+/// <summary>Backfills the gaps below the head, and the blocks needed to resolve a candidate's ancestry.</summary>
 /// <remarks>
 /// <code>
-/// ====|......Chain......|==|..Beside..|==H      one range for each wish
-///       \...Branch...|==|==|                    where readers have another block, down to where both meet
+/// ====|......Chain......|==|..Beside..|==H      one range per purpose
+///       \...Branch...|==|==|                    where another block is canonical, down to the fork point
 /// </code>
-/// A range keeps its top while that is on the head's chain. One that gets nothing gives way to another top.
+/// A range is kept while its top is on the head's chain. A stuck one is replaced by one anchored at the missing block.
 /// </remarks>
 internal sealed class HeadBackfill(IBackfillRanges ranges)
 {
-    /// <summary>Blocks that are fetched at least where a branch goes down to nobody knows where.</summary>
+    /// <summary>Minimum number of blocks to fetch when the fork point of a branch is unknown.</summary>
     private const ulong StepMin = 256;
 
-    private readonly HashSet<BlockId> _unavailable = [];   // nobody gave these when they were wanted last
+    private readonly HashSet<BlockId> _unavailable = [];   // no peer served these on the last attempt
 
-    /// <summary>Ends the ranges that serve nothing any more, and posts what is wanted.</summary>
-    /// <param name="branch">How the head's chain lies in the store.</param>
-    /// <param name="contiguous">Readers have everything up to here.</param>
-    /// <param name="runs">What readers have above the height from which the chain is to be whole.</param>
+    /// <summary>Cancels obsolete ranges and posts the missing ones.</summary>
+    /// <param name="branch">The state of the head's chain in the store.</param>
+    /// <param name="contiguous">The top of the contiguous canonical chain.</param>
+    /// <param name="runs">The canonical runs from the first followed height on.</param>
     /// <param name="lowest">The first block above genesis.</param>
     /// <returns>The record with the open ranges.</returns>
     public async ValueTask<PersistedHeadState> RunAsync(
@@ -28,7 +28,7 @@ internal sealed class HeadBackfill(IBackfillRanges ranges)
         HeadBranchStatus branch, BlockId? contiguous, IReadOnlyList<BlockRun> runs,
         ulong lowest)
     {
-        // By id: the order of a dictionary is another one in each process.
+        // Sorted, because dictionary order differs between processes.
         KeyValuePair<string, Gap>[] filling = [.. record.Backfills.OrderBy(static f => f.Key, StringComparer.Ordinal)];
         Dictionary<string, BackfillProgress> progressById = [];
         foreach ((string id, Gap gap) in filling)
@@ -43,9 +43,9 @@ internal sealed class HeadBackfill(IBackfillRanges ranges)
         {
             BackfillProgress progress = progressById[id];
             bool isWanted = gap.IsClaim
-                ? claim is { } c && gap.Range.Contains(c.Range.Last) && ancestry.AreOnSameBranch(gap.Top, c.Top) != false
-                : ancestry.AreOnSameBranch(choice.Head!.Value, gap.Top) != false && (!branch.IsDone
-                    || (branch.Missing is { } m && gap.Range.First <= m.Number && (gap.Top == m || !IsUnavailable(progress))));
+                ? claim is { } c && gap.Range.Contains(c.Range.Last) && ancestry.Relate(gap.Top, c.Top) != Ancestry.Diverged
+                : ancestry.Relate(choice.Head!.Value, gap.Top) != Ancestry.Diverged && (!branch.IsDone
+                    || (branch.Missing is { } m && gap.Range.First <= m.Number && (gap.Top == m || !progress.IsStuck)));
             if (isWanted && !progress.IsOver)
             {
                 open.Add(gap);
@@ -68,7 +68,7 @@ internal sealed class HeadBackfill(IBackfillRanges ranges)
 
     private static bool IsUnavailable(BackfillProgress progress) => progress is { IsOver: false, Stored: 0, IsStuck: true };
 
-    /// <summary>What is missing below the head and no range fetches yet.</summary>
+    /// <summary>Finds the highest gap below the head that no range covers.</summary>
     private static Gap? FindGap(
         PersistedHeadState record, AncestryIndex ancestry, ForkChoiceResult choice,
         HeadBranchStatus branch, BlockId? contiguous, IReadOnlyList<BlockRun> runs,
@@ -86,21 +86,21 @@ internal sealed class HeadBackfill(IBackfillRanges ranges)
         ulong first = contiguous?.Number + 1 ?? record.From!.Value;
         if (contiguous?.Number > missing.Number)
         {
-            // A hole below what is whole: down to the run under it.
+            // A gap below the contiguous head: fetch down to the next run.
             first = runs.Where(r => r.Range.Last < missing.Number).Select(static r => r.Range.Last + 1)
                 .LastOrDefault(record.From!.Value);
         }
 
         foreach (Gap other in filling.Where(g => g.Range.Last < missing.Number)) first = Math.Max(first, other.Range.Last + 1);
         bool isAttached = contiguous is { } top && top.Number + 1 == first
-            && ancestry.AreOnSameBranch(choice.Head!.Value, top) != false;
+            && ancestry.Relate(choice.Head!.Value, top) != Ancestry.Diverged;
         GapPurpose purpose =
             Array.Exists(filling, static g => g.Purpose == GapPurpose.Chain) ? GapPurpose.Beside : GapPurpose.Chain;
         BlockRange heights = new(Math.Min(first, missing.Number), missing.Number);
         return new Gap(heights, missing.Hash, isAttached ? contiguous : null, Purpose: purpose);
     }
 
-    /// <summary>Blocks that readers may not have yet: they show where another one belongs. Each has its turn.</summary>
+    /// <summary>Finds untrusted blocks that are needed to resolve ancestry. Unavailable ones are retried last.</summary>
     private Gap? FindClaim(AncestryIndex ancestry, ForkChoiceResult choice, ulong lowest)
     {
         if (choice.Divergence.BlockToFetch is { } unread)

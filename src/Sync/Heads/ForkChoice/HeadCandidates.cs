@@ -2,25 +2,27 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Sync.Heads.ForkChoice;
 
-/// <summary>Blocks that somebody vouches for, one of which is the head.</summary>
-/// <param name="safe">The head hangs on this block.</param>
-/// <param name="rejected">It hangs on none of these.</param>
-/// <param name="requiresAncestryCheck">True if a block has to wait until it is known where it belongs.</param>
+/// <summary>The trusted blocks from which the unsafe head is selected.</summary>
+/// <param name="safe">The head must descend from this block.</param>
+/// <param name="rejected">The head must descend from none of these.</param>
+/// <param name="requiresAncestryCheck">True if a candidate is skipped until its ancestry is known.</param>
 internal sealed class HeadCandidates(
     AncestryIndex ancestry, BlockId? safe, IReadOnlyList<BlockId> rejected, bool requiresAncestryCheck)
 {
     private readonly List<BlockId> _blocks = [];
 
-    /// <summary>Adds a block. Of two of one height the earlier one is better.</summary>
+    /// <summary>Adds a candidate. At equal height, the earlier one wins.</summary>
     public void Add(BlockId? block)
     {
         if (block is { } b && !_blocks.Contains(b)) _blocks.Add(b);
     }
 
-    /// <summary>Takes the highest that fits. If one hangs on a wrong block, what lies below that comes into question.</summary>
+    /// <summary>
+    /// Selects the highest eligible candidate. One on a rejected branch is replaced by the rejected block's parent.
+    /// </summary>
     /// <param name="canonicalHead">
-    /// The top of what readers have. Of one height it is the best, but for the parent of a wrong block:
-    /// only a client that stands there can show that the block is right.
+    /// The top of the canonical chain. At equal height it loses only to the parent of a rejected block, because only a client at
+    /// that parent can show that the block is valid.
     /// </param>
     public (BlockId? Head, List<BlockId> Unsure) Choose(BlockId? canonicalHead)
     {
@@ -36,13 +38,13 @@ internal sealed class HeadCandidates(
             BlockId block = _blocks.MaxBy(b => (b.Number, parents.Contains(b)));   // the first of those
             _blocks.Remove(block);
             if (block.Number < safe?.Number) break;
-            bool? descendsFromSafe = safe is { } s ? ancestry.AreOnSameBranch(block, s) : true;
-            bool isRejected = false, isUnknown = descendsFromSafe is null;
+            Ancestry toSafe = safe is null ? Ancestry.SameBranch : ancestry.Relate(block, safe);
+            bool isRejected = false, isUnknown = toSafe == Ancestry.Unknown;
             foreach (BlockId root in rejected.Where(w => w.Number <= block.Number))
             {
-                bool? isOn = ancestry.AreOnSameBranch(block, root);
-                isUnknown |= isOn is null;
-                if (isOn != true) continue;
+                Ancestry toRoot = ancestry.Relate(block, root);
+                isUnknown |= toRoot == Ancestry.Unknown;
+                if (toRoot != Ancestry.SameBranch) continue;
                 isRejected = true;
                 BlockId below = ancestry.AncestorAt(root, root.Number - Math.Min(1, root.Number));
                 if (below == root) continue;
@@ -50,7 +52,7 @@ internal sealed class HeadCandidates(
                 Add(below);
             }
 
-            if (descendsFromSafe == false || isRejected) continue;
+            if (toSafe == Ancestry.Diverged || isRejected) continue;
             if (!requiresAncestryCheck || !isUnknown) return (block, unresolved);
             unresolved.Add(block);
         }

@@ -5,63 +5,60 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Sync.Heads.ForkChoice;
 
-/// <summary>Follows the tip of one chain: whatever is heard goes into the evidence, and a look compares what follows from it with
-/// what readers have, and does the first things that differ.</summary>
+/// <summary>Follows the tip of one chain. Each reconcile pass runs fork choice and updates the block store to match.</summary>
 /// <remarks>
 /// <code>
-/// heard, told ──► Evidence ──► Choice ──► look:   1  show what belongs to the head's chain, if it is stored
-///                    ▲            │               2  hide what is wrong
-///                    └── settled ─┘               3  give ranks, and have the rest fetched
+/// inputs ──► store ──► fork choice ──► reconcile:   1  make the stored part of the head's chain canonical
+///              ▲            │                       2  remove rejected blocks from the canonical chain
+///              └─ decisions ┘                       3  set ranks, and backfill the rest
 /// </code>
-/// Nothing else remembers what was begun: where the store fails or the process ends, the next look finds the same again. What
-/// must outlive the process is written before it is done. Ranks in the store are output; only "final" is ever obeyed.
+/// No progress is tracked: after a failure or a crash, the next pass finds the same difference. Decisions are persisted before
+/// they take effect. Ranks in the store are output; only the finalized rank is binding.
 /// </remarks>
-/// <param name="write">Makes the record durable.</param>
+/// <param name="write">Persists the state.</param>
 public sealed class HeadReconciler(
     ChainSpec chain, FollowOptions following, IHeadStore store, IBackfillRanges ranges, Func<PersistedHeadState, ValueTask> write,
     PersistedHeadState record, Instant now)
 {
-    /// <summary>Pause between two looks if nothing new is heard: while something is missing or wrong, and while all is
-    /// well.</summary>
+    /// <summary>
+    /// Interval between reconcile passes without new input: while blocks are missing or rejected, and otherwise.
+    /// </summary>
     private static readonly TimeSpan BusyInterval = TimeSpan.FromSeconds(2), IdleInterval = TimeSpan.FromSeconds(10);
 
-    /// <summary>Readers keep another branch for so long while the head's is fetched. If nobody has that, they get what is there
-    /// of it.</summary>
-    private static readonly TimeSpan BackfillGracePeriod = TimeSpan.FromSeconds(8);
-
-    /// <summary>What is lost with a crash is soon heard again, so it is written this often at most.</summary>
+    /// <summary>Minimum interval for persisting inputs, which are soon received again after a crash.</summary>
     private static readonly TimeSpan WriteInterval = TimeSpan.FromSeconds(5);
 
     private const int RoundsMax = 16;
 
-    // All of these may be lost at any moment.
+    // None of this needs to survive a restart.
     private readonly StoredBranches _stored = new(store, chain);
-    private readonly SourceFlapDetector _flaps = new();
     private readonly HeadBackfill _fetch = new(ranges);
     private PersistedHeadState _written = record;
     private Instant _writtenAt = now, _nextReconcile = now;
-    private Instant _contiguousAt = now;   // when readers had the head last, with all below it
-    private Instant? _headMissingSince;       // since when they do not have the head itself
-    private QuorumHeads? _pendingQuorum;
-    private bool _isDirty = true;   // something was heard that no look has weighed yet
+    private Instant _contiguousAt = now;   // when the chain was last contiguous up to the head
+    private Instant? _headMissingSince;    // since when the head itself is not canonical
+    private long _sourcesSeen;
+    private bool _isDirty = true;   // there is input that no reconcile pass has seen
 
     private AncestryIndex Ancestors => _stored.Ancestors;
 
-    /// <summary>What outlives the process.</summary>
+    /// <summary>The state that survives a restart.</summary>
     public PersistedHeadState Record { get; private set; } = record with { Inputs = record.Inputs.Restore(now) };
 
-    /// <summary>What everybody is told.</summary>
-    public ChainHeads Heads { get; private set; } = new();
+    /// <summary>The published heads.</summary>
+    public ChainHeads Heads { get; private set; } = new() { IsUnconfirmed = following.IsOn && record.ContiguousHead is not null };
 
-    /// <summary>True while signed blocks are refused, or that is not known yet.</summary>
+    /// <summary>The reports of the trusted sources. They may arrive during a reconcile pass.</summary>
+    public SourceQuorum Sources { get; } = new(chain, now);
+
+    /// <summary>True while signed blocks are rejected, or may be.</summary>
     public bool RequiresAncestryCheck => Heads.ForkChoice?.RequiresAncestryCheck
         ?? (Record.Inputs.Replaced.Count > 0 || Record.Inputs.Clients.Values.Any(static c => !c.Invalid.IsEmpty));
 
-    /// <summary>True if nobody passes on what the sequencer signs.</summary>
+    /// <summary>True if there are no gossip peers.</summary>
     public bool IsGossipUnavailable { get; set; }
 
-    /// <summary>How far the time of day was set since the clock began that all times here are of. Blocks bear the time of
-    /// day.</summary>
+    /// <summary>Total adjustment of the wall clock since the monotonic clock started.</summary>
     public TimeSpan ClockAdjustment
     {
         get => Record.Inputs.ClockAdjustment;
@@ -69,20 +66,12 @@ public sealed class HeadReconciler(
             Record = value == ClockAdjustment ? Record : Record with { Inputs = Record.Inputs with { ClockAdjustment = value } };
     }
 
-    /// <summary>The block of a height that the sequencer signed, or built on; null if that is not known.</summary>
-    public Hash32? SignedAt(ulong height)
-    {
-        if (Record.Inputs.HighestSigned is not { } signed || signed.Number < height) return null;
-        bool isReplaced = Heads.ForkChoice?.Replaced.Any(r => r.Number <= height && Ancestors.Descends(signed, r)) == true;
-        BlockId at = Ancestors.AncestorAt(signed, height);
-        return at.Number == height && !isReplaced ? at.Hash : null;
-    }
-
-    /// <summary>The sequencer signed a block. Nearly always it is the next one and readers have it: then it is the head, and
-    /// nothing else is to be done.</summary>
+    /// <summary>
+    /// Adds a signed block. If it is stored and extends the head, it becomes the head without a reconcile pass.
+    /// </summary>
     public async ValueTask OnSignedBlockAsync(L2BlockRef block, Instant now)
     {
-        // A signer whose key was stolen counts for a while after its successor. A block that nobody reaches would stay the head.
+        // A stolen key is accepted for a while after its rotation. A block at an unreachable height would stay the head.
         ulong highest = chain.ExpectedNumberAt(block.Timestamp) ?? chain.Genesis.Number;
         bool isPossible = block.Id.Number <= highest;
         Heads = Heads with { Impossible = isPossible ? null : (block.Id.Number, highest) };
@@ -90,12 +79,13 @@ public sealed class HeadReconciler(
 
         Ancestors.Add(new KnownBlock(block));
 
-        // The chain is kept from the first block on that was ever heard. An old one does not count where a source knows better.
-        bool isFirst = Record.Inputs.IsNew(block, now) || (_pendingQuorum is null && Record.Inputs.Unsafe is null);
+        // The first block sets the start of the followed chain, unless it is old and a source can report a newer one.
+        bool isRecent = Record.Inputs.IsRecent(chain.TimeOf(block.Id.Number), now);
+        bool isFirst = isRecent || (Sources.Version == _sourcesSeen && Record.Inputs.Unsafe is null);
         if (Record.From is null && isFirst) Record = Record.WithStart(block.Id, chain, following.Depth);
         ImmutableList<SignedBranch> known = Record.Inputs.Signed;
-        Record = Record with { Inputs = Record.Inputs.WithSignedBlock(block, now) };
-        if (Record.Inputs.Signed == known) return;   // another silo has told of it
+        Record = Record with { Inputs = Record.Inputs.WithSignedBlock(block, isRecent, now) };
+        if (Record.Inputs.Signed == known) return;   // already reported by another silo
         bool wasDirty = _isDirty;
         _isDirty = true;
         BlockId parent = new KnownBlock(block).Parent;
@@ -108,10 +98,7 @@ public sealed class HeadReconciler(
         (_headMissingSince, _isDirty) = (null, wasDirty);
     }
 
-    /// <summary>The trusted sources said something. The next look weighs it.</summary>
-    public void OnQuorum(in QuorumHeads update) => (_pendingQuorum, _isDirty) = (update, true);
-
-    /// <summary>An execution client says where it stands.</summary>
+    /// <summary>Applies an execution client's status.</summary>
     public void OnClientStatus(ClientHeadStatus update, Instant now)
     {
         ClientObservation? before = Record.Inputs.Clients.GetValueOrDefault(update.Node);
@@ -119,37 +106,37 @@ public sealed class HeadReconciler(
         _isDirty |= before?.Invalid.Count != Record.Inputs.Clients.GetValueOrDefault(update.Node)?.Invalid.Count;
     }
 
-    /// <summary>There is no trusted source any more.</summary>
+    /// <summary>Discards the reports of the trusted sources, after the last one was removed.</summary>
     public void ClearSources()
     {
+        Sources.SetSources([]);
         ForkChoiceStore left = Record.Inputs.ClearSources();
         if (left == Record.Inputs) return;
-        (Record, _pendingQuorum, _isDirty) = (Record with { Inputs = left }, null, true);
+        (Record, _isDirty) = (Record with { Inputs = left }, true);
     }
 
-    /// <summary>A range that an administrator ordered is complete up to a block.</summary>
+    /// <summary>Records that a range requested by an administrator is complete up to a block.</summary>
     public void OnAdminTarget(L2BlockRef block)
     {
         Record = Record with { Inputs = Record.Inputs with { AdminTarget = block } };
         _isDirty = true;
     }
 
-    /// <summary>A range has ended, or there is another reason to look at once.</summary>
+    /// <summary>Requests a reconcile pass on the next tick.</summary>
     public void Wake() => _isDirty = true;
 
-    /// <summary>Looks if there is a reason to. Otherwise it only asks whether others have changed blocks.</summary>
+    /// <summary>Runs a reconcile pass if one is due. Otherwise only checks for reorgs made by other components.</summary>
     public async ValueTask TickAsync(Instant now)
     {
-        _isDirty |= await HasChangedAsync(now, byOthers: true);
+        _isDirty |= await HasChangedAsync(now, byOthers: true) || Sources.Version != _sourcesSeen;
 
-        // Another process may follow the chain by now. Then this write fails, and what that one did is not undone.
+        // If another activation has taken over, this write fails before its reorg can be undone.
         if (Record.ChangesSeen != _written.ChangesSeen) await WriteAsync(now);
         if (following.IsOn && (_isDirty || now >= _nextReconcile)) await ReconcileAsync(now);
         if (!ReferenceEquals(Record, _written) && now - _writtenAt >= WriteInterval) await WriteAsync(now);
     }
 
-    /// <summary>Somebody who counts more than a signature has replaced the newest block. That holds until the sequencer signs a
-    /// higher one. Where nobody vouches for a chain, it is all that is known.</summary>
+    /// <summary>Accepts a reorg of the head by a rank above a signature, until the sequencer signs a higher block.</summary>
     private async ValueTask YieldAsync(StoredReorg reorg)
     {
         BlockId newest = Heads.Unsafe?.Id ?? Record.ContiguousHead ?? reorg.OldHead;
@@ -161,7 +148,7 @@ public sealed class HeadReconciler(
         Record = Record with { Inputs = left };
     }
 
-    /// <summary>Takes note of what readers lost, whoever took it from them.</summary>
+    /// <summary>Records the reorgs in the store, whichever component made them.</summary>
     private async ValueTask<bool> HasChangedAsync(Instant now, bool byOthers = false)
     {
         if (StoredReorg.Merge(await store.ReadChangesAsync(Record.ChangesSeen)) is not { } change) return false;
@@ -173,25 +160,24 @@ public sealed class HeadReconciler(
 
     private async ValueTask ReconcileAsync(Instant now)
     {
-        _isDirty = true;   // until the end: whatever fails, the next look finds the same
+        _isDirty = true;   // until the end, so that a failed pass is repeated
         _stored.ResetBudget();
-        await ApplyQuorumAsync(now);
         ForkChoiceResult choice = await ChooseAsync(now);
         if (_stored.IsBudgetExhausted)
         {
-            // It has not all that it asks for yet. Until then nobody is sent for blocks that others have taken from readers.
+            // The ancestry is still incomplete. Meanwhile, do not publish a head that is no longer canonical.
             if (Heads.ContiguousHead is { } was && !await IsContiguousAsync(was))
                 Heads = Heads with { ContiguousHead = null, IsUnconfirmed = true };
             return;
         }
 
-        Record = Record with { Inputs = Record.Inputs.Apply(choice, Ancestors, now) };
-        BlockId? final = _written.Inputs.Finalized?.Id;   // nobody hears of one that may be forgotten
+        Record = Record with { Inputs = Record.Inputs.Apply(choice, Ancestors, chain, now) };
+        BlockId? final = _written.Inputs.Finalized?.Id;   // only a persisted finalized head is published
 
-        // A node that has just started names genesis until it knows more. The chain is not to be fetched from there.
+        // A node that has just started reports genesis. The chain must not be backfilled from there.
         if (choice.Head is not { } head || head.Number <= chain.Genesis.Number)
         {
-            (_isDirty, _nextReconcile) = (false, now + IdleInterval);
+            (Heads, _isDirty, _nextReconcile) = (Heads with { IsUnconfirmed = false }, false, now + IdleInterval);
             return;
         }
 
@@ -200,7 +186,7 @@ public sealed class HeadReconciler(
         _headMissingSince = branch.IsHeadCanonical ? null : _headMissingSince ?? now;
         (BlockId, CanonicalEntry)? obstacle = null;
         for (int round = 0; round < RoundsMax && branch is { NonCanonical.Count: > 0, IsDone: true } && obstacle is null
-            && (branch.Missing is null || now - _headMissingSince > BackfillGracePeriod); round++)
+            && (branch.Missing is null || now - _headMissingSince > ForkChoiceTimeouts.Default.BackfillGrace); round++)
         {
             obstacle = await _stored.MakeCanonicalAsync(branch.NonCanonical, head);
             branch = await _stored.WalkAsync(head, Record.From);
@@ -208,13 +194,13 @@ public sealed class HeadReconciler(
 
         if (await _stored.FindRejectedAsync(choice, head, branch) is { } lowest)
         {
-            await WriteAsync(now);   // the next process must know why they are hidden
+            await WriteAsync(now);   // persist the reason first
             await _stored.RemoveCanonicalAsync(lowest);
             branch = await _stored.WalkAsync(head, Record.From);
         }
 
         await _stored.RankAsync(choice.Safe, final, head);
-        bool isMoved = await HasChangedAsync(now);   // by this very look, too
+        bool isMoved = await HasChangedAsync(now);   // includes this pass's own reorgs
 
         ulong from = Record.From!.Value;
         IReadOnlyList<BlockRun> runs = await store.ReadRunsAsync(from);
@@ -242,54 +228,38 @@ public sealed class HeadReconciler(
             await WriteAsync(now);
         }
 
-        // What has been missing for a moment only is soon there.
+        // A new gap is usually filled quickly, so the interval starts short.
         if (contiguous == head) _contiguousAt = now;
         TimeSpan lacking = (now - _contiguousAt) / 4;
         bool isIdle = contiguous == head && Record.Backfills.IsEmpty && !choice.RequiresAncestryCheck
+            && choice.Divergence.State == SourceRelation.Agreed
             && Record.Inputs.Clients.Values.All(static c => c.Invalid.IsEmpty);
         TimeSpan delay = isIdle ? IdleInterval : contiguous != head && lacking < BusyInterval ? lacking : BusyInterval;
         (_isDirty, _nextReconcile) = (!branch.IsDone || isMoved || choice.Finalized != final, now + delay);
     }
 
-    /// <summary>Takes what the sources said since the last look.</summary>
-    private async ValueTask ApplyQuorumAsync(Instant now)
-    {
-        foreach (L2BlockRef block in Record.Inputs.Blocks) Ancestors.Add(new KnownBlock(block));
-        Record = Record with { Inputs = Record.Inputs.ExpireClients(now) };
-        if (_pendingQuorum is not { } update) return;
-        foreach (L2BlockRef? block in (L2BlockRef?[])[update.Unsafe, update.Safe, update.Finalized, update.At])
-        {
-            if (block is { } reported) Ancestors.Add(new KnownBlock(reported));
-        }
-
-        // Behind one address there may be several nodes, and two of them may have a part in one answer.
-        bool counts = update is not { Safe: { } top, Finalized: { } final }
-            || await _stored.AreOnSameBranchAsync(top.Id, final.Id) != false;
-        if (counts && update.Safe?.Id is { } safe && Record.Inputs.HighestSigned is { } signed)
-            counts = _flaps.Accept(safe, await _stored.AreOnSameBranchAsync(signed, safe), now);
-
-        if (counts) Record = Record with { Inputs = Record.Inputs.WithQuorum(update) };
-        _pendingQuorum = null;
-    }
-
-    /// <summary>Chooses. The store answers what the choice could not know, until there is nothing more to learn.</summary>
+    /// <summary>Takes the sources' vote, then runs fork choice.</summary>
     private async ValueTask<ForkChoiceResult> ChooseAsync(Instant now)
     {
+        foreach (L2BlockRef block in Record.Inputs.Blocks) Ancestors.Add(new KnownBlock(block));
         IReadOnlyList<BlockRun> runs = Record.From is { } from ? await store.ReadRunsAsync(from) : [];
         BlockRun? run = await FindRunAsync(runs);
         if (run is { } lowest && runs[0] == lowest) Record = Record.Prune(lowest.Range.First);
-        BlockId? canonicalHead = TopOf(run);
-        HashSet<(BlockId, ulong)> queried = [];
-        while (true)
+        Record = Record with { Inputs = Record.Inputs.ExpireClients(now) };
+        ForkChoiceContext context = new(Record.Inputs, Ancestors, chain, following, now)
         {
-            ForkChoiceResult choice = ForkChoiceResult.Compute(
-                Record.Inputs, Ancestors, chain, following, now, canonicalHead, IsGossipUnavailable, Record.From ?? 0);
-            if (!await _stored.ResolveAncestryAsync(queried)) return choice;
-        }
+            CanonicalHead = TopOf(run),
+            PreviousSafe = Heads.Safe?.Id,
+            From = Record.From ?? 0,
+            IsGossipUnavailable = IsGossipUnavailable,
+        };
+        _sourcesSeen = Sources.Version;
+        QuorumHeads quorum = await _stored.ComputeAsync(() => Sources.Compute(context));
+        if (!quorum.IsEmpty && !_stored.IsBudgetExhausted) Record = Record with { Inputs = Record.Inputs.WithQuorum(quorum) };
+        return await _stored.ComputeAsync(() => ForkChoiceResult.Compute(context with { Inputs = Record.Inputs }));
     }
 
-    /// <summary>What readers have around the block up to which the chain was whole. A hole far below is fetched, and takes
-    /// nothing from anybody.</summary>
+    /// <summary>Finds the canonical run that contains the contiguous head. A gap far below it holds up no client.</summary>
     private async ValueTask<BlockRun?> FindRunAsync(IReadOnlyList<BlockRun> runs)
     {
         foreach (BlockRun run in runs.Where(r => Record.ContiguousHead is { } w && r.Range.Contains(w.Number)))
@@ -300,25 +270,27 @@ public sealed class HeadReconciler(
         return runs is [var lowest, ..] && lowest.Range.First == Record.From ? lowest : null;
     }
 
-    /// <summary>True if readers still have a block, and all below it that they had at the last look.</summary>
+    /// <summary>True if a block and the run below it are still canonical.</summary>
     private async ValueTask<bool> IsContiguousAsync(BlockId top)
     {
         ulong first = Math.Min(top.Number, Math.Max(Record.ContiguousFrom, Record.From ?? 0));
         return (await store.FindBelowAsync(top, first, TrustRank.Signed))?.Number < first;
     }
 
-    /// <summary>Up to where the chain is whole and right. Where the top of what readers have is not of the safe chain, that is
-    /// the highest block that the sources have named.</summary>
+    /// <summary>
+    /// Returns the top of the contiguous chain. If that is not on the safe head's branch, returns the highest canonical block
+    /// that the sources reported.
+    /// </summary>
     private async ValueTask<BlockId?> FindContiguousHeadAsync(ForkChoiceResult choice, BlockRun? run, Instant now)
     {
         if (TopOf(run) is not { } contiguous || choice.Safe is not { } safe) return TopOf(run);
-        bool? isSameBranch = await _stored.AreOnSameBranchAsync(contiguous, safe);
-        if (isSameBranch ?? (!choice.RequiresAncestryCheck || !(now - _headMissingSince > BackfillGracePeriod)))
-            return contiguous;
+        Ancestry relation = await _stored.RelateAsync(contiguous, safe);
+        bool isOverdue = choice.RequiresAncestryCheck && now - _headMissingSince > ForkChoiceTimeouts.Default.BackfillGrace;
+        if (relation == Ancestry.SameBranch || (relation == Ancestry.Unknown && !isOverdue)) return contiguous;
         foreach (BlockId named in Record.Inputs.SourceBlocks.Select(static n => n.Id).Append(choice.Finalized ?? safe)
             .Where(n => run!.Value.Range.Contains(n.Number)).OrderByDescending(static n => n.Number))
         {
-            bool isRight = isSameBranch is null || named == choice.Finalized || Ancestors.Descends(safe, named);
+            bool isRight = relation == Ancestry.Unknown || named == choice.Finalized || Ancestors.Descends(safe, named);
             if (isRight && await _stored.IsCanonicalAsync(named)) return named;
         }
 

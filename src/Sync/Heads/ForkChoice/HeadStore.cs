@@ -1,21 +1,24 @@
 using System.Buffers;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
+using OpSync.Codec.Transactions;
 using OpSync.Sync.Storing;
 
 namespace OpSync.Sync.Heads.ForkChoice;
 
 /// <summary>
-/// The blocks of one chain as a <see cref="HeadReconciler"/> sees them. Ranks are given and taken by whoever keeps the anchors
-/// of the chain, too.
+/// The blocks of one chain, for a <see cref="HeadReconciler"/>. Subclasses route rank changes to the owner of the anchors.
 /// </summary>
 public abstract class HeadStore(IBlockStore store, ChainSpec chain) : IHeadStore
 {
-    /// <summary>Blocks of one commit. Nearly always there are far fewer.</summary>
+    /// <summary>Maximum number of blocks per commit.</summary>
     private const int PageLength = 65_536;
 
-    /// <summary>Headers that are read at a time: half a megabyte.</summary>
+    /// <summary>Maximum number of headers per read: half a megabyte.</summary>
     private const int HeadersMax = 1_024;
+
+    /// <summary>The predeploy that a transaction's access list must name to execute a message from another chain.</summary>
+    private static readonly Address CrossL2Inbox = new(Convert.FromHexString("4200000000000000000000000000000000000022"));
 
     public ValueTask<IReadOnlyList<StoredReorg>> ReadChangesAsync(long after) =>
         store.ReadChangesAsync(after, CancellationToken.None);
@@ -55,7 +58,7 @@ public abstract class HeadStore(IBlockStore store, ChainSpec chain) : IHeadStore
 
     public virtual async ValueTask<CanonicalEntry?> MakeCanonicalAsync(IReadOnlyList<BlockId> blocks)
     {
-        // From the bottom up: after a crash in between, what is done hangs together, and the next look does the rest.
+        // Bottom-up, so that after a crash the committed part is contiguous and the next pass completes it.
         foreach (BlockId[] page in blocks.Chunk(PageLength))
         {
             if (await store.SetCanonicalAsync(page, TrustRank.Signed, CancellationToken.None).ConfigureAwait(false)) continue;
@@ -82,23 +85,36 @@ public abstract class HeadStore(IBlockStore store, ChainSpec chain) : IHeadStore
             PayloadVersion version = chain.VersionAt(stored.Timestamp);
             if (PayloadResponse.TryUnpack(stored.Wire.Span, version, out ExecutionPayloadView payload, out ssz)
                 && L2BlockRef.TryRead(payload, chain, out L2BlockRef block))
-                return new KnownBlock(block, HasOnlyDeposits(payload.Transactions));
+                return new KnownBlock(block, ContentOf(payload.Transactions));
         }
         finally
         {
             if (ssz.Length > 0) ArrayPool<byte>.Shared.Return(ssz);
         }
 
-        return new KnownBlock(new L2BlockRef(stored.Id, stored.ParentHash, stored.Timestamp, null, 0), HasOnlyDeposits: false);
+        return new KnownBlock(new L2BlockRef(stored.Id, stored.ParentHash, stored.Timestamp, null, 0), BlockContent.Transactions);
     }
 
-    private static bool HasOnlyDeposits(TransactionList transactions)
+    private static BlockContent ContentOf(TransactionList transactions)
     {
-        for (int i = 0; i < transactions.Count; i++)
+        BlockContent content = BlockContent.Deposits;
+        for (int i = 0; i < transactions.Count && content != BlockContent.ExecutingMessage; i++)
         {
-            if (transactions[i] is not [L1Attributes.DepositType, ..]) return false;
+            if (transactions[i] is [L1Attributes.DepositType, ..]) continue;
+            content = HasExecutingMessage(transactions[i]) ? BlockContent.ExecutingMessage : BlockContent.Transactions;
         }
 
-        return true;
+        return content;
+    }
+
+    internal static bool HasExecutingMessage(ReadOnlySpan<byte> encoded)
+    {
+        if (!TransactionView.TryRead(encoded, out TransactionView transaction)) return false;
+        for (AccessListReader entries = transaction.AccessList; entries.TryReadEntry(out Address address);)
+        {
+            if (address == CrossL2Inbox) return true;
+        }
+
+        return false;
     }
 }

@@ -1,22 +1,23 @@
 namespace OpSync.Sync.Heads.ForkChoice;
 
-/// <summary>The ranges that fetch what a <see cref="HeadReconciler"/> misses. They outlive the process.</summary>
+/// <summary>The ranges that backfill blocks for a <see cref="HeadReconciler"/>. They survive a restart.</summary>
 public interface IBackfillRanges
 {
-    /// <summary>Has blocks fetched. If a range for the same blocks is open, that is it. A wish has one range: a new one ends the
-    /// former one.</summary>
-    /// <returns>The range, and what it fetches: of a long gap it may be the lower part. Null if it was refused.</returns>
+    /// <summary>
+    /// Posts a range, or returns the open one for the same blocks. It replaces the previous range with the same purpose.
+    /// </summary>
+    /// <returns>The range and its gap, which may be the lower part of a long one. Null if the request was rejected.</returns>
     ValueTask<(string Id, Gap Gap)?> PostAsync(Gap gap);
 
-    /// <summary>How a range stands.</summary>
+    /// <summary>Returns the progress of a range.</summary>
     ValueTask<BackfillProgress> FindAsync(string rangeId);
 
-    /// <summary>Ends a range. One that has ended already stays as it is.</summary>
+    /// <summary>Cancels a range. Has no effect on one that has ended.</summary>
     ValueTask EndAsync(string rangeId);
 }
 
-/// <summary>How a range stands that fetches blocks.</summary>
-/// <param name="IsOver">True if it has ended, or nobody remembers it.</param>
+/// <summary>The progress of a backfill range.</summary>
+/// <param name="IsOver">True if it has ended or is unknown.</param>
 /// <param name="Stored">Blocks that it has stored.</param>
-/// <param name="IsStuck">True if nobody gives what it wants.</param>
+/// <param name="IsStuck">True if no peer serves its next block.</param>
 public readonly record struct BackfillProgress(bool IsOver, ulong Stored, bool IsStuck);

@@ -3,12 +3,11 @@ using OpSync.Codec.Primitives;
 namespace OpSync.Sync.Heads.ForkChoice;
 
 /// <summary>
-/// What a <see cref="HeadReconciler"/> knows, in the words of the versions before it: reports, and documents that these can
-/// read.
+/// Projects a <see cref="HeadReconciler"/> onto the state used by reports and by documents of releases up to b6754b9c.
 /// </summary>
 public static class LegacyHeadProjection
 {
-    /// <summary>The same with what people are told besides.</summary>
+    /// <summary>Adds the details needed for the status text.</summary>
     public static FollowSnapshot ToSnapshot(HeadReconciler reconciler, LegacyFollowState view)
     {
         (ChainHeads heads, BlockId? safe) = (reconciler.Heads, reconciler.Record.Inputs.Safe?.Id);
@@ -23,7 +22,7 @@ public static class LegacyHeadProjection
         };
     }
 
-    /// <param name="before">What was known before the first look; null for nothing.</param>
+    /// <param name="before">The state to report before the first reconcile pass, or null.</param>
     public static LegacyFollowState ToLegacyState(HeadReconciler reconciler, LegacyFollowState? before = null)
     {
         (PersistedHeadState record, ChainHeads heads) = (reconciler.Record, reconciler.Heads);
@@ -45,7 +44,7 @@ public static class LegacyHeadProjection
             (heads.ContiguousHead, heads.Unsafe, heads.Safe, heads.Finalized);
         view.Signed = choice.Signed;
         view.Refused = choice.Rejected;
-        if (choice.Divergence is { IsDispute: true } divergence)
+        if (choice.Divergence is { IsConfirmedConflict: true } divergence)
         {
             ulong common = divergence.CommonAncestor?.Number ?? 0;
             view.Dispute = new SourceDispute(

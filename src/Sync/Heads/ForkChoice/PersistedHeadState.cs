@@ -5,14 +5,14 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Sync.Heads.ForkChoice;
 
-/// <summary>What outlives the process that follows a chain. Never changed in place.</summary>
+/// <summary>The immutable persisted state of a followed chain.</summary>
 public sealed record PersistedHeadState
 {
     private const int ReorgsMax = 16;
 
     public ForkChoiceStore Inputs { get; init; } = new();
 
-    /// <summary>The chain is to be whole from this height on; null before the first head.</summary>
+    /// <summary>The chain is kept contiguous from this height on; null before the first head.</summary>
     public ulong? From { get; init; }
 
     /// <summary>The depth by which <see cref="From"/> was chosen.</summary>
@@ -21,19 +21,19 @@ public sealed record PersistedHeadState
     /// <summary>Block up to which the chain was contiguous and correct in the last reconcile pass.</summary>
     public BlockId? ContiguousHead { get; init; }
 
-    /// <summary>The lowest block that readers had below <see cref="ContiguousHead"/> without a gap.</summary>
+    /// <summary>The lowest block of the run that contains <see cref="ContiguousHead"/>.</summary>
     public ulong ContiguousFrom { get; init; }
 
-    /// <summary>What the open ranges fetch, by their ids.</summary>
+    /// <summary>The gaps of the open backfill ranges, by range id.</summary>
     public ImmutableDictionary<string, Gap> Backfills { get; init; } = ImmutableDictionary<string, Gap>.Empty;
 
-    /// <summary>The latest reorganisations, oldest first, for readers.</summary>
+    /// <summary>The latest reorgs, oldest first.</summary>
     public ImmutableList<Reorg> Reorgs { get; init; } = [];
 
-    /// <summary>The last change of stored blocks that is among them.</summary>
+    /// <summary>Sequence number of the last reorg read from the store.</summary>
     public long ChangesSeen { get; init; }
 
-    /// <summary>Chooses how far down the chain is to be whole: at the first head, and when the configuration changes.</summary>
+    /// <summary>Sets <see cref="From"/> at the first head, and when the configured depth changes.</summary>
     public PersistedHeadState WithStart(BlockId head, ChainSpec chain, ulong depth)
     {
         if (From is not null && Depth == depth) return this;
@@ -42,17 +42,17 @@ public sealed record PersistedHeadState
         return this with { From = depth == 0 ? From ?? from : from, Depth = depth };
     }
 
-    /// <summary>If the chain was whole from <see cref="From"/> on, and readers have nothing below a higher block now, the lowest
-    /// ones were pruned, and nobody wants them back.</summary>
-    /// <param name="first">The lowest block that readers have; what is whole begins there.</param>
+    /// <summary>Raises <see cref="From"/> after pruning, so that pruned blocks are not backfilled.</summary>
+    /// <param name="first">The lowest canonical block.</param>
     public PersistedHeadState Prune(ulong first) =>
         ContiguousHead is not null && ContiguousFrom <= From && first > From
             ? this with { From = first, ContiguousFrom = first }
             : this;
 
-    /// <summary>Remembers a reorganisation, whoever made it. What was whole ends below it. The two oldest become one: who has
-    /// heard of neither needs to know how far down to look. After a crash the same changes are heard of again, and count as far
-    /// as before.</summary>
+    /// <summary>
+    /// Records a reorg and lowers the contiguous head below it. When the list is full, the two oldest are merged, so that a
+    /// subscriber that missed both still learns their depth.
+    /// </summary>
     public PersistedHeadState WithReorg(StoredReorg change, DateTimeOffset now)
     {
         ImmutableList<Reorg> all = Reorgs;

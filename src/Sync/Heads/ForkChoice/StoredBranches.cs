@@ -4,39 +4,32 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Sync.Heads.ForkChoice;
 
-/// <summary>How branches lie in the store, and the ways to give one of them to readers.</summary>
-/// <remarks>
-/// <code>
-/// readers have   ====|====|====|====          WalkAsync goes down from the head H, and finds what is hidden or missing;
-/// the head's          \====|====|====H        ShowAsync gives it to readers, HideAsync takes what is wrong from them
-/// </code>
-/// It remembers only what it can find again.
-/// </remarks>
+/// <summary>Reads branches from the store and changes which one is canonical. All its state is a cache.</summary>
 internal sealed class StoredBranches(IHeadStore store, ChainSpec chain)
 {
-    /// <summary>Steps of one look along branches that hold no heights. The next look goes on.</summary>
+    /// <summary>Maximum number of reads along non-canonical branches per reconcile pass. The next pass continues.</summary>
     private const int StepsMax = 256;
 
     private (BlockId? Safe, BlockId? Final) _ranked;
-    private (List<BlockId> Hidden, BlockId Next)? _walked;   // hidden blocks of the head's chain, as far as the last look came
+    private (List<BlockId> Hidden, BlockId Next)? _walked;   // where the last pass ended its walk
     private int _stepsLeft;
 
-    /// <summary>Who descends from whom, as far as anybody has told or was asked.</summary>
+    /// <summary>The known parent links.</summary>
     public AncestryIndex Ancestors { get; } = new();
 
-    /// <summary>True if a look has used up its steps.</summary>
+    /// <summary>True if this reconcile pass has used up its reads.</summary>
     public bool IsBudgetExhausted => _stepsLeft <= 0;
 
-    /// <summary>A look begins.</summary>
+    /// <summary>Starts a reconcile pass.</summary>
     public void ResetBudget() => _stepsLeft = StepsMax;
 
-    /// <summary>Others have changed blocks: ranks may be gone.</summary>
+    /// <summary>Forgets which ranks were set, after a reorg.</summary>
     public void InvalidateRanks() => _ranked = default;
 
-    /// <summary>Answers what the ancestry was asked and did not know, as far as the store can.</summary>
-    /// <param name="queried">What was asked before: nothing is asked twice.</param>
+    /// <summary>Resolves the recorded ancestry queries from the store.</summary>
+    /// <param name="queried">Queries that were already tried.</param>
     /// <returns>False if there was nothing more to learn.</returns>
-    public async ValueTask<bool> ResolveAncestryAsync(HashSet<(BlockId, ulong)> queried)
+    private async ValueTask<bool> ResolveAncestryAsync(HashSet<(BlockId, ulong)> queried)
     {
         bool hasLearned = false;
         foreach ((BlockId block, ulong height) in Ancestors.TakeUnresolved())
@@ -59,19 +52,22 @@ internal sealed class StoredBranches(IHeadStore store, ChainSpec chain)
         return hasLearned;
     }
 
-    /// <summary>As <see cref="AncestryIndex.AreOnSameBranch"/>, with all that the store knows.</summary>
-    public async ValueTask<bool?> AreOnSameBranchAsync(BlockId one, BlockId other)
+    /// <summary>As <see cref="AncestryIndex.Relate(BlockId?, BlockId?)"/>, with all that the store knows.</summary>
+    public ValueTask<Ancestry> RelateAsync(BlockId one, BlockId other) => ComputeAsync(() => Ancestors.Relate(one, other));
+
+    /// <summary>Repeats a computation until the store has answered all the ancestry queries that it can.</summary>
+    public async ValueTask<T> ComputeAsync<T>(Func<T> compute)
     {
         HashSet<(BlockId, ulong)> queried = [];
         while (true)
         {
-            if (Ancestors.AreOnSameBranch(one, other) is { } known) return known;
-            if (!await ResolveAncestryAsync(queried)) return null;
+            T result = compute();
+            if (!await ResolveAncestryAsync(queried)) return result;
         }
     }
 
-    /// <summary>Follows the head's chain down to where all below is what readers have.</summary>
-    /// <param name="from">The chain need not go further down.</param>
+    /// <summary>Walks down the head's chain until it joins the canonical chain or a block is missing.</summary>
+    /// <param name="from">The first followed height.</param>
     public async ValueTask<HeadBranchStatus> WalkAsync(BlockId head, ulong? from)
     {
         List<BlockId> nonCanonical = [];
@@ -103,7 +99,9 @@ internal sealed class StoredBranches(IHeadStore store, ChainSpec chain)
             }
 
             bool isDone = _stepsLeft >= 0;
-            _walked = nonCanonical.Count > 0 ? (nonCanonical, at) : null;
+
+            // A new head that is not stored yet must not discard the progress along a long branch below it.
+            if (nonCanonical.Count > 0) _walked = (nonCanonical, at);
             return new HeadBranchStatus(nonCanonical, isDone ? at : null, isHeadCanonical, isDone);
         }
 
@@ -111,10 +109,9 @@ internal sealed class StoredBranches(IHeadStore store, ChainSpec chain)
         return new HeadBranchStatus(nonCanonical, null, isHeadCanonical);
     }
 
-    /// <summary>Gives blocks of the head's chain to readers. A rank lasts as long as somebody gives it, so the one that stands
-    /// in the way is taken once.</summary>
+    /// <summary>Makes blocks of the head's chain canonical. If a higher rank is in the way, lowers it and retries once.</summary>
     /// <param name="blocks">The highest first.</param>
-    /// <returns>What is still in the way, or null.</returns>
+    /// <returns>The remaining obstacle, or null.</returns>
     public async ValueTask<(BlockId, CanonicalEntry)?> MakeCanonicalAsync(IReadOnlyList<BlockId> blocks, BlockId head)
     {
         _ranked = default;
@@ -123,11 +120,11 @@ internal sealed class StoredBranches(IHeadStore store, ChainSpec chain)
         ulong below = ascending[0].Number - 1, above = blocks[0] == head ? ulong.MaxValue : blocks[0].Number;
         await store.LowerAsync(new BlockRange(below, above), TrustRank.Signed);
         if (await store.MakeCanonicalAsync(ascending) is not { } existing) return null;
-        if (existing.Rank == TrustRank.None) _walked = null;   // a block was deleted that we took for stored
+        if (existing.Rank == TrustRank.None) _walked = null;   // a cached block was deleted
         return (ascending.FirstOrDefault(b => b.Number == existing.Number, ascending[0]), existing);
     }
 
-    /// <summary>Finds what readers have to lose: what is wrong, and all above it.</summary>
+    /// <summary>Finds the canonical blocks that are rejected or off the safe head's branch.</summary>
     /// <returns>The lowest height, or null.</returns>
     public async ValueTask<ulong?> FindRejectedAsync(ForkChoiceResult choice, BlockId head, HeadBranchStatus branch)
     {
@@ -137,7 +134,7 @@ internal sealed class StoredBranches(IHeadStore store, ChainSpec chain)
             if (rejected.Number < lowest && await IsCanonicalAsync(rejected)) lowest = rejected.Number;
         }
 
-        // Where readers have the whole chain of the head, they have the safe block.
+        // If the head's whole chain is canonical, so is the safe block.
         if (choice.Safe is { } safe && safe.Number < lowest && branch is not { NonCanonical.Count: 0, Missing: null }
             && await IsAnyAsync(safe.Number, TrustRank.Signed) && !await IsCanonicalAsync(safe))
             lowest = safe.Number;
@@ -152,26 +149,26 @@ internal sealed class StoredBranches(IHeadStore store, ChainSpec chain)
         return lowest == ulong.MaxValue ? null : lowest;
     }
 
-    /// <summary>Takes all blocks from a height on away from readers.</summary>
+    /// <summary>Removes all blocks from a height on from the canonical chain.</summary>
     public ValueTask RemoveCanonicalAsync(ulong lowest)
     {
         _ranked = default;
         return store.LowerAsync(new BlockRange(lowest, ulong.MaxValue), TrustRank.None);
     }
 
-    /// <summary>Safe and final blocks have their rank, and nothing above them has it.</summary>
+    /// <summary>Sets the ranks of the safe and finalized blocks, and lowers those above them.</summary>
     public async ValueTask RankAsync(BlockId? chosen, BlockId? finalized, BlockId head)
     {
         if (chosen is not { } safe || _ranked == (safe, finalized)) return;
         if (_ranked.Safe is not { } before || !Ancestors.Descends(safe, before))
             await store.LowerAsync(new BlockRange(safe.Number + 1, ulong.MaxValue), TrustRank.Signed);
         await store.RaiseAsync(new Anchor(safe, TrustRank.Safe));
-        bool isProven = finalized?.Number <= head.Number && await AreOnSameBranchAsync(head, finalized.Value) == true;
+        bool isProven = finalized?.Number <= head.Number && await RelateAsync(head, finalized.Value) == Ancestry.SameBranch;
         if (isProven) await store.RaiseAsync(new Anchor(finalized!.Value, TrustRank.Finalized));
         _ranked = (safe, isProven ? finalized : null);
     }
 
-    /// <summary>A stored block, whether readers have it or not; null if it is not stored.</summary>
+    /// <summary>Returns a stored block, canonical or not; null if it is not stored.</summary>
     public async ValueTask<KnownBlock?> FindAsync(BlockId block)
     {
         if (Ancestors.Find(block) is { IsStored: true } known) return known;
@@ -180,11 +177,13 @@ internal sealed class StoredBranches(IHeadStore store, ChainSpec chain)
         return stored;
     }
 
-    /// <summary>True if readers have a block.</summary>
+    /// <summary>True if a block is canonical.</summary>
     public async ValueTask<bool> IsCanonicalAsync(BlockId block) =>
         await store.FindBelowAsync(block, block.Number, TrustRank.Signed) is not null;
 
-    /// <summary>True if no range could give a block to readers: another branch stands there, or it was refused once.</summary>
+    /// <summary>
+    /// True if a range cannot make a block canonical: another branch has its height, or it was rejected before.
+    /// </summary>
     private async ValueTask<bool> IsObstructedAsync(BlockId block) => await IsAnyAsync(block.Number, TrustRank.None)
         && (await IsAnyAsync(block.Number, TrustRank.Doubted)
             || await store.FindBelowAsync(block, block.Number, TrustRank.None) is not null);
@@ -193,11 +192,10 @@ internal sealed class StoredBranches(IHeadStore store, ChainSpec chain)
         await store.ReadRunsAsync(number, rankMin) is [var run, ..] && run.Range.First == number;
 }
 
-/// <summary>How the head's chain lies in the store.</summary>
-/// <param name="NonCanonical">Stored blocks that readers do not have, above what they have or what is missing. The highest
-/// first.</param>
+/// <summary>The state of the head's chain in the store.</summary>
+/// <param name="NonCanonical">Its stored blocks that are not canonical, the highest first.</param>
 /// <param name="Missing">The highest block that is not stored; null if none is missing.</param>
-/// <param name="IsHeadCanonical">True if readers have the head itself.</param>
-/// <param name="IsDone">False if the way down is so long that the next look goes on.</param>
+/// <param name="IsHeadCanonical">True if the head is canonical.</param>
+/// <param name="IsDone">False if the walk continues in the next reconcile pass.</param>
 internal sealed record HeadBranchStatus(
     IReadOnlyList<BlockId> NonCanonical, BlockId? Missing, bool IsHeadCanonical, bool IsDone = true);

@@ -62,7 +62,8 @@ public sealed class ChoiceCases
         await world.RunAsync(Start);
         world.Sources[0].Mode = SourceMode.Empty;
         await world.RunAsync(300);
-        Assert.Equal((world.Tip.Id, true), (world.Look.Heads.ContiguousHead, world.Look.Heads.ForkChoice!.Divergence.IsDispute));
+        Assert.Equal(
+            (world.Tip.Id, true), (world.Look.Heads.ContiguousHead, world.Look.Heads.ForkChoice!.Divergence.IsConfirmedConflict));
     }
 
     [Fact]
@@ -275,12 +276,12 @@ public sealed class ChoiceCases
         await world.RunAsync(Start);
         world.Sources[0].Mode = SourceMode.Lost;
         await world.RunAsync(6);
-        Assert.True(world.Look.Heads.ForkChoice!.Divergence.IsDiverged);
+        Assert.NotNull(world.Look.Heads.ForkChoice!.Divergence.Since);
         world.Skipped = TimeSpan.FromMinutes(1);
         await world.RunAsync(4);
-        Assert.False(world.Look.Heads.ForkChoice!.Divergence.IsDispute);
+        Assert.False(world.Look.Heads.ForkChoice!.Divergence.IsConfirmedConflict);
         await world.RunAsync(20);
-        Assert.True(world.Look.Heads.ForkChoice!.Divergence.IsDispute);
+        Assert.True(world.Look.Heads.ForkChoice!.Divergence.IsConfirmedConflict);
     }
 
     [Fact]
@@ -295,7 +296,7 @@ public sealed class ChoiceCases
         world.CallInvalid(block, "geth", "b");
         await world.RunAsync(20);
         ChainHeads heads = world.Look.Heads;
-        Assert.Equal((true, block.Number - 1), (heads.ForkChoice!.Divergence.IsDispute, heads.ContiguousHead?.Number));
+        Assert.Equal((true, block.Number - 1), (heads.ForkChoice!.Divergence.IsConfirmedConflict, heads.ContiguousHead?.Number));
     }
 
     /// <summary>Whatever a look has done when the store fails or the process dies, the next one does the rest.</summary>

@@ -28,12 +28,11 @@ internal sealed class ChoiceWorld
     private int _ghostUntil, _polls;
     private BlockId? _last;
     private ulong _finalMax;
-    private int? _doubtedAt;
     private int _servedAt;   // when a look last came to its end
 
-    public ChoiceWorld(bool hasSource = true, ulong finalBackMax = 1_000, Fork fork = Fork.Lagoon)
+    public ChoiceWorld(bool hasSource = true, Fork fork = Fork.Lagoon)
     {
-        (HasSource, FinalBackMax) = (hasSource, finalBackMax);
+        HasSource = hasSource;
         Chain = new ChainSpec(
             1, new BlockId(0, new Hash32([.. Enumerable.Repeat((byte)1, 32)])), (ulong)Began.ToUnixTimeSeconds(), default,
             ForkSchedule.FromGenesis(fork), new BlockTime(0, BlockSeconds * 1_000));
@@ -48,9 +47,6 @@ internal sealed class ChoiceWorld
     }
 
     public bool HasSource { get; }
-
-    /// <summary>If a source takes back more blocks than this as final, it has to say so for a while.</summary>
-    public ulong FinalBackMax { get; }
 
     public ChainSpec Chain { get; }
 
@@ -131,6 +127,7 @@ internal sealed class ChoiceWorld
     {
         L2BlockRef block = Tree.Extend(parent);
         _madeAt[block.Id.Hash] = Now;
+        _store.ExecutingMessages.Add(block.Id.Hash);   // any block may be replaced later
         return block;
     }
 
@@ -302,12 +299,10 @@ internal sealed class ChoiceWorld
             _finalMax = Math.Max(_finalMax, final.Id.Number);
         if (node.Mode is SourceMode.Well or SourceMode.Reset && safe.Id.Number > 0) _told.Add((Now, safe));
 
-        bool isDoubtful = IsDoubtful(final.Id.Number);
         bool isFinal = _madeAt.GetValueOrDefault(final.Id.Hash) <= Now - FinalLag;
         L2BlockRef? at = Look.Heads.ForkChoice?.QueryHeight is { } ask && ask <= top.Id.Number ? Tree.Ancestor(top, ask) : null;
-        Look.OnQuorum(new QuorumHeads(
-            top, isDoubtful || safe.Id.Number == 0 ? null : safe,
-            isDoubtful || !isFinal || final.Id.Number == 0 ? null : final, at));
+        SourceHeads heads = new(top, safe.Id.Number == 0 ? null : safe, !isFinal || final.Id.Number == 0 ? null : final, at);
+        Look.Report(heads with { IsSupernode = true }, Clock);
     }
 
     /// <summary>The branch of those who missed an upgrade.</summary>
@@ -324,21 +319,6 @@ internal sealed class ChoiceWorld
 
         return _lostTip.Value;
     }
-
-    /// <summary>As <see cref="SourceQuorum"/>, for shorter chains.</summary>
-    private bool IsDoubtful(ulong final)
-    {
-        if (final + FinalBackMax >= _topFinal || Now - _doubtedAt >= 30)
-        {
-            (_topFinal, _doubtedAt) = (final, null);
-            return false;
-        }
-
-        _doubtedAt ??= Now;
-        return true;
-    }
-
-    private ulong _topFinal;
 
     private void Check()
     {
@@ -367,8 +347,7 @@ internal sealed class ChoiceWorld
         ForkChoiceResult? c = Look.Heads.ForkChoice;
         Trace.Add($"{Now,4} {what,-20} tip {Name(Truth.Id)}, whole {Name(Look.Heads.ContiguousHead)}, head {Name(c?.Head)}, "
             + $"safe {Name(c?.Safe)}, final {Name(c?.Finalized)}, signed {Name(c?.Signed)}"
-            + $"{(c?.Divergence.IsDiverged == true ? ", apart" : "")}"
-            + $"{(c?.Divergence.IsDispute == true ? ", dispute" : "")}{(c?.RequiresAncestryCheck == true ? ", careful" : "")}"
+            + $", {c?.Divergence.State}{(c?.RequiresAncestryCheck == true ? ", careful" : "")}"
             + $", wrong {string.Join(' ', c?.Rejected.Select(w => Name(w)) ?? [])}");
     }
 

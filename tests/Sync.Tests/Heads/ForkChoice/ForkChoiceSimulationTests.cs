@@ -29,7 +29,7 @@ public sealed class ForkChoiceSimulationTests
     {
         Random random = new(seed);
         string[] kinds = Environment.GetEnvironmentVariable("OPSYNC_BROKEN") == "1" ? [.. Ordinary, .. Broken] : Ordinary;
-        ChoiceWorld world = new(finalBackMax: 15) { IsTracing = isTold };
+        ChoiceWorld world = new() { IsTracing = isTold };
         await world.RunAsync(130);
         (world.Dead, world.Swings) = (0, 0);
         WorldEvents events = new(world, random);

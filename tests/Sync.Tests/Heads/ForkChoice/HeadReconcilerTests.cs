@@ -35,7 +35,7 @@ public sealed class HeadReconcilerTests
     {
         HeadReconciler look = Make((Instant)Began);
         L2BlockRef genesis = new(_chain.Genesis, default, _chain.GenesisTime, null, 0);
-        look.OnQuorum(new QuorumHeads(genesis, genesis, null));
+        look.Report(new SourceHeads(genesis, genesis, null), (Instant)Began);
         await look.TickAsync((Instant)Began);
         Assert.Null(look.Record.From);
 
@@ -54,7 +54,7 @@ public sealed class HeadReconcilerTests
         await look.OnSignedBlockAsync(tip, TimeOf(tip));
         await look.TickAsync(TimeOf(tip));
         L2BlockRef other = _tree.Extend(_tree.Ancestor(tip, 10).Id);
-        look.OnQuorum(new QuorumHeads(other, other, null));
+        look.Report(new SourceHeads(other, other, null), TimeOf(tip));
         await look.TickAsync(TimeOf(tip));
         BlockRun run = Assert.Single(_rows.Islands(new BlockRange(1, ulong.MaxValue)));
         Assert.Equal((new BlockRange(1, Length), tip.Id.Hash), (run.Range, run.LastHash));
@@ -68,12 +68,13 @@ public sealed class HeadReconcilerTests
         await look.OnSignedBlockAsync(tip, TimeOf(tip));
         await look.TickAsync(TimeOf(tip));
         L2BlockRef other = _tree.Extend(_tree.Ancestor(tip, 90).Id);
-        look.OnQuorum(new QuorumHeads(other, other, null));
-        await look.TickAsync(TimeOf(tip));
+        Instant silent = TimeOf(tip) + TimeSpan.FromSeconds(20);
+        look.Report(new SourceHeads(other, other, null), silent);
+        await look.TickAsync(silent);
         Assert.NotEqual(tip.Id, look.Heads.ContiguousHead);
 
         look.ClearSources();
-        await look.TickAsync(TimeOf(tip));
+        await look.TickAsync(silent);
         Assert.Equal((tip.Id, false), (look.Heads.ContiguousHead, look.Heads.ForkChoice!.RequiresAncestryCheck));
     }
 
@@ -106,10 +107,10 @@ public sealed class HeadReconcilerTests
         HeadReconciler look = Make(TimeOf(tip));
         await look.OnSignedBlockAsync(tip, TimeOf(tip));
         L2BlockRef left = _tree.Ancestor(tip, 95), common = _tree.Ancestor(tip, 90);
-        look.OnQuorum(new QuorumHeads(left, left, common));
+        look.Report(new SourceHeads(left, left, common), TimeOf(tip));
         await look.TickAsync(TimeOf(tip));
         L2BlockRef safe = Grow(common.Id, 8);
-        look.OnQuorum(new QuorumHeads(safe, safe, common));
+        look.Report(new SourceHeads(safe, safe, common), TimeOf(tip));
         await look.TickAsync(TimeOf(tip));
         Assert.DoesNotContain(left, look.Record.Inputs.SourceBlocks);
         Assert.Contains(safe, look.Record.Inputs.SourceBlocks);
@@ -143,7 +144,7 @@ public sealed class HeadReconcilerTests
         await look.TickAsync(TimeOf(tip));
         L2BlockRef other = Grow(_tree.Ancestor(tip, 10).Id, 591), safe = _tree.Ancestor(tip, 5);
         await look.OnSignedBlockAsync(other, TimeOf(other));
-        look.OnQuorum(new QuorumHeads(safe, safe, null));
+        look.Report(new SourceHeads(safe, safe, null), TimeOf(other));
         _rows.Lower(new BlockRange(590, last), TrustRank.None);
         await look.TickAsync(TimeOf(other));
         Assert.Null(look.Heads.ContiguousHead);
@@ -173,11 +174,11 @@ public sealed class HeadReconcilerTests
     {
         L2BlockRef tip = Grow(_chain.Genesis, 100), below = _tree.Ancestor(tip, 99);
         HeadReconciler look = Make(TimeOf(tip), new FollowOptions());
-        look.OnQuorum(new QuorumHeads(tip, tip, tip));
+        look.Report(new SourceHeads(tip, tip, tip), TimeOf(tip));
         for (int minute = 0; minute < 60; minute++) await look.TickAsync(TimeOf(tip) + TimeSpan.FromMinutes(minute));
         Assert.Equal((tip.Id, null), (look.Heads.Safe?.Id, look.Heads.Finalized));
 
-        look.OnQuorum(new QuorumHeads(tip, tip, below));
+        look.Report(new SourceHeads(tip, tip, below), TimeOf(tip) + TimeSpan.FromHours(1));
         for (int i = 0; i < 2; i++) await look.TickAsync(TimeOf(tip) + TimeSpan.FromHours(1));   // it is written first
         Assert.Equal(below.Id, look.Heads.Finalized?.Id);
     }
@@ -202,6 +203,23 @@ public sealed class HeadReconcilerTests
         Assert.Equal(next.Id, Assert.Single(look.Record.Backfills).Value.Top);
     }
 
+    /// <summary>A peer serves only the current chain, so a range that has stored part of an abandoned branch is stuck.</summary>
+    [Fact]
+    public async Task Backfill_stuck_after_storing_some_blocks_is_replaced_by_one_anchored_at_the_missing_block()
+    {
+        L2BlockRef shared = Grow(_chain.Genesis, 100), tip = shared;
+        for (int i = 0; i < 60; i++) tip = _tree.Extend(tip.Id);
+        BlockId missing = _tree.Ancestor(tip, 130).Id;
+        SimHeadRanges ranges = new(_rows, hash => hash == missing.Hash ? null : _tree.Find(hash), _store.Call);
+        HeadReconciler look = new(_chain, new FollowOptions(), _store, ranges, static _ => default, new(), TimeOf(shared));
+        await look.OnSignedBlockAsync(shared, TimeOf(shared));
+        await look.OnSignedBlockAsync(tip, TimeOf(tip));
+        await look.TickAsync(TimeOf(tip));
+        ranges.Advance();
+        await look.TickAsync(TimeOf(tip) + TimeSpan.FromSeconds(2));
+        Assert.Equal(missing, Assert.Single(look.Record.Backfills).Value.Top);
+    }
+
     /// <summary>The sources are on a branch of their own, no block is known that both have, and clients refuse the
     /// sequencer's.</summary>
     [Fact]
@@ -217,7 +235,7 @@ public sealed class HeadReconcilerTests
         for (int i = 0; i < 30; i++)
         {
             tip = Grow(tip.Id, 1);
-            look.OnQuorum(new QuorumHeads(source, source, null));
+            look.Report(new SourceHeads(source, source, null), TimeOf(tip));
             await look.OnSignedBlockAsync(tip, TimeOf(tip));
             await look.TickAsync(TimeOf(tip));
             Assert.False(look.Heads.Unsafe?.Id.Number >= invalid.Number);
@@ -237,7 +255,7 @@ public sealed class HeadReconcilerTests
         {
             tip = Grow(tip.Id, 1);
             await look.OnSignedBlockAsync(tip, TimeOf(tip) + ahead);
-            look.OnQuorum(new QuorumHeads(tip, _tree.Ancestor(tip, 90), _tree.Ancestor(tip, 80)));
+            look.Report(new SourceHeads(tip, _tree.Ancestor(tip, 90), _tree.Ancestor(tip, 80)), TimeOf(tip) + ahead);
             await look.TickAsync(TimeOf(tip) + ahead);
         }
 

@@ -1,0 +1,81 @@
+using System.Runtime.InteropServices;
+using System.Text.Json;
+using OpSync.Codec.Json;
+using OpSync.Codec.OpStack;
+using OpSync.Codec.Primitives;
+using OpSync.Contracts.Heads;
+using OpSync.Silo.Http;
+using OpSync.Sync.Heads;
+
+namespace OpSync.Silo.Heads;
+
+/// <summary>Compares a trusted source's chain and hardfork times with ours.</summary>
+internal sealed class SourceConfigCheck(JsonRpcClient client, ChainSpec chain)
+{
+    /// <summary>Responses that count together, so that an outdated node behind a load balancer is not overlooked.</summary>
+    private const int ResponsesMax = 10;
+
+    /// <summary>Failed requests after which the source is used without its rollup config. A proxy may block the method.</summary>
+    private const int AttemptsMax = 3;
+
+    private const string TimeSuffix = "_time";
+
+    private readonly Queue<(ChainSpec Spec, HardforkMismatch[] Unknown)> _responses = [];
+    private int _attemptsLeft = AttemptsMax;
+
+    /// <summary>True until the first request has been answered, or has failed several times.</summary>
+    public bool IsPending => _attemptsLeft > 0;
+
+    /// <summary>Describes the other chain that the source is on; null if it is not known to be on one.</summary>
+    public string? WrongChain { get; private set; }
+
+    /// <param name="isExecution">True for an execution client, which reports only its chain id.</param>
+    public async Task ProbeAsync(SourceEndpoint target, bool isExecution, ulong now, CancellationToken cancellationToken)
+    {
+        (JsonElement result, CallProblem? problem) = await client.CallAsync(
+            target, isExecution ? "eth_chainId" : "optimism_rollupConfig", "[]",
+            isExecution ? JsonValueKind.String : JsonValueKind.Object, cancellationToken).ConfigureAwait(false);
+        _attemptsLeft = isExecution || problem is null or { Code: CallFaults.NoMethod } ? 0 : Math.Max(0, _attemptsLeft - 1);
+        if (problem is not null) return;
+        if (isExecution)
+        {
+            WrongChain = result.Number() is { } id && id != chain.ChainId ? $"it is a node of chain {id}" : null;
+            return;
+        }
+
+        bool hasGenesis = Hash32.TryParse(result.Member("genesis").Member("l2").Member("hash").Text(), out Hash32 genesis);
+        WrongChain = hasGenesis && genesis != chain.Genesis.Hash
+            ? $"it is a node of another chain, with genesis {genesis}"
+            : null;
+        if (WrongChain is not null || !RollupConfig.TryRead(JsonMarshal.GetRawUtf8Value(result), out ChainSpec? theirs, out _))
+            return;
+        if (_responses.Count == ResponsesMax) _responses.Dequeue();
+        _responses.Enqueue((theirs, [.. FindUnknownHardforks(result, now)]));
+    }
+
+    /// <summary>Adds the result to a report. The comparison is repeated, because our own times can be reloaded.</summary>
+    public SourceUpdate Annotate(SourceUpdate update)
+    {
+        HardforkMismatch[] all =
+        [
+            .. _responses.SelectMany(r => HardforkMismatch.Find(chain, r.Spec).Concat(r.Unknown))
+                .OrderBy(static m => m.Ours is null).ThenBy(static m => m.Time),
+        ];
+        update = update with { LacksHardforkTimes = _responses.Count == 0, Finalized = IsPending ? null : update.Finalized };
+        return all is not [var first, ..] ? update : update with
+        {
+            HardforkMismatch = first.Describe(),
+            HardforkTime = first.Time,
+            TrustedBefore = first.TrustedBefore,
+        };
+    }
+
+    /// <summary>Finds upcoming hardforks whose names OpSync does not know.</summary>
+    private static IEnumerable<HardforkMismatch> FindUnknownHardforks(JsonElement config, ulong now) =>
+        from member in config.EnumerateObject()
+        where member.Name.EndsWith(TimeSuffix, StringComparison.Ordinal) && !RollupConfig.OptionalKeys.Contains(member.Name)
+            && member.Name.Length < 40 && member.Name.All(static c => char.IsAsciiLetterOrDigit(c) || c == '_')
+        let time = member.Value.ValueKind == JsonValueKind.Number && member.Value.TryGetUInt64(out ulong value) ? value : 0
+        where time > now
+        select new HardforkMismatch(member.Name[..^TimeSuffix.Length], null, time);
+}

@@ -1,0 +1,154 @@
+using OpSync.Codec.OpStack;
+using OpSync.Codec.Primitives;
+using OpSync.Sync.Heads.ForkChoice;
+
+namespace OpSync.Sync.Heads;
+
+/// <summary>The recent reports of one trusted source. Several nodes may respond behind its URL.</summary>
+internal sealed class SourceHistory(string name, Instant start)
+{
+    private const int ReportsMax = 64;
+
+    private static readonly ForkChoiceTimeouts Timeouts = ForkChoiceTimeouts.Default;
+
+    private readonly List<(SourceHeads Heads, Instant At)> _reports = [];
+    private readonly List<(ulong Height, Instant Since)> _missed = [];   // safe heights of others that it has not reached
+    private Instant _movedAt = start, _derivedAt = start;
+    private bool _isWrongChain, _isFlapping;
+
+    public string Name => name;
+
+    /// <summary>Sources of the same group share one vote.</summary>
+    public string Group { get; set; } = "";
+
+    /// <summary>True once a poll has succeeded or failed.</summary>
+    public bool IsPolled { get; private set; }
+
+    public bool IsOutvoted { get; set; }
+
+    /// <summary>True while the sources are tied. Falling silent then does not hand the decision to the other side.</summary>
+    public bool IsInTie { get; set; }
+
+    /// <summary>Records a response; null if the poll failed.</summary>
+    /// <returns>True if it reports anything new.</returns>
+    public bool Add(SourceHeads? heads, ChainSpec chain, Instant now)
+    {
+        IsPolled = true;
+        if (heads is null) return false;
+        _isWrongChain = !heads.HasUnknownHardfork
+            && heads.Blocks.Any(b => b.Timestamp != 0 && b.Timestamp != chain.TimestampOf(b.Id.Number));
+        if (_isWrongChain)
+        {
+            _reports.Clear();
+            return false;
+        }
+
+        SourceHeads? last = _reports is [.., var (previous, _)] ? previous : null;
+        bool hasDerived = (last?.Safe, last?.L1) != (heads.Safe, heads.L1), hasMoved = hasDerived || last?.Unsafe != heads.Unsafe;
+        if (hasDerived) _derivedAt = now;
+        if (hasMoved) _movedAt = now;
+        _reports.RemoveAll(r => now - r.At >= Timeouts.ReportLifetime);
+        if (_reports.Count == ReportsMax) _reports.RemoveAt(0);
+        _reports.Add((heads, now));
+        return hasMoved;
+    }
+
+    public bool IsAdvancing(Instant now) => now - _movedAt < Timeouts.ReportLifetime;
+
+    /// <summary>Records the highest safe head of the other sources until this one reaches it.</summary>
+    public void TrackLag(ulong own, ulong highest, Instant now)
+    {
+        _missed.RemoveAll(m => m.Height <= own || m.Height > highest);
+        if (own < highest && _missed.Count < ReportsMax && !_missed.Exists(m => m.Height == highest)) _missed.Add((highest, now));
+    }
+
+    public SourceHealth HealthAt(Instant now, Instant chainAdvancedAt)
+    {
+        if (_isWrongChain) return SourceHealth.WrongChain;
+        if (_reports is not [.., var (last, at)] || now - at >= Timeouts.ReportLifetime) return SourceHealth.Unresponsive;
+        if (IsOutvoted || _isFlapping) return SourceHealth.Diverged;
+
+        // A source that has lost L1 may still receive new blocks.
+        Instant progress = last.L1 > 0 ? _derivedAt : _movedAt;
+        if (now - progress >= Timeouts.ReportLifetime && chainAdvancedAt - progress >= Timeouts.ReportLifetime / 2)
+            return SourceHealth.Stopped;
+        return _missed is [var (_, since), ..] && now - since >= Timeouts.SourceLag ? SourceHealth.Lagging : SourceHealth.Healthy;
+    }
+
+    /// <summary>Selects the report with which the source votes; null if it has none.</summary>
+    /// <param name="isSigned">True if the sequencer is signing our chain.</param>
+    public SourceBallot? Select(ForkChoiceContext context, bool isSigned)
+    {
+        AncestryIndex ancestry = context.Ancestry;
+        if (_reports is not [.., var (newest, at)]
+            || context.Now - at >= (IsInTie ? Timeouts.MissingVote : Timeouts.ReportLifetime))
+            return null;
+        foreach (L2BlockRef block in _reports.SelectMany(static r => r.Heads.Blocks)) ancestry.Add(new KnownBlock(block));
+
+        // Two nodes may have contributed to one response.
+        SourceBallot[] ballots = [.. _reports.Select(static r => r.Heads)
+            .Where(h => ancestry.Relate(h.Safe?.Id, h.Finalized?.Id) != Ancestry.Diverged)
+            .Select(h => ToBallot(h, h.TrustedBefore ?? newest.TrustedBefore, context))];
+        if (ballots is not [.., var latest]) return null;
+        SourceBallot[] voting = [.. ballots.Where(static b => b.Heads.Safe is not null)];
+        _isFlapping = voting.Zip(voting.Skip(1)).Count(static p => p.First.IsOffChain != p.Second.IsOffChain) > 1;
+        if (voting is not [.., var last]) return latest;
+
+        // The highest recent report on our chain counts, so that a late node behind the URL does not lower the safe head.
+        // It stops counting when the source or the sequencer moves to another branch.
+        BlockId? signed = context.Inputs.Signed.MaxBy(static s => s.HeardAt)?.Tip.Id;
+        SourceBallot? best = Enumerable.Reverse(voting)
+            .Where(b => !b.IsOffChain && (last.IsOffChain || b.Safe == last.Safe
+                || (ancestry.Relate(b.Safe, last.Safe) != Ancestry.Diverged
+                    && ancestry.Relate(b.Safe, signed) != Ancestry.Diverged)))
+            .MaxBy(static b => b.Safe.Number);
+        if (best is null) return last with { Unsafe = latest.Unsafe };
+        if (!last.IsOffChain) return best with { Unsafe = latest.Unsafe, At = last.At };
+
+        // A report on another branch counts once it is repeated without interruption, or if it leads further. While the
+        // sequencer signs, a higher one counts immediately, because a conflict moves nothing.
+        int lastOnChain = Array.FindLastIndex(voting, static b => !b.IsOffChain);
+        bool isRepeated = lastOnChain < voting.Length - 2
+            && !voting[..lastOnChain].Any(b => b.IsOffChain && ancestry.Relate(b.Safe, last.Safe) != Ancestry.Diverged);
+        bool isAccepted = isRepeated
+            || last.Unsafe?.Id.Number > voting.Where(static b => !b.IsOffChain).Max(static b => b.Unsafe?.Id.Number ?? 0)
+            || (isSigned && last.Safe.Number > best.Safe.Number);
+        return isAccepted ? last : best;
+    }
+
+    private SourceBallot ToBallot(SourceHeads heads, ulong? trustedBefore, ForkChoiceContext context)
+    {
+        if (heads.Safe?.Id is not { } safe) return new SourceBallot(this, heads, Ancestry.Unknown);
+        bool isTrusted = trustedBefore is not { } limit || context.Chain.TimestampOf(safe.Number) < limit
+            || context.Ancestry.Descends(context.Inputs.HighestSigned, safe);
+        return isTrusted
+            ? new SourceBallot(this, heads, context.Ancestry.Relate(context.CanonicalHead, safe, heads.Unsafe?.Id))
+            : new SourceBallot(this, heads with { Safe = null, Finalized = null }, Ancestry.Unknown);
+    }
+}
+
+/// <summary>The report with which a source votes.</summary>
+/// <param name="Relation">The relation of its safe block to our chain.</param>
+internal sealed record SourceBallot(SourceHistory Source, SourceHeads Heads, Ancestry Relation)
+{
+    /// <summary>The source's latest unsafe head, which may be from a later report.</summary>
+    public L2BlockRef? Unsafe { get; init; } = Heads.Unsafe;
+
+    /// <summary>The source's latest block at the requested height.</summary>
+    public L2BlockRef? At { get; init; } = Heads.At;
+
+    public BlockId Safe => Heads.Safe?.Id ?? default;
+
+    public bool IsOnChain => Relation == Ancestry.SameBranch;
+
+    public bool IsOffChain => Relation == Ancestry.Diverged;
+
+    /// <summary>True if this source's safe block is another's or descends from it.</summary>
+    public bool HasReached(SourceBallot other, AncestryIndex ancestry) =>
+        Safe.Number >= other.Safe.Number && ancestry.Relate(Safe, other.Safe) switch
+        {
+            Ancestry.SameBranch => true,
+            Ancestry.Unknown => IsOnChain && other.IsOnChain,
+            _ => false,
+        };
+}

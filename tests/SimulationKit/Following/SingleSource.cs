@@ -1,0 +1,14 @@
+using OpSync.Sync.Heads;
+using OpSync.Sync.Heads.ForkChoice;
+
+namespace OpSync.SimulationKit.Following;
+
+/// <summary>Reports heads for tests with one trusted source.</summary>
+public static class SingleSource
+{
+    public static void Report(this HeadReconciler reconciler, SourceHeads heads, Instant now)
+    {
+        reconciler.Sources.SetSources(["source"]);
+        reconciler.Sources.OnResponse("source", heads, now);
+    }
+}

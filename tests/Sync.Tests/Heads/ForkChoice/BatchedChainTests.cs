@@ -1,0 +1,50 @@
+using OpSync.SimulationKit;
+
+namespace OpSync.Sync.Tests.Heads.ForkChoice;
+
+/// <summary>Faulty trusted sources on a chain that runs at its real pace.</summary>
+public sealed class BatchedChainTests
+{
+    private static readonly Dictionary<string, BatchedChainPlan> Cases = new()
+    {
+        ["missed hardfork, no gossip, one client rejects"] =
+            new(1, SourceFault.MissedHardfork, GossipPath.None, HasRollupConfig: false, ClientsRejectDeadBranch: true),
+        ["missed hardfork, gossip through the source, one client rejects"] =
+            new(1, SourceFault.MissedHardfork, GossipPath.ThroughSource, HasRollupConfig: false, ClientsRejectDeadBranch: true),
+        ["missed hardfork, no gossip, clients accept"] = new(1, SourceFault.MissedHardfork, GossipPath.None),
+        ["missed hardfork, gossip"] = new(1, SourceFault.MissedHardfork, GossipPath.Peers, HasRollupConfig: false),
+        ["recovery from a dead branch of 1,200 blocks"] = new(
+            53, SourceFault.RejectedTransaction, GossipPath.None, BatchBlocks: 792, ClientsRejectDeadBranch: true, Depth: 200),
+        ["rejected transaction"] = new(1, SourceFault.RejectedTransaction, GossipPath.Peers),
+        ["outdated node behind a load balancer"] =
+            new(1, SourceFault.MissedHardfork, GossipPath.Peers, IsLoadBalanced: true, HasRollupConfig: false),
+        ["late node behind a load balancer"] = new(1, SourceFault.None, GossipPath.Peers, IsLoadBalanced: true),
+        ["two sources lose L1"] = new(1, SourceFault.LostL1, GossipPath.None, Sources: 2),
+        ["source of another chain"] = new(1, SourceFault.WrongChain, GossipPath.Peers),
+        ["one of two sources is a batch behind"] =
+            new(1, SourceFault.BatchBehind, GossipPath.Peers, Sources: 2, HasOutputAtBlock: false),
+        ["first start"] = new(1, SourceFault.None, GossipPath.Peers, BatchBlocks: 900),
+    };
+
+    public static TheoryData<string> Names => [.. Cases.Keys];
+
+    [Theory]
+    [MemberData(nameof(Names))]
+    public async Task Heads_with_a_known_source_fault_stay_canonical_and_recover(string name)
+    {
+        string faults = await new BatchedChainSimulation(Cases[name]).RunAsync();
+        Assert.True(faults.Length == 0, faults);
+    }
+
+    [Fact]
+    public void Heads_with_a_random_source_fault_stay_canonical_and_recover()
+    {
+        string faults = SeedRun.Play(usual: 30, static seed =>
+        {
+            BatchedChainPlan plan = BatchedChainPlan.FromSeed(seed);
+            string found = new BatchedChainSimulation(plan).RunAsync().GetAwaiter().GetResult();   // completes synchronously
+            return found.Length == 0 ? null : $"{plan}: {found}";
+        });
+        Assert.True(faults.Length == 0, faults);
+    }
+}
