@@ -3,18 +3,19 @@ using OpSync.Demo.Samples;
 
 namespace OpSync.Bench.Gossip;
 
-/// <summary>What both processes know of a run: the chains follow from it.</summary>
-/// <param name="Chains">How many.</param>
-/// <param name="BlockMilliseconds">Time between two blocks of one chain.</param>
-/// <param name="Seconds">Time that is measured.</param>
-/// <param name="Peers">Peers in the silo's meshes, the sequencer among them.</param>
-/// <param name="Clients">Execution clients of the first chain that get its blocks.</param>
-/// <param name="Work">Milliseconds that the slowest of them takes for a block; the others take from none to that.</param>
-/// <param name="Genesis">Time of block 0, seconds since 1970.</param>
+/// <summary>Run parameters shared by both processes. The chains are derived from them.</summary>
+/// <param name="Chains">Number of chains.</param>
+/// <param name="BlockMilliseconds">Block time of each chain.</param>
+/// <param name="Seconds">Duration of the measurement.</param>
+/// <param name="Peers">Peers in the silo's meshes, including the sequencer.</param>
+/// <param name="Clients">Number of execution clients that receive the first chain's blocks.</param>
+/// <param name="Work">Block execution time of the slowest client, in milliseconds. The others range from 0 to this value.</param>
+/// <param name="Genesis">Timestamp of block 0, in Unix seconds.</param>
 internal sealed record Load(int Chains, int BlockMilliseconds, int Seconds, int Peers, int Clients, int Work, ulong Genesis)
 {
-    /// <summary>Time for compilation, for the meshes, and until it is clear that nobody else drives the clients. Nothing is
-    /// measured before.</summary>
+    /// <summary>
+    /// Unmeasured time for JIT compilation, mesh formation and the check that the clients have no other driver.
+    /// </summary>
     public TimeSpan WarmUp => TimeSpan.FromSeconds(Clients > 0 ? 40 : 20);
 
     public SampleChain Chain(int index) => new(new SampleChainOptions
@@ -27,7 +28,7 @@ internal sealed record Load(int Chains, int BlockMilliseconds, int Seconds, int 
 
     public static SampleSequencer Sequencer(SampleChain chain) => new(chain.Spec.ChainId);
 
-    /// <summary>When a block is made: the chains take turns.</summary>
+    /// <summary>Returns the time at which a block is produced. The chains are staggered.</summary>
     public DateTimeOffset TimeOf(ulong number, int chain) => DateTimeOffset.FromUnixTimeSeconds((long)Genesis)
         .AddMilliseconds((number * (ulong)BlockMilliseconds) + ((double)BlockMilliseconds * chain / Chains));
 

@@ -8,7 +8,7 @@ using OpSync.Libp2p.Swarms;
 
 namespace OpSync.Bench.Gossip;
 
-/// <summary>A peer of the measured silo: takes part in all topics and believes everything, so that it costs little.</summary>
+/// <summary>A peer of the measured silo. Subscribes to all topics and skips validation to keep its own cost low.</summary>
 internal sealed class MeshPeer : IGossipHandler, ISwarmObserver, IAsyncDisposable
 {
     private readonly PeerIdentity _identity = PeerIdentity.Create(KeyType.Secp256k1);

@@ -58,7 +58,7 @@ static async Task<int> MeasureAsync(string part, Load load, bool failsOver)
 
         Task[] sequencers = [.. chains.Select((c, i) => Task.Run(() => SequenceAsync(
             load, c, i, peers[0], i == 0 ? clients : null, plain, ended.Token)))];
-        if (load.Clients > 0) await Task.Delay(TimeSpan.FromSeconds(5));   // until there is a block that they have
+        if (load.Clients > 0) await Task.Delay(TimeSpan.FromSeconds(5));   // wait for a block that the clients can start at
         await input.WriteLineAsync(string.Join(' ', clients.Start(chains[0].Spec.ChainId, load)));
         if (failsOver) await Task.Delay(load.WarmUp / 2);
         clients.HasOwnDriver = false;
@@ -94,8 +94,8 @@ static async Task SequenceAsync(
     foreach (SampleBlock block in chain.Blocks(long.MaxValue))
     {
         DateTimeOffset due = load.TimeOf(block.Facts.Number, index);
-        if (due < begin) continue;   // made before anybody listened
-        byte[] message = sequencer.ToMessage(block);   // before its time: the silo has the processor then
+        if (due < begin) continue;   // due before the run started
+        byte[] message = sequencer.ToMessage(block);   // sign in advance, to leave the CPU to the silo
         string? call = plain is null ? null : PlainRun.WriteCall(block);
         if (due - TimeProvider.System.GetUtcNow() is { Ticks: > 0 } wait) await Task.Delay(wait, cancellationToken);
         clients?.Sent(block);

@@ -18,10 +18,10 @@ namespace OpSync.Bench.Gossip;
 /// <summary>The measured process: a silo that follows the chains, and nothing else.</summary>
 internal static class SiloRun
 {
-    /// <summary>Says that what follows is measured.</summary>
+    /// <summary>Output line that marks the start of the measurement.</summary>
     public const string Measuring = "measuring";
 
-    /// <summary>Says that no more blocks are wanted.</summary>
+    /// <summary>Output line that asks the parent process to stop sending blocks.</summary>
     public const string Quiet = "quiet";
 
     private static readonly TimeSpan IdleTime = TimeSpan.FromSeconds(8);
@@ -64,7 +64,7 @@ internal static class SiloRun
 
         using Process self = Process.GetCurrentProcess();
         await Console.Out.WriteLineAsync(host.Services.GetRequiredService<SiloAddresses>().Listen[0].ToString());
-        string clients = await Console.In.ReadLineAsync() ?? "";   // the peers are there
+        string clients = await Console.In.ReadLineAsync() ?? "";   // the peers are connected
         IGrainFactory grains = host.Services.GetRequiredService<IGrainFactory>();
         foreach ((int i, string url) in clients.Split(' ', StringSplitOptions.RemoveEmptyEntries).Index())
             await grains.GetNode($"client-{i}").Configure(new NodeSetup
@@ -91,7 +91,7 @@ internal static class SiloRun
             Enumerable.Range(0, load.Clients).Select(i => grains.GetNode($"client-{i}").GetReport()));
         if (reports.Length > 0) Say($"clients that failed over: {reports.Count(static r => r?.Failover is not null)}");
 
-        // A silo has work of its own, such as timers: what blocks cost comes on top.
+        // Measure the silo's idle load, such as timers, to subtract it from the cost per block.
         Say($"{Quiet}");
         await Task.Delay(IdleTime);
         before = Refreshed(self).TotalProcessorTime;

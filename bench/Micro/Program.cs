@@ -7,7 +7,7 @@ using OpSync.Bench.Micro.Serving;
 using OpSync.Bench.Micro.States;
 using OpSync.Bench.Micro.Storage;
 
-// A first word names a harness that prints its figures in seconds; anything else goes to BenchmarkDotNet.
+// The first argument selects a harness that prints its results within seconds. Anything else is passed to BenchmarkDotNet.
 switch (args)
 {
     case ["pipeline", .. string[] rest]:

@@ -7,7 +7,9 @@ using Xunit;
 
 namespace OpSync.Abuse;
 
-/// <summary>What strangers do to <c>opsync serve</c> before they have a connection, or with nothing but connections.</summary>
+/// <summary>
+/// Connection-level abuse of <c>opsync serve</c> by untrusted peers: incomplete handshakes and connection floods.
+/// </summary>
 [Collection(TargetCollection.Name)]
 [Long]
 public sealed class ConnectionAbuseTests(Target target) : IAsyncLifetime
@@ -16,12 +18,12 @@ public sealed class ConnectionAbuseTests(Target target) : IAsyncLifetime
 
     private static int s_tests;
 
-    /// <summary>The target counts the handshakes of each subnet: each test has subnets of its own.</summary>
+    /// <summary>The target rate-limits handshakes per subnet, so each test uses its own subnets.</summary>
     private readonly int _firstSubnet = 2_000 + (SubnetsOfTest * Interlocked.Increment(ref s_tests));
 
     private static CancellationToken Ct => TestContext.Current.CancellationToken;
 
-    /// <summary>The target counts the handshakes of all, too: half of what the tests before used up comes back first.</summary>
+    /// <summary>Waits for half of the target's global handshake burst to refill, because earlier tests consume it.</summary>
     public async ValueTask InitializeAsync()
     {
         SwarmOptions limits = new();
@@ -31,7 +33,7 @@ public sealed class ConnectionAbuseTests(Target target) : IAsyncLifetime
     public ValueTask DisposeAsync() => ValueTask.CompletedTask;
 
     [Fact]
-    public async Task Junk_in_the_place_of_a_handshake_is_closed_and_leaves_nothing()
+    public async Task Junk_instead_of_a_handshake_closes_the_connection_without_leaks()
     {
         Random random = Seeds.Create(1);
         byte[][] junk =
@@ -60,7 +62,7 @@ public sealed class ConnectionAbuseTests(Target target) : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Half_open_crowd_from_many_subnets_cannot_keep_the_door()
+    public async Task Half_open_connections_from_many_subnets_do_not_block_new_peers()
     {
         List<RawLibp2pPeer> crowd = [];
         for (int i = 0; i < Rounds.Of(400, 2_000); i++)
@@ -70,7 +72,7 @@ public sealed class ConnectionAbuseTests(Target target) : IAsyncLifetime
         }
 
         double connected = await target.AskAsConnectedAsync(), newcomer = await target.AskAsNewcomerAsync();
-        // what is refused is closed a moment later
+        // rejected sockets are closed slightly later
         ProcessStats during = await target.WhenAsync(static f => f.Sockets <= 16 + 64);
         Assert.True(during.Sockets <= 16 + 64, $"{during.Sockets} sockets while {crowd.Count} half-open connections wait");
         crowd.ForEach(static s => s.Dispose());
@@ -82,7 +84,7 @@ public sealed class ConnectionAbuseTests(Target target) : IAsyncLifetime
     [InlineData("multistream")]
     [InlineData("noise")]
     [InlineData("yamux")]
-    public async Task Slow_senders_in_each_phase_of_a_connection_hold_up_nobody(string phase)
+    public async Task Slow_senders_in_any_connection_phase_do_not_block_other_peers(string phase)
     {
         List<RawLibp2pPeer> slow = [];
         for (int i = 0; i < 24; i++)
@@ -103,7 +105,7 @@ public sealed class ConnectionAbuseTests(Target target) : IAsyncLifetime
 
         for (int i = 0; i < 5; i++)
         {
-            // whose time is up is cut off
+            // senders that time out are disconnected
             foreach (RawLibp2pPeer stranger in slow) await stranger.TrySendAsync(new byte[] { (byte)"/mult"[i] }, Ct);
             await target.AskAsConnectedAsync();
         }
@@ -114,7 +116,7 @@ public sealed class ConnectionAbuseTests(Target target) : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Churn_of_many_identities_from_many_subnets_costs_their_handshakes_and_no_more()
+    public async Task Identity_churn_from_many_subnets_leaks_no_resources()
     {
         int made = 0;
         await ForEachAsync(Rounds.Of(400, 1_500), 8, async i =>
@@ -128,7 +130,7 @@ public sealed class ConnectionAbuseTests(Target target) : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Connections_of_one_address_and_one_subnet_and_of_all_are_bounded_and_the_rest_is_refused()
+    public async Task Connections_are_limited_per_address_per_subnet_and_in_total()
     {
         List<(RawLibp2pPeer Stranger, Task Closed)> made = [];
         int ofAddress = await AddAsync(60, _ => Source(30), 32);
@@ -143,7 +145,8 @@ public sealed class ConnectionAbuseTests(Target target) : IAsyncLifetime
             $"let in so far: {ofAddress} of one address, {ofSubnet} of one subnet, {inAll} in all: "
             + $"{connected:0.000} s (connected), {during}");
 
-        // Gives how many were ever let in. Fewer are connected: whoever was idle for a second gives way to others.
+        // Returns the total number accepted so far. Fewer stay connected, because a peer that is idle for 1 second can be
+        // evicted.
         async Task<int> AddAsync(int count, Func<int, IPAddress> source, int max)
         {
             for (int i = 0; i < count; i++)
@@ -161,7 +164,7 @@ public sealed class ConnectionAbuseTests(Target target) : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Thousands_of_connects_from_everywhere_are_refused_cheaply()
+    public async Task Thousands_of_connection_attempts_from_many_subnets_are_rejected_cheaply()
     {
         int let = 0;
         await ForEachAsync(Rounds.Of(3_000, 10_000), 32, async i =>

@@ -11,15 +11,17 @@ using Xunit;
 
 namespace OpSync.Abuse;
 
-/// <summary>What strangers send to the UDP port of an <c>opsync up</c> that takes part in discovery.</summary>
+/// <summary>Abuse of the UDP port of an <c>opsync up</c> process that has discovery enabled.</summary>
 [Collection(TargetCollection.Name)]
 public sealed class DiscoveryAbuseTests(Target target) : IAsyncLifetime
 {
-    /// <summary>Resident memory that a flood may leave behind, as with <see cref="Target"/>.</summary>
+    /// <summary>Maximum growth of resident memory after a flood, as in <see cref="Target"/>.</summary>
     private const long MemoryLeftMax = 96L << 20;
 
-    /// <summary>A byte of the record's signature in a handshake: behind the mask, the header, what proves the sender, and the
-    /// head of the record.</summary>
+    /// <summary>
+    /// Offset of a byte of the record's signature in a handshake packet: after the mask, the header, the sender's identity proof
+    /// and the record's prefix.
+    /// </summary>
     private const int SignatureOffset = 16 + 23 + 34 + 64 + 33 + 20;
 
     /// <summary>PING without a request id, seq 1.</summary>
@@ -35,7 +37,7 @@ public sealed class DiscoveryAbuseTests(Target target) : IAsyncLifetime
 
     public async ValueTask InitializeAsync()
     {
-        // It begins with somebody who is not there, and so asks nobody.
+        // The only bootnode is unreachable, so the process queries no other node.
         string nobody = (target.Enode with { Host = "127.0.0.1", TcpPort = 1, UdpPort = 1 }).ToString();
         _process = Opsync.Start(
             "up", "--rollup", target.Rollup, "--data-dir", _temp["data"], "--p2p-listen", "/ip4/127.0.0.1/tcp/0",
@@ -57,7 +59,7 @@ public sealed class DiscoveryAbuseTests(Target target) : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Floods_and_forged_records_leave_nothing_and_others_are_answered()
+    public async Task Floods_and_forged_records_leak_no_memory_and_honest_nodes_get_responses()
     {
         await PingAsync(1, host: 1);
         ProcessStats before = ProcessStats.Of(_process.Id);
@@ -86,8 +88,9 @@ public sealed class DiscoveryAbuseTests(Target target) : IAsyncLifetime
         Assert.True(after.Memory <= before.Memory + MemoryLeftMax, $"{after.Memory >> 20} MiB, {before.Memory >> 20} MiB before");
     }
 
-    /// <summary>Fails unless a node that was never here before gets an answer. Under a flood the system drops packets of
-    /// anybody.</summary>
+    /// <summary>
+    /// Fails unless a previously unknown node gets a response. Retries, because the OS drops arbitrary packets during a flood.
+    /// </summary>
     private async Task PingAsync(int number, int host)
     {
         long started = Stopwatch.GetTimestamp();
@@ -112,7 +115,7 @@ public sealed class DiscoveryAbuseTests(Target target) : IAsyncLifetime
         return socket;
     }
 
-    /// <summary>The next packet; null if none comes in time.</summary>
+    /// <summary>Returns the next packet, or null on timeout.</summary>
     private static async Task<byte[]?> ReceiveAsync(Socket socket)
     {
         byte[] packet = new byte[Packet.SizeMax];

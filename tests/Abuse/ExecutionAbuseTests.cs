@@ -8,11 +8,11 @@ using Xunit;
 
 namespace OpSync.Abuse;
 
-/// <summary>What strangers do to <c>opsync serve</c> as execution clients.</summary>
+/// <summary>Abuse of <c>opsync serve</c> by untrusted execution clients.</summary>
 [Collection(TargetCollection.Name)]
 public sealed class ExecutionAbuseTests(Target target)
 {
-    /// <summary>The target counts by subnets, so these are of no other test.</summary>
+    /// <summary>The target applies limits per subnet, so no other test uses these subnets.</summary>
     private const int FirstSubnet = 1_900;
 
     private static readonly TimeSpan s_patience = TimeSpan.FromSeconds(60);
@@ -20,7 +20,7 @@ public sealed class ExecutionAbuseTests(Target target)
     private static CancellationToken Ct => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Handshakes_that_never_end_keep_out_no_other_client()
+    public async Task Incomplete_handshakes_do_not_block_other_clients()
     {
         List<RawLibp2pPeer> slow = [];
         for (int i = 0; i < 96; i++)
@@ -41,7 +41,7 @@ public sealed class ExecutionAbuseTests(Target target)
     [InlineData("frame of 16 MiB")]
     [InlineData("message that unpacks to 10 MiB")]
     [InlineData("message that cannot be unpacked")]
-    public async Task Client_that_breaks_the_protocol_is_told_so_and_left(string kind)
+    public async Task Client_that_violates_the_protocol_is_disconnected_with_BreachOfProtocol(string kind)
     {
         for (int i = 0; i < 20; i++)
         {
@@ -72,7 +72,7 @@ public sealed class ExecutionAbuseTests(Target target)
     }
 
     [Fact]
-    public async Task Keys_without_end_from_one_address_get_their_share_of_places()
+    public async Task Many_identities_from_one_address_are_limited_to_the_per_host_slots()
     {
         List<RawDevp2pPeer> joined = [];
         for (int i = 0; i < 100; i++)
@@ -86,9 +86,9 @@ public sealed class ExecutionAbuseTests(Target target)
         await target.AssertUnharmedAsync($"Meanwhile: {newcomer:0.000} s (execution client)");
     }
 
-    /// <summary>Each of them asks for 64 MB, far more than the sockets take.</summary>
+    /// <summary>Each client requests 64 MB, far more than the socket buffers hold.</summary>
     [Fact]
-    public async Task Clients_that_read_no_answer_hold_up_no_other()
+    public async Task Clients_that_do_not_read_responses_do_not_block_other_clients()
     {
         using RawDevp2pPeer first = await JoinAsync(Source(10));
         Hash32[] hashes = await first.GetHashesAsync(1, Target.Blocks);
@@ -106,7 +106,7 @@ public sealed class ExecutionAbuseTests(Target target)
         using RawDevp2pPeer newcomer = await JoinAsync(Source(14));
         foreach (RawDevp2pPeer honest in new[] { first, newcomer })
         {
-            for (int got = 0; got < hashes.Length;)   // answers are shorter now
+            for (int got = 0; got < hashes.Length;)   // responses are shorter under load
             {
                 await honest.AskForBodiesAsync(hashes[got..]);
                 List<byte[]> bodies = await honest.ReadItemsAsync(EthMessageId.BlockBodies).WaitAsync(s_patience, Ct);
@@ -123,7 +123,9 @@ public sealed class ExecutionAbuseTests(Target target)
 
     private static IPAddress Source(int subnet, int host = 1) => RawLibp2pPeer.Source(FirstSubnet + subnet, host);
 
-    /// <summary>A client that must be let in, though the machine may be too busy for the first tries.</summary>
+    /// <summary>
+    /// Connects a client that must be accepted. Retries, because the first attempts can fail on a busy machine.
+    /// </summary>
     private async Task<RawDevp2pPeer> JoinAsync(IPAddress source)
     {
         long started = Stopwatch.GetTimestamp();
@@ -135,7 +137,7 @@ public sealed class ExecutionAbuseTests(Target target)
         }
     }
 
-    /// <summary>Fails unless a client that was never here before gets a header. Returns the seconds it took.</summary>
+    /// <summary>Fails unless a new client gets a header. Returns the elapsed seconds.</summary>
     private async Task<double> AskAsync(IPAddress source)
     {
         long started = Stopwatch.GetTimestamp();

@@ -8,18 +8,18 @@ using Xunit;
 
 namespace OpSync.Abuse;
 
-/// <summary>What strangers do to an <c>opsync up</c> that follows its chain by gossip.</summary>
+/// <summary>Abuse of an <c>opsync up</c> process that follows its chain by gossip.</summary>
 [Collection(TargetCollection.Name)]
 [Long]
 public sealed class GossipAbuseTests(Target target)
 {
-    /// <summary>Strangers of one subnet: too few to give way as a crowd that is never idle.</summary>
+    /// <summary>Number of peers per subnet: too few to be evicted as a group of always-active peers from one subnet.</summary>
     private const int Crowd = 8;
 
     private static CancellationToken Ct => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Strangers_that_speak_gossip_and_do_nothing_keep_no_newcomer_out()
+    public async Task Idle_gossip_peers_in_all_slots_do_not_block_a_new_peer()
     {
         using TempDirectory temp = new();
         IPEndPoint door = new(IPAddress.Loopback, FreePort.Find());
@@ -44,7 +44,7 @@ public sealed class GossipAbuseTests(Target target)
         }
     }
 
-    /// <summary>Tries until a stranger is connected, and has heard of the chain's topics.</summary>
+    /// <summary>Retries until a peer is connected and has received the chain's topic subscriptions.</summary>
     private static async Task<RawLibp2pPeer> JoinAsync(IPEndPoint door, IPAddress source) => (await TestTime.UntilAsync(
         async () =>
         {

@@ -10,7 +10,7 @@ using Xunit;
 namespace OpSync.Abuse;
 
 /// <summary>
-/// What callers over HTTP can do to a running service: each ends with a clear error, and the next caller is served.
+/// HTTP abuse of a running service. Each attempt must end with a clear error, and the next caller must be served.
 /// </summary>
 [Collection(TargetCollection.Name)]
 public sealed class HttpAbuseTests(GatewayTarget target) : IClassFixture<GatewayTarget>
@@ -18,7 +18,7 @@ public sealed class HttpAbuseTests(GatewayTarget target) : IClassFixture<Gateway
     private static CancellationToken Ct => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Wrong_token_passes_on_no_changing_route()
+    public async Task Invalid_token_is_rejected_on_every_mutating_route()
     {
         string[] wrong =
         [
@@ -54,7 +54,7 @@ public sealed class HttpAbuseTests(GatewayTarget target) : IClassFixture<Gateway
     }
 
     [Fact]
-    public async Task Oversize_and_malformed_bodies_are_clear_errors_on_every_route()
+    public async Task Oversized_and_malformed_bodies_return_clear_errors_on_every_route()
     {
         using HttpClient admin = target.NewClient(target.Admin), reader = target.NewClient(target.Reader);
         string oversize = "{\"chain\":\"" + new string('x', 300_000) + "\"}";
@@ -74,7 +74,7 @@ public sealed class HttpAbuseTests(GatewayTarget target) : IClassFixture<Gateway
         (HttpStatusCode status, string text) = await SendAsync(reader, "POST", target.Rpc, oversize);
         Assert.Equal((HttpStatusCode.RequestEntityTooLarge, -32600), (status, (int)JsonNode.Parse(text)!["error"]!["code"]!));
 
-        // Texts that resemble what is taken, changed at random: an error of the caller, or taken, and never one of ours.
+        // Random mutations of plausible bodies must be accepted or cause a client error, never a server error.
         string[] seeds =
         [
             """{"chain":"demo","first":1,"last":5,"priority":3,"anchor":{"number":5,"hash":"0x00"},"preferredPeer":"x","deadline":"2030-01-01T00:00:00Z"}""",
@@ -97,7 +97,7 @@ public sealed class HttpAbuseTests(GatewayTarget target) : IClassFixture<Gateway
     }
 
     [Fact]
-    public async Task Slow_bodies_take_nobodys_place()
+    public async Task Slow_request_bodies_do_not_block_other_callers()
     {
         List<Socket> slow = [];
         int count = Rounds.Of(300, 2_000);
@@ -111,8 +111,8 @@ public sealed class HttpAbuseTests(GatewayTarget target) : IClassFixture<Gateway
         await target.AssertServesAsync($"{count} bodies that come slowly");
         if (Rounds.Of(0, 1) == 1)
         {
-            // Those that say no more are cut off: 408 for the body, 504 for the whole request, 503 where the caller's
-            // share is used up.
+            // Stalled senders are disconnected: 408 for the body timeout, 504 for the request timeout, 503 if the caller's quota
+            // is exhausted.
             foreach (Socket socket in slow)
             {
                 string first = await ReadAsync(socket);
@@ -128,7 +128,7 @@ public sealed class HttpAbuseTests(GatewayTarget target) : IClassFixture<Gateway
     }
 
     [Fact]
-    public async Task Thousand_idle_subscribers_are_served_and_hold_up_nobody()
+    public async Task Thousand_idle_subscribers_are_served_and_do_not_block_other_callers()
     {
         List<Socket> idle = [];
         for (int i = 0; i < 1_000; i++)
@@ -141,7 +141,7 @@ public sealed class HttpAbuseTests(GatewayTarget target) : IClassFixture<Gateway
     }
 
     [Fact]
-    public async Task Deep_batches_that_nobody_reads_stay_within_their_callers_share()
+    public async Task Large_unread_batches_stay_within_the_callers_quota()
     {
         string call(int i) => $$"""{"jsonrpc":"2.0","id":{{i}},"method":"eth_getBlockByNumber","params":["0x{{(i % GatewayTarget.Blocks) + 1:x}}",true]}""";
         string batch = $"[{string.Join(',', Enumerable.Range(0, 100).Select(call))}]";
@@ -153,7 +153,7 @@ public sealed class HttpAbuseTests(GatewayTarget target) : IClassFixture<Gateway
         await target.AssertServesAsync($"{count} batches of 100 blocks that nobody reads");
         using (HttpClient same = target.NewClient(target.Reader))
         {
-            // The same caller's light calls go on as well, and what is too deep or too long is told so.
+            // The same caller's cheap calls still succeed, and requests that are nested too deeply or too long get an error.
             (HttpStatusCode status, string text) = await SendAsync(
                 same, "POST", target.Rpc, """{"jsonrpc":"2.0","id":1,"method":"eth_chainId"}""");
             Assert.Equal((HttpStatusCode.OK, $"0x{target.ChainId:x}"), (status, (string?)JsonNode.Parse(text)!["result"]));
@@ -170,7 +170,7 @@ public sealed class HttpAbuseTests(GatewayTarget target) : IClassFixture<Gateway
         await target.AssertUnharmedAsync();
     }
 
-    /// <summary>Changes, drops, doubles or moves a few bytes.</summary>
+    /// <summary>Replaces, removes, inserts or duplicates a few characters.</summary>
     private static string Mutate(Random random, string text)
     {
         const string letters = "{}[]\",:0123456789-eE.x\\u~\0\u00e9 ";
@@ -190,7 +190,7 @@ public sealed class HttpAbuseTests(GatewayTarget target) : IClassFixture<Gateway
         return changed.ToString();
     }
 
-    /// <summary>The first bytes that come, or nothing where the connection is closed.</summary>
+    /// <summary>Returns the first bytes received, or an empty string if the connection is closed.</summary>
     private static async Task<string> ReadAsync(Socket socket)
     {
         byte[] buffer = new byte[512];

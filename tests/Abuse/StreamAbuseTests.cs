@@ -5,14 +5,14 @@ using Xunit;
 
 namespace OpSync.Abuse;
 
-/// <summary>What strangers with a connection do to <c>opsync serve</c> by streams.</summary>
+/// <summary>Stream-level abuse of <c>opsync serve</c> by connected untrusted peers.</summary>
 [Collection(TargetCollection.Name)]
 public sealed class StreamAbuseTests(Target target)
 {
     private static CancellationToken Ct => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Streams_opened_and_reset_in_a_loop_end_the_connection()
+    public async Task Opening_and_resetting_streams_in_a_loop_closes_the_connection()
     {
         using RawLibp2pPeer stranger = await SecureAsync(0);
         Task<long> reading = stranger.DrainAsync(Ct);
@@ -42,7 +42,7 @@ public sealed class StreamAbuseTests(Target target)
     [InlineData("wrong version")]
     [InlineData("stream id of ours")]
     [InlineData("frames of unknown streams")]
-    public async Task Breach_of_the_muxers_rules_ends_the_connection(string breach)
+    public async Task Yamux_protocol_violation_closes_the_connection(string breach)
     {
         using RawLibp2pPeer stranger = await SecureAsync(1);
         Task<long> reading = stranger.DrainAsync(Ct);
@@ -78,7 +78,7 @@ public sealed class StreamAbuseTests(Target target)
     }
 
     [Fact]
-    public async Task Unread_answers_are_bounded_and_hold_up_nobody()
+    public async Task Unread_responses_are_bounded_and_do_not_block_other_peers()
     {
         List<RawLibp2pPeer> strangers = [];
         for (int s = 0; s < 16; s++)
@@ -97,7 +97,7 @@ public sealed class StreamAbuseTests(Target target)
     }
 
     [Fact]
-    public async Task Requests_that_never_come_whole_from_all_streams_there_are_leave_room_for_others()
+    public async Task Incomplete_requests_on_all_available_streams_do_not_block_other_peers()
     {
         List<RawLibp2pPeer> strangers = [];
         for (int s = 0; s < 48; s++)
@@ -115,7 +115,7 @@ public sealed class StreamAbuseTests(Target target)
     }
 
     [Fact]
-    public async Task Requests_far_too_long_are_dropped_unread()
+    public async Task Oversized_requests_are_dropped_unread()
     {
         byte[] body = new byte[60_000];
         ProcessStats peak = default;
@@ -142,7 +142,7 @@ public sealed class StreamAbuseTests(Target target)
     }
 
     [Fact]
-    public async Task Many_identities_of_one_address_share_its_rate_and_others_keep_theirs()
+    public async Task Identities_of_one_address_share_its_rate_limit_without_affecting_other_peers()
     {
         List<RawLibp2pPeer> greedy = [];
         List<Task<long>> readings = [];

@@ -12,15 +12,16 @@ using Xunit;
 namespace OpSync.Abuse;
 
 /// <summary>
-/// What peers do to <c>opsync sync</c> that they are asked by: it completes from the honest one, within its memory.
+/// Abuse of <c>opsync sync</c> by the peers it requests blocks from. It must complete from the honest peer within its memory
+/// limit.
 /// </summary>
 [Long]
 [Collection(TargetCollection.Name)]
 public sealed class SyncAbuseTests(Target target)
 {
     /// <summary>
-    /// Resident memory of a sync, whatever its peers send: the 128 MiB of its budget, and 200 MiB for the runtime and all that
-    /// is not accounted.
+    /// Maximum resident memory of a sync, regardless of what peers send: its 128 MiB budget, plus 200 MiB for the runtime and
+    /// untracked allocations.
     /// </summary>
     private const long MemoryMax = (128L + 200) << 20;
 
@@ -33,16 +34,16 @@ public sealed class SyncAbuseTests(Target target)
     ];
 
     private static readonly byte[] s_success = [0, 0, 0, 0, 0];
-    private static readonly byte[] s_bomb = Bomb(chunks: 1_600);   // 100 MiB out of 5
+    private static readonly byte[] s_bomb = Bomb(chunks: 1_600);   // 5 MiB that decompress to 100 MiB
 
-    /// <summary>All at once, and what costs us memory alone as well.</summary>
+    /// <summary>All kinds combined, and individually the kinds that consume memory.</summary>
     public static TheoryData<string> Kinds => [AllAtOnce, .. s_kinds[..4]];
 
     private static CancellationToken Ct => TestContext.Current.CancellationToken;
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task Sync_completes_beside_peers_that_send(string abuse)
+    public async Task Sync_completes_despite_abusive_peers(string abuse)
     {
         using TempDirectory temp = new();
         List<AbusivePeer> peers = [];
@@ -63,7 +64,7 @@ public sealed class SyncAbuseTests(Target target)
                     $"{peer.Kind}: asked {peer.Asked} times; {report.ToJsonString()}");
                 Assert.Equal(0, (long)report["ok"]!);
 
-                // Three requests are open at first: the sync may be over before the first of them is.
+                // Three requests are in flight initially, and the sync may finish before any of them does.
                 bool isCaught = (long)report["malformed"]! + (long)report["timeouts"]! >= 1 || peer.Asked <= 3;
                 Assert.True(peer.Kind is not ("snappy bombs" or "bytes without end" or "chunks that claim more than they hold")
                     || (isCaught && peer.Asked <= 20), $"{peer.Kind}: a lie proven is not asked for again");
@@ -97,7 +98,7 @@ public sealed class SyncAbuseTests(Target target)
             }
             catch (Exception e) when (e is IOException or InvalidOperationException or UnauthorizedAccessException)
             {
-                // It ended while it was looked at.
+                // The process exited while it was being measured.
             }
         }
 
@@ -136,7 +137,7 @@ public sealed class SyncAbuseTests(Target target)
         }
     }
 
-    /// <summary>A well-formed answer whose every chunk of about 3 kB unfolds to 64 KiB.</summary>
+    /// <summary>Builds a well-formed response in which each chunk of about 3 kB decompresses to 64 KiB.</summary>
     private static byte[] Bomb(int chunks)
     {
         byte[] zeros = new byte[65_536], body = new byte[SnappyBlock.CompressedSizeMax(zeros.Length)];

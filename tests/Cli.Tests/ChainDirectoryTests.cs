@@ -8,7 +8,7 @@ using Xunit;
 
 namespace OpSync.Cli.Tests;
 
-/// <summary>A chain is named once: from then on its directory tells.</summary>
+/// <summary>A chain needs to be specified only once; afterwards its directory identifies it.</summary>
 public sealed class ChainDirectoryTests : IDisposable
 {
     private const ulong OpMainnet = 10;
@@ -23,7 +23,7 @@ public sealed class ChainDirectoryTests : IDisposable
     [Theory]
     [InlineData(null, "op-mainnet", OpMainnet)]
     [InlineData("rollup.json", null, 7735701ul)]
-    public async Task A_directory_tells_the_chain_that_was_named_once(string? rollup, string? network, ulong chainId)
+    public async Task Directory_records_the_chain_that_was_specified_once(string? rollup, string? network, ulong chainId)
     {
         await ChainLocation.Find(_temp["data"], network, rollup is null ? null : ReleasedFiles.First.PathOf(rollup))
             .OpenWriter().DisposeAsync();
@@ -36,7 +36,7 @@ public sealed class ChainDirectoryTests : IDisposable
     }
 
     [Fact]
-    public async Task A_directory_keeps_what_was_named_last()
+    public async Task Directory_records_the_most_recently_specified_chain_config()
     {
         const string network = "unichain-mainnet";
         Assert.True(SuperchainRegistry.TryGet(network, out _, out ReadOnlyMemory<byte> json));
@@ -50,13 +50,13 @@ public sealed class ChainDirectoryTests : IDisposable
     }
 
     [Fact]
-    public void A_directory_that_tells_nothing_asks_for_the_chain() =>
+    public void Directory_without_a_recorded_chain_requires_a_chain_option() =>
         Assert.Contains(
             "--rollup FILE", Assert.Throws<UsageException>(() => ChainLocation.Find(_temp["data"], null, null)).Message,
             StringComparison.Ordinal);
 
     [Fact]
-    public async Task A_service_goes_on_with_the_chains_of_its_data_directory()
+    public async Task Service_defaults_to_the_chains_in_its_data_directory()
     {
         await MakeServiceAsync();
 
@@ -81,7 +81,7 @@ public sealed class ChainDirectoryTests : IDisposable
                 ChainLocation.Find(_temp["data"], null, null).Directory));
     }
 
-    /// <summary>What a service of two chains leaves.</summary>
+    /// <summary>Creates the data directory of a service with two chains.</summary>
     private async Task MakeServiceAsync()
     {
         ServiceConfig plan = Plan(("chains[0].network", "op-mainnet"), ("chains[1].rollup", Rollup));

@@ -4,17 +4,17 @@ using Xunit;
 
 namespace OpSync.Cli.Tests;
 
-/// <summary>A damaged header of a backup is noticed, and a sound one is not taken for damaged.</summary>
+/// <summary>A corrupt tar header in a backup is detected, and a valid one is accepted.</summary>
 public sealed class CheckedTarTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Each_changed_byte_of_a_header_is_noticed()
+    public async Task Any_changed_header_byte_is_detected()
     {
         byte[] tar = await WriteAsync();
         Assert.Equal([("blocks.db", 700L), ("\u00e4/identity.key", 0L), ("last", 512L)], await ReadAsync(tar));
-        int header = tar.AsSpan().LastIndexOf("blocks.db"u8);   // what extends it comes first
+        int header = tar.AsSpan().LastIndexOf("blocks.db"u8);   // the PAX extended header comes first
         for (int i = 0; i < 512; i++)
         {
             byte[] changed = [.. tar];

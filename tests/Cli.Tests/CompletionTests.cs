@@ -4,7 +4,7 @@ using Xunit;
 
 namespace OpSync.Cli.Tests;
 
-/// <summary>Shells complete commands and flags with what the program itself says.</summary>
+/// <summary>Shells complete commands and flags with suggestions from the program itself.</summary>
 public sealed class CompletionTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
@@ -28,7 +28,7 @@ public sealed class CompletionTests
     [Theory]
     [InlineData("zsh", "compdef _opsync opsync")]
     [InlineData("fish", "complete -c opsync")]
-    public async Task Other_shells_have_their_own(string shell, string expected) =>
+    public async Task Zsh_and_fish_have_their_own_completion_scripts(string shell, string expected) =>
         Assert.Contains(expected, await ScriptAsync(shell), StringComparison.Ordinal);
 
     private static async Task<string> ScriptAsync(string shell)

@@ -3,7 +3,7 @@ using OpSync.Sync.StateSync;
 
 namespace OpSync.Cli.Tests;
 
-/// <summary>A store whose process ends after a number of commits.</summary>
+/// <summary>A store that simulates a process exit after a number of commits.</summary>
 internal sealed class EndingTrieStore(ITrieStore inner, int appendsMax) : ITrieStore
 {
     private int _appends;

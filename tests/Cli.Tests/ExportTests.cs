@@ -21,9 +21,9 @@ public sealed class ExportTests : IDisposable
 
     public void Dispose() => _temp.Dispose();
 
-    /// <summary>Two pages of different branches would make a file that nobody can import.</summary>
+    /// <summary>Pages from different branches would produce a file that cannot be imported.</summary>
     [Fact]
-    public async Task Chain_that_leaves_its_branch_between_two_pages_ends_the_export()
+    public async Task Reorg_between_two_pages_aborts_the_export()
     {
         await using DataDirectory directory = DataDirectory.OpenWriter(_temp["data"], ChainIdentity.Of(Chain));
         await directory.Blocks.AppendAsync([.. Branch(1, 1, Last)], Token);
@@ -52,7 +52,7 @@ public sealed class ExportTests : IDisposable
         }
     }
 
-    /// <summary>The second branch leaves the first after block 199.</summary>
+    /// <summary>The second branch diverges from the first after block 199.</summary>
     private static Hash32 Hash(byte branch, ulong number)
     {
         byte[] bytes = new byte[Hash32.Size];

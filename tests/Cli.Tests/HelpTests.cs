@@ -5,7 +5,7 @@ using Xunit;
 
 namespace OpSync.Cli.Tests;
 
-/// <summary>Long helps are in groups, and leave nothing out.</summary>
+/// <summary>Long help texts are grouped and complete.</summary>
 public sealed class HelpTests
 {
     [Fact]
@@ -40,7 +40,7 @@ public sealed class HelpTests
     }
 
     [Fact]
-    public async Task Every_command_has_examples_that_can_be_typed()
+    public async Task Every_command_has_examples_that_parse()
     {
         RootCommand root = Program.CreateRoot();
         string[] small = ["help", "version"];
@@ -60,7 +60,7 @@ public sealed class HelpTests
         Assert.Contains(
             "Examples:\n  opsync nodes add replica-1", await HelpAsync("nodes", "add", "--help"), StringComparison.Ordinal);
 
-        // Hidden, and still explained.
+        // A hidden command still has help.
         Assert.Contains("--rollup", await HelpAsync("demo-chain", "--help"), StringComparison.Ordinal);
     }
 

@@ -6,7 +6,7 @@ using Xunit;
 
 namespace OpSync.Cli.Tests;
 
-/// <summary>A configuration that people wrote keeps what is theirs when a command changes it.</summary>
+/// <summary>A command that edits a hand-written configuration preserves its comments and formatting.</summary>
 public sealed class JsonMergeTests
 {
     private const string Written = """
@@ -34,11 +34,11 @@ public sealed class JsonMergeTests
     [InlineData("{\n  \"b\": 2 // two\n}", "{\n  \"b\": 2, // two\n  \"a\": 1\n}")]
     [InlineData("{\n  \"b\": 2, /* x\n */ // two\n}", "{\n  \"b\": 2, /* x\n */ // two\n  \"a\": 1\n}")]
     [InlineData("{ \"a\": 7 /* seven */ }", "{ \"a\": 1 /* seven */ }")]
-    public void Member_is_added_or_replaced_and_the_rest_stays(string text, string expected) => Assert.Equal(
+    public void Member_is_added_or_replaced_and_the_rest_is_preserved(string text, string expected) => Assert.Equal(
         expected, JsonMerge.Apply(Encoding.UTF8.GetBytes(text), new JsonObject { ["a"] = 1 }, static (_, _) => false));
 
     [Fact]
-    public void Node_is_added_behind_the_others()
+    public void Node_is_appended_after_the_existing_nodes()
     {
         JsonArray nodes = [new JsonObject { ["name"] = "new", ["engine"] = "http://10.0.0.2:8551" }];
         string changed = JsonMerge.Apply(
@@ -49,9 +49,9 @@ public sealed class JsonMergeTests
         Assert.StartsWith(Written[..300], changed, StringComparison.Ordinal);
     }
 
-    /// <summary>The second step of most people: more clients for a service that runs.</summary>
+    /// <summary>A common second step: adding clients to a running service.</summary>
     [Fact]
-    public void What_init_does_not_ask_about_stays()
+    public void Init_preserves_settings_that_it_does_not_manage()
     {
         using TempDirectory temp = new();
         File.WriteAllText(temp["opsync.json"], Written);

@@ -10,7 +10,7 @@ using Xunit;
 
 namespace OpSync.Cli.Tests;
 
-/// <summary>What commands do with the configuration file of the service beside them.</summary>
+/// <summary>Commands that edit the local service's configuration file.</summary>
 public sealed class OwnFileTests : IDisposable
 {
     private const string Written = """
@@ -32,7 +32,7 @@ public sealed class OwnFileTests : IDisposable
     [InlineData("engine", "10.0.0.3", "This is not an http")]
     [InlineData("opNode", "http://10.0.0.3:9545", "exactly one of engine")]
     [InlineData("engine", "http://10.0.0.1:8551", "it has the same URL as 'one'")]
-    public async Task Node_that_would_be_a_mistake_is_not_saved(string setting, string url, string why)
+    public async Task Invalid_node_is_not_saved(string setting, string url, string why)
     {
         JsonObject node = new() { ["name"] = "two", [setting] = url };
         UsageException refused = await Assert.ThrowsAsync<UsageException>(() => ExistingConfig.AddNodeAsync(Config, node, Token));
@@ -40,9 +40,9 @@ public sealed class OwnFileTests : IDisposable
         Assert.Equal(Written, await File.ReadAllTextAsync(Config, Token));
     }
 
-    /// <summary>Its chains may be named by flags, and its secrets may be for the user of the service alone.</summary>
+    /// <summary>Chains may be specified by flags, and secrets may be readable only by the service's user.</summary>
     [Fact]
-    public async Task Node_is_saved_into_a_file_that_is_not_whole_here_and_the_former_file_stays_beside_it()
+    public async Task Node_is_saved_into_an_incomplete_config_file_and_a_backup_is_kept()
     {
         const string part = """{ "http": { "jwtSecret": "elsewhere" } }""";
         await File.WriteAllTextAsync(Config, part, Token);
@@ -53,7 +53,7 @@ public sealed class OwnFileTests : IDisposable
     }
 
     [Fact]
-    public async Task Nodes_that_are_saved_at_one_moment_all_stand_in_the_file()
+    public async Task Concurrently_saved_nodes_are_all_written_to_the_file()
     {
         await Task.WhenAll(
             Enumerable.Range(3, 6).Select(i => Task.Run(() => ExistingConfig.AddNodeAsync(Config, Node(i), Token))));
@@ -67,7 +67,7 @@ public sealed class OwnFileTests : IDisposable
     [InlineData("[\n  B, // b, too\n  A\n]", "[\n  B // b, too\n]")]
     [InlineData("[\r\n  A,\r\n  B\r\n]", "[\r\n  B\r\n]")]
     [InlineData("[ A /* a, */\n, B, ]", "[  /* a, */\n B, ]")]
-    public async Task Node_is_taken_out_and_all_else_stays(string before, string after)
+    public async Task Removing_a_node_preserves_the_rest_of_the_file(string before, string after)
     {
         await File.WriteAllTextAsync(Config, Whole(before), Token);
         await ExistingConfig.RemoveNodeAsync(Config, "n1", Token);
@@ -78,9 +78,9 @@ public sealed class OwnFileTests : IDisposable
             .Replace("B", Node(2).ToJsonString(), StringComparison.Ordinal);
     }
 
-    /// <summary>One without a name is called after its place in the list.</summary>
+    /// <summary>An unnamed node is named after its index in the list.</summary>
     [Fact]
-    public async Task Node_stays_if_another_one_would_change_its_name()
+    public async Task Node_is_not_removed_if_that_would_rename_another_node()
     {
         await File.WriteAllTextAsync(Config, Written.Replace("\"name\": \"two\", ", "", StringComparison.Ordinal), Token);
         await Assert.ThrowsAsync<UsageException>(() => ExistingConfig.RemoveNodeAsync(Config, "one", Token));
@@ -88,7 +88,7 @@ public sealed class OwnFileTests : IDisposable
     }
 
     [Fact]
-    public async Task Full_disk_leaves_the_file_as_it_was()
+    public async Task Full_disk_leaves_the_file_unchanged()
     {
         await using SmallDisk disk = await SmallDisk.MountAsync(_temp["etc"], 1);
         string file = _temp["etc/opsync.json"], page = Written.PadLeft(Environment.SystemPageSize);
@@ -98,9 +98,9 @@ public sealed class OwnFileTests : IDisposable
         Assert.Equal(page, await File.ReadAllTextAsync(file, Token));
     }
 
-    /// <summary>The file does not tell its port then, and another service may hold the usual one.</summary>
+    /// <summary>The port cannot be read from the file, and another service may be using the default port.</summary>
     [Fact]
-    public async Task Nothing_is_changed_at_a_guessed_address_while_the_file_is_no_JSON()
+    public async Task Mutating_request_is_not_sent_to_a_guessed_address_while_the_file_is_invalid_JSON()
     {
         Assert.Null(LocalService.Of(Values()).ConfigError);
         await File.WriteAllTextAsync(Config, Written[..^5], Token);

@@ -4,7 +4,7 @@ using Xunit;
 
 namespace OpSync.Cli.Tests;
 
-/// <summary>A command line that cannot be read is told what may have been meant.</summary>
+/// <summary>An invalid command line produces a suggestion.</summary>
 public sealed class ParseErrorMessagesTests
 {
     [Theory]
@@ -23,11 +23,11 @@ public sealed class ParseErrorMessagesTests
         "See 'opsync sync --help'.")]
     [InlineData("version please", "Unrecognized command or argument 'please'.", "See 'opsync version --help'.")]
     [InlineData("quite-another-thing", "Unknown command 'quite-another-thing' for 'opsync'.", "See 'opsync --help'.")]
-    public void Mistake_is_named_with_what_may_have_been_meant(string typed, params string[] expected) =>
+    public void Command_line_error_is_reported_with_a_suggestion(string typed, params string[] expected) =>
         Assert.Equal(expected, ParseErrorMessages.Format(Program.CreateRoot().Parse(typed.Split(' '))));
 
     [Fact]
-    public async Task Help_and_version_work_as_words()
+    public async Task Help_and_version_work_as_subcommands()
     {
         Assert.Contains("--anchor", (await Opsync.RunAsync("help", "sync")).ExpectExit(0).Output, StringComparison.Ordinal);
         Assert.Matches(@"^\d+\.\d+", (await Opsync.RunAsync("version")).ExpectExit(0).Output);

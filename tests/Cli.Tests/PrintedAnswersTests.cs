@@ -9,8 +9,7 @@ using Xunit;
 
 namespace OpSync.Cli.Tests;
 
-/// <summary>What <c>--json</c> prints of a service is what the service answers, to the letter. The record of its answers is
-/// checked by the tests of the gateway.</summary>
+/// <c>--json</c> prints a service's response verbatim. The gateway tests verify the recorded responses.
 public sealed partial class PrintedAnswersTests : IAsyncLifetime
 {
     private const string Peer = "16Uiu2HAm26wEWvZ2veJ1wz7PqcWs4HhAfBXKsj7YQCuLsYvVcsSR";
@@ -58,11 +57,11 @@ public sealed partial class PrintedAnswersTests : IAsyncLifetime
     [InlineData("GET /v1/nodes/engine-1", "nodes", "show", "engine-1")]
     [InlineData("POST /v1/nodes", "nodes", "add", "node-2", "--chain", "samples", "--op-node", "http://10.0.0.2:9545")]
     [InlineData("POST /v1/nodes", "nodes", "add", "node-2", "--op-node", "http://10.0.0.2:9545")]
-    public async Task Json_of_a_service_is_printed_as_it_was_answered(string request, params string[] command)
+    public async Task Service_JSON_response_is_printed_verbatim(string request, params string[] command)
     {
         Opsync.Result result = await Opsync.RunAsync([.. command, "--json", "--gateway", _gateway.Urls.Single()]);
 
-        // The two write a sign of a text in different ways, which mean the same.
+        // The CLI escapes '+' and the gateway does not. The strings are equivalent.
         string expected = _answers[request].Body.Replace(" + ", " \\u002B ", StringComparison.Ordinal);
         Assert.Equal(expected, result.ExpectExit(0).Output.TrimEnd());
     }
@@ -72,16 +71,16 @@ public sealed partial class PrintedAnswersTests : IAsyncLifetime
     [InlineData("Chain 'a;b' is not here; 'opsync status' lists the chains.", 2, "ranges", "--chain", "nowhere")]
     [InlineData("Chain 'a;b' is none; 'opsync status' lists the chains.", 2, "peers", "--chain", "nowhere")]
     [InlineData("192.0.2.7 is not blocked; 'opsync peers blocked' shows the blocklist.", 1, "peers", "unblock", "192.0.2.7")]
-    [InlineData("No such thing", 1, "nodes", "show", "engine")]   // names are whole
+    [InlineData("No such thing", 1, "nodes", "show", "engine")]   // node names are not matched by prefix
     [InlineData("first 9 is above last 8", 2, "sync", "--network", "samples", "--first", "9", "--last", "8")]
-    public async Task What_cannot_be_is_told_in_the_words_of_a_command_line(
+    public async Task Gateway_errors_are_rephrased_for_the_command_line(
         string expected, int exitCode, params string[] command)
     {
         Opsync.Result result = await Opsync.RunAsync([.. command, "--gateway", _gateway.Urls.Single()]);
         Assert.Contains(expected, result.ExpectExit(exitCode).Error, StringComparison.Ordinal);
     }
 
-    /// <summary>The recorded answer, or what a gateway says where it has none.</summary>
+    /// <summary>Returns the recorded response, or the gateway's error response if there is none.</summary>
     private (int Status, string Body) Answer(HttpRequest request) =>
         request.Query["chain"] == "nowhere" ? Problem(404, "no-such-chain", request.Path.Value == "/v1/peers"
             ? "Chain 'a;b' is none." : "Chain 'a;b' is not here; look at /v1/chains.")

@@ -6,13 +6,13 @@ using Xunit;
 
 namespace OpSync.Cli.Tests;
 
-/// <summary>What settings are called, and that docs/settings.md has those of the program.</summary>
+/// <summary>Setting names, and that the documented settings match the program's.</summary>
 public sealed class SettingsTableTests
 {
     private const string Again = "OPSYNC_WRITE_DOCS=1 dotnet test -c Release tests/Cli.Tests --filter SettingsTable";
 
     [Fact]
-    public async Task The_page_of_settings_has_the_table_of_the_program()
+    public async Task Documented_settings_table_matches_the_program()
     {
         const string Head = "| setting | default | description | a change takes effect |\n|---|---|---|---|\n";
         string path = RepositoryRoot.Combine("docs", "settings.md");
@@ -64,7 +64,7 @@ public sealed class SettingsTableTests
     [InlineData("Silo", "cluster.id", "a b", "cluster.id")]
     [InlineData("Silo", "health.listen", "8646", "health.listen")]
     [InlineData("Silo", "p2p.keyDir", "keys", "p2p.keyDir")]
-    public void A_role_is_checked_for_what_it_uses(string roleName, string? path, string? value, string? faulty)
+    public void Each_role_validates_only_the_settings_it_uses(string roleName, string? path, string? value, string? faulty)
     {
         SettingValues values = new();
         values.AddText("chains[0].network", "op-mainnet", "test");
@@ -82,7 +82,7 @@ public sealed class SettingsTableTests
     }
 
     [Fact]
-    public void A_silo_takes_the_key_of_its_ordinal_and_never_makes_it()
+    public void Silo_uses_the_key_file_of_its_ordinal_and_never_creates_it()
     {
         SettingValues values = new();
         values.AddText("chains[0].network", "op-mainnet", "test");
@@ -101,10 +101,10 @@ public sealed class SettingsTableTests
     [InlineData("X-Api-Key: k1\nsecret", "X-Api-Key=k1", "line 2")]
     [InlineData("Content-Type: text/plain", "", "line 1")]
     [InlineData(": secret", "", "line 1")]
-    [InlineData("X-Api-Key: sécret", "", "line 1")]   // the client would refuse to send it
+    [InlineData("X-Api-Key: sécret", "", "line 1")]   // the HTTP client would reject this value
     [InlineData("\uFEFFX-Api-Key: k1", "X-Api-Key=k1", null)]
     [InlineData(null, "", "does not exist")]
-    public async Task Headers_for_a_source_come_from_a_file(string? content, string expected, string? fault)
+    public async Task Source_headers_are_read_from_a_file(string? content, string expected, string? fault)
     {
         using TempDirectory temp = new();
         if (content is not null) await File.WriteAllTextAsync(temp["headers"], content, TestContext.Current.CancellationToken);
@@ -121,7 +121,7 @@ public sealed class SettingsTableTests
     }
 
     [Fact]
-    public async Task Headers_for_several_servers_come_from_one_file_and_go_to_each_its_own()
+    public async Task Headers_file_with_several_servers_sends_each_only_its_own_headers()
     {
         using TempDirectory temp = new();
         await File.WriteAllTextAsync(
@@ -137,11 +137,11 @@ public sealed class SettingsTableTests
         Assert.Equal([("X-Api-Key", "k1")], headers.For(new Uri("wss://a.example/v2")));
         Assert.Equal([("Authorization", "Bearer k2"), ("X-More", "k3")], headers.For(new Uri("https://b.example:8443/")));
         Assert.Empty(headers.For(new Uri("https://b.example/")));
-        Assert.Empty(headers.For(new Uri("http://a.example:443/")));   // a key is not sent in the clear
+        Assert.Empty(headers.For(new Uri("http://a.example:443/")));   // a key is never sent over plain HTTP
     }
 
     [Fact]
-    public async Task Header_without_a_server_goes_to_nobody()
+    public async Task Header_without_a_server_URL_is_rejected()
     {
         using TempDirectory temp = new();
         await File.WriteAllTextAsync(temp["headers"], "X-Api-Key: secret", TestContext.Current.CancellationToken);
@@ -154,21 +154,21 @@ public sealed class SettingsTableTests
     }
 
     [Theory]
-    [InlineData("\"prod\"", "prod")]       // docker run --env-file gives the quotes to the program
+    [InlineData("\"prod\"", "prod")]       // docker run --env-file passes the quotes through
     [InlineData("'prod'", "prod")]
-    [InlineData("prod\r", "prod")]         // and what an editor of Windows puts behind a line
+    [InlineData("prod\r", "prod")]         // a Windows line ending
     [InlineData("\"a\" b \"c\"", "\"a\" b \"c\"")]
     [InlineData("\"", "\"")]
-    public void Variables_are_read_as_a_shell_would(string given, string expected)
+    public void Environment_variables_are_unquoted_as_in_a_shell(string given, string expected)
     {
         SettingValues values = new();
         values.AddEnvironment(new Dictionary<string, string> { ["OPSYNC_CLUSTER_ID"] = given, ["OPSYNC_P2P_KEY"] = given });
         Assert.Equal((expected, expected), (values.Text("cluster.id"), values.Text("p2p.key")));
     }
 
-    /// <summary>Compose files give an empty variable for each one that nobody has set.</summary>
+    /// <summary>Compose files pass unset variables as empty strings.</summary>
     [Fact]
-    public void Empty_variable_is_none()
+    public void Empty_variable_is_treated_as_unset()
     {
         SettingValues values = new();
         values.AddText("postgres", "Host=db", "opsync.json");
@@ -194,14 +194,14 @@ public sealed class SettingsTableTests
     [InlineData("http://node.opsync.svc.cluster.local:8545", false)]
     [InlineData("http://203.0.113.7:8545", true)]
     [InlineData("https://provider.example/v1", true)]
-    public void Proxy_of_the_environment_is_for_the_internet(string url, bool isProxied)
+    public void Environment_proxy_is_used_only_for_public_addresses(string url, bool isProxied)
     {
         Uri proxy = new("http://192.0.2.1:3128");
         Assert.Equal(isProxied ? proxy : null, new InternetOnlyProxy(new WebProxy(proxy)).GetProxy(new Uri(url)));
     }
 
     [Fact]
-    public void A_later_source_wins_and_what_is_no_setting_is_told()
+    public void Later_settings_source_wins_and_unknown_settings_are_reported()
     {
         SettingValues values = new();
         values.AddEnvironment(new Dictionary<string, string>

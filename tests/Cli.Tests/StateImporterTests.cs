@@ -16,7 +16,7 @@ public sealed class StateImporterTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Import_that_ended_after_any_commit_completes_when_it_is_run_again()
+    public async Task Import_interrupted_after_any_commit_completes_when_rerun()
     {
         using TempDirectory temp = new();
         await DevnetStore.MakeAsync(temp.Path);
@@ -25,7 +25,7 @@ public sealed class StateImporterTests
         int ends = 0;
         for (bool isDone = false; !isDone; ends++)
         {
-            // A new process each time: it knows only what is on disk.
+            // Reopen the store each time to simulate a new process that has only the data on disk.
             await using DataDirectory directory = DataDirectory.OpenWriter(temp.Path, null);
             ITrieStore store = directory.OpenTrie(TrieLinks.Below);
             Assert.Empty(await store.GetRootsAsync(Token));
@@ -57,7 +57,7 @@ public sealed class StateImporterTests
     [InlineData("pages", null)]
     [InlineData("lost page", "HashedAccounts lacks")]
     [InlineData("lost code", "Bytecodes lacks the code")]
-    public async Task Tables_of_op_reth_give_the_state_root_of_their_block(string what, string? fault)
+    public async Task Op_reth_tables_produce_the_state_root_of_their_block(string what, string? fault)
     {
         string Read(string table) => DevnetDump.Unpack(RepositoryRoot.Combine("tests", "Vectors", "op-reth", table + ".json.gz"));
         List<string> tables = [Read("HashedStorages"), Read("Bytecodes"), Read("HashedAccounts")];

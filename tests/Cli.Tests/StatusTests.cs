@@ -13,7 +13,7 @@ using Xunit;
 
 namespace OpSync.Cli.Tests;
 
-/// <summary><c>opsync status</c> shows nodes before chains, and ends with whether all is well.</summary>
+/// <c>opsync status</c> shows nodes before chains and ends with the health status.
 public sealed class StatusTests
 {
     private static readonly DateTimeOffset Now = new(2026, 12, 1, 9, 0, 0, TimeSpan.Zero);
@@ -45,7 +45,7 @@ public sealed class StatusTests
     [InlineData(80)]
     [InlineData(140)]
     [InlineData(null)]
-    public void What_is_wrong_comes_last_with_what_to_do(int? width)
+    public void Problems_are_listed_last_with_advice(int? width)
     {
         IReadOnlyList<string> lines = Draw(width, Unreachable, Behind);
         string text = string.Join(' ', lines.Select(static l => l.Trim()));
@@ -59,10 +59,10 @@ public sealed class StatusTests
     }
 
     [Fact]
-    public void All_that_is_well_ends_so() => Assert.Equal("Healthy.", Draw(80, Behind)[^1]);
+    public void Healthy_status_is_the_last_line() => Assert.Equal("Healthy.", Draw(80, Behind)[^1]);
 
     [Fact]
-    public void Doctor_says_what_the_service_says_and_what_is_well()
+    public void Doctor_reports_the_services_problems_and_its_healthy_checks()
     {
         (StatusJson status, NodeReport[] nodes) = Read(Unreachable);
         ChainDetailJson detail = Answer(GatewayJson.Default.ChainDetailJson, "GET /v1/chains/samples");
@@ -74,13 +74,13 @@ public sealed class StatusTests
         Assert.Single(trials, static t => t.About.Contains("node-2", StringComparison.Ordinal));
     }
 
-    /// <summary>What a source says is no mistake of anybody's, so it is a note. Before Lagoon there is nothing to know.</summary>
+    /// <summary>The source kind is not an error, so it is reported as a notice. It is irrelevant before Lagoon.</summary>
     [Theory]
     [InlineData(10, "opNode", 60, Severity.Notice)]
     [InlineData(10, "opNode", 0, null)]
     [InlineData(10, "supernode", 60, null)]
     [InlineData(901, "opNode", 60, null)]
-    public void Doctor_names_a_source_that_cannot_know_of_other_chains(
+    public void Doctor_reports_a_source_that_cannot_validate_cross_chain_messages(
         ulong chainId, string kind, int days, Severity? level)
     {
         (StatusJson status, NodeReport[] nodes) = Read();
@@ -100,7 +100,7 @@ public sealed class StatusTests
     }
 
     [Fact]
-    public void Log_for_people_has_a_time_and_a_sentence()
+    public void Human_readable_log_line_has_a_time_and_a_message()
     {
         using StringWriter output = new();
         LogEntry<string> entry = new(
@@ -124,7 +124,7 @@ public sealed class StatusTests
             Answer(GatewayJson.Default.NodePage, "GET /v1/nodes").Items);
     }
 
-    /// <summary>A recorded answer of a gateway.</summary>
+    /// <summary>Returns a recorded gateway response.</summary>
     private static T Answer<T>(System.Text.Json.Serialization.Metadata.JsonTypeInfo<T> type, string request)
     {
         string[] lines = File.ReadAllLines(RepositoryRoot.Combine("tests", "Vectors", "rest", "answers.txt"));

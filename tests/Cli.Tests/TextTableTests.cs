@@ -4,7 +4,7 @@ using Xunit;
 
 namespace OpSync.Cli.Tests;
 
-/// <summary>What is printed fits the window, and nothing that others say reaches the terminal but their words.</summary>
+/// <summary>Output fits the terminal, and control characters in untrusted text are removed.</summary>
 public sealed class TextTableTests
 {
     private static readonly TableColumn<(string Name, int Blocks)>[] Columns =
@@ -18,8 +18,8 @@ public sealed class TextTableTests
     [InlineData(30, "name       blocks  upside down|long-name       5  eman-gnol|b            1000  b", "")]
     [InlineData(29, "name       blocks|long-name       5|b            1000", "upside down")]
     [InlineData(16, "name|long-name|b", "upside down,blocks")]
-    [InlineData(3, "name|long-name|b", "upside down,blocks")]   // a cell is never broken up
-    public void Columns_that_do_not_fit_are_left_out(int? width, string expected, string leftOut)
+    [InlineData(3, "name|long-name|b", "upside down,blocks")]   // a cell is never split
+    public void Columns_that_do_not_fit_are_omitted(int? width, string expected, string leftOut)
     {
         (IReadOnlyList<string> lines, IReadOnlyList<string> without) = TextTable.Format(
             [("long-name", 5), ("b", 1_000)], Columns, width);
@@ -32,7 +32,7 @@ public sealed class TextTableTests
     [InlineData(null, "name  why|a     It waits for a peer that has what is wanted, and for nothing else.")]
     [InlineData(50, "name  why|a     It waits for a peer that has what is wanted,|      and for nothing else.")]
     [InlineData(10, "name  why|a     It waits for a peer that has|      what is wanted, and for nothing|      else.")]
-    public void Sentences_end_between_words_and_below_each_other(int? width, string expected)
+    public void Text_columns_wrap_at_word_boundaries_and_stay_aligned(int? width, string expected)
     {
         TableColumn<string>[] columns =
         [
@@ -46,14 +46,14 @@ public sealed class TextTableTests
     }
 
     [Fact]
-    public void Colours_take_no_room() => Assert.Equal(
+    public void Color_codes_do_not_count_toward_the_width() => Assert.Equal(
         ["\e[2mname\e[0m  \e[2mn\e[0m", "\e[32mab\e[0m    5"],
         TextTable.Format<string>(
             ["ab"], [new("name", static t => t) { Tone = static _ => Tone.Good }, new("n", static _ => "5")], null,
             isColored: true).Lines);
 
     [Fact]
-    public void Ids_are_as_long_as_tells_them_apart()
+    public void Ids_are_shortened_to_a_unique_prefix()
     {
         string[] ids = ["10-0192f0a1b2c37d4e", "10-0192f0a1b2c39d4e", "rpc:a-host-with-a-long-name.example:8545", "short"];
         Assert.Equal(
@@ -69,18 +69,18 @@ public sealed class TextTableTests
     [InlineData(252, "4 min 12 s")]
     [InlineData(11_100, "3 h 5 min")]
     [InlineData(864_000, "10 days")]
-    public void Times_read_as_on_the_page(double seconds, string expected) =>
+    public void Durations_are_formatted_as_on_the_dashboard(double seconds, string expected) =>
         Assert.Equal(expected, DisplayFormat.Duration(seconds));
 
     [Fact]
-    public void Empty_table_is_its_head() =>
+    public void Empty_table_has_only_a_header() =>
         Assert.Equal(["name  blocks  upside down"], TextTable.Format([], Columns, null).Lines);
 
     [Theory]
     [InlineData("plain – text", "plain – text")]
     [InlineData("\u001b[31mred\u0007", "\uFFFD[31mred\uFFFD")]
     [InlineData("a\nb\u202Ec", "a\uFFFDb\uFFFDc")]
-    public void Text_of_others_stays_text(string text, string expected)
+    public void Control_characters_in_untrusted_text_are_replaced(string text, string expected)
     {
         Assert.Equal(expected, Terminal.Clean(text));
         Assert.Equal(expected, TextTable.Format<string>([text], [new("", static t => t)], null).Lines[1]);
@@ -91,6 +91,6 @@ public sealed class TextTableTests
     [InlineData("123456789", 10, "123456789")]
     [InlineData("1234567890", 10, "12345678…")]
     [InlineData("12", 1, "…")]
-    public void Progress_is_one_line_of_the_window(string text, int width, string expected) =>
+    public void Progress_line_is_padded_or_truncated_to_the_terminal_width(string text, int width, string expected) =>
         Assert.Equal(expected, LiveLine.Fit(text, width));
 }

@@ -6,7 +6,7 @@ using Xunit;
 
 namespace OpSync.Cli.Tests;
 
-/// <summary>Bad input: exit 2, the value named, nothing written.</summary>
+/// <summary>Invalid input exits with code 2, reports the value and writes nothing.</summary>
 public sealed class UsageTests
 {
     private const string Peer = "/ip4/127.0.0.1/tcp/9/p2p/16Uiu2HAmTF9Wt4qBDXoN5sYobrtJSSuxzy3GBS8hpyTvQ2HKkv2h";
@@ -44,7 +44,7 @@ public sealed class UsageTests
 
     [Theory]
     [MemberData(nameof(Mistakes))]
-    public async Task Sync_with_a_mistake_names_it_and_writes_nothing(string named, string[] arguments)
+    public async Task Sync_with_invalid_input_reports_it_and_writes_nothing(string named, string[] arguments)
     {
         using TempDirectory temp = new();
 
@@ -58,7 +58,7 @@ public sealed class UsageTests
     [Theory]
     [InlineData("[1]")]
     [InlineData("null")]
-    public async Task Config_that_is_no_object_is_told_so(string json)
+    public async Task Config_that_is_not_a_JSON_object_is_rejected(string json)
     {
         using TempDirectory temp = new();
         await File.WriteAllTextAsync(temp["x.json"], json, TestContext.Current.CancellationToken);
@@ -73,14 +73,14 @@ public sealed class UsageTests
     [InlineData("20000000d")]
     [InlineData("2147483647d")]
     [InlineData("99999999999s")]
-    public async Task Time_that_no_clock_can_add_is_refused(string time) => Assert.Contains(
+    public async Task Duration_that_would_overflow_is_rejected(string time) => Assert.Contains(
         $"'{time}' is not a duration", (await Opsync.RunAsync("nodes", "pause", "a", "--for", time)).ExpectExit(2).Error,
         StringComparison.Ordinal);
 
     [Theory]
     [InlineData("silo")]
     [InlineData("gateway")]
-    public async Task A_role_of_a_cluster_without_a_database_is_told_what_it_lacks(string role)
+    public async Task Cluster_role_without_a_database_reports_the_missing_setting(string role)
     {
         Opsync.Result check = await Opsync.RunAsync("config", "check", "--role", role, "--network", "op-mainnet");
         Opsync.Result run = await Opsync.RunAsync(role, "--network", "op-mainnet");
@@ -92,7 +92,7 @@ public sealed class UsageTests
     }
 
     [Fact]
-    public async Task Lists_are_taken_with_commas_by_every_command()
+    public async Task Every_command_accepts_comma_separated_lists()
     {
         Opsync.Result token = await Opsync.RunAsync("token", "new", "--scope", "read,sync");
         Opsync.Result wrong = await Opsync.RunAsync("token", "new", "--scope", "read,write");
@@ -109,7 +109,7 @@ public sealed class UsageTests
     [InlineData("{ \"peers\": \"ONE, TWO/\" }")]
     [InlineData("{ \"peers\": [ \"ONE,TWO\" ] }")]
     [InlineData("{ \"peers\": [ \"ONE/\", \" TWO \" ] }")]
-    public void Settings_take_lists_and_addresses_in_every_spelling(string chain)
+    public void Settings_accept_lists_and_addresses_in_every_format(string chain)
     {
         const string a = "/dns4/a.example/tcp/9222/p2p/16Uiu2HAmTF9Wt4qBDXoN5sYobrtJSSuxzy3GBS8hpyTvQ2HKkv2h",
             b = "/dnsaddr/b.example/p2p/16Uiu2HAmTF9Wt4qBDXoN5sYobrtJSSuxzy3GBS8hpyTvQ2HKkv2h";
@@ -128,7 +128,7 @@ public sealed class UsageTests
     }
 
     [Fact]
-    public async Task Sync_with_a_rollup_file_that_does_not_parse_names_the_file()
+    public async Task Sync_with_an_unparsable_rollup_file_reports_the_file_name()
     {
         using TempDirectory temp = new();
         await File.WriteAllTextAsync(temp["rollup.json"], "{ \"l2_chain_id\": \"ten\" }");
@@ -143,7 +143,7 @@ public sealed class UsageTests
     }
 
     [Fact]
-    public async Task Help_explains_every_command_and_all_it_takes()
+    public async Task Help_describes_every_command_argument_and_option()
     {
         foreach (Command command in Visible(Program.CreateRoot()))
         {

@@ -6,19 +6,19 @@ using Xunit;
 namespace OpSync.Cluster;
 
 /// <summary>
-/// The one process over PostgreSQL, killed in the middle of its work: what it acknowledged is there, and is not fetched again.
+/// Kills a single process on PostgreSQL during a sync. Acknowledged blocks must survive and must not be fetched again.
 /// </summary>
 [Long]
 public sealed class CrashTests(ClusterFixture fixture)
 {
     [Fact]
-    public async Task Process_killed_again_and_again_loses_nothing_it_acknowledged_and_fetches_nothing_durable_again()
+    public async Task Repeatedly_killed_process_loses_no_acknowledged_block_and_refetches_no_durable_one()
     {
         const int step = 270;
-        int kills = Rounds.Of(3, 10), blocks = 600 * (kills + 1);   // far more than the kills need, however late they come
+        int kills = Rounds.Of(3, 10), blocks = 600 * (kills + 1);   // enough blocks even if the kills come late
         await using Deployment deployment = await Deployment.StartAsync(fixture.Postgres, new SampleBlocks(blocks), peers: 3);
         Member process = deployment.Silos[0];
-        Assert.Equal([deployment.HttpPort], process.Ports);   // Orleans needs none in a process that is alone
+        Assert.Equal([deployment.HttpPort], process.Ports);   // a single process needs no Orleans ports
         RecordingPeer blocked = deployment.Peers[2];
         await deployment.SendAsync($"/v1/peers/{blocked.PeerId}/block");
         string range = await deployment.PostAsync();

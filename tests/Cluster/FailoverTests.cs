@@ -5,18 +5,20 @@ using Xunit;
 
 namespace OpSync.Cluster;
 
-/// <summary>PostgreSQL fails over in the middle of a range. Its name leads to the old primary for a while, which is a standby
-/// by then.</summary>
+/// <summary>
+/// PostgreSQL fails over during a range sync. For a while, its host name still resolves to the old primary, which has become a
+/// standby.
+/// </summary>
 [Long]
 public sealed class FailoverTests
 {
     private const int Blocks = 3_000, Silos = 2;
 
-    /// <summary>Within this time the gateway and a silo say that nothing can be stored, also beside other tests.</summary>
+    /// <summary>Deadline for the gateway and a silo to report that storage is read-only, even with other tests running.</summary>
     private static readonly TimeSpan s_told = TimeSpan.FromSeconds(20);
 
     [Fact]
-    public async Task Range_goes_on_by_itself_once_the_name_leads_to_the_new_primary()
+    public async Task Range_resumes_automatically_once_the_host_name_resolves_to_the_new_primary()
     {
         Skip.Unless(PostgresServer.Obstacle is null, PostgresServer.Obstacle ?? "");
         await using PostgresServer first = await PostgresServer.StartAsync();

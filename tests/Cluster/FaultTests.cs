@@ -6,27 +6,27 @@ using Xunit;
 namespace OpSync.Cluster;
 
 /// <summary>
-/// A range is filled while silos are killed, stopped and frozen, and the database goes away. Says how long each fault stalled it
-/// and what was fetched twice, as one line of JSON.
+/// Syncs a range while silos are killed, stopped and frozen and the database is unavailable. Prints one line of JSON with the
+/// stall caused by each fault and the number of blocks fetched twice.
 /// </summary>
 [Long]
 public sealed class FaultTests(ClusterFixture fixture)
 {
     /// <summary>
-    /// Blocks that must become durable after a fault before it counts as overcome: more than a commit of a killed process that
-    /// was under way.
+    /// Number of blocks that must become durable after a fault to count as recovery. Larger than one in-flight commit of a killed
+    /// process.
     /// </summary>
     private const int Overcome = 50;
 
-    /// <summary>How long a silo is frozen: longer than the others take to give it up.</summary>
+    /// <summary>How long a silo is frozen: longer than the other silos need to declare it dead.</summary>
     private static readonly TimeSpan s_freezeTime = TimeSpan.FromSeconds(12);
 
     private Action _ended = static () => { };
 
     [Fact]
-    public async Task Range_completes_while_silos_are_killed_stopped_and_frozen_and_the_database_goes_away()
+    public async Task Range_completes_despite_killed_stopped_and_frozen_silos_and_database_outages()
     {
-        const int blocks = 5_000;   // the others go on while a silo is away, so there must be work left when the next fault comes
+        const int blocks = 5_000;   // the other silos continue while one is down, and work must remain for the next fault
         Func<Member, (string, Func<Task>)>[] plan =
         [
             silo => ("SIGKILL", () => RestartAsync(silo, silo.KillAsync)),
@@ -46,7 +46,7 @@ public sealed class FaultTests(ClusterFixture fixture)
         {
             await deployment.StoredAsync(next);
             foreach (Member member in deployment.Silos) await member.ReviveAsync();
-            if (await deployment.CountAsync() + Overcome > blocks) break;   // so fast that there is nothing left to do
+            if (await deployment.CountAsync() + Overcome > blocks) break;   // too little work remains for another fault
             faults.Add(
                 await StallAsync(deployment, range, blocks, plan[i % plan.Length](deployment.Silos[i % deployment.Silos.Count])));
             next = await deployment.CountAsync() + Overcome;
@@ -75,7 +75,7 @@ public sealed class FaultTests(ClusterFixture fixture)
     {
         await end();
         _ended();
-        await silo.StartAsync(tries: 3);   // with fast failover, the others may give up a silo that starts slowly
+        await silo.StartAsync(tries: 3);   // with fast failover, a silo that starts slowly may be declared dead
     }
 
     private static async Task FreezeAsync(Member silo)
@@ -91,7 +91,7 @@ public sealed class FaultTests(ClusterFixture fixture)
         await fixture.Postgres.StartAgainAsync();
     }
 
-    /// <summary>For longer than a command may take.</summary>
+    /// <summary>Freezes the database for longer than the command timeout.</summary>
     private async Task FreezeDatabaseAsync()
     {
         await fixture.Postgres.FreezeAsync(on: true);
@@ -99,11 +99,11 @@ public sealed class FaultTests(ClusterFixture fixture)
         await fixture.Postgres.FreezeAsync(on: false);
     }
 
-    /// <summary>The longest time without a new durable block, from the fault on until it is overcome.</summary>
+    /// <summary>Measures the longest time without a new durable block between the fault and recovery.</summary>
     private async Task<Fault> StallAsync(Deployment deployment, string range, int blocks, (string Signal, Func<Task> Do) what)
     {
         ulong[][] before = deployment.Asked();
-        _ended = () => before = deployment.Asked();   // what a process asked for while it stopped was not lost with it
+        _ended = () => before = deployment.Asked();   // include the requests that the process sent while stopping
         long last = TimeProvider.System.GetTimestamp(),
             count = await deployment.CountAsync(), goal = Math.Min(count + Overcome, blocks);
         TimeSpan longest = TimeSpan.Zero;
@@ -139,11 +139,12 @@ public sealed class FaultTests(ClusterFixture fixture)
         }
     }
 
-    /// <summary>A fault and what it cost.</summary>
-    /// <param name="Signal">What was done.</param>
+    /// <summary>An injected fault and its cost.</summary>
+    /// <param name="Signal">The kind of fault.</param>
     /// <param name="StalledMilliseconds">Longest time without a new durable block.</param>
     /// <param name="FetchedAgain">
-    /// Heights asked for that had been asked for before the fault, or before the end of the process if it is one.
+    /// Number of requested heights that were already requested before the fault, or before the process exited if the fault ends
+    /// it.
     /// </param>
     private sealed record Fault(string Signal, long StalledMilliseconds, int FetchedAgain);
 }

@@ -11,7 +11,7 @@ using Xunit;
 
 namespace OpSync.Cluster;
 
-/// <summary>Processes that must not join a cluster end at once, with one line that says what to do.</summary>
+/// <summary>A process that must not join a cluster exits immediately with one line of advice.</summary>
 [Long]
 public sealed class JoinTests(ClusterFixture fixture) : IDisposable
 {
@@ -24,7 +24,7 @@ public sealed class JoinTests(ClusterFixture fixture) : IDisposable
     [Theory]
     [InlineData("silo")]
     [InlineData("gateway")]
-    public async Task Living_silo_of_the_release_before_is_named_and_not_joined(string role)
+    public async Task Join_is_rejected_and_the_error_names_a_live_silo_of_an_incompatible_release(string role)
     {
         string connection = await MigrateAsync();
         await using NpgsqlDataSource source = NpgsqlDataSource.Create(connection);
@@ -44,7 +44,7 @@ public sealed class JoinTests(ClusterFixture fixture) : IDisposable
     [Theory]
     [InlineData("siloPort")]
     [InlineData("gatewayPort")]
-    public async Task Port_of_another_silo_is_not_shared_and_its_setting_is_named(string setting)
+    public async Task Port_used_by_another_silo_is_rejected_and_the_error_names_the_setting(string setting)
     {
         using Socket other = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         other.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.ReuseAddress, true);   // as Orleans listens
@@ -62,11 +62,11 @@ public sealed class JoinTests(ClusterFixture fixture) : IDisposable
     }
 
     [Fact]
-    public async Task Silo_that_fails_to_start_leaves_its_cluster_in_order()
+    public async Task Silo_that_fails_to_start_leaves_the_cluster_gracefully()
     {
         string connection = await MigrateAsync(), twice = $"/ip4/127.0.0.1/tcp/{FreePort.Find()}";
 
-        // The second of two equal addresses is taken only when the silo is a member already.
+        // Binding the duplicate address fails only after the silo has joined the cluster.
         Opsync.Result result = await RunAsync("silo", connection, "--p2p-listen", twice, "--p2p-listen", twice);
 
         result.ExpectExit(1);
@@ -82,7 +82,7 @@ public sealed class JoinTests(ClusterFixture fixture) : IDisposable
         return connection;
     }
 
-    /// <summary>The one line of a process that refuses to start.</summary>
+    /// <summary>Returns the single error line of a process that fails to start.</summary>
     private async Task<string> RefusalAsync(string role, string connection, params string[] more)
     {
         string[] deaf = role == "silo" ? ["--p2p-listen", "none"] : [];

@@ -4,30 +4,34 @@ using Xunit;
 
 namespace OpSync.Cluster;
 
-/// <summary>Silos that go and come, with failure detection as it is by default: how long callers of the gateway wait.</summary>
+/// <summary>Measures how long gateway callers wait while silos leave and join, with default failure detection.</summary>
 [Long]
 public sealed class LostSilosTests(ClusterFixture fixture)
 {
     private const int Silos = 3, Ranges = 24, Blocks = 3_000;
 
-    /// <summary>After the loss of two silos of three, every call is answered again within this time, also beside other
-    /// tests. The test prints how soon.</summary>
+    /// <summary>
+    /// Deadline for all calls to succeed again after two of three silos are lost, even with other tests running. The test prints
+    /// the actual time.
+    /// </summary>
     private static readonly TimeSpan s_answered = TimeSpan.FromSeconds(40);
 
-    /// <summary>Longest wait of a caller while a silo joins, and the time after which it has joined for good. A call to a silo
-    /// that is gone takes longer, and a busy machine less: how long it is on a quiet one is measured, and not judged.</summary>
+    /// <summary>
+    /// Maximum wait of a caller while a silo joins, and the time after which the join is complete. The limit is above the delay
+    /// on a busy machine and below that of a call to a dead silo. The actual wait is only reported.
+    /// </summary>
     private static readonly TimeSpan s_waited = TimeSpan.FromSeconds(10), s_settled = TimeSpan.FromSeconds(5);
 
-    /// <summary>So slow that there is work left when the silos are gone and when they are done without.</summary>
+    /// <summary>High enough that work remains when the silos are killed and when they are declared dead.</summary>
     private static readonly TimeSpan s_latency = TimeSpan.FromSeconds(3);
 
-    /// <summary>How often one block may be asked for meanwhile.</summary>
+    /// <summary>Maximum number of requests for one block during the failover.</summary>
     private const int AskedMax = 10;
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Last_silo_of_three_goes_on_alone_and_fetches_no_block_again_and_again()
+    public async Task Last_of_three_silos_continues_alone_without_repeatedly_fetching_blocks()
     {
         await using Deployment deployment = await Deployment.StartAsync(
             fixture.Postgres, new SampleBlocks(Blocks), peers: 3, Silos, isFast: false);
@@ -53,7 +57,7 @@ public sealed class LostSilosTests(ClusterFixture fixture)
     }
 
     [Fact]
-    public async Task Silo_that_comes_back_keeps_no_caller_waiting()
+    public async Task Rejoining_silo_does_not_delay_callers()
     {
         SampleBlocks blocks = new(Silos * 100);
         await using Deployment deployment = await Deployment.StartAsync(fixture.Postgres, blocks, peers: 1, Silos, isFast: false);
@@ -80,7 +84,7 @@ public sealed class LostSilosTests(ClusterFixture fixture)
         Assert.All(waits, static w => Assert.InRange(w, 0, s_waited.TotalSeconds));
     }
 
-    /// <summary>The longest that a caller waited for an answer.</summary>
+    /// <summary>Returns the longest time that a caller waited for a response.</summary>
     private static async Task<TimeSpan> WatchAsync(Deployment deployment, string path, CancellationToken stop)
     {
         TimeSpan most = TimeSpan.Zero;

@@ -4,12 +4,14 @@ using Xunit;
 
 namespace OpSync.Cluster;
 
-/// <summary>While the database or all silos are away, the gateway names what is missing, to probes and to callers.</summary>
+/// <summary>
+/// While the database or all silos are unavailable, the gateway reports the failed dependency to probes and callers.
+/// </summary>
 [Long]
 public sealed class OutageTests(ClusterFixture fixture)
 {
     [Fact]
-    public async Task Gateway_names_what_is_missing_and_since_when_until_it_is_back()
+    public async Task Gateway_reports_the_unavailable_dependency_and_the_outage_start_until_it_recovers()
     {
         SampleBlocks blocks = new(10);
         string block = $"/v1/chains/{blocks.Spec.ChainId}/blocks/1?format=json", ready = "/readyz";

@@ -5,16 +5,15 @@ using Xunit;
 
 namespace OpSync.Cluster;
 
-/// <summary>
-/// Failure detection as it is by default: a silo whose network goes silent is soon done without, and one that is
-/// only slow is not.
-/// </summary>
+/// <summary>With default failure detection, a silo that loses its network is evicted quickly, and a slow silo is not.</summary>
 [Long]
 public sealed class SilentSiloTests
 {
     private const int Silos = 3, Ranges = 24;
 
-    /// <summary>Within this time every call is answered again, also beside other tests. The test prints how soon.</summary>
+    /// <summary>
+    /// Deadline for all calls to succeed again, even with other tests running. The test prints the actual time.
+    /// </summary>
     private static readonly TimeSpan s_answered = TimeSpan.FromSeconds(25);
 
     private static readonly TimeSpan s_retryAfter = TimeSpan.FromMilliseconds(50);
@@ -22,7 +21,7 @@ public sealed class SilentSiloTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Silo_without_network_is_soon_done_without_and_a_busy_machine_evicts_nobody()
+    public async Task Silo_without_network_is_evicted_quickly_and_CPU_load_causes_no_eviction()
     {
         Skip.Unless(PostgresServer.Obstacle is null, PostgresServer.Obstacle ?? "");
         await using SiloNetworks networks = await SiloNetworks.StartAsync(Silos);
@@ -51,7 +50,7 @@ public sealed class SilentSiloTests
         Assert.InRange(answered.Max(), TimeSpan.Zero, s_answered);
     }
 
-    /// <summary>How often one of the silos that still have their network was not ready.</summary>
+    /// <summary>Counts the failed readiness checks of the silos that are still connected.</summary>
     private static async Task<int> CountUnreadyAsync(Deployment deployment, CancellationToken stop)
     {
         int count = 0;
@@ -68,7 +67,7 @@ public sealed class SilentSiloTests
         return count;
     }
 
-    /// <summary>Keeps every core of this machine busy, twice over.</summary>
+    /// <summary>Runs two busy loops per core.</summary>
     private static async Task SaturateAsync(TimeSpan time)
     {
         Process[] loops =

@@ -5,23 +5,20 @@ using Xunit;
 namespace OpSync.Cluster;
 
 /// <summary>
-/// A process that is told to stop in the middle of a range: what peers were answering is waited for and stored, so that the next
-/// process asks for none of it again; what one of them turns out to lack is asked of another first, for what is below
-/// it hangs on it.
+/// A process that is stopped during a range sync awaits and stores in-flight responses, so the next process does not request them
+/// again. A block that one peer does not have is first requested from another, because the lower blocks link through it.
 /// </summary>
 [Long]
 public sealed class StopTests(ClusterFixture fixture)
 {
-    /// <summary>
-    /// Blocks that an answer which did not come in time may leave without a link. Without the wait it is a hundred.
-    /// </summary>
+    /// <summary>Maximum number of blocks that a late response may leave unlinked. Without draining, it is about 100.</summary>
     private const int AgainMax = 8;
 
     [Fact]
-    public async Task Process_told_to_stop_stores_what_was_in_flight_and_the_next_one_fetches_none_of_it_again()
+    public async Task Stopped_process_stores_in_flight_blocks_and_the_next_process_does_not_refetch_them()
     {
         const int step = 300;
-        int stops = Rounds.Of(2, 4), blocks = 1_250 * stops;   // far more than the stops need, however late they come
+        int stops = Rounds.Of(2, 4), blocks = 1_250 * stops;   // enough blocks even if the stops come late
         await using Deployment deployment = await Deployment.StartAsync(
             fixture.Postgres, new SampleBlocks(blocks), peers: 3, gapEvery: 8);
         string range = await deployment.PostAsync();
@@ -33,7 +30,7 @@ public sealed class StopTests(ClusterFixture fixture)
             long started = TimeProvider.System.GetTimestamp();
             await deployment.Silos[0].StopAsync();
             seconds.Add(Math.Round(TimeProvider.System.GetElapsedTime(started).TotalSeconds, 1));
-            Assert.InRange(await deployment.CountAsync(), 1, blocks - 1);   // not too late to show anything
+            Assert.InRange(await deployment.CountAsync(), 1, blocks - 1);   // the stop came before the range completed
             askedBefore.Add([.. deployment.Asked().Select(static a => a.Length)]);
             await deployment.Silos[0].StartAsync();
         }
@@ -49,7 +46,7 @@ public sealed class StopTests(ClusterFixture fixture)
         Assert.All(again, static count => Assert.InRange(count, 0, AgainMax));
     }
 
-    /// <summary>Heights that some peer was asked for both before and after.</summary>
+    /// <summary>Counts the heights that were requested both before and after the stop.</summary>
     private static int Again(ulong[][] asked, int[] before)
     {
         HashSet<ulong> known = [.. asked.Zip(before, static (a, count) => a.Take(count)).SelectMany(static a => a)];

@@ -7,7 +7,7 @@ using Xunit;
 
 namespace OpSync.Cluster;
 
-/// <summary>A cluster whose members know each other by certificates.</summary>
+/// <summary>A cluster whose members authenticate each other with certificates.</summary>
 [Long]
 public sealed class TlsTests(ClusterFixture fixture) : IDisposable
 {
@@ -18,7 +18,7 @@ public sealed class TlsTests(ClusterFixture fixture) : IDisposable
     public void Dispose() => _temp.Dispose();
 
     [Fact]
-    public async Task Members_talk_by_TLS_take_a_renewed_certificate_and_answer_no_stranger()
+    public async Task Members_use_TLS_reload_a_renewed_certificate_and_reject_untrusted_clients()
     {
         using Certificates certificates = new(_temp["tls"]);
         SampleBlocks blocks = new(50);
@@ -44,8 +44,10 @@ public sealed class TlsTests(ClusterFixture fixture) : IDisposable
         await RefusesAsync(deployment.GatewayPort, SslStreamCertificateContext.Create(others.Current, null, offline: true));
     }
 
-    /// <summary>Connects to a silo as a stranger, and waits until it ends the connection. It would wait for the first word of a
-    /// member.</summary>
+    /// <summary>
+    /// Connects to a silo as an untrusted client and waits for the silo to close the connection. For a member, the silo would
+    /// wait for the first message.
+    /// </summary>
     private static async Task RefusesAsync(int port, SslStreamCertificateContext? own)
     {
         using TcpClient connection = new("127.0.0.1", port);
@@ -57,7 +59,7 @@ public sealed class TlsTests(ClusterFixture fixture) : IDisposable
         }
         catch (Exception e) when (e is IOException or AuthenticationException)
         {
-            // Refused in the words of TLS.
+            // Rejected at the TLS level.
         }
     }
 }

@@ -5,12 +5,12 @@ using Xunit;
 
 namespace OpSync.Cluster;
 
-/// <summary>Traces of a cluster: what a silo does is linked to the request that a gateway took.</summary>
+/// <summary>Cluster tracing: a silo's work is linked to the request that the gateway received.</summary>
 [Long]
 public sealed class TraceTests(ClusterFixture fixture)
 {
     [Fact]
-    public async Task Range_in_a_silo_is_linked_to_the_request_that_posted_it()
+    public async Task Range_span_in_a_silo_is_linked_to_the_request_that_posted_it()
     {
         await using OtlpReceiver collector = await OtlpReceiver.StartAsync();
         await using Deployment deployment = await Deployment.StartAsync(

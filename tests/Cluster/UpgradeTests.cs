@@ -5,18 +5,19 @@ using Xunit;
 
 namespace OpSync.Cluster;
 
-/// <summary>A rolling upgrade: silos of a released version and of today's are in one cluster while a range runs, and each answers
-/// for the
-/// grains that it has.</summary>
+/// <summary>
+/// A rolling upgrade: silos of a released version and of the current build share a cluster during a range sync, and each serves
+/// the grains it hosts.
+/// </summary>
 [Long]
 public sealed class UpgradeTests(ClusterFixture fixture)
 {
     private const int Silos = 2, Gateway = Silos, Step = 400;
 
     [Theory]
-    [InlineData(new[] { 1, Gateway, 0 })]   // each gateway meets both kinds of silo
+    [InlineData(new[] { 1, Gateway, 0 })]   // each gateway version meets both silo versions
     [InlineData(new[] { 0, 1, Gateway })]
-    public async Task Silos_of_the_last_release_and_of_today_work_side_by_side(int[] order)
+    public async Task Silos_of_the_last_release_and_the_current_build_interoperate(int[] order)
     {
         ReleasedProgram program = await ReleasedProgram.GetAsync("3a1ee15b");
         SampleBlocks blocks = new(Step * order.Length);
@@ -24,7 +25,7 @@ public sealed class UpgradeTests(ClusterFixture fixture)
         await deployment.AddNodeAsync("client");
         foreach ((int i, int member) in order.Index())
         {
-            // The range begins with members of one mixture, and ends with those of the next.
+            // The range starts with one mix of versions and ends with the next.
             string range = await deployment.PostAsync(blocks.Count - (Step * (i + 1)) + 1);
             await deployment.UpgradeAsync(member);
             JsonNode done = await deployment.EndAsync(range);

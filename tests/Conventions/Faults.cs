@@ -2,7 +2,7 @@ using Xunit;
 
 namespace OpSync.Conventions;
 
-/// <summary>Fails with every fault in full, one a line.</summary>
+/// <summary>Fails a test with the full text of every violation, one per line.</summary>
 internal static class Faults
 {
     public static void None(IEnumerable<string> faults)

@@ -6,12 +6,12 @@ using Xunit;
 
 namespace OpSync.Dashboard;
 
-/// <summary>A fleet at work: a sequencer, a service that follows it, and clients that fail and come back.</summary>
+/// <summary>A running fleet: a sequencer, a service that follows it, and clients that fail and recover.</summary>
 [Long]
 public sealed class FleetTests(Browser browser)
 {
     [Fact]
-    public async Task A_silent_client_is_told_on_top_and_remembered_when_it_is_back()
+    public async Task Unresponsive_client_is_shown_first_and_stays_in_the_history_after_recovery()
     {
         using TempDirectory temp = new();
         await using Sequencer sequencer = await Sequencer.StartAsync(temp.Path);

@@ -5,7 +5,7 @@ using Xunit;
 
 namespace OpSync.Dashboard;
 
-/// <summary>States that a service seldom has, or only after days: what the page makes of them, at every width.</summary>
+/// <summary>How the dashboard renders rare or slow-to-reach service states, at every viewport width.</summary>
 [Long]
 public sealed class SceneTests(Browser browser, Scenes scenes) : IClassFixture<Scenes>
 {
@@ -26,7 +26,8 @@ public sealed class SceneTests(Browser browser, Scenes scenes) : IClassFixture<S
     [InlineData("odd", "Unhealthy: 1 problem.", "[data-node=x]", "<img src=x onerror=alert(1)>")]
     [InlineData("old", "status is unavailable", "#nodes", "reth-1")]
     [InlineData("lost", "The connection is lost.", "#link-text", "no connection")]
-    public async Task Every_state_is_told_fits_and_can_be_read(string scene, string verdict, string place, string text)
+    public async Task Every_state_is_displayed_fits_the_viewport_and_has_enough_contrast(
+        string scene, string verdict, string place, string text)
     {
         Skip.Unless(scenes.Address is not null, "'node' is not installed.");
         string faint = await File.ReadAllTextAsync(
@@ -52,7 +53,7 @@ public sealed class SceneTests(Browser browser, Scenes scenes) : IClassFixture<S
     }
 
     [Fact]
-    public async Task A_long_fleet_opens_and_a_trouble_leads_to_its_node()
+    public async Task Long_node_list_expands_and_a_problem_links_to_its_node()
     {
         Skip.Unless(scenes.Address is not null, "'node' is not installed.");
         await using Tab tab = await browser.OpenAsync();

@@ -5,11 +5,11 @@ using Xunit;
 
 namespace OpSync.Dashboard;
 
-/// <summary>What the page decides without a browser: words, proportions, requests.</summary>
+/// <summary>Dashboard logic that needs no browser: wording, proportions and requests.</summary>
 public sealed class ScriptTests
 {
     [Fact]
-    public async Task Tests_of_the_scripts_pass()
+    public async Task Dashboard_script_tests_pass()
     {
         string[] files = Directory.GetFiles(RepositoryRoot.Combine("tests", "Dashboard", "Scripts"), "*.test.mjs");
         Assert.NotEmpty(files);

@@ -9,12 +9,12 @@ using Xunit;
 
 namespace OpSync.Dashboard;
 
-/// <summary>The page tells the truth where there is nothing to tell: loading, locked out, cut off.</summary>
+/// <summary>The dashboard shows an accurate state when it has no data: loading, unauthorized or disconnected.</summary>
 [Long]
 public sealed class StateTests(Browser browser, DemoChain demo, StateTests.Idle idle) : IClassFixture<StateTests.Idle>
 {
     [Fact]
-    public async Task Until_the_first_answer_the_page_says_that_it_is_connecting()
+    public async Task Dashboard_shows_connecting_until_the_first_response()
     {
         await using Tab tab = await browser.OpenAsync();
         TaskCompletionSource release = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -39,7 +39,7 @@ public sealed class StateTests(Browser browser, DemoChain demo, StateTests.Idle 
     }
 
     [Fact]
-    public async Task Without_a_token_nothing_is_shown_and_with_it_everything_in_this_tab_only()
+    public async Task Dashboard_requires_a_token_and_stores_it_per_tab_by_default()
     {
         using TempDirectory temp = new();
         Opsync.Result made = (await Opsync.RunAsync("token", "new")).ExpectExit(0);
@@ -80,7 +80,7 @@ public sealed class StateTests(Browser browser, DemoChain demo, StateTests.Idle 
         await tab.SeeNotAsync("#content");
         Assert.Null(await StoredAsync(tab, "sessionStorage"));
 
-        // Whoever wants it has all tabs know the token.
+        // The user can opt to share the token with all tabs.
         await tab.Page.CheckAsync("#locked-keep");
         await tab.Page.FillAsync("#locked-token", token);
         await tab.Page.PressAsync("#locked-token", "Enter");
@@ -96,7 +96,7 @@ public sealed class StateTests(Browser browser, DemoChain demo, StateTests.Idle 
     }
 
     [Fact]
-    public async Task A_lost_service_is_told_at_once_and_found_again_when_it_is_back()
+    public async Task Lost_connection_is_shown_immediately_and_restored_when_the_service_returns()
     {
         using TempDirectory temp = new();
         await using Service first = await demo.StartServiceAsync(temp["data"], $"127.0.0.1:{FreePort.Find()}");
@@ -129,15 +129,15 @@ public sealed class StateTests(Browser browser, DemoChain demo, StateTests.Idle 
         await tab.SeeAsync(".range .chip", "stalled");
         await tab.SeeNotAsync("#retry");
 
-        // It came for everything first, and then for what it had not heard.
+        // The first request asked for all events, and the later one only for missed events.
         Assert.Null(places.First());
         Assert.NotNull(places.Last());
         Assert.Empty(tab.Complaints);
     }
 
-    /// <summary>Browsers have six connections to a host, for all tabs together.</summary>
+    /// <summary>Browsers allow six connections per host across all tabs.</summary>
     [Fact]
-    public async Task Seven_tabs_beside_each_other_all_show_what_is_new()
+    public async Task Seven_open_tabs_all_receive_updates()
     {
         using TempDirectory temp = new();
         await using Service service = await demo.StartServiceAsync(temp["data"]);
@@ -156,7 +156,7 @@ public sealed class StateTests(Browser browser, DemoChain demo, StateTests.Idle 
     }
 
     [Fact]
-    public async Task What_a_range_waits_for_is_told_and_a_faulty_wish_is_explained_in_the_dialog()
+    public async Task Stalled_range_shows_its_reason_and_invalid_input_is_explained_in_the_dialog()
     {
         await using Tab tab = await browser.OpenAsync();
         await tab.Page.GotoAsync(idle.Address);
@@ -172,7 +172,7 @@ public sealed class StateTests(Browser browser, DemoChain demo, StateTests.Idle 
         await tab.SendAsync();
         await tab.SeeAsync("#wish-form .fault", "'the last'");
 
-        await tab.Page.FillAsync("#w-last", $"{demo.Last:N0}");   // as the page prints it
+        await tab.Page.FillAsync("#w-last", $"{demo.Last:N0}");   // as the dashboard formats it
         await tab.Page.FillAsync("#w-hash", demo.LastHash);
         await tab.SendAsync();
         await tab.SeeAsync(".range .why", "No peer is known");
@@ -203,7 +203,7 @@ public sealed class StateTests(Browser browser, DemoChain demo, StateTests.Idle 
         await tab.SeeAsync("#wish-form .fault", "no spaces");
         await tab.Page.FillAsync("#w-name", "replica-1");
         await tab.SendAsync();
-        await tab.SeeAsync("#wish-form .fault", "64 hex digits");   // as the gateway says it
+        await tab.SeeAsync("#wish-form .fault", "64 hex digits");   // the gateway's error message
         await tab.Page.FillAsync("#w-jwtSecret", new string('a', 64));
         await tab.SendAsync();
         const string node = "[data-node=replica-1]";
@@ -225,7 +225,7 @@ public sealed class StateTests(Browser browser, DemoChain demo, StateTests.Idle 
     }
 
     [Fact]
-    public async Task What_cannot_be_asked_for_yet_is_refused_with_the_reason_and_an_address_is_kept_out()
+    public async Task Premature_requests_are_rejected_with_a_reason_and_an_address_can_be_blocked()
     {
         await using Tab tab = await browser.OpenAsync();
         await tab.Page.GotoAsync(idle.Address);
@@ -246,7 +246,7 @@ public sealed class StateTests(Browser browser, DemoChain demo, StateTests.Idle 
     }
 
     [Fact]
-    public async Task Everything_can_be_reached_by_keyboard_and_the_focus_shows()
+    public async Task Everything_is_reachable_by_keyboard_with_visible_focus()
     {
         await using Tab tab = await browser.OpenAsync();
         await tab.Page.GotoAsync(idle.Address);
@@ -274,7 +274,7 @@ public sealed class StateTests(Browser browser, DemoChain demo, StateTests.Idle 
         await tab.ShootAsync("dialog");
         await tab.Page.Keyboard.PressAsync("Enter");
         await tab.SeeAsync(".range .chip", "stalled");
-        await tab.SeeNotAsync("#wish-dialog");   // the news may come before the answer, which closes it
+        await tab.SeeNotAsync("#wish-dialog");   // the event may arrive before the response, which closes the dialog
         Assert.Equal("open-add", await FocusedAsync(tab, "id"));
 
         await tab.Page.Keyboard.PressAsync("Enter");
@@ -284,7 +284,7 @@ public sealed class StateTests(Browser browser, DemoChain demo, StateTests.Idle 
     }
 
     [Fact]
-    public async Task Text_of_a_peer_stays_text()
+    public async Task Peer_supplied_text_is_not_rendered_as_html()
     {
         const string agent = "<img src=x onerror=alert(1)><b>agent</b>";
         using PeerIdentity nobody = PeerIdentity.Create(KeyType.Secp256k1);
@@ -306,12 +306,12 @@ public sealed class StateTests(Browser browser, DemoChain demo, StateTests.Idle 
         await tab.SeeAsync($"[data-peer='{nobody.Id}']", agent);
         Assert.Equal(0, await tab["#peers img, #peers b"].CountAsync());
 
-        // Others find nobody to ask here.
+        // Other tests expect this service to have no peers.
         await tab.RemovePeerAsync(nobody.Id);
     }
 
     [Fact]
-    public async Task An_answer_that_the_news_have_overtaken_does_not_hide_them()
+    public async Task Stale_response_does_not_overwrite_a_newer_event()
     {
         using PeerIdentity nobody = PeerIdentity.Create(KeyType.Secp256k1);
         TaskCompletionSource release = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -346,7 +346,7 @@ public sealed class StateTests(Browser browser, DemoChain demo, StateTests.Idle 
     private static Task<string> FocusedAsync(Tab tab, string property) =>
         tab.Page.EvaluateAsync<string>($"document.activeElement.{property}");
 
-    /// <summary>A service without peers, for the tests of this class that leave it as it was.</summary>
+    /// <summary>A service without peers, shared by the tests in this class that leave it unchanged.</summary>
     public sealed class Idle(DemoChain demo) : IAsyncLifetime
     {
         private readonly TempDirectory _temp = new();

@@ -6,15 +6,15 @@ using Xunit;
 
 namespace OpSync.Dashboard;
 
-/// <summary>An operator's first hour with the page: peers, a range, a liar.</summary>
+/// <summary>An operator's first session with the dashboard: adding peers, a range and a malicious peer.</summary>
 [Long]
 public sealed class SyncTests(Browser browser, DemoChain demo)
 {
-    /// <summary>Blocks a second asked of one peer: slow enough that a range can be seen under way.</summary>
+    /// <summary>Blocks per second requested from one peer, slow enough to observe a range in progress.</summary>
     private const string PeerRate = "60";
 
     [Fact]
-    public async Task Ranges_posted_on_the_page_complete_also_beside_a_lying_peer()
+    public async Task Ranges_posted_on_the_dashboard_complete_despite_a_malicious_peer()
     {
         using TempDirectory temp = new();
         Task<Server>[] starting = [demo.StartHonestAsync(), demo.StartHonestAsync(), demo.StartLyingAsync()];
@@ -54,7 +54,7 @@ public sealed class SyncTests(Browser browser, DemoChain demo)
         await tab.AddPeerAsync(liar.Address);
         await tab.SeeAsync($"[data-peer='{liar.PeerId}']");
 
-        // A gap stays between the two ranges, which a click fills.
+        // This leaves a gap between the two ranges, which one click fills.
         await tab.PostRangeAsync(demo.First, middle - 101, null, await demo.HashAsync(middle - 101));
         await tab.SeeAsync(".chain .whole", "100 of 800 blocks are missing.");
         await tab.Page.ClickAsync(".chain > .unfold");
@@ -67,7 +67,7 @@ public sealed class SyncTests(Browser browser, DemoChain demo)
         Assert.Empty(tab.Complaints);
     }
 
-    /// <summary>The same in the dark and on a phone, where nothing may stick out sideways.</summary>
+    /// <summary>Repeats the screenshots in dark mode and at phone size, and checks for horizontal overflow.</summary>
     private async Task ShootOthersAsync(Service service, Server liar)
     {
         await using Tab dark = await browser.OpenAsync(dark: true);

@@ -3,7 +3,9 @@ using OpSync.Fuzz.Targets;
 
 namespace OpSync.Fuzz;
 
-/// <summary>A class of its own runs beside the others: plain arithmetic of signatures takes its time.</summary>
+/// <summary>
+/// In its own class so that it runs in parallel with the others, because the reference signature arithmetic is slow.
+/// </summary>
 public class GossipTests
 {
     [Fact]

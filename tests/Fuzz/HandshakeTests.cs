@@ -3,7 +3,7 @@ using OpSync.Fuzz.Targets;
 
 namespace OpSync.Fuzz;
 
-/// <summary>Apart from the others, because classes run side by side and this takes longest.</summary>
+/// <summary>In its own class because classes run in parallel and this test takes longest.</summary>
 public class HandshakeTests
 {
     [Fact]

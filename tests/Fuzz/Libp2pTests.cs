@@ -21,7 +21,7 @@ public class Libp2pTests
     public void Gossip_frame_mutated_agrees_with_the_slow_reader() => Fuzzer.Run(new GossipRpcTarget());
 
     [Fact]
-    public void Response_stream_mutated_ends_as_its_length_says() => Fuzzer.Run(new ResponseStreamTarget());
+    public void Response_stream_mutated_ends_according_to_its_length() => Fuzzer.Run(new ResponseStreamTarget());
 
     [Fact]
     public void Multiaddr_text_mutated_agrees_with_the_slow_reader() => Fuzzer.Run(new MultiaddrTextTarget());

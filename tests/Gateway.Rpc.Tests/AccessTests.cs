@@ -16,7 +16,7 @@ using Xunit;
 
 namespace OpSync.Gateway.Rpc.Tests;
 
-/// <summary>The methods of opp2p about addresses, subnets and ourselves.</summary>
+/// <summary>The opp2p methods for addresses, subnets and the local node.</summary>
 public sealed class AccessTests
 {
     private const ulong Chain = Samples.ChainId;
@@ -26,7 +26,7 @@ public sealed class AccessTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Networks_are_blocked_listed_and_unblocked_in_whatever_form_they_are_given()
+    public async Task Addresses_and_subnets_are_blocked_listed_and_unblocked_in_any_notation()
     {
         await using RpcHost host = await RpcHost.StartAsync(Samples.Settings());
         (string Kind, string Given, string Listed)[] networks =
@@ -65,7 +65,7 @@ public sealed class AccessTests
     [Theory]
     [InlineData("Addr", "\"192.0.2.7\"", "IP address")]
     [InlineData("Subnet", V4Subnet, "subnet")]
-    public async Task Changing_needs_an_administrator_and_a_network(string kind, string right, string word)
+    public async Task Blocking_requires_the_admin_scope_and_a_valid_address_or_subnet(string kind, string right, string word)
     {
         await using RpcHost host = await RpcHost.StartAsync(Samples.Settings());
         string[] wrong =
@@ -90,7 +90,7 @@ public sealed class AccessTests
     }
 
     [Fact]
-    public async Task Self_is_the_silo_that_answers()
+    public async Task Opp2p_self_describes_the_responding_silo()
     {
         await using RpcHost host = await RpcHost.StartAsync(Samples.Settings(), "/ip4/127.0.0.1/tcp/0");
         JsonNode self = await UntilAsync(host, "opp2p_self", "[]", a => a["addresses"]!.AsArray().Count > 0);
@@ -107,7 +107,7 @@ public sealed class AccessTests
     }
 
     [Fact]
-    public async Task Silo_of_the_cluster_is_no_peer_of_it()
+    public async Task Silo_of_the_same_cluster_is_not_listed_as_a_peer()
     {
         await using RpcHost host = await RpcHost.StartAsync(Samples.Settings());
         using PeerIdentity other = PeerIdentity.Create(KeyType.Ed25519), peer = PeerIdentity.Create(KeyType.Ed25519);
@@ -120,7 +120,7 @@ public sealed class AccessTests
     }
 
     [Fact]
-    public async Task Blocked_address_is_hung_up_on_and_refused_until_it_is_unblocked()
+    public async Task Blocked_address_is_disconnected_and_rejected_until_it_is_unblocked()
     {
         await using RpcHost host = await RpcHost.StartAsync(
             Samples.Settings(limits: new RpcLimits { ConnectTimeout = TimeSpan.FromSeconds(60) }), "/ip4/127.0.0.1/tcp/0");
@@ -153,7 +153,7 @@ public sealed class AccessTests
         return swarm.ListenAddresses[0].ToString();
     }
 
-    /// <summary>Knocks from a loopback address: who is let in is answered the first line of a handshake.</summary>
+    /// <summary>Connects from a loopback address. An accepted connection receives the first line of the handshake.</summary>
     private static async Task<bool> IsLetInAsync(RpcHost host, string source)
     {
         Multiaddr door = host.Services.GetRequiredService<SiloAddresses>().Listen[0];
@@ -171,7 +171,7 @@ public sealed class AccessTests
         }
     }
 
-    /// <summary>Asks until it is so: what the grains say is asked for once a second.</summary>
+    /// <summary>Polls until the condition holds, because grain reports are refreshed only once per second.</summary>
     private static async Task<JsonNode> UntilAsync(RpcHost host, string method, string parameters, Func<JsonNode, bool> isSo)
     {
         JsonObject answer = await TestTime.UntilAsync(

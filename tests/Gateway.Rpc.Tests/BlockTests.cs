@@ -8,13 +8,13 @@ using Xunit;
 
 namespace OpSync.Gateway.Rpc.Tests;
 
-/// <summary>Blocks go in by admin_postUnsafePayload and come out of the namespace eth.</summary>
+/// <summary>Blocks are submitted with admin_postUnsafePayload and read through the eth namespace.</summary>
 public sealed class BlockTests(PlainHost plain) : IClassFixture<PlainHost>
 {
     private const ulong Chain = Samples.ChainId;
 
     [Fact]
-    public async Task Real_blocks_come_out_as_execution_clients_answer_them()
+    public async Task Real_blocks_are_returned_exactly_as_execution_clients_return_them()
     {
         RealBlock[] blocks = [.. ClientAnswer.Names.Select(RealBlock.Load)];
         await using RpcHost host = await RpcHost.StartAsync(new GatewaySettings
@@ -50,7 +50,7 @@ public sealed class BlockTests(PlainHost plain) : IClassFixture<PlainHost>
     }
 
     [Fact]
-    public async Task Transactions_are_found_by_hash_in_the_newest_blocks_and_are_null_below_them()
+    public async Task Transaction_lookup_by_hash_covers_recent_blocks_and_returns_null_for_older_ones()
     {
         await using RpcHost host = await RpcHost.StartAsync(Samples.Settings(limits: new RpcLimits { RecentBlocksMax = 3 }));
         string[] last = new string[7];
@@ -60,7 +60,7 @@ public sealed class BlockTests(PlainHost plain) : IClassFixture<PlainHost>
             JsonNode block = (await host.ResultAsync(Chain, "eth_getBlockByNumber", $"[\"0x{number:x}\",false]"))!;
             last[number] = (string)block["transactions"]!.AsArray()[^1]!;
 
-            // As a wallet does: at once, and again later.
+            // Query immediately and again later, as a wallet does.
             for (ulong asked = 1; asked <= number; asked++)
             {
                 JsonNode? found = await host.ResultAsync(Chain, "eth_getTransactionByHash", $"[\"{last[asked]}\"]");
@@ -72,7 +72,7 @@ public sealed class BlockTests(PlainHost plain) : IClassFixture<PlainHost>
     }
 
     [Fact]
-    public async Task Empty_chain_answers_null_for_blocks_and_an_error_for_the_head()
+    public async Task Empty_chain_returns_null_for_blocks_and_an_error_for_the_head()
     {
         foreach (string height in (string[])["0x5", "latest", "earliest"])
             Assert.Null(await plain.Host.ResultAsync(Chain, "eth_getBlockByNumber", $"[\"{height}\",true]"));
@@ -93,7 +93,7 @@ public sealed class BlockTests(PlainHost plain) : IClassFixture<PlainHost>
         "web3_sha3", "[\"0x68656c6c6f20776f726c64\"]", "\"0x47173285a8d7341e5e972fc677286384f802f8ef42a5ec5f03bbfa254cb01fad\"")]
     [InlineData("rpc_modules", "[]", """{"eth":"1.0","net":"1.0","opp2p":"1.0","optimism":"1.0","rpc":"1.0","web3":"1.0"}""")]
     [InlineData("eth_getUncleCountByBlockNumber", "[\"0x5\"]", "null")]
-    public async Task What_clients_ask_when_they_connect_is_answered(string method, string parameters, string result)
+    public async Task Methods_that_clients_call_on_connect_are_supported(string method, string parameters, string result)
     {
         JsonNode? answer = await plain.Host.ResultAsync(Chain, method, parameters);
         Assert.Equal(result, answer?.ToJsonString() ?? "null");
@@ -131,13 +131,13 @@ public sealed class BlockTests(PlainHost plain) : IClassFixture<PlainHost>
     [InlineData("eth_getUncleCountByBlockHash", "[\"0x5\"]")]
     [InlineData("web3_sha3", "[\"hello\"]")]
     [InlineData("eth_getFilterChanges", "[]")]
-    public async Task Parameters_of_another_form_are_refused(string method, string parameters)
+    public async Task Malformed_parameters_are_rejected(string method, string parameters)
     {
         Assert.Equal(-32602, (await plain.Host.ErrorAsync(Chain, method, parameters)).Code);
     }
 
     [Fact]
-    public async Task Posting_needs_an_administrator()
+    public async Task Posting_a_payload_requires_the_admin_scope()
     {
         await using RpcHost host = await RpcHost.StartAsync(Samples.Settings());
         Assert.Equal(-32001, (await host.ErrorAsync(Chain, "admin_postUnsafePayload", Samples.Post(3))).Code);
@@ -146,7 +146,7 @@ public sealed class BlockTests(PlainHost plain) : IClassFixture<PlainHost>
     }
 
     [Fact]
-    public async Task Refused_payload_is_an_error()
+    public async Task Rejected_payload_returns_an_error()
     {
         await using RpcHost host = await RpcHost.StartAsync(Samples.Settings());
         string changed = Samples.Post(3).Replace("\"gasUsed\":\"0x", "\"gasUsed\":\"0x1", StringComparison.Ordinal);
@@ -167,7 +167,7 @@ public sealed class BlockTests(PlainHost plain) : IClassFixture<PlainHost>
     }
 
     [Fact]
-    public async Task Block_that_nobody_vouches_for_is_taken_and_not_served()
+    public async Task Untrusted_block_is_accepted_but_not_served()
     {
         await using RpcHost host = await RpcHost.StartAsync(Samples.Settings(trustPosts: false));
         Assert.Null(await host.ResultAsync(Chain, "admin_postUnsafePayload", Samples.Post(3), RpcHost.AdminToken));
@@ -189,7 +189,7 @@ public sealed class BlockTests(PlainHost plain) : IClassFixture<PlainHost>
     }
 
     [Fact]
-    public async Task Genesis_of_another_chain_is_refused()
+    public async Task Genesis_of_another_chain_is_rejected()
     {
         await using RpcHost host = await RpcHost.StartAsync(Samples.Settings());
         ExecutionPayload payload =
@@ -217,7 +217,7 @@ public sealed class BlockTests(PlainHost plain) : IClassFixture<PlainHost>
         Assert.Equal("0xa", (string?)syncing["highestBlock"]);
     }
 
-    /// <summary>Each transaction is the same wherever it is asked for, and none is behind the last.</summary>
+    /// <summary>Asserts that every method returns the same transaction, and null past the last index.</summary>
     private static async Task AssertTransactionsAsync(RpcHost host, ulong chain, JsonNode block)
     {
         JsonArray all = block["transactions"]!.AsArray();

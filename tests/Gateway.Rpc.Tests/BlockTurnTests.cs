@@ -13,7 +13,7 @@ using Xunit;
 
 namespace OpSync.Gateway.Rpc.Tests;
 
-/// <summary>Blocks are unpacked only by calls that have a place for it: there are few, and each caller has its share.</summary>
+/// <summary>A call needs one of a few slots to decode a block, and each caller has a limited share of them.</summary>
 public sealed class BlockTurnTests
 {
     private readonly SampleBlock _sample =
@@ -22,11 +22,11 @@ public sealed class BlockTurnTests
     private BlockId Id => _sample.Facts.Id;
 
     [Fact]
-    public async Task Block_is_read_and_looked_at_in_one_turn_of_its_caller()
+    public async Task Block_is_read_and_decoded_within_one_slot_acquisition()
     {
         using World world = new(places: 1);
 
-        // Another caller comes while the block is fetched, and is the next one then.
+        // Another caller queues for the slot while the block is being read.
         Task<IDisposable>? other = null;
         world.Reader.Read = () =>
         {
@@ -39,9 +39,9 @@ public sealed class BlockTurnTests
         (await other!).Dispose();
     }
 
-    /// <summary>The calls of a batch look for their transactions at the same time, and in the same blocks.</summary>
+    /// <summary>The calls of a batch search the same blocks for their transactions concurrently.</summary>
     [Fact]
-    public async Task Block_that_many_look_into_is_read_once()
+    public async Task Block_searched_by_concurrent_calls_is_read_once()
     {
         using World world = new(places: 1);
         BlockTransactionsCache known = new(1, 1);
@@ -56,9 +56,9 @@ public sealed class BlockTurnTests
         Assert.Equal(1, reads);
     }
 
-    /// <summary>Blocks may be large, and calls many.</summary>
+    /// <summary>Blocks can be large, and there can be many calls.</summary>
     [Fact]
-    public async Task No_block_is_read_before_there_is_a_place_to_write_it()
+    public async Task Block_is_not_read_before_a_slot_is_available()
     {
         const int places = 2;
         using World world = new(places);
@@ -78,9 +78,9 @@ public sealed class BlockTurnTests
         Assert.InRange(most, 1, places);
     }
 
-    /// <summary>The sync status is the trusted source's. It only takes a later head from here.</summary>
+    /// <summary>The sync status comes from the trusted source and uses the stored head only if it is newer.</summary>
     [Fact]
-    public async Task Caller_without_a_turn_is_refused_a_block_but_does_without_the_head()
+    public async Task Caller_without_a_slot_gets_an_error_for_a_block_and_null_for_the_head()
     {
         using World world = new(places: 1, patience: TimeSpan.FromMilliseconds(1));
         world.Reader.Read = Page;
@@ -95,7 +95,7 @@ public sealed class BlockTurnTests
     private BlockPage Page() =>
         new([new StoredPayload(Id, _sample.Facts.ParentHash, _sample.Facts.Timestamp, _sample.ToWire(), null)]);
 
-    /// <summary>Blocks of a store that is played.</summary>
+    /// <summary>Block access over a fake store.</summary>
     private sealed class World : IDisposable
     {
         private readonly GatewaySettings _settings;
@@ -131,7 +131,7 @@ public sealed class BlockTurnTests
         }
     }
 
-    /// <summary>Grains of which one gives a block.</summary>
+    /// <summary>Stub grain factory whose block reader returns one block.</summary>
     private class Reader : DispatchProxy
     {
         public Func<BlockPage> Read { get; set; } = null!;

@@ -4,7 +4,7 @@ using Xunit;
 
 namespace OpSync.Gateway.Rpc.Tests;
 
-/// <summary>What wallets ask before they send a transaction.</summary>
+/// <summary>The fee methods that wallets call before sending a transaction.</summary>
 public sealed class FeeTests : IAsyncDisposable
 {
     private const ulong Chain = Samples.ChainId;
@@ -17,12 +17,12 @@ public sealed class FeeTests : IAsyncDisposable
     public ValueTask DisposeAsync() => _host.DisposeAsync();
 
     [Fact]
-    public async Task Fees_follow_from_stored_blocks_and_their_receipts()
+    public async Task Fees_are_derived_from_stored_blocks_and_their_receipts()
     {
         await _host.StartAsync(Last);
         int before = _host.Client.Requests;
         JsonNode history = await ResultAsync("eth_feeHistory", "[\"0x10\",\"latest\",[0,100]]");
-        Assert.InRange(_host.Client.Requests - before, 1, 15);   // not one for each block
+        Assert.InRange(_host.Client.Requests - before, 1, 15);   // fewer than one request per block
         Assert.Equal("0x5", (string)history["oldestBlock"]!);
         Assert.Equal((17, 16), (history["baseFeePerGas"]!.AsArray().Count, history["reward"]!.AsArray().Count));
         ulong baseFee = 0;
@@ -39,14 +39,14 @@ public sealed class FeeTests : IAsyncDisposable
             Assert.Equal([0, dearest - baseFee], history["reward"]![i]!.AsArray().Select(Of));
         }
 
-        // Blocks are not full, so the least tip is enough.
+        // Blocks are not full, so the minimum tip is sufficient.
         Assert.Equal(1_000_000UL, Of(await ResultAsync("eth_maxPriorityFeePerGas")));
         Assert.Equal(baseFee + 1_000_000, Of(await ResultAsync("eth_gasPrice")));
         Assert.Equal(1UL, Of(await ResultAsync("eth_blobBaseFee")));
     }
 
     [Fact]
-    public async Task History_that_cannot_be_given_says_why()
+    public async Task Unavailable_fee_history_returns_a_specific_error()
     {
         _host.Client.Method = static method =>
             method == "eth_getBlockReceipts" ? "\"error\":{\"code\":-32000,\"message\":\"pruned\"}" : null;

@@ -15,14 +15,16 @@ using Xunit;
 
 namespace OpSync.Gateway.Rpc.Tests;
 
-/// <summary>How long searches take over stored blocks of 100 logs each, and what their receipts add to the disk. The figures are
-/// for docs/benchmarks.md; the test fails only where an answer is wrong.</summary>
+/// <summary>
+/// Benchmarks log searches over stored blocks of 100 logs each, and the disk usage of their receipts. The results are for
+/// docs/benchmarks.md; the test fails only on a wrong response.
+/// </summary>
 [Long]
 public sealed class LogBenchmarks(ITestOutputHelper output)
 {
     private const int Batch = 250;
 
-    /// <summary>In one block of a thousand, one contract more writes a log.</summary>
+    /// <summary>A rare contract emits a log in 1 of this many blocks.</summary>
     private const int RareEvery = 1_000;
 
     private static readonly byte[] s_transfer = Keccak256.Hash("Transfer(address,address,uint256)"u8).ToArray();
@@ -35,7 +37,7 @@ public sealed class LogBenchmarks(ITestOutputHelper output)
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Searches_and_receipts_over_ten_thousand_blocks()
+    public async Task Benchmark_of_log_searches_and_receipts_over_ten_thousand_blocks()
     {
         SampleChain samples = new(new SampleChainOptions());
         await using RpcHost host = await RpcHost.StartAsync(new GatewaySettings { Chains = [RpcHost.Chain(samples.Spec)] });
@@ -93,7 +95,7 @@ public sealed class LogBenchmarks(ITestOutputHelper output)
         }
     }
 
-    /// <summary>Adds the milliseconds that something takes, and those of them in which a core worked for this process.</summary>
+    /// <summary>Records the wall-clock and CPU milliseconds of an operation.</summary>
     private static async Task<T> TimeAsync<T>(List<(double Time, double Processor)> taken, Func<Task<T>> work)
     {
         TimeSpan processor = Environment.CpuUsage.TotalTime;
@@ -141,7 +143,7 @@ public sealed class LogBenchmarks(ITestOutputHelper output)
 
         return found;
 
-        // Two of most transactions: somebody's tokens go to somebody else.
+        // Most transactions have two token transfer logs.
         byte[]? Logs(ulong number, int index) => index == 0 || index > 50 ? null :
         [
             .. Enumerable.Range(0, 2).SelectMany(i => LoggedChain.Log(

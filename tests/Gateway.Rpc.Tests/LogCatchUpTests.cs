@@ -8,7 +8,7 @@ using Xunit;
 
 namespace OpSync.Gateway.Rpc.Tests;
 
-/// <summary>Whoever follows logs has exactly those of the chain in the end, however long anybody was away.</summary>
+/// <summary>A log consumer eventually holds exactly the canonical logs, regardless of outages.</summary>
 public sealed class LogCatchUpTests : IAsyncDisposable
 {
     private const ulong Last = 900;
@@ -24,7 +24,7 @@ public sealed class LogCatchUpTests : IAsyncDisposable
     public ValueTask DisposeAsync() => _host.DisposeAsync();
 
     [Fact]
-    public async Task Of_many_blocks_at_once_every_log_comes_once_and_in_order()
+    public async Task Burst_of_blocks_delivers_every_log_once_and_in_order()
     {
         await _host.StartAsync(5);
         string filter = await _host.NewFilterAsync(Query);
@@ -37,11 +37,11 @@ public sealed class LogCatchUpTests : IAsyncDisposable
         Assert.Empty(await _host.ChangesAsync(filter));
     }
 
-    /// <summary>More heads come meanwhile than are remembered for anybody.</summary>
+    /// <summary>More heads arrive during the outage than the head buffer retains.</summary>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task While_clients_are_away_nothing_is_missed(bool isReplaced)
+    public async Task No_log_is_missed_while_execution_clients_are_unavailable(bool isReplaced)
     {
         await _host.StartAsync(5);
         string filter = await _host.NewFilterAsync(Query);
@@ -53,16 +53,16 @@ public sealed class LogCatchUpTests : IAsyncDisposable
         for (ulong last = 351; last < 900; last += 200) await _host.GrowAsync(last, Math.Min(last + 199, Last));
         if (isReplaced) await _host.ReplaceAsync(Last);
         await TakeChangesAsync(filter, holds);
-        Assert.Subset(Logs(s_left, 6, 350).ToHashSet(), holds);   // logs of blocks that were left may be taken back already
+        Assert.Subset(Logs(s_left, 6, 350).ToHashSet(), holds);   // logs of reorged blocks may already be removed
         _host.Client.Receipts = give;
         await UntilHoldsAsync(
             filter, holds,
             isReplaced ? [.. Logs(s_left, 6, SplitAt - 1), .. Logs(s_taken, SplitAt, Last)] : Logs(s_left, 6, Last));
     }
 
-    /// <summary>More heads are told before its first call than are remembered.</summary>
+    /// <summary>More heads arrive before the filter's first poll than the head buffer retains.</summary>
     [Fact]
-    public async Task Filter_that_has_read_nothing_yet_misses_nothing()
+    public async Task Filter_that_has_not_been_polled_yet_misses_no_log()
     {
         await _host.StartAsync(5);
         string filter = await _host.NewFilterAsync(Query);
@@ -77,9 +77,9 @@ public sealed class LogCatchUpTests : IAsyncDisposable
         Assert.Equal(expected, (await _host.ReadAsync(filter, expected.Length)).Select(KeyOf));
     }
 
-    /// <summary>Its exceptions are those of a lost connection, and here there is none.</summary>
+    /// <summary>The store throws the same exception types as a lost connection, but the subscriber is still connected.</summary>
     [Fact]
-    public async Task Subscription_outlives_a_store_that_is_away_for_a_moment()
+    public async Task Subscription_survives_a_brief_store_outage()
     {
         int failures = 0;
         bool isAway = false;
@@ -109,14 +109,14 @@ public sealed class LogCatchUpTests : IAsyncDisposable
 
     private static string KeyOf(JsonNode log) => $"{log["blockHash"]} {log["logIndex"]}";
 
-    /// <summary>Obeys what comes. No log comes twice.</summary>
+    /// <summary>Applies the filter's changes to the set and asserts that no log arrives twice.</summary>
     private async Task TakeChangesAsync(string filter, HashSet<string> holds)
     {
         foreach (JsonNode log in await _host.ChangesAsync(filter))
             Assert.True((bool)log["removed"]! ? holds.Remove(KeyOf(log)) : holds.Add(KeyOf(log)), $"{log}");
     }
 
-    /// <summary>Asks until somebody who obeys what comes has exactly these logs.</summary>
+    /// <summary>Polls the filter and applies its changes until the set contains exactly these logs.</summary>
     private async Task UntilHoldsAsync(string filter, HashSet<string> holds, string[] expected) => await TestTime.UntilAsync(
         async () =>
         {

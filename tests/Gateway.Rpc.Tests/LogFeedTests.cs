@@ -31,7 +31,7 @@ public sealed class LogFeedTests : IAsyncDisposable
     public ValueTask DisposeAsync() => _host.DisposeAsync();
 
     [Fact]
-    public async Task A_filter_gives_the_logs_of_new_blocks_and_those_of_replaced_ones_again()
+    public async Task Filter_returns_new_logs_and_marks_reorged_logs_as_removed()
     {
         await _host.StartAsync(5);
         string filter = await _host.NewFilterAsync(Query);
@@ -44,7 +44,7 @@ public sealed class LogFeedTests : IAsyncDisposable
         await _host.ReplaceAsync(11);
         List<JsonNode> then = await _host.ReadAsync(filter, Count(s_left, SplitAt, 9) + Count(s_taken, SplitAt, 11));
 
-        // As geth does: the oldest first, with nothing changed but the mark.
+        // As in geth: oldest first, and unchanged except for the removed flag.
         JsonNode[] removed = [.. first.Where(static l => HeightOf(l) >= SplitAt).Select(static l => l.DeepClone())];
         foreach (JsonNode log in removed) log["removed"] = true;
         AssertSame(removed, then[..removed.Length]);
@@ -56,7 +56,7 @@ public sealed class LogFeedTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_subscriber_hears_the_same()
+    public async Task Subscriber_receives_new_logs_and_reorged_logs_marked_as_removed()
     {
         await _host.StartAsync(5);
         (SocketClient client, string id) = await _host.SubscribeAsync(Query);
@@ -71,9 +71,9 @@ public sealed class LogFeedTests : IAsyncDisposable
         AssertAre(s_taken, SplitAt, 10, await LogHost.HearAsync(client, id, Count(s_taken, SplitAt, 10)));
     }
 
-    /// <summary>Execution clients give the receipts of a block only while it is of the chain.</summary>
+    /// <summary>Execution clients serve a block's receipts only while it is canonical.</summary>
     [Fact]
-    public async Task A_block_that_is_replaced_before_its_receipts_came_holds_nobody_up()
+    public async Task Block_reorged_out_before_its_receipts_arrive_does_not_stall_the_filter()
     {
         await _host.StartAsync(5);
         string filter = await _host.NewFilterAsync(Query);
@@ -90,7 +90,7 @@ public sealed class LogFeedTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Clients_are_asked_once_for_a_block_that_many_wait_for()
+    public async Task Concurrent_reads_of_a_blocks_receipts_cause_one_client_request()
     {
         await _host.StartAsync(5);
         int calls = 0;
@@ -113,7 +113,7 @@ public sealed class LogFeedTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Logs_that_found_no_room_in_an_answer_come_with_the_next()
+    public async Task Logs_that_exceed_the_response_budget_are_returned_by_the_next_poll()
     {
         const long room = 1 << 20;
         await _host.StartAsync(
@@ -122,13 +122,13 @@ public sealed class LogFeedTests : IAsyncDisposable
         string filter = await _host.NewFilterAsync(Query);
         string heads = (string)(await _host.Rpc.ResultAsync(Chain, "eth_newBlockFilter", "[]"))!;
         await _host.GrowAsync(2, Last);
-        await _host.ReadAsync(heads, (int)Last - 1);   // few logs would fit in any answer
+        await _host.ReadAsync(heads, (int)Last - 1);   // a few logs would fit in any response
         CallerBudget answers = _host.Rpc.Services.GetRequiredService<RpcBudgets>().Responses;
         Caller other = new(-1);
         Assert.True(answers.TryTake(other, room));
         while (await _host.Rpc.CallAsync(Chain, "eth_getFilterChanges", $"[\"{filter}\"]") is var answer
             && answer["error"] is null)
-            Assert.Empty(answer["result"]!.AsArray());   // the client has not given the receipts yet
+            Assert.Empty(answer["result"]!.AsArray());   // the client has not served the receipts yet
         answers.Return(other, room);
 
         AssertAre(s_left, 2, Last, await _host.ReadAsync(filter, Count(s_left, 2, Last)));
@@ -136,7 +136,7 @@ public sealed class LogFeedTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Logs_of_a_range_are_of_one_chain_also_if_that_leaves_blocks_meanwhile()
+    public async Task Logs_of_a_range_come_from_one_branch_despite_a_concurrent_reorg()
     {
         await _host.StartAsync(10);
         Func<string, byte[]?> give = _host.Client.Receipts;

@@ -12,7 +12,7 @@ using Xunit;
 
 namespace OpSync.Gateway.Rpc.Tests;
 
-/// <summary>What requests hold in memory: each caller its share.</summary>
+/// <summary>Request memory is limited per caller.</summary>
 [Long]
 public sealed class MemoryTests
 {
@@ -23,7 +23,7 @@ public sealed class MemoryTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task One_who_takes_no_answers_fills_his_share_and_another_is_answered(bool isBatch)
+    public async Task Caller_that_reads_no_responses_exhausts_only_its_own_budget(bool isBatch)
     {
         RealBlock block = RealBlock.Load("op-sepolia-26207962");
         RpcLimits limits =
@@ -44,8 +44,7 @@ public sealed class MemoryTests
 
         Assert.Equal(isBatch ? 2 : 1, Results(other));
 
-        // Each has something to say by now: those that found room hold what the limit allows, and no more;
-        // the others are told so.
+        // Every response has started. Those that reserved memory stay within the limit, and the others get an error.
         foreach (Answer answer in stuck) await answer.Begun;
         Assert.InRange(stuck.Count(s => s.BeginsWithResult), 1, (int)(limits.CallerAnswersBytesMax / (128 << 10)));
         gate.Open();
@@ -53,14 +52,14 @@ public sealed class MemoryTests
         Assert.Contains(stuck, s => s.Text.Contains("-32005", StringComparison.Ordinal));
         Assert.All(stuck, s => Assert.NotNull(JsonNode.Parse(s.Text)));
 
-        // All came back: the greedy one is answered again.
+        // All memory was released, so the greedy caller is served again.
         Answer again = new(host, block.Chain.ChainId, s_greedy, body);
         await again.Done;
         Assert.Equal(isBatch ? 2 : 1, Results(again));
     }
 
     [Fact]
-    public async Task Bodies_that_do_not_end_fill_their_callers_share_and_short_ones_of_others_and_his_own_are_read()
+    public async Task Unfinished_bodies_exhaust_their_callers_budget_but_small_and_other_requests_succeed()
     {
         RpcLimits limits =
             new() { BodiesBytesMax = 256 << 10, CallerBodiesBytesMax = 128 << 10, BodyTimeout = TimeSpan.FromSeconds(3) };
@@ -75,7 +74,7 @@ public sealed class MemoryTests
         foreach (Answer answer in slow) await answer.Done;
 
         Assert.Equal((200, 200), (own.Status, other.Status));
-        Assert.InRange(slow.Count(s => s.Status == 408), 1, 8);   // 16 to 64 KiB each; the refused ones gave back what they had
+        Assert.InRange(slow.Count(s => s.Status == 408), 1, 8);   // 16 to 64 KiB each; rejected requests released their memory
         Assert.All(slow, s => Assert.True(s.Status is 408 or 503));
         Answer again = new(host, Samples.ChainId, s_greedy, padded);
         await again.Done;
@@ -83,7 +82,7 @@ public sealed class MemoryTests
     }
 
     [Fact]
-    public async Task Request_of_more_values_than_are_taken_apart_is_refused()
+    public async Task Request_with_too_many_JSON_values_is_rejected()
     {
         await using RpcHost host = await RpcHost.StartAsync(Samples.Settings(limits: new RpcLimits { TokensMax = 1_000 }));
         (_, string body) = await host.SendAsync(Samples.ChainId, $"[{string.Join(',', Enumerable.Repeat("1", 1_000))}]");
@@ -95,7 +94,7 @@ public sealed class MemoryTests
     [InlineData(100)]
     [InlineData(9_000)]
     [InlineData(200_000)]
-    public async Task Text_that_finds_no_room_is_counted_and_written_once_there_is(int length)
+    public async Task Output_that_exceeds_the_budget_is_measured_and_written_once_memory_is_available(int length)
     {
         CallerBudget budget = new(2 << 20, 2 << 20);
         Caller caller = new(1);
@@ -158,7 +157,7 @@ public sealed class MemoryTests
         public void Dispose() => _opened.Dispose();
     }
 
-    /// <summary>A request that comes from an address and takes its answer once a gate is open.</summary>
+    /// <summary>A request from a given address that reads its response only after a gate opens.</summary>
     private sealed class Answer
     {
         private readonly DefaultHttpContext _context = new();
@@ -179,10 +178,10 @@ public sealed class MemoryTests
 
         public Task Done { get; }
 
-        /// <summary>Ends when something is to be sent.</summary>
+        /// <summary>Completes when the server starts writing the response.</summary>
         public Task Begun => _target.Begun.Task.WaitAsync(Token);
 
-        /// <summary>Whether that is a block, or the beginning of one.</summary>
+        /// <summary>Whether the first write contains a block or the start of one.</summary>
         public bool BeginsWithResult => _target.First.Contains("\"result\":{", StringComparison.Ordinal);
 
         public int Status => _context.Response.StatusCode;
@@ -205,7 +204,7 @@ public sealed class MemoryTests
         }
     }
 
-    /// <summary>A body whose last byte never comes.</summary>
+    /// <summary>A request body that never ends.</summary>
     private sealed class Endless(string text) : MemoryStream(Encoding.UTF8.GetBytes(text))
     {
         public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)

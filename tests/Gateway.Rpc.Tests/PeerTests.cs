@@ -7,7 +7,7 @@ using Xunit;
 
 namespace OpSync.Gateway.Rpc.Tests;
 
-/// <summary>The namespace opp2p: the peers of the cluster as op-node shows its own.</summary>
+/// <summary>The opp2p namespace lists the cluster's peers in op-node's format.</summary>
 public sealed class PeerTests
 {
     private const ulong Chain = Samples.ChainId;
@@ -15,7 +15,7 @@ public sealed class PeerTests
     private const string Address = "/ip4/192.0.2.1/tcp/9003";
 
     [Fact]
-    public async Task Peers_of_the_chain_are_listed_as_op_node_lists_its_own()
+    public async Task Peers_of_the_chain_are_listed_in_op_node_format()
     {
         await using RpcHost host = await RpcHost.StartAsync(Samples.Settings());
         await host.Grains.GetPeer(Peer).Configure(new PeerSetup(Chain, [Address], true));
@@ -36,7 +36,7 @@ public sealed class PeerTests
     [InlineData("opp2p_unprotectPeer", $"[\"{Peer}\"]")]
     [InlineData("opp2p_disconnectPeer", $"[\"{Peer}\"]")]
     [InlineData("opp2p_connectPeer", $"[\"{Address}/p2p/{Peer}\"]")]
-    public async Task Changing_peers_needs_an_administrator_and_a_peer(string method, string parameters)
+    public async Task Changing_peers_requires_the_admin_scope_and_a_valid_peer(string method, string parameters)
     {
         await using RpcHost host = await RpcHost.StartAsync(
             Samples.Settings(limits: new RpcLimits { ConnectTimeout = TimeSpan.Zero }));
@@ -44,12 +44,12 @@ public sealed class PeerTests
         foreach (string wrong in (string[])["[]", "[7]", "[\"x\"]", "[\"/ip4/192.0.2.1/udp/1/p2p/x\"]"])
             Assert.Equal(-32602, (await host.ErrorAsync(Chain, method, wrong, RpcHost.AdminToken)).Code);
         if (method is "opp2p_blockPeer") Assert.Null(await host.ResultAsync(Chain, method, parameters, RpcHost.AdminToken));
-        // nobody there, or not known
+        // unreachable or unknown peer
         else Assert.Equal(-32000, (await host.ErrorAsync(Chain, method, parameters, RpcHost.AdminToken)).Code);
     }
 
     [Fact]
-    public async Task Peer_is_added_protected_blocked_and_forgotten()
+    public async Task Peer_is_added_protected_blocked_and_removed()
     {
         await using RpcHost host = await RpcHost.StartAsync(
             Samples.Settings(limits: new RpcLimits { ConnectTimeout = TimeSpan.Zero }));
@@ -80,7 +80,7 @@ public sealed class PeerTests
     }
 
     [Fact]
-    public async Task Stranger_that_is_blocked_is_unblocked_by_its_id()
+    public async Task Blocked_unknown_peer_is_unblocked_by_its_id()
     {
         await using RpcHost host = await RpcHost.StartAsync(Samples.Settings());
         Assert.Null(await host.ResultAsync(Chain, "opp2p_blockPeer", $"[\"{Peer}\"]", RpcHost.AdminToken));
@@ -89,7 +89,9 @@ public sealed class PeerTests
         await UntilAsync(host, "opp2p_listBlockedPeers", "[]", a => a.AsArray().Count == 0);
     }
 
-    /// <summary>Asks until it is so: what many grains say together is asked for once a second.</summary>
+    /// <summary>
+    /// Polls until the condition holds, because the aggregated grain reports are refreshed only once per second.
+    /// </summary>
     private static Task<JsonNode> UntilAsync(RpcHost host, string method, string parameters, Func<JsonNode, bool> isSo) =>
         TestTime.UntilAsync(
             async () => (await host.ResultAsync(Chain, method, parameters))!, isSo, static answer => answer.ToJsonString());

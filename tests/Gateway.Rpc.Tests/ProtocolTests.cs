@@ -8,7 +8,7 @@ using Xunit;
 
 namespace OpSync.Gateway.Rpc.Tests;
 
-/// <summary>JSON-RPC 2.0 itself: forms, batches, limits.</summary>
+/// <summary>The JSON-RPC 2.0 protocol: request formats, batches and limits.</summary>
 public sealed class ProtocolTests(PlainHost plain) : IClassFixture<PlainHost>
 {
     private const ulong Chain = Samples.ChainId;
@@ -37,7 +37,7 @@ public sealed class ProtocolTests(PlainHost plain) : IClassFixture<PlainHost>
     [InlineData("""{"jsonrpc":"2.0","id":1,"method":"optimism_outputAtBlock"}""", -32601)]
     [InlineData("""{"jsonrpc":"2.0","id":1,"method":"opp2p_nobody"}""", -32601)]
     [InlineData("""{"jsonrpc":"2.0","id":1,"method":"admin_stopSequencer"}""", -32601)]
-    public async Task What_is_no_call_is_an_error_with_its_code(string body, int code)
+    public async Task Invalid_request_returns_the_matching_error_code(string body, int code)
     {
         (HttpStatusCode status, string answer) = await plain.Host.SendAsync(Chain, body);
         Assert.Equal(HttpStatusCode.OK, status);
@@ -45,7 +45,7 @@ public sealed class ProtocolTests(PlainHost plain) : IClassFixture<PlainHost>
     }
 
     [Fact]
-    public async Task Batch_is_answered_in_order_with_ids_as_they_were_given()
+    public async Task Batch_responses_keep_the_request_order_and_ids()
     {
         (_, string body) = await plain.Host.SendAsync(Chain, $$"""
             [{"jsonrpc":"2.0","id":"a\"b","method":"net_version","params":[]},
@@ -68,13 +68,13 @@ public sealed class ProtocolTests(PlainHost plain) : IClassFixture<PlainHost>
     [Theory]
     [InlineData("""{"jsonrpc":"2.0","method":"eth_chainId"}""")]
     [InlineData("""[{"jsonrpc":"2.0","method":"eth_chainId"},{"jsonrpc":"2.0","method":"nothing"}]""")]
-    public async Task Notifications_get_no_answer(string body)
+    public async Task Notifications_get_no_response(string body)
     {
         Assert.Equal((HttpStatusCode.NoContent, ""), await plain.Host.SendAsync(Chain, body));
     }
 
     [Fact]
-    public async Task Batch_beyond_the_limit_is_refused_as_a_whole()
+    public async Task Batch_above_the_limit_is_rejected_entirely()
     {
         await using RpcHost host = await RpcHost.StartAsync(Samples.Settings(limits: new RpcLimits { BatchMax = 3 }));
         (_, string body) = await host.SendAsync(Chain, $"[{Call},{Call},{Call},{Call}]");
@@ -86,7 +86,7 @@ public sealed class ProtocolTests(PlainHost plain) : IClassFixture<PlainHost>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Long_body_is_refused_unless_an_administrator_sends_it(bool chunked)
+    public async Task Large_body_is_rejected_unless_the_caller_has_the_admin_scope(bool chunked)
     {
         RpcLimits limits = new() { BodyBytesMax = 1_000, PostBodyBytesMax = 5_000 };
         await using RpcHost host = await RpcHost.StartAsync(Samples.Settings(limits: limits));
@@ -101,7 +101,7 @@ public sealed class ProtocolTests(PlainHost plain) : IClassFixture<PlainHost>
     }
 
     [Fact]
-    public async Task Answer_beyond_the_limit_is_an_error_and_the_others_of_the_batch_stand()
+    public async Task Oversized_response_is_an_error_and_the_rest_of_the_batch_succeeds()
     {
         await using RpcHost host = await RpcHost.StartAsync(Samples.Settings(limits: new RpcLimits { ResponseBytesMax = 3_000 }));
         for (ulong number = 1; number <= 2; number++)
@@ -118,7 +118,7 @@ public sealed class ProtocolTests(PlainHost plain) : IClassFixture<PlainHost>
     [InlineData(3_000)]
     [InlineData(20_000)]
     [InlineData(100_000)]
-    public async Task Block_beyond_the_limit_of_answers_is_an_error_and_its_hashes_are_not(int limit)
+    public async Task Full_block_above_the_response_limit_is_an_error_but_its_hash_only_form_succeeds(int limit)
     {
         RealBlock block = RealBlock.Load("op-sepolia-26207962");
         await using RpcHost host = await RpcHost.StartAsync(new GatewaySettings
@@ -140,7 +140,7 @@ public sealed class ProtocolTests(PlainHost plain) : IClassFixture<PlainHost>
     [Theory]
     [InlineData("text/plain")]
     [InlineData("application/json-patch")]
-    public async Task Another_content_type_is_refused(string type)
+    public async Task Unsupported_content_type_is_rejected(string type)
     {
         Assert.Equal(HttpStatusCode.UnsupportedMediaType, (await plain.Host.SendAsync(Chain, Call, contentType: type)).Status);
         Assert.Equal(
@@ -151,7 +151,7 @@ public sealed class ProtocolTests(PlainHost plain) : IClassFixture<PlainHost>
     [InlineData("application/json-rpc")]
     [InlineData("application/json-rpc; charset=utf-8")]
     [InlineData("application/jsonrequest")]
-    public async Task Every_name_of_the_content_type_is_taken(string type)
+    public async Task Every_JSON_RPC_content_type_alias_is_accepted(string type)
     {
         Assert.Equal(HttpStatusCode.OK, (await plain.Host.SendAsync(Chain, Call, contentType: type)).Status);
     }
@@ -163,7 +163,7 @@ public sealed class ProtocolTests(PlainHost plain) : IClassFixture<PlainHost>
     [InlineData("optimism_version", "[]")]
     [InlineData("optimism_syncStatus", "[]")]
     [InlineData("opp2p_peers", "[false]")]
-    public async Task No_reply_carries_an_error_that_is_null(string method, string parameters)
+    public async Task Response_never_contains_a_null_error(string method, string parameters)
     {
         string call = $$"""{"jsonrpc":"2.0","id":1,"method":"{{method}}","params":{{parameters}}}""";
         foreach (string body in (string[])[call, $"[{call},{call}]"])
@@ -184,7 +184,7 @@ public sealed class ProtocolTests(PlainHost plain) : IClassFixture<PlainHost>
     }
 
     [Fact]
-    public async Task Of_several_chains_one_must_be_named()
+    public async Task Path_must_specify_the_chain_when_there_are_several()
     {
         await using RpcHost host = await RpcHost.StartAsync(
             Samples.Settings() with { Chains = [RpcHost.Chain(Samples.Spec), RpcHost.Chain(Networks.OpMainnet)] });

@@ -9,7 +9,7 @@ using Xunit;
 
 namespace OpSync.Gateway.Rpc.Tests;
 
-/// <summary>What programs that read receipts and logs rely on, and what they may cost.</summary>
+/// <summary>Guarantees and cost limits for programs that read receipts and logs.</summary>
 public sealed class ReaderTests : IAsyncDisposable
 {
     private const ulong Chain = Samples.ChainId;
@@ -21,13 +21,13 @@ public sealed class ReaderTests : IAsyncDisposable
 
     public ValueTask DisposeAsync() => _host.DisposeAsync();
 
-    /// <summary>Some clients read an id as a number.</summary>
+    /// <summary>Some clients parse an ID as a number.</summary>
     [Fact]
-    public void Ids_begin_with_no_zero() =>
+    public void Ids_have_no_leading_zero() =>
         Assert.All(Enumerable.Range(0, 1_000), static _ => Assert.Matches("^0x[1-9a-f][0-9a-f]{31}$", SecretId.New()));
 
     [Fact]
-    public async Task Receipts_of_a_block_that_is_still_executed_are_waited_for()
+    public async Task Receipts_of_a_block_that_is_still_executing_are_awaited()
     {
         int asked = 0;
         _host.Client.Receipts = hash => Interlocked.Increment(ref asked) > 1 ? s_chain.FindReceipts(hash) : null;
@@ -37,9 +37,9 @@ public sealed class ReaderTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Endpoint_that_takes_only_a_number_gives_receipts()
+    public async Task Receipts_are_fetched_from_an_endpoint_that_accepts_only_block_numbers()
     {
-        // The scripted endpoint does not show its parameters here: the first call is that by hash.
+        // The scripted endpoint does not expose parameters here. The first call is the one by hash.
         int asked = 0;
         _host.Client.Method = method => method == "eth_getBlockReceipts" && Interlocked.Increment(ref asked) == 1
             ? "\"error\":{\"code\":-32602,\"message\":\"hex number > 64 bits\"}" : null;
@@ -49,7 +49,7 @@ public sealed class ReaderTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Endpoint_without_receipts_of_blocks_gives_those_of_each_transaction()
+    public async Task Receipts_are_fetched_per_transaction_when_eth_getBlockReceipts_is_unsupported()
     {
         JsonArray receipts = ReceiptsAt(3);
         string hashes = string.Join(',', receipts.Select(static r => r!["transactionHash"]!.ToJsonString()));
@@ -80,7 +80,7 @@ public sealed class ReaderTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Hashes_that_somebody_makes_up_cost_five_questions_a_second()
+    public async Task Lookups_of_unknown_hashes_are_limited_to_five_upstream_requests_per_second()
     {
         FakeTime time = new();
         int asked = 0;

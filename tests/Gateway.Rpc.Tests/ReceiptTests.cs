@@ -18,7 +18,7 @@ using Client = OpSync.TestKit.RpcEndpoint;
 
 namespace OpSync.Gateway.Rpc.Tests;
 
-/// <summary>Receipts and logs, which an endpoint gives and the headers prove.</summary>
+/// <summary>Receipts and logs that are fetched from an endpoint and verified against the headers.</summary>
 public sealed class ReceiptTests
 {
     private const ulong Chain = Samples.ChainId;
@@ -29,7 +29,7 @@ public sealed class ReceiptTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Receipts_are_those_of_the_client_and_are_asked_for_once()
+    public async Task Receipts_match_the_clients_and_are_requested_once()
     {
         int calls = 0;
         await using Client client = new(Chain, static _ => null)
@@ -56,7 +56,7 @@ public sealed class ReceiptTests
     }
 
     [Fact]
-    public async Task Deposits_have_the_nonce_of_their_receipt_wherever_they_are_written()
+    public async Task Deposits_have_their_receipts_nonce_in_every_method()
     {
         int calls = 0;
         await using Client client = new(Chain, static _ => null)
@@ -70,7 +70,7 @@ public sealed class ReceiptTests
         await using RpcHost host = await StartAsync(client);
         string hash = s_chain.Blocks[8].Facts.Hash.ToString();
         JsonNode second = (await host.ResultAsync(Chain, "eth_getTransactionByBlockNumberAndIndex", "[\"0x9\",\"0x1\"]"))!;
-        Assert.Equal(("0x2", 0), ((string)second["type"]!, calls));   // only deposits are worth a question
+        Assert.Equal(("0x2", 0), ((string)second["type"]!, calls));   // only deposits need a receipt request
 
         JsonNode block = (await host.ResultAsync(Chain, "eth_getBlockByNumber", "[\"0x9\",true]"))!;
         JsonNode first = block["transactions"]![0]!;
@@ -91,7 +91,7 @@ public sealed class ReceiptTests
     }
 
     [Fact]
-    public async Task Blocks_do_not_wait_for_a_client_that_is_slow()
+    public async Task Block_responses_do_not_wait_for_a_slow_client()
     {
         int calls = 0;
         using ManualResetEventSlim hasTime = new();
@@ -118,7 +118,7 @@ public sealed class ReceiptTests
     [Theory]
     [InlineData(3)]
     [InlineData(60)]
-    public async Task Request_that_has_no_time_left_for_a_nonce_is_told_to_come_again(int waited)
+    public async Task Request_with_no_time_left_to_fetch_a_nonce_gets_a_retryable_error(int waited)
     {
         using ManualResetEventSlim hasTime = new();
         await using Client client = new(Chain, static _ => null)
@@ -140,7 +140,7 @@ public sealed class ReceiptTests
     }
 
     [Fact]
-    public async Task Logs_are_found_by_the_headers_and_what_is_too_much_names_a_range_that_is_not()
+    public async Task Logs_are_located_by_header_blooms_and_an_oversized_query_suggests_a_smaller_range()
     {
         HashSet<string> asked = [];
         int most = s_chain.Blocks.Take(20).Sum(static b => b.Receipts.Length - 1) / 2;
@@ -185,11 +185,11 @@ public sealed class ReceiptTests
         Assert.Equal(perBlock, (await host.ResultAsync(Chain, "eth_getLogs", byHash))!.AsArray().Count);
     }
 
-    /// <summary>Providers grant so many calls in a second, and a search needs one for each block.</summary>
+    /// <summary>Providers limit the calls per second, and a search needs one call per block.</summary>
     [Theory]
     [InlineData(PlanRefusal.EachCall)]
     [InlineData(PlanRefusal.WholeRequest)]
-    public async Task Logs_of_more_blocks_than_a_provider_gives_at_once_take_longer_and_come(PlanRefusal refusal)
+    public async Task Log_search_that_exceeds_a_providers_rate_limit_still_completes(PlanRefusal refusal)
     {
         await using Client client =
             new(Chain, static _ => null) { Receipts = s_chain.FindReceipts, Plan = new ProviderPlan(12, refusal) };
@@ -200,7 +200,7 @@ public sealed class ReceiptTests
     }
 
     [Fact]
-    public async Task A_range_that_a_provider_does_not_give_in_time_is_an_error_that_names_a_shorter_one()
+    public async Task Log_search_that_times_out_at_the_provider_suggests_a_shorter_range()
     {
         await using Client client = new(Chain, static _ => null)
         {
@@ -217,9 +217,9 @@ public sealed class ReceiptTests
         Assert.NotEmpty(await LogsAsync(host, filter, 1, Convert.ToUInt64(text.Split("0x")[^1].Split(']')[0], 16)));
     }
 
-    /// <summary>Five blocks of Base have the same second.</summary>
+    /// <summary>On Base, five blocks share the same second.</summary>
     [Fact]
-    public async Task Logs_of_Base_tell_the_milliseconds_of_their_block()
+    public async Task Logs_on_Base_include_the_block_timestamp_in_milliseconds()
     {
         LoggedChain chain = LoggedChain.Make(3, milliseconds: 400);
         await using Client client = new(Chain, static _ => null) { Receipts = chain.FindReceipts };
@@ -229,7 +229,7 @@ public sealed class ReceiptTests
     }
 
     [Fact]
-    public async Task Who_gives_receipts_of_an_unknown_form_is_no_liar()
+    public async Task Endpoint_that_serves_receipts_in_an_unknown_format_is_not_penalized()
     {
         byte[] wrong = System.Text.Encoding.UTF8.GetBytes(
             System.Text.Encoding.UTF8.GetString(s_chain.FindReceipts(s_chain.Blocks[6].Facts.Hash.ToString())!)
@@ -237,7 +237,7 @@ public sealed class ReceiptTests
         await using Client client = new(Chain, static _ => null) { Receipts = _ => wrong };
         await using RpcHost host = await StartAsync(client);
 
-        // A liar would rest, and not be asked again.
+        // A penalized endpoint would be in cooldown and not get the second request.
         for (int i = 0; i < 2; i++)
         {
             (_, string text) = await host.ErrorAsync(Chain, "eth_getBlockReceipts", "[\"0x7\"]");
@@ -245,9 +245,9 @@ public sealed class ReceiptTests
         }
     }
 
-    /// <summary>Gateways of the last release take what is missing for lost. Those of today ask for the rest.</summary>
+    /// <summary>Gateways of the last release treat omitted receipts as unavailable. Current gateways request the rest.</summary>
     [Fact]
-    public async Task Receipts_of_many_large_blocks_come_in_parts_for_those_who_ask_for_parts()
+    public async Task Receipts_of_large_blocks_are_paged_only_for_callers_that_request_pages()
     {
         await using RpcHost host = await RpcHost.StartAsync(new GatewaySettings { Chains = [RpcHost.Chain(s_chain.Spec)] });
         await s_chain.StoreAsync(host.Directory.Blocks, Token);
@@ -263,7 +263,7 @@ public sealed class ReceiptTests
     }
 
     [Fact]
-    public async Task Without_a_client_the_error_says_so()
+    public async Task Receipts_without_an_execution_client_return_an_explanatory_error()
     {
         await using RpcHost host = await RpcHost.StartAsync(new GatewaySettings { Chains = [RpcHost.Chain(s_chain.Spec)] });
         await s_chain.StoreAsync(host.Directory.Blocks, Token);
@@ -274,7 +274,7 @@ public sealed class ReceiptTests
     }
 
     [Fact]
-    public async Task A_transaction_that_is_too_old_to_be_looked_for_is_found_if_a_client_knows_its_block()
+    public async Task Transaction_outside_the_recent_blocks_is_found_if_a_client_knows_its_block()
     {
         (BlockInfo facts, byte[] wire, _) = s_chain.Blocks[2];
         PayloadResponseReader reader = new(s_chain.Spec);
@@ -308,9 +308,11 @@ public sealed class ReceiptTests
         Assert.Equal(1, asked);
     }
 
-    /// <summary>No client knows it, and it is not in the newest block: only the stored receipts lead to it.</summary>
+    /// <summary>
+    /// No client knows the transaction and it is not in the latest block, so only the stored receipts can locate it.
+    /// </summary>
     [Fact]
-    public async Task A_transaction_is_found_by_stored_receipts_until_the_chain_leaves_its_block()
+    public async Task Transaction_is_found_through_stored_receipts_until_its_block_is_reorged_out()
     {
         await using LogHost host = new(LoggedChain.Make(12), LoggedChain.Make(12, splitAt: 8), 8);
         await host.StartAsync(12, new RpcLimits { RecentBlocksMax = 1 });
@@ -323,7 +325,7 @@ public sealed class ReceiptTests
     }
 
     [Fact]
-    public async Task The_latest_block_is_told_once_those_below_it_are_there()
+    public async Task Latest_block_advances_only_once_the_gap_below_it_is_filled()
     {
         await using RpcHost host = await RpcHost.StartAsync(new GatewaySettings { Chains = [RpcHost.Chain(s_chain.Spec)] });
         string? transaction = null;
@@ -334,7 +336,7 @@ public sealed class ReceiptTests
             JsonNode block = (await host.ResultAsync(Chain, "eth_getBlockByNumber", "[\"latest\",false]"))!;
             Assert.Equal(latest, (string)block["number"]!);
 
-            // What was known stays so, and a search goes up to there.
+            // Known transactions remain available, and a log search ends at the reported latest block.
             transaction ??= (string)block["transactions"]![0]!;
             Assert.NotNull(await host.ResultAsync(Chain, "eth_getTransactionByHash", $"[\"{transaction}\"]"));
             string query = $"[{{\"fromBlock\":\"0x5\",\"address\":\"0x{new string('b', 40)}\"}}]";
@@ -346,7 +348,7 @@ public sealed class ReceiptTests
         (await host.ResultAsync(
             Chain, "eth_getLogs", $"[{{\"fromBlock\":\"0x{from:x}\",\"toBlock\":\"0x{to:x}\",{filter}}}]"))!.AsArray();
 
-    /// <summary>Starts a host that has all blocks, and waits until the client can be asked.</summary>
+    /// <summary>Starts a host that has all blocks, and waits until the client is usable.</summary>
     private static async Task<RpcHost> StartAsync(Client client, RpcLimits? limits = null, LoggedChain? chain = null)
     {
         chain ??= s_chain;

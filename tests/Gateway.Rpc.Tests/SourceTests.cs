@@ -10,7 +10,7 @@ using Xunit;
 
 namespace OpSync.Gateway.Rpc.Tests;
 
-/// <summary>Safe, finalized and L1 references: from a trusted source or not at all.</summary>
+/// <summary>Safe, finalized and L1 references are served only from a trusted source.</summary>
 public sealed class SourceTests
 {
     private const ulong Chain = Samples.ChainId;
@@ -18,7 +18,7 @@ public sealed class SourceTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Without_a_source_what_only_a_source_knows_is_an_error()
+    public async Task Safe_finalized_and_sync_status_are_errors_without_a_trusted_source()
     {
         await using RpcHost host = await RpcHost.StartAsync(Samples.Settings());
         await host.ResultAsync(Chain, "admin_postUnsafePayload", Samples.Post(3), RpcHost.AdminToken);
@@ -31,7 +31,7 @@ public sealed class SourceTests
     }
 
     [Fact]
-    public async Task Status_of_an_op_node_is_passed_on_with_our_later_head()
+    public async Task Op_node_status_is_forwarded_with_the_newer_local_head()
     {
         FakeHeads heads = new(Chain);
         await using RpcHost host = await RpcHost.StartAsync(Samples.Settings(), over: heads.Over);
@@ -56,7 +56,7 @@ public sealed class SourceTests
     }
 
     [Fact]
-    public async Task Status_of_an_older_op_node_gets_the_heads_that_it_lacks()
+    public async Task Status_of_an_older_op_node_is_completed_with_the_missing_heads()
     {
         JsonObject status = Status(safe: 4, finalized: 2, unsafeHead: 5);
         foreach (string key in (string[])["cross_unsafe_l2", "local_safe_l2", "current_l1_finalized"]) status.Remove(key);
@@ -68,7 +68,7 @@ public sealed class SourceTests
     }
 
     [Fact]
-    public async Task Execution_client_tells_tags_but_no_status()
+    public async Task Execution_client_source_provides_block_tags_but_no_sync_status()
     {
         FakeHeads heads = new(Chain);
         await using RpcHost host = await RpcHost.StartAsync(Samples.Settings(), over: heads.Over);
@@ -82,7 +82,7 @@ public sealed class SourceTests
     [Theory]
     [InlineData("safe", 4)]
     [InlineData("finalized", 2)]
-    public async Task Safe_block_that_is_not_here_or_differs_is_an_error_that_no_reader_takes_for_no_such_block(
+    public async Task Missing_or_conflicting_safe_block_is_an_error_that_cannot_be_mistaken_for_not_found(
         string tag, ulong number)
     {
         FakeHeads heads = new(Chain);
@@ -105,7 +105,7 @@ public sealed class SourceTests
     }
 
     [Fact]
-    public async Task Finalized_block_that_the_source_does_not_know_is_an_error_and_no_other_block()
+    public async Task Finalized_block_unknown_to_the_source_is_an_error_without_a_fallback()
     {
         FakeHeads heads = new(Chain);
         await using RpcHost host = await RpcHost.StartAsync(Samples.Settings(), over: heads.Over);
@@ -116,7 +116,7 @@ public sealed class SourceTests
     }
 
     [Fact]
-    public async Task Source_that_counts_for_nothing_is_an_error_with_its_reason()
+    public async Task Unusable_source_is_an_error_with_the_reason()
     {
         FakeHeads heads = new(Chain);
         await using RpcHost host = await RpcHost.StartAsync(Samples.Settings(), over: heads.Over);
@@ -136,7 +136,7 @@ public sealed class SourceTests
     }
 
     [Fact]
-    public async Task Heads_that_cannot_be_asked_are_an_error_that_says_so()
+    public async Task Unavailable_head_grain_is_reported_as_an_error()
     {
         FakeHeads heads = new(Chain);
         await using RpcHost host = await RpcHost.StartAsync(Samples.Settings(), over: heads.Over);
@@ -150,7 +150,7 @@ public sealed class SourceTests
     [Theory]
     [InlineData(SourceKind.Execution)]
     [InlineData(SourceKind.Supernode)]
-    public async Task Source_of_the_configuration_is_offered_to_a_chain_that_has_none_with_its_key(SourceKind kind)
+    public async Task Configured_source_and_its_credentials_are_offered_to_a_chain_without_one(SourceKind kind)
     {
         TrustedSourceSettings source =
             new(new Uri("http://ops:p%40ss@node.example:9545/key"), kind) { Headers = [("X-Api-Key", "k1")] };
@@ -166,7 +166,7 @@ public sealed class SourceTests
     }
 
     [Fact]
-    public async Task Chain_that_is_behind_says_how_far_it_has_to_go()
+    public async Task Lagging_chain_reports_its_sync_progress()
     {
         FakeHeads heads = new(Chain);
         await using RpcHost host = await RpcHost.StartAsync(Samples.Settings(), over: heads.Over);
@@ -179,8 +179,8 @@ public sealed class SourceTests
     [Theory]
     [InlineData(FollowState.Live)]
     [InlineData(FollowState.CaughtUp)]
-    [InlineData(FollowState.Behind)]   // nothing newer is heard: the chain stands still, or we are cut off
-    public async Task Chain_that_has_all_that_is_known_is_in_sync_while_old_blocks_are_fetched(FollowState state)
+    [InlineData(FollowState.Behind)]   // no newer block was received: the chain is stalled, or this node is isolated
+    public async Task Chain_at_the_known_tip_is_not_syncing_while_it_backfills(FollowState state)
     {
         FakeHeads heads = new(Chain);
         await using RpcHost host = await RpcHost.StartAsync(Samples.Settings(), over: heads.Over);
@@ -192,7 +192,7 @@ public sealed class SourceTests
     }
 
     [Fact]
-    public async Task Rollup_configuration_is_the_one_given_or_what_is_known()
+    public async Task Rollup_config_is_the_configured_file_or_is_built_from_the_chain_spec()
     {
         await using RpcHost host = await RpcHost.StartAsync(new GatewaySettings
         {
@@ -209,14 +209,16 @@ public sealed class SourceTests
         Assert.StartsWith("opsync/v", (string?)await host.ResultAsync(Chain, "optimism_version"), StringComparison.Ordinal);
     }
 
-    /// <summary>What op-node and its readers look for, whatever the case of its letters.</summary>
+    /// <summary>
+    /// Asserts that the message has none of the phrases that op-node and its consumers match, case-insensitively, as "not found".
+    /// </summary>
     private static void AssertIsNotNotFound(string text)
     {
         foreach (string phrase in (string[])["not found", "unknown block"])
             Assert.DoesNotContain(phrase, text, StringComparison.OrdinalIgnoreCase);
     }
 
-    /// <summary>Has the chain say what its source told: an op-node if there is a status.</summary>
+    /// <summary>Sets the heads reported by the trusted source, which is an op-node if a status is given.</summary>
     private static void Tell(FakeHeads heads, JsonObject? status, ulong safe, ulong? finalized, bool wrong = false) =>
         heads.Say(r => r with
         {

@@ -7,7 +7,7 @@ using Xunit;
 
 namespace OpSync.Gateway.Rpc.Tests;
 
-/// <summary>Accounts, storage and code at a block whose state is stored, against what geth said of the same block.</summary>
+/// <summary>Compares accounts, storage and code at a block with a stored state against geth's responses for that block.</summary>
 public sealed class StateTests(StateHost shared) : IClassFixture<StateHost>
 {
     private const string Absent = "\"0x00000000000000000000000000000000000000ff\"";
@@ -16,7 +16,7 @@ public sealed class StateTests(StateHost shared) : IClassFixture<StateHost>
 
     private static readonly string Hash = $"\"{DevnetBlocks.Anchor.Split(':')[1]}\"";
 
-    /// <summary>Ways to name the block.</summary>
+    /// <summary>Ways to specify the block.</summary>
     public static TheoryData<string> Names =>
     [
         Height, "\"latest\"", Hash, $"{{\"blockNumber\":{Height}}}", $"{{\"blockHash\":{Hash}}}",
@@ -46,7 +46,7 @@ public sealed class StateTests(StateHost shared) : IClassFixture<StateHost>
     }
 
     [Fact]
-    public async Task Code_is_that_of_the_dump()
+    public async Task Code_matches_the_dump()
     {
         JsonNode[] contracts =
         [
@@ -65,7 +65,7 @@ public sealed class StateTests(StateHost shared) : IClassFixture<StateHost>
 
     [Theory]
     [MemberData(nameof(Names))]
-    public async Task Block_is_named_as_elsewhere(string block) =>
+    public async Task Every_standard_block_parameter_format_is_accepted(string block) =>
         AssertSame("0x0", await CallAsync("eth_getBalance", Absent, block));
 
     [Theory]
@@ -74,14 +74,14 @@ public sealed class StateTests(StateHost shared) : IClassFixture<StateHost>
     [InlineData("{}", "either a blockNumber or")]
     [InlineData("\"pending\"", "pending block is not supported")]
     [InlineData("\"soon\"", "must be a block number")]
-    public async Task Another_block_is_refused_with_those_that_have_a_state(string block, string text)
+    public async Task Block_without_a_state_is_rejected_and_the_error_lists_the_available_states(string block, string text)
     {
         (_, string message) = await shared.Host.ErrorAsync(DevnetBlocks.ChainId, "eth_getBalance", $"[{Absent},{block}]");
         Assert.Contains(text, message, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task Block_that_the_chain_has_left_is_refused_where_it_must_be_canonical()
+    public async Task Non_canonical_block_is_rejected_with_requireCanonical()
     {
         string block = $"{{\"blockHash\":\"{StateHost.Other.Hash}\",\"requireCanonical\":true}}";
         (_, string message) = await shared.Host.ErrorAsync(DevnetBlocks.ChainId, "eth_getBalance", $"[{Absent},{block}]");
@@ -89,7 +89,7 @@ public sealed class StateTests(StateHost shared) : IClassFixture<StateHost>
     }
 
     [Fact]
-    public async Task Slots_of_a_call_are_bounded_and_read_as_geth_does()
+    public async Task Storage_keys_per_call_are_limited_and_parsed_as_in_geth()
     {
         string keys = string.Join(',', Enumerable.Range(0, ProofQuery.SlotsMax).Select(static n => $"\"0x{n:x}\""));
         JsonNode proof = (await CallAsync("eth_getProof", Absent, $"[{keys}]", Height))!;

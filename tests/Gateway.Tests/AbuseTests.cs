@@ -11,9 +11,7 @@ using Xunit;
 
 namespace OpSync.Gateway.Tests;
 
-/// <summary>
-/// Requests that nobody means well with. Each ends with a clear answer or a closed connection, and the next caller is served.
-/// </summary>
+/// <summary>Malicious requests. Each gets a clear response or a closed connection, and the next caller is served.</summary>
 public sealed class AbuseTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
@@ -35,7 +33,7 @@ public sealed class AbuseTests
         "POST /v1/ranges HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nAuthorization: "
             + "TOKEN\r\nContent-Length: 999999999\r\n\r\n",
         "413")]
-    public async Task A_malformed_request_gets_a_status(string request, string status)
+    public async Task Malformed_request_gets_an_error_status(string request, string status)
     {
         TestGateway door = await SharedTestGateway.GetAsync();
 
@@ -47,7 +45,7 @@ public sealed class AbuseTests
     }
 
     [Fact]
-    public async Task A_body_or_a_header_beyond_its_limit_is_refused()
+    public async Task Oversized_body_or_header_is_rejected()
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         await door.PostAsync(
@@ -71,7 +69,7 @@ public sealed class AbuseTests
 
     [Long]
     [Fact]
-    public async Task Who_sends_headers_too_slowly_is_cut_off_and_others_are_served_meanwhile()
+    public async Task Slow_header_senders_time_out_and_do_not_block_other_callers()
     {
         await using TestGateway door = await TestGateway.OpenAsync(new GatewayLimits { HeaderTimeout = TimeSpan.FromSeconds(1) });
         TcpClient[] slow = [.. Enumerable.Range(0, 200).Select(_ => new TcpClient())];
@@ -92,7 +90,7 @@ public sealed class AbuseTests
     }
 
     [Fact]
-    public async Task Limits_change_while_the_gateway_runs()
+    public async Task Limits_are_hot_reloaded()
     {
         await using TestGateway door = await TestGateway.OpenAsync(
             new GatewayLimits { BodyBytesMax = 1_024, BlockBytesMax = 16 << 20 });
@@ -122,7 +120,7 @@ public sealed class AbuseTests
     }
 
     [Fact]
-    public async Task More_connections_than_allowed_are_closed_and_those_there_are_go_on()
+    public async Task Connections_above_the_limit_are_closed_and_existing_ones_keep_working()
     {
         await using TestGateway door = await TestGateway.OpenAsync(new GatewayLimits { ConnectionsMax = 50 });
         await door.GetAsync("/v1/status");   // its connection stays
@@ -138,7 +136,7 @@ public sealed class AbuseTests
             }
             catch (SocketException) when (i >= 49)
             {
-                // Closed so soon that the system did not even tell that it was open.
+                // The connection was closed before the OS reported it as established.
             }
         }
 
@@ -162,7 +160,7 @@ public sealed class AbuseTests
         foreach (TcpClient client in crowd) client.Dispose();
     }
 
-    /// <summary>Sends bytes and gives what comes back until the connection ends or a head is complete.</summary>
+    /// <summary>Sends raw bytes and returns the response up to the end of its headers or of the connection.</summary>
     private static async Task<string> SendAsync(TestGateway door, string request)
     {
         using TcpClient client = new();
@@ -174,7 +172,7 @@ public sealed class AbuseTests
         }
         catch (IOException)
         {
-            // Refused before it was sent whole; the answer is there all the same.
+            // The server rejected the request before it was fully sent. The response is still readable.
         }
 
         StringBuilder answer = new();

@@ -8,7 +8,7 @@ using Xunit;
 
 namespace OpSync.Gateway.Tests;
 
-/// <summary>Single reads: room first, then the block.</summary>
+/// <summary>Single-block reads reserve memory before loading the block.</summary>
 public sealed class BlockLoaderTests : IDisposable
 {
     private readonly CallerMetrics _metrics = new();
@@ -25,7 +25,7 @@ public sealed class BlockLoaderTests : IDisposable
     public void Dispose() => _metrics.Dispose();
 
     [Fact]
-    public async Task Reads_of_one_caller_stay_within_its_places_and_its_room_and_another_is_served()
+    public async Task Reads_of_one_caller_stay_within_its_slots_and_budget_and_another_caller_is_served()
     {
         TaskCompletionSource store = new(TaskCreationOptions.RunContinuationsAsynchronously);
         int reading = 0;
@@ -50,7 +50,7 @@ public sealed class BlockLoaderTests : IDisposable
     }
 
     [Fact]
-    public async Task Block_of_more_than_the_usual_size_is_read_again_once_there_is_room_for_it()
+    public async Task Unusually_large_block_is_read_again_once_memory_is_available()
     {
         Assert.True(_budget.TryTake(new Caller(1), 1 << 20));
         int reads = 0;
@@ -65,7 +65,7 @@ public sealed class BlockLoaderTests : IDisposable
     }
 
     [Fact]
-    public async Task Absent_block_and_a_failing_store_give_the_room_back()
+    public async Task Reservation_is_released_for_a_missing_block_and_on_a_store_failure()
     {
         using (BlockLoader.Loaded? nothing = await _loads.LoadAsync(
             new Caller(1), BlockFormat.Json, () => Task.FromResult<StoredPayload?>(null), Token))
@@ -76,7 +76,7 @@ public sealed class BlockLoaderTests : IDisposable
     }
 
     [Fact]
-    public async Task Store_that_does_not_answer_makes_others_wait_so_long_and_no_longer()
+    public async Task Read_queued_behind_an_unresponsive_store_times_out()
     {
         TaskCompletionSource<StoredPayload?> never = new();
         Task<BlockLoader.Loaded?>[] stuck =

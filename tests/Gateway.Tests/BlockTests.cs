@@ -25,7 +25,7 @@ public sealed class BlockTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task The_genesis_block_is_fetched_for_whoever_asks_for_it()
+    public async Task Genesis_block_is_fetched_on_demand()
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         await door.World.AddAsync(ScriptedPeer.Honest("honest"));
@@ -37,9 +37,9 @@ public sealed class BlockTests
         Assert.Equal(0, (int)(await door.GetAsync("/v1/chains/samples/blocks?from=0&format=header"))["number"]!);
     }
 
-    /// <summary>A failed range of an operator would be an incident for an hour.</summary>
+    /// <summary>A failed operator range would be reported as an incident for an hour.</summary>
     [Fact]
-    public async Task A_genesis_block_that_nobody_has_is_no_range_of_an_operator()
+    public async Task Failed_genesis_fetch_is_not_listed_as_an_operator_range()
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         await door.World.AddAsync(ScriptedPeer.Lacking("lacking", static _ => true));
@@ -55,7 +55,7 @@ public sealed class BlockTests
     }
 
     [Fact]
-    public async Task A_block_comes_in_every_form_by_height_and_by_hash()
+    public async Task Block_is_served_in_every_format_by_height_and_by_hash()
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         await door.FillAsync(1, 10);
@@ -86,7 +86,7 @@ public sealed class BlockTests
     }
 
     [Fact]
-    public async Task A_block_that_is_known_is_not_sent_again()
+    public async Task Block_with_a_matching_ETag_returns_not_modified()
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         await door.FillAsync(1, 10);
@@ -100,7 +100,7 @@ public sealed class BlockTests
             Assert.Equal(HttpStatusCode.NotModified, second.StatusCode);
             Assert.Empty(await second.Content.ReadAsByteArrayAsync(Token));
 
-            // Another form is another representation.
+            // A different format has a different ETag.
             using HttpRequestMessage other = new(HttpMethod.Get, path + "?format=wire");
             other.Headers.IfNoneMatch.Add(first.Headers.ETag!);
             using HttpResponseMessage third = await door.Client.SendAsync(other, Token);
@@ -160,7 +160,7 @@ public sealed class BlockTests
     }
 
     [Fact]
-    public async Task What_a_callers_own_anchor_vouches_for_is_shown_with_its_range_only()
+    public async Task Blocks_trusted_only_by_a_callers_anchor_are_served_only_with_its_range_id()
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         await door.World.AddAsync(ScriptedPeer.Honest("honest"));
@@ -186,7 +186,7 @@ public sealed class BlockTests
     }
 
     [Fact]
-    public async Task Blocks_that_a_callers_anchor_contradicts_are_never_shown_as_its_own_not_even_after_a_restart()
+    public async Task Blocks_that_conflict_with_a_callers_anchor_are_not_served_for_it_even_after_a_restart()
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         await door.World.AddAsync(ScriptedPeer.Honest("honest"));
@@ -215,9 +215,9 @@ public sealed class BlockTests
 
     [Long]
     [Fact]
-    public async Task Ten_followers_cost_one_download_and_a_slow_one_delays_nobody()
+    public async Task Ten_followers_cause_one_download_and_a_slow_one_delays_no_other()
     {
-        // The budget is so small that the slow one could hold all of it, were there no share for each caller.
+        // The budget is small enough that the slow follower could hold all of it without a per-caller share.
         GatewayLimits limits = new() { BlockBytesMax = 6 << 20, CallerBlockBytesMax = 6 << 20 };
         await using TestGateway door = await TestGateway.OpenAsync(limits);
         const ulong first = 1, last = TestChain.Last;
@@ -227,11 +227,11 @@ public sealed class BlockTests
             client, first, last, async count => { if (count % 50 == 0) await slowGate.WaitAsync(Token); });
         Task<int>[] fast = [.. Enumerable.Range(0, 9).Select(_ => FollowAsync(client, first, last, _ => Task.CompletedTask))];
 
-        await door.World.AddAsync(ScriptedPeer.Honest("one"));   // with two, slow answers are asked for twice on purpose
+        await door.World.AddAsync(ScriptedPeer.Honest("one"));   // a second peer would cause hedged requests
         string id = await door.PostRangeAsync(first, last);
         await door.CompleteAsync(id);
 
-        // All others end while the slow one has not taken a hundredth of what they did.
+        // The others finish while the slow follower has read only a small part.
         Assert.All(await Task.WhenAll(fast), count => Assert.Equal((int)(last - first + 1), count));
         Assert.False(slow.IsCompleted);
         slowGate.Release(1_000);
@@ -244,7 +244,7 @@ public sealed class BlockTests
 
     [Long]
     [Fact]
-    public async Task A_caller_has_so_many_streams_and_no_more()
+    public async Task Streams_are_limited_per_caller_and_in_total()
     {
         await using TestGateway door = await TestGateway.OpenAsync(new GatewayLimits { CallerStreamsMax = 2, StreamsMax = 3 });
         using HttpClient other = door.NewClient(TestGateway.Reader);
@@ -258,12 +258,12 @@ public sealed class BlockTests
             Assert.Equal(HttpStatusCode.ServiceUnavailable, full.StatusCode);
         foreach (HttpResponseMessage response in open) response.Dispose();
 
-        // Who goes gives his place back.
+        // Closing a stream releases its slot.
         BlockStream streams = (BlockStream)door.Services.GetService(typeof(BlockStream))!;
         await World.UntilAsync(() => Task.FromResult(streams.Open == 0), () => $"{streams.Open} streams stay open.");
     }
 
-    /// <summary>Reads a following stream to its end and checks each block; gives their number.</summary>
+    /// <summary>Reads a following stream to its end, verifies each block and returns the block count.</summary>
     private static async Task<int> FollowAsync(HttpClient client, ulong first, ulong last, Func<int, Task> pace)
     {
         using HttpResponseMessage response = await client.GetAsync(

@@ -6,7 +6,7 @@ using Xunit;
 
 namespace OpSync.Gateway.Tests;
 
-/// <summary>Pages of other sites that call the gateway from a browser (Fetch standard, section 3.3).</summary>
+/// <summary>Cross-origin browser requests to the gateway (Fetch standard, section 3.3).</summary>
 public sealed class BrowserTests
 {
     private const string Wallet = "https://wallet.example", Other = "https://other.example";
@@ -19,7 +19,7 @@ public sealed class BrowserTests
     [InlineData(Wallet, Other, null)]
     [InlineData("*", Other, "*")]
     [InlineData(null, Wallet, null)]
-    public async Task A_page_may_call_where_its_origin_is_named(string? named, string origin, string? allowed)
+    public async Task Cross_origin_request_is_allowed_only_for_configured_origins(string? named, string origin, string? allowed)
     {
         await using TestGateway door = await TestGateway.OpenAsync(cors: named is null ? null : [named]);
         using HttpClient nobody = door.NewClient();
@@ -40,7 +40,7 @@ public sealed class BrowserTests
                 "authorization", asked.Headers.GetValues("Access-Control-Allow-Headers").Single(),
                 StringComparison.OrdinalIgnoreCase);
 
-        // Errors must be readable too: the page shows them.
+        // Error responses need CORS headers too, so that the calling site can show them.
         foreach (string path in (string[])["/v1/status", "/v1/ranges?limit=0"])
         {
             using HttpRequestMessage request = new(HttpMethod.Get, path) { Headers = { { "Origin", origin } } };
@@ -50,7 +50,7 @@ public sealed class BrowserTests
     }
 
     [Fact]
-    public async Task Without_a_token_a_page_that_is_named_may_read_and_change_nothing()
+    public async Task Configured_origin_without_a_token_has_read_only_access()
     {
         await using TestGateway door = await TestGateway.OpenAsync(tokens: false, cors: [Wallet]);
         using HttpClient named = Page(door, Wallet), other = Page(door, Other), local = door.NewClient();

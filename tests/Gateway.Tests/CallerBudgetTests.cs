@@ -5,7 +5,7 @@ using Xunit;
 
 namespace OpSync.Gateway.Tests;
 
-/// <summary>Places for which callers take turns.</summary>
+/// <summary>A budget that is shared fairly between callers.</summary>
 public sealed class CallerBudgetTests
 {
     private static readonly Caller s_greedy = new(1), s_modest = new(2);
@@ -13,7 +13,7 @@ public sealed class CallerBudgetTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Gate_lets_another_callers_work_in_before_what_one_has_waiting()
+    public async Task Budget_serves_another_caller_before_the_rest_of_one_callers_queue()
     {
         CallerBudget gate = new(2, 2);
         IDisposable[] held = [await gate.TakeAsync(s_greedy, 1, Token), await gate.TakeAsync(s_greedy, 1, Token)];
@@ -21,8 +21,8 @@ public sealed class CallerBudgetTests
             [.. Enumerable.Range(0, 64).Select(_ => gate.TakeAsync(s_greedy, 1, Token).AsTask())];
         Task<CallerBudget.Lease> other = gate.TakeAsync(s_modest, 1, Token).AsTask();
 
-        held[0].Dispose();   // the turn of who came first
-        (await waiting[0]).Dispose();   // and then of the other
+        held[0].Dispose();   // the first waiting caller is served
+        (await waiting[0]).Dispose();   // then the other caller
 
         using IDisposable place = await other;
         Assert.NotNull(place);
@@ -33,7 +33,7 @@ public sealed class CallerBudgetTests
     }
 
     [Fact]
-    public async Task Gate_keeps_places_that_one_caller_cannot_have()
+    public async Task Budget_reserves_slots_beyond_one_callers_limit_for_others()
     {
         CallerBudget gate = new(3, 2);
         using IDisposable first = await gate.TakeAsync(s_greedy, 1, Token), second = await gate.TakeAsync(s_greedy, 1, Token);
@@ -43,7 +43,7 @@ public sealed class CallerBudgetTests
         using IDisposable other = await gate.TakeAsync(s_modest, 1, Token);
         Assert.Equal(3, gate.Used);
         other.Dispose();
-        other.Dispose();   // a second time is none
+        other.Dispose();   // disposing twice has no effect
         Assert.Equal(2, gate.Used);
         Assert.False(third.IsCompleted);
         first.Dispose();
@@ -52,7 +52,7 @@ public sealed class CallerBudgetTests
     }
 
     [Fact]
-    public async Task Gate_gives_nothing_to_who_waited_too_long_or_went_away()
+    public async Task Budget_grants_nothing_to_a_timed_out_or_canceled_waiter()
     {
         FakeTime time = new();
         CallerBudget gate = new(1, 1);
@@ -73,11 +73,11 @@ public sealed class CallerBudgetTests
     }
 
     [Fact]
-    public async Task Small_wishes_are_met_while_a_large_one_waits_and_nothing_stays_of_who_has_gone()
+    public async Task Small_requests_succeed_while_a_large_one_waits_and_released_leases_leave_no_state()
     {
         CallerBudget bytes = new(10, 8);
         Assert.True(bytes.TryTake(s_greedy, 8));
-        Task<CallerBudget.Lease> large = bytes.TakeAsync(s_modest, 100, Token).AsTask();   // cut down to 8
+        Task<CallerBudget.Lease> large = bytes.TakeAsync(s_modest, 100, Token).AsTask();   // clamped to 8
         Assert.Equal((false, false, true), (large.IsCompleted, bytes.TryTake(s_greedy, 1), bytes.TryTake(s_modest, 2)));
         bytes.Return(s_greedy, 8);
         Assert.False(large.IsCompleted);
@@ -88,7 +88,7 @@ public sealed class CallerBudgetTests
     }
 
     [Fact]
-    public async Task A_few_who_give_nothing_back_leave_room_to_others()
+    public async Task Few_callers_that_never_release_leave_capacity_for_others()
     {
         const long page = 512 << 10;
         GatewayLimits limits = new();
@@ -109,7 +109,7 @@ public sealed class CallerBudgetTests
     }
 
     [Fact]
-    public void Callers_of_one_network_share_their_place_and_others_do_not()
+    public void Addresses_in_one_IPv6_subnet_count_as_one_caller()
     {
         Assert.Equal(Of("2001:db8::1"), Of("2001:db8::ffff:1"));
         Assert.NotEqual(Of("2001:db8::1"), Of("2001:db8:0:1::1"));

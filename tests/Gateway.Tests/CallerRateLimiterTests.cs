@@ -4,7 +4,7 @@ using Xunit;
 
 namespace OpSync.Gateway.Tests;
 
-/// <summary>The limiter gives whole tokens, and still the rate that is configured.</summary>
+/// <summary>The limiter adds whole tokens but still achieves the configured rate.</summary>
 public sealed class CallerRateLimiterTests
 {
     [Theory]

@@ -13,7 +13,7 @@ public sealed class ChainAndPeerTests
     private const string Address = "/ip4/192.0.2.1/tcp/9222/p2p/" + PeerId;
 
     [Fact]
-    public async Task A_chain_shows_what_is_stored_and_who_is_asked()
+    public async Task Chain_reports_its_stored_blocks_and_usable_peers()
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         await door.FillAsync(1, 20);
@@ -56,7 +56,7 @@ public sealed class ChainAndPeerTests
     [Theory]
     [InlineData(long.MaxValue)]
     [InlineData(ulong.MaxValue)]
-    public async Task An_anchor_beyond_every_chain_is_refused(ulong number)
+    public async Task Anchor_with_an_impossible_height_is_rejected(ulong number)
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         JsonNode problem = await door.PostAsync(
@@ -98,9 +98,9 @@ public sealed class ChainAndPeerTests
         await door.PostAsync("/v1/peers/nobody/unblock", "", HttpStatusCode.NotFound);
     }
 
-    /// <summary>Such a body does not tell its length. The peer would be blocked without end.</summary>
+    /// <summary>A chunked body has no Content-Length. Ignoring it would block the peer permanently.</summary>
     [Fact]
-    public async Task A_time_in_a_body_in_chunks_is_refused()
+    public async Task Block_duration_in_a_chunked_body_is_rejected()
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         using HttpRequestMessage request = new(HttpMethod.Post, $"/v1/peers/{PeerId}/block");
@@ -109,7 +109,7 @@ public sealed class ChainAndPeerTests
         HttpResponseMessage response = await door.Client.SendAsync(request, TestContext.Current.CancellationToken);
         Assert.Equal("bad-body", (string)(await TestGateway.ReadAsync(response, HttpStatusCode.BadRequest))["code"]!);
 
-        // Some programs send an empty object with each POST.
+        // Some clients send an empty object with every POST.
         using HttpRequestMessage empty = new(HttpMethod.Post, $"/v1/peers/{PeerId}/block") { Content = new StringContent("{}") };
         empty.Headers.TransferEncodingChunked = true;
         await TestGateway.ReadAsync(await door.Client.SendAsync(empty, TestContext.Current.CancellationToken), HttpStatusCode.OK);
@@ -148,7 +148,7 @@ public sealed class ChainAndPeerTests
     }
 
     [Fact]
-    public async Task A_blocked_stranger_is_shown_and_unblocked_by_its_id_after_a_restart_too()
+    public async Task Blocked_unknown_peer_is_listed_and_can_be_unblocked_after_a_restart()
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         await door.PostAsync($"/v1/peers/{PeerId}/unblock", "", HttpStatusCode.NotFound);
@@ -166,7 +166,7 @@ public sealed class ChainAndPeerTests
     }
 
     [Fact]
-    public async Task A_list_of_blocks_that_is_full_says_so()
+    public async Task Full_blocklist_returns_a_conflict()
     {
         await using TestGateway door = await TestGateway.OpenAsync(
             world: new WorldOptions { Access = new() { BlockedNetworksMax = 1 } });
@@ -184,14 +184,14 @@ public sealed class ChainAndPeerTests
     [InlineData("/ip4/192.0.2.1/udp/9222/quic-v1/p2p/" + PeerId)]
     [InlineData("/ip4/192.0.2.1/tcp/9222/p2p/0OIl")]
     [InlineData("enode://x@192.0.2.1:30303")]
-    public async Task An_address_that_is_none_is_refused(string address)
+    public async Task Invalid_peer_address_is_rejected(string address)
     {
         TestGateway door = await SharedTestGateway.GetAsync();
         await door.PostAsync("/v1/peers", Peer(address), HttpStatusCode.BadRequest);
     }
 
     [Fact]
-    public async Task A_peer_of_the_configuration_cannot_be_removed()
+    public async Task Configured_peer_cannot_be_removed()
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         await door.World.IntroduceAsync(ScriptedPeer.Honest(PeerId), configured: true);
@@ -204,7 +204,7 @@ public sealed class ChainAndPeerTests
     }
 
     [Fact]
-    public async Task Probes_fail_while_the_silo_is_gone_and_pass_when_it_is_back()
+    public async Task Probes_fail_while_the_silo_is_down_and_pass_after_it_restarts()
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         await door.GetAsync("/readyz");

@@ -8,7 +8,7 @@ using Xunit;
 
 namespace OpSync.Gateway.Tests;
 
-/// <summary>Answers to callers that take gzip.</summary>
+/// <summary>Responses to callers that accept gzip.</summary>
 public sealed class CompressionTests
 {
     private static readonly string s_rpc = $"/rpc/{TestChain.Id}";
@@ -16,7 +16,7 @@ public sealed class CompressionTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Texts_come_packed_to_who_takes_that_and_are_the_same()
+    public async Task Text_responses_are_compressed_when_accepted_and_keep_their_content()
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         await door.FillAsync(1, 3);
@@ -41,7 +41,7 @@ public sealed class CompressionTests
     [InlineData("/blocks/2?format=wire")]
     [InlineData("/blocks/2?format=ssz")]
     [InlineData("/blocks?from=1&to=3&format=wire")]
-    public async Task Blocks_in_bytes_come_as_they_are(string path)
+    public async Task Binary_blocks_are_not_compressed(string path)
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         await door.FillAsync(1, 3);
@@ -53,7 +53,7 @@ public sealed class CompressionTests
     [Theory]
     [InlineData(1)]
     [InlineData(40)]
-    public async Task A_batch_that_is_sent_while_it_is_made_is_whole(int count)
+    public async Task Streamed_batch_response_is_complete_when_compressed(int count)
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         await door.FillAsync(1, 3);

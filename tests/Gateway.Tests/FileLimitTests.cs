@@ -3,7 +3,7 @@ using Xunit;
 
 namespace OpSync.Gateway.Tests;
 
-/// <summary>Callers must leave files for everything else.</summary>
+/// <summary>Connections must leave file descriptors for the rest of the process.</summary>
 public sealed class FileLimitTests
 {
     private const string Limits = """
@@ -16,12 +16,12 @@ public sealed class FileLimitTests
     [InlineData(Limits, 1_024)]
     [InlineData("Max open files            unlimited            unlimited            files", null)]
     [InlineData("", null)]
-    public void Limit_is_read(string text, int? expected) => Assert.Equal(expected, FileLimit.Parse(text));
+    public void Open_file_limit_is_parsed(string text, int? expected) => Assert.Equal(expected, FileLimit.Parse(text));
 
     [Theory]
     [InlineData(65_536, 65_024)]
     [InlineData(1_024, 512)]
     [InlineData(256, 64)]
-    public void Connections_leave_files_for_the_rest(int files, int connections) =>
+    public void Connection_limit_leaves_file_descriptors_for_other_uses(int files, int connections) =>
         Assert.Equal(connections, FileLimit.ConnectionsOf(files));
 }

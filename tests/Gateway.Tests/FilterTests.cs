@@ -9,11 +9,11 @@ using Xunit;
 
 namespace OpSync.Gateway.Tests;
 
-/// <summary><c>eth_newBlockFilter</c> and its family.</summary>
+/// <c>eth_newBlockFilter</c> and related methods.
 public sealed class FilterTests
 {
     [Fact]
-    public async Task A_filter_gives_each_new_block_once_and_those_of_a_reorganisation_too()
+    public async Task Block_filter_returns_each_new_block_once_including_after_a_reorg()
     {
         FakeChainTip tip = new();
         tip.Grow(290, 300);
@@ -36,7 +36,7 @@ public sealed class FilterTests
     }
 
     [Fact]
-    public async Task Who_opens_too_many_is_refused_and_who_was_away_for_too_long_is_told_to_open_another()
+    public async Task Filters_above_the_limit_are_rejected_and_a_filter_that_falls_too_far_behind_is_dropped()
     {
         FakeChainTip tip = new();
         tip.Grow(1, 1);
@@ -57,7 +57,7 @@ public sealed class FilterTests
         Assert.Equal("filter not found", (string)(await CallAsync(door, "eth_getFilterChanges", filter))["error"]!["message"]!);
     }
 
-    /// <summary>Asks until as many blocks have come, and gives their heights on a chain.</summary>
+    /// <summary>Polls until the given number of blocks has arrived, and returns their heights on a chain.</summary>
     private static async Task<ulong[]> ReadAsync(TestGateway door, string filter, TestChain chain, int count)
     {
         List<string> hashes = [];

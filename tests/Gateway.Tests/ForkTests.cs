@@ -11,7 +11,7 @@ using Xunit;
 
 namespace OpSync.Gateway.Tests;
 
-/// <summary>A chain that is followed leaves a fork, and everybody who reads it hears so.</summary>
+/// <summary>All readers of a followed chain are notified of a reorg.</summary>
 public sealed class ForkTests
 {
     private static readonly Address Signer = new([.. Enumerable.Repeat((byte)7, Address.Size)]);
@@ -19,7 +19,7 @@ public sealed class ForkTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Streams_and_subscribers_get_the_blocks_of_the_new_fork_from_its_first_height_on()
+    public async Task Streams_and_subscribers_get_the_new_branch_from_its_first_height()
     {
         ScriptedPeer old = ScriptedPeer.Honest("old");
         await using TestGateway door = await OpenAsync(old);
@@ -41,9 +41,9 @@ public sealed class ForkTests
         }
     }
 
-    /// <summary>An operator has named a block that is lower than the newest one, and nothing comes above it for now.</summary>
+    /// <summary>An operator has anchored a block below the tip, and no block above it has arrived yet.</summary>
     [Fact]
-    public async Task Chain_that_goes_on_at_a_lower_height_is_heard_of_at_once()
+    public async Task Reorg_to_a_lower_height_is_reported_immediately()
     {
         await using TestGateway door = await OpenAsync(ScriptedPeer.Honest("old"));
         using SocketClient client = await SocketClient.OpenAsync(door);
@@ -63,7 +63,7 @@ public sealed class ForkTests
         }
     }
 
-    /// <summary>A service that has the right chain from 298 to 302.</summary>
+    /// <summary>Starts a service that has blocks 298 to 302 of the main branch.</summary>
     private static async Task<TestGateway> OpenAsync(ScriptedPeer peer)
     {
         TestGateway door = await TestGateway.OpenAsync(
@@ -76,7 +76,7 @@ public sealed class ForkTests
         return door;
     }
 
-    /// <summary>Reads all of it, and subscribes to what comes.</summary>
+    /// <summary>Reads the stored blocks and subscribes to new ones.</summary>
     private static async Task<(StreamReader Lines, string Subscription)> ReadAsync(TestGateway door, SocketClient client)
     {
         const string subscribe = """{"jsonrpc":"2.0","id":1,"method":"eth_subscribe","params":["newHeads"]}""";
@@ -89,7 +89,7 @@ public sealed class ForkTests
 
     private static IHeadGrain HeadsOf(TestGateway door) => door.World.Grains.GetHeads(TestChain.Id);
 
-    /// <summary>Gossip brings a signed block: it is stored, and the chain is told.</summary>
+    /// <summary>Simulates a signed block from gossip: stores it and notifies the head grain.</summary>
     private static async Task HearAsync(TestGateway door, TestChain chain, ulong number)
     {
         BlockInfo facts = chain[number];

@@ -11,7 +11,7 @@ using Xunit;
 
 namespace OpSync.Gateway.Tests;
 
-/// <summary>How a chain stands towards its tip, and how readers hear of a reorganisation.</summary>
+/// <summary>A chain's sync status, and how readers are notified of a reorg.</summary>
 public sealed class HeadTests
 {
     private const string Stream = "/v1/chains/samples/blocks?from=299&follow=true";
@@ -19,7 +19,7 @@ public sealed class HeadTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task A_chain_says_how_it_stands_in_json_and_measures()
+    public async Task Chain_status_is_reported_in_JSON_and_metrics()
     {
         FakeHeads heads = new(TestChain.Id);
         await using TestGateway door = await TestGateway.OpenAsync(grains: heads.Over);
@@ -65,7 +65,7 @@ public sealed class HeadTests
     }
 
     [Fact]
-    public async Task A_chain_whose_heads_cannot_be_asked_is_shown_with_everything_else()
+    public async Task Chain_with_an_unavailable_head_grain_still_reports_its_other_fields()
     {
         FakeHeads heads = new(TestChain.Id);
         await using TestGateway door = await TestGateway.OpenAsync(grains: heads.Over);
@@ -82,7 +82,7 @@ public sealed class HeadTests
     [Theory]
     [InlineData("json")]
     [InlineData("header")]
-    public async Task A_followed_stream_of_lines_says_that_it_starts_again_and_does(string format)
+    public async Task Followed_JSON_lines_stream_announces_a_reorg_and_resends_from_its_first_height(string format)
     {
         FakeChainTip tip = new();
         tip.Grow(299, 303);
@@ -101,7 +101,7 @@ public sealed class HeadTests
     }
 
     [Fact]
-    public async Task A_followed_stream_in_ssz_goes_back_in_its_heights()
+    public async Task Followed_SSZ_stream_repeats_heights_after_a_reorg()
     {
         FakeChainTip tip = new();
         tip.Grow(299, 302);
@@ -121,7 +121,7 @@ public sealed class HeadTests
     }
 
     [Fact]
-    public async Task A_followed_export_file_breaks_off_at_a_reorganisation()
+    public async Task Followed_export_stream_is_aborted_on_a_reorg()
     {
         FakeChainTip tip = new();
         tip.Grow(299, 302);
@@ -135,7 +135,7 @@ public sealed class HeadTests
     }
 
     [Fact]
-    public async Task A_range_without_a_last_block_goes_up_to_the_newest()
+    public async Task Range_without_a_last_block_extends_to_the_latest_block()
     {
         RangePost? posted = null;
         await using TestGateway door = await TestGateway.OpenAsync(grains: inner => StubProxy.Over(inner, (method, _) =>

@@ -9,7 +9,7 @@ using Xunit;
 
 namespace OpSync.Gateway.Tests;
 
-/// <summary>Tokens under a secret, each wrong form of them by itself.</summary>
+/// <summary>JWT validation, with a separate case for each kind of invalid token.</summary>
 public sealed class JsonWebTokenTests
 {
     private const string Header = """{"alg":"HS256","typ":"JWT"}""";
@@ -43,7 +43,7 @@ public sealed class JsonWebTokenTests
     [InlineData("'iat':0,'nbf':-100", true)]
     [InlineData("'iat':0,'nbf':true", false)]
     [InlineData("'iat':0,'sub':'anybody','clv':'geth/1'", true)]
-    public void Times_are_honoured(string claims, bool valid)
+    public void Time_claims_are_enforced(string claims, bool valid)
     {
         Assert.Equal(valid, IsValid(Sign(Header, Claims(claims))));
     }
@@ -58,7 +58,7 @@ public sealed class JsonWebTokenTests
     [InlineData("[]")]
     [InlineData("HS256")]
     [InlineData("")]
-    public void Header_that_names_another_algorithm_or_more_than_is_understood_counts_for_nothing(string header)
+    public void Header_with_another_algorithm_or_unsupported_fields_is_invalid(string header)
     {
         Assert.False(IsValid(Sign(header, Claims("'iat':0"))));
     }
@@ -68,20 +68,20 @@ public sealed class JsonWebTokenTests
     [InlineData("{")]
     [InlineData("{\"iat\":{}}")]
     [InlineData("[[[[[[[[[[]]]]]]]]]]")]
-    public void Claims_that_are_no_object_of_claims_count_for_nothing(string claims)
+    public void Malformed_claims_are_invalid(string claims)
     {
         Assert.False(IsValid(Sign(Header, claims)));
     }
 
     [Fact]
-    public void A_jwt_that_is_changed_unsigned_or_under_another_secret_counts_for_nothing()
+    public void Modified_unsigned_or_wrongly_signed_JWT_is_invalid()
     {
         string valid = JsonWebToken.Create(TestGateway.JwtSecret, s_now);
         Assert.True(IsValid(valid));
         string[] parts = valid.Split('.');
         for (int i = 0; i < valid.Length; i++)
         {
-            // The last letter of an unpadded text carries bits that mean nothing; a strict decoder refuses them too.
+            // The last character of unpadded base64 has unused bits. A strict decoder rejects changes to them too.
             string changed = valid[..i] + (valid[i] == 'A' ? 'B' : 'A') + valid[(i + 1)..];
             Assert.False(IsValid(changed), $"A change at {i} was not noticed.");
         }
@@ -96,7 +96,7 @@ public sealed class JsonWebTokenTests
     }
 
     [Fact]
-    public void A_secret_opens_nothing_as_a_plain_token_and_a_jwt_nothing_without_a_secret()
+    public void Secret_is_not_accepted_as_a_token_and_a_JWT_is_rejected_without_a_secret()
     {
         FakeTime time = new();
         TokenRegistry book = new([], TestGateway.JwtSecret, time);
@@ -117,9 +117,9 @@ public sealed class JsonWebTokenTests
         Assert.Null(book.Find(jwt));
     }
 
-    /// <summary>Whoever shares the file has been set up anew. The old secret may have been stolen.</summary>
+    /// <summary>The client that shares the file was reinstalled. The old secret may be compromised.</summary>
     [Fact]
-    public void Secret_that_was_replaced_in_its_file_counts_instead_of_the_old_one()
+    public void Rotated_secret_replaces_the_old_one()
     {
         FakeTime time = new();
         JwtSecret next = new(Enumerable.Repeat((byte)9, 32).ToArray());
@@ -133,7 +133,7 @@ public sealed class JsonWebTokenTests
 
     private static bool IsValid(string text) => JsonWebToken.IsValid(text, TestGateway.JwtSecret, s_now);
 
-    /// <summary>Claims with their times counted from now: 'iat':-5 is five seconds ago.</summary>
+    /// <summary>Builds claims with times relative to the test clock: 'iat':-5 is 5 seconds ago.</summary>
     private static string Claims(string text) => "{" + System.Text.RegularExpressions.Regex.Replace(
         text.Replace('\'', '"'), """("(?:iat|exp|nbf)":)(-?[\d.]+)(?=,|$)""",
         m => m.Groups[1].Value

@@ -18,7 +18,7 @@ public sealed class LiveTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task A_range_is_seen_from_its_start_to_its_end()
+    public async Task Range_events_cover_its_progress_from_start_to_completion()
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         string id = await door.PostRangeAsync(1, 300);
@@ -40,7 +40,7 @@ public sealed class LiveTests
     }
 
     [Fact]
-    public async Task Who_comes_back_gets_what_changed_and_nothing_twice()
+    public async Task Reconnecting_subscriber_gets_only_the_changes()
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         await door.World.AddAsync(ScriptedPeer.Honest("honest"));
@@ -59,7 +59,7 @@ public sealed class LiveTests
         await again.UntilAsync("range", r => (string)r["id"]! == second && (string)r["state"]! == "complete");
         Assert.DoesNotContain(again.Seen, e => e.Type == "range" && (string)e.Data["id"]! == first);
 
-        // An id of another life of the service means nothing: everything is told.
+        // An ID from an earlier run of the service is ignored, so the full state is sent.
         await using Subscriber stranger = await Subscriber.OpenAsync(door, "/v1/events", "0-5");
         await stranger.UntilAsync("range", r => (string)r["id"]! == second);
         Assert.Contains(stranger.Seen, e => e.Type == "range" && (string)e.Data["id"]! == first);
@@ -68,7 +68,7 @@ public sealed class LiveTests
     [Theory]
     [InlineData("/v1/events")]
     [InlineData("/v1/chains/samples/events")]
-    public async Task The_query_may_name_the_last_event_and_no_proxy_is_to_gather_what_is_live(string path)
+    public async Task Last_event_id_is_accepted_in_the_query_and_live_streams_disable_proxy_buffering(string path)
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         await using Subscriber subscriber = await Subscriber.OpenAsync(door, path);
@@ -86,7 +86,7 @@ public sealed class LiveTests
     }
 
     [Fact]
-    public async Task An_event_id_of_another_feed_means_nothing()
+    public async Task Event_id_of_another_feed_is_ignored()
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         LiveFeeds feeds = door.Services.GetRequiredService<LiveFeeds>();
@@ -95,7 +95,7 @@ public sealed class LiveTests
         LiveEvent first = Assert.Single(one.Log.After(0, 1));
         string id = Encoding.UTF8.GetString(first.Frame).Split('\n')[0]["id: ".Length..];
 
-        // A feed that nobody watches ends, and the next one of the same subject counts from the start.
+        // A feed without subscribers ends, and the next feed for the same subject restarts its sequence.
         Assert.Equal(first.Sequence, one.Log.CursorOf(id));
         Assert.Equal(0, other.Log.CursorOf(id));
         one.Leave();
@@ -103,7 +103,7 @@ public sealed class LiveTests
     }
 
     [Fact]
-    public async Task The_events_of_a_chain_have_its_ranges_and_peers()
+    public async Task Chain_events_include_its_ranges_and_peers()
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         await door.FillAsync(1, 10);
@@ -114,7 +114,7 @@ public sealed class LiveTests
     }
 
     [Fact]
-    public async Task The_latest_reorganisation_of_a_chain_is_an_event_and_the_age_of_its_head_is_none()
+    public async Task Latest_reorg_is_sent_as_an_event_and_the_head_lag_is_not()
     {
         FakeChainTip tip = new();
         tip.Grow(299, 303);
@@ -129,7 +129,7 @@ public sealed class LiveTests
 
     [Long]
     [Fact]
-    public async Task A_thousand_idle_subscribers_are_a_small_matter_and_one_more_than_allowed_is_told_so()
+    public async Task Thousand_idle_subscribers_use_little_memory_and_one_above_the_limit_is_rejected()
     {
         GatewayLimits limits = new() { CallerSubscribersMax = 1_000, TokenRate = 100_000 };
         await using TestGateway door = await TestGateway.OpenAsync(limits);
@@ -148,7 +148,7 @@ public sealed class LiveTests
         await door.GetAsync("/v1/events", HttpStatusCode.TooManyRequests);
         await door.GetAsync("/v1/status");
 
-        // The client's half is included, and for a moment what other tests use.
+        // The measurement includes the client side and, temporarily, other tests.
         await World.UntilAsync(
             () => Task.FromResult(Environment.WorkingSet - before <= 200L << 20),
             () => $"{(Environment.WorkingSet - before) >> 20} MiB");
@@ -159,7 +159,7 @@ public sealed class LiveTests
     }
 
     [Fact]
-    public async Task A_removed_peer_is_gone_for_who_watches_and_for_who_comes_back()
+    public async Task Peer_removal_is_sent_to_current_and_reconnecting_subscribers()
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         string added = $"/ip4/127.0.0.1/tcp/1/p2p/{PeerId}";
@@ -180,7 +180,7 @@ public sealed class LiveTests
     }
 
     [Fact]
-    public void What_is_gone_is_told_once_and_gives_way_first()
+    public void Removal_event_is_recorded_once_and_evicted_first()
     {
         LiveLog log = new("e", keysMax: 3);
         foreach (string key in new[] { "peer/a", "peer/b", "range/c" }) log.Set(key, "t", "1"u8.ToArray());
@@ -190,19 +190,19 @@ public sealed class LiveTests
         LiveEvent gone = Assert.Single(log.After(3, 10));
         Assert.Equal("id: e-4\nevent: gone\ndata: {\"kind\":\"peer\",\"id\":\"b\"}\n\n", Encoding.ASCII.GetString(gone.Frame));
 
-        // With it the log forgets that there was something to tell: who was away since before is told everything.
+        // After the removal event is evicted, a subscriber with an older cursor gets the full state.
         log.Set("peer/d", "t", "1"u8.ToArray());
         Assert.Equal(["peer/a", "range/c", "peer/d"], log.After(0, 10).Select(e => e.Key));
         Assert.Equal((0L, 4L), (log.CursorOf("e-3"), log.CursorOf("e-4")));
 
-        // A thing that comes back is told of again.
+        // An entity that returns is reported again.
         log.Retain(new HashSet<string> { "range/c", "peer/d" });
         log.Set("peer/a", "t", "1"u8.ToArray());
         Assert.False(log.After(0, 10)[^1].IsGone);
     }
 
     [Fact]
-    public void A_log_keeps_the_latest_state_of_each_thing()
+    public void Event_log_keeps_the_latest_state_of_each_entity()
     {
         LiveLog log = new("e", keysMax: 3);
         log.Set("a", "t", "1"u8.ToArray());
@@ -217,12 +217,12 @@ public sealed class LiveTests
         Assert.Equal((3L, 0L, 0L, 0L), (log.CursorOf("e-3"), log.CursorOf("f-3"), log.CursorOf(null), log.CursorOf("e-x")));
 
         log.Set("c", "t", "1"u8.ToArray());
-        log.Set("d", "t", "1"u8.ToArray());   // one more than it keeps
+        log.Set("d", "t", "1"u8.ToArray());   // one more than the capacity
         Assert.Equal(["a", "c", "d"], log.After(0, 10).Select(e => e.Key));
     }
 
     [Fact]
-    public void Who_is_too_far_behind_has_not_all_and_others_hear_only_what_is_new()
+    public void Event_log_detects_a_cursor_that_is_too_old_and_returns_only_new_events_otherwise()
     {
         LiveLog log = new("e", keysMax: 3);
         for (int n = 1; n <= 3; n++) log.Set($"{n}", "t", "1"u8.ToArray());
@@ -233,7 +233,7 @@ public sealed class LiveTests
     }
 
     [Fact]
-    public void A_change_wakes_who_waits_and_no_change_does_not()
+    public void Only_an_actual_change_wakes_waiters()
     {
         LiveLog log = new("e", keysMax: 3);
         log.Set("a", "t", "1"u8.ToArray());

@@ -11,15 +11,15 @@ using Xunit;
 
 namespace OpSync.Gateway.Tests;
 
-/// <summary>Measures in Prometheus text.</summary>
+/// <summary>Metrics in the Prometheus text format.</summary>
 [Collection(nameof(MetricsTests))]
-[CollectionDefinition(nameof(MetricsTests), DisableParallelization = true)]   // the meters are those of the process
+[CollectionDefinition(nameof(MetricsTests), DisableParallelization = true)]   // meters are process-wide
 public sealed class MetricsTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task The_measures_tell_of_chains_store_and_requests_and_name_no_peer()
+    public async Task Metrics_cover_chains_storage_and_requests_and_contain_no_peer_ids()
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         await door.FillAsync(1, 10);
@@ -45,7 +45,7 @@ public sealed class MetricsTests
     }
 
     [Fact]
-    public async Task A_range_that_does_not_move_is_counted_with_its_reason()
+    public async Task Stalled_range_is_counted_with_its_reason()
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         await door.PostRangeAsync(1, 2);
@@ -60,7 +60,7 @@ public sealed class MetricsTests
     }
 
     [Fact]
-    public async Task Nodes_are_measured_by_name_until_they_are_removed_and_troubles_by_code()
+    public async Task Metrics_label_nodes_by_name_until_removed_and_problems_by_code()
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         await door.PostAsync(
@@ -81,9 +81,9 @@ public sealed class MetricsTests
 
     [Theory]
     [InlineData("")]
-    // as Prometheus 3 asks
+    // as sent by Prometheus 3
     [InlineData("application/openmetrics-text;version=1.0.0;escaping=allow-utf-8;q=0.6,text/plain;version=1.0.0;escaping=allow-utf-8;q=0.4,*/*;q=0.2")]
-    public async Task Counters_add_up_gauges_replace_and_histograms_count_in_one_format_for_every_scraper(string accept)
+    public async Task Counters_gauges_and_histograms_are_exported_in_one_format_for_every_scraper(string accept)
     {
         await using ServiceProvider services = new ServiceCollection().BuildServiceProvider();
         using PrometheusScrape scrape = new(services);
@@ -109,7 +109,7 @@ public sealed class MetricsTests
     }
 
     [Fact]
-    public async Task Series_stay_within_their_limit_and_none_is_of_one_silo()
+    public async Task Series_stay_within_their_limit_and_have_no_per_silo_labels()
     {
         await using ServiceProvider services = new ServiceCollection().BuildServiceProvider();
         using PrometheusScrape scrape = new(services);
@@ -132,7 +132,7 @@ public sealed class MetricsTests
             await LinesAsync(scrape, "orleans_tests_pings_total{"));
     }
 
-    /// <summary>Lines of a scrape that have something in them, in the order of their text.</summary>
+    /// <summary>Returns the scrape's lines that contain the given string, sorted.</summary>
     private static async Task<string[]> LinesAsync(PrometheusScrape scrape, string part, string accept = "")
     {
         using MemoryStream body = new();

@@ -12,13 +12,13 @@ using Xunit;
 
 namespace OpSync.Gateway.Tests;
 
-/// <summary>What stands around every route.</summary>
+/// <summary>The middleware that applies to every route.</summary>
 public sealed class MiddlewareTests
 {
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task An_answer_that_breaks_off_after_its_start_is_cut_and_does_not_look_complete(bool started)
+    public async Task Failure_after_the_response_has_started_aborts_the_connection(bool started)
     {
         Connection connection = new();
         DefaultHttpContext context = new();
@@ -40,7 +40,7 @@ public sealed class MiddlewareTests
     [InlineData(typeof(IOException), 503)]
     [InlineData(typeof(DatabaseAway), 503)]
     [InlineData(typeof(InvalidOperationException), 500)]
-    public async Task What_is_only_away_may_be_asked_again(Type exception, int status)
+    public async Task Transient_failure_returns_503_and_other_failures_return_500(Type exception, int status)
     {
         using CallerMetrics metrics = new();
         DefaultHttpContext context = new();
@@ -58,7 +58,7 @@ public sealed class MiddlewareTests
     [InlineData("GET", false, false, null)]
     [InlineData("POST", true, false, null)]
     [InlineData("POST", true, true, "Audit: local caller () called POST /v1/some admin_one opp2p_two: 200")]
-    public async Task Only_what_may_have_changed_something_is_logged(string method, bool isRpc, bool changed, string? line)
+    public async Task Only_mutating_requests_are_logged(string method, bool isRpc, bool changed, string? line)
     {
         Lines<AuditLog> log = new();
         DefaultHttpContext context = new();
@@ -81,7 +81,7 @@ public sealed class MiddlewareTests
     }
 
     [Fact]
-    public async Task Log_of_the_export_has_no_secret_of_its_endpoint()
+    public async Task OTLP_export_log_omits_the_endpoints_secrets()
     {
         Lines<OtlpExport> log = new();
         using OtlpExport export = new(new Uri("http://user:secret@127.0.0.1:1/secret?key=secret"), "1", log);

@@ -7,7 +7,7 @@ using Xunit;
 
 namespace OpSync.Gateway.Tests;
 
-/// <summary>What callers get wrong is told for what it is.</summary>
+/// <summary>Caller errors get specific responses.</summary>
 public sealed class MistakeTests
 {
     private const string PeerId = "16Uiu2HAmBKi9hSYuxivxXuH5uevR33a273SPSwKqf1Wkcz3wPv4a";
@@ -20,7 +20,7 @@ public sealed class MistakeTests
     [InlineData("OPTIONS", "/v1/ranges", null, 405, "method-not-allowed")]
     [InlineData("POST", "/v1/ranges", "text/plain", 415, "unsupported-media-type")]
     [InlineData("GET", "/openapi/v2.json", null, 404, "no-such-route")]
-    public async Task What_no_route_takes_is_answered_so_whoever_asks(
+    public async Task Unroutable_request_gets_the_same_error_for_every_caller(
         string method, string path, string? type, int status, string code)
     {
         TestGateway door = await SharedTestGateway.GetAsync();
@@ -39,7 +39,7 @@ public sealed class MistakeTests
     [Theory]
     [InlineData("/v1/ranges", "sync")]
     [InlineData("/v1/peers", "admin")]
-    public async Task A_token_that_may_not_is_told_the_scope(string path, string scope)
+    public async Task Token_with_insufficient_scope_gets_an_error_naming_the_required_scope(string path, string scope)
     {
         TestGateway door = await SharedTestGateway.GetAsync();
         using HttpClient reader = door.NewClient(TestGateway.Reader);
@@ -57,7 +57,7 @@ public sealed class MistakeTests
     [InlineData("""{"chain":null,"first":1,"last":2}""", "bad-request", "null at $.chain")]
     [InlineData("""{"chain":"samples","first":1,"last":2,"last":3}""", "bad-request", "last")]
     [InlineData("""{"chain":"samples","first":1,"last":2,"deadline":"2001-01-01T00:00:00Z"}""", "bad-deadline", "passed")]
-    public async Task A_range_that_cannot_be_meant_is_refused_in_the_callers_terms(string body, string code, string words)
+    public async Task Invalid_range_is_rejected_without_exposing_internal_type_names(string body, string code, string words)
     {
         TestGateway door = await SharedTestGateway.GetAsync();
         JsonNode problem = await door.PostAsync("/v1/ranges", body, HttpStatusCode.BadRequest);
@@ -67,7 +67,7 @@ public sealed class MistakeTests
     }
 
     [Fact]
-    public async Task Nothing_is_trusted_that_contradicts_the_genesis_block()
+    public async Task Anchor_that_conflicts_with_the_genesis_block_is_rejected()
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         ulong genesis = TestChain.Right.Spec.Genesis.Number;
@@ -89,7 +89,7 @@ public sealed class MistakeTests
     [InlineData("/ip4/1/tcp/9222/p2p/" + PeerId)]
     [InlineData("/ip6/192.0.2.1/tcp/9222/p2p/" + PeerId)]
     [InlineData("/dns4/a b/tcp/9222/p2p/" + PeerId)]
-    public async Task A_host_that_is_none_is_refused(string address)
+    public async Task Peer_address_with_an_invalid_host_is_rejected(string address)
     {
         TestGateway door = await SharedTestGateway.GetAsync();
         JsonNode problem = await door.PostAsync(
@@ -98,7 +98,7 @@ public sealed class MistakeTests
     }
 
     [Fact]
-    public async Task A_time_in_the_body_does_not_become_a_block_without_end()
+    public async Task Block_duration_in_the_body_is_rejected_instead_of_blocking_permanently()
     {
         TestGateway door = await SharedTestGateway.GetAsync();
         Assert.Equal(
@@ -110,7 +110,7 @@ public sealed class MistakeTests
     }
 
     [Fact]
-    public async Task A_peer_that_was_only_blocked_is_as_good_as_new_once_it_is_unblocked()
+    public async Task Peer_known_only_from_a_block_has_its_initial_state_after_unblocking()
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         await door.PostAsync($"/v1/peers/{PeerId}/block", "", HttpStatusCode.OK);
@@ -123,7 +123,7 @@ public sealed class MistakeTests
     }
 
     [Fact]
-    public async Task A_stream_without_its_beginning_is_an_error_and_not_an_empty_stream_from_the_first_block()
+    public async Task Stream_with_an_invalid_or_missing_first_block_is_an_error()
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         await door.FillAsync(1, 3);
@@ -146,7 +146,7 @@ public sealed class MistakeTests
     [InlineData("/metrics")]
     [InlineData("/v1/status")]
     [InlineData("/v1/chains/samples/anchors?limit=5")]
-    public async Task Head_is_answered_as_get_without_its_body(string path)
+    public async Task HEAD_returns_the_GET_response_without_a_body(string path)
     {
         TestGateway door = await SharedTestGateway.GetAsync();
         using HttpResponseMessage head = await door.Client.SendAsync(new HttpRequestMessage(HttpMethod.Head, path), Token);
@@ -158,11 +158,11 @@ public sealed class MistakeTests
     }
 
     [Fact]
-    public async Task Probes_are_answered_however_many_requests_come_from_their_address()
+    public async Task Probes_are_exempt_from_the_rate_limit()
     {
         await using TestGateway door = await TestGateway.OpenAsync(new GatewayLimits { AnonymousRate = 1 });
         using HttpClient prober = door.NewClient();
-        // at once: the rate is that of a real clock
+        // concurrently, because the rate limiter uses the real clock
         HttpResponseMessage[] asked = await Task.WhenAll(
             Enumerable.Range(0, 20).Select(_ => prober.GetAsync("/v1/status", Token)));
         Assert.Contains(asked, static a => a.StatusCode == HttpStatusCode.TooManyRequests);

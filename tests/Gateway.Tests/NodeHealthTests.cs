@@ -7,13 +7,13 @@ using Xunit;
 
 namespace OpSync.Gateway.Tests;
 
-/// <summary>What load balancers hear of nodes.</summary>
+/// <summary>Node health checks for load balancers.</summary>
 public sealed class NodeHealthTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Balancer_hears_in_one_line_whether_a_node_is_fresh()
+    public async Task Node_health_check_reports_freshness_in_one_line()
     {
         TestGateway door = await SharedTestGateway.GetAsync(static () => TestGateway.OpenAsync(grains: StubGrains.Over));
         await ExpectAsync("engine-1/health", HttpStatusCode.OK, "The node's head is 2 s old and 2 blocks behind.\n");
@@ -31,7 +31,7 @@ public sealed class NodeHealthTests
         await ExpectAsync("engine-1/health?maxAge=1", HttpStatusCode.BadRequest);
         await ExpectAsync("nobody/health", HttpStatusCode.NotFound);
 
-        // Who may not read learns nothing of which nodes there are.
+        // An unauthorized caller cannot learn which nodes exist.
         using HttpClient stranger = door.NewClient();
         string[] answers = await Task.WhenAll(((string[])["engine-1", "nobody"]).Select(async node =>
         {
@@ -52,18 +52,18 @@ public sealed class NodeHealthTests
 
     [Theory]
     [InlineData(NodeState.AtTip, 5, 30.0, null, true)]
-    [InlineData(NodeState.Waiting, 300, 30.0, null, false)]   // the chain stands still
-    [InlineData(NodeState.Waiting, 300, null, 3L, true)]      // and the node has all there is
+    [InlineData(NodeState.Waiting, 300, 30.0, null, false)]   // the chain is stalled
+    [InlineData(NodeState.Waiting, 300, null, 3L, true)]      // and the node is at its tip
     [InlineData(NodeState.Unreachable, 1, 30.0, null, false)]
     [InlineData(NodeState.Paused, 31, 30.0, null, false)]
-    [InlineData(NodeState.Paused, 5, 30.0, null, true)]       // its own driver keeps it fresh
+    [InlineData(NodeState.Paused, 5, 30.0, null, true)]       // its own driver keeps it in sync
     [InlineData(NodeState.Starting, null, 30.0, null, false)]
     [InlineData(NodeState.Starting, null, null, 3L, false)]
     [InlineData(NodeState.Starting, null, null, null, false)]
-    [InlineData(NodeState.AtTip, 3_600, null, null, true, 0)]   // kept there on purpose, or its chain is not followed
+    [InlineData(NodeState.AtTip, 3_600, null, null, true, 0)]   // held there on purpose, or its chain is not followed
     [InlineData(NodeState.AtTip, 3_600, 30.0, null, false, 0)]
     [InlineData(NodeState.Syncing, 3_600, null, null, false, 31)]
-    public void Limits_are_those_of_the_caller(
+    public void Node_health_uses_the_callers_thresholds(
         NodeState state, int? age, double? lagMax, long? behindMax, bool isFresh, int? late = null)
     {
         NodeReport node = new()

@@ -16,13 +16,13 @@ using Xunit;
 
 namespace OpSync.Gateway.Tests;
 
-/// <summary>The OpenAPI document says what programs that are made from it need.</summary>
+/// <summary>The OpenAPI document contains what generated clients need.</summary>
 public sealed class OpenApiTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Every_answer_with_a_body_has_its_media_types()
+    public async Task Every_response_with_a_body_lists_its_media_types()
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         JsonNode paths = (await door.GetAsync("/openapi/v1.json"))["paths"]!;
@@ -49,7 +49,7 @@ public sealed class OpenApiTests
     }
 
     [Fact]
-    public async Task Values_that_are_named_are_taken_and_bounds_are_those_of_the_service()
+    public async Task Documented_parameter_values_are_accepted_and_bounds_match_the_service()
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         await door.FillAsync(1, 3);
@@ -83,7 +83,7 @@ public sealed class OpenApiTests
     }
 
     [Fact]
-    public void Values_of_answers_are_those_that_the_service_gives()
+    public void Documented_response_values_match_the_services_enums()
     {
         Assert.Equal(
             Enum.GetValues<RangeState>().Select(EnumText<RangeState>.Of), Allowed<RangeReport>(nameof(RangeReport.State)));
@@ -108,7 +108,7 @@ public sealed class OpenApiTests
     }
 
     [Fact]
-    public async Task It_has_the_version_of_the_product_and_the_route_of_json_rpc()
+    public async Task Document_has_the_product_version_and_the_JSON_RPC_route()
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         JsonNode document = await door.GetAsync("/openapi/v1.json");
@@ -120,7 +120,7 @@ public sealed class OpenApiTests
     }
 
     [Fact]
-    public async Task Whatever_takes_get_takes_head_and_ends()
+    public async Task Every_GET_route_supports_HEAD_and_completes()
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         await door.FillAsync(1, 3);

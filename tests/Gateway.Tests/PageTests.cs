@@ -7,13 +7,13 @@ using Xunit;
 
 namespace OpSync.Gateway.Tests;
 
-/// <summary>The files of the page. What it does in a browser has tests of its own.</summary>
+/// <summary>The dashboard's static files. Its behavior in a browser is tested separately.</summary>
 public sealed partial class PageTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task The_page_is_given_to_everybody_with_a_policy_that_allows_its_own_files_only()
+    public async Task Dashboard_is_public_and_its_content_security_policy_allows_only_its_own_files()
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         using HttpClient stranger = door.NewClient();
@@ -33,7 +33,7 @@ public sealed partial class PageTests
     }
 
     [Fact]
-    public async Task An_unchanged_file_is_not_sent_again_and_an_unknown_one_is_a_problem()
+    public async Task Unchanged_file_returns_304_and_an_unknown_file_returns_404()
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         using HttpResponseMessage first = await door.Client.GetAsync("/", Token);
@@ -48,7 +48,7 @@ public sealed partial class PageTests
     }
 
     [Fact]
-    public void The_page_names_its_own_files_only_and_has_nothing_inline()
+    public void Dashboard_references_only_its_own_files_and_has_no_inline_code()
     {
         string index = Text(DashboardAssets.Index);
         string[] named = [.. Reference().Matches(index).Select(m => m.Groups[1].Value)];
@@ -65,7 +65,7 @@ public sealed partial class PageTests
             Assert.All(Import().Matches(script), m => Assert.True(DashboardAssets.All.ContainsKey(m.Groups[1].Value), m.Value));
         }
 
-        // The address of a node in a form is an example.
+        // The node address in the form is only a placeholder.
         Assert.All(DashboardAssets.All.Keys.Where(n => n != "icon.svg"), n => Assert.DoesNotContain(
             "://",
             Text(n).Replace("http://www.w3.org/2000/svg", "").Replace("http://10.0.0.21:8551", ""),

@@ -12,7 +12,7 @@ using Xunit;
 
 namespace OpSync.Gateway.Tests;
 
-/// <summary>Two services for one fleet that speak over HTTP.</summary>
+/// <summary>An HA pair whose instances communicate over HTTP.</summary>
 public sealed class PairLinkTests
 {
     private volatile string _token = TestGateway.Reader.Token;
@@ -20,14 +20,14 @@ public sealed class PairLinkTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task What_one_gateway_is_told_holds_at_both_once_the_token_is_right_and_after_the_line_was_cut()
+    public async Task Commands_replicate_to_the_other_instance_once_the_token_is_valid_and_after_a_partition()
     {
         using BreakableProxy there = new(), back = new();
         await using TestGateway one = await OpenAsync(there), other = await OpenAsync(back);
         (there.To, back.To) = (other.Address, one.Address);
         await UntilAsync(one, static problem => problem?.Contains("does not take the token", StringComparison.Ordinal) == true);
 
-        // A new token counts at once.
+        // A new token takes effect immediately.
         _token = TestGateway.Admin.Token;
         await UntilAsync(one, static problem => problem is null);
         await using ScriptedEngine engine = new(TestChain.Right.Spec);
@@ -63,7 +63,7 @@ public sealed class PairLinkTests
     }
 
     [Fact]
-    public async Task Service_that_cannot_be_a_pair_is_told_apart()
+    public async Task Unusable_pair_partner_is_reported_with_the_specific_reason()
     {
         TestGateway door = await SharedTestGateway.GetAsync();
         using NamedServer stranger = new("127.0.0.1", 0, "no OpSync");

@@ -10,7 +10,7 @@ using Xunit;
 
 namespace OpSync.Gateway.Tests;
 
-/// <summary>Keys in the path, for callers that can set nothing else.</summary>
+/// <summary>Tokens in the URL path, for callers that can configure only a URL.</summary>
 public sealed class PathKeyTests
 {
     private const string Call = """{"jsonrpc":"2.0","id":1,"method":"eth_chainId"}""";
@@ -18,7 +18,7 @@ public sealed class PathKeyTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task A_key_that_may_only_read_opens_json_rpc_and_the_health_of_nodes()
+    public async Task Read_only_path_token_grants_access_to_JSON_RPC_and_node_health()
     {
         TestGateway door = await SharedTestGateway.GetAsync();
         using HttpClient nobody = door.NewClient();
@@ -30,7 +30,7 @@ public sealed class PathKeyTests
         using SocketClient socket = await SocketClient.OpenAsync(door, $"/rpc/samples/{key}", token: null);
         Assert.NotNull((await socket.CallAsync(Call))["result"]);
 
-        // Nobody is of that name; who may not ask is not told so.
+        // The node does not exist, which an unauthorized caller must not learn.
         Assert.Equal(HttpStatusCode.Unauthorized, (await nobody.GetAsync("/v1/nodes/n/health", Token)).StatusCode);
         JsonNode noNode =
             await TestGateway.ReadAsync(
@@ -43,7 +43,7 @@ public sealed class PathKeyTests
     }
 
     [Fact]
-    public async Task A_key_that_may_change_something_and_an_unknown_one_are_refused_with_the_reason()
+    public async Task Path_token_that_is_unknown_or_not_read_only_is_rejected_with_the_reason()
     {
         TestGateway door = await SharedTestGateway.GetAsync();
         using HttpClient nobody = door.NewClient();
@@ -66,7 +66,7 @@ public sealed class PathKeyTests
     [InlineData("/rpc/chain/", "/rpc/chain/", null)]
     [InlineData("/v1/nodes/health/pause", "/v1/nodes/health/pause", null)]
     [InlineData("/v1/chains/a/blocks", "/v1/chains/a/blocks", null)]
-    public async Task Whoever_comes_later_sees_the_path_without_it(string path, string left, string? key)
+    public async Task Later_middleware_sees_the_path_without_the_token(string path, string left, string? key)
     {
         DefaultHttpContext context = new();
         context.Request.Path = path;

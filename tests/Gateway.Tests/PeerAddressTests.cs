@@ -4,7 +4,7 @@ using Xunit;
 
 namespace OpSync.Gateway.Tests;
 
-/// <summary>The gateway takes the addresses that a silo can dial, and hands them on as the silo writes them.</summary>
+/// <summary>The gateway accepts the addresses that a silo can dial and normalizes them to the silo's format.</summary>
 public sealed class PeerAddressTests
 {
     private const string Peer = "16Uiu2HAmTF9Wt4qBDXoN5sYobrtJSSuxzy3GBS8hpyTvQ2HKkv2h";
@@ -15,7 +15,7 @@ public sealed class PeerAddressTests
     [InlineData("/ip6/2001:db8::7/tcp/9222/ipfs/" + Peer)]
     [InlineData("/dns4/node.example./tcp/9222/p2p/" + Peer)]
     [InlineData("/dnsaddr/node.example./p2p/" + Peer + "/")]
-    public void Address_in_any_spelling_is_that_of_the_silo(string text)
+    public void Address_in_any_notation_is_normalized_to_the_silos_format(string text)
     {
         Assert.True(Multiaddr.TryParse(text, out Multiaddr? address));
         Assert.Equal(Peer, PeerAddress.PeerIdOf(text));
@@ -29,7 +29,7 @@ public sealed class PeerAddressTests
     [InlineData("@10.0.0.7", false)]
     [InlineData("@:30303", false)]
     [InlineData("", false)]
-    public void Execution_client_is_named_by_its_url(string place, bool isGood)
+    public void Execution_client_is_identified_by_its_enode_URL(string place, bool isGood)
     {
         string url = "enode://" + new string('a', 128) + place;
         Assert.Equal(isGood, PeerAddress.PeerIdOf(url) is { } id && PeerAddress.IsName(id));
@@ -40,7 +40,7 @@ public sealed class PeerAddressTests
     [InlineData("/dnsaddr/node.example/tcp/9222/p2p/" + Peer)]
     [InlineData("/ip4/10.0.0.7//tcp/9222/p2p/" + Peer)]
     [InlineData("/dns4/node..example/tcp/9222/p2p/" + Peer)]
-    public void What_a_silo_cannot_read_is_refused(string text)
+    public void Address_that_a_silo_cannot_parse_is_rejected(string text)
     {
         Assert.False(Multiaddr.TryParse(text, out _));
         Assert.Null(PeerAddress.PeerIdOf(text));

@@ -6,7 +6,7 @@ using Xunit;
 namespace OpSync.Gateway.Tests;
 
 /// <summary>
-/// Parameters of queries that have no sense. They are taken from the OpenAPI document, so that a new one cannot be forgotten.
+/// Invalid query parameters. The list comes from the OpenAPI document, so new parameters are covered automatically.
 /// </summary>
 public sealed class QueryTests
 {
@@ -16,17 +16,17 @@ public sealed class QueryTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Every_wrong_parameter_is_named_with_what_it_can_be()
+    public async Task Every_invalid_parameter_is_reported_with_its_allowed_values()
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         JsonNode document = await door.GetAsync("/openapi/v1.json");
         int asked = 0;
         foreach ((string template, JsonNode? operations) in document["paths"]!.AsObject())
         {
-            // its answers have no body
+            // HEAD responses have no body
             foreach ((string method, JsonNode? operation) in operations!.AsObject().Where(static o => o.Key != "head"))
             {
-                // An event id of another gateway is none that is wrong: all is told anew.
+                // An unknown event ID is not an error: it may be from another gateway, and the full state is sent.
                 string[] names =
                 [
                     .. (operation!["parameters"]?.AsArray() ?? []).Where(p => (string)p!["in"]! == "query").Select(
@@ -71,12 +71,12 @@ public sealed class QueryTests
     [InlineData("1.5")]
     [InlineData("99999999999")]
     [InlineData("")]
-    public async Task Limit_out_of_bounds_is_told_its_bounds(string limit)
+    public async Task Out_of_range_limit_is_rejected_with_the_allowed_range(string limit)
     {
         TestGateway door = await SharedTestGateway.GetAsync();
         foreach (string path in (string[])["/v1/ranges", "/v1/peers", "/v1/chains/samples/anchors"])
         {
-            if (limit.Length == 0) await door.GetAsync($"{path}?limit=");   // as if it were left out
+            if (limit.Length == 0) await door.GetAsync($"{path}?limit=");   // treated as omitted
             else
                 Assert.StartsWith(
                     "limit must be a whole number from 1 to 200",
@@ -91,7 +91,7 @@ public sealed class QueryTests
     [InlineData("GET", "/v1/chains/samples?chain=x", "'chain'", "none")]
     [InlineData("GET", "/v1/events?since=5", "'since'", "lastEventId")]
     [InlineData("POST", "/v1/ranges?priority=5", "'priority'", "none")]
-    public async Task A_parameter_that_there_is_none_of_is_named_with_those_there_are(
+    public async Task Unknown_parameter_is_rejected_with_the_list_of_known_parameters(
         string method, string path, string named, string known)
     {
         TestGateway door = await SharedTestGateway.GetAsync();
@@ -103,7 +103,7 @@ public sealed class QueryTests
     }
 
     [Fact]
-    public async Task A_cursor_that_no_page_gave_is_an_error_and_not_the_first_page()
+    public async Task Invalid_cursor_is_an_error_instead_of_returning_the_first_page()
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         await door.FillAsync(1, 3);

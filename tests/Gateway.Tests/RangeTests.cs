@@ -14,7 +14,7 @@ public sealed class RangeTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task A_posted_range_is_accepted_named_and_filled()
+    public async Task Posted_range_is_accepted_with_an_id_and_synced()
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         await door.World.AddAsync(ScriptedPeer.Honest("honest"));
@@ -59,7 +59,7 @@ public sealed class RangeTests
     }
 
     [Fact]
-    public async Task A_repeated_idempotency_key_gets_the_first_answer_and_nothing_else_happens()
+    public async Task Repeated_idempotency_key_returns_the_first_response_without_side_effects()
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         (string, string) key = ("Idempotency-Key", "one");
@@ -78,7 +78,7 @@ public sealed class RangeTests
     }
 
     [Fact]
-    public async Task A_failure_under_an_idempotency_key_may_be_tried_again()
+    public async Task Failed_request_can_be_retried_with_the_same_idempotency_key()
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         (string, string) key = ("Idempotency-Key", "again");
@@ -110,7 +110,7 @@ public sealed class RangeTests
     }
 
     [Fact]
-    public async Task A_cancelled_range_still_tells_after_a_restart_how_far_it_came()
+    public async Task Canceled_range_keeps_its_progress_after_a_restart()
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         await door.World.AddAsync(ScriptedPeer.Lacking("lacking", static number => number < 11));
@@ -130,7 +130,7 @@ public sealed class RangeTests
     }
 
     [Fact]
-    public async Task A_range_tells_when_it_began_and_ended()
+    public async Task Range_reports_its_start_and_end_times()
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         DateTimeOffset before = TimeProvider.System.GetUtcNow();
@@ -149,7 +149,7 @@ public sealed class RangeTests
     }
 
     [Fact]
-    public async Task A_range_nobody_can_fill_says_why()
+    public async Task Range_without_peers_reports_its_stall_reason()
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         string id = await door.PostRangeAsync(1, 50);
@@ -162,7 +162,7 @@ public sealed class RangeTests
     }
 
     [Fact]
-    public async Task A_range_that_our_own_configuration_holds_up_names_the_setting()
+    public async Task Range_stalled_by_a_wrong_rollup_config_reports_the_setting()
     {
         ChainSpec right = TestChain.Right.Spec;
         ChainSpec wrong = new(
@@ -180,7 +180,7 @@ public sealed class RangeTests
     }
 
     [Fact]
-    public async Task Lists_come_in_pages()
+    public async Task Lists_are_paginated()
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         List<string> posted = [];
@@ -225,7 +225,7 @@ public sealed class RangeTests
     [InlineData("""{"chain":"samples","first":1,"last":2,"anchor":[[[[[[[[[[[[[[[[[[[[]]]]]]]]]]]]]]]]]]]]}""", 400)]
     [InlineData("""{"chain":"nowhere","first":1,"last":2}""", 404)]
     [InlineData("""{"chain":"samples","first":1,"last":2}""", 422)]
-    public async Task A_wrong_body_is_a_problem_with_words(string body, int status)
+    public async Task Invalid_body_returns_problem_details(string body, int status)
     {
         TestGateway door = await SharedTestGateway.GetAsync();
         JsonNode problem = await door.PostAsync("/v1/ranges", body, (HttpStatusCode)status);
@@ -243,7 +243,7 @@ public sealed class RangeTests
     [InlineData("""{"chain":"samples","first":1,"last":2,"frist":1}""", "'frist'")]
     [InlineData("""{"chain":"samples","first":-1,"last":2}""", "at $.first")]
     [InlineData("""{"chain":"samples","first":1,"last":2,"anchor":{"number":"2","hash":"0x"}}""", "at $.anchor.number")]
-    public async Task A_wrong_body_is_explained_without_types_of_the_inside(string body, string words)
+    public async Task Invalid_body_is_explained_without_internal_type_names(string body, string words)
     {
         TestGateway door = await SharedTestGateway.GetAsync();
         string detail = (string)(await door.PostAsync("/v1/ranges", body, HttpStatusCode.BadRequest))["detail"]!;
@@ -257,14 +257,14 @@ public sealed class RangeTests
     [InlineData("/v1/ranges?limit=x", "limit must be a whole number from 1 to 200, not 'x'.")]
     [InlineData("/v1/chains/samples/blocks", "The parameter 'from' is missing.")]
     [InlineData("/v1/chains/samples/blocks?from=x", "from must be a height: a whole number, 0 or more, not 'x'.")]
-    public async Task A_wrong_parameter_is_named(string path, string detail)
+    public async Task Invalid_parameter_is_reported_by_name(string path, string detail)
     {
         TestGateway door = await SharedTestGateway.GetAsync();
         Assert.Equal(detail, (string)(await door.GetAsync(path, HttpStatusCode.BadRequest))["detail"]!);
     }
 
     [Fact]
-    public async Task A_problem_can_be_read_in_a_terminal()
+    public async Task Problem_details_are_readable_without_unescaping()
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         using HttpResponseMessage response = await door.Client.GetAsync("/v1/ranges/x", Token);
@@ -272,7 +272,7 @@ public sealed class RangeTests
     }
 
     [Fact]
-    public async Task What_is_not_there_is_not_found()
+    public async Task Unknown_resources_return_not_found()
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         foreach (string path in new[]

@@ -7,13 +7,15 @@ using Xunit;
 
 namespace OpSync.Gateway.Tests;
 
-/// <summary>The JSON of the REST interface to the letter: which members there are, in which order, null or left out. The command
-/// line prints the same. OPSYNC_WRITE_DOCS=1 writes the record anew.</summary>
+/// <summary>
+/// Snapshot test of the REST API's exact JSON: fields, their order, and whether they are null or omitted. The CLI prints the same
+/// JSON. OPSYNC_WRITE_DOCS=1 regenerates the snapshot.
+/// </summary>
 public sealed partial class RecordedAnswersTests
 {
     private const string Chain = $"/v1/chains/{TestGateway.ChainName}", Peer = $"/v1/peers/{StubGrains.Peer}";
 
-    /// <summary>Kinds of events, each with its number for these grains.</summary>
+    /// <summary>Number of events that these stub grains produce.</summary>
     private const int EventsTold = 9;
 
     private static readonly string s_range = $"/v1/ranges/{TestChain.Id}-{StubGrains.Full}";
@@ -45,7 +47,7 @@ public sealed partial class RecordedAnswersTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Answers_and_events_are_those_of_the_record()
+    public async Task Responses_and_events_match_the_snapshot()
     {
         string path = RepositoryRoot.Combine("tests", "Vectors", "rest", "answers.txt");
         await using TestGateway door = await TestGateway.OpenAsync(grains: StubGrains.Over);
@@ -78,7 +80,7 @@ public sealed partial class RecordedAnswersTests
         Assert.Equal(await File.ReadAllLinesAsync(path, Token), now);
     }
 
-    /// <summary>What differs with each look.</summary>
+    /// <summary>Matches the time-dependent values.</summary>
     [GeneratedRegex("""("now":|"uptimeSeconds":|"unsafe":\{[^}]*\},"from":\d+,"missing":\d+,"lag":)(?:(")[^"]*"|[\d.]+)""")]
     private static partial Regex Clock();
 }

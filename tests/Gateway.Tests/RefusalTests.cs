@@ -10,9 +10,9 @@ using Xunit;
 
 namespace OpSync.Gateway.Tests;
 
-/// <summary>Whatever meets a limit of the gateway is counted under that limit's name, once.</summary>
+/// <summary>Each request that hits a gateway limit is counted once, under the limit's name.</summary>
 [Collection(nameof(RefusalTests))]
-[CollectionDefinition(nameof(RefusalTests), DisableParallelization = true)]   // the counters are those of the process
+[CollectionDefinition(nameof(RefusalTests), DisableParallelization = true)]   // counters are process-wide
 public sealed partial class RefusalTests
 {
     private const string Events = "/v1/events", Stream = $"/v1/chains/{TestGateway.ChainName}/blocks?from=1&follow=true";
@@ -41,7 +41,7 @@ public sealed partial class RefusalTests
         }
 
         await door.PostAsync("/v1/ranges", new string(' ', 2_000), HttpStatusCode.RequestEntityTooLarge);
-        // at once: the rate is that of a real clock
+        // concurrently, because the rate limiter uses the real clock
         HttpResponseMessage[] answers = await Task.WhenAll(
             Enumerable.Range(0, 20).Select(_ => nobody.GetAsync("/v1/status", Token)));
         int refused = answers.Count(static a => a.StatusCode == HttpStatusCode.TooManyRequests);
@@ -54,16 +54,17 @@ public sealed partial class RefusalTests
 
     [Long]
     [Fact]
-    public async Task Heads_bodies_and_answers_that_take_too_long_or_too_much_are_counted_by_limit()
+    public async Task Timeouts_and_oversized_headers_are_counted_by_limit()
     {
         TimeSpan soon = TimeSpan.FromSeconds(1);
-        // the counters are those of the process, and here a question has its time
+        // counters are process-wide, and this gateway has normal timeouts
         await using TestGateway counting = await TestGateway.OpenAsync();
         await using TestGateway door = await TestGateway.OpenAsync(
             new GatewayLimits { HeaderTimeout = soon, BodyTimeout = soon, RequestTimeout = 2 * soon, ConnectionsMax = 8 });
         string head = $"Host: localhost\r\nAuthorization: Bearer {TestGateway.Admin.Token}\r\nContent-Type: application/json\r\n";
         CallerBudget room = (CallerBudget)door.Services.GetService(typeof(CallerBudget))!;
-        long all = new GatewayLimits().BlockBytesMax, share = all / 32;   // what callers get up to the last byte
+        // A share small enough that callers can exhaust the budget.
+        long all = new GatewayLimits().BlockBytesMax, share = all / 32;
         for (long taken = 0; taken < all; taken += share) Assert.True(room.TryTake(new Caller((int)(taken / share)), share));
 
         string[] slow = await Task.WhenAll(
@@ -78,7 +79,7 @@ public sealed partial class RefusalTests
         string counted = await CountedAsync(counting);
         Assert.Equal("BodyTimeout 1 HeaderBytesMax 1 HeaderTimeout 1 RequestTimeout 1", counted);
 
-        // One more than there is room for, and others in the place of those from before that had not yet gone.
+        // Connect until the limit is exceeded. Earlier connections may still be closing, so the number needed varies.
         List<TcpClient> crowd = [];
         await World.UntilAsync(
             async () =>
@@ -89,7 +90,7 @@ public sealed partial class RefusalTests
                 }
                 catch (SocketException)
                 {
-                    // Closed so soon that the system did not even tell that it was open.
+                    // The connection was closed before the OS reported it as established.
                 }
 
                 return (counted = await CountedAsync(counting)).Contains("ConnectionsMax", StringComparison.Ordinal);
@@ -100,7 +101,7 @@ public sealed partial class RefusalTests
         crowd.ForEach(static c => c.Dispose());
     }
 
-    /// <summary>Limits and how often they were met, in the order of their names.</summary>
+    /// <summary>Returns each limit with its hit count, sorted by name.</summary>
     private static async Task<string> CountedAsync(TestGateway door) =>
         string.Join(' ', Line().Matches(await door.Client.GetStringAsync("/metrics", Token))
             .Select(static m => $"{m.Groups[1].Value} {m.Groups[2].Value}").Order(StringComparer.Ordinal));
@@ -113,7 +114,7 @@ public sealed partial class RefusalTests
     }
 
     /// <summary>
-    /// Sends bytes; gives protocol and status of what comes back, or nothing if the connection is closed without.
+    /// Sends raw bytes. Returns the response's protocol and status, or an empty string if the connection closes without one.
     /// </summary>
     private static async Task<string> AskAsync(TestGateway door, string request)
     {

@@ -11,7 +11,7 @@ using Xunit;
 
 namespace OpSync.Gateway.Tests;
 
-/// <summary>JSON-RPC behind the gateway's door: what one caller does costs that caller.</summary>
+/// <summary>JSON-RPC fairness in the gateway: a caller's load affects only that caller.</summary>
 public sealed class RpcFairnessTests
 {
     private const string Call = """{"jsonrpc":"2.0","id":1,"method":"eth_chainId"}""";
@@ -20,7 +20,7 @@ public sealed class RpcFairnessTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task A_batch_of_a_thousand_calls_is_answered_whole_though_its_caller_may_make_fewer_at_once()
+    public async Task Batch_of_a_thousand_calls_completes_even_above_the_callers_burst_limit()
     {
         await using TestGateway door = await TestGateway.OpenAsync(new GatewayLimits { TokenRate = 400 });
         string call =
@@ -33,7 +33,7 @@ public sealed class RpcFairnessTests
     }
 
     [Fact]
-    public async Task Each_call_of_a_batch_counts_against_the_rate_of_its_caller()
+    public async Task Each_call_of_a_batch_counts_against_the_callers_rate_limit()
     {
         await using TestGateway door = await TestGateway.OpenAsync(
             new GatewayLimits { TokenRate = 1 }, rpc: new RpcLimits { BatchWaitMax = TimeSpan.Zero });
@@ -44,7 +44,7 @@ public sealed class RpcFairnessTests
         Assert.Equal(50, answers.Count);
         Assert.All(answers, a => Assert.Equal(1, (int)a!["id"]!));
         JsonNode[] refused = [.. answers.Where(a => a!["error"] is not null).Select(a => a!["error"]!)];
-        Assert.InRange(refused.Length, 1, 48);   // two seconds' worth may be saved up
+        Assert.InRange(refused.Length, 1, 48);   // the burst is 2 seconds of the rate
         Assert.All(refused, e => Assert.Equal(
             (-32005, true), ((int)e["code"]!, ((string)e["message"]!).Contains("1 calls per second", StringComparison.Ordinal))));
         Assert.Equal($"0x{TestChain.Id:x}", (string?)(await PostAsync(door.Client, Call))["result"]);
@@ -54,14 +54,14 @@ public sealed class RpcFairnessTests
     [Theory]
     [InlineData("rpc")]
     [InlineData("/v1/ranges")]
-    public async Task Who_sends_bodies_too_slowly_is_cut_off_and_others_are_served_meanwhile(string path)
+    public async Task Slow_body_senders_time_out_and_do_not_block_other_requests(string path)
     {
         TimeSpan timeout = TimeSpan.FromSeconds(1);
         await using TestGateway door = await TestGateway.OpenAsync(
             new GatewayLimits { BodyTimeout = timeout }, rpc: new RpcLimits { BodyTimeout = timeout });
         TcpClient[] slow = [.. Enumerable.Range(0, 200).Select(_ => new TcpClient())];
 
-        // Much at first, which the server's own limit would take for a good pace for a while.
+        // A large initial chunk satisfies the server's minimum data rate for a while.
         string head = $"POST {(path == "rpc" ? s_path : path)} HTTP/1.1\r\nHost: localhost\r\n"
             + $"Authorization: Bearer {TestGateway.Syncer.Token}\r\nContent-Type: application/json\r\n"
             + $"Content-Length: 9000\r\n\r\n{new string(' ', 8_000)}";
@@ -71,7 +71,7 @@ public sealed class RpcFairnessTests
             await client.GetStream().WriteAsync(Encoding.ASCII.GetBytes(head), Token);
         }
 
-        // The same caller's own calls go on too: a body that comes in takes nobody's turn.
+        // The same caller's other calls also succeed, because a body that is still arriving holds no slot.
         using HttpClient same = door.NewClient(TestGateway.Syncer);
         foreach (HttpClient client in new[] { door.Client, same }) Assert.NotNull((await PostAsync(client, Call))["result"]);
         foreach (TcpClient client in slow)
@@ -85,7 +85,7 @@ public sealed class RpcFairnessTests
     }
 
     [Fact]
-    public async Task Long_batch_is_sent_while_it_is_made_and_one_answer_has_its_length()
+    public async Task Large_batch_is_streamed_and_a_single_response_has_a_content_length()
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         await door.FillAsync(1, 3);

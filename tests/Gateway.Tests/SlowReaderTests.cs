@@ -16,7 +16,7 @@ public sealed class SlowReaderTests
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
     [Fact]
-    public async Task Who_lets_too_many_heads_wait_is_closed_with_the_reason()
+    public async Task Subscriber_with_too_many_unread_heads_is_closed_with_the_reason()
     {
         FakeChainTip tip = new();
         tip.Grow(1, 1);
@@ -45,7 +45,7 @@ public sealed class SlowReaderTests
     }
 
     [Fact]
-    public async Task What_is_not_taken_in_time_is_given_up()
+    public async Task Send_to_a_peer_that_does_not_read_times_out()
     {
         FakeTime time = new();
         using StuckSocket socket = new();
@@ -56,7 +56,7 @@ public sealed class SlowReaderTests
         Assert.True(SocketWriter.IsEnd(await Assert.ThrowsAnyAsync<Exception>(() => sending)));
     }
 
-    /// <summary>A connection that takes nothing until it is released.</summary>
+    /// <summary>A WebSocket whose sends block until it is released.</summary>
     private sealed class StuckSocket : WebSocket
     {
         private readonly TaskCompletionSource _stuck = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -64,10 +64,10 @@ public sealed class SlowReaderTests
         private readonly TaskCompletionSource<(WebSocketCloseStatus, string?)> _closed =
             new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-        /// <summary>Ends when something is being sent.</summary>
+        /// <summary>Completes when a send is blocked.</summary>
         public Task Stuck => _stuck.Task;
 
-        /// <summary>How it was closed.</summary>
+        /// <summary>The close status and description.</summary>
         public Task<(WebSocketCloseStatus Status, string? Why)> Closed => _closed.Task;
 
         public override WebSocketCloseStatus? CloseStatus => null;

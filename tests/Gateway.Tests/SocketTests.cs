@@ -23,7 +23,7 @@ public sealed class SocketTests
     [InlineData("/")]
     [InlineData("/rpc")]
     [InlineData("/rpc/samples")]
-    public async Task Calls_and_batches_are_answered_on_every_path_of_json_rpc(string path)
+    public async Task Calls_and_batches_work_on_every_JSON_RPC_path(string path)
     {
         TestGateway door = await SharedTestGateway.GetAsync();
         using SocketClient client = await SocketClient.OpenAsync(door, path);
@@ -37,7 +37,7 @@ public sealed class SocketTests
     }
 
     [Fact]
-    public async Task An_answer_of_many_parts_is_one_message()
+    public async Task Response_written_in_many_parts_is_one_message()
     {
         TestGateway door = await SharedTestGateway.GetAsync();
         using SocketClient client = await SocketClient.OpenAsync(door);
@@ -48,7 +48,7 @@ public sealed class SocketTests
     }
 
     [Fact]
-    public async Task New_heads_are_told_one_by_one_and_after_a_reorganisation_again_from_its_first_height_on()
+    public async Task New_heads_are_sent_in_order_and_resent_from_the_first_height_of_a_reorg()
     {
         FakeChainTip tip = new();
         tip.Grow(290, 300);
@@ -70,7 +70,7 @@ public sealed class SocketTests
     }
 
     [Fact]
-    public async Task Many_subscribers_cost_one_open_call_and_a_long_gap_is_told_from_its_end()
+    public async Task Subscribers_share_one_grain_call_and_get_only_the_latest_heads_of_a_long_gap()
     {
         FakeChainTip tip = new();
         tip.Grow(1, 1);
@@ -106,7 +106,7 @@ public sealed class SocketTests
     }
 
     [Fact]
-    public async Task What_cannot_be_subscribed_to_is_said_clearly()
+    public async Task Unsupported_subscription_returns_a_clear_error()
     {
         await using TestGateway door = await TestGateway.OpenAsync(rpc: new RpcLimits { SubscriptionsMax = 1 });
         using SocketClient client = await SocketClient.OpenAsync(door);
@@ -122,7 +122,7 @@ public sealed class SocketTests
     }
 
     [Fact]
-    public async Task A_message_that_is_too_long_ends_the_connection_with_the_reason()
+    public async Task Oversized_message_closes_the_connection_with_the_reason()
     {
         await using TestGateway door = await TestGateway.OpenAsync(rpc: new RpcLimits { BodyBytesMax = 1_000 });
         using SocketClient client = await SocketClient.OpenAsync(door, token: TestGateway.Reader.Token);
@@ -135,7 +135,7 @@ public sealed class SocketTests
     [InlineData("https://app.example", true)]
     [InlineData("https://evil.example", false)]
     [InlineData(null, true)]
-    public async Task A_page_of_another_origin_gets_in_by_name_only(string? origin, bool isTaken)
+    public async Task Cross_origin_WebSocket_is_accepted_only_for_configured_origins(string? origin, bool isTaken)
     {
         TestGateway door = await SharedTestGateway.GetAsync(
             static () => TestGateway.OpenAsync(openRead: true, cors: ["https://app.example"]));
@@ -147,7 +147,7 @@ public sealed class SocketTests
     }
 
     [Fact]
-    public async Task Tokens_and_limits_are_those_of_http()
+    public async Task WebSockets_use_the_same_tokens_and_limits_as_HTTP()
     {
         await using TestGateway door = await TestGateway.OpenAsync(rpc: new RpcLimits { CallerSocketsMax = 1 });
         Assert.Equal(HttpStatusCode.Unauthorized, await RefusalAsync(SocketClient.OpenAsync(door, token: null)));
@@ -161,7 +161,7 @@ public sealed class SocketTests
     }
 
     [Fact]
-    public async Task A_service_that_stops_says_so()
+    public async Task Stopping_service_closes_WebSockets_with_the_reason()
     {
         SocketClient client;
         await using (TestGateway door = await TestGateway.OpenAsync())
@@ -178,9 +178,9 @@ public sealed class SocketTests
     [Theory]
     [InlineData(12_000, 256)]
     [InlineData(2_000, 256)]
-    [InlineData(200, 2_400)]   // Base: eight minutes all the same
+    [InlineData(200, 2_400)]   // Base: still 8 minutes of blocks
     [InlineData(1, 2_500)]
-    public void Of_a_fast_chain_more_heads_are_told(int blockTime, int told) =>
+    public void Faster_chain_gets_a_larger_head_catch_up_limit(int blockTime, int told) =>
         Assert.Equal(told, HeadFeed.ReplayLimitOf(new ChainSpec(
             1, default, 0, default, ForkSchedule.FromGenesis(Fork.Jovian), new BlockTime(0, (ulong)blockTime))));
 

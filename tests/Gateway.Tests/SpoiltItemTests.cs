@@ -10,9 +10,7 @@ using Xunit;
 
 namespace OpSync.Gateway.Tests;
 
-/// <summary>
-/// A peer, a range or a chain whose stored state cannot be read is shown with that problem and hides none of the others.
-/// </summary>
+/// <summary>A peer, range or chain with unreadable state is listed with that problem and does not hide the others.</summary>
 public sealed class SpoiltItemTests
 {
     private const string Spoilt = "spoilt";
@@ -20,7 +18,7 @@ public sealed class SpoiltItemTests
     private static IOException Unreadable => new("State 'peer' has only 3 bytes.");
 
     [Fact]
-    public async Task A_peer_that_cannot_be_read_is_in_its_place_in_every_list()
+    public async Task Unreadable_peer_still_appears_in_every_list()
     {
         await using TestGateway door = await TestGateway.OpenAsync(grains: static inner => StubProxy.Over(inner, (method, args) =>
             method.ReturnType == typeof(IPeerGrain) && args[0] is Spoilt
@@ -40,7 +38,7 @@ public sealed class SpoiltItemTests
     }
 
     [Fact]
-    public async Task A_range_that_cannot_be_read_is_in_its_place_in_the_list()
+    public async Task Unreadable_range_still_appears_in_the_list()
     {
         string spoilt = "";
         await using TestGateway door = await TestGateway.OpenAsync(grains: inner => StubProxy.Over(inner, (method, args) =>
@@ -57,9 +55,11 @@ public sealed class SpoiltItemTests
         Assert.Contains("Status is unavailable", (string)listed[1]!["stall"]!["text"]!, StringComparison.Ordinal);
     }
 
-    /// <summary>Its grains wait for a disk that hangs. A restart would take the other chain away, and mend nothing.</summary>
+    /// <summary>
+    /// The chain's grains are blocked on a hung disk. A restart would not fix that and would interrupt the other chain.
+    /// </summary>
     [Fact]
-    public async Task A_chain_that_is_silent_leaves_the_process_alive_and_ready_for_reads()
+    public async Task Unresponsive_chain_leaves_the_process_alive_and_ready_for_reads()
     {
         await using TestGateway door = await TestGateway.OpenAsync(
             others: [new GatewayChain("well", Networks.OpSepolia)],
@@ -75,7 +75,7 @@ public sealed class SpoiltItemTests
     }
 
     [Fact]
-    public async Task A_chain_that_cannot_be_read_leaves_the_status_of_the_others()
+    public async Task Unreadable_chain_does_not_affect_the_status_of_other_chains()
     {
         await using TestGateway door = await TestGateway.OpenAsync(
             others: [new GatewayChain(Spoilt, Networks.OpSepolia)],

@@ -10,13 +10,13 @@ using Xunit;
 
 namespace OpSync.Gateway.Tests;
 
-/// <summary>States over the REST interface.</summary>
+/// <summary>World state over the REST API.</summary>
 public sealed class StateTests
 {
     private const string Path = $"/v1/chains/{TestGateway.ChainName}/states";
 
     [Fact]
-    public async Task State_is_ordered_shown_and_given_up()
+    public async Task State_sync_is_requested_listed_and_canceled()
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         await door.FillAsync(1, 3);
@@ -40,7 +40,7 @@ public sealed class StateTests
         Assert.Equal("cancelled", (string?)(await door.GetAsync($"{Path}/{hash}"))["state"]);
         await ShownAsync(null);
 
-        // A look at a chain is a second old at most.
+        // The chain snapshot is cached for up to 1 second.
         async Task ShownAsync(string? state) => await World.UntilAsync(
             async () => (string?)(await door.GetAsync("/v1/status"))["chains"]![0]!["stateSync"]?["state"] == state,
             $"The status does not show {state ?? "nothing"}.");
@@ -50,7 +50,7 @@ public sealed class StateTests
     }
 
     [Fact]
-    public async Task Grain_of_states_is_asked_seldom_while_it_has_nothing_to_do()
+    public async Task Idle_state_sync_grain_is_polled_rarely()
     {
         int asked = 0;
         StateReport[] states = [Report(5, StateSyncState.Complete), Report(4, StateSyncState.Superseded)];

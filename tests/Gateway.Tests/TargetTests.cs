@@ -6,13 +6,13 @@ using Xunit;
 
 namespace OpSync.Gateway.Tests;
 
-/// <summary>Targets over the REST interface: who may name which block, and how they end.</summary>
+/// <summary>Sync targets over the REST API: the permissions for each kind of target, and how targets end.</summary>
 public sealed class TargetTests
 {
     private const string Path = $"/v1/chains/{TestGateway.ChainName}/targets";
 
     [Fact]
-    public async Task Hash_takes_an_administrator_and_a_head_takes_somebody_who_knows_it()
+    public async Task Hash_target_requires_the_admin_scope_and_a_head_target_requires_a_known_head()
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         string hash = TestChain.Right.HashAt(50).ToString();

@@ -16,7 +16,7 @@ using Xunit;
 
 namespace OpSync.Gateway.Tests;
 
-/// <summary>Who may do what. The routes are taken from the application, so that a new one cannot be forgotten.</summary>
+/// <summary>Authorization. The routes come from the application, so new routes are covered automatically.</summary>
 public sealed class TokenTests
 {
     private static readonly string[] Unprotected =
@@ -25,7 +25,7 @@ public sealed class TokenTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task A_changing_route_takes_no_call_without_the_right_token()
+    public async Task Mutating_route_rejects_calls_without_a_sufficient_token()
     {
         await using TestGateway door = await TestGateway.OpenAsync(openRead: true);
         using HttpClient nobody = door.NewClient(), reader = door.NewClient(TestGateway.Reader);
@@ -50,7 +50,7 @@ public sealed class TokenTests
 
         Assert.True(checkedRoutes >= 11, $"Only {checkedRoutes} changing routes were found.");
 
-        // JSON-RPC has reads and changes behind each of its routes, and tells them apart by the method.
+        // Each JSON-RPC route serves both reads and mutations, and authorizes by method.
         const string post = """{"jsonrpc":"2.0","id":1,"method":"admin_postUnsafePayload","params":[{}]}""";
         foreach (string rpc in (string[])[$"/rpc/{TestChain.Id}", "/rpc", "/"])
         {
@@ -67,7 +67,7 @@ public sealed class TokenTests
     }
 
     [Fact]
-    public async Task A_route_to_read_takes_no_call_without_a_token_unless_reads_are_open()
+    public async Task Read_route_requires_a_token_unless_reads_are_open()
     {
         await using TestGateway closed = await TestGateway.OpenAsync();
         using HttpClient nobody = closed.NewClient();
@@ -84,7 +84,7 @@ public sealed class TokenTests
     }
 
     [Fact]
-    public async Task A_token_without_the_admins_scope_changes_ranges_only()
+    public async Task Token_without_the_admin_scope_can_change_only_ranges()
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         using HttpClient syncer = door.NewClient(TestGateway.Syncer);
@@ -97,7 +97,7 @@ public sealed class TokenTests
     }
 
     [Fact]
-    public async Task A_jwt_under_the_secret_has_every_scope()
+    public async Task JWT_signed_with_the_secret_has_every_scope()
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         using HttpClient engine = door.NewClient();
@@ -119,7 +119,7 @@ public sealed class TokenTests
     [InlineData("X-Real-IP", "10.0.0.1")]
     [InlineData("X-Forwarded-Proto", "https")]
     [InlineData("Via", "1.1 edge")]
-    public async Task Without_a_token_no_other_site_and_no_proxy_is_answered(string name, string value)
+    public async Task Cross_site_and_proxied_requests_are_rejected_without_a_token(string name, string value)
     {
         TestGateway door = await SharedTestGateway.GetAsync(static () => TestGateway.OpenAsync(tokens: false));
         using HttpClient local = door.NewClient();
@@ -133,7 +133,7 @@ public sealed class TokenTests
     }
 
     [Theory]
-    [InlineData("https://sync.example", "sync.example", false)]   // our page behind a proxy with TLS
+    [InlineData("https://sync.example", "sync.example", false)]   // the dashboard behind a TLS proxy
     [InlineData("http://sync.example:80", "sync.example", false)]
     [InlineData("https://sync.example", "SYNC.example:443", false)]
     [InlineData("http://127.0.0.1:8645", "127.0.0.1:8645", false)]
@@ -142,7 +142,7 @@ public sealed class TokenTests
     [InlineData("https://sync.example:8443", "sync.example", true)]
     [InlineData("https://evil.example", "sync.example", true)]
     [InlineData("null", "sync.example", true)]
-    public void A_page_is_our_own_by_its_host_and_port_whatever_the_scheme(string origin, string host, bool isForeign)
+    public void Same_origin_is_determined_by_host_and_port_regardless_of_scheme(string origin, string host, bool isForeign)
     {
         DefaultHttpContext context = new();
         context.Request.Headers.Origin = origin;
@@ -160,7 +160,7 @@ public sealed class TokenTests
     [InlineData("localhost.:80", HttpStatusCode.OK)]
     [InlineData("evil.example", HttpStatusCode.MisdirectedRequest)]
     [InlineData("sync.example.evil.example", HttpStatusCode.MisdirectedRequest)]
-    public async Task Only_the_names_of_the_settings_are_answered_to_where_there_are_some(string host, HttpStatusCode status)
+    public async Task Host_names_outside_the_configured_allowlist_are_rejected(string host, HttpStatusCode status)
     {
         TestGateway door = await SharedTestGateway.GetAsync(
             static () => TestGateway.OpenAsync(openRead: true, hosts: ["sync.example"]));
@@ -174,7 +174,7 @@ public sealed class TokenTests
     }
 
     [Fact]
-    public async Task Probe_that_names_no_host_is_answered()
+    public async Task Probe_without_a_Host_header_succeeds()
     {
         TestGateway door = await SharedTestGateway.GetAsync(
             static () => TestGateway.OpenAsync(openRead: true, hosts: ["sync.example"]));
@@ -186,7 +186,7 @@ public sealed class TokenTests
     }
 
     [Fact]
-    public void Without_a_token_other_machines_are_not_listened_to()
+    public void Listening_on_a_non_loopback_address_requires_a_token()
     {
         WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         GatewaySettings settings =
@@ -196,11 +196,11 @@ public sealed class TokenTests
     }
 
     [Fact]
-    public async Task Guessing_is_slowed_down_and_other_callers_are_not()
+    public async Task Token_guessing_is_throttled_without_affecting_other_callers()
     {
         await using TestGateway door = await TestGateway.OpenAsync(new GatewayLimits { AnonymousRate = 1 });
         using HttpClient guesser = door.NewClient((TokenRegistry.Create().Token, [])), admin = door.NewClient(TestGateway.Admin);
-        // at once: the rate is that of a real clock
+        // concurrently, because the rate limiter uses the real clock
         HttpStatusCode[] seen = await Task.WhenAll(
             Enumerable.Range(0, 40).Select(_ => StatusAsync(guesser, "GET", "/v1/status")));
 
@@ -210,7 +210,7 @@ public sealed class TokenTests
     }
 
     [Fact]
-    public async Task Every_answer_has_the_security_headers_and_none_allows_other_origins()
+    public async Task Every_response_has_the_security_headers_and_none_allows_other_origins()
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         foreach (string path in new[] { "/v1/status", "/nothing", "/v1/chains/7", "/healthz" })

@@ -9,26 +9,27 @@ using OpSync.Sync.Ranges;
 
 namespace OpSync.GrainSimulationKit;
 
-/// <summary>What must hold of every call that a grain makes, and after every step of a range.</summary>
+/// <summary>Invariants that are checked on every grain call and after range steps.</summary>
 public sealed class Checks(World world)
 {
-    /// <summary>Score below which no peer that told no lie may fall: that of timeouts and failed answers alone
-    /// (docs/adr/0003).</summary>
+    /// <summary>
+    /// Lowest allowed score of an honest peer: the maximum effect of timeouts and failed responses (docs/adr/0003).
+    /// </summary>
     public const double HonestScoreMin = -9;
 
-    /// <summary>The forks that anchors may be of.</summary>
+    /// <summary>The branches that an anchor may be on.</summary>
     private static readonly ulong[] s_forks = [0, SimChain.Next, 1, 2, 3, 4, 5];
 
     private static FieldInfo? s_runner;
 
     private readonly Dictionary<GrainId, Ordered> _ranges = [];
-    private bool _hasFalseAnchor;   // a final one that is not of the chain, whose charges therefore hit the honest
+    private bool _hasFalseAnchor;   // a non-canonical finalized anchor, which gets honest peers penalized
     private long _steps;
 
-    /// <summary>How long each height was the cursor, for ranges that had more to link.</summary>
+    /// <summary>Time that each height spent at the cursor, for ranges that had more to link.</summary>
     public List<TimeSpan> CursorWaits { get; } = [];
 
-    /// <summary>Whether <see cref="CursorWaits"/> is kept.</summary>
+    /// <summary>Whether <see cref="CursorWaits"/> is recorded.</summary>
     public bool KeepsCursorWaits { get; init; }
 
     public static void Require(bool holds, [InterpolatedStringHandlerArgument("holds")] Complaint complaint)
@@ -62,7 +63,7 @@ public sealed class Checks(World world)
         Require(accounted <= options.WindowBytesMax + ByteBudget.Reserve, $"{range} accounts for {accounted} bytes");
         Require(status.InFlight <= options.WindowBlocksMax + 64, $"{range} has {status.InFlight} requests open");
         Require(status.Missing.Count <= 16, $"{range} lists {status.Missing.Count} heights");
-        if (_steps % (16 * (long)(1 + (status.Stored / 32))) != 0) return;   // to count them takes time
+        if (_steps % (16 * (long)(1 + (status.Stored / 32))) != 0) return;   // counting is expensive
         SimStore store = world.StoreOf(range.Chain.Id);
         ulong durable = 0;
         for (ulong number = range.Order.Last + 1; number-- > range.Order.First && durable < status.Stored;)
@@ -73,7 +74,9 @@ public sealed class Checks(World world)
         Require(status.Stored <= durable, $"{range} counts {status.Stored} blocks as stored, {durable} are");
     }
 
-    /// <summary>A report has less than the core knows. Null while the range does not run.</summary>
+    /// <summary>
+    /// Reads the range's internal status, which has more detail than its report. Null while the range is not running.
+    /// </summary>
     private static RangeStatus? StatusOf(Grain range)
     {
         s_runner ??= range.GetType().GetFields(BindingFlags.Instance | BindingFlags.NonPublic)
@@ -93,7 +96,7 @@ public sealed class Checks(World world)
             return;
         }
 
-        // Work for a former anchor may still be under way.
+        // Work for a previous anchor may still be in flight.
         (range.Order, range.Top) = (order, Math.Max(range.Top, order.Anchor.Number));
         range.Forks.AddRange(s_forks.Where(f => range.Chain.IdAt(order.Anchor.Number, f) == order.Anchor).Take(1));
         _hasFalseAnchor |= order.AnchorRank == TrustRank.Finalized && range.Forks is not [0];
@@ -114,7 +117,7 @@ public sealed class Checks(World world)
         bool isTrusted = range.Has(new BlockId(charge.Sent.Number, charge.Trusted)) || charge.Trusted == range.Order.Anchor.Hash;
         Require(isTrusted, $"{range} charges by a wrong hash at {charge.Sent.Number}");
 
-        // Under another anchor than the chain has, the honest look like liars.
+        // Under a non-canonical anchor, honest peers appear malicious.
         bool isLeft = world.Branch != 0 && range.Top >= range.Chain.Leaves;
         if (range.Forks is [0] && !isLeft)
             Require(peer.Lies.Contains(charge.Sent), $"{range} charges {name} for {charge.Sent}, which it did not send");
@@ -129,7 +132,7 @@ public sealed class Checks(World world)
         Require(!isPaused, $"{range} asks while it is paused");
     }
 
-    /// <summary>A peer tells of each change of its standing.</summary>
+    /// <summary>Checks a peer's score and ban status each time its grain reports a change.</summary>
     private void OnNotice(GrainId from, PeerAvailabilityUpdate notice)
     {
         PeerRecord peer = world.Record(notice.PeerId);
@@ -153,7 +156,7 @@ public sealed class Checks(World world)
         for (ulong i = 1; i < linked; i++) CursorWaits.Add(TimeSpan.Zero);
     }
 
-    /// <summary>What a chain has ordered of a range.</summary>
+    /// <summary>What the chain grain has requested of a range.</summary>
     private sealed class Ordered(GrainId id, SimChain chain, StartRangeRequest order)
     {
         public GrainId Id => id;

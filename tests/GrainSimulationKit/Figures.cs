@@ -5,10 +5,10 @@ using OpSync.Sync.Ranges;
 
 namespace OpSync.GrainSimulationKit;
 
-/// <summary>Figures of the schedule in virtual time: the same on every machine.</summary>
+/// <summary>Scheduler performance metrics in virtual time, which are identical on every machine.</summary>
 public static class Figures
 {
-    /// <summary>All of them, as they are printed.</summary>
+    /// <summary>Returns all metrics in print order.</summary>
     public static IReadOnlyList<Figure> All() =>
     [
         PermittedShare(1),
@@ -24,8 +24,10 @@ public static class Figures
         LiarIsolated(PeerBehavior.NewerFork),
     ];
 
-    /// <summary>Blocks got within a minute over those that op-node servers permit in it: 15 and 4 a second each.</summary>
-    /// <param name="peers">Peers in all, of which one lies and one is dead; one peer alone has both beside it.</param>
+    /// <summary>
+    /// Ratio of the blocks received in a minute to what op-node servers permit: a burst of 15 plus 4 per second each.
+    /// </summary>
+    /// <param name="peers">Total peers, including one malicious and one unresponsive. For 1, those two are additional.</param>
     public static Figure PermittedShare(int peers)
     {
         int honest = peers == 1 ? 1 : peers - 2;
@@ -46,8 +48,8 @@ public static class Figures
     }
 
     /// <summary>
-    /// How long the slowest hundredth of heights held up the range, in round trips, where a tenth of the answers takes twenty
-    /// times as long; and what share of requests were second ones.
+    /// Measures the p99 cursor wait in round trips when a tenth of the responses take 20 times as long, and the share of hedged
+    /// requests.
     /// </summary>
     public static IReadOnlyList<Figure> CursorWaits()
     {
@@ -85,7 +87,7 @@ public static class Figures
         ];
     }
 
-    /// <summary>Bytes received over bytes stored, in a mixed crowd.</summary>
+    /// <summary>Ratio of bytes received to bytes stored, with a mix of peers.</summary>
     public static Figure FetchedOverUsed()
     {
         List<PeerPlan> crowd =
@@ -103,7 +105,7 @@ public static class Figures
             (double)world.BytesFetched / world.BytesStored, 1.05);
     }
 
-    /// <summary>The most bytes accounted over the cap, where sizes jump a hundredfold.</summary>
+    /// <summary>Ratio of peak reserved bytes to the budget, when block sizes jump by a factor of 100.</summary>
     public static Figure BytesPeak()
     {
         List<PeerPlan> crowd =
@@ -126,9 +128,7 @@ public static class Figures
             (double)world.BytesPeak / plan.Budget, 1);
     }
 
-    /// <summary>
-    /// Lies that were proven of a peer until it was not asked any more, over a run in which it is asked gladly.
-    /// </summary>
+    /// <summary>Number of invalid responses from an otherwise attractive peer before it is isolated.</summary>
     public static Figure LiarIsolated(PeerBehavior manner)
     {
         List<PeerPlan> crowd =
@@ -152,11 +152,11 @@ public static class Figures
     };
 }
 
-/// <summary>One figure and its goal.</summary>
+/// <summary>A metric and its target.</summary>
 /// <param name="What">What was measured.</param>
 /// <param name="Value">The result.</param>
-/// <param name="Goal">What it should be.</param>
-/// <param name="IsLeast">True if the goal is the least that is wanted, else it is the most.</param>
+/// <param name="Goal">The target.</param>
+/// <param name="IsLeast">True if the target is a minimum, false if it is a maximum.</param>
 public sealed record Figure(string What, double Value, double Goal, bool IsLeast = false)
 {
     public bool IsReached => IsLeast ? Value >= Goal : Value <= Goal;

@@ -4,53 +4,53 @@ using OpSync.Sync.Peers;
 namespace OpSync.GrainSimulationKit;
 
 /// <summary>
-/// The time that a scheduler takes who is told, with each peer's first answers, what ours has to find out: who is honest, how far
-/// away, how fast.
+/// Computes the time needed by an ideal scheduler, which learns each peer's honesty, latency and speed from its first responses.
 /// </summary>
 /// <remarks>
-/// It hands out the heights from the top down and asks nothing twice. Before it knows anything it asks everybody alike, as many
-/// requests as a new peer may have open; what comes back wrong or not at all it asks of others: after an answer that shows it,
-/// after <see cref="DeadAfter"/> of silence, or, of a block that links to nothing, when all above it are there. From then on it
-/// asks the honest peer that will deliver first. It is bound by what binds everybody: the buckets of the servers and those we
-/// keep for them, the requests that may be open (few at first, one more for each answer), round trips, lines, the window of a
-/// range, and our own steps. The size of a block, what a peer lacks, and which of its answers takes long, show only when it
-/// answers or does not.
+/// The ideal scheduler assigns heights from the top down and sends no duplicate requests. Initially it queries all peers equally,
+/// up to the in-flight limit for a new peer. It retries a failed request on another peer after an error response, after
+/// <see cref="DeadAfter"/> without a response, or, for a block that does not link, once all higher blocks have arrived. After
+/// that it always picks the honest peer that will deliver first. It is subject to the real limits: server and local rate limits,
+/// the in-flight window (small at first, growing by one per response), round trips, bandwidth, the range window, and local
+/// processing time. Block sizes, missing heights and slow responses are not known in advance.
 /// </remarks>
 public static class IdealSchedule
 {
-    /// <summary>From the last byte of an answer to the next request: verifying, the batch of reports, the calls.</summary>
+    /// <summary>
+    /// Time from the last byte of a response to the next request: verification, report batching and grain calls.
+    /// </summary>
     private static readonly TimeSpan StepTime = TimeSpan.FromMilliseconds(4);
 
     /// <summary>
-    /// How long nothing must be heard of a peer of which nothing is known before it counts as dead: the first timeout of RFC
-    /// 6298, section 2.1.
+    /// Time without a response after which an unknown peer counts as dead: the initial timeout in RFC 6298, section 2.1.
     /// </summary>
     private static readonly TimeSpan DeadAfter = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// What it costs to tell slow from dead, in a crowd with anybody in it who is not what all are taken for at first: once, as
-    /// long as the silence that tells.
+    /// One-time cost of distinguishing slow peers from dead ones. Applies if any peer is dishonest or unusually slow.
     /// </summary>
     private static readonly TimeSpan FoundOut = DeadAfter;
 
-    /// <summary>A line slower than this is one to be found out, bytes per second: a few large blocks
-    /// take longer on it than <see cref="DeadAfter"/>.</summary>
+    /// <summary>
+    /// Bandwidth in bytes per second below which a peer is unusually slow: a few large blocks take longer than
+    /// <see cref="DeadAfter"/>.
+    /// </summary>
     private const double LineUsual = 2e6;
 
     /// <summary>
-    /// An answer that takes far longer than the others costs so many round trips more: one until it is overdue, one to ask again.
-    /// What is asked again takes nobody's turn.
+    /// Extra round trips for a very slow response: one until it is overdue and one for the retry. The retry displaces no other
+    /// request.
     /// </summary>
     private const int OverdueTrips = 2;
 
     /// <summary>
-    /// Whether there is an ideal: nothing of ours fails, and the honest stay. A lost message or a dead process costs what chance
-    /// makes of it.
+    /// Returns whether an ideal time is defined: nothing fails locally and honest peers stay connected. The cost of lost messages
+    /// and restarts is random.
     /// </summary>
     public static bool IsDefined(WorldPlan plan) =>
         plan.Loss == 0 && plan.Disturbances.Count == 0 && plan.Peers.All(p => !p.IsHonest || p.Up == TimeSpan.Zero);
 
-    /// <summary>The time for a whole world.</summary>
+    /// <summary>Returns the ideal duration of a plan.</summary>
     public static TimeSpan Of(WorldPlan plan)
     {
         Server[] honest = [.. plan.Peers.Where(p => p.IsHonest && p.SpeaksProtocol).Select(p => new Server(plan, p))];
@@ -81,13 +81,13 @@ public static class IdealSchedule
         return TimeSpan.FromSeconds(last) + plan.CommitTime + (all.Any(s => s.IsFoundOut) ? FoundOut : TimeSpan.Zero);
     }
 
-    /// <summary>Asks who will deliver first.</summary>
+    /// <summary>Requests a block from the peer that will deliver first.</summary>
     private static double Fetch(List<Server> servers, ulong number, int size, int expected, double from) =>
         servers.MinBy(s => s.DoneAt(from, expected, out _)) is { } best
             ? AskOne(best, servers, number, size, expected, from, from)
             : from;
 
-    /// <summary>Asks one peer, and others if it fails.</summary>
+    /// <summary>Requests a block from one peer, and from others if that fails.</summary>
     private static double AskOne(
         Server server, List<Server> servers, ulong number, int size, int expected, double from, double linked)
     {
@@ -96,7 +96,7 @@ public static class IdealSchedule
         return Fetch(servers, number, size, expected, server.Fail(from, linked));
     }
 
-    /// <summary>One peer, asked in the order of the calls.</summary>
+    /// <summary>One peer, which serves requests in call order.</summary>
     private sealed class Server
     {
         private readonly List<double> _done = [];
@@ -126,8 +126,8 @@ public static class IdealSchedule
         public bool IsFoundOut => !Plan.IsHonest || Plan.SlowShare > 0 || Plan.BytesPerSecond < LineUsual;
 
         /// <summary>
-        /// Whether it gives the right block. Of peers that hold one in so many it is drawn which: the order of the requests would
-        /// hit or miss the pattern as a whole.
+        /// Returns whether the peer serves the correct block. For peers that have every nth block, the height is hashed first,
+        /// because the request order would otherwise match or miss the pattern entirely.
         /// </summary>
         public bool Gives(ulong number) => Plan.Manner switch
         {
@@ -143,7 +143,7 @@ public static class IdealSchedule
             return number ^ (number >> 31);
         }
 
-        /// <summary>When an answer would be there.</summary>
+        /// <summary>Returns when a response would arrive.</summary>
         public double DoneAt(double from, int size, out double sent)
         {
             sent = Math.Max(from, SlotAt());
@@ -152,8 +152,8 @@ public static class IdealSchedule
             return Math.Max(sent + _roundTrip, _lineFree) + (size / Plan.BytesPerSecond);
         }
 
-        /// <summary>Asks.</summary>
-        /// <returns>When the answer is there.</returns>
+        /// <summary>Sends a request.</summary>
+        /// <returns>The arrival time of the response.</returns>
         public double Ask(double from, int size)
         {
             double done = DoneAt(from, size, out double sent);
@@ -167,10 +167,10 @@ public static class IdealSchedule
             return done + (OverdueTrips * _roundTrip);
         }
 
-        /// <summary>Asks in vain.</summary>
-        /// <param name="from">When.</param>
-        /// <param name="linked">When all above the height are there.</param>
-        /// <returns>When that is known.</returns>
+        /// <summary>Sends a request that fails.</summary>
+        /// <param name="from">Earliest send time.</param>
+        /// <param name="linked">Time at which all higher blocks have arrived.</param>
+        /// <returns>The time at which the failure is detected.</returns>
         public double Fail(double from, double linked) => Plan.Manner switch
         {
             PeerBehavior.Silent or PeerBehavior.Trickling => from + DeadAfter.TotalSeconds,
@@ -179,7 +179,9 @@ public static class IdealSchedule
             _ => Ask(from, 0),
         };
 
-        /// <summary>When one more may be open: each answer gives back its slot and brings another, up to the maximum.</summary>
+        /// <summary>
+        /// Returns when the next in-flight slot is free. Each response frees its slot and adds another, up to the maximum.
+        /// </summary>
         private double SlotAt()
         {
             int asked = _done.Count;
@@ -196,7 +198,7 @@ public static class IdealSchedule
         private long _bytes;
         private double _free = from;
 
-        /// <summary>When all that was added is there.</summary>
+        /// <summary>Time at which all added blocks have arrived.</summary>
         public double Linked { get; private set; }
 
         public double EarliestFor(int size)

@@ -1,9 +1,9 @@
 namespace OpSync.GrainSimulationKit;
 
-/// <summary>Something that is done to the process under test.</summary>
+/// <summary>A fault or event injected into the process under test.</summary>
 /// <param name="At">Time after the start.</param>
-/// <param name="Kind">What.</param>
-/// <param name="Target">A range or a peer, where one is meant.</param>
+/// <param name="Kind">The kind of event.</param>
+/// <param name="Target">The affected range or peer, if any.</param>
 public readonly record struct InjectedFault(TimeSpan At, DisturbanceKind Kind, string Target = "");
 
 /// <summary>Kinds of disturbance.</summary>
@@ -12,16 +12,16 @@ public enum DisturbanceKind
     /// <summary>The process is killed and started again.</summary>
     Restart,
 
-    /// <summary>The process is stopped, its configuration of the chain corrected, and started again.</summary>
+    /// <summary>The process is restarted with a corrected chain config.</summary>
     CorrectRules,
 
-    /// <summary>The activations of ranges end; a review brings them back.</summary>
+    /// <summary>Range grains are deactivated; a periodic review reactivates them.</summary>
     LoseRange,
 
-    /// <summary>The activations of chains end.</summary>
+    /// <summary>Chain grains are deactivated.</summary>
     LoseChain,
 
-    /// <summary>The activations of peers end.</summary>
+    /// <summary>Peer grains are deactivated.</summary>
     LosePeers,
 
     /// <summary>The quarantine of all heights is lost.</summary>
@@ -42,13 +42,12 @@ public enum DisturbanceKind
     /// <summary>The owner cancels a range.</summary>
     Cancel,
 
-    /// <summary>A peer goes away.</summary>
+    /// <summary>A peer disconnects.</summary>
     Disconnect,
 
-    /// <summary>A peer comes back.</summary>
+    /// <summary>A peer reconnects.</summary>
     Reconnect,
 
-    /// <summary>The sequencer leaves the newest blocks of all chains (<see cref="SimChain.Leaves"/>) and goes on with
-    /// others.</summary>
+    /// <summary>The sequencer reorgs the latest blocks of all chains (<see cref="SimChain.Leaves"/>).</summary>
     Replace,
 }

@@ -7,7 +7,7 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.GrainSimulationKit;
 
-/// <summary>Stands for the silo's connection to one peer, its requests, and the verifier behind them.</summary>
+/// <summary>Simulates the silo's connection to one peer, its requests, and the verifier.</summary>
 public sealed class LinkModel(World world, PeerRecord record)
 {
     /// <summary>Limits as in the silo.</summary>
@@ -16,11 +16,12 @@ public sealed class LinkModel(World world, PeerRecord record)
     private static readonly TimeSpan GrowWaitMax = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan VerifyTime = TimeSpan.FromMilliseconds(1);
 
-    /// <summary>Answers read on after their deadline.</summary>
+    /// <summary>Maximum number of responses that are still read after their deadline.</summary>
     private const int LateMax = 4;
 
     /// <summary>
-    /// Forks from here on are of the later layout: a hash covers the layout, so that no block of another fork has the same.
+    /// First branch ID with the newer payload layout. The hash covers the layout, so these blocks must differ from those of all
+    /// other branches.
     /// </summary>
     private const ulong NewerForks = 10_000_000;
 
@@ -32,15 +33,15 @@ public sealed class LinkModel(World world, PeerRecord record)
     private long _epoch;
     private bool _isDialled, _isTelling, _isStale;
 
-    /// <summary>True while it may not connect.</summary>
+    /// <summary>True while the peer is banned or blocked.</summary>
     public bool IsKeptOut { get; set; }
 
     public bool IsUp => _isDialled && !IsKeptOut && record.IsReachable;
 
-    /// <summary>Requests without an outcome.</summary>
+    /// <summary>Number of in-flight requests.</summary>
     public int Open { get; private set; }
 
-    /// <summary>An activation of the peer's grain wants the connection.</summary>
+    /// <summary>Opens the connection for an activation of the peer grain.</summary>
     public void Dial(long epoch)
     {
         if (epoch < _epoch) return;
@@ -48,7 +49,7 @@ public sealed class LinkModel(World world, PeerRecord record)
         Change();
     }
 
-    /// <summary>The activation has left.</summary>
+    /// <summary>Releases the connection when the activation ends.</summary>
     public void Release(long epoch)
     {
         if (epoch < _epoch) return;
@@ -62,7 +63,7 @@ public sealed class LinkModel(World world, PeerRecord record)
         EndAll(FetchOutcome.Failed);
     }
 
-    /// <summary>Tells the peer's grain how the connection stands, until it has heard.</summary>
+    /// <summary>Reports the connection status to the peer grain, retrying until it succeeds.</summary>
     public void Change()
     {
         if (!IsUp) EndAll(FetchOutcome.Failed);
@@ -161,7 +162,7 @@ public sealed class LinkModel(World world, PeerRecord record)
         world.Agenda.After(Way(), () => Arrive(request));
     }
 
-    /// <summary>The request is at the peer, which works out its answer and when it begins to arrive here.</summary>
+    /// <summary>Handles a request at the peer: computes the response and when its first byte arrives.</summary>
     private void Arrive(Request request)
     {
         if (request.IsEnded) return;
@@ -174,7 +175,7 @@ public sealed class LinkModel(World world, PeerRecord record)
     }
 
     /// <summary>
-    /// The requests of a peer share its line: one answer after the other, what nobody waits for any more is skipped.
+    /// Queues a response on the peer's shared connection. Responses are sent sequentially, and abandoned ones are skipped.
     /// </summary>
     private void Transmit(Request request, Answer answer)
     {
@@ -223,7 +224,7 @@ public sealed class LinkModel(World world, PeerRecord record)
         };
     }
 
-    /// <summary>What the verifier finds where the layout of a block is that of a fork which our rules lack.</summary>
+    /// <summary>Returns the verifier's finding for a block with the layout of a hardfork that the local rules lack.</summary>
     private static ChainRulesMismatch Gap(SimChain chain, ulong number, ulong fork)
     {
         ulong time = chain.Block(number).Timestamp;
@@ -232,7 +233,7 @@ public sealed class LinkModel(World world, PeerRecord record)
             Fork.Isthmus, IsForkSet: false, time, time, BlockTime: 0);
     }
 
-    /// <summary>The deadline of the peer's policy has passed: told as a timeout, but what comes after all is used.</summary>
+    /// <summary>Reports a timeout when the policy's deadline passes. A response that arrives later is still used.</summary>
     private void BecomeLate(Request request)
     {
         if (request.IsEnded) return;
@@ -267,7 +268,7 @@ public sealed class LinkModel(World world, PeerRecord record)
         });
     }
 
-    /// <summary>The answer is complete: the connection is done with it, the verifier looks at it.</summary>
+    /// <summary>Releases a completed request from the connection and passes the response to the verifier.</summary>
     private void Verify(Request request, Answer answer)
     {
         if (answer.Block is not { } block)
@@ -304,7 +305,9 @@ public sealed class LinkModel(World world, PeerRecord record)
         Tell(request, FetchOutcome.Good, block, block.Size, elapsed, request.IsLate, isQueued: isQueued);
     }
 
-    /// <summary>Who has the bytes has the block: the call may have succeeded although it was not answered.</summary>
+    /// <summary>
+    /// Ownership of the memory lease shows whether the grain took the block, because a call can succeed without a response.
+    /// </summary>
     private async Task<bool> HoldAsync(ulong chain, BlockRecord block, BudgetLease paid)
     {
         HoldVerdict verdict = HoldVerdict.Refused;

@@ -1,41 +1,41 @@
 namespace OpSync.GrainSimulationKit;
 
-/// <summary>How a peer behaves. Only those from <see cref="WrongNumber"/> on lie.</summary>
+/// <summary>A peer's behavior. Values from <see cref="WrongNumber"/> on are malicious.</summary>
 public enum PeerBehavior
 {
-    /// <summary>Answers what it has, within its limits.</summary>
+    /// <summary>Serves the blocks it has, within its rate limits.</summary>
     Honest,
 
-    /// <summary>Takes requests and never answers.</summary>
+    /// <summary>Accepts requests and never responds.</summary>
     Silent,
 
-    /// <summary>Sends a few bytes at a time and never comes to an end.</summary>
+    /// <summary>Sends a few bytes at a time and never finishes.</summary>
     Trickling,
 
-    /// <summary>Ends every answer too early.</summary>
+    /// <summary>Truncates every response.</summary>
     Truncating,
 
-    /// <summary>Says of every block that it lacks it.</summary>
+    /// <summary>Reports every block as not found.</summary>
     Absent,
 
-    /// <summary>Answers every second block with a server error.</summary>
+    /// <summary>Returns a server error for every second block.</summary>
     Failing,
 
     /// <summary>Sends the block above the one asked for.</summary>
     WrongNumber,
 
-    /// <summary>Sends bytes that are no block, for every second height.</summary>
+    /// <summary>Sends malformed bytes for every second height.</summary>
     Junk,
 
     /// <summary>Sends well-formed blocks that link to nothing.</summary>
     Garbage,
 
-    /// <summary>Serves another chain that is consistent in itself.</summary>
+    /// <summary>Serves a different, internally consistent chain.</summary>
     Fork,
 
-    /// <summary>Right at even heights, of a fork at odd ones.</summary>
+    /// <summary>Serves canonical blocks at even heights and another branch at odd ones.</summary>
     HalfFork,
 
-    /// <summary>Serves another chain in the layout of a later hard fork than the chain has.</summary>
+    /// <summary>Serves a different chain with the payload layout of a later hardfork.</summary>
     NewerFork,
 }

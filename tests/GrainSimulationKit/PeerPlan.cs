@@ -7,18 +7,18 @@ public sealed record PeerPlan
 
     public PeerBehavior Manner { get; init; }
 
-    /// <summary>One way.</summary>
+    /// <summary>One-way latency.</summary>
     public TimeSpan Latency { get; init; } = TimeSpan.FromMilliseconds(25);
 
-    /// <summary>Each way takes up to this share longer.</summary>
+    /// <summary>Maximum random increase of the latency, as a fraction.</summary>
     public double Jitter { get; init; } = 0.2;
 
-    /// <summary>Bytes per second of its connection to us.</summary>
+    /// <summary>Bandwidth of the connection.</summary>
     public double BytesPerSecond { get; init; } = 10e6;
 
     public ServerLimits Limits { get; init; } = ServerLimits.OpNode;
 
-    /// <summary>Requests per second that others make of it.</summary>
+    /// <summary>Requests per second that the peer receives from other clients.</summary>
     public double Background { get; init; }
 
     /// <summary>This share of its answers takes <see cref="SlowFactor"/> times as long.</summary>
@@ -26,49 +26,49 @@ public sealed record PeerPlan
 
     public double SlowFactor { get; init; } = 20;
 
-    /// <summary>Lowest height it holds.</summary>
+    /// <summary>Lowest height that the peer has.</summary>
     public ulong HoldsFrom { get; init; }
 
-    /// <summary>Highest height it holds.</summary>
+    /// <summary>Highest height that the peer has.</summary>
     public ulong HoldsTo { get; init; } = ulong.MaxValue;
 
-    /// <summary>Those of them that it lacks all the same.</summary>
+    /// <summary>Heights within that range that the peer is missing.</summary>
     public Func<ulong, bool> Lacks { get; init; } = static _ => false;
 
-    /// <summary>The fork that a liar serves. Those with the same one collude.</summary>
+    /// <summary>The branch that a malicious peer serves. Peers with the same branch collude.</summary>
     public ulong Fork { get; init; } = 1;
 
-    /// <summary>Time connected at a stretch; zero for always.</summary>
+    /// <summary>How long the peer stays connected at a time; zero for always.</summary>
     public TimeSpan Up { get; init; }
 
-    /// <summary>Time away between those.</summary>
+    /// <summary>How long the peer stays disconnected in between.</summary>
     public TimeSpan Down { get; init; } = TimeSpan.FromSeconds(2);
 
-    /// <summary>The subnet it is connected from; null for one of its own.</summary>
+    /// <summary>The peer's subnet; null for a unique one.</summary>
     public string? Site { get; init; }
 
-    /// <summary>Named by the operator: rested, never banned.</summary>
+    /// <summary>Configured by the operator, so it gets cooldowns but no bans.</summary>
     public bool Configured { get; init; }
 
-    /// <summary>Headers in one of its answers at most; 0 if it gives none.</summary>
+    /// <summary>Maximum number of headers per response; 0 if the peer serves none.</summary>
     public int HeadersMax { get; init; }
 
-    /// <summary>Gives blocks by their hashes, too.</summary>
+    /// <summary>Whether the peer also serves blocks by hash.</summary>
     public bool GivesByHash { get; init; }
 
     /// <summary>The chains it serves; null for all.</summary>
     public ulong[]? Chains { get; init; }
 
-    /// <summary>Says at identify that it does not speak the protocol.</summary>
+    /// <summary>Whether the peer advertises the protocol in identify.</summary>
     public bool SpeaksProtocol { get; init; } = true;
 
-    /// <summary>Says that it is another OpSync.</summary>
+    /// <summary>Whether the peer identifies as another OpSync.</summary>
     public bool IsOpSync => Limits == ServerLimits.OpSync;
 
-    /// <summary>Gives blocks of the chain only.</summary>
+    /// <summary>Whether the peer serves only canonical blocks.</summary>
     public bool IsHonest => Manner == PeerBehavior.Honest;
 
-    /// <summary>Sends what proves a lie.</summary>
+    /// <summary>Whether the peer sends provably invalid responses.</summary>
     public bool IsLiar => Manner >= PeerBehavior.WrongNumber;
 
     public bool Holds(ulong number) => number >= HoldsFrom && number <= HoldsTo && !Lacks(number);

@@ -3,58 +3,59 @@ using OpSync.Contracts.Fetching;
 
 namespace OpSync.GrainSimulationKit;
 
-/// <summary>What of a peer outlives the process under test: the peer itself, and what it was asked.</summary>
+/// <summary>A simulated peer and its request history. Survives restarts of the process under test.</summary>
 public sealed class PeerRecord(PeerPlan plan, Random random)
 {
-    /// <summary>How it behaves now.</summary>
+    /// <summary>The peer's current behavior.</summary>
     public PeerPlan Plan { get; set; } = plan;
 
-    /// <summary>Draws its delays and lies.</summary>
+    /// <summary>Source of its random delays and forgeries.</summary>
     public Random Random => random;
 
-    /// <summary>Its throttle.</summary>
+    /// <summary>The peer's rate limiter.</summary>
     public OpNodeServer Server { get; } = new(plan.Limits, plan.Background, random);
 
-    /// <summary>It is there.</summary>
     public bool IsReachable { get; set; } = true;
 
-    /// <summary>The service has taken its address.</summary>
+    /// <summary>Whether the service has accepted the peer's address.</summary>
     public bool IsKnown { get; set; }
 
-    /// <summary>What it was asked besides blocks by number.</summary>
+    /// <summary>Requests other than for blocks by number.</summary>
     public List<PeerRequest> Questions { get; } = [];
 
-    /// <summary>Blocks it sent that are not of the chain.</summary>
+    /// <summary>Non-canonical blocks that the peer sent.</summary>
     public HashSet<OpSync.Codec.Primitives.BlockId> Lies { get; } = [];
 
-    /// <summary>Requests that its policy let through.</summary>
+    /// <summary>Number of requests admitted by the peer policy.</summary>
     public long Granted { get; set; }
 
-    /// <summary>How often it was asked for each height.</summary>
+    /// <summary>Number of requests per height.</summary>
     public Dictionary<(ulong Chain, ulong Number), int> Asked { get; } = [];
 
-    /// <summary>Requests that ended otherwise than with a block, by kind.</summary>
+    /// <summary>Number of finished requests by outcome.</summary>
     public Dictionary<FetchOutcome, int> Ended { get; } = [];
 
     /// <summary>Requests sent.</summary>
     public int Requests { get; set; }
 
-    /// <summary>Good blocks it sent.</summary>
+    /// <summary>Number of valid blocks that the peer sent.</summary>
     public long Blocks { get; set; }
 
-    /// <summary>Lies proven.</summary>
+    /// <summary>Number of penalties under a finalized anchor.</summary>
     public int Charges { get; set; }
 
-    /// <summary>Lies proven of it, in all, when it was last asked: what it could do before it was put aside.</summary>
+    /// <summary>
+    /// Number of invalid responses up to and including the peer's last request, that is, before it was isolated.
+    /// </summary>
     public int BadUntilAside { get; set; }
 
-    /// <summary>What it is and what became of its requests.</summary>
+    /// <summary>Describes the peer and its request outcomes.</summary>
     public override string ToString() => string.Create(
         CultureInfo.InvariantCulture,
         $"{Plan.Name}: {Requests} requests, {string.Join(", ", Ended.Select(e => $"{e.Value} {e.Key}"))}, {Charges} charges; "
             + $"{Plan.Latency.TotalMilliseconds} ms, {Plan.BytesPerSecond / 1e6:0} MB/s, "
             + $"refused {Server.Refused}, delayed {Server.Delayed}");
 
-    /// <summary>Lies proven, by the range or by its bytes.</summary>
+    /// <summary>Number of invalid responses: penalties from a range plus malformed payloads.</summary>
     public int Bad => Charges + Ended.GetValueOrDefault(FetchOutcome.Malformed);
 }

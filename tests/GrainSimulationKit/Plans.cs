@@ -2,10 +2,10 @@ using OpSync.Sync.Ranges;
 
 namespace OpSync.GrainSimulationKit;
 
-/// <summary>Makes a world from a seed.</summary>
+/// <summary>Generates a simulation plan from a seed.</summary>
 /// <remarks>
-/// Every third world is calm: nothing of ours fails and honest peers stay, so that the time it takes can be judged. In the
-/// others messages get lost, processes die, disks fill, ranges pause and even the honest come and go.
+/// Every third plan is fault-free: nothing fails locally and honest peers stay connected, so its duration can be checked. In the
+/// others, messages are lost, processes die, disks fill up, ranges pause and honest peers disconnect too.
 /// </remarks>
 public static class Plans
 {
@@ -31,7 +31,7 @@ public static class Plans
         if (seed % 4 == 1) peers[0] = peers[0] with { HeadersMax = 64 };
         List<InjectedFault> disturbances = calm ? [] : Disturbances(random, ranges);
 
-        // What is final is never replaced.
+        // Finalized blocks are never reorged.
         if (seed % 3 == 1 && !ranges.Exists(static r => r.Rank == TrustRank.Finalized))
         {
             disturbances.Add(new InjectedFault(TimeSpan.FromSeconds(seed % 100 / 10.0), DisturbanceKind.Replace));
@@ -65,7 +65,7 @@ public static class Plans
             0 => _ => 2_000,
             1 => number => 5_000 + (int)(number * (ulong)salt % 60_000),
 
-            // Jumps a hundredfold every few dozen heights.
+            // The size changes by a factor of 100 every 40 heights.
             2 => number => number / 40 % 2 == 0 ? 6_000 : 600_000,
             _ => number => number % 17 == 0 ? 1_500_000 : 20_000,
         };

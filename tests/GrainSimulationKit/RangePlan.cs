@@ -14,7 +14,7 @@ public sealed record RangePlan
     /// <summary>Height of the anchor, or null for the last one.</summary>
     public ulong? AnchorAt { get; init; }
 
-    /// <summary>The fork its anchor is of: 0 for the chain.</summary>
+    /// <summary>The anchor's branch; 0 for the canonical chain.</summary>
     public ulong Fork { get; init; }
 
     public TrustRank Rank { get; init; } = TrustRank.Finalized;

@@ -2,17 +2,17 @@ using OpSync.Contracts.Ranges;
 
 namespace OpSync.GrainSimulationKit;
 
-/// <summary>What became of a range of the plan, as its caller knows it.</summary>
+/// <summary>The caller's view of a range in the plan.</summary>
 public sealed class RangeRecord(RangePlan plan)
 {
     public RangePlan Plan => plan;
 
-    /// <summary>What was posted; null until its time has come.</summary>
+    /// <summary>The posted request; null until it is due.</summary>
     public RangePost? Post { get; set; }
 
-    /// <summary>The name that the chain gave it; null until a post was answered.</summary>
+    /// <summary>The ID assigned by the chain grain; null until the post is acknowledged.</summary>
     public string? Id { get; set; }
 
-    /// <summary>What was ordered for it and is not answered yet, the oldest first.</summary>
+    /// <summary>Unacknowledged commands, oldest first.</summary>
     public Queue<DisturbanceKind> Orders { get; } = new();
 }

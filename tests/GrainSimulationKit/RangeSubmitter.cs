@@ -2,8 +2,9 @@ using OpSync.Contracts.Ranges;
 
 namespace OpSync.GrainSimulationKit;
 
-/// <summary>Posts the ranges of a plan, pauses them, and waits for their ends. It repeats what gets no answer, as a program that
-/// calls the service does.</summary>
+/// <summary>
+/// Posts the plan's ranges, pauses them, and waits for them to end. Retries failed calls, as a real API client does.
+/// </summary>
 public sealed class RangeSubmitter(World world)
 {
     private static readonly TimeSpan s_period = TimeSpan.FromSeconds(1);
@@ -18,15 +19,15 @@ public sealed class RangeSubmitter(World world)
 
     public RangeRecord this[string name] => Ranges.Single(r => r.Plan.Id == name);
 
-    /// <summary>How a range has ended, and how long after the start; null while it has not.</summary>
+    /// <summary>Returns a range's final state and the time since the start, or null if it has not ended.</summary>
     public (RangeState State, TimeSpan At)? EndOf(RangeRecord range) =>
         range.Id is { } id && _ends.TryGetValue(id, out (RangeState, TimeSpan) end) ? end : null;
 
-    /// <summary>True if it was posted with an anchor that somebody named, and the chain has left that.</summary>
+    /// <summary>Returns true if the range was posted with an explicit anchor that has been reorged out.</summary>
     public bool NamesDeadAnchor(RangeRecord range) => range.Plan.Rank is TrustRank.Caller or TrustRank.Configured
         && world.Branch != 0 && range.Post?.Anchor != world.Plan.Chain(range.Plan.Chain).IdAt(range.Plan.Top, world.Branch);
 
-    /// <summary>Asks how a range of the plan stands.</summary>
+    /// <summary>Returns the status of a range in the plan.</summary>
     public RangeReport Ask(string name) =>
         world.Wait(world.Silo.SureGrains.GetRange(this[name].Plan.Chain, this[name].Id ?? "none").GetReport());
 
@@ -48,14 +49,14 @@ public sealed class RangeSubmitter(World world)
         }
     }
 
-    /// <summary>Pauses, resumes or cancels a range, after all that was ordered for it before.</summary>
+    /// <summary>Pauses, resumes or cancels a range, after all earlier commands for it.</summary>
     public void Order(RangeRecord range, DisturbanceKind order)
     {
         range.Orders.Enqueue(order);
         if (range.Orders.Count == 1) _ = OrderAsync(range);
     }
 
-    /// <summary>The process has started: what the former one left unanswered is said again.</summary>
+    /// <summary>Resends the calls that were pending when the previous process died.</summary>
     public void Resume()
     {
         foreach (RangeRecord range in Ranges.Where(r => r.Post is not null && EndOf(r) is null))
@@ -65,7 +66,7 @@ public sealed class RangeSubmitter(World world)
         }
     }
 
-    /// <summary>A range has written its end.</summary>
+    /// <summary>Records that a range has persisted its final state.</summary>
     public void OnEnded(string rangeId, RangeState state)
     {
         if (!_ends.TryAdd(rangeId, (state, world.Elapsed))) return;
@@ -82,8 +83,11 @@ public sealed class RangeSubmitter(World world)
         _ = WatchAsync(range);
     }
 
-    /// <summary>Not every end is told: the process may die in between. And a range below a dead anchor waits for peers that have
-    /// that branch, unless the chain has seen the anchor on itself. Who reads why it stalls gives it up.</summary>
+    /// <summary>
+    /// Polls a range, because the end notification is lost if the process dies. Also cancels a stalled range with a reorged
+    /// anchor, as an operator would: such a range waits for peers that have the old branch, unless the anchor was once canonical
+    /// locally.
+    /// </summary>
     private async Task WatchAsync(RangeRecord range)
     {
         while (EndOf(range) is null)

@@ -3,8 +3,9 @@ using OpSync.Contracts.Ranges;
 
 namespace OpSync.GrainSimulationKit;
 
-/// <summary>Tells ranges and peers how requests ended, as the silo does: in batches, one after the other, each tried three
-/// times.</summary>
+/// <summary>
+/// Reports request outcomes to ranges and peers as the silo does: in sequential batches with up to 3 attempts each.
+/// </summary>
 public sealed class Reports(World world)
 {
     private const int BatchMax = 64, TriesMax = 3;

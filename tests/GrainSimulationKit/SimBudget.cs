@@ -4,8 +4,8 @@ namespace OpSync.GrainSimulationKit;
 
 /// <summary>The production byte budget in virtual time.</summary>
 /// <remarks>
-/// Its waiters continue on other threads. What the budget granted is known at once from its own counter, so each call here waits
-/// until exactly the waiters that were granted have continued: the run stays the same from run to run.
+/// The budget resumes its waiters on other threads. Its counter shows immediately how much was granted, so each call here blocks
+/// until exactly those waiters have resumed. This keeps runs deterministic.
 /// </remarks>
 public sealed class SimBudget(long capacity, EventScheduler agenda) : IByteBudget
 {
@@ -18,10 +18,10 @@ public sealed class SimBudget(long capacity, EventScheduler agenda) : IByteBudge
 
     public long Capacity => _budget.Capacity;
 
-    /// <summary>The most that was ever accounted at once.</summary>
+    /// <summary>Peak number of reserved bytes.</summary>
     public long Peak { get; private set; }
 
-    /// <summary>Takes bytes if they are there.</summary>
+    /// <summary>Reserves bytes if they are available.</summary>
     public bool TryTake(long bytes, bool urgent)
     {
         bool taken = _budget.TryTake(bytes, urgent);
@@ -29,13 +29,13 @@ public sealed class SimBudget(long capacity, EventScheduler agenda) : IByteBudge
         return taken;
     }
 
-    /// <summary>Takes bytes now or later.</summary>
-    /// <param name="bytes">How many.</param>
-    /// <param name="urgent">May use the reserve.</param>
-    /// <param name="priority">Of the range.</param>
-    /// <param name="patience">After this time it gives up.</param>
-    /// <param name="done">Told whether the bytes were taken; at once if they are there.</param>
-    /// <returns>Gives up waiting when called; null if there is nothing to wait for.</returns>
+    /// <summary>Reserves bytes, waiting if necessary.</summary>
+    /// <param name="bytes">Number of bytes.</param>
+    /// <param name="urgent">Whether the request may use the reserve.</param>
+    /// <param name="priority">The range's priority.</param>
+    /// <param name="patience">Timeout for the wait.</param>
+    /// <param name="done">Called with whether the bytes were reserved; immediately if they are available.</param>
+    /// <returns>An action that cancels the wait, or null if no wait was needed.</returns>
     public Action? Take(long bytes, bool urgent, int priority, TimeSpan patience, Action<bool> done)
     {
         if (TryTake(bytes, urgent))
@@ -44,7 +44,7 @@ public sealed class SimBudget(long capacity, EventScheduler agenda) : IByteBudge
             return null;
         }
 
-        // Who is more urgent than all who wait may be let in at once.
+        // A request that outranks all waiters may be granted immediately.
         CancellationTokenSource source = new();
         long before = _budget.Used;
         Waiter waiter = new(bytes, _budget.TakeAsync(bytes, urgent, priority, source.Token).AsTask(), source, done);
@@ -57,7 +57,7 @@ public sealed class SimBudget(long capacity, EventScheduler agenda) : IByteBudge
     ValueTask IByteBudget.TakeAsync(long bytes, bool urgent, int priority, CancellationToken cancellationToken) =>
         throw new NotSupportedException("No grain waits for memory.");
 
-    /// <summary>Gives bytes back.</summary>
+    /// <summary>Releases bytes.</summary>
     public void Return(long bytes, bool urgent)
     {
         long before = _budget.Used;
@@ -83,7 +83,7 @@ public sealed class SimBudget(long capacity, EventScheduler agenda) : IByteBudge
         Waiter[] done = [.. _waiters.Where(w => w.Task.IsCompleted)];
         _waiters.RemoveAll(w => w.Task.IsCompleted);
 
-        // Told in a turn of their own, so that nobody is called back in the middle of what it does.
+        // Run the callbacks as separate events to avoid reentrancy.
         foreach (Waiter waiter in done) agenda.After(TimeSpan.Zero, () => waiter.Done(true));
     }
 

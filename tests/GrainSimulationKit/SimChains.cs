@@ -5,8 +5,9 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.GrainSimulationKit;
 
-/// <summary>What the configuration of a simulated silo says of its chains. No source is asked here: a test tells the grain what
-/// one says.</summary>
+/// <summary>
+/// The chain configuration of a simulated silo. No source is polled; tests send source reports to the grain directly.
+/// </summary>
 internal sealed class SimChains(World world) : IBlockStores, IHeadSourcePoller
 {
     public IReadOnlyCollection<ulong> ChainIds { get; } = [.. world.Plan.Chains.Select(static c => c.Id)];

@@ -7,10 +7,10 @@ using OpSync.Sync.Peers;
 
 namespace OpSync.GrainSimulationKit;
 
-/// <summary>Stands for the connections of one life of the silo.</summary>
+/// <summary>Simulates the peer connections of one silo process.</summary>
 public sealed class SimLinks(World world) : IPeerLinks, IPeerRequestSender
 {
-    /// <summary>Heights in which a peer looks for a hash.</summary>
+    /// <summary>Number of heights that a peer searches for a hash.</summary>
     private const ulong SearchedMax = 2_000;
 
     private readonly Dictionary<PeerKey, LinkModel> _links = [];

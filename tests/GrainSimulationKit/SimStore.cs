@@ -4,8 +4,10 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.GrainSimulationKit;
 
-/// <summary>The stored blocks of one chain, without their bytes. It follows the rules of the real stores, answers at once, and
-/// outlives the process.</summary>
+/// <summary>
+/// The stored blocks of one chain, without payloads. Follows the rules of the real stores, completes synchronously, and survives
+/// restarts.
+/// </summary>
 public sealed class SimStore(SimChain chain) : RowStore(new StoredChain())
 {
     private readonly Dictionary<Hash32, StoredBlock> _blocks = [];
@@ -29,7 +31,7 @@ public sealed class SimStore(SimChain chain) : RowStore(new StoredChain())
         bool isNew = _blocks.TryAdd(block.Hash, block);
         if (isNew) Appended.Add(block.Number);
 
-        // Where nobody follows the head, this does it: what the chain has left is stored beside it.
+        // Substitutes for head tracking: a reorged block is stored as non-canonical.
         if (_isReplaced && block.Number >= chain.Leaves && block.Hash == chain.Hash(block.Number))
             return new AppendResult(block.Id, isNew, chain.Hash(block.Number, SimChain.Next), null);
         Placement put = Rows.Place(block.Id, block.ParentHash, item.Rank);
@@ -43,7 +45,7 @@ public sealed class SimStore(SimChain chain) : RowStore(new StoredChain())
             Append(new AppendItem(SimChain.ToStored(chain.Block(number, fork)), rank));
     }
 
-    /// <summary>The sequencer has left its newest blocks and some of the new ones are stored.</summary>
+    /// <summary>Simulates a reorg of the latest blocks, with some of the new blocks already stored.</summary>
     public void Replace(ulong[] tops)
     {
         _isReplaced = true;
@@ -51,7 +53,7 @@ public sealed class SimStore(SimChain chain) : RowStore(new StoredChain())
         foreach (ulong top in tops) Import(top, top + 2, TrustRank.Signed, SimChain.Next);
     }
 
-    /// <summary>Loses all that it has acknowledged.</summary>
+    /// <summary>Loses all acknowledged writes.</summary>
     public void Forget()
     {
         Rows.Lose(new BlockRange(0, ulong.MaxValue));

@@ -4,12 +4,12 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.GrainSimulationKit;
 
-/// <summary>Stands for the silo's one store writer: commits in groups, and acknowledges what is durable.</summary>
+/// <summary>Simulates the silo's single store writer, which commits in groups and acknowledges durable blocks.</summary>
 public sealed class SimWriter(World world) : IStoreQueue
 {
     private const int GroupMax = 256;
 
-    /// <summary>A group waits this long for company.</summary>
+    /// <summary>Time to wait for more blocks before committing a group.</summary>
     private static readonly TimeSpan Linger = TimeSpan.FromMilliseconds(20);
 
     private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(1);
@@ -25,7 +25,7 @@ public sealed class SimWriter(World world) : IStoreQueue
         (ulong, Hash32) key = (job.ChainId, job.Item.Block.Hash);
         if (job.Done is not null && !world.IsDiskFull)
         {
-            // At once: whoever has to wait for this goes on in the thread pool.
+            // Complete synchronously, because an awaiting caller would resume on the thread pool.
             job.Done(Store(job, job.Item.Rank));
             return true;
         }
@@ -69,7 +69,7 @@ public sealed class SimWriter(World world) : IStoreQueue
         if (_queue.Count > 0) world.Agenda.After(world.Plan.CommitTime, Commit);
     }
 
-    /// <summary>If the call fails, the next commit tells it again.</summary>
+    /// <summary>Notifies a range that the store has recovered. If the call fails, the next commit retries it.</summary>
     private async Task TellGoingOnAsync(RangeKey range)
     {
         await world.Silo.Grains.GetRange(range).StoreChanged(null);

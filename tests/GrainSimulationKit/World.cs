@@ -18,10 +18,12 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.GrainSimulationKit;
 
-/// <summary>The product's grains among simulated peers, network, clock and disk. One seed decides the whole run.</summary>
+/// <summary>
+/// Runs the production grains with simulated peers, network, clock and disk. The seed determines the whole run.
+/// </summary>
 public sealed class World
 {
-    /// <summary>The times of a plan count from here. The silo has started a second before.</summary>
+    /// <summary>Origin of the times in a plan. The silo starts 1 second earlier.</summary>
     public static readonly TimeSpan Start = TimeSpan.FromSeconds(1);
 
     private readonly List<PeerRecord> _records = [];
@@ -29,7 +31,9 @@ public sealed class World
     private int _rangesNamed;
     private long _peakBefore;
 
-    /// <param name="beside">A world whose time this one shares: the second service of a pair. Neither may restart.</param>
+    /// <param name="beside">
+    /// A simulation whose clock this one shares, as the other instance of an HA pair. Neither may restart.
+    /// </param>
     public World(WorldPlan plan, bool keepsCursorWaits = false, int eventsKept = Trace.Usual, World? beside = null)
     {
         (Plan, ForkMissingFrom) = (plan, plan.ForkMissingFrom);
@@ -66,7 +70,7 @@ public sealed class World
     /// <summary>Posts the ranges of the plan.</summary>
     public RangeSubmitter Poster { get; }
 
-    /// <summary>This and the next four are those of the present life of the process.</summary>
+    /// <summary>This and the next four properties are recreated on each restart.</summary>
     public SimSilo Silo { get; private set; } = null!;
 
     public SimBudget Budget { get; private set; } = null!;
@@ -79,10 +83,10 @@ public sealed class World
 
     public IReadOnlyList<PeerRecord> Records => _records;
 
-    /// <summary>The fork that is the chain now.</summary>
+    /// <summary>The currently canonical branch.</summary>
     public ulong Branch { get; private set; }
 
-    /// <summary>The height from which on our rules lack a fork of the chain now; null if they are right.</summary>
+    /// <summary>Height from which the local rules are missing a hardfork; null if they are correct.</summary>
     public ulong? ForkMissingFrom { get; private set; }
 
     public bool IsDiskFull { get; set; }
@@ -93,7 +97,7 @@ public sealed class World
     /// <summary>Payload bytes made durable.</summary>
     public long BytesStored { get; set; }
 
-    /// <summary>The most bytes accounted at once, over all lives.</summary>
+    /// <summary>Peak number of reserved bytes, across restarts.</summary>
     public long BytesPeak => Math.Max(_peakBefore, Budget.Peak);
 
     /// <summary>Time since the start.</summary>
@@ -104,19 +108,19 @@ public sealed class World
     public PeerRecord Record(string peer) => _records.Find(r => r.Plan.Name == peer)
         ?? throw new SimulationException($"There is no peer {peer}.");
 
-    /// <summary>Runs until all ranges of the plan have ended, or until a time.</summary>
-    /// <param name="until">Since the start; null for the limit of the plan.</param>
-    /// <exception cref="SimulationException">A rule was broken.</exception>
+    /// <summary>Runs until all ranges in the plan have ended or a time is reached.</summary>
+    /// <param name="until">Time since the start; null for the plan's limit.</param>
+    /// <exception cref="SimulationException">An invariant was violated.</exception>
     public void Run(TimeSpan? until = null) => RunWhile(() => !Poster.IsDone, Start + (until ?? Plan.Limit));
 
-    /// <summary>Runs on for a while, whatever has ended.</summary>
+    /// <summary>Runs for the given time, even if all ranges have ended.</summary>
     public void RunOn(TimeSpan time)
     {
         Agenda.AfterAnyway(time, static () => { });
         RunWhile(static () => true, Agenda.Now + time);
     }
 
-    /// <summary>Runs until a call is answered.</summary>
+    /// <summary>Runs until a call completes.</summary>
     public void Wait(Task call)
     {
         RunWhile(() => !call.IsCompleted, Agenda.Now + Plan.Limit);
@@ -130,7 +134,7 @@ public sealed class World
         return call.GetAwaiter().GetResult();
     }
 
-    /// <summary>Calls a grain again and again, until it answers.</summary>
+    /// <summary>Retries a grain call until it succeeds or the attempts run out.</summary>
     public async Task TryAsync(Func<Task> call, TimeSpan pause, int triesMax = int.MaxValue)
     {
         for (int tries = 1; ; tries++)
@@ -142,7 +146,7 @@ public sealed class World
         }
     }
 
-    /// <summary>A peer comes into the world, and the silo hears of it.</summary>
+    /// <summary>Adds a peer and announces it to the silo.</summary>
     public PeerRecord Add(PeerPlan peer)
     {
         PeerRecord record = new(peer, new Random(Chance.Next()));
@@ -152,7 +156,7 @@ public sealed class World
         return record;
     }
 
-    /// <param name="target">A range of the plan or a peer, where one is meant.</param>
+    /// <param name="target">The affected range or peer, if any.</param>
     public void Disturb(DisturbanceKind kind, string target = "")
     {
         Trace.Add(Agenda.Now, kind.ToString(), target);
@@ -192,9 +196,8 @@ public sealed class World
         }
     }
 
-    /// <summary>The sequencer leaves its newest blocks, and goes on with others.</summary>
-    /// <param name="tops">The new blocks of these heights are stored, as gossip and the head's own ranges would bring
-    /// them.</param>
+    /// <summary>Makes the sequencer reorg its latest blocks.</summary>
+    /// <param name="tops">Heights whose new blocks are stored, as gossip and head backfill would store them.</param>
     public void Replace(params ulong[] tops)
     {
         Branch = SimChain.Next;
@@ -206,7 +209,7 @@ public sealed class World
         while (goesOn() && Agenda.TryStep(limit)) Silo.ThrowIfFailed();
     }
 
-    /// <summary>Starts the process. It has what was written down, and nothing else.</summary>
+    /// <summary>Starts the process with only its persisted state.</summary>
     private void Boot()
     {
         Silo = new SimSilo(Agenda, Disk, Chance) { Sent = Checks.OnSent, Ran = Checks.OnRan };
@@ -217,7 +220,7 @@ public sealed class World
         foreach (SimChain chain in Plan.Chains) _ = TryAsync(() => JoinAsync(Silo.Grains.GetChain(chain.Id)), Start);
         Poster.Resume();
 
-        // The grains of banned peers keep them out, so they are woken.
+        // Activate the grains of banned peers, because they enforce the bans.
         async Task JoinAsync(IChainGrain chain)
         {
             foreach (string peer in (await chain.GetReport()).BannedPeerIds) await Silo.Grains.GetPeer(peer).GetReport();
@@ -228,7 +231,7 @@ public sealed class World
     private void AddServices(SimSilo silo)
     {
         SimChains chains = new(this);
-        INodeLinks nodes = StubProxy.Of<INodeLinks>(static (_, _) => false);   // no node is fed here
+        INodeLinks nodes = StubProxy.Of<INodeLinks>(static (_, _) => false);   // no nodes are driven here
         silo.Add<TimeProvider>(Time);
         silo.Add<IBlockStores>(chains);
         silo.Add<IHeadSourcePoller>(chains);

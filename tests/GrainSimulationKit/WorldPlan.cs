@@ -5,7 +5,7 @@ using OpSync.Sync.Ranges;
 
 namespace OpSync.GrainSimulationKit;
 
-/// <summary>Everything about a world that is fixed before it begins. With its seed it decides the whole run.</summary>
+/// <summary>The parameters of a simulation. Together with the seed they determine the whole run.</summary>
 public sealed record WorldPlan
 {
     public int Seed { get; init; }
@@ -24,34 +24,34 @@ public sealed record WorldPlan
 
     public BlocklistOptions Access { get; init; } = new();
 
-    /// <summary>How the chains are followed; null if their heads have no grain.</summary>
+    /// <summary>Chain following settings; null to run without head grains.</summary>
     public FollowOptions? Following { get; init; }
 
-    /// <summary>The way to a second service; null for none.</summary>
+    /// <summary>The link to the other instance of an HA pair, or null.</summary>
     public IPairLink? Pair { get; init; }
 
     /// <summary>
-    /// From this height on the chain has a hard fork that our configuration lacks, until
-    /// <see cref="DisturbanceKind.CorrectRules"/>; null for none.
+    /// Activation height of a hardfork that is missing from the local config until <see cref="DisturbanceKind.CorrectRules"/>;
+    /// null for none.
     /// </summary>
     public ulong? ForkMissingFrom { get; init; }
 
-    /// <summary>Bytes of the silo's budget.</summary>
+    /// <summary>The silo's memory budget in bytes.</summary>
     public long Budget { get; init; } = 128L << 20;
 
-    /// <summary>Share of calls between parts of the process that are refused, lost, late or not answered.</summary>
+    /// <summary>Share of internal calls that are rejected, lost, delayed or left without a response.</summary>
     public double Loss { get; init; }
 
     /// <summary>Share of streams that are reset.</summary>
     public double Resets { get; init; }
 
-    /// <summary>Blocks that may wait for the store.</summary>
+    /// <summary>Capacity of the store writer's queue, in blocks.</summary>
     public int WriterQueueMax { get; init; } = 4_096;
 
-    /// <summary>Time of a commit, besides waiting for company.</summary>
+    /// <summary>Duration of a commit, excluding the batching delay.</summary>
     public TimeSpan CommitTime { get; init; } = TimeSpan.FromMilliseconds(5);
 
-    /// <summary>The run ends here at the latest.</summary>
+    /// <summary>Time limit for the run.</summary>
     public TimeSpan Limit { get; init; } = TimeSpan.FromMinutes(30);
 
     public SimChain Chain(ulong id) => Chains.First(c => c.Id == id);

@@ -3,20 +3,20 @@ using OpSync.Contracts.Ranges;
 
 namespace OpSync.GrainSimulationKit;
 
-/// <summary>Runs one world with ranges, and judges its end.</summary>
+/// <summary>Runs one range simulation and checks its outcome.</summary>
 public static class WorldRun
 {
-    /// <summary>A world may take this many times as long as the ideal, where there is one.</summary>
+    /// <summary>Maximum ratio of the actual to the ideal duration, where an ideal is defined.</summary>
     public const double IdealFactor = 1.5;
 
-    /// <summary>After this time every call is answered or given up, and the disk has room again.</summary>
+    /// <summary>Time after which every call has completed or timed out, and the disk has space again.</summary>
     private static readonly TimeSpan s_settling = TimeSpan.FromSeconds(45);
 
-    /// <summary>The world of a seed.</summary>
-    /// <returns>Null if all went well, else what did not, how to run it again and what happened last.</returns>
+    /// <summary>Runs the simulation for a seed.</summary>
+    /// <returns>Null on success; otherwise the failure, the command to reproduce it, and the last events.</returns>
     public static string? Fault(int seed) => Run(Plans.FromSeed(seed), out _);
 
-    /// <summary>One world, and how it went.</summary>
+    /// <summary>Runs a plan and reports its outcome.</summary>
     public static string? Run(WorldPlan plan, out SeedOutcome outcome)
     {
         TimeSpan ideal = IdealSchedule.Of(plan);
@@ -32,7 +32,7 @@ public static class WorldRun
         }
         catch (Exception e)
         {
-            // Whatever a grain threw is a finding, and must not lose its seed.
+            // Any exception from a grain is a failure and must be reported with its seed.
             return Describe(plan, world, e is SimulationException ? e.Message : e.ToString());
         }
     }
@@ -52,7 +52,7 @@ public static class WorldRun
             SimStore store = world.StoreOf(chain.Id);
             for (ulong number = plan.First; report.State == RangeState.Complete && number <= plan.Last; number++)
             {
-                // It may have ended before its anchor was looked at again.
+                // The range may have completed before its anchor was rechecked.
                 bool isOfBefore = world.Branch != 0 && number >= chain.Leaves && store.Has(chain.Hash(number));
                 if (!isOfBefore && store.At(number)?.Hash != chain.Hash(number, world.Branch))
                     return $"{plan.Id} is complete without {number}";
@@ -70,7 +70,7 @@ public static class WorldRun
             $"it took {took:0.0} s, {ideal * IdealFactor:0.0} s are allowed, {ideal:0.0} s are ideal");
     }
 
-    /// <summary>Nothing is left of ranges that have ended, once idle quarantines are gone.</summary>
+    /// <summary>Checks that ended ranges hold no memory once idle quarantines are deactivated.</summary>
     private static string? JudgeRest(World world)
     {
         world.RunOn(s_settling);
@@ -79,8 +79,10 @@ public static class WorldRun
         return world.Budget.Used == 0 ? null : $"{world.Budget.Used} bytes are still accounted";
     }
 
-    /// <summary>Where peers agree on another block at the anchor and the honest could not be heard in time, a range may end with
-    /// the question instead of an answer.</summary>
+    /// <summary>
+    /// Returns whether a range may end with an anchor mismatch, because peers agree on another block at the anchor and the honest
+    /// ones do not respond in time.
+    /// </summary>
     private static bool MayDoubtAnchors(WorldPlan plan) => !Plans.IsCalm(plan.Seed)
         && plan.Peers.Any(
             static p => p.Manner is PeerBehavior.Fork or PeerBehavior.HalfFork or PeerBehavior.Garbage or PeerBehavior.NewerFork);
@@ -105,7 +107,7 @@ public static class WorldRun
     }
 }
 
-/// <summary>How one world went.</summary>
-/// <param name="IdealTime">The lower bound.</param>
-/// <param name="Steps">Things that happened in it.</param>
+/// <summary>The outcome of one simulation.</summary>
+/// <param name="IdealTime">Lower bound for the duration.</param>
+/// <param name="Steps">Number of events that ran.</param>
 public readonly record struct SeedOutcome(int Seed, TimeSpan IdealTime, TimeSpan Took, long Steps);

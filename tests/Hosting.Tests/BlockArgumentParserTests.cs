@@ -4,7 +4,7 @@ using Xunit;
 
 namespace OpSync.Hosting.Tests;
 
-/// <summary>Numbers and blocks are taken as people write and copy them.</summary>
+/// <summary>Numbers and blocks are accepted in the formats that users type and paste.</summary>
 public sealed class BlockArgumentParserTests
 {
     private const string Hash = "0x352169a828ac9ccb594e907135d07bfa7a75b3ebe5c53fb256f27e8b264cca83";
@@ -18,10 +18,10 @@ public sealed class BlockArgumentParserTests
     [InlineData("0x3e8", 1000ul)]
     [InlineData("1,00", null)]
     [InlineData("1,000_000", null)]
-    [InlineData("1.000", null)]   // one, to half of the world
+    [InlineData("1.000", null)]   // ambiguous: means 1 in many locales
     [InlineData("-1", null)]
     [InlineData("", null)]
-    public void Height_is_read(string text, ulong? expected) =>
+    public void Height_is_parsed_in_common_formats(string text, ulong? expected) =>
         Assert.Equal(expected, BlockArgumentParser.TryHeight(text, out ulong height) ? height : null);
 
     [Theory]
@@ -34,7 +34,7 @@ public sealed class BlockArgumentParserTests
     [InlineData(":HASH", false)]
     [InlineData("5:", false)]
     [InlineData("5:0x1234", false)]
-    public void Block_is_read(string text, bool expected)
+    public void Block_ID_is_parsed_in_common_formats(string text, bool expected)
     {
         Assert.Equal(
             expected, BlockArgumentParser.TryBlock(text.Replace("HASH", Hash, StringComparison.Ordinal), out BlockId block));
@@ -47,7 +47,7 @@ public sealed class BlockArgumentParserTests
     [InlineData("import --anchor 5:HASH HASH", "import|--anchor|5:HASH|HASH")]
     [InlineData("sync --anchor 5 --last 5", "sync|--anchor|5|--last|5")]
     [InlineData("sync --anchor", "sync|--anchor")]
-    public void Anchor_that_a_shell_took_apart_is_one_word(string typed, string expected) =>
+    public void Anchor_split_by_the_shell_is_rejoined(string typed, string expected) =>
         Assert.Equal(
             expected.Replace("HASH", Hash, StringComparison.Ordinal).Split('|'),
             BlockArgumentParser.JoinAnchors(typed.Replace("HASH", Hash, StringComparison.Ordinal).Split(' ')));

@@ -9,7 +9,7 @@ using Xunit;
 
 namespace OpSync.Hosting.Tests;
 
-/// <summary>Certificates of a cluster's members: what is wrong with a file is said with its name.</summary>
+/// <summary>Cluster member certificates: errors include the file name and the problem.</summary>
 public sealed class ClusterTlsTests : IDisposable
 {
     private readonly TempDirectory _temp = new();
@@ -33,7 +33,7 @@ public sealed class ClusterTlsTests : IDisposable
     [InlineData("own/tls.crt", "own/tls.crt", "own/ca.crt", "tls.crt does not hold the key of")]
     [InlineData("own/tls.crt", "own/tls.key", "other/ca.crt", "tls.crt is not signed by a certificate in")]
     [InlineData("old/tls.crt", "old/tls.key", "own/ca.crt", "tls.crt expired at 2")]
-    public void File_that_cannot_be_used_is_named_with_what_is_wrong(
+    public void Unusable_TLS_file_is_reported_with_its_name_and_the_problem(
         string certificate, string key, string authority, string? expected)
     {
         _certificates.Renew(_temp["old"], validFor: TimeSpan.FromMinutes(-1));
@@ -52,11 +52,13 @@ public sealed class ClusterTlsTests : IDisposable
         else Assert.Contains(expected, Assert.Single(values.Problems).ToString(), StringComparison.Ordinal);
     }
 
-    /// <summary>It lived for an hour and has 5 minutes left. One of a year would be named 30 days before.</summary>
+    /// <summary>
+    /// The certificate is 1 hour old and has 5 minutes left. A one-year certificate would be reported 30 days ahead.
+    /// </summary>
     [Theory]
     [InlineData(5, true)]
     [InlineData(600, false)]
-    public async Task Certificate_of_a_member_that_runs_out_is_told_to_the_service(int minutes, bool isTold)
+    public async Task Expiring_member_certificate_is_reported_to_the_health_monitor(int minutes, bool isTold)
     {
         _certificates.Renew(_temp["own"], validFor: TimeSpan.FromMinutes(minutes));
         TlsFiles files = new(_temp["own/tls.crt"], _temp["own/tls.key"], _temp["own/ca.crt"]);
@@ -68,7 +70,7 @@ public sealed class ClusterTlsTests : IDisposable
             return Task.CompletedTask;
         });
 
-        // That of a server runs out in any case, so each look tells something.
+        // The server certificate is always about to expire, so every check sends a report.
         FakeTime time = new(TimeProvider.System.GetUtcNow());
         CertificateExpiryTracker book = new(time);
         book.Record("server", _certificates.Renew(_temp["server"], validFor: TimeSpan.FromMinutes(1)));
@@ -83,7 +85,7 @@ public sealed class ClusterTlsTests : IDisposable
     [Theory]
     [InlineData("127.0.0.1", 0)]
     [InlineData("10.0.0.1", 1)]
-    public void Silo_that_others_can_reach_without_TLS_says_so(string address, int warnings)
+    public void Silo_reachable_from_other_hosts_without_TLS_warns(string address, int warnings)
     {
         SettingValues values = new();
         values.AddText("chains[0].network", "op-mainnet", "test");

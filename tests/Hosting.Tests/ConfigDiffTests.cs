@@ -14,7 +14,7 @@ using Xunit;
 
 namespace OpSync.Hosting.Tests;
 
-/// <summary>What a process does when its files say something else.</summary>
+/// <summary>How a running process handles changes to its configuration files.</summary>
 public sealed class ConfigDiffTests : IDisposable
 {
     private const string Node1 = """{ "name": "one", "engine": "http://10.0.0.1:8551", "jwtSecret": "jwt.hex" }""",
@@ -42,12 +42,12 @@ public sealed class ConfigDiffTests : IDisposable
     }
 
     [Fact]
-    public void Nodes_are_known_by_name_and_only_those_that_change_are_touched()
+    public void Nodes_are_matched_by_name_and_only_changed_nodes_are_updated()
     {
         (ConfigSource source, ServiceConfig running) = Start(Config(nodes: $"{Node1}, {Node2}"));
         Assert.False(source.HasChanged());
 
-        // Others stand there in another order, with a comment.
+        // The same nodes in a different order, with a comment.
         Write("opsync.json", Config(nodes: $"{Node2}, /* mine */ {Node1}"));
         Assert.True(source.HasChanged());
         Assert.False(source.HasChanged());
@@ -63,9 +63,9 @@ public sealed class ConfigDiffTests : IDisposable
         Assert.Equal(["three", "two"], changes.Plan.Nodes.Keys.Order());
     }
 
-    /// <summary>A client that is set up anew has no secret for a while.</summary>
+    /// <summary>A client that is being reinstalled temporarily has no secret.</summary>
     [Fact]
-    public void Secret_of_a_node_counts_as_its_file_has_it_and_the_former_one_while_there_is_none()
+    public void Node_secret_is_reloaded_and_the_previous_one_is_kept_while_the_file_is_missing()
     {
         (ConfigSource source, ServiceConfig running) = Start(Config(nodes: Node1));
         File.Delete(_temp["jwt.hex"]);
@@ -79,7 +79,7 @@ public sealed class ConfigDiffTests : IDisposable
     }
 
     [Fact]
-    public void Keys_tokens_sources_and_receivers_change_at_once()
+    public void Keys_tokens_sources_and_webhooks_are_hot_reloaded()
     {
         (ConfigSource source, ServiceConfig running) = Start(Config());
         Write("headers", "https://rpc.example\nX-Api-Key: k2\n");
@@ -97,7 +97,7 @@ public sealed class ConfigDiffTests : IDisposable
         Assert.Equal("https://hooks.example/1", One<ConfigChange.Silo>().Current.Webhooks.Urls[0].ToString());
         Assert.True(running.Chains[0].Following.IsEquivalentTo(One<ConfigChange.Chain>().Current.Following));
 
-        // The gateway looks at its settings for each request.
+        // The gateway reads its settings on each request.
         GatewaySettings served = running.Gateway!.WithReloaded(One<ConfigChange.Access>().Current);
         Assert.Equal(Hash("two"), served.Tokens[0].Hash);
         Assert.Equal(Hash("one"), running.Gateway.Tokens[0].Hash);
@@ -106,7 +106,7 @@ public sealed class ConfigDiffTests : IDisposable
     }
 
     [Fact]
-    public void What_needs_a_restart_is_named_until_it_is_taken_back()
+    public void Change_that_requires_a_restart_is_reported_until_it_is_reverted()
     {
         string first = Config();
         (ConfigSource source, ServiceConfig started) = Start(first);
@@ -122,7 +122,9 @@ public sealed class ConfigDiffTests : IDisposable
         Assert.Empty(ConfigDiff.Find(started, changes.Plan, source.Read(out _)!).Restart);
     }
 
-    /// <summary>Its addresses stay, and everybody could do everything.</summary>
+    /// <summary>
+    /// The listen addresses do not change on reload, so removing the token would leave the gateway unauthenticated.
+    /// </summary>
     [Fact]
     public void Last_token_removed_is_revoked_and_the_gateway_stays_closed()
     {
@@ -136,10 +138,10 @@ public sealed class ConfigDiffTests : IDisposable
     }
 
     [Fact]
-    public void Mistake_changes_nothing_and_is_found_again_in_any_file()
+    public void Error_in_any_config_file_is_detected_and_changes_nothing()
     {
         (ConfigSource source, _) = Start(Config());
-        Write("opsync.json", Config()[..^20]);   // it is being written
+        Write("opsync.json", Config()[..^20]);   // a partially written file
         Assert.Null(source.Read(out string mistakes));
         Assert.Contains("is not JSON", mistakes, StringComparison.Ordinal);
         Write("opsync.json", Config());
@@ -153,9 +155,9 @@ public sealed class ConfigDiffTests : IDisposable
         Assert.NotNull(source.Read(out _));
     }
 
-    /// <summary>Silos and gateways share a file, and only silos check its nodes.</summary>
+    /// <summary>Silos and gateways share a file, and only silos validate its nodes.</summary>
     [Fact]
-    public void Gateway_goes_on_taking_changes_after_a_node_stood_there_twice()
+    public void Gateway_keeps_reloading_after_a_duplicate_node_entry()
     {
         const string database = """, "postgres": "Host=db.invalid" """;
         SettingValues values = Values(Config(nodes: $"{Node1}, {Node1}", more: database));
@@ -166,9 +168,9 @@ public sealed class ConfigDiffTests : IDisposable
         Assert.Equal(Hash("two"), Assert.IsType<ConfigChange.Access>(step).Current.Tokens[0].Hash);
     }
 
-    /// <summary>Kubernetes has a link in the place of the file, and swaps the directory that it leads to.</summary>
+    /// <summary>Kubernetes mounts the file as a symlink and swaps the directory that it points to.</summary>
     [Fact]
-    public void Link_that_leads_to_another_file_is_a_change()
+    public void Retargeted_symlink_is_detected_as_a_change()
     {
         foreach (string version in (string[])["v1", "v2"])
         {
@@ -189,7 +191,7 @@ public sealed class ConfigDiffTests : IDisposable
     }
 
     [Fact]
-    public void Node_with_the_client_of_another_one_is_left_out_by_name()
+    public void Node_that_duplicates_another_nodes_client_is_skipped_with_a_warning()
     {
         SettingValues values = Values(Config(nodes: Node1 + """, { "name": "twin", "engine": "http://10.0.0.1:8551/" }"""));
         ServiceConfig plan = new ServiceConfigParser(values, Role.Up).Parse()!;
@@ -197,9 +199,11 @@ public sealed class ConfigDiffTests : IDisposable
         Assert.Contains(values.Warnings, static w => w.Text == "'twin' is skipped: it has the same URL as 'one'.");
     }
 
-    /// <summary>The one that is left out is fed as soon as the other one has gone, and the other way round.</summary>
+    /// <summary>
+    /// The skipped duplicate is driven as soon as the first node is removed, and is skipped again when it returns.
+    /// </summary>
     [Fact]
-    public void Twins_come_and_go_with_each_other()
+    public void Duplicate_node_is_active_only_while_the_first_node_is_absent()
     {
         string twin = Node1.Replace("one", "twin", StringComparison.Ordinal);
         (ConfigSource source, ServiceConfig running) = Start(Config(nodes: $"{Node1}, {twin}"));
@@ -214,9 +218,9 @@ public sealed class ConfigDiffTests : IDisposable
             [.. changes.Steps.Cast<ConfigChange.Node>().Select(static n => (n.Name, n.Setup is null)).Order()];
     }
 
-    /// <summary>A client reads its secret when it is started. Until then it wants the former one.</summary>
+    /// <summary>A client reads its secret at startup, so it expects the previous one until it is restarted.</summary>
     [Fact]
-    public void Other_secret_is_for_clients_that_are_started_again_also_while_the_configuration_has_a_mistake()
+    public void Rotated_secret_applies_to_restarted_clients_even_while_the_configuration_is_invalid()
     {
         string config = Config(nodes: Node1).Replace(
             "\"http\": {", "\"http\": { \"jwtSecret\": \"jwt.hex\",", StringComparison.Ordinal);
@@ -233,7 +237,7 @@ public sealed class ConfigDiffTests : IDisposable
         ConfigChange.Node renewed = Assert.Single(changes.Steps.OfType<ConfigChange.Node>());
         Assert.Equal((0x22, true), (renewed.Setup!.JwtSecret![0], renewed.AppliesAfterClientRestart));
 
-        // Whatever else has changed counts at once.
+        // Other changes take effect immediately.
         Write("headers", "");
         Write("opsync.json", Config(nodes: Node1.Replace("\"one\"", "\"one\", \"head\": \"safe\"", StringComparison.Ordinal)));
         ConfigChange other = Assert.Single(Find(source, changes.Plan).Steps.OfType<ConfigChange.Node>());
@@ -242,7 +246,7 @@ public sealed class ConfigDiffTests : IDisposable
     }
 
     [Fact]
-    public void File_that_a_mistake_names_is_looked_for()
+    public void Missing_file_named_in_a_configuration_error_is_watched()
     {
         (ConfigSource source, _) = Start(Config());
         Write("opsync.json", Config(more: """, "pair": { "url": "http://10.0.0.6:8645", "token": "pair.token" }"""));
@@ -255,9 +259,9 @@ public sealed class ConfigDiffTests : IDisposable
         Assert.False(source.HasChanged());
     }
 
-    /// <summary>Its disk may be mounted later.</summary>
+    /// <summary>The file's disk may be mounted later.</summary>
     [Fact]
-    public async Task Missing_rollup_file_counts_as_it_was_at_the_last_start()
+    public async Task Missing_rollup_file_falls_back_to_its_contents_at_the_last_start()
     {
         Assert.True(SuperchainRegistry.TryGet("op-sepolia", out _, out ReadOnlyMemory<byte> rules));
         const string config = """{ "dataDir": "data", "chains": [ { "rollup": "rollup.json", "name": "mine" } ] }""";
@@ -265,7 +269,7 @@ public sealed class ConfigDiffTests : IDisposable
         Write("rollup.json", rollup);
         ChainConfig chain = Assert.Single(Start(config).Plan.Chains);
         File.Delete(_temp["rollup.json"]);
-        Assert.Null(new ServiceConfigParser(Values(config), Role.Up).Parse());   // it never ran
+        Assert.Null(new ServiceConfigParser(Values(config), Role.Up).Parse());   // the service has never run
         await ChainDirectory.OpenWriter(chain.DataDir, chain.Spec, chain.Rollup, chain.RollupFile).DisposeAsync();
 
         (ConfigSource source, ServiceConfig running) = Start(config);
@@ -287,7 +291,7 @@ public sealed class ConfigDiffTests : IDisposable
     }
 
     [Fact]
-    public void Fork_that_is_still_to_come_counts_at_once_and_one_that_has_passed_after_a_restart()
+    public void Future_hardfork_is_hot_reloaded_and_a_past_one_requires_a_restart()
     {
         const long Time = 4_000_000_000;
         Assert.True(SuperchainRegistry.TryGet("op-sepolia", out _, out ReadOnlyMemory<byte> rules));
@@ -310,7 +314,7 @@ public sealed class ConfigDiffTests : IDisposable
         served.AdoptForkTimes(Assert.Single(early.Steps.OfType<ConfigChange.Chain>()).Current.Spec);
         Assert.Equal(Fork.Lagoon, served.ForkAt(Time));
 
-        // Once it has passed, nobody takes it back; and another change leaves it as it is.
+        // An activated hardfork cannot be reverted by a reload, and other changes do not affect it.
         Write("rollup.json", first);
         Write("opsync.json", """{ "chains": [ { "rollup": "rollup.json", "name": "mine", "keep": "30d" } ] }""");
         ConfigDiff back = At(Time, early.Plan);
@@ -324,7 +328,7 @@ public sealed class ConfigDiffTests : IDisposable
     }
 
     [Fact]
-    public void Rates_and_the_token_of_the_second_service_change_at_once_and_that_service_goes_with_a_restart()
+    public void Rates_and_the_pair_token_are_hot_reloaded_and_removing_the_pair_requires_a_restart()
     {
         const string pair = """, "pair": { "url": "http://10.0.0.6:8645", "token": "pair.token" }""";
         Write("pair.token", "one");
@@ -346,9 +350,9 @@ public sealed class ConfigDiffTests : IDisposable
         Assert.Equal((20, "two"), (silo.Serve.PeerRate, silo.Pair!.Token));
     }
 
-    /// <summary>A certificate and its key only fit each other.</summary>
+    /// <summary>A certificate and its key must be reloaded together.</summary>
     [Fact]
-    public void Certificate_is_renewed_with_its_key_also_while_the_configuration_has_a_mistake()
+    public void Certificate_is_reloaded_with_its_key_even_while_the_configuration_is_invalid()
     {
         using Certificates certificates = new(_temp["tls"]);
         const string database = """, "postgres": "Host=db.invalid" """;
@@ -373,7 +377,7 @@ public sealed class ConfigDiffTests : IDisposable
     }
 
     [Fact]
-    public void Hash_of_a_token_counts_as_its_file_has_it_unless_a_variable_gives_one()
+    public void Token_hash_is_reloaded_from_its_file_unless_a_variable_overrides_it()
     {
         Write("hash", $"{Convert.ToHexStringLower(Hash("two"))}\n");
         string config = Regex.Replace(Config(), "\"hash\": *\"[^\"]*\"", "\"hashFile\": \"hash\"");

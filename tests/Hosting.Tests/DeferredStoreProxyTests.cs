@@ -8,7 +8,7 @@ using Xunit;
 
 namespace OpSync.Hosting.Tests;
 
-/// <summary>A chain whose store cannot be opened at the start has everything once it can: its blocks, and its states.</summary>
+/// <summary>A chain whose store cannot be opened at startup serves both blocks and states once the store opens.</summary>
 public sealed class DeferredStoreProxyTests : IDisposable
 {
     private const ulong OpMainnet = 10;
@@ -21,7 +21,7 @@ public sealed class DeferredStoreProxyTests : IDisposable
 
     [Long]
     [Fact]
-    public async Task Directory_that_is_mended_serves_blocks_and_states()
+    public async Task Repaired_directory_serves_blocks_and_states()
     {
         string damaged = Path.Combine(Directory.CreateDirectory(_temp["late"]).FullName, "blocks.db");
         await File.WriteAllTextAsync(damaged, new string('x', 8_192), Token);
@@ -36,7 +36,7 @@ public sealed class DeferredStoreProxyTests : IDisposable
 
     [Long]
     [Fact]
-    public async Task Database_that_refuses_one_chain_serves_the_others_and_that_one_later()
+    public async Task Database_that_fails_for_one_chain_serves_the_others_and_that_chain_after_repair()
     {
         Skip.Unless(PostgresServer.Obstacle is null, PostgresServer.Obstacle ?? "");
         await using PostgresServer server = await PostgresServer.StartAsync();
@@ -75,13 +75,13 @@ public sealed class DeferredStoreProxyTests : IDisposable
         Mount("/dev/sdb", line);
         await waiting.WaitAsync(TestTime.Max, Token);
 
-        // A service that began without the disk goes on without it.
+        // A service that already has data without the disk continues without it.
         await File.WriteAllTextAsync(Path.Combine(Directory.CreateDirectory(_temp["my disk/data"]).FullName, "a"), "", Token);
         Assert.True(Mount(null, line).WaitAsync(_temp["link/data"], static _ => { }, Token).IsCompleted);
     }
 
     [Fact]
-    public async Task Chain_gets_no_new_store_while_its_disk_is_away_and_gets_one_where_it_was_emptied()
+    public async Task Store_is_not_recreated_while_its_disk_is_unmounted_but_is_on_an_emptied_disk()
     {
         string directory = _temp["my disk/chain"];
         ServiceConfig plan = Plan(("dataDir", _temp["data"]), ("chains[1].dataDir", directory));
@@ -95,7 +95,7 @@ public sealed class DeferredStoreProxyTests : IDisposable
         Assert.False(Path.Exists(directory));
         Assert.Null(await OpenAsync(Mount("tank/blocks")));
 
-        // The disk is gone for good.
+        // The disk is removed permanently.
         Directory.Delete(directory, recursive: true);
         File.Delete(plan.Paths.DiskMarkerOf(plan.Chains[0].Spec.ChainId));
         Assert.Null(await OpenAsync(Mount(null)));
@@ -107,9 +107,9 @@ public sealed class DeferredStoreProxyTests : IDisposable
         }
     }
 
-    /// <summary>Whoever opens a pipe waits until somebody writes to it, as on a disk that hangs.</summary>
+    /// <summary>Opening a FIFO blocks until it has a writer, which simulates a hung disk.</summary>
     [Fact]
-    public async Task Directory_that_hangs_holds_up_no_other_chain()
+    public async Task Hung_directory_does_not_block_other_chains()
     {
         Skip.UnlessLinux();
         string pipe = Path.Combine(Directory.CreateDirectory(_temp["late"]).FullName, "chain.json");
@@ -125,8 +125,8 @@ public sealed class DeferredStoreProxyTests : IDisposable
         });
     }
 
-    /// <param name="source">What is mounted at "my disk"; null for nothing.</param>
-    /// <param name="listed">What is to be mounted, with DISK for that place.</param>
+    /// <param name="source">The device mounted at "my disk", or null.</param>
+    /// <param name="listed">The fstab entry, with DISK as a placeholder for that mount point.</param>
     private MountCheck Mount(string? source, string listed = "")
     {
         string point = _temp["my disk"].Replace(" ", "\\040", StringComparison.Ordinal);
@@ -136,7 +136,9 @@ public sealed class DeferredStoreProxyTests : IDisposable
         return new MountCheck(_temp["mounts"], _temp["fstab"]);
     }
 
-    /// <summary>The first chain is served, and the second one says why it is not, until its store is mended.</summary>
+    /// <summary>
+    /// Asserts that the first chain is served, and that the second reports a problem until its store is repaired.
+    /// </summary>
     private static async Task AssertComesAsync(ServerStores stores, Func<Task> mend)
     {
         Assert.Equal(OpMainnet, stores.Chains[0].Spec.ChainId);

@@ -7,7 +7,7 @@ using Xunit;
 
 namespace OpSync.Hosting.Tests;
 
-/// <summary>Mistakes in a configuration are found before anything starts, and explained.</summary>
+/// <summary>Configuration errors are detected and explained before startup.</summary>
 public sealed class InvalidConfigTests
 {
     [Theory]
@@ -37,7 +37,7 @@ public sealed class InvalidConfigTests
         """{"chains":[{"network":"op-mainnet"}],"nodes":[{"engine":"http://a","driver":"op-node"}]}""",
         "'op-node' is not op-supernode")]
     [InlineData("""{"chains":[{"network":"op-mainnet"}]""", "x.json: is not JSON")]
-    public void One_mistake_is_one_problem_that_says_what_is_wrong(string json, string expected)
+    public void Single_configuration_error_is_reported_once_with_its_cause(string json, string expected)
     {
         using TempDirectory temp = new();
         File.WriteAllText(temp["x.json"], json);
@@ -57,7 +57,7 @@ public sealed class InvalidConfigTests
     [InlineData(Group, OneOfIt, "'a-10.0.0.1' is the name of another node too")]
     [InlineData(OneOfIt, Group, "'a' is the name of another node too")]
     [InlineData("""{"engine":"http://a"}""", """{"engine":"http://a","rpc":"http://b","eachAddress":true}""", "that of engine")]
-    public void Nodes_that_cannot_be_told_apart_are_a_mistake(string first, string second, string expected)
+    public void Nodes_with_ambiguous_names_or_addresses_are_rejected(string first, string second, string expected)
     {
         using TempDirectory temp = new();
         File.WriteAllText(temp["x.json"], $$"""{"chains":[{"network":"op-mainnet"}],"nodes":[{{first}},{{second}}]}""");
@@ -70,7 +70,7 @@ public sealed class InvalidConfigTests
     }
 
     [Fact]
-    public void Of_a_wrong_file_the_first_mistakes_are_told_and_how_many_there_are()
+    public void File_with_many_errors_reports_the_first_20_and_a_count_of_the_rest()
     {
         using TempDirectory temp = new();
         File.WriteAllText(temp["headers"], string.Concat(Enumerable.Repeat("x\n", 100_000)));
@@ -93,7 +93,7 @@ public sealed class InvalidConfigTests
     [InlineData("10.0.0.5:30303", "/ip4/10.0.0.5/tcp/30303")]
     [InlineData("9223", null)]
     [InlineData("none", null)]
-    public void Clients_have_a_port_of_their_own_where_libp2p_listens(string listen, string? expected)
+    public void Execution_client_port_defaults_to_the_libp2p_listen_address(string listen, string? expected)
     {
         SettingValues values = new();
         values.AddText("chains[0].network", "op-mainnet", "test");
@@ -110,7 +110,7 @@ public sealed class InvalidConfigTests
     [InlineData("base-mainnet", null, 2)]
     [InlineData("base-sepolia", "9200", 2)]
     [InlineData("op-mainnet", null, 1)]
-    public void Clients_of_Base_are_looked_for_in_their_own_network(string chain, string? port, int networks)
+    public void Base_clients_are_discovered_in_a_separate_network(string chain, string? port, int networks)
     {
         SettingValues values = new();
         values.AddText("chains[0].network", chain, "test");
@@ -124,7 +124,7 @@ public sealed class InvalidConfigTests
     }
 
     [Fact]
-    public void A_network_of_the_registry_answers_as_op_node_does_and_says_what_it_lacks()
+    public void Registry_network_serves_its_rollup_config_and_warns_about_missing_hardfork_times()
     {
         SettingValues values = new();
         values.AddText("chains[0].network", "zora-mainnet", "test");
@@ -148,7 +148,7 @@ public sealed class InvalidConfigTests
     }
 
     [Fact]
-    public void States_are_followed_if_that_is_set_and_a_warning_says_that_it_needs_a_source()
+    public void State_following_is_opt_in_and_warns_without_a_trusted_source()
     {
         SettingValues values = new();
         values.AddText("chains[0].network", "zora-mainnet", "test");
@@ -164,7 +164,7 @@ public sealed class InvalidConfigTests
     [InlineData("http://127.0.0.1:9545,http://localhost:9545,http://127.0.0.1:9546", 1)]
     [InlineData("https://opt.g.alchemy.com/v2/a,https://opt.g.alchemy.com/v2/b", 1)]
     [InlineData("https://127.0.0.1/,https://127.0.0.2/", 0)]
-    public void Sources_that_speak_with_one_voice_are_named_and_kept(string sources, int told)
+    public void Duplicate_sources_cause_a_warning_and_are_kept(string sources, int told)
     {
         SettingValues values = new();
         values.AddText("chains[0].network", "op-mainnet", "test");
@@ -178,7 +178,7 @@ public sealed class InvalidConfigTests
     }
 
     [Fact]
-    public void What_is_wrong_with_the_blocks_to_keep_is_told_once()
+    public void Invalid_retention_policy_is_reported_once()
     {
         SettingValues values = new();
         values.AddText("chains[0].network", "op-mainnet", "test");
@@ -189,7 +189,7 @@ public sealed class InvalidConfigTests
     }
 
     [Fact]
-    public void A_known_network_answers_with_all_keys_of_its_rollup_configuration()
+    public void Known_network_serves_all_keys_of_its_rollup_config()
     {
         SettingValues values = new();
         values.AddText("chains[0].network", "op-mainnet", "test");

@@ -4,11 +4,11 @@ using Xunit;
 
 namespace OpSync.Hosting.Tests;
 
-/// <summary>What seals stored secrets is the same for all silos of a cluster, and differs between clusters.</summary>
+/// <summary>The key that encrypts stored secrets is the same for all silos of a cluster and differs between clusters.</summary>
 public sealed class SecretKeysTests
 {
     [Fact]
-    public void Silos_with_one_text_share_a_key()
+    public void Silos_with_the_same_secret_derive_the_same_key()
     {
         byte[] first = Assert.Single(Keys("a long random text")), second = Assert.Single(Keys("a long random text"));
         Assert.Equal(first, second);

@@ -16,7 +16,7 @@ public sealed class StartupConfigServiceTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Chain_that_waits_for_its_store_gets_the_configuration_as_it_is_by_then()
+    public async Task Chain_waiting_for_its_store_is_retried_with_the_latest_configuration()
     {
         using TempDirectory temp = new();
         SettingValues values = new();
@@ -45,7 +45,7 @@ public sealed class StartupConfigServiceTests
         await service.StopAsync(Token);
     }
 
-    /// <summary>Grains of chains that hear of anchors and fail. There are no nodes.</summary>
+    /// <summary>Stub chain grains that record each posted anchor and then fail. There are no nodes.</summary>
     internal class GrainsWithoutStore : DispatchProxy
     {
         private ChannelWriter<Anchor> _posted = null!;

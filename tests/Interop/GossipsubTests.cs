@@ -15,7 +15,7 @@ using Xunit;
 
 namespace OpSync.Interop;
 
-/// <summary>Gossipsub with js-libp2p in the same mesh, both without signatures.</summary>
+/// <summary>Gossipsub in one mesh with js-libp2p, both sides using unsigned messages.</summary>
 [Long]
 public sealed class GossipsubTests
 {
@@ -28,7 +28,7 @@ public sealed class GossipsubTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task Messages_of_every_size_go_both_ways(bool jsDials)
+    public async Task Messages_of_every_size_are_delivered_in_both_directions(bool jsDials)
     {
         await using JsPeer js = await JsPeer.StartAsync("secp256k1+gossip");
         await using Member member = await Member.StartAsync();
@@ -64,7 +64,7 @@ public sealed class GossipsubTests
         await js.CallAsync(new { op = "subscriber", topic = Topic, peer = member.Id });
         Assert.Empty(member.Gossip.StatusOf(Topic).Mesh);
 
-        await js.CallAsync(new { op = "subscribe", topic = Topic });   // grafts whom it knows
+        await js.CallAsync(new { op = "subscribe", topic = Topic });   // grafts its known peers
         Assert.Equal("outbound", (string?)(await js.CallAsync(new { op = "graft" }))["direction"]);
         await UntilAsync(() => member.Gossip.StatusOf(Topic).Mesh.Count == 1);
         await js.CallAsync(new { op = "unsubscribe", topic = Topic });
@@ -84,7 +84,7 @@ public sealed class GossipsubTests
     }
 
     [Fact]
-    public async Task Signed_message_is_refused_and_reported()
+    public async Task Signed_message_is_rejected_and_reported()
     {
         await using JsPeer js = await JsPeer.StartAsync("ed25519+gossip+signed");
         await using Member member = await Member.StartAsync();

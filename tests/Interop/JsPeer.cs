@@ -20,15 +20,15 @@ internal sealed class JsPeer : IAsyncDisposable
         _errors = process.StandardError.ReadToEndAsync();
     }
 
-    /// <summary>Where it listens: the full address with the peer id, of discv5 its record, of RLPx the port.</summary>
+    /// <summary>Listen address: the multiaddr with peer ID for libp2p, the ENR for discv5, or the port for RLPx.</summary>
     public string Address { get; private set; } = "";
 
-    /// <summary>Who it is: the peer id in base58, of discv5 the node id in hex, of RLPx the key in hex.</summary>
+    /// <summary>Identity: the base58 peer ID for libp2p, the hex node ID for discv5, or the hex public key for RLPx.</summary>
     public string PeerId { get; private set; } = "";
 
-    /// <param name="argument">What its script is told: of js-libp2p the key type, secp256k1 or ed25519.</param>
-    /// <param name="folder">Folder with the node's <c>peer.mjs</c>: js-libp2p, or another.</param>
-    /// <param name="script">Its script, if that has another name.</param>
+    /// <param name="argument">Argument for the script. For js-libp2p, the key type: secp256k1 or ed25519.</param>
+    /// <param name="folder">Folder with the node's <c>peer.mjs</c>, js-libp2p by default.</param>
+    /// <param name="script">Script name, if different.</param>
     public static async Task<JsPeer> StartAsync(string argument, string folder = "js", string script = "peer.mjs")
     {
         string directory = await JsEnvironment.RequireAsync(folder);
@@ -45,7 +45,7 @@ internal sealed class JsPeer : IAsyncDisposable
         return peer;
     }
 
-    /// <summary>Sends a command; a failure of the peer fails the test with the peer's words.</summary>
+    /// <summary>Sends a command. If it fails, the test fails with the peer's error message.</summary>
     public async Task<JsonNode> CallAsync(object command)
     {
         await _process.StandardInput.WriteLineAsync(JsonSerializer.Serialize(command));

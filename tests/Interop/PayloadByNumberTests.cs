@@ -15,9 +15,7 @@ using Xunit;
 
 namespace OpSync.Interop;
 
-/// <summary>
-/// payload_by_number with js-libp2p on the other side, in both roles, with both identity types and both protocol ids.
-/// </summary>
+/// <summary>payload_by_number against js-libp2p, in both roles, with both identity types and both protocol IDs.</summary>
 [Long]
 public sealed class PayloadByNumberTests : IDisposable
 {
@@ -30,7 +28,7 @@ public sealed class PayloadByNumberTests : IDisposable
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
-    /// <summary>Each kind of key with each.</summary>
+    /// <summary>All combinations of key types.</summary>
     public static TheoryData<string, string> Identities => new()
     {
         { "secp256k1", "secp256k1" }, { "secp256k1", "ed25519" }, { "ed25519", "secp256k1" }, { "ed25519", "ed25519" },
@@ -111,7 +109,7 @@ public sealed class PayloadByNumberTests : IDisposable
     }
 
     [Fact]
-    public async Task Service_of_many_chains_can_be_identified()
+    public async Task Identify_succeeds_for_a_service_with_many_chains()
     {
         await using JsPeer js = await JsPeer.StartAsync("ed25519");
         using PeerIdentity identity = PeerIdentity.Create(KeyType.Secp256k1);
@@ -155,7 +153,7 @@ public sealed class PayloadByNumberTests : IDisposable
     }
 
     [Fact]
-    public async Task A_dial_that_expects_another_peer_is_refused()
+    public async Task Dial_with_the_wrong_expected_peer_id_is_rejected()
     {
         await using JsPeer js = await JsPeer.StartAsync("secp256k1");
         using PeerIdentity identity = PeerIdentity.Create(KeyType.Secp256k1);

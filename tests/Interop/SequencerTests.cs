@@ -8,8 +8,9 @@ using Xunit;
 
 namespace OpSync.Interop;
 
-/// <summary>Services of this program follow a sequencer made with js-libp2p, which also keeps blocks back, signs two of one
-/// height, and passes on what others forged.</summary>
+/// <summary>
+/// Services follow a js-libp2p sequencer that also withholds blocks, signs two blocks at one height, and relays forged ones.
+/// </summary>
 [Long]
 public sealed class SequencerTests : IDisposable
 {
@@ -25,7 +26,7 @@ public sealed class SequencerTests : IDisposable
     public void Dispose() => Directory.Delete(_directory, recursive: true);
 
     [Fact]
-    public async Task Two_services_hold_the_canonical_chain_whatever_else_is_gossiped()
+    public async Task Two_services_store_the_canonical_chain_despite_bad_gossip()
     {
         ChainSpec spec = Chain().Spec;
         using SampleSequencer sequencer = new(SampleChainOptions.DefaultChainId), stranger = new(
@@ -39,21 +40,21 @@ public sealed class SequencerTests : IDisposable
         await using JsPeer forger = await JsPeer.StartAsync("secp256k1+gossip");
         foreach (JsPeer peer in (JsPeer[])[js, forger]) await peer.CallAsync(new { op = "subscribe", topic = Topic });
 
-        // The second service knows the first one alone.
+        // The second service's only peer is the first.
         await using Service near = await StartAsync(rollup, "near", sequencer, js.Address, forger.Address);
         foreach (JsPeer peer in (JsPeer[])[js, forger])
             await peer.CallAsync(new { op = "subscriber", topic = Topic, peer = await PeerIdAsync(near) });
         await using Service far = await StartAsync(rollup, "far", sequencer, await AddressAsync(near));
         await UntilAsync(far, c => !((string?)c["note"] ?? "").Contains("No peer", StringComparison.Ordinal));
 
-        // From now on, each block comes in its time. The sequencer leaves the first history at a height, and goes on with the
-        // second one.
+        // From here, each block is published at its timestamp. At one height the sequencer abandons the first branch and
+        // continues on the second.
         ulong first = spec.ExpectedNumberAt((ulong)TimeProvider.System.GetUtcNow().ToUnixTimeSeconds())!.Value + 2;
         ulong forkAt = first + 11, last = first + 19;
         ulong[] keptBack = [first + 3, first + 4, forkAt + 3], late = [first + 8, forkAt + 6];
         SampleBlock[] left = [.. Chain(forkAt, splitSeed: 2).Blocks(last)], taken = [.. Chain(forkAt).Blocks(last + 30)];
 
-        // A message that was refused stays refused for a minute. So those that come too early have blocks of their own.
+        // A rejected message stays rejected for a minute, so the premature messages use separate blocks.
         SampleBlock[] early = [.. Chain(forkAt, splitSeed: 3).Blocks(last + 301)];
         for (ulong number = first; number <= last; number++)
         {
@@ -63,12 +64,14 @@ public sealed class SequencerTests : IDisposable
             bool isForked = number == forkAt || number == forkAt + 1;
             if (isForked) await SendAsync(js, sequencer.ToMessage(left[number - 1]));
             await SendAsync(forger, stranger.ToMessage(taken[number]));
-            await SendAsync(js, sequencer.ToMessage(early[number + 300]));   // too early, however late this loop is
+            await SendAsync(js, sequencer.ToMessage(early[number + 300]));   // too early, even if this loop is delayed
             await SendAsync(js, sequencer.ToMessage(taken[number - 80]));    // more than a minute old
-            if (!keptBack.Contains(number - 1)) await SendAsync(js, sequencer.ToMessage(taken[number - 2]));   // again, or late
+            // Duplicate or late.
+            if (!keptBack.Contains(number - 1)) await SendAsync(js, sequencer.ToMessage(taken[number - 2]));
             if (keptBack.Contains(number) || late.Contains(number)) continue;
             await SendAsync(js, sequencer.ToMessage(block));
-            if (!isForked) await HaveAsync(block, near, far);   // of two at one height, the next block tells which one stays
+            // With two blocks at one height, the next block decides which is canonical.
+            if (!isForked) await HaveAsync(block, near, far);
         }
 
         foreach (Service service in (Service[])[near, far])
@@ -124,7 +127,7 @@ public sealed class SequencerTests : IDisposable
         return address.Contains("/p2p/", StringComparison.Ordinal) ? address : $"{address}/p2p/{id}";
     }
 
-    /// <summary>Waits for a block's own time, as its sequencer does.</summary>
+    /// <summary>Waits until a block's timestamp, as a sequencer does.</summary>
     private static async Task UntilDueAsync(SampleBlock block)
     {
         TimeSpan wait = DateTimeOffset.FromUnixTimeSeconds((long)block.Facts.Timestamp) - TimeProvider.System.GetUtcNow();

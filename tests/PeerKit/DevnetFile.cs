@@ -12,7 +12,7 @@ namespace OpSync.PeerKit;
 /// <c>chain.rlp</c>.</summary>
 internal static class DevnetFile
 {
-    /// <summary>Its genesis. The recording has no state of that block, only its root.</summary>
+    /// <summary>The genesis. The recording has only its state root, not its state.</summary>
     public static GenesisFile Genesis { get; } = GenesisFile.Read(GenesisJson());
 
     private static readonly Lazy<byte[]> s_content = new(Export);

@@ -2,7 +2,7 @@ using OpSync.Libp2p.Swarms;
 
 namespace OpSync.PeerKit;
 
-/// <summary>Limits that a machine with other work does not reach: a test that is about one sets its own.</summary>
+/// <summary>Limits that a loaded machine does not reach. A test of a specific limit sets its own.</summary>
 internal static class Patient
 {
     private static readonly TimeSpan s_patience = TimeSpan.FromSeconds(60);

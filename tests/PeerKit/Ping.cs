@@ -8,7 +8,7 @@ namespace OpSync.PeerKit;
 internal static class Ping
 {
     /// <summary>Pings a connected peer once.</summary>
-    /// <returns>False when the peer is not connected, does not speak ping, or did not answer rightly.</returns>
+    /// <returns>False if the peer is not connected, does not support ping, or responds incorrectly.</returns>
     public static async Task<bool> TryAsync(Swarm swarm, PeerId peer, CancellationToken cancellationToken)
     {
         try

@@ -2,7 +2,7 @@ using System.Text;
 
 namespace OpSync.ProcessKit;
 
-/// <summary>What its maker, and all that he begins, write to the console while others write to theirs.</summary>
+/// <summary>Captures the console output of the current async flow, isolated from concurrent tests.</summary>
 internal sealed class CapturedConsole : IDisposable
 {
     private static readonly Writer s_output = new(Console.Out), s_error = new(Console.Error);
@@ -28,7 +28,7 @@ internal sealed class CapturedConsole : IDisposable
         lock (text) return text.ToString();
     }
 
-    /// <summary>Writes to the console of whoever writes.</summary>
+    /// <summary>Routes each write to the capture of the calling async flow.</summary>
     private sealed class Writer(TextWriter others) : TextWriter
     {
         private readonly AsyncLocal<StringWriter?> _current = new();
@@ -51,7 +51,7 @@ internal sealed class CapturedConsole : IDisposable
             if (_current.Value is not { } mine) others.Write(buffer);
             else
             {
-                lock (mine) mine.Write(buffer);   // a log may be written to by several at a time
+                lock (mine) mine.Write(buffer);   // several threads may log concurrently
             }
         }
     }

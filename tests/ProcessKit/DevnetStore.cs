@@ -10,12 +10,12 @@ using Xunit;
 
 namespace OpSync.ProcessKit;
 
-/// <summary>Makes stores that have the block of <see cref="DevnetDump"/>.</summary>
+/// <summary>Creates stores that contain the block of <see cref="DevnetDump"/>.</summary>
 internal static class DevnetStore
 {
-    /// <summary>Makes a data directory with it.</summary>
+    /// <summary>Creates a data directory that contains the block.</summary>
     /// <param name="directory">The directory.</param>
-    /// <param name="stateRoot">A root to put in the place of its own.</param>
+    /// <param name="stateRoot">Replacement for the block's state root.</param>
     public static async Task<BlockId> MakeAsync(string directory, Hash32? stateRoot = null)
     {
         RollupFile rollup = RollupFile.Read(DevnetBlocks.Rollup);
@@ -23,7 +23,7 @@ internal static class DevnetStore
         return await FillAsync(store.Blocks, rollup.Chain, stateRoot);
     }
 
-    /// <summary>Stores it.</summary>
+    /// <summary>Stores the block.</summary>
     public static async Task<BlockId> FillAsync(IBlockStore blocks, ChainSpec chain, Hash32? stateRoot = null)
     {
         PayloadResponseReader reader = new(chain);

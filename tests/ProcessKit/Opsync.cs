@@ -5,21 +5,25 @@ using Xunit;
 
 namespace OpSync.ProcessKit;
 
-/// <summary>Runs the <c>opsync</c> command: in a process of its own, as users do, or in this one, which saves a start.</summary>
+/// <summary>
+/// Runs the <c>opsync</c> command, either in a separate process as users do or in-process to save startup time.
+/// </summary>
 internal static class Opsync
 {
     private static readonly string[] s_built = ["dotnet", "exec", Path.Combine(AppContext.BaseDirectory, "opsync.dll")];
 
-    /// <summary>What starts the program. <c>TESTED_OPSYNC</c> names a published one: that is what users run, and it starts in
-    /// half the time.</summary>
+    /// <summary>
+    /// The command that starts OpSync. <c>TESTED_OPSYNC</c> selects a published binary, which is what users run and starts in
+    /// half the time.
+    /// </summary>
     public static string[] Command { get; } = Environment.GetEnvironmentVariable("TESTED_OPSYNC") is { Length: > 0 } published
         ? [published] : s_built;
 
-    /// <summary>Runs a command to its end. Only the long form of the tests starts a process for it.</summary>
+    /// <summary>Runs a command to completion. Only the long test run starts a separate process.</summary>
     public static Task<Result> RunAsync(params string[] arguments) =>
         Environment.GetEnvironmentVariable("OPSYNC_LONG") == "1" ? RunApartAsync(arguments) : RunHereAsync(arguments);
 
-    /// <summary>Runs a command to its end in a process of its own.</summary>
+    /// <summary>Runs a command to completion in a separate process.</summary>
     public static Task<Result> RunApartAsync(params string[] arguments) => RunBehindAsync([], arguments);
 
     private static async Task<Result> RunHereAsync(string[] arguments)
@@ -29,7 +33,7 @@ internal static class Opsync
         return new Result(exitCode, console.Output, console.Error);
     }
 
-    /// <summary>Runs it by another program, as <see cref="StartBehind"/> does.</summary>
+    /// <summary>Runs a command to completion through a wrapper, as <see cref="StartBehind"/> does.</summary>
     public static async Task<Result> RunBehindAsync(string[] launcher, string[] arguments)
     {
         using Process process = StartBehind(launcher, arguments);
@@ -51,8 +55,8 @@ internal static class Opsync
     }
 
     /// <summary>
-    /// Runs a command that ends incomplete when its time is over, with more and more time until it got as far as is wanted:
-    /// how far a given time leads is the machine's affair. Before each further run, <paramref name="again"/> is done.
+    /// Reruns a command that exits incomplete on timeout, doubling the timeout until it makes enough progress, because progress
+    /// depends on the machine. Calls <paramref name="again"/> before each rerun.
     /// </summary>
     public static async Task<JsonObject> RunUntilAsync(Func<JsonObject, bool> farEnough, string[] arguments, Action? again = null)
     {
@@ -66,8 +70,8 @@ internal static class Opsync
     }
 
     /// <summary>
-    /// Sends a signal, such as <c>-TERM</c>, to a process that was started here; to one that has ended, none: its number may be
-    /// somebody else's by now.
+    /// Sends a signal, such as <c>-TERM</c>, to a child process. Does nothing if it has exited, because its PID may have been
+    /// reused.
     /// </summary>
     public static async Task SignalAsync(Process process, string signal)
     {
@@ -76,14 +80,16 @@ internal static class Opsync
         await kill.WaitForExitAsync();
     }
 
-    /// <summary>Starts it so that it hears SIGHUP, also where the tests run with <c>nohup</c>.</summary>
+    /// <summary>Starts OpSync so that it receives SIGHUP even when the tests run under <c>nohup</c>.</summary>
     public static Process Start(params string[] arguments) =>
         StartBehind(OperatingSystem.IsLinux() ? ["env", "--default-signal=HUP"] : [], arguments);
 
-    /// <summary>Starts it by another program, which runs the command that follows its own arguments and becomes it.</summary>
+    /// <summary>Starts OpSync through a wrapper that execs the command following its own arguments.</summary>
     public static Process StartBehind(string[] launcher, string[] arguments) => Launch([.. launcher, .. Command, .. arguments]);
 
-    /// <summary>Starts it as it was built, also where a published one is tested: that one has no files for its parts.</summary>
+    /// <summary>
+    /// Starts the regular build even when a published binary is under test, because the latter has no separate assembly files.
+    /// </summary>
     public static Process StartBuilt(params string[] arguments) => Launch([.. s_built, .. arguments]);
 
     private static Process Launch(string[] command)
@@ -96,13 +102,13 @@ internal static class Opsync
         })!;
     }
 
-    /// <summary>What a finished command left.</summary>
+    /// <summary>The exit code and output of a finished command.</summary>
     internal sealed record Result(int ExitCode, string Output, string Error)
     {
         /// <summary>The JSON object in the last line of stdout.</summary>
         public JsonObject Json => JsonNode.Parse(Output.TrimEnd().Split('\n')[^1])!.AsObject();
 
-        /// <summary>Fails with everything the command said unless it exited with <paramref name="code"/>.</summary>
+        /// <summary>Fails with the command's full output unless it exited with <paramref name="code"/>.</summary>
         public Result ExpectExit(int code)
         {
             Assert.True(ExitCode == code, $"exit code {ExitCode}, not {code}\nstdout: {Output}\nstderr: {Error}");

@@ -14,8 +14,8 @@ using Xunit;
 namespace OpSync.ProcessKit;
 
 /// <summary>
-/// A collector of OTLP over gRPC (opentelemetry-proto 1.x), which reads what the tests ask for. The numbers are those of the
-/// fields in the .proto files.
+/// A minimal OTLP/gRPC collector (opentelemetry-proto 1.x) that parses only what the tests need. The numbers are field numbers
+/// from the .proto files.
 /// </summary>
 internal sealed class OtlpReceiver : IAsyncDisposable
 {
@@ -24,18 +24,19 @@ internal sealed class OtlpReceiver : IAsyncDisposable
 
     private OtlpReceiver(WebApplication app) => _app = app;
 
-    /// <summary>Where it listens.</summary>
+    /// <summary>The listen address.</summary>
     public string Address =>
         _app.Services.GetRequiredService<IServer>().Features.Get<IServerAddressesFeature>()!.Addresses.Single();
 
-    /// <summary>Unit by the name of the metric.</summary>
+    /// <summary>Units by metric name.</summary>
     public ConcurrentDictionary<string, string> Units { get; } = new();
 
-    /// <summary>Spans heard of.</summary>
+    /// <summary>Received spans.</summary>
     public ConcurrentBag<Span> Spans { get; } = [];
 
     /// <summary>
-    /// Ends with the first spans: what comes after them finds both sides warm, within the two seconds that an export may take.
+    /// Completes when the first spans arrive. Both sides are then warmed up, so later exports finish within the 2-second export
+    /// timeout.
     /// </summary>
     public Task FirstSpans => _firstSpans.Task.WaitAsync(TestTime.Max, TestContext.Current.CancellationToken);
 
@@ -92,16 +93,16 @@ internal sealed class OtlpReceiver : IAsyncDisposable
 
     private static string TraceOf(Field spanOrLink) => Convert.ToHexString(spanOrLink.All(1).Single().Bytes.Span);
 
-    /// <summary>A span.</summary>
-    /// <param name="Name">Its name.</param>
-    /// <param name="Attributes">Values by key: field 1 of a value is its text, 3 its number.</param>
-    /// <param name="Events">Names of its events, in order.</param>
+    /// <summary>A received span.</summary>
+    /// <param name="Name">The span name.</param>
+    /// <param name="Attributes">Values by key. Field 1 of a value is its string, and field 3 its integer.</param>
+    /// <param name="Events">Event names, in order.</param>
     internal sealed record Span(string Name, Dictionary<string, Field> Attributes, string[] Events)
     {
-        /// <summary>Its trace, in hex.</summary>
+        /// <summary>The trace ID in hex.</summary>
         public string Trace { get; init; } = "";
 
-        /// <summary>The traces that it is linked to.</summary>
+        /// <summary>IDs of the linked traces.</summary>
         public string[] Links { get; init; } = [];
     }
 

@@ -4,7 +4,7 @@ using Xunit;
 
 namespace OpSync.ProcessKit;
 
-/// <summary>The demo's sequencer in a process of its own: it makes blocks in their time, serves and gossips them.</summary>
+/// <summary>The demo sequencer in a separate process. It produces blocks on schedule, serves them and gossips them.</summary>
 internal sealed class Sequencer : IAsyncDisposable
 {
 
@@ -17,23 +17,22 @@ internal sealed class Sequencer : IAsyncDisposable
     /// <summary>The rollup configuration of its chain.</summary>
     public string Rollup { get; }
 
-    /// <summary>Where its blocks are.</summary>
+    /// <summary>Its data directory.</summary>
     public string Data { get; }
 
-    /// <summary>Where it can be reached, with its peer id.</summary>
+    /// <summary>Its multiaddr, including the peer ID.</summary>
     public string Address { get; }
 
-    /// <summary>The address that its signatures show.</summary>
+    /// <summary>The address that its signatures recover to.</summary>
     public string Signer { get; }
 
-    /// <summary>Starts it in a directory.</summary>
-    /// <param name="directory">Where its files go.</param>
-    /// <param name="arguments">More of <c>demo-sequencer</c>.</param>
+    /// <summary>Starts the sequencer.</summary>
+    /// <param name="directory">Directory for its files.</param>
+    /// <param name="arguments">Additional arguments for <c>demo-sequencer</c>.</param>
     public static Task<Sequencer> StartAsync(string directory, params string[] arguments) =>
         RunAsync(Path.Combine(directory, "rollup.json"), Path.Combine(directory, "sequencer"), arguments);
 
-    /// <summary>L1 has taken blocks back: another sequencer goes on with the chain, which has other ones from a height
-    /// on.</summary>
+    /// <summary>Simulates an L1 reorg: starts another sequencer whose chain diverges from the given height.</summary>
     public Task<Sequencer> GoBackAsync(ulong first) => RunAsync(Rollup, $"{Data}-{first}", ["--split-at", $"{first}", .. _pace]);
 
     private static async Task<Sequencer> RunAsync(string rollup, string data, params string[] arguments)

@@ -18,13 +18,13 @@ internal sealed class Server : IAsyncDisposable
         Errors = process.StandardError.ReadToEndAsync();
     }
 
-    /// <summary>What it has said on stderr, once it has ended.</summary>
+    /// <summary>The process's stderr output, available after it exits.</summary>
     public Task<string> Errors { get; }
 
     /// <summary>Full multiaddr with the peer id.</summary>
     public string Address { get; }
 
-    /// <summary>The URL that execution clients take; null for a peer of the demo.</summary>
+    /// <summary>The enode URL for execution clients; null for a demo peer.</summary>
     public string? Enode { get; }
 
     /// <summary>The peer id of <see cref="Address"/>.</summary>
@@ -34,11 +34,11 @@ internal sealed class Server : IAsyncDisposable
         StartAsync(Opsync.Start(["serve", "--listen", "/ip4/127.0.0.1/tcp/0", "--serve-rate", "5000", .. arguments]),
             isServe: true);
 
-    /// <summary>A serving peer of the demo without limits.</summary>
+    /// <summary>Starts a demo peer without rate limits.</summary>
     public static Task<Server> StartHonestAsync(params string[] arguments) =>
         StartAsync(Opsync.Start(["demo-peer", "--role", "Honest", .. arguments]));
 
-    /// <summary>A serving peer of the demo that gives forged blocks and headers.</summary>
+    /// <summary>Starts a demo peer that serves forged blocks and headers.</summary>
     public static Task<Server> StartLyingAsync(params string[] arguments) =>
         StartAsync(Opsync.Start(["demo-peer", "--role", "Lying", .. arguments]));
 
@@ -58,7 +58,7 @@ internal sealed class Server : IAsyncDisposable
         return _process.ExitCode;
     }
 
-    /// <summary>Ends it, and waits until it writes no more: its directory may be about to go.</summary>
+    /// <summary>Kills the process and waits for it to exit, because its directory may be deleted next.</summary>
     public async ValueTask DisposeAsync()
     {
         if (!_process.HasExited) _process.Kill(entireProcessTree: true);

@@ -20,32 +20,32 @@ internal sealed class Service : IAsyncDisposable
         Http = new HttpClient { BaseAddress = new Uri(address), Timeout = TestTime.Max };
     }
 
-    /// <summary>Where it can be opened.</summary>
+    /// <summary>The base URL.</summary>
     public string Address { get; }
 
     /// <summary>HOST:PORT of <see cref="Address"/>.</summary>
     public string EndPoint => Address["http://".Length..].TrimEnd('/');
 
-    /// <summary>A client of it.</summary>
+    /// <summary>An HTTP client for the service.</summary>
     public HttpClient Http { get; }
 
-    /// <summary>What it has said on stderr, once it has ended.</summary>
+    /// <summary>The process's stderr output, available after it exits.</summary>
     public Task<string> Errors { get; }
 
-    /// <summary>Most memory it ever held, in bytes.</summary>
+    /// <summary>Peak resident memory, in bytes.</summary>
     public long MemoryPeak => 1024 * long.Parse(
         File.ReadLines($"/proc/{_process.Id}/status").First(l => l.StartsWith("VmHWM:", StringComparison.Ordinal))
             .Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries)[1],
         System.Globalization.CultureInfo.InvariantCulture);
 
-    /// <summary>Starts it on a free port unless the arguments name one.</summary>
+    /// <summary>Starts the service on a free port unless the arguments specify one.</summary>
     public static async Task<Service> StartAsync(params string[] arguments)
     {
         string[] port = arguments.Contains("--http-listen") ? [] : ["--http-listen", "127.0.0.1:0"];
         return await StartAsAsync("up", ["--p2p-listen", "none", .. port, .. arguments]);
     }
 
-    /// <summary>Starts it in another role: a silo or a gateway of a cluster.</summary>
+    /// <summary>Starts the process in the given role, such as a cluster's silo or gateway.</summary>
     public static async Task<Service> StartAsAsync(string role, params string[] arguments)
     {
         string[] quiet = arguments.Contains("--log-level") ? [] : ["--log-level", "error"];
@@ -55,7 +55,7 @@ internal sealed class Service : IAsyncDisposable
         return new Service(process, address);
     }
 
-    /// <summary>Posts a range anchored at its last block to the first chain; gives its id.</summary>
+    /// <summary>Posts a range anchored at its last block, by default to the first chain. Returns the range ID.</summary>
     public async Task<string> PostRangeAsync(ulong first, ulong last, string hash, string? name = null)
     {
         name ??= $"{(await Http.GetFromJsonAsync<JsonNode>("/v1/chains"))!["items"]![0]!["chainId"]}";
@@ -66,7 +66,7 @@ internal sealed class Service : IAsyncDisposable
         return (string)body["id"]!;
     }
 
-    /// <summary>Waits until a range is as is wanted.</summary>
+    /// <summary>Waits until a range's report meets the condition.</summary>
     public async Task<JsonNode> UntilAsync(string range, Func<JsonNode, bool> condition)
     {
         long started = TimeProvider.System.GetTimestamp();
@@ -83,7 +83,7 @@ internal sealed class Service : IAsyncDisposable
     /// <summary>Sends a signal, such as <c>-HUP</c>.</summary>
     public Task SignalAsync(string signal) => Opsync.SignalAsync(_process, signal);
 
-    /// <summary>SIGTERM; gives the exit code.</summary>
+    /// <summary>Sends SIGTERM and returns the exit code.</summary>
     public async Task<int> StopAsync()
     {
         await Opsync.SignalAsync(_process, "-TERM");
@@ -91,7 +91,7 @@ internal sealed class Service : IAsyncDisposable
         return _process.ExitCode;
     }
 
-    /// <summary>Ends it as a crash does.</summary>
+    /// <summary>Kills the process to simulate a crash.</summary>
     public async Task KillAsync()
     {
         if (!_process.HasExited) _process.Kill(entireProcessTree: true);

@@ -10,7 +10,9 @@ using Xunit;
 
 namespace OpSync.SiloKit;
 
-/// <summary>Asks a peer over a real connection, of which the silo has heard nothing yet, as right after it connected.</summary>
+/// <summary>
+/// Queries a peer over a real connection before the silo has received its identify message, as happens right after connecting.
+/// </summary>
 internal static class DeafLinks
 {
     public static Task<PeerResponse> AskAsync(Swarm swarm, PeerId peer, ServedChain chain, PeerRequest question)

@@ -12,9 +12,10 @@ using Xunit;
 
 namespace OpSync.SiloKit;
 
-/// <summary>An execution client on this machine that gives blocks, or what a test gives in their place. It treats this machine as
-/// geth and reth treat a public address: it takes one connection in 30 s, and none any more after a Status of another
-/// chain.</summary>
+/// <summary>
+/// A local execution client that serves blocks or scripted responses. It treats loopback as geth and reth treat a public address:
+/// it accepts one connection per 30 s, and none after a Status for another chain.
+/// </summary>
 internal sealed class ExecutionClient : IEthBlocks, IAsyncDisposable
 {
     private readonly IEthBlocks _truth;
@@ -27,7 +28,9 @@ internal sealed class ExecutionClient : IEthBlocks, IAsyncDisposable
     private readonly Task _accepting;
     private volatile bool _hasBanned;
 
-    /// <param name="speaksFirst">Whether it says its chain at once, as both do, or waits to hear ours for a second.</param>
+    /// <param name="speaksFirst">
+    /// Whether it sends its Status immediately, as geth and reth do, or waits 1 second for the peer's.
+    /// </param>
     public ExecutionClient(ChainSpec chain, IEthBlocks truth, bool speaksFirst = true)
     {
         _truth = truth;
@@ -41,7 +44,7 @@ internal sealed class ExecutionClient : IEthBlocks, IAsyncDisposable
         _accepting = AcceptAsync();
     }
 
-    /// <summary>Answers in place of the truth.</summary>
+    /// <summary>Overrides the correct response.</summary>
     public Func<HeadersQuery, EthResponseBuilder, CancellationToken, ValueTask>? Headers { get; init; }
 
     /// <inheritdoc cref="Headers"/>
@@ -51,13 +54,15 @@ internal sealed class ExecutionClient : IEthBlocks, IAsyncDisposable
 
     public NodeKey Key => _key;
 
-    /// <summary>Connections that it did not take.</summary>
+    /// <summary>Number of rejected connections.</summary>
     public int Refused { get; private set; }
 
-    /// <summary>The name by which a silo knows it.</summary>
+    /// <summary>The peer key under which a silo tracks this client.</summary>
     public string Id => ExecutionKey.OfUrl(Url)!.Value.Value;
 
-    /// <summary>Completes when it has been asked for what the test gives; where that is both, for bodies.</summary>
+    /// <summary>
+    /// Completes when an overridden response is requested. If both are overridden, completes on the request for bodies.
+    /// </summary>
     public Task Asked => _asked.Task;
 
     public ServedBlockRange Served => _truth.Served;

@@ -5,7 +5,7 @@ using OpSync.SimulationKit;
 
 namespace OpSync.SiloKit;
 
-/// <summary>A head grain that says of a chain what a test has it say.</summary>
+/// <summary>A fake head grain whose report is set by the test.</summary>
 internal sealed class FakeHeads
 {
     private readonly Lock _lock = new();
@@ -18,19 +18,19 @@ internal sealed class FakeHeads
         Grain = StubProxy.Of<IHeadGrain>(Answer);
     }
 
-    /// <summary>The grain.</summary>
+    /// <summary>Returns the singleton grain.</summary>
     public IHeadGrain Grain { get; }
 
-    /// <summary>What each call fails with, if it is to fail.</summary>
+    /// <summary>If set, every call fails with this exception.</summary>
     public Exception? Failure { get; set; }
 
     /// <summary>Sources that were offered.</summary>
     public ConcurrentQueue<GatewaySourceConfig> Offers { get; } = new();
 
-    /// <summary>Calls that wait for a change now.</summary>
+    /// <summary>Number of calls currently waiting for a change.</summary>
     public int Waiting;
 
-    /// <summary>Changes the report and wakes who waits.</summary>
+    /// <summary>Updates the report and wakes the waiting calls.</summary>
     public void Say(Func<HeadsReport, HeadsReport> change)
     {
         TaskCompletionSource changed;
@@ -43,7 +43,7 @@ internal sealed class FakeHeads
         changed.SetResult();
     }
 
-    /// <summary>The same grains, but for this one.</summary>
+    /// <summary>Wraps a grain factory so that it returns this fake for the chain's head grain.</summary>
     public IGrainFactory Over(IGrainFactory inner) =>
         StubProxy.Over(inner, (method, arguments) =>
             method.ReturnType == typeof(IHeadGrain) && (long)arguments[0]! == (long)_report.ChainId ? Grain : null);

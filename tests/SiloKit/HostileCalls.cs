@@ -5,8 +5,8 @@ using Orleans.Concurrency;
 namespace OpSync.SiloKit;
 
 /// <summary>
-/// Makes Orleans as unkind as it may be: calls arrive in any order, one-way calls get lost, and activations end between turns.
-/// Each grain draws from a stream of its own, so the same calls of a grain meet the same fate, whatever the threads do.
+/// Injects the faults that Orleans permits: reordered calls, lost one-way calls, and deactivation between turns. Each grain has
+/// its own random stream, so its calls get the same faults regardless of thread scheduling.
 /// </summary>
 internal sealed class HostileCalls(int seed) : IOutgoingGrainCallFilter, IIncomingGrainCallFilter
 {

@@ -2,11 +2,13 @@ using System.Text.Json.Nodes;
 
 namespace OpSync.SiloKit;
 
-/// <summary>Answers as they come on a bad day: each value of a good one, in turn, is of another kind, out of range, or half a
-/// character.</summary>
+/// <summary>
+/// Generates malformed responses by replacing each value of a valid one with a wrong type, an out-of-range value or a lone
+/// surrogate.
+/// </summary>
 internal static class JsonMutations
 {
-    /// <summary>Text of an answer with half of a pair of characters, which JSON allows and no text can hold.</summary>
+    /// <summary>A JSON string with a lone surrogate, which JSON allows but is not valid Unicode.</summary>
     public const string HalfCharacter = "\"\\ud83d\"";
 
     private const string Mark = "\"(odd)\"";
@@ -17,7 +19,7 @@ internal static class JsonMutations
         "{\"\\ud83d\":7}",
     ];
 
-    /// <summary>All variants of an answer, the answer itself first.</summary>
+    /// <summary>Returns all variants of a response, starting with the original.</summary>
     public static IEnumerable<string> Variants(string good)
     {
         yield return good;
@@ -29,7 +31,7 @@ internal static class JsonMutations
         }
     }
 
-    /// <summary>The whole answer once for each value in it, with a mark in that value's place.</summary>
+    /// <summary>Returns the whole response once per value, with a placeholder substituted for that value.</summary>
     private static IEnumerable<string> MarkEach(JsonNode root, JsonNode within)
     {
         if (within is JsonObject members)

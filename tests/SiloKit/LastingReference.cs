@@ -3,11 +3,11 @@ using OpSync.SimulationKit;
 
 namespace OpSync.SiloKit;
 
-/// <summary>References to grains that outlive the silos: each call asks the cluster that runs by then.</summary>
+/// <summary>Grain references that survive silo restarts: each call goes to the cluster that is currently running.</summary>
 internal static class LastingReference
 {
-    /// <summary>A factory whose references last.</summary>
-    /// <param name="now">The factory of the silos that run, or null while none does.</param>
+    /// <summary>Creates a factory of such references.</summary>
+    /// <param name="now">Returns the running silos' grain factory, or null if none is running.</param>
     public static IGrainFactory Factory(Func<IGrainFactory?> now) => StubProxy.Of<IGrainFactory>((get, key) =>
     {
         Func<MethodInfo, object?[], object?> answer = (method, arguments) =>

@@ -3,7 +3,7 @@ using Microsoft.Extensions.Logging;
 
 namespace OpSync.SiloKit;
 
-/// <summary>What was logged, a line for each.</summary>
+/// <summary>A logger that records each message.</summary>
 internal sealed class LogLines<T> : ILogger<T>
 {
     private readonly ConcurrentQueue<string> _all = [];

@@ -8,15 +8,15 @@ using System.Text;
 
 namespace OpSync.SiloKit;
 
-/// <summary>Answers every call with its own name, at an address of this machine, whatever host name it is called by.</summary>
+/// <summary>A local server that responds to every call with its own name, regardless of the requested host name.</summary>
 internal sealed class NamedServer : IDisposable
 {
     private readonly TcpListener _listener;
     private readonly string _name;
     private readonly X509Certificate2? _certificate;
 
-    /// <param name="port">Its port; 0 for a free one.</param>
-    /// <param name="certificate">What it shows; null for a server without TLS.</param>
+    /// <param name="port">The port; 0 for a free one.</param>
+    /// <param name="certificate">The server certificate; null to disable TLS.</param>
     public NamedServer(string address, int port, string name, X509Certificate2? certificate = null)
     {
         (_name, _certificate) = (name, certificate);
@@ -27,7 +27,7 @@ internal sealed class NamedServer : IDisposable
 
     public int Port => ((IPEndPoint)_listener.LocalEndpoint).Port;
 
-    /// <summary>A certificate that nobody has signed but its own key.</summary>
+    /// <summary>Creates a self-signed certificate.</summary>
     public static X509Certificate2 Certificate(DateTimeOffset begins, DateTimeOffset ends)
     {
         using ECDsa key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
@@ -79,7 +79,7 @@ internal sealed class NamedServer : IDisposable
         }
         catch (Exception e) when (e is IOException or System.Security.Authentication.AuthenticationException)
         {
-            // The other end is gone.
+            // The client disconnected.
         }
     }
 }

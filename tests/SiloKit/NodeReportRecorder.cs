@@ -3,7 +3,7 @@ using OpSync.Contracts.Heads;
 
 namespace OpSync.SiloKit;
 
-/// <summary>What nodes tell the chain of themselves.</summary>
+/// <summary>Records the client status reports that node grains send to the head grain.</summary>
 internal sealed class NodeReportRecorder : IIncomingGrainCallFilter
 {
     private readonly ConcurrentQueue<ClientHeadUpdate> _all = [];

@@ -2,10 +2,10 @@ using OpSync.Contracts.Peers;
 
 namespace OpSync.SiloKit;
 
-/// <summary>What a range tells the grain of a peer.</summary>
+/// <summary>Messages that a range sends to a peer grain.</summary>
 internal static class PeerMessages
 {
-    /// <summary>Proof that the peer gave a wrong block.</summary>
+    /// <summary>Proof that the peer served a wrong block.</summary>
     public static HashMismatchReport Lie(ulong number) => new(
         TestChain.Id, TestChain.Wrong.IdAt(number), TestChain.Right.HashAt(number), TrustRank.Finalized);
 

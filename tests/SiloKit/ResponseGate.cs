@@ -1,8 +1,8 @@
 namespace OpSync.SiloKit;
 
 /// <summary>
-/// Lets so many answers through, of all peers that share it, and keeps the others back until it is opened further: what a test
-/// does in the middle of a range happens in the middle, however late it comes.
+/// Lets a fixed number of responses through, across all peers that share it, and withholds the rest until it is opened further. A
+/// test can then act in the middle of a range regardless of timing.
 /// </summary>
 internal sealed class ResponseGate(int open)
 {
@@ -10,7 +10,7 @@ internal sealed class ResponseGate(int open)
     private TaskCompletionSource _opened = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private int _left = open;
 
-    /// <summary>Lets more answers through.</summary>
+    /// <summary>Lets more responses through.</summary>
     public void Open(int more)
     {
         lock (_gate)
@@ -21,7 +21,7 @@ internal sealed class ResponseGate(int open)
         }
     }
 
-    /// <summary>Completes when one more answer may go.</summary>
+    /// <summary>Completes when one more response may be sent.</summary>
     public async Task PassAsync(CancellationToken token)
     {
         while (true)

@@ -21,13 +21,13 @@ using Xunit;
 
 namespace OpSync.SiloKit;
 
-/// <summary>A silo and JSON-RPC in this process, on a loopback port and data directories of their own.</summary>
+/// <summary>An in-process silo and JSON-RPC server, with their own loopback port and data directories.</summary>
 internal sealed class RpcHost : IAsyncDisposable
 {
-    /// <summary>Who sends this may administer.</summary>
+    /// <summary>Authorization header value that grants admin access.</summary>
     public const string AdminToken = "Bearer admin";
 
-    /// <summary>The peer that the configuration names.</summary>
+    /// <summary>The peer specified in the configuration.</summary>
     public const string NamedPeer = "16Uiu2HAmLhLvBoYaoZfaMUKuibM6ac163GwKY74c5kiSLg5KvLpY";
 
     private readonly string _path = System.IO.Directory.CreateTempSubdirectory("opsync-rpc-").FullName;
@@ -47,7 +47,7 @@ internal sealed class RpcHost : IAsyncDisposable
 
     public IGrainFactory Grains => _app!.Services.GetRequiredService<IGrainFactory>();
 
-    /// <summary>What is stored of the first chain.</summary>
+    /// <summary>The data directory of the first chain.</summary>
     public DataDirectory Directory => _directories[0];
 
     /// <summary>The silo's identity.</summary>
@@ -55,8 +55,10 @@ internal sealed class RpcHost : IAsyncDisposable
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
-    /// <summary>Starts them. The gateway calls grains through <paramref name="over"/>, if it is given. The chains have an RPC
-    /// endpoint, if one is given.</summary>
+    /// <summary>
+    /// Starts the silo and the server. The gateway calls grains through <paramref name="over"/>, if specified. All chains use the
+    /// RPC endpoint, if specified.
+    /// </summary>
     public static async Task<RpcHost> StartAsync(
         GatewaySettings settings, string? listen = null, Func<IGrainFactory, IGrainFactory>? over = null,
         BlockEndpoint? endpoint = null)
@@ -108,7 +110,7 @@ internal sealed class RpcHost : IAsyncDisposable
         return host;
     }
 
-    /// <summary>A chain by its usual name.</summary>
+    /// <summary>Returns a gateway chain with the default name.</summary>
     public static GatewayChain Chain(ChainSpec spec) => new(NameOf(spec.ChainId), spec);
 
     /// <summary>The name of a chain in paths.</summary>
@@ -122,7 +124,7 @@ internal sealed class RpcHost : IAsyncDisposable
         return identity;
     }
 
-    /// <summary>Posts a body as it is.</summary>
+    /// <summary>Posts a raw body.</summary>
     public async Task<(HttpStatusCode Status, string Body)> SendAsync(
         ulong chainId, string body, string? token = null,
         string contentType = "application/json", bool chunked = false, string? path = null)
@@ -138,7 +140,7 @@ internal sealed class RpcHost : IAsyncDisposable
         return (response.StatusCode, await response.Content.ReadAsStringAsync(Token));
     }
 
-    /// <summary>Calls a method and gives the answer, result or error.</summary>
+    /// <summary>Calls a method and returns the response, which holds a result or an error.</summary>
     public async Task<JsonObject> CallAsync(ulong chainId, string method, string parameters = "[]", string? token = null)
     {
         (HttpStatusCode status, string body) = await SendAsync(
@@ -148,7 +150,7 @@ internal sealed class RpcHost : IAsyncDisposable
         Assert.Equal(7, (int)answer["id"]!);
         Assert.Equal("2.0", (string?)answer["jsonrpc"]);
 
-        // One of them and not the other: op-node refuses a reply with an error of null.
+        // Exactly one of the two must be present: op-node rejects a response with a null error.
         Assert.True(answer.ContainsKey("result") != answer.ContainsKey("error"), body);
         if (answer.ContainsKey("error")) Assert.NotNull(answer["error"]);
         return answer;

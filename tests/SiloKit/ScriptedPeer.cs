@@ -3,12 +3,12 @@ using OpSync.Silo.Fetching;
 
 namespace OpSync.SiloKit;
 
-/// <summary>What a scripted peer does with a request: bytes, or an end without bytes.</summary>
-/// <param name="Bytes">The answer from the result code on, or null.</param>
-/// <param name="Failure">Without bytes: how the request ends.</param>
+/// <summary>A scripted peer's response: bytes or a failure.</summary>
+/// <param name="Bytes">The response, starting at the result code, or null.</param>
+/// <param name="Failure">The outcome if there are no bytes.</param>
 internal readonly record struct PeerAnswer(byte[]? Bytes, FetchOutcome Failure = default);
 
-/// <summary>A peer of the crowd. Its script is asked once for each request.</summary>
+/// <summary>A fake peer whose script is invoked once per request.</summary>
 internal sealed class ScriptedPeer(string id, Func<ulong, CancellationToken, Task<PeerAnswer>> script)
 {
     private volatile TaskCompletionSource? _gate;
@@ -19,12 +19,12 @@ internal sealed class ScriptedPeer(string id, Func<ulong, CancellationToken, Tas
 
     public string Id => id;
 
-    /// <summary>Requests that have no outcome yet, waiting for memory included.</summary>
+    /// <summary>Number of requests without an outcome yet, including those waiting for memory.</summary>
     public int Open => Volatile.Read(ref _open);
 
     public void Count(int change) => Interlocked.Add(ref _open, change);
 
-    /// <summary>Requests that may go on after their time.</summary>
+    /// <summary>Maximum number of requests that may continue after their timeout.</summary>
     public int LateMax { get; init; } = 4;
 
     public bool TryBeginLate()
@@ -39,19 +39,19 @@ internal sealed class ScriptedPeer(string id, Func<ulong, CancellationToken, Tas
     /// <summary>Whether a dial succeeds.</summary>
     public bool IsReachable { get; set; } = true;
 
-    /// <summary>The chain whose headers it gives; null if it gives none.</summary>
+    /// <summary>The chain whose headers it serves, or null.</summary>
     public TestChain? Headers { get; set; }
 
-    /// <summary>The chain whose blocks it gives by hash; null if it gives none so.</summary>
+    /// <summary>The chain whose blocks it serves by hash, or null.</summary>
     public TestChain? Ancestors { get; set; }
 
-    /// <summary>What comes of a height within a span, if not the block; null for a peer that gives no spans.</summary>
+    /// <summary>Overrides the result for a height within a span. Null if the peer does not support spans.</summary>
     public Func<ulong, SpanPart?>? Spans { get; set; }
 
-    /// <summary>What its answers have to pass.</summary>
+    /// <summary>Optional gate that limits how many responses are sent.</summary>
     public ResponseGate? Tap { get; set; }
 
-    /// <summary>Most requests it had open at a time.</summary>
+    /// <summary>Peak number of concurrent requests.</summary>
     public int InFlightMost => Volatile.Read(ref _inFlightMost);
 
     public static ScriptedPeer Honest(string id) => Of(id, TestChain.Right.WireAt);
@@ -62,7 +62,7 @@ internal sealed class ScriptedPeer(string id, Func<ulong, CancellationToken, Tas
         return new PeerAnswer(TestChain.Right.WireAt(number));
     });
 
-    /// <summary>Never answers; the request's deadline, much shortened here, ends it.</summary>
+    /// <summary>A peer that never responds. Its requests end with a shortened timeout.</summary>
     public static ScriptedPeer Silent(string id) => new(id, static async (_, token) =>
     {
         await Task.Delay(TimeSpan.FromMilliseconds(200), token);
@@ -72,7 +72,7 @@ internal sealed class ScriptedPeer(string id, Func<ulong, CancellationToken, Tas
     public static ScriptedPeer Lacking(string id, Func<ulong, bool> lacks) =>
         Of(id, number => lacks(number) ? [(byte)ResultCode.NotFound] : TestChain.Right.WireAt(number));
 
-    /// <summary>Sends a right answer with one byte of its compressed data changed.</summary>
+    /// <summary>A peer that sends correct responses with one byte of the compressed data changed.</summary>
     public static ScriptedPeer Malformed(string id) => Of(id, static number =>
     {
         byte[] bytes = [.. TestChain.Right.WireAt(number)];
@@ -80,21 +80,21 @@ internal sealed class ScriptedPeer(string id, Func<ulong, CancellationToken, Tas
         return bytes;
     });
 
-    /// <summary>Sends well-formed blocks that do not even agree with each other.</summary>
+    /// <summary>A peer that sends well-formed blocks that do not link to each other.</summary>
     public static ScriptedPeer Wrong(string id) =>
         Of(id, static number => (number % 2 == 0 ? TestChain.Wrong : TestChain.OtherWrong).WireAt(number));
 
-    /// <summary>Follows another chain in good faith.</summary>
+    /// <summary>An honest peer that follows another branch.</summary>
     public static ScriptedPeer Following(string id, TestChain chain) => Of(id, chain.WireAt);
 
-    /// <summary>Keeps its answers back until <see cref="LetGo"/>.</summary>
+    /// <summary>Withholds responses until <see cref="LetGo"/> is called.</summary>
     public ScriptedPeer Held()
     {
         _gate = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         return this;
     }
 
-    /// <summary>Lets go what was kept back, and everything that follows.</summary>
+    /// <summary>Releases the withheld responses and all later ones.</summary>
     public void LetGo()
     {
         TaskCompletionSource? gate = _gate;

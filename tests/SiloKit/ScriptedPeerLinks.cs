@@ -10,7 +10,7 @@ using OpSync.Sync.Peers;
 namespace OpSync.SiloKit;
 
 /// <summary>
-/// Connections of one life of a silo to the crowd. Does with answers what the silo's own links do, without a network.
+/// One silo run's connections to the scripted peers. Processes responses like the real links, without a network.
 /// </summary>
 internal sealed class ScriptedPeerLinks(
     ScriptedPeers crowd, IGrainFactory grains, PeerRequestSender asker, FetchReporter reports, TimeProvider time)
@@ -82,14 +82,14 @@ internal sealed class ScriptedPeerLinks(
 
     public void Cancel(PeerKey peer, RangeKey range, IReadOnlyList<ulong> requestIds) => asker.Cancel(peer, range, requestIds);
 
-    /// <summary>The connection breaks, as if the peer had gone.</summary>
+    /// <summary>Simulates a lost connection.</summary>
     public void Lose(PeerKey peer)
     {
         _connected.TryRemove(peer, out _);
         Tell(peer);
     }
 
-    /// <summary>What the link knows changed.</summary>
+    /// <summary>Notifies the peer grain of the link's state.</summary>
     private void Tell(PeerKey peer) => DetachedWork.Run(() => TellAsync(peer));
 
     public void Dispose() => _stopping.Cancel();

@@ -9,8 +9,9 @@ using OpSync.Silo.Fetching;
 
 namespace OpSync.SiloKit;
 
-/// <summary>A scripted peer in place of a connection. Answers are made and read as bytes where that matters, without a
-/// network.</summary>
+/// <summary>
+/// A data source backed by a scripted peer. Responses are encoded and parsed as bytes where that matters, without a network.
+/// </summary>
 internal sealed class ScriptedPeerSource(
     ScriptedPeers crowd, ScriptedPeer scripted, TimeProvider time, Func<RangeKey, CancellationToken> tokenOf) : IFetchSource
 {

@@ -5,18 +5,18 @@ using OpSync.TestKit;
 
 namespace OpSync.SiloKit;
 
-/// <summary>Every peer of the crowd has one state, and gives as much of it as the test allows.</summary>
+/// <summary>The state that all scripted peers serve, up to an item quota set by the test.</summary>
 internal sealed class ScriptedPeerStates(TestState state)
 {
     private long _left;
 
-    /// <summary>False if the peers have blocks only.</summary>
+    /// <summary>False if the peers serve only blocks.</summary>
     public bool IsSpoken { get; set; } = true;
 
     /// <summary>A node that no peer has, or null.</summary>
     public Hash32? Lacking { get; set; }
 
-    /// <summary>Lets some more items through.</summary>
+    /// <summary>Increases the item quota.</summary>
     public void Allow(int items) => Interlocked.Add(ref _left, items);
 
     public PeerResponse Give(GetStateItemsRequest question)

@@ -2,10 +2,10 @@ using System.Collections.Concurrent;
 
 namespace OpSync.SiloKit;
 
-/// <summary>One request as a peer saw it.</summary>
+/// <summary>A request as received by a peer.</summary>
 internal readonly record struct Asked(string Peer, RangeKey Range, ulong Number);
 
-/// <summary>The peers there are, and what was asked of them. Outlives the silo.</summary>
+/// <summary>The scripted peers and the requests they received. Survives silo restarts.</summary>
 internal sealed class ScriptedPeers
 {
     private readonly ConcurrentDictionary<string, ScriptedPeer> _peers = new();
@@ -14,19 +14,19 @@ internal sealed class ScriptedPeers
     private readonly ConcurrentQueue<(string Peer, string What)> _links = new();
     private readonly ConcurrentQueue<(string Peer, ulong Number)> _byHash = new();
 
-    /// <summary>The state that every peer has; null if they have blocks only.</summary>
+    /// <summary>The state that every peer serves; null if they serve only blocks.</summary>
     public ScriptedPeerStates? States { get; set; }
 
-    /// <summary>Everything asked so far, in order.</summary>
+    /// <summary>All requests so far, in order.</summary>
     public Asked[] Log => [.. _asked];
 
-    /// <summary>Spans asked for so far: whom, from which height, how many.</summary>
+    /// <summary>Span requests so far: peer, first height and count.</summary>
     public (string Peer, ulong First, int Count)[] Spans => [.. _spans];
 
     /// <summary>Connects and disconnects so far, in order.</summary>
     public (string Peer, string What)[] Links => [.. _links];
 
-    /// <summary>Blocks given by hash so far.</summary>
+    /// <summary>Blocks served by hash so far.</summary>
     public (string Peer, ulong Number)[] ByHash => [.. _byHash];
 
     public void NoteByHash(string peer, ulong number) => _byHash.Enqueue((peer, number));
@@ -41,7 +41,7 @@ internal sealed class ScriptedPeers
 
     public void NoteLink(PeerKey peer, string what) => _links.Enqueue((peer.Value, what));
 
-    /// <summary>Heights asked for more than once, of anybody, with who asked whom.</summary>
+    /// <summary>Returns the heights that were requested more than once, with the peer and range of each request.</summary>
     public string[] AskedTwice() =>
     [
         .. Log.GroupBy(a => a.Number).Where(g => g.Count() > 1).OrderBy(g => g.Key)

@@ -1,8 +1,8 @@
 namespace OpSync.SiloKit;
 
 /// <summary>
-/// A clock, the real one if none is given, which a test can put forward. Timers that run already do not notice: so looks the
-/// world to a process that was frozen.
+/// A clock that a test can advance, based on the system clock by default. Running timers are unaffected, as in a process that was
+/// frozen.
 /// </summary>
 internal sealed class ShiftedTime(TimeProvider? inner = null) : TimeProvider
 {
@@ -14,7 +14,7 @@ internal sealed class ShiftedTime(TimeProvider? inner = null) : TimeProvider
 
     public void Skip(TimeSpan time) => Interlocked.Add(ref _shift, time.Ticks);
 
-    /// <summary>Moves the wall clock alone, back too.</summary>
+    /// <summary>Moves only the wall clock, forward or backward.</summary>
     public void SkipWall(TimeSpan time) => Interlocked.Add(ref _wallShift, time.Ticks);
 
     public override DateTimeOffset GetUtcNow() =>

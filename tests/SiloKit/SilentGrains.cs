@@ -2,7 +2,7 @@ using System.Reflection;
 
 namespace OpSync.SiloKit;
 
-/// <summary>A cluster whose grains never answer.</summary>
+/// <summary>A cluster whose grains never respond.</summary>
 internal class SilentGrains : DispatchProxy
 {
     public static IGrainFactory Create() => Create<IGrainFactory, SilentGrains>();

@@ -5,10 +5,10 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.SiloKit;
 
-/// <summary>Makes blocks whose headers name a given state.</summary>
+/// <summary>Creates blocks whose headers have a given state root.</summary>
 internal static class StateBlocks
 {
-    /// <summary>A block of the right chain with another state root, and so with another hash.</summary>
+    /// <summary>Creates a block of the main test chain with a different state root, and therefore a different hash.</summary>
     public static StoredBlock Make(ulong number, Hash32 root)
     {
         SampleChain chain = new(new SampleChainOptions { Profile = SampleProfile.Small });

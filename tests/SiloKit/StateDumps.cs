@@ -9,7 +9,7 @@ namespace OpSync.SiloKit;
 /// <summary>Stores states from their dumps.</summary>
 internal static class StateDumps
 {
-    /// <summary>Stores one; fails unless the dump gives its root.</summary>
+    /// <summary>Stores a state. Fails unless the dump matches its root.</summary>
     public static async Task StoreAsync(DataDirectory directory, StateRoot root, string text, CancellationToken cancellationToken)
     {
         List<StateDumpItem> dump = [];

@@ -7,7 +7,7 @@ using OpSync.TestKit;
 
 namespace OpSync.SiloKit;
 
-/// <summary>A data directory with a whole state.</summary>
+/// <summary>A data directory with a complete state.</summary>
 internal sealed class StateHolder : IAsyncDisposable
 {
     private readonly string _path = System.IO.Directory.CreateTempSubdirectory("opsync-states-").FullName;
@@ -27,7 +27,7 @@ internal sealed class StateHolder : IAsyncDisposable
         ITrieStore store = made.Directory.OpenTrie(TrieLinks.Below);
         await store.WantRootAsync(root, CancellationToken.None);
 
-        // The items are in the order in which they were made: each after all that is below it.
+        // The items are in creation order, with children before their parents.
         foreach (KeyValuePair<StateItemKey, byte[]>[] part in state.Items.Chunk(4_096))
         {
             await store.AppendAsync(

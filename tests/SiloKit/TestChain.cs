@@ -5,10 +5,10 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.SiloKit;
 
-/// <summary>The blocks all tests work with: the right chain and, of the same length and rules, wrong ones.</summary>
+/// <summary>The blocks for all tests: the main chain, and conflicting chains with the same length and rules.</summary>
 internal sealed class TestChain
 {
-    /// <summary>Highest number of each chain.</summary>
+    /// <summary>The highest block number of each chain.</summary>
     public const ulong Last = 700;
 
     private readonly SampleBlock[] _blocks;
@@ -22,16 +22,16 @@ internal sealed class TestChain
         _wires = [.. _blocks.Select(b => b.ToWire())];
     }
 
-    /// <summary>The right chain.</summary>
+    /// <summary>The main chain.</summary>
     public static TestChain Right { get; } = new(Options());
 
-    /// <summary>Well-formed blocks of another history.</summary>
+    /// <summary>Well-formed blocks of a conflicting chain.</summary>
     public static TestChain Wrong { get; } = new(Options(splitAt: 1, splitSeed: 11));
 
-    /// <summary>A history that agrees with none of the others.</summary>
+    /// <summary>A second conflicting chain, different from all others.</summary>
     public static TestChain OtherWrong { get; } = new(Options(splitAt: 1, splitSeed: 12));
 
-    /// <summary>Agrees with the right chain up to block 299.</summary>
+    /// <summary>A branch that matches the main chain up to block 299.</summary>
     public static TestChain Fork { get; } = new(Options(splitAt: 300, splitSeed: 13));
 
     public static ulong Id => SampleChainOptions.DefaultChainId;
@@ -47,7 +47,7 @@ internal sealed class TestChain
     /// <summary>The success response for a block.</summary>
     public byte[] WireAt(ulong number) => _wires[number];
 
-    /// <summary>Blocks as they are stored.</summary>
+    /// <summary>Returns blocks as items to append to a store.</summary>
     public AppendItem[] ItemsOf(ulong first, ulong last, TrustRank rank) => [.. _blocks[(int)first..((int)last + 1)].Select(
         b => new AppendItem(
             new StoredBlock(b.Facts.Number, b.Facts.Hash, b.Facts.ParentHash, b.Facts.Timestamp, WireAt(b.Facts.Number)), rank))];

@@ -6,10 +6,12 @@ using Orleans.TestingHost;
 
 namespace OpSync.SiloKit;
 
-/// <summary>The silos of a world, in this process, which can be killed and started again.</summary>
+/// <summary>The in-process silos of a simulation, which can be killed and restarted.</summary>
 internal sealed class TestSilos
 {
-    /// <summary>Keys of the clocks that Orleans runs itself by; a test's clock is for the grains.</summary>
+    /// <summary>
+    /// Service keys of Orleans's internal clocks. They keep the system clock; a test's clock is only for the grains.
+    /// </summary>
     private static readonly string[] OwnClocks =
         ["Orleans.SystemTimers", "Orleans.Membership", "Orleans.GrainDirectory", "Orleans.Reminders"];
 
@@ -20,23 +22,23 @@ internal sealed class TestSilos
     private TestSilos(WorldOptions options, Action<IHostApplicationBuilder, Action<IHostApplicationBuilder, SiloSettings>> add) =>
         (_options, _add) = (options, add);
 
-    /// <summary>Calls grains as the first silo does.</summary>
+    /// <summary>The first silo's grain factory.</summary>
     public IGrainFactory Grains => Services[0].GetRequiredService<IGrainFactory>();
 
-    /// <summary>Grains of whichever silos run at the time of a call.</summary>
+    /// <summary>A grain factory whose references survive silo restarts.</summary>
     public IGrainFactory LastingGrains => LastingReference.Factory(() => _cluster is null ? null : Grains);
 
     /// <summary>Services of each silo that runs.</summary>
     public IReadOnlyList<IServiceProvider> Services => [.. Cluster.Silos.Where(s => s.IsActive).Select(s => s.SiloHost.Services)];
 
-    /// <summary>The cluster of this life.</summary>
+    /// <summary>The currently running cluster.</summary>
     public InProcessTestCluster Cluster =>
         _cluster ?? throw new InvalidOperationException("The silos were killed; start them first.");
 
-    /// <summary>Starts the silos of a world.</summary>
-    /// <param name="options">How they differ from the usual ones.</param>
+    /// <summary>Starts the silos of a simulation.</summary>
+    /// <param name="options">Overrides of the default options.</param>
     /// <param name="add">
-    /// Adds what a silo consists of, with Orleans as given, to a host; done anew for each life of a silo.
+    /// Registers a silo's services on a host, using the given Orleans setup. Called for every silo start.
     /// </param>
     public static async Task<TestSilos> StartAsync(
         WorldOptions options, Action<IHostApplicationBuilder, Action<IHostApplicationBuilder, SiloSettings>> add)
@@ -46,7 +48,7 @@ internal sealed class TestSilos
         return silos;
     }
 
-    /// <summary>Grains of a kind that are active at this moment.</summary>
+    /// <summary>Returns the number of active grains of a type.</summary>
     public async Task<int> CountActiveAsync<TGrain>()
         where TGrain : Grain
     {
@@ -55,13 +57,13 @@ internal sealed class TestSilos
         return all.Where(s => s.GrainType.StartsWith(kind, StringComparison.Ordinal)).Sum(s => s.ActivationCount);
     }
 
-    /// <summary>Ends the activation of a grain and waits until it is gone.</summary>
+    /// <summary>Deactivates a grain and waits for completion.</summary>
     public Task DeactivateAsync(IAddressable grain) => Cluster.DeactivateAsync(grain);
 
-    /// <summary>Ends idle activations now.</summary>
+    /// <summary>Deactivates idle grains immediately.</summary>
     public Task CollectIdleAsync() => Grains.GetGrain<IManagementGrain>(0).ForceActivationCollection(TimeSpan.Zero);
 
-    /// <summary>Kills every silo in the middle of what it does.</summary>
+    /// <summary>Kills every silo abruptly.</summary>
     public async Task KillAsync()
     {
         InProcessTestCluster cluster = Cluster;
@@ -92,7 +94,7 @@ internal sealed class TestSilos
         });
         builder.ConfigureSilo(static (_, silo) => silo.Configure<ClusterMembershipOptions>(static o =>
         {
-            o.ProbeTimeout = TimeSpan.FromSeconds(2);   // a busy machine is no reason to bury a silo
+            o.ProbeTimeout = TimeSpan.FromSeconds(2);   // a busy machine must not cause a silo to be declared dead
             o.NumMissedProbesLimit = 2;
             o.NumVotesForDeathDeclaration = 1;
             o.TableRefreshTimeout = TimeSpan.FromSeconds(2);
@@ -101,7 +103,7 @@ internal sealed class TestSilos
         await _cluster.DeployAsync();
     }
 
-    /// <summary>These silos open no port; the numbers only tell them apart.</summary>
+    /// <summary>These silos open no ports; the numbers only identify them.</summary>
     private sealed class PortNames : ITestClusterPortAllocator
     {
         private int _next = 1;

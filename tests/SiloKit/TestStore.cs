@@ -4,7 +4,9 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.SiloKit;
 
-/// <summary>A store that a test can fill up, slow down, hold and cut off. Notes what became durable.</summary>
+/// <summary>
+/// A store wrapper that injects faults: full disk, delays, blocking and process death. Records what became durable.
+/// </summary>
 internal sealed class TestStore(IBlockStore inner) : IBlockStore
 {
     private readonly ConcurrentQueue<int> _groups = new();
@@ -12,25 +14,25 @@ internal sealed class TestStore(IBlockStore inner) : IBlockStore
     private volatile TaskCompletionSource? _gate;
     private volatile bool _isDead;
 
-    /// <summary>Set: appends fail as on a full disk, with this text.</summary>
+    /// <summary>If set, appends fail as on a full disk, with this message.</summary>
     public volatile string? Full;
 
-    /// <summary>Set: appends fail as if files were gone or damaged, with this text.</summary>
+    /// <summary>If set, appends fail as if files were missing or corrupt, with this message.</summary>
     public string? Broken { get; set; }
 
-    /// <summary>Groups of up to so many blocks find room on a full disk.</summary>
+    /// <summary>Maximum number of blocks per append that still succeeds on a full disk.</summary>
     public int TakesWhenFull { get; set; }
 
-    /// <summary>Set: blocks are refused as such, whatever is tried again.</summary>
+    /// <summary>If set, appends fail with a permanent error that retries cannot fix.</summary>
     public bool Refuses { get; set; }
 
-    /// <summary>Set: the next raising of ranks fails, once.</summary>
+    /// <summary>If set, the next rank raise fails once.</summary>
     public volatile bool FailRaiseOnce;
 
-    /// <summary>Set: the islands of some heights cannot be looked up.</summary>
+    /// <summary>If set, selects the ranges for which looking up contiguous runs fails.</summary>
     public Func<BlockRange, Exception?>? FailIslands { get; set; }
 
-    /// <summary>Appends that came in, whether they succeeded or not.</summary>
+    /// <summary>Number of append attempts, successful or not.</summary>
     public int AppendsTried => Volatile.Read(ref _appendsTried);
 
     private int _appendsTried;
@@ -38,7 +40,7 @@ internal sealed class TestStore(IBlockStore inner) : IBlockStore
     /// <summary>Sizes of the groups that became durable.</summary>
     public int[] Groups => [.. _groups];
 
-    /// <summary>What became durable in this life of the store, at the time the commit returned.</summary>
+    /// <summary>Blocks that became durable through this instance, recorded when the commit returned.</summary>
     public ConcurrentDictionary<ulong, Hash32> Durable => _durable;
 
     /// <summary>Heights in the order in which they were appended.</summary>
@@ -48,7 +50,7 @@ internal sealed class TestStore(IBlockStore inner) : IBlockStore
 
     public Hash32 GenesisHash => inner.GenesisHash;
 
-    /// <summary>Keeps appends waiting before they write anything.</summary>
+    /// <summary>Blocks appends before they write anything.</summary>
     public void Hold() => _gate = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
 
     public void Release()
@@ -58,7 +60,7 @@ internal sealed class TestStore(IBlockStore inner) : IBlockStore
         gate?.TrySetResult();
     }
 
-    /// <summary>The process is dead: nothing it still wants to write reaches the disk.</summary>
+    /// <summary>Simulates process death: no further write reaches the disk.</summary>
     public void CutOff()
     {
         _isDead = true;
@@ -129,7 +131,7 @@ internal sealed class TestStore(IBlockStore inner) : IBlockStore
         BlockRange range, TrustRank rankMin, CancellationToken cancellationToken) =>
         FailIslands?.Invoke(range) is { } failure ? throw failure : Alive().GetIslandsAsync(range, rankMin, cancellationToken);
 
-    /// <summary>Whoever asks for the room waits for this first, and fails with it.</summary>
+    /// <summary>Disk space queries await this task first, and fail if it fails.</summary>
     public Task BeforeRoom { get; set; } = Task.CompletedTask;
 
     public async ValueTask<StoreUsage> GetUsageAsync(CancellationToken cancellationToken)
@@ -138,10 +140,10 @@ internal sealed class TestStore(IBlockStore inner) : IBlockStore
         return await Alive().GetUsageAsync(cancellationToken) with { Problem = Full };
     }
 
-    /// <summary>Measures in place of the store where the newest bytes begin; null to leave it to the store.</summary>
+    /// <summary>Overrides the search for the height at which the newest bytes start; null to use the store's.</summary>
     public Func<Task<ulong>>? FindCut { get; set; }
 
-    /// <summary>The receipts beside the blocks, if there are any.</summary>
+    /// <summary>The receipt store, if any.</summary>
     public IReceiptStore? Receipts { get; set; }
 
     public async ValueTask<ulong> FindCutAsync(long bytes, CancellationToken cancellationToken) =>

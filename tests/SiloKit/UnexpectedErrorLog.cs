@@ -4,7 +4,7 @@ using Microsoft.Extensions.Logging;
 
 namespace OpSync.SiloKit;
 
-/// <summary>Collects the exceptions that one life of the silo logged and that no disk and no network explains.</summary>
+/// <summary>Collects the exceptions logged during one silo run, except those explained by disk or network failures.</summary>
 internal sealed class UnexpectedErrorLog : ILoggerProvider, ILogger
 {
     private readonly ConcurrentQueue<string> _all = new();
@@ -12,7 +12,7 @@ internal sealed class UnexpectedErrorLog : ILoggerProvider, ILogger
 
     public string[] All => [.. _all];
 
-    /// <summary>From here on the silo dies, and anything may fail.</summary>
+    /// <summary>Stops collecting, because the silo is about to be killed and anything may fail.</summary>
     public void Close() => _isClosed = true;
 
     public ILogger CreateLogger(string categoryName) => this;

@@ -4,10 +4,10 @@ using Orleans.Storage;
 
 namespace OpSync.SiloKit;
 
-/// <summary>Grain storage in which the record of the whole cluster cannot be read now and then.</summary>
+/// <summary>Grain storage that can simulate read failures of the cluster's state.</summary>
 internal sealed class WatchedCluster(IGrainStorage inner, Func<bool> isUnreadable) : IGrainStorage
 {
-    /// <summary>Takes the place of a silo's grain storage, before it.</summary>
+    /// <summary>Wraps a silo's grain storage.</summary>
     public static void AddTo(IServiceCollection services, Func<bool> isUnreadable)
     {
         ServiceDescriptor known = services.Last(

@@ -26,12 +26,12 @@ using Xunit;
 namespace OpSync.SiloKit;
 
 /// <summary>
-/// All silos of a service on a data directory of its own, with a crowd in place of the network. Can be killed and started
-/// again.
+/// Simulates a service: all its silos on their own data directory, with scripted peers instead of a network. Can be killed and
+/// restarted.
 /// </summary>
 internal sealed class World : IAsyncDisposable
 {
-    /// <summary>A call that a busy machine answers late is no reason to ask somebody else, where tests count requests.</summary>
+    /// <summary>Long enough that a late response on a busy machine causes no retry in tests that count requests.</summary>
     private static readonly TimeSpan CallPatience = TimeSpan.FromSeconds(10);
 
     private static readonly TimeSpan PollPeriod = TimeSpan.FromMilliseconds(10);
@@ -57,16 +57,16 @@ internal sealed class World : IAsyncDisposable
 
     public ScriptedPeers Crowd { get; }
 
-    /// <summary>The store of this life of the silo.</summary>
+    /// <summary>The store of the current silo run.</summary>
     public TestStore Store { get; private set; } = null!;
 
-    /// <summary>What is done to the store of the next life of the silo.</summary>
+    /// <summary>Configures the store of the next silo run.</summary>
     public Action<TestStore>? Prepare { get; set; }
 
-    /// <summary>The rules of the chain, as the next life of the silo has them in its configuration.</summary>
+    /// <summary>The chain rules that the next silo run is configured with.</summary>
     public ChainSpec Rules { get; set; }
 
-    /// <summary>How the next life of the silo is to follow the chain.</summary>
+    /// <summary>The chain following settings of the next silo run.</summary>
     public FollowOptions Following { get; set; }
 
     public TestSilos Silos => _silos!;
@@ -80,10 +80,10 @@ internal sealed class World : IAsyncDisposable
     /// <summary>The budget of the first silo.</summary>
     public IByteBudget Budget => Service<IByteBudget>();
 
-    /// <summary>Bytes accounted for by all silos.</summary>
+    /// <summary>Bytes reserved across all silos.</summary>
     public long BudgetUsed => Silos.Services.Sum(s => s.GetRequiredService<IByteBudget>().Used);
 
-    /// <summary>What grains have written, in a data directory.</summary>
+    /// <summary>The grain state store, if a data directory is used.</summary>
     public IStateStore? State => _other is null ? _directory?.State : _other.State;
 
     private PostgresDatabase? Database => _other is null ? _database : _other.Database;
@@ -101,8 +101,8 @@ internal sealed class World : IAsyncDisposable
     }
 
     /// <summary>
-    /// Starts other silos over the same state, blocks and crowd, whose grains know nothing of the first ones': as if those
-    /// were frozen. They must end before the first do.
+    /// Starts a second cluster on the same state, blocks and peers, unaware of the first, as if the first were frozen. It must be
+    /// disposed first.
     /// </summary>
     public async Task<World> StartBesideAsync(WorldOptions? options = null)
     {
@@ -116,7 +116,7 @@ internal sealed class World : IAsyncDisposable
     public T Service<T>()
         where T : notnull => Silos.Services[0].GetRequiredService<T>();
 
-    /// <summary>The connection to a peer breaks, as if it had gone.</summary>
+    /// <summary>Simulates a lost connection to a peer.</summary>
     public void Lose(string peer)
     {
         foreach (IServiceProvider silo in Silos.Services) silo.GetRequiredService<ScriptedPeerLinks>().Lose(new PeerKey(peer));
@@ -126,7 +126,7 @@ internal sealed class World : IAsyncDisposable
 
     public ISyncRangeGrain Range(string id) => Grains.GetRange(TestChain.Id, id);
 
-    /// <summary>Brings peers into the crowd, makes them known to the silo and waits until the chain may ask them.</summary>
+    /// <summary>Adds scripted peers, registers them with the silo, and waits until they are usable.</summary>
     public async Task AddAsync(params ScriptedPeer[] peers)
     {
         foreach (ScriptedPeer peer in peers) await IntroduceAsync(peer);
@@ -135,14 +135,16 @@ internal sealed class World : IAsyncDisposable
             async () => expected.All((await Chain.GetReport()).UsablePeerIds.Contains), "The peers did not become usable.");
     }
 
-    /// <summary>Brings a peer into the crowd and makes it known to the silo.</summary>
+    /// <summary>Adds a scripted peer and registers it with the silo.</summary>
     public Task<PeerReport> IntroduceAsync(ScriptedPeer peer, bool configured = false)
     {
         Crowd.Add(peer);
         return Peer(peer.Id).Configure(new PeerSetup(TestChain.Id, ["/ip4/192.0.2.1/tcp/9003"], configured));
     }
 
-    /// <summary>Posts a range that must be taken, anchored at its last block in the right chain unless told otherwise.</summary>
+    /// <summary>
+    /// Posts a range and asserts that it is accepted. By default, it is anchored at its last block on the main chain.
+    /// </summary>
     public async Task<string> PostAsync(
         ulong first, ulong last, TrustRank rank = TrustRank.Configured, BlockId? anchor = null, BlockId? lowerLink = null)
     {
@@ -167,7 +169,7 @@ internal sealed class World : IAsyncDisposable
 
     public static Task UntilAsync(Func<Task<bool>> condition, string problem) => UntilAsync(condition, () => problem);
 
-    /// <summary>Waits for what the silo does on its own threads; a hang becomes a failure.</summary>
+    /// <summary>Polls until the condition holds, and fails on timeout.</summary>
     public static async Task UntilAsync(Func<Task<bool>> condition, Func<string> problem)
     {
         long start = TimeProvider.System.GetTimestamp();
@@ -178,13 +180,11 @@ internal sealed class World : IAsyncDisposable
         }
     }
 
-    /// <summary>Waits until no payload is accounted for any more.</summary>
+    /// <summary>Waits until all reserved memory is released.</summary>
     public Task BudgetReturnsAsync() =>
         UntilAsync(() => Task.FromResult(BudgetUsed == 0), () => $"{BudgetUsed} bytes are still accounted.");
 
-    /// <summary>
-    /// The store holds exactly these blocks of the right chain as canonical, each linked to the next and intact.
-    /// </summary>
+    /// <summary>Asserts that these blocks of the main chain are stored as canonical, linked and intact.</summary>
     public async Task AssertHoldsAsync(ulong first, ulong last, TrustRank rankMin = TrustRank.Configured)
     {
         IReadOnlyList<StoredBlock> blocks = await Store.ReadAsync(
@@ -202,10 +202,10 @@ internal sealed class World : IAsyncDisposable
         Assert.Single(await Store.GetIslandsAsync(new BlockRange(first, last), rankMin, Token));
     }
 
-    /// <summary>From here on a silo dies, and what it logs is no mistake.</summary>
+    /// <summary>Stops treating logged exceptions as failures, because a silo is about to be killed.</summary>
     public void ExpectFaults() => _mistakes[^1].Close();
 
-    /// <summary>Kills the silo in the middle of whatever it does. What is not on the disk is lost.</summary>
+    /// <summary>Kills the silo abruptly. Anything not on disk is lost.</summary>
     public async Task KillAsync()
     {
         _mistakes[^1].Close();
@@ -216,8 +216,8 @@ internal sealed class World : IAsyncDisposable
         (_directory, _database) = (null, null);
     }
 
-    /// <summary>Starts the silo again over the same data directory or database.</summary>
-    /// <param name="before">Looks at the store before the silo does anything with it.</param>
+    /// <summary>Restarts the silo on the same data directory or database.</summary>
+    /// <param name="before">Runs against the store before the silo starts.</param>
     public async Task StartSiloAsync(Func<TestStore, Task>? before = null)
     {
         await OpenStoreAsync();
@@ -236,7 +236,7 @@ internal sealed class World : IAsyncDisposable
         Assert.True(mistakes is [], string.Join('\n', mistakes));
     }
 
-    /// <summary>Opens what one life of the silos keeps everything in; they share it.</summary>
+    /// <summary>Opens the storage that all silos of one run share.</summary>
     private async Task OpenStoreAsync()
     {
         if (_options.Postgres is { } postgres)
@@ -288,43 +288,43 @@ internal sealed class World : IAsyncDisposable
     }
 }
 
-/// <summary>How a world differs from the usual one.</summary>
+/// <summary>Options of a simulation.</summary>
 internal sealed record WorldOptions
 {
-    /// <summary>How many silos; more than one where a test is about a cluster.</summary>
+    /// <summary>Number of silos; more than one for cluster tests.</summary>
     public int Silos { get; init; } = 1;
 
-    /// <summary>Seed of <see cref="HostileCalls"/>; null for calls that all arrive.</summary>
+    /// <summary>Seed of <see cref="HostileCalls"/>; null to inject no call faults.</summary>
     public int? Hostile { get; init; }
 
     public TimeProvider? Time { get; init; }
 
-    /// <summary>What the configuration says of the chain; null for the truth.</summary>
+    /// <summary>The configured chain rules; null for the correct ones.</summary>
     public ChainSpec? Rules { get; init; }
 
-    /// <summary>How the chain is to be followed; not at all unless said.</summary>
+    /// <summary>Chain following settings. Following is off by default.</summary>
     public FollowOptions Following { get; init; } = new() { IsOn = false };
 
-    /// <summary>How much of the chain is kept; null for all.</summary>
+    /// <summary>Parses the block retention policy. Null retains all blocks.</summary>
     public RetentionPolicy? Keep { get; init; }
 
-    /// <summary>The database that keeps everything; null for a data directory.</summary>
+    /// <summary>The database to use; null for a data directory.</summary>
     public PostgresOptions? Postgres { get; init; }
 
-    /// <summary>Seals stored secrets.</summary>
+    /// <summary>Key that encrypts stored secrets.</summary>
     public byte[] SecretKey { get; init; } = new byte[32];
 
-    /// <summary>What a test adds to each silo.</summary>
+    /// <summary>Registers additional services in each silo.</summary>
     public Action<IServiceCollection>? Services { get; init; }
 
     public PeerPolicyOptions Peers { get; init; } = new() { Rate = 5_000, Burst = 2_000, LearnsRate = false };
 
-    /// <summary>Without second copies: a busy machine is no reason for one where tests count requests.</summary>
+    /// <summary>Hedged requests are disabled, so that a busy machine does not affect tests that count requests.</summary>
     public RangeSyncOptions Ranges { get; init; } = new() { NobodyHasRetry = TimeSpan.FromMilliseconds(200), HedgeShareMax = 0 };
 
     /// <summary>
-    /// Whether a request has a time limit besides what the peer's script says: only where a test is about that, since a busy
-    /// machine is no reason to ask again.
+    /// Whether requests time out independently of the peer's script. Enabled only in timeout tests, so that a busy machine causes
+    /// no retries.
     /// </summary>
     public bool RepliesTimeOut { get; init; }
 

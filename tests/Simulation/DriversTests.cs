@@ -6,8 +6,10 @@ namespace OpSync.Simulation;
 /// <summary>Execution clients with several drivers.</summary>
 public sealed class DriversTests
 {
-    /// <summary>Whoever dies at whatever moment, the client goes on within seconds, and nobody disturbs an op-node that is
-    /// there.</summary>
+    /// <summary>
+    /// Whichever driver dies and whenever it does, the client resumes within seconds, and a running op-node is never interfered
+    /// with.
+    /// </summary>
     [Fact]
     public void Client_has_one_driver_whatever_the_seed()
     {

@@ -3,13 +3,12 @@ using OpSync.SimulationKit.Nodes;
 
 namespace OpSync.Simulation;
 
-/// <summary>Fleets whose nodes have bad days.</summary>
+/// <summary>Fleets with node failures.</summary>
 public sealed class FleetTests
 {
-    /// <summary>A minute after the last event everybody is at the tip. Who is not has to be upgraded, and is named for
-    /// it.</summary>
+    /// <summary>A minute after the last event, every node is at the tip or is reported as needing an upgrade.</summary>
     [Fact]
-    public void Every_node_comes_on_whatever_the_seed()
+    public void Every_node_reaches_the_tip_whatever_the_seed()
     {
         int outdated = 0, played = 0;
         string faults = SeedRun.Play(usual: 100, seed =>

@@ -4,18 +4,18 @@ using OpSync.SimulationKit.Following;
 
 namespace OpSync.Simulation;
 
-/// <summary>Worlds with gossip: several services follow one chain.</summary>
+/// <summary>Gossip simulations in which several services follow one chain.</summary>
 public sealed class FollowersTests
 {
     [Fact]
-    public void Followers_hold_whatever_the_seed()
+    public void Follower_invariants_hold_whatever_the_seed()
     {
         string faults = SeedRun.Play(usual: 50, FollowRun.Fault);
         Assert.True(faults.Length == 0, faults);
     }
 
     [Fact]
-    public void Followers_of_one_seed_are_one_run()
+    public void Follower_simulation_is_deterministic_for_a_seed()
     {
         foreach (int seed in (int[])[1, 2, 3])
         {
@@ -26,9 +26,9 @@ public sealed class FollowersTests
         }
     }
 
-    /// <summary>The checks are only worth something if they notice.</summary>
+    /// <summary>Verifies that the invariant checks detect a violation.</summary>
     [Fact]
-    public void Block_for_which_nobody_vouches_is_noticed()
+    public void Storing_an_untrusted_block_is_detected()
     {
         GossipWorld world = new(FollowPlan.FromSeed(1));
         L2BlockRef forged = world.Tree.Extend(world.Chain.Genesis);
@@ -36,9 +36,9 @@ public sealed class FollowersTests
         Assert.Throws<SimulationException>(() => store.Append(forged.Id, forged.ParentHash, TrustRank.Signed));
     }
 
-    /// <summary>The worlds test nothing of forgotten clients unless the word of those counts.</summary>
+    /// <summary>The simulations cover outdated clients only if their INVALID responses have an effect.</summary>
     [Fact]
-    public void Two_clients_that_miss_an_upgrade_stop_their_service_below_it()
+    public void Two_clients_that_miss_a_hardfork_stop_their_service_before_it()
     {
         GossipWorld world = new(FollowPlan.FromSeed(1) with
         {
@@ -59,9 +59,9 @@ public sealed class FollowersTests
         Assert.Equal(129UL, world.Nodes[0].Record.ContiguousHead?.Number);
     }
 
-    /// <summary>A store that looks at the height of a block alone lets branches mix.</summary>
+    /// <summary>A store that checks only a block's height can mix branches.</summary>
     [Fact]
-    public void Store_that_does_not_look_at_neighbours_is_noticed()
+    public void Store_that_skips_parent_and_child_checks_is_detected()
     {
         FollowPlan plan = FollowPlan.FromSeed(1) with { Reorganised = 0.05, ReorganisedMax = 20, Loss = 0.1 };
         GossipWorld world = new(plan);

@@ -2,7 +2,9 @@ using OpSync.Sync.Peers;
 
 namespace OpSync.Simulation;
 
-/// <summary>What peers do not have costs little: neither those who ask for it nor those who want something else.</summary>
+/// <summary>
+/// Checks that blocks which peers do not have cost little, both for the range that requests them and for other ranges.
+/// </summary>
 public sealed class LackingTests
 {
     private const ulong Lacking = 15_000;
@@ -10,7 +12,7 @@ public sealed class LackingTests
     private static readonly PeerPolicyOptions Quick = new() { Rate = 250, Burst = 50 };
 
     [Fact]
-    public void Peer_that_lacks_15_000_heights_is_not_asked_for_each_of_them()
+    public void Peer_missing_15_000_heights_is_not_queried_for_each_one()
     {
         PeerPlan pruned = Scenario.Open("pruned", 0.005) with { HoldsFrom = Lacking + 1 };
         World world = (Scenario.Plan([pruned, Scenario.Open("archive")], 1, Lacking + 1_000) with { PeerOptions = Quick }).Run();
@@ -21,7 +23,7 @@ public sealed class LackingTests
     }
 
     [Fact]
-    public void Heights_that_nobody_has_are_asked_for_now_and_then_until_somebody_has_them()
+    public void Unavailable_heights_are_retried_occasionally_until_a_peer_has_them()
     {
         PeerPlan pruned = Scenario.Open("pruned") with { HoldsFrom = Lacking + 1 };
         PeerPlan archive = Scenario.Open("archive");
@@ -36,10 +38,12 @@ public sealed class LackingTests
         world.NobodySuffers();
     }
 
-    /// <summary>A range of 6,000 blocks beside 200 others that nobody can fill. Each of those asks a few times first, which takes
-    /// some seconds in all; after that the one is as fast as alone.</summary>
+    /// <summary>
+    /// One range of 6,000 blocks runs alongside 200 that no peer can fill. Those make a few requests each, which takes several
+    /// seconds in total. After that, the range is as fast as when it runs alone.
+    /// </summary>
     [Fact]
-    public void Range_that_can_be_filled_keeps_its_speed_beside_200_that_cannot()
+    public void Range_keeps_its_throughput_alongside_200_unfillable_ranges()
     {
         double alone = Mean(hopeless: 0), beside = Mean(hopeless: 200);
         string result = $"alone {alone:0} blocks a second, beside 200 hopeless ranges {beside:0}";

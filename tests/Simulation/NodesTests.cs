@@ -3,19 +3,19 @@ using OpSync.SimulationKit.Nodes;
 
 namespace OpSync.Simulation;
 
-/// <summary>Worlds in which execution clients are fed.</summary>
+/// <summary>Simulations that drive execution clients.</summary>
 public sealed class NodesTests
 {
-    /// <summary>None of them ever hears of a dead block as safe or final, and all get to the tip.</summary>
+    /// <summary>No client is ever sent a non-canonical block as safe or finalized, and all clients reach the tip.</summary>
     [Fact]
-    public void Clients_hold_whatever_the_seed()
+    public void Client_invariants_hold_whatever_the_seed()
     {
         string faults = SeedRun.Play(usual: 50, NodeRun.Fault);
         Assert.True(faults.Length == 0, faults);
     }
 
     [Fact]
-    public void Clients_of_one_seed_are_one_run()
+    public void Client_simulation_is_deterministic_for_a_seed()
     {
         foreach (int seed in (int[])[1, 2, 3])
         {
@@ -26,9 +26,9 @@ public sealed class NodesTests
         }
     }
 
-    /// <summary>The checks are only worth something if they notice.</summary>
+    /// <summary>Verifies that the invariant checks detect a violation.</summary>
     [Fact]
-    public void Client_that_hears_of_its_own_head_as_safe_is_noticed()
+    public void Sending_a_client_its_own_head_as_safe_is_detected()
     {
         NodePlan plan = NodePlan.FromSeed(1);
         string? fault = NodeRun.Fault(plan with { Clients = [.. plan.Clients.Select(static c => c with { IsClamped = true })] });

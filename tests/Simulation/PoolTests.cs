@@ -9,7 +9,7 @@ namespace OpSync.Simulation;
 public sealed class PoolTests
 {
     [Fact]
-    public void Basic_ten_peers_of_which_each_has_a_part_complete_a_range_without_an_error()
+    public void Basic_ten_peers_with_partial_history_complete_a_range_without_errors()
     {
         PeerPlan[] peers =
         [
@@ -24,7 +24,7 @@ public sealed class PoolTests
         world.NobodySuffers();
         Assert.Equal(259, world.Records.Sum(r => r.Blocks));
 
-        // A second copy that was not needed any more is given up, which is our own doing.
+        // Canceling a hedged request that is no longer needed counts as a local fault.
         FetchOutcome[] expected = [FetchOutcome.Good, FetchOutcome.NotFound, FetchOutcome.OurFault];
         Assert.All(world.Records, r => Assert.All(r.Ended, e => Assert.Contains(e.Key, expected)));
         Assert.InRange(world.Records.Sum(r => r.Ended.GetValueOrDefault(FetchOutcome.OurFault)), 0, 2);
@@ -34,7 +34,7 @@ public sealed class PoolTests
     }
 
     [Fact]
-    public void All_silent_peers_rest_longer_and_longer_are_never_banned_and_the_range_says_so()
+    public void All_silent_peers_get_growing_cooldowns_but_no_ban_and_the_range_stays_incomplete()
     {
         World world = new(Scenario.Plan([.. Enumerable.Range(0, 10).Select(i => Scenario.Bad($"s{i}", PeerBehavior.Silent))]));
         world.Run(TimeSpan.FromMinutes(5));
@@ -48,7 +48,7 @@ public sealed class PoolTests
     }
 
     [Fact]
-    public void Remove_max_peer_stalls_the_range_at_what_only_it_has_until_it_is_back()
+    public void Remove_max_peer_stalls_the_range_at_its_exclusive_heights_until_it_reconnects()
     {
         PeerPlan[] peers = [Scenario.Honest("low") with { HoldsTo = 1_049 }, Scenario.Honest("high")];
         World world = new(Scenario.Plan(
@@ -65,7 +65,7 @@ public sealed class PoolTests
     }
 
     [Fact]
-    public void Liar_adds_tail_of_forged_blocks_and_is_the_only_one_blamed()
+    public void Peer_that_appends_forged_blocks_is_the_only_one_penalized()
     {
         SimChain chain = new(Scenario.ChainId, _ => 20_000, forkPoint: 1_095);
         World world = (Scenario.Plan([Scenario.Honest("a"), Scenario.Honest("b"), Scenario.Bad("liar", PeerBehavior.Fork)]) with
@@ -78,7 +78,7 @@ public sealed class PoolTests
     }
 
     [Fact]
-    public void Two_liars_in_turn_that_come_back_every_100_ms_do_not_keep_a_range_from_its_end()
+    public void Two_malicious_peers_that_reconnect_every_100_ms_do_not_block_a_range()
     {
         TimeSpan blink = TimeSpan.FromMilliseconds(100);
         PeerPlan one = Scenario.Bad("one", PeerBehavior.Fork) with { Up = blink, Down = blink };
@@ -90,7 +90,7 @@ public sealed class PoolTests
     }
 
     [Fact]
-    public void Bad_block_peer_among_four_is_put_aside_and_the_newcomer_syncs()
+    public void Bad_block_peer_among_four_is_excluded_and_the_range_completes()
     {
         World world = Scenario.Plan(
             [Scenario.Honest("a"), Scenario.Honest("b"), Scenario.Honest("c"), Scenario.Bad("other chain", PeerBehavior.Fork)])
@@ -112,7 +112,7 @@ public sealed class PoolTests
     }
 
     [Fact]
-    public void Throttle_by_a_full_disk_keeps_bytes_within_their_budget_and_resumes_without_fetching_again()
+    public void Throttle_by_a_full_disk_stays_within_the_memory_budget_and_resumes_without_refetching()
     {
         SimChain chain = new(Scenario.ChainId, _ => 500_000);
         WorldPlan plan = Scenario.Plan(
@@ -141,7 +141,7 @@ public sealed class PoolTests
     [InlineData(0.5)]
     [InlineData(5)]
     [InlineData(20)]
-    public void Cancel_in_each_phase_leaves_no_request_no_byte_and_no_timer(double seconds)
+    public void Cancel_in_each_phase_leaks_no_requests_memory_or_timers(double seconds)
     {
         PeerPlan[] peers =
             [Scenario.Honest("a"), Scenario.Bad("silent", PeerBehavior.Silent), Scenario.Bad("liar", PeerBehavior.HalfFork)];
@@ -156,7 +156,7 @@ public sealed class PoolTests
     }
 
     [Fact]
-    public void Enable_race_of_a_range_posted_while_peers_come_and_go_loses_nothing()
+    public void Enable_race_between_a_new_range_and_peer_churn_loses_nothing()
     {
         for (int step = 0; step < 40; step++)
         {
@@ -174,7 +174,7 @@ public sealed class PoolTests
     }
 
     [Fact]
-    public void Waits_for_a_servers_limit_are_told_as_rate_limits_and_not_as_faults()
+    public void Waits_for_a_server_limit_are_reported_as_rate_limits_not_faults()
     {
         World world = new(Scenario.Plan([Scenario.Honest("a")]));
         HashSet<StallReason> told = [];

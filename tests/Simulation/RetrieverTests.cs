@@ -2,7 +2,7 @@ using OpSync.Contracts.Ranges;
 
 namespace OpSync.Simulation;
 
-/// <summary>Retrieval of blocks: the scenarios of Libra's and Diem's block retriever and synchroniser (README.md).</summary>
+/// <summary>Block retrieval scenarios from the Libra and Diem block retriever and synchronizer (README.md).</summary>
 public sealed class RetrieverTests
 {
     [Fact]
@@ -15,7 +15,7 @@ public sealed class RetrieverTests
     }
 
     [Fact]
-    public void Retrieval_with_timeout_of_the_peer_asked_goes_on_with_the_next()
+    public void Retrieval_with_timeout_continues_with_the_next_peer()
     {
         World world = Scenario.Plan([Scenario.Bad("silent", PeerBehavior.Silent), Scenario.Honest("a")], 1_000, 1_003).Run();
         world.IsComplete();
@@ -24,7 +24,7 @@ public sealed class RetrieverTests
     }
 
     [Fact]
-    public void All_peers_failing_are_asked_once_each_and_named()
+    public void All_peers_failing_are_queried_once_each_and_listed_in_the_status()
     {
         World world = new(Scenario.Plan(
             [.. Enumerable.Range(0, 4).Select(i => Scenario.Bad($"absent{i}", PeerBehavior.Absent))], 1_000, 1_000));
@@ -42,7 +42,7 @@ public sealed class RetrieverTests
     [InlineData(PeerBehavior.Absent)]
     [InlineData(PeerBehavior.Failing)]
     [InlineData(PeerBehavior.Truncating)]
-    public void Server_status_other_than_a_block_is_no_lie_and_another_peer_is_asked(PeerBehavior manner)
+    public void Server_status_other_than_a_block_is_not_penalized_and_another_peer_is_queried(PeerBehavior manner)
     {
         World world = Scenario.Plan([Scenario.Bad("other", manner), Scenario.Honest("a")], 1_000, 1_040).Run();
         world.IsComplete();
@@ -55,7 +55,7 @@ public sealed class RetrieverTests
     [InlineData(PeerBehavior.Garbage)]
     [InlineData(PeerBehavior.Fork)]
     [InlineData(PeerBehavior.HalfFork)]
-    public void Reply_that_is_wrong_is_proven_and_the_next_peer_is_asked(PeerBehavior manner)
+    public void Invalid_response_is_penalized_and_the_next_peer_is_queried(PeerBehavior manner)
     {
         World world = Scenario.Plan([Scenario.Bad("liar", manner), Scenario.Honest("a")], 1_000, 1_100).Run();
         world.IsComplete();
@@ -64,7 +64,7 @@ public sealed class RetrieverTests
     }
 
     [Fact]
-    public void Crash_between_persist_and_finish_goes_on_from_what_is_durable()
+    public void Crash_between_persist_and_finish_resumes_from_durable_state()
     {
         for (int i = 1; i <= 40; i++)
         {
@@ -73,13 +73,13 @@ public sealed class RetrieverTests
             world.IsComplete();
             world.NobodySuffers();
 
-            // Only what was under way, in quarantine or in the store's queue may be fetched again.
+            // Only blocks that were in flight, in quarantine or in the store's queue may be refetched.
             Assert.InRange(world.BytesFetched - world.BytesStored, 0, 40 * 20_000);
         }
     }
 
     [Fact]
-    public void Flaky_peer_that_answers_half_the_time_is_enough()
+    public void Flaky_peer_that_responds_half_the_time_is_enough()
     {
         World world = (Scenario.Plan([Scenario.Honest("flaky")], 1_000, 1_060) with { Resets = 0.5 }).Run();
         world.IsComplete();

@@ -5,7 +5,7 @@ using OpSync.Sync.Peers;
 
 namespace OpSync.Simulation;
 
-/// <summary>Short words for worlds that are made for one scenario.</summary>
+/// <summary>Helpers for simulations of a single scenario.</summary>
 internal static class Scenario
 {
     public const ulong ChainId = 10;
@@ -15,7 +15,7 @@ internal static class Scenario
     public static PeerPlan Honest(string name, double seconds = 0.025) =>
         new() { Name = name, Latency = TimeSpan.FromSeconds(seconds), Jitter = 0 };
 
-    /// <summary>A peer that is limited by nothing but what we allow ourselves.</summary>
+    /// <summary>A peer without server-side limits; only the local rate limit applies.</summary>
     public static PeerPlan Open(string name, double seconds = 0.025) => Honest(name, seconds) with { Limits = ServerLimits.None };
 
     public static PeerPlan Bad(string name, PeerBehavior manner) =>
@@ -32,7 +32,7 @@ internal static class Scenario
             Disturbances = disturbances,
         };
 
-    /// <summary>As fast as peers that are limited by nothing: for scenarios in which rates play no part.</summary>
+    /// <summary>Raises the local rate limit, for scenarios in which rates are irrelevant.</summary>
     public static WorldPlan Unhurried(this WorldPlan plan) =>
         plan with { PeerOptions = new PeerPolicyOptions { Rate = 1_000, Burst = 1_000 } };
 
@@ -49,7 +49,7 @@ internal static class Scenario
 
     public static double Seconds(this World world) => world.Elapsed.TotalSeconds;
 
-    /// <summary>Everything that was wanted is on the disk.</summary>
+    /// <summary>Asserts that the range is complete and all its blocks are stored.</summary>
     public static void IsComplete(this World world, string id = "r0")
     {
         RangeReport report = world.Range(id);
@@ -59,7 +59,9 @@ internal static class Scenario
             Assert.Equal(chain.Hash(number), world.StoreOf(chain.Id).At(number)?.Hash);
     }
 
-    /// <summary>Nobody is charged with a lie: timeouts and failed answers cost nine points at most.</summary>
+    /// <summary>
+    /// Asserts that no peer was penalized for an invalid response. Timeouts and failures cost at most 9 points.
+    /// </summary>
     public static void NobodySuffers(this World world) => Assert.All(world.Records, r =>
     {
         PeerReport peer = world.Peer(r.Plan.Name);
@@ -67,7 +69,7 @@ internal static class Scenario
         Assert.True(peer.Score >= Checks.HonestScoreMin, $"{peer.PeerId}: {peer.Score}");
     });
 
-    /// <summary>Nothing of the ranges is left: no request, no payload, no byte.</summary>
+    /// <summary>Asserts that the ranges left no in-flight requests, payloads or reserved memory.</summary>
     public static void IsClean(this World world)
     {
         Assert.All(world.Records, r => Assert.Equal(0, world.Peer(r.Plan.Name).InFlight));

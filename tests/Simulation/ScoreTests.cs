@@ -8,7 +8,7 @@ namespace OpSync.Simulation;
 public sealed class ScoreTests
 {
     [Fact]
-    public void Pause_while_the_store_is_away_costs_no_peer_anything_and_resumes()
+    public void Pause_during_a_store_outage_penalizes_no_peer_and_the_range_resumes()
     {
         InjectedFault[] outage =
         [
@@ -28,7 +28,7 @@ public sealed class ScoreTests
     }
 
     [Fact]
-    public void Batch_fetched_again_with_the_same_content_punishes_nobody()
+    public void Batch_refetched_with_the_same_content_penalizes_no_peer()
     {
         PeerPlan[] peers = [Scenario.Honest("a"), Scenario.Honest("b")];
         World world = Scenario.Plan(
@@ -39,7 +39,7 @@ public sealed class ScoreTests
     }
 
     [Fact]
-    public void Batch_fetched_again_with_other_content_punishes_who_sent_the_wrong_one()
+    public void Batch_refetched_with_different_content_penalizes_the_sender_of_the_invalid_one()
     {
         PeerPlan[] peers = [Scenario.Honest("a"), Scenario.Honest("b"), Scenario.Bad("liar", PeerBehavior.HalfFork)];
         World world = Scenario.Plan(peers, 1_000, 1_100, Scenario.At(1, DisturbanceKind.LoseQuarantine)).Run();
@@ -63,7 +63,7 @@ public sealed class ScoreTests
     }
 
     [Fact]
-    public void Ban_keeps_a_liar_away_over_restarts_and_ends()
+    public void Ban_of_a_malicious_peer_survives_restarts_and_later_ranges_complete()
     {
         WorldPlan plan = Scenario.Plan([Scenario.Honest("a"), Scenario.Bad("liar", PeerBehavior.Fork)], 1_000, 1_200);
         RangePlan[] later =
@@ -95,7 +95,7 @@ public sealed class ScoreTests
     }
 
     [Fact]
-    public void Same_peer_serves_two_chains_at_once_and_their_equal_heights_do_not_mix()
+    public void Peer_serves_two_chains_concurrently_without_mixing_equal_heights()
     {
         WorldPlan plan = Scenario.Plan([Scenario.Honest("a"), Scenario.Honest("b") with { Chains = [20] }], 1_000, 1_060);
         World world = (plan with
@@ -123,7 +123,7 @@ public sealed class ScoreTests
     }
 
     [Fact]
-    public void Rate_limits_are_never_exceeded_and_waits_are_no_timeouts()
+    public void Rate_limits_are_never_exceeded_and_waits_do_not_count_as_timeouts()
     {
         World world = Scenario.Plan([Scenario.Honest("a"), Scenario.Honest("b"), Scenario.Honest("c")], 1_000, 1_600).Run();
         world.IsComplete();
@@ -133,7 +133,7 @@ public sealed class ScoreTests
     }
 
     [Fact]
-    public void Peer_that_does_not_speak_the_protocol_is_never_asked()
+    public void Peer_that_does_not_support_the_protocol_is_never_queried()
     {
         World world = Scenario.Plan([Scenario.Honest("a"), Scenario.Honest("mute") with { SpeaksProtocol = false }]).Run();
         world.IsComplete();
@@ -154,7 +154,7 @@ public sealed class ScoreTests
     }
 
     [Fact]
-    public void Two_colluders_do_not_end_a_range_while_the_honest_peer_is_away_or_silent()
+    public void Two_colluding_peers_cannot_fail_a_range_while_the_honest_peer_is_unavailable()
     {
         PeerPlan[] peers =
         [
@@ -171,7 +171,7 @@ public sealed class ScoreTests
     }
 
     [Fact]
-    public void Cursor_stalls_while_others_flow_and_its_holder_is_replaced()
+    public void Peer_that_stalls_the_cursor_is_replaced_while_other_requests_proceed()
     {
         World world = Scenario.Plan(
             [Scenario.Honest("a"), Scenario.Honest("b"), Scenario.Bad("silent", PeerBehavior.Silent)], 1_000, 1_150).Run();

@@ -6,23 +6,23 @@ using OpSync.SimulationKit;
 
 namespace OpSync.Simulation;
 
-/// <summary>Short words for tests that call the grains of a world themselves.</summary>
+/// <summary>Helpers for tests that call the grains of a simulation directly.</summary>
 internal static class Service
 {
-    /// <summary>Up to this height, all forks of <see cref="Chain"/> are one.</summary>
+    /// <summary>Highest block that all branches of <see cref="Chain"/> share.</summary>
     public const ulong Common = 299;
 
-    /// <summary>The fork that a <see cref="Forked"/> peer has, and one that nobody has.</summary>
+    /// <summary>The branch of a <see cref="Forked"/> peer, and a branch that no peer has.</summary>
     public const ulong Other = 1, Nobodys = 2;
 
     public const int BlockSize = 2_000;
 
-    /// <summary>A test waits so long for what has to happen.</summary>
+    /// <summary>Timeout for an expected event, in virtual time.</summary>
     private static readonly TimeSpan s_patience = TimeSpan.FromMinutes(5);
 
     public static SimChain Chain { get; } = new(Scenario.ChainId, static _ => BlockSize, Common);
 
-    /// <summary>No peer, no range, and rates that play no part.</summary>
+    /// <summary>A plan with no peers, no ranges and no effective rate limits.</summary>
     public static WorldPlan Plan => new WorldPlan { Seed = 1, Chains = [Chain] }.Unhurried();
 
     public static World Start(params PeerPlan[] peers) => new(Plan with { Peers = peers });
@@ -53,13 +53,13 @@ internal static class Service
 
         public PeerReport Peer(string name) => world.Wait(world.Grains.GetPeer(name).GetReport());
 
-        /// <param name="id">A range of the plan, or the name that the chain gave another one.</param>
+        /// <param name="id">A range ID from the plan, or one assigned by the chain grain.</param>
         public RangeReport Range(string id = "r0") => world.Plan.Ranges.Any(r => r.Id == id)
             ? world.Poster.Ask(id) : world.Wait(world.Grains.GetRange(Scenario.ChainId, id).GetReport());
 
         public RangePostResult Offer(RangePost post) => world.Wait(world.ChainGrain.PostRange(post));
 
-        /// <summary>Posts a range that must be taken.</summary>
+        /// <summary>Posts a range and asserts that it is accepted.</summary>
         public string Post(RangePost post)
         {
             RangePostResult posted = world.Offer(post);
@@ -70,7 +70,7 @@ internal static class Service
         public AnchorPostResult Anchor(ulong number, TrustRank rank, ulong fork = 0) =>
             world.Wait(world.ChainGrain.PostAnchor(new Anchor(Id(number, fork), rank)));
 
-        /// <summary>Lets time pass until an answer is as expected; gives that answer.</summary>
+        /// <summary>Advances time until the result is as expected, and returns that result.</summary>
         public T Until<T>(Func<T> ask, Func<T, bool> isSo)
         {
             TimeSpan begun = world.Elapsed;
@@ -96,7 +96,7 @@ internal static class Service
         /// <summary>Kills the process and starts it again.</summary>
         public void Restart() => world.Disturb(DisturbanceKind.Restart);
 
-        /// <summary>Ends the activation of a grain.</summary>
+        /// <summary>Deactivates a grain.</summary>
         public void Deactivate(IAddressable grain)
         {
             world.Silo.Deactivate(id => id == SimSilo.IdOf(grain));
@@ -105,7 +105,7 @@ internal static class Service
 
         public bool IsActive(IAddressable grain) => world.Silo.Peek(SimSilo.IdOf(grain)) is not null;
 
-        /// <summary>These blocks are canonical, with this rank at least.</summary>
+        /// <summary>Asserts that these blocks are canonical with at least this rank.</summary>
         public void Holds(ulong first, ulong last, TrustRank rank = TrustRank.Configured, ulong fork = 0)
         {
             for (ulong number = first; number <= last; number++)
@@ -115,7 +115,7 @@ internal static class Service
             }
         }
 
-        /// <summary>Requests for blocks by number so far, of all peers.</summary>
+        /// <summary>Total by-number block requests so far, across all peers.</summary>
         public int Requests => world.Records.Sum(static r => r.Requests);
     }
 }

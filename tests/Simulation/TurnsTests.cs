@@ -3,12 +3,12 @@ using OpSync.SimulationKit.Nodes;
 
 namespace OpSync.Simulation;
 
-/// <summary>Fleets that are restarted in turn.</summary>
+/// <summary>Rolling restart simulations.</summary>
 public sealed class TurnsTests
 {
-    /// <summary>Never are too few clients at the tip by the turn's own doing, and it ends.</summary>
+    /// <summary>The rolling restart terminates and never causes too few clients to be at the tip.</summary>
     [Fact]
-    public void Fleet_is_restarted_in_turn_whatever_the_seed()
+    public void Rolling_restart_completes_safely_whatever_the_seed()
     {
         int restarts = 0, played = 0;
         string faults = SeedRun.Play(usual: 20, seed =>
@@ -23,9 +23,9 @@ public sealed class TurnsTests
         if (played > 1) Assert.True(restarts > 0, "No client was ever stuck.");
     }
 
-    /// <summary>The checks are only worth something if they notice.</summary>
+    /// <summary>Verifies that the invariant checks detect a violation.</summary>
     [Fact]
-    public void Turn_that_looks_at_nobody_is_noticed()
+    public void Rolling_restart_that_ignores_node_health_is_detected()
     {
         string faults = SeedRun.Faults(
             0, 20, static seed => TurnWorld.Fault(seed, new TurnWorld(seed, TimeSpan.FromHours(1)) { IsCareless = true }));

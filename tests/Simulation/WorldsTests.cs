@@ -5,15 +5,16 @@ namespace OpSync.Simulation;
 public sealed class WorldsTests
 {
     [Fact]
-    public void Worlds_hold_whatever_the_seed()
+    public void Simulation_invariants_hold_whatever_the_seed()
     {
         string faults = SeedRun.Play(usual: 50, WorldRun.Fault);
         Assert.True(faults.Length == 0, faults);
     }
 
     /// <summary>
-    /// They took up to three times the ideal: useless peers asked in the place of good ones, speeds compared at different sizes,
-    /// rates cut by chance, a cursor held by two slow answers, a window filled by who contradicts a caller's anchor.
+    /// Regression seeds for slowdowns of up to 3 times the ideal: useless peers preferred over good ones, speeds compared at
+    /// different block sizes, rates reduced by chance, a cursor held up by two slow responses, and a window filled by a peer that
+    /// contradicts a caller's anchor.
     /// </summary>
     [Theory]
     [InlineData(3_057)]
@@ -25,10 +26,10 @@ public sealed class WorldsTests
     [InlineData(16_124)]
     [InlineData(18_824)]
     [InlineData(23_237)]
-    public void Worlds_that_took_too_long_hold(int seed) => Assert.Null(WorldRun.Fault(seed));
+    public void Slowdown_regression_seeds_pass(int seed) => Assert.Null(WorldRun.Fault(seed));
 
     [Fact]
-    public void Worlds_of_one_seed_are_one_run()
+    public void Simulation_is_deterministic_for_a_seed()
     {
         foreach (int seed in (int[])[1, 2, 3, 76, 77])
         {
@@ -40,7 +41,7 @@ public sealed class WorldsTests
     }
 
     [Fact]
-    public void World_that_cannot_hold_is_reported_with_the_way_back_to_it()
+    public void Failed_simulation_is_reported_with_a_command_to_reproduce_it()
     {
         WorldPlan plan = Plans.FromSeed(6) with
         {
@@ -53,9 +54,9 @@ public sealed class WorldsTests
         Assert.Contains("instead of Complete", fault);
     }
 
-    /// <summary>The checks are only worth something if they notice.</summary>
+    /// <summary>Verifies that the invariant checks detect a violation.</summary>
     [Fact]
-    public void World_whose_disk_forgets_what_it_acknowledged_is_noticed()
+    public void Disk_that_loses_acknowledged_writes_is_detected()
     {
         World world = new(Scenario.Plan([Scenario.Honest("a")], last: 1_060));
         world.Run(TimeSpan.FromSeconds(4));

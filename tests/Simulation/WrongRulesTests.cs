@@ -2,11 +2,11 @@ using OpSync.Contracts.Ranges;
 
 namespace OpSync.Simulation;
 
-/// <summary>Worlds in which our own configuration of the chain is wrong, and worlds in which liars say so.</summary>
+/// <summary>Simulations in which the local rollup config is wrong, or malicious peers make it appear so.</summary>
 public sealed class WrongRulesTests
 {
     [Fact]
-    public void Schedule_that_lacks_a_fork_bans_nobody_and_the_corrected_one_ends_the_range()
+    public void Missing_hardfork_bans_no_peer_and_the_corrected_config_completes_the_range()
     {
         PeerPlan[] peers = [Scenario.Honest("a"), Scenario.Honest("b", 0.05), Scenario.Honest("c", 0.1)];
         World world = new(Scenario.Plan(peers, 1_000, 1_100, Scenario.At(3_600, DisturbanceKind.CorrectRules)) with
@@ -23,7 +23,8 @@ public sealed class WrongRulesTests
                 + "Is `isthmus_time` missing\\?$",
             status.StallText);
         world.NobodySuffers();
-        Assert.All(world.Records, r => Assert.InRange(r.Requests, 1, 100));   // one a minute each, and those before it was known
+        // One per minute, plus those before the mismatch was detected.
+        Assert.All(world.Records, r => Assert.InRange(r.Requests, 1, 100));
 
         world.Run();
         world.IsComplete();
@@ -32,7 +33,7 @@ public sealed class WrongRulesTests
     }
 
     [Fact]
-    public void Three_liars_of_one_subnet_who_agree_on_a_newer_fork_are_convicted()
+    public void Three_peers_in_one_subnet_that_fake_a_newer_hardfork_are_banned()
     {
         PeerPlan[] peers = [Scenario.Honest("a"), .. Liars(3)];
         World world = Scenario.Plan(peers, 1_000, 1_200).Run();
@@ -43,7 +44,7 @@ public sealed class WrongRulesTests
     }
 
     [Fact]
-    public void Three_liars_of_one_subnet_end_no_range_before_the_honest_peer_comes_and_are_charged_then()
+    public void Three_colluders_in_one_subnet_fail_no_range_and_are_penalized_once_an_honest_peer_joins()
     {
         PeerPlan[] peers = [Scenario.Honest("a"), .. Liars(3)];
         World world = new(Scenario.Plan(

@@ -1,8 +1,8 @@
 namespace OpSync.SimulationKit;
 
-/// <summary>Virtual time: what happens next, by time and then in the order in which it was arranged. One thread.</summary>
-/// <remarks>What the process under test arranges ends with its life; what the world outside arranges goes on.</remarks>
-/// <param name="start">The time at first; null for one second.</param>
+/// <summary>Single-threaded virtual-time scheduler. Events run in time order, then in the order they were scheduled.</summary>
+/// <remarks>Events scheduled by the process under test are dropped when it is killed; external events still run.</remarks>
+/// <param name="start">The initial time; null for 1 second.</param>
 public sealed class EventScheduler(TimeSpan? start = null)
 {
     private const int Always = -1;
@@ -13,27 +13,27 @@ public sealed class EventScheduler(TimeSpan? start = null)
     /// <summary>Monotonic time.</summary>
     public TimeSpan Now { get; private set; } = start ?? TimeSpan.FromSeconds(1);
 
-    /// <summary>Wall time: as far from its start as <see cref="Now"/>.</summary>
+    /// <summary>Wall-clock time, at a fixed offset from <see cref="Now"/>.</summary>
     public DateTimeOffset Wall => DateTimeOffset.UnixEpoch + TimeSpan.FromDays(20_000) + Now;
 
-    /// <summary>The same for those who measure pauses.</summary>
+    /// <summary>The same time as an instant for measuring intervals.</summary>
     public Instant Steady => (Instant)Wall;
 
-    /// <summary>Things that happened.</summary>
+    /// <summary>Number of events run so far.</summary>
     public long Steps { get; private set; }
 
-    /// <summary>Arranges something within this life of the process.</summary>
+    /// <summary>Schedules an event that is dropped if the process is killed first.</summary>
     public void After(TimeSpan delay, Action act) => _queue.Enqueue((_life, act), (Later(delay), _order++));
 
-    /// <summary>Arranges something that a restart does not prevent.</summary>
+    /// <summary>Schedules an event that survives restarts.</summary>
     public void AfterAnyway(TimeSpan delay, Action act) => _queue.Enqueue((Always, act), (Later(delay), _order++));
 
-    /// <summary>Ends the life of the process: what it had arranged never happens.</summary>
+    /// <summary>Kills the process, dropping its scheduled events.</summary>
     public void EndLife() => _life++;
 
-    /// <summary>Lets the next thing happen.</summary>
-    /// <param name="limit">Not beyond this time.</param>
-    /// <returns>False if nothing is left before the limit.</returns>
+    /// <summary>Runs the next event.</summary>
+    /// <param name="limit">Latest time at which an event may run.</param>
+    /// <returns>False if no event is left before the limit.</returns>
     public bool TryStep(TimeSpan limit)
     {
         while (_queue.TryPeek(out (int Life, Action Act) next, out (TimeSpan At, long) at))

@@ -2,15 +2,17 @@ using OpSync.Sync.Peers;
 
 namespace OpSync.SimulationKit;
 
-/// <summary>The throttle of a server, with op-node's order of things (op-node p2p/sync.go).</summary>
+/// <summary>A server-side rate limiter that follows op-node's order of operations (op-node p2p/sync.go).</summary>
 /// <remarks>
-/// A request waits for a token that all askers share, then for the lock on the table of askers, and with the lock held for a
-/// token of its own: one throttled asker delays all others. A wait that would pass the deadline fails at once. Everything is
-/// worked out when the request arrives, since both buckets serve in order.
+/// A request waits for a global token, then for the lock on the peer table, and then, holding the lock, for a per-peer token. One
+/// throttled peer therefore delays all others. A wait that would exceed the deadline fails immediately. Both buckets serve in
+/// order, so the outcome is computed when the request arrives.
 /// </remarks>
-/// <param name="limits">What it grants.</param>
-/// <param name="background">Requests per second of other, polite askers: they use tokens and never wait for their own.</param>
-/// <param name="random">Spreads those.</param>
+/// <param name="limits">The rate limits.</param>
+/// <param name="background">
+/// Requests per second from other well-behaved peers, which use global tokens and never wait for their own.
+/// </param>
+/// <param name="random">Randomizes the arrival times of background requests.</param>
 public sealed class OpNodeServer(ServerLimits limits, double background, Random random)
 {
     private readonly TokenBucket _total = new(limits.TotalRate, limits.TotalBurst, TimeSpan.Zero);
@@ -18,14 +20,14 @@ public sealed class OpNodeServer(ServerLimits limits, double background, Random 
     private TimeSpan _lockFree = TimeSpan.MinValue;
     private TimeSpan _nextOther = TimeSpan.Zero;
 
-    /// <summary>Requests it refused.</summary>
+    /// <summary>Number of rejected requests.</summary>
     public int Refused { get; private set; }
 
-    /// <summary>Requests it let wait for 100 ms or longer.</summary>
+    /// <summary>Number of requests delayed by 100 ms or more.</summary>
     public int Delayed { get; private set; }
 
-    /// <summary>A request arrives.</summary>
-    /// <returns>When it is served, or refused.</returns>
+    /// <summary>Handles an incoming request.</summary>
+    /// <returns>When it is served or rejected, and which of the two.</returns>
     public (TimeSpan At, bool IsServed) Admit(string asker, TimeSpan now)
     {
         LetOthersAsk(now);

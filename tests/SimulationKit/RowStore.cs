@@ -4,21 +4,24 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.SimulationKit;
 
-/// <summary>A <see cref="StoredChain"/> behind the calls of a real store. It answers at once, and has no bytes of
-/// blocks.</summary>
+/// <summary>
+/// Exposes a <see cref="StoredChain"/> through the real store interface. Completes synchronously and has no payloads.
+/// </summary>
 public abstract class RowStore(StoredChain rows) : IBlockStore
 {
-    /// <summary>A real store may end a page early, too. Worlds are small, and are to need several.</summary>
+    /// <summary>
+    /// A small page size, so that short simulated chains need several pages. A real store may also end a page early.
+    /// </summary>
     private const int HeadersMax = 16;
 
     public abstract ulong ChainId { get; }
 
     public abstract Hash32 GenesisHash { get; }
 
-    /// <summary>Done before each call, with its name and its lowest height, or 0. It may throw.</summary>
+    /// <summary>Runs before each call with the method name and its lowest height, or 0. May throw.</summary>
     public Action<string, ulong> Before { get; set; } = static (_, _) => { };
 
-    /// <summary>A call that raises ranks is answered once this is done.</summary>
+    /// <summary>Calls that raise ranks complete when this task does.</summary>
     public Task Raising { get; set; } = Task.CompletedTask;
 
     protected StoredChain Rows => rows;
@@ -94,7 +97,7 @@ public abstract class RowStore(StoredChain rows) : IBlockStore
         return new(rows.Islands(range, rankMin));
     }
 
-    // Nobody in these worlds asks for what follows. Blocks come through a writer.
+    // The simulations do not use the following methods. Blocks are added through a writer.
     public ValueTask<IReadOnlyList<AppendResult>> AppendAsync(
         IReadOnlyList<AppendItem> items, CancellationToken cancellationToken) => throw new NotSupportedException();
 

@@ -4,28 +4,30 @@ using System.Globalization;
 
 namespace OpSync.SimulationKit;
 
-/// <summary>Runs worlds by seed and says what went wrong in words that lead back to it.</summary>
+/// <summary>Runs simulations by seed and reports failures with instructions to reproduce them.</summary>
 public static class SeedRun
 {
-    /// <summary>Names one seed to be run alone.</summary>
+    /// <summary>Environment variable that selects a single seed.</summary>
     public const string SeedVariable = "OPSYNC_SEED";
 
-    /// <summary>Sets how many seeds are run.</summary>
+    /// <summary>Environment variable for the number of seeds.</summary>
     public const string CountVariable = "OPSYNC_SEEDS";
 
-    /// <summary>Names the first seed, 0 where it is not set.</summary>
+    /// <summary>Environment variable for the first seed (default 0).</summary>
     public const string FirstVariable = "OPSYNC_SEEDS_FROM";
 
     private const int FailuresMax = 3;
 
-    /// <summary>A long run plays worlds of each kind for this time.</summary>
+    /// <summary>Duration of each kind of simulation in a long run.</summary>
     private static readonly TimeSpan s_long = TimeSpan.FromSeconds(40);
 
-    /// <summary>Plays the worlds of one kind that the environment asks for: one seed, that many, or the usual number. A long
-    /// run goes on with more for a time.</summary>
-    /// <param name="usual">How many, where nothing else is said.</param>
-    /// <param name="run">Runs one, and says what went wrong.</param>
-    /// <returns>What failed, at most three of them in full.</returns>
+    /// <summary>
+    /// Runs the seeds that the environment selects: a single seed, a given count, or the default count. A long run continues with
+    /// more seeds for a fixed time.
+    /// </summary>
+    /// <param name="usual">Default number of seeds.</param>
+    /// <param name="run">Runs one seed and returns its failure, if any.</param>
+    /// <returns>The failure reports. No new seed starts after 3 failures.</returns>
     public static string Play(int usual, Func<int, string?> run)
     {
         if (Number(SeedVariable) is { } one) return run(one) ?? "";
@@ -34,10 +36,12 @@ public static class SeedRun
         return Faults(first, usual, run, Environment.GetEnvironmentVariable("OPSYNC_LONG") == "1" ? s_long : TimeSpan.Zero);
     }
 
-    /// <summary>Says what went wrong in a world, how to play it again, and what happened last.</summary>
-    /// <param name="seed">The world's seed.</param>
-    /// <param name="tests">Name of the tests that play this kind.</param>
-    /// <param name="fault">What was thrown: whatever a core throws is a finding too, and must not lose its seed.</param>
+    /// <summary>Formats a failure with the command to reproduce it and the last events.</summary>
+    /// <param name="seed">The seed.</param>
+    /// <param name="tests">Name of the test class for this kind of simulation.</param>
+    /// <param name="fault">
+    /// The exception. Any exception from production code is a failure and must be reported with its seed.
+    /// </param>
     /// <param name="last">The last events.</param>
     public static string Describe(int seed, string tests, Exception fault, object? last) =>
         $"""
@@ -47,12 +51,12 @@ public static class SeedRun
         {last}
         """;
 
-    /// <summary>Runs seeds of any kind of world on all cores.</summary>
+    /// <summary>Runs seeds of any kind of simulation on all cores.</summary>
     /// <param name="first">First seed.</param>
-    /// <param name="count">How many at least.</param>
-    /// <param name="run">Runs one, and says what went wrong.</param>
-    /// <param name="time">Further ones begin until this is over.</param>
-    /// <returns>What failed, at most three of them in full.</returns>
+    /// <param name="count">Minimum number of seeds.</param>
+    /// <param name="run">Runs one seed and returns its failure, if any.</param>
+    /// <param name="time">More seeds start until this time has elapsed.</param>
+    /// <returns>The failure reports. No new seed starts after 3 failures.</returns>
     public static string Faults(int first, int count, Func<int, string?> run, TimeSpan time = default)
     {
         long began = Stopwatch.GetTimestamp();

@@ -4,29 +4,30 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.SimulationKit;
 
-/// <summary>A chain without bytes: hashes that link, with any number of forks. Fork 0 is the chain itself.</summary>
-/// <param name="id">Chain id.</param>
-/// <param name="size">Bytes of the block of a height.</param>
-/// <param name="forkPoint">Up to this height all forks are one.</param>
-/// <param name="leaves">From this height on, the chain has other blocks once it is replaced.</param>
+/// <summary>A chain of linked hashes without payloads, with any number of forks. Fork 0 is the canonical chain.</summary>
+/// <param name="id">Chain ID.</param>
+/// <param name="size">Returns the block size at a height, in bytes.</param>
+/// <param name="forkPoint">Highest block that all forks share.</param>
+/// <param name="leaves">First height that a reorg replaces.</param>
 public sealed class SimChain(ulong id, Func<ulong, int> size, ulong forkPoint = 0, ulong leaves = ulong.MaxValue)
 {
-    /// <summary>The fork that is the chain once it is replaced.</summary>
+    /// <summary>The fork that is canonical after the reorg.</summary>
     public const ulong Next = 5_000_000;
 
     private const ulong GenesisTime = 1_700_000_000;
 
     public ulong Id => id;
 
-    /// <summary>Its rules: a block every two seconds.</summary>
+    /// <summary>The chain's rules, with a 2 s block time.</summary>
     public ChainSpec Spec => field ??= new ChainSpec(
         id, IdAt(0), GenesisTime, default, ForkSchedule.FromGenesis(Fork.Isthmus), new BlockTime(0, 2_000));
 
     /// <summary>The lowest height whose block is replaced.</summary>
     public ulong Leaves => leaves;
 
-    /// <summary>The same chain, which leaves its blocks from a height on, or from where its forks part if that is
-    /// higher.</summary>
+    /// <summary>
+    /// Returns a copy of the chain that reorgs from the given height, or from just above the fork point if that is higher.
+    /// </summary>
     public SimChain LeavingFrom(ulong number) => new(id, size, forkPoint, Math.Max(number, forkPoint + 1));
 
     public int Size(ulong number) => size(number);
@@ -52,7 +53,7 @@ public sealed class SimChain(ulong id, Func<ulong, int> size, ulong forkPoint = 
     public BlockRecord Block(ulong number, ulong fork = 0) =>
         new(number, Hash(number, fork), Parent(number, fork), GenesisTime + (number * 2), Size(number));
 
-    /// <summary>A block as the store takes it.</summary>
+    /// <summary>Converts a block to its stored form.</summary>
     public static StoredBlock ToStored(BlockRecord block) =>
         new(block.Number, block.Hash, block.ParentHash, block.Timestamp, ReadOnlyMemory<byte>.Empty);
 }

@@ -1,4 +1,4 @@
 namespace OpSync.SimulationKit;
 
-/// <summary>A rule was broken in a simulated world.</summary>
+/// <summary>An invariant was violated in a simulation.</summary>
 public sealed class SimulationException(string message) : Exception(message);

@@ -2,12 +2,12 @@ using System.Reflection;
 
 namespace OpSync.SimulationKit;
 
-/// <summary>Stands in for an interface of which a test needs one or two methods.</summary>
+/// <summary>A stub for an interface of which a test needs only a few methods.</summary>
 internal class StubProxy : DispatchProxy
 {
     private Func<MethodInfo, object?[], object?> _answer = null!;
 
-    /// <summary>An object that answers every call with what is given for it.</summary>
+    /// <summary>Creates a stub that handles every call with the given function.</summary>
     public static T Of<T>(Func<MethodInfo, object?[], object?> answer)
         where T : class
     {
@@ -16,7 +16,7 @@ internal class StubProxy : DispatchProxy
         return made;
     }
 
-    /// <summary>An object that passes on what is not answered here.</summary>
+    /// <summary>Creates a stub that forwards a call to the inner object when the function returns null.</summary>
     public static T Over<T>(T inner, Func<MethodInfo, object?[], object?> answer)
         where T : class =>
         Of<T>((method, args) => answer(method, args) ?? method.Invoke(inner, BindingFlags.DoNotWrapExceptions, null, args, null));

@@ -3,11 +3,11 @@ using System.Text;
 
 namespace OpSync.SimulationKit;
 
-/// <summary>The last things that happened, for whoever must find out why a run failed.</summary>
-/// <param name="kept">How many.</param>
+/// <summary>A ring buffer of recent events for diagnosing a failed run.</summary>
+/// <param name="kept">Number of events to keep.</param>
 public sealed class Trace(int kept)
 {
-    /// <summary>Kept unless more are wanted.</summary>
+    /// <summary>Default number of events to keep.</summary>
     public const int Usual = 48;
 
     private readonly (TimeSpan At, string What, string Who, ulong Number, object? Detail)[] _ring =

@@ -7,7 +7,7 @@ using Xunit;
 
 namespace OpSync.Storage.Tests;
 
-/// <summary>What every block store promises. A store's test class derives from it and opens an empty one.</summary>
+/// <summary>Contract tests for every block store. A store's test class derives from this and opens an empty store.</summary>
 public abstract class BlockStoreContract : IAsyncLifetime
 {
     private static readonly BlockRange Everything = new(0, ulong.MaxValue);
@@ -26,12 +26,12 @@ public abstract class BlockStoreContract : IAsyncLifetime
 
     public virtual async ValueTask DisposeAsync()
     {
-        if (Store is not null) await Store.DisposeAsync();   // none where opening it skipped the test
+        if (Store is not null) await Store.DisposeAsync();   // null if opening it skipped the test
         GC.SuppressFinalize(this);
     }
 
     [Fact]
-    public async Task Store_when_opened_names_its_chain_and_is_empty()
+    public async Task New_store_reports_its_chain_and_is_empty()
     {
         Assert.Equal((TestChain.Identity.ChainId, TestChain.Identity.GenesisHash), (Store.ChainId, Store.GenesisHash));
         Assert.Equal(0, await Store.CountAsync(Token));
@@ -59,7 +59,7 @@ public abstract class BlockStoreContract : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Head_is_the_highest_block_of_the_rank_asked_for()
+    public async Task Head_is_the_highest_block_of_the_requested_rank()
     {
         Assert.Null(await Store.GetHeadAsync(TrustRank.None, Token));
         await Store.AppendAsync(
@@ -76,7 +76,7 @@ public abstract class BlockStoreContract : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Headers_are_read_downwards_until_a_height_is_absent_or_has_none()
+    public async Task Headers_are_read_downward_until_a_block_or_its_header_is_missing()
     {
         AppendItem[] items = Chain.Items(3, 9);
         for (int i = 0; i < items.Length; i++)
@@ -119,10 +119,10 @@ public abstract class BlockStoreContract : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Append_of_nothing_gives_nothing() => Assert.Empty(await Store.AppendAsync([], Token));
+    public async Task Empty_append_returns_no_results() => Assert.Empty(await Store.AppendAsync([], Token));
 
     [Fact]
-    public async Task Append_with_a_cancelled_token_stores_nothing()
+    public async Task Append_with_a_canceled_token_stores_nothing()
     {
         await Assert.ThrowsAnyAsync<OperationCanceledException>(
             async () => await Store.AppendAsync(Chain.Items(1, 3), new CancellationToken(canceled: true)));
@@ -180,7 +180,7 @@ public abstract class BlockStoreContract : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Append_replaces_what_only_a_caller_vouches_for()
+    public async Task Append_replaces_a_block_that_has_only_caller_rank()
     {
         await Store.AppendAsync([Chain.Item(7, TrustRank.Caller)], Token);
         Assert.Equal(
@@ -192,7 +192,7 @@ public abstract class BlockStoreContract : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Fork_that_is_stored_takes_the_place_of_another_and_gives_it_back()
+    public async Task Stored_branch_can_become_canonical_and_be_switched_back()
     {
         TestChain fork = new(2, trunk: 1, splitAt: 7);
         await Store.AppendAsync(Chain.Items(5, 9, TrustRank.Signed), Token);
@@ -218,7 +218,7 @@ public abstract class BlockStoreContract : IAsyncLifetime
     [InlineData(TrustRank.Configured, TrustRank.Signed, true)]
     [InlineData(TrustRank.Finalized, TrustRank.Finalized, true)]
     [InlineData(TrustRank.Signed, TrustRank.Signed, false)]
-    public async Task Fork_is_not_taken_where_a_higher_rank_stands_or_a_block_is_missing(
+    public async Task Reorg_is_rejected_if_a_higher_rank_conflicts_or_a_block_is_missing(
         TrustRank stands, TrustRank rank, bool isStored)
     {
         await Store.AppendAsync([Chain.Item(7, TrustRank.Signed), Chain.Item(8, stands), Fork.Item(7, TrustRank.Signed)], Token);
@@ -301,7 +301,7 @@ public abstract class BlockStoreContract : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Read_keeps_its_limits_and_gives_at_least_one()
+    public async Task Read_respects_its_limits_and_returns_at_least_one_block()
     {
         await Store.AppendAsync(Chain.Items(10, 20), Token);
         long three = Enumerable.Range(10, 3).Sum(n => (long)Chain.Block((ulong)n).Wire.Length);
@@ -312,7 +312,7 @@ public abstract class BlockStoreContract : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Read_gives_the_canonical_blocks_whole()
+    public async Task Read_returns_complete_canonical_blocks()
     {
         await Store.AppendAsync([.. Fork.Items(10, 12, TrustRank.Caller), .. Chain.Items(10, 12)], Token);
         IReadOnlyList<StoredBlock> blocks = await Store.ReadAsync(
@@ -322,9 +322,9 @@ public abstract class BlockStoreContract : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Islands_are_parted_by_gaps_and_clipped_to_the_range()
+    public async Task Contiguous_runs_are_split_at_gaps_and_clipped_to_the_range()
     {
-        // In an order that is neither up nor down.
+        // Appended in neither ascending nor descending order.
         await Store.AppendAsync(
             [.. Chain.Items(30, 34), .. Chain.Items(10, 12).Reverse(), .. Chain.Items(13, 15), Chain.Item(20)], Token);
         Assert.Equal([Linked(10, 15), Linked(20, 20), Linked(30, 34)], await Islands(Everything));
@@ -335,15 +335,16 @@ public abstract class BlockStoreContract : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Islands_are_parted_where_the_hash_link_is_broken()
+    public async Task Contiguous_runs_are_split_at_a_broken_hash_link()
     {
-        await Store.AppendAsync([.. Chain.Items(10, 12), .. Fork.Items(13, 15)], Token);   // these are in doubt
+        // These do not link, so they are unconfirmed.
+        await Store.AppendAsync([.. Chain.Items(10, 12), .. Fork.Items(13, 15)], Token);
         Assert.Equal(
             [Linked(10, 12), new BlockRun(new BlockRange(13, 15), Fork.Hash(15), Fork.Hash(12))], await Islands(Everything));
     }
 
     [Fact]
-    public async Task Islands_leave_out_what_is_below_the_rank()
+    public async Task Contiguous_runs_exclude_blocks_below_the_rank()
     {
         await Store.AppendAsync(
             [.. Chain.Items(10, 12, TrustRank.Safe), .. Chain.Items(13, 14, TrustRank.Caller), .. Chain.Items(15, 16)], Token);
@@ -354,7 +355,7 @@ public abstract class BlockStoreContract : IAsyncLifetime
     }
 
     [Fact]
-    public async Task RaiseRank_goes_down_the_links_to_the_lowest_height_asked()
+    public async Task RaiseRank_follows_parent_links_down_to_the_requested_height()
     {
         await Store.AppendAsync([.. Chain.Items(10, 20, TrustRank.Caller), Chain.Item(14, TrustRank.Finalized)], Token);
         await Store.RaiseRankAsync(new Anchor(18, Chain.Hash(18), TrustRank.Safe), 12, Token);
@@ -370,7 +371,7 @@ public abstract class BlockStoreContract : IAsyncLifetime
         await Store.AppendAsync([.. Fork.Items(10, 12), .. Chain.Items(13, 15), .. Chain.Items(17, 18)], Token);
         await Store.RaiseRankAsync(new Anchor(15, Chain.Hash(15), TrustRank.Safe), 0, Token);
         await Store.RaiseRankAsync(new Anchor(18, Chain.Hash(18), TrustRank.Safe), 0, Token);
-        Assert.Equal([Linked(17, 18)], await Islands(Everything, TrustRank.Safe));   // 13 to 15 do not link to what readers have
+        Assert.Equal([Linked(17, 18)], await Islands(Everything, TrustRank.Safe));   // 13 to 15 do not link to the visible chain
         await Store.LowerRankAsync(new BlockRange(12, 12), TrustRank.None, Token);
         await Store.RaiseRankAsync(new Anchor(15, Chain.Hash(15), TrustRank.Safe), 0, Token);
         Assert.Equal([Linked(13, 15), Linked(17, 18)], await Islands(Everything, TrustRank.Safe));
@@ -390,7 +391,7 @@ public abstract class BlockStoreContract : IAsyncLifetime
     }
 
     [Fact]
-    public async Task LowerRank_takes_what_is_above_a_rank_and_leaves_finalized_blocks_and_those_of_callers()
+    public async Task LowerRank_lowers_higher_ranks_except_finalized_and_caller_blocks()
     {
         await Store.AppendAsync(
             [
@@ -411,14 +412,14 @@ public abstract class BlockStoreContract : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Refused_blocks_are_absent_until_the_index_is_pointed_to_them_again()
+    public async Task Rejected_blocks_are_hidden_until_the_index_is_repointed_to_them()
     {
         await Store.AppendAsync(Chain.Items(10, 14, TrustRank.Signed), Token);
         await Store.LowerRankAsync(new BlockRange(12, ulong.MaxValue), TrustRank.None, Token);
         Assert.Equal([Linked(10, 11)], await Islands(Everything, TrustRank.Caller));
         Assert.Equal(Chain.Block(11).Id, await Store.GetHeadAsync(TrustRank.Caller, Token));
 
-        // Whoever writes them again, or trusts a block above, may not have heard yet.
+        // A writer that appends them again, or trusts a descendant, may not know of the rejection yet.
         AppendResult late = Assert.Single(await Store.AppendAsync([Chain.Item(12, TrustRank.Configured)], Token));
         Assert.Equal(new AppendResult(Chain.Block(12).Id, Inserted: false, Conflict: Chain.Hash(12), Replaced: null), late);
         await Store.AppendAsync([Chain.Item(15, TrustRank.Signed)], Token);
@@ -426,7 +427,7 @@ public abstract class BlockStoreContract : IAsyncLifetime
         await Store.RaiseRankAsync(new Anchor(13, Chain.Hash(13), TrustRank.Safe), 10, Token);
         Assert.Equal([TrustRank.None, TrustRank.None, TrustRank.None, TrustRank.Doubted], await Ranks(12, 15));
 
-        // Other blocks take their heights, and they get them back.
+        // Other blocks become canonical at their heights, and then the original blocks are restored.
         TestChain fork = new(2, trunk: 1, splitAt: 12);
         await Store.AppendAsync([fork.Item(12, TrustRank.Signed), fork.Item(13, TrustRank.Caller)], Token);
         Assert.Equal(fork.Hash(12), (await Store.GetAsync(12, TrustRank.Signed, Token))?.Hash);
@@ -501,7 +502,7 @@ public abstract class BlockStoreContract : IAsyncLifetime
     {
         for (int round = 0; round < 3; round++)
         {
-            // Downwards, as a range is filled: the lowest heights come last.
+            // In descending order, as in a backfill: the lowest heights come last.
             foreach (ulong first in (ulong[])[15, 10, 5])
             {
                 Assert.All(await Store.AppendAsync(Chain.Items(first, first + 4), Token), r => Assert.True(r.Inserted));
@@ -536,7 +537,7 @@ public abstract class BlockStoreContract : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Store_after_disposal_refuses_calls()
+    public async Task Disposed_store_rejects_calls()
     {
         await Store.DisposeAsync();
         await Assert.ThrowsAsync<ObjectDisposedException>(async () => await Store.AppendAsync([Chain.Item(1)], Token));
@@ -559,9 +560,9 @@ public abstract class BlockStoreContract : IAsyncLifetime
     private async Task<IEnumerable<ulong>> ReadNumbers(BlockRange range, int countMax, long bytesMax) =>
         (await Store.ReadAsync(range, TrustRank.None, countMax, bytesMax, Token)).Select(b => b.Number);
 
-    /// <summary>What a look at the heads asks, over the store that it asks.</summary>
+    /// <summary>The queries of a head check, run against this store.</summary>
     [Fact]
-    public async Task Heads_are_looked_up_in_runs_and_shown_in_one_step()
+    public async Task Heads_are_looked_up_in_runs_and_published_atomically()
     {
         TestHeadStore heads = new(Store);
         await Store.AppendAsync(Chain.Items(1, 9, TrustRank.Signed), Token);

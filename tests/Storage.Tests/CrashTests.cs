@@ -8,7 +8,9 @@ using Xunit;
 
 namespace OpSync.Storage.Tests;
 
-/// <summary>Acknowledged means durable: seen by killing the writer, and by what a power cut could leave of its files.</summary>
+/// <summary>
+/// Acknowledged writes are durable, tested by killing the writer and by simulating the files left by a power loss.
+/// </summary>
 public sealed class CrashTests : IDisposable
 {
     private const int ChainSeed = 1;
@@ -39,10 +41,10 @@ public sealed class CrashTests : IDisposable
                 Assert.True(line is not null, line is null ? await errors : null);
                 lowest = Math.Min(lowest, WriterProcess.ParseAck(line!)!.Value.First);
             }
-            Thread.SpinWait(random.Next(2_000_000));   // a moment that has nothing to do with its output
+            Thread.SpinWait(random.Next(2_000_000));   // kill at a moment unrelated to its output
             writer.Kill();
 
-            // What it had printed before the signal counts as well.
+            // Acknowledgments printed before the signal also count.
             while (await writer.StandardOutput.ReadLineAsync(Token) is { } line)
             {
                 if (WriterProcess.ParseAck(line) is { } ack) lowest = Math.Min(lowest, ack.First);
@@ -54,8 +56,10 @@ public sealed class CrashTests : IDisposable
         }
     }
 
-    /// <summary>A power cut: the payload file has what was synced, and the index what of its writes since its last sync has
-    /// reached the disk.</summary>
+    /// <summary>
+    /// Simulates a power loss: the payload file has what was synced, and the index has an arbitrary subset of its writes since
+    /// its last sync.
+    /// </summary>
     [Long]
     [Fact]
     public async Task Files_torn_since_their_last_sync_keep_what_was_acknowledged()
@@ -88,7 +92,7 @@ public sealed class CrashTests : IDisposable
                 await AssertKeptAsync(after with { Log = TearLog(synced.Log, after.Log, random) }, first, first);
                 logTorn++;
 
-                // The cut came while the payload file itself was written: before the index heard of the group.
+                // Power is lost while the payload file is being written, before the group reaches the index.
                 if (group == 0) continue;
                 Image early = new(
                     before.Blocks, TearLog(synced.Log, before.Log, random), TearLast(before.Payloads, after.Payloads, random));
@@ -117,9 +121,9 @@ public sealed class CrashTests : IDisposable
         }
     }
 
-    /// <summary>A crash between a payload's new place and the index that names it.</summary>
+    /// <summary>A crash after a payload is moved but before the index is updated.</summary>
     [Fact]
-    public async Task Move_of_old_payloads_that_is_cut_short_loses_nothing_and_goes_on()
+    public async Task Interrupted_move_of_old_payloads_loses_nothing_and_resumes()
     {
         const ulong first = Top - 1_499;   // a few steps
         StorageOptions options = new() { MovesPayloads = false };
@@ -152,8 +156,10 @@ public sealed class CrashTests : IDisposable
         return new(after) { [newest] = Tear(before.GetValueOrDefault(newest, []), after[newest], random) };
     }
 
-    /// <summary>SQLite syncs the header of a log that begins anew before it writes anything behind it: an old header would make
-    /// what is left of the old log valid again.</summary>
+    /// <summary>
+    /// SQLite syncs the header of a restarted log before writing anything after it, because an old header would make the remains
+    /// of the old log valid again.
+    /// </summary>
     private static byte[] TearLog(byte[] before, byte[] after, Random random)
     {
         const int header = 32;
@@ -162,8 +168,10 @@ public sealed class CrashTests : IDisposable
         return torn;
     }
 
-    /// <summary>A state of a file that some of the writes between two syncs have reached: each sector is old or new, and what
-    /// was appended may be short, zero or rubbish.</summary>
+    /// <summary>
+    /// Returns a file as left by a subset of the writes between two syncs: each sector is old or new, and appended data may be
+    /// short, zeroed or garbage.
+    /// </summary>
     private static byte[] Tear(byte[] before, byte[] after, Random random)
     {
         const int sector = 512;
@@ -181,8 +189,10 @@ public sealed class CrashTests : IDisposable
         return after.Length <= before.Length ? torn : torn[..random.Next(before.Length, after.Length + 1)];
     }
 
-    /// <summary>Everything from <paramref name="lowest"/> to the top is there and right, and nothing else but a whole group that
-    /// was under way, down to <paramref name="lowestPossible"/>.</summary>
+    /// <summary>
+    /// Asserts that everything from <paramref name="lowest"/> to the top is present and correct. The only extra blocks allowed
+    /// are a complete in-flight group, down to <paramref name="lowestPossible"/>.
+    /// </summary>
     private async Task AssertIntactAsync(DataDirectory directory, ulong lowest, ulong? lowestPossible = null)
     {
         StoreProbe probe = new(directory.Blocks);
@@ -199,7 +209,7 @@ public sealed class CrashTests : IDisposable
 
     private static string Text(int value) => value.ToString(CultureInfo.InvariantCulture);
 
-    /// <summary>The files that hold the blocks. The shared index beside them does not outlive a power cut.</summary>
+    /// <summary>The files that hold the blocks. SQLite's shared-memory index does not survive a power loss.</summary>
     private sealed record Image(byte[] Blocks, byte[] Log, Dictionary<string, byte[]> Payloads)
     {
         public static Image Take(string directory) => new(

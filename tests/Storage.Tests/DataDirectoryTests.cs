@@ -43,7 +43,7 @@ public sealed class DataDirectoryTests : IDisposable
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Directory_of_another_chain_is_refused_and_not_changed(bool killed)
+    public async Task Directory_of_another_chain_is_rejected_and_unchanged(bool killed)
     {
         await MakeAsync(killed);
         foreach (ChainIdentity other in (ChainIdentity[])[OtherId, OtherGenesis])
@@ -61,7 +61,7 @@ public sealed class DataDirectoryTests : IDisposable
     [InlineData("blocks.db")]
     [InlineData("state.db")]
     [InlineData("trie.db")]
-    public async Task Directory_with_a_newer_schema_is_refused_and_not_changed(string file)
+    public async Task Directory_with_a_newer_schema_is_rejected_and_unchanged(string file)
     {
         await MakeAsync();
         Alter(file, "PRAGMA user_version = 99");
@@ -75,7 +75,7 @@ public sealed class DataDirectoryTests : IDisposable
     [InlineData("")]
     [InlineData(
         "this is no database, whatever its name says; it is long enough to have a header, though, to be read as one.....")]
-    public async Task Directory_with_a_file_that_is_not_ours_is_refused_and_not_changed(string content)
+    public async Task Directory_with_a_foreign_file_is_rejected_and_unchanged(string content)
     {
         await MakeAsync();
         File.WriteAllText(_temp.File("blocks.db"), content);
@@ -84,7 +84,7 @@ public sealed class DataDirectoryTests : IDisposable
     }
 
     [Fact]
-    public async Task Tries_that_are_damaged_are_refused_by_name_and_not_changed()
+    public async Task Corrupt_trie_file_is_rejected_by_name_and_unchanged()
     {
         await MakeAsync();
         File.WriteAllText(_temp.File("trie.db"), new string('x', 200));
@@ -99,7 +99,7 @@ public sealed class DataDirectoryTests : IDisposable
     [Theory]
     [InlineData("state.db")]
     [InlineData("trie.db")]
-    public async Task Directory_with_a_file_of_another_chain_is_refused_and_not_changed(string file)
+    public async Task Directory_with_a_file_of_another_chain_is_rejected_and_unchanged(string file)
     {
         string other = _temp.File("other");
         await using (DataDirectory made = DataDirectory.OpenWriter(other, OtherId)) made.OpenTrie(TestTrie.Below);
@@ -109,7 +109,7 @@ public sealed class DataDirectoryTests : IDisposable
     }
 
     [Fact]
-    public void Directory_that_is_absent_or_empty_is_refused_unless_a_chain_is_named()
+    public void Missing_or_empty_directory_is_rejected_unless_a_chain_is_given()
     {
         Refused(() => DataDirectory.OpenReader(_temp.Path), DataDirectoryReason.NotFound);
         Refused(() => DataDirectory.OpenWriter(_temp.Path, chain: null), DataDirectoryReason.NotFound);
@@ -119,7 +119,7 @@ public sealed class DataDirectoryTests : IDisposable
     }
 
     [Fact]
-    public void Path_that_is_a_file_is_refused_and_not_changed()
+    public void Path_that_is_a_file_is_rejected_and_unchanged()
     {
         string file = _temp.File("file");
         File.WriteAllText(file, "content");
@@ -128,7 +128,7 @@ public sealed class DataDirectoryTests : IDisposable
     }
 
     [Fact]
-    public async Task Second_writer_is_refused_with_the_process_named_and_changes_nothing()
+    public async Task Second_writer_is_rejected_naming_the_lock_holder_and_changes_nothing()
     {
         await using (DataDirectory first = DataDirectory.OpenWriter(_temp.Path, TestChain.Identity))
         {
@@ -143,7 +143,7 @@ public sealed class DataDirectoryTests : IDisposable
     }
 
     [Fact]
-    public async Task Second_writer_in_another_process_is_refused()
+    public async Task Second_writer_in_another_process_is_rejected()
     {
         await using DataDirectory first = DataDirectory.OpenWriter(_temp.Path, TestChain.Identity);
         WriterProcess.Outcome outcome = await WriterProcess.RunAsync([_temp.Path, "1", "1", "1000", "1"], Token);
@@ -152,7 +152,7 @@ public sealed class DataDirectoryTests : IDisposable
     }
 
     [Fact]
-    public async Task Reader_beside_a_writer_sees_each_commit()
+    public async Task Concurrent_reader_sees_each_commit()
     {
         await using DataDirectory writer = DataDirectory.OpenWriter(_temp.Path, TestChain.Identity);
         await using DataDirectory reader = DataDirectory.OpenReader(_temp.Path, TestChain.Identity);
@@ -186,12 +186,13 @@ public sealed class DataDirectoryTests : IDisposable
         Assert.Equal(new BlockRange(1, 5), Assert.Single(islands).Range);
     }
 
-    /// <summary>As in a snapshot, or for a user who may only look. The newest commits may be in a log alone, so it is never
-    /// passed over.</summary>
+    /// <summary>
+    /// As in a snapshot or for a read-only user. The latest commits may exist only in the log, so it is never skipped.
+    /// </summary>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Store_where_nothing_can_be_written_is_read_unless_its_log_cannot_be(bool killed)
+    public async Task Read_only_store_opens_unless_its_log_is_unreadable(bool killed)
     {
         Skip.UnlessLinux();
         Skip.Unless(Environment.UserName == "root", "Needs root, to mount a directory read-only.");
@@ -226,7 +227,7 @@ public sealed class DataDirectoryTests : IDisposable
     }
 
     [Fact]
-    public async Task Creation_that_was_cut_short_is_begun_anew()
+    public async Task Interrupted_creation_is_restarted()
     {
         File.WriteAllText(_temp.File("blocks.db.new"), "half");
         File.WriteAllText(_temp.File("blocks.db.new-journal"), "half");
@@ -235,8 +236,10 @@ public sealed class DataDirectoryTests : IDisposable
         Assert.False(File.Exists(_temp.File("blocks.db.new")));
     }
 
-    /// <summary>Three blocks and a store of tries; <paramref name="killed"/> leaves the files of a process that died, with its
-    /// log.</summary>
+    /// <summary>
+    /// Creates three blocks and a trie store. <paramref name="killed"/> leaves the files as a crashed process would, including
+    /// its log.
+    /// </summary>
     private async Task MakeAsync(bool killed = false)
     {
         string made = killed ? Directory.CreateTempSubdirectory("opsync-storage-").FullName : _temp.Path;
@@ -264,12 +267,13 @@ public sealed class DataDirectoryTests : IDisposable
     }
 
     /// <summary>
-    /// Opening must fail for the reason and leave every file, its bytes, its time and the directory as they were.
+    /// Asserts that opening fails for the given reason and leaves the directory and every file's content and timestamp unchanged.
     /// </summary>
-    /// <param name="open">What is tried.</param>
-    /// <param name="reason">Expected.</param>
-    /// <param name="sharedIndexMayAppear">After a crash SQLite must rebuild the shared index (-shm) to read the log at all;
-    /// it is scratch space that holds no data.</param>
+    /// <param name="open">The attempt to open.</param>
+    /// <param name="reason">The expected reason.</param>
+    /// <param name="sharedIndexMayAppear">
+    /// After a crash, SQLite must rebuild the shared index (-shm) to read the log at all. It is scratch space that holds no data.
+    /// </param>
     private DataDirectoryException Refused(
         Func<DataDirectory> open, DataDirectoryReason reason, bool sharedIndexMayAppear = false)
     {

@@ -54,7 +54,7 @@ public sealed class DiskFullTests : IDisposable
         }
     }
 
-    /// <summary>Appends until it is refused.</summary>
+    /// <summary>Appends until an append is rejected.</summary>
     /// <returns>First height that is not stored.</returns>
     private async Task<ulong> FillAsync(DataDirectory directory)
     {
@@ -75,7 +75,7 @@ public sealed class DiskFullTests : IDisposable
         }
         Assert.NotNull(full);
         Assert.Contains(directory.Path, full.Message, StringComparison.Ordinal);
-        Assert.Equal(2, full.Message.Split("prune").Length);   // said once
+        Assert.Equal(2, full.Message.Split("prune").Length);   // mentioned once
         Assert.InRange(next, Group * 4, impossible - 1);
         await Assert.ThrowsAsync<StoreFullException>(async () => await directory.Blocks.AppendAsync(Large(next), Token));
         await AssertHoldsAsync(directory, new BlockRange(0, next - 1));

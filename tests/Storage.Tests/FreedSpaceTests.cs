@@ -6,7 +6,7 @@ using Xunit;
 
 namespace OpSync.Storage.Tests;
 
-/// <summary>What a directory gives back to the disk, and what it never writes over.</summary>
+/// <summary>Which disk space a data directory frees, and what it never overwrites.</summary>
 public sealed class FreedSpaceTests : IDisposable
 {
     private static readonly StorageOptions Small = new() { PayloadFileBytes = 300_000 };
@@ -19,7 +19,7 @@ public sealed class FreedSpaceTests : IDisposable
     public void Dispose() => _temp.Dispose();
 
     [Fact]
-    public async Task Directory_whose_newest_payload_file_is_missing_is_refused_and_stays_as_it_is()
+    public async Task Directory_whose_newest_payload_file_is_missing_is_rejected_and_unchanged()
     {
         await FillAsync(0, 60);
         string newest = Directory.GetFiles(_temp.File("payloads")).Max(StringComparer.Ordinal)!, away = _temp.File("away");
@@ -37,7 +37,9 @@ public sealed class FreedSpaceTests : IDisposable
         long[] Lengths() => [.. Directory.GetFiles(_temp.File("payloads")).Order().Select(static f => new FileInfo(f).Length)];
     }
 
-    /// <summary>There was no room for it. A block that is known already has the index name it.</summary>
+    /// <summary>
+    /// There was no space to create the file, but appending an already known block makes the index reference it.
+    /// </summary>
     [Fact]
     public async Task Directory_whose_next_payload_file_was_never_made_opens()
     {
@@ -54,7 +56,7 @@ public sealed class FreedSpaceTests : IDisposable
     }
 
     [Fact]
-    public async Task Group_that_the_index_does_not_take_leaves_no_copies_behind()
+    public async Task Group_rejected_by_the_index_leaves_no_accumulating_copies()
     {
         await using DataDirectory directory = Open(new StorageOptions());
         await directory.Blocks.AppendAsync(Large(0, 9), Token);
@@ -64,7 +66,7 @@ public sealed class FreedSpaceTests : IDisposable
             beside.Execute("CREATE TRIGGER no BEFORE UPDATE ON files BEGIN SELECT RAISE(ABORT, 'no'); END");
             for (int i = 0; i < 5; i++)
                 await Assert.ThrowsAnyAsync<IOException>(async () => await directory.Blocks.AppendAsync(Large(10, 19), Token));
-            Assert.InRange(Payloads(), before, 2 * before);   // one copy, which the next group is written over
+            Assert.InRange(Payloads(), before, 2 * before);   // one copy, which the next group overwrites
             beside.Execute("DROP TRIGGER no");
         }
 
@@ -86,7 +88,7 @@ public sealed class FreedSpaceTests : IDisposable
     }
 
     [Fact]
-    public async Task Prune_that_was_cut_short_is_completed_by_the_next_start()
+    public async Task Interrupted_prune_is_completed_at_the_next_start()
     {
         await FillAsync(0, 200);
         long full = Payloads();
@@ -98,9 +100,9 @@ public sealed class FreedSpaceTests : IDisposable
         await AssertHoldsAsync(next.Blocks, 197, 199);
     }
 
-    /// <summary>The version before did not count what a file ever had, and moved less.</summary>
+    /// <summary>Schema 4 did not track each file's total bytes written, and compacted less.</summary>
     [Fact]
-    public async Task Store_of_schema_4_opens_with_all_blocks_and_gives_its_space_back()
+    public async Task Schema_4_store_opens_with_all_blocks_and_frees_its_space()
     {
         await FillAsync(0, 200);
         await using (DataDirectory cut = Open(Small with { MovesPayloads = false }))
@@ -114,7 +116,7 @@ public sealed class FreedSpaceTests : IDisposable
         await AssertHoldsAsync(next.Blocks, 195, 199);
     }
 
-    /// <summary>Each file has blocks of both, so none becomes empty, and there is little room to move what is left.</summary>
+    /// <summary>Each file has blocks from both ranges, so none becomes empty, and there is little space for compaction.</summary>
     [Fact]
     public async Task Prune_frees_a_full_disk_where_two_ranges_were_fetched_together()
     {
@@ -133,7 +135,7 @@ public sealed class FreedSpaceTests : IDisposable
         await AssertHoldsAsync(directory.Blocks, 1_000, upper + 49);
     }
 
-    /// <summary>A record has a head and a header beside its block, which may be longer than the block.</summary>
+    /// <summary>Besides its block, a record has a prefix and a header, which may be longer than the block.</summary>
     [Fact]
     public async Task Small_blocks_are_moved_once()
     {
@@ -157,7 +159,7 @@ public sealed class FreedSpaceTests : IDisposable
 
     /// <summary>All blocks in the newest file, which is the one that grows.</summary>
     [Fact]
-    public async Task Space_comes_back_from_the_newest_file_too()
+    public async Task Space_is_also_freed_from_the_newest_file()
     {
         await using (DataDirectory directory = Open(new StorageOptions()))
         {
@@ -176,7 +178,7 @@ public sealed class FreedSpaceTests : IDisposable
     }
 
     [Fact]
-    public async Task Writer_does_not_wait_at_every_commit_for_one_who_reads_for_long()
+    public async Task Writer_does_not_wait_at_every_commit_for_a_long_running_reader()
     {
         using Database writer = Database.OpenWriter(_temp.File("t.db"), TimeSpan.FromMilliseconds(1));
         writer.Execute("PRAGMA journal_mode = WAL; PRAGMA wal_autocheckpoint = 0; CREATE TABLE t (x)");
@@ -196,7 +198,7 @@ public sealed class FreedSpaceTests : IDisposable
         await Task.CompletedTask;
     }
 
-    /// <summary>.NET takes some errors of a sync for none. This device gives one of them.</summary>
+    /// <summary>.NET ignores some fsync errors. This device returns one of them.</summary>
     [Fact]
     public void Sync_that_fails_is_an_error()
     {

@@ -24,7 +24,7 @@ public abstract class GrainStorageContract : IAsyncLifetime
 
     protected IGrainStorage Storage { get; private set; } = null!;
 
-    /// <summary>Opens the storage, empty at first and as it was left after that.</summary>
+    /// <summary>Opens the storage: empty the first time, and with its previous content afterward.</summary>
     protected abstract ValueTask<IGrainStorage> OpenAsync();
 
     public async ValueTask InitializeAsync() => await ReopenAsync();
@@ -74,7 +74,7 @@ public abstract class GrainStorageContract : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Write_and_clear_with_an_old_etag_are_inconsistent_and_name_both()
+    public async Task Write_and_clear_with_a_stale_etag_fail_and_report_both_etags()
     {
         GrainState<Persisted> mine = New(1, [1]);
         await Storage.WriteStateAsync(Name, Grain, mine);
@@ -91,20 +91,20 @@ public abstract class GrainStorageContract : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Cleared_state_is_gone_and_can_be_written_anew()
+    public async Task Cleared_state_is_gone_and_can_be_written_again()
     {
         GrainState<Persisted> state = New(1, [1]);
         await Storage.WriteStateAsync(Name, Grain, state);
         await Storage.ClearStateAsync(Name, Grain, state);
         Assert.Equal((0, null, false), (state.State!.Version, state.ETag, state.RecordExists));
         Assert.False((await ReadAsync(Name, Grain)).RecordExists);
-        await Storage.ClearStateAsync(Name, Grain, state);   // which is no conflict
+        await Storage.ClearStateAsync(Name, Grain, state);   // not a conflict
         await Storage.WriteStateAsync(Name, Grain, state);
         Assert.True(state.RecordExists);
     }
 
     [Fact]
-    public async Task State_cleared_and_written_again_refuses_the_version_from_before()
+    public async Task State_cleared_and_rewritten_rejects_the_earlier_version()
     {
         GrainState<Persisted> state = New(1, [1]);
         await Storage.WriteStateAsync(Name, Grain, state);
@@ -129,9 +129,9 @@ public abstract class GrainStorageContract : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Writes_that_wait_together_are_all_kept_over_a_restart()
+    public async Task Concurrently_queued_writes_all_survive_a_restart()
     {
-        const int count = 1_000;   // more than there are connections, or places in a queue
+        const int count = 1_000;   // more than the number of connections or queue slots
         await Task.WhenAll(
             Enumerable.Range(0, count).Select(i => Storage.WriteStateAsync(Name, GrainId.Create("peer", $"{i}"), New(i, []))));
         await ReopenAsync();
@@ -139,11 +139,11 @@ public abstract class GrainStorageContract : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Write_larger_than_its_bound_is_refused() => await Assert.ThrowsAsync<ArgumentOutOfRangeException>(
+    public async Task Oversized_write_is_rejected() => await Assert.ThrowsAsync<ArgumentOutOfRangeException>(
         () => Storage.WriteStateAsync(Name, Grain, New(1, new byte[IStateStore.PayloadMax])));
 
     [Fact]
-    public async Task State_of_another_shape_is_refused()
+    public async Task State_of_an_unsupported_type_is_rejected()
     {
         Exception e = await Assert.ThrowsAnyAsync<Exception>(
             () => Storage.WriteStateAsync(Name, Grain, new GrainState<Shapeless> { State = new Shapeless() }));

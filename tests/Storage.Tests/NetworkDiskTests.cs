@@ -6,7 +6,7 @@ namespace OpSync.Storage.Tests;
 public sealed class NetworkDiskTests
 {
     [Fact]
-    public void File_system_of_a_directory_is_known_before_it_is_made()
+    public void File_system_is_detected_before_the_directory_exists()
     {
         Skip.UnlessLinux();
         Assert.Equal("proc", NetworkDisk.FormatOf("/proc/self/not/there"));
@@ -19,6 +19,6 @@ public sealed class NetworkDiskTests
     [InlineData("fuse.sshfs", true)]
     [InlineData("ext4", false)]
     [InlineData("overlay", false)]
-    public void Disks_of_other_machines_are_told_from_local_ones(string format, bool isRemote) =>
+    public void Network_file_systems_are_distinguished_from_local_ones(string format, bool isRemote) =>
         Assert.Equal(isRemote, NetworkDisk.IsRemote(format));
 }

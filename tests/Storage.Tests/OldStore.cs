@@ -5,7 +5,7 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Storage.Tests;
 
-/// <summary>Makes a data directory as versions before the payload files left it.</summary>
+/// <summary>Creates a data directory in the layout that predates payload files.</summary>
 internal static class OldStore
 {
     /// <param name="version">1 or 2, of blocks.db.</param>

@@ -5,8 +5,10 @@ using Xunit;
 
 namespace OpSync.Storage.Tests;
 
-/// <summary>What every block store promises about neighbours: what readers have is one chain at any moment, and whatever they
-/// lose is written down.</summary>
+/// <summary>
+/// Contract tests for adjacent blocks in every block store: readers always see a single linked chain, and every removal from it
+/// is recorded.
+/// </summary>
 public abstract class OneChainContract : IAsyncLifetime
 {
     private const ulong Split = 21;
@@ -25,12 +27,12 @@ public abstract class OneChainContract : IAsyncLifetime
 
     public virtual async ValueTask DisposeAsync()
     {
-        if (Store is not null) await Store.DisposeAsync();   // none where opening it skipped the test
+        if (Store is not null) await Store.DisposeAsync();   // null if opening it skipped the test
         GC.SuppressFinalize(this);
     }
 
     [Fact]
-    public async Task Block_that_does_not_link_is_in_doubt_with_all_that_hangs_on_it()
+    public async Task Unlinked_block_and_its_descendants_are_unconfirmed()
     {
         await Store.AppendAsync(_old.Items(1, 40, TrustRank.Signed), Token);
         IReadOnlyList<AppendResult> results = await Store.AppendAsync(_new.Items(41, 43, TrustRank.Signed), Token);
@@ -41,7 +43,7 @@ public abstract class OneChainContract : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Branch_takes_over_in_one_step_with_what_waited_for_it()
+    public async Task Branch_becomes_canonical_atomically_with_its_pending_descendants()
     {
         await Store.AppendAsync(_old.Items(1, 40, TrustRank.Signed), Token);
         await Store.AppendAsync(_new.Items(Split, 43, TrustRank.Signed), Token);
@@ -56,7 +58,7 @@ public abstract class OneChainContract : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Branch_that_is_shorter_takes_what_hung_on_the_other_one_with_it()
+    public async Task Reorg_to_a_shorter_branch_removes_the_old_branchs_descendants()
     {
         await Store.AppendAsync(_old.Items(1, 40, TrustRank.Signed), Token);
         await Store.AppendAsync(_new.Items(Split, 30, TrustRank.Safe), Token);
@@ -65,7 +67,7 @@ public abstract class OneChainContract : IAsyncLifetime
         StoredReorg change = Assert.Single(await Store.ReadChangesAsync(0, Token));
         Assert.Equal((Split, _old.Block(40).Id, _new.Block(30).Id), (change.First, change.OldHead, change.NewHead));
 
-        // Its next blocks are simply more of the chain, and the old branch can come back.
+        // Its next blocks simply extend the chain, and the old branch can be restored.
         await Store.AppendAsync(_new.Items(31, 33, TrustRank.Signed), Token);
         Assert.Equal([(1, 33)], await RunsAsync(TrustRank.Signed));
         await Store.LowerRankAsync(Everything, TrustRank.Signed, Token);
@@ -75,7 +77,7 @@ public abstract class OneChainContract : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Blocks_that_do_not_meet_what_is_below_put_that_in_doubt()
+    public async Task Blocks_that_do_not_link_to_the_chain_below_mark_it_unconfirmed()
     {
         await Store.AppendAsync(_old.Items(1, 40, TrustRank.Signed), Token);
         await Store.AppendAsync(_new.Items(30, 40, TrustRank.Configured), Token);
@@ -91,9 +93,9 @@ public abstract class OneChainContract : IAsyncLifetime
 
     [Theory]
     [InlineData(25UL, 25UL, false)]   // above what is to be replaced
-    [InlineData(22UL, 40UL, false)]   // above what goes with it
+    [InlineData(22UL, 40UL, false)]   // above the blocks that would be removed with it
     [InlineData(20UL, 40UL, true)]
-    public async Task Nothing_changes_where_somebody_counts_more(ulong safe, ulong top, bool isDone)
+    public async Task Reorg_changes_nothing_if_it_conflicts_with_a_higher_rank(ulong safe, ulong top, bool isDone)
     {
         await Store.AppendAsync(_old.Items(1, 40, TrustRank.Signed), Token);
         await Store.AppendAsync([_old.Item(safe, TrustRank.Safe)], Token);
@@ -104,7 +106,7 @@ public abstract class OneChainContract : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Blocks_that_are_taken_from_readers_are_told_too()
+    public async Task Blocks_hidden_from_readers_are_also_recorded_as_changes()
     {
         await Store.AppendAsync(_old.Items(1, 40, TrustRank.Signed), Token);
         await Store.LowerRankAsync(new BlockRange(30, ulong.MaxValue), TrustRank.None, Token);
@@ -125,13 +127,15 @@ public abstract class OneChainContract : IAsyncLifetime
         Assert.Equal(_new.Block(22).Id, kept[^1].NewHead);
     }
 
-    /// <summary>Whoever writes, in whatever order: no reader meets two neighbours that do not link, and whoever hears of all
-    /// changes can keep a copy.</summary>
+    /// <summary>
+    /// For any writers in any order, no reader sees adjacent blocks that do not link, and a consumer of all changes can maintain
+    /// a replica.
+    /// </summary>
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
-    public async Task Readers_have_one_chain_whoever_writes(int seed)
+    public async Task Readers_always_see_a_single_chain_for_any_writes(int seed)
     {
         Random random = new(seed);
         TestChain[] chains = [_old, _new, new(3, trunk: 1, splitAt: 10)];

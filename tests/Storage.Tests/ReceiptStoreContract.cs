@@ -5,7 +5,7 @@ using Xunit;
 
 namespace OpSync.Storage.Tests;
 
-/// <summary>What every store of receipts promises.</summary>
+/// <summary>Contract tests for every receipt store.</summary>
 public abstract class ReceiptStoreContract : IAsyncLifetime
 {
     private static readonly TestChain Chain = new(1), Other = new(2);
@@ -34,7 +34,7 @@ public abstract class ReceiptStoreContract : IAsyncLifetime
         Assert.Equal(0, await Store.SizeFromAsync(0, Token));
         StoredReceipts replaced = Make(Other, 8);
         await Store.AppendAsync([Make(Chain, 8), Make(Chain, 7), replaced], 8, Token);
-        await Store.AppendAsync([Make(Chain, 7), Make(Chain, 9)], 9, Token);   // what is there stays
+        await Store.AppendAsync([Make(Chain, 7), Make(Chain, 9)], 9, Token);   // existing receipts are kept
         Blocks = await ReopenAsync();
         Assert.Equal([List(Chain, 9), null, List(Chain, 7), List(Chain, 8)], await ReadAsync(Chain, 9, 10, 7, 8));
         Assert.Equal([replaced.List.ToArray()], await Store.ReadAsync([replaced.Block], long.MaxValue, Token));
@@ -44,7 +44,7 @@ public abstract class ReceiptStoreContract : IAsyncLifetime
     }
 
     [Fact]
-    public async Task An_answer_has_no_more_bytes_than_asked_for_and_tells_what_it_left_out()
+    public async Task Read_respects_the_byte_limit_and_marks_omitted_receipts()
     {
         await Store.AppendAsync([.. Enumerable.Range(1, 4).Select(static n => Make(Chain, (ulong)n))], 4, Token);
         long two = List(Chain, 1).Length + List(Chain, 2).Length;
@@ -56,7 +56,7 @@ public abstract class ReceiptStoreContract : IAsyncLifetime
     }
 
     [Fact]
-    public async Task They_go_with_their_blocks_and_after_their_time()
+    public async Task Receipts_are_deleted_with_their_blocks_and_after_their_retention()
     {
         // Heights of several sections, and more than are deleted at once.
         await Blocks.AppendAsync(Chain.Items(1, 2_000), Token);
@@ -70,7 +70,7 @@ public abstract class ReceiptStoreContract : IAsyncLifetime
         Assert.Equal([null, List(Chain, 1_400)], await ReadAsync(Chain, 1_399, 1_400));
         Assert.Equal(upper, await Store.SizeFromAsync(1_501, Token));
 
-        // Those that were fetched last stay, however old their blocks are.
+        // Recently fetched receipts are kept, however old their blocks are.
         await Store.AppendAsync([Make(Chain, 3)], 2_000, Token);
         await Store.DeleteAsync(0, 2_000, Token);
         Assert.Equal([null, null, List(Chain, 1_501), List(Chain, 3)], await ReadAsync(Chain, 1_400, 1_500, 1_501, 3));
@@ -82,7 +82,7 @@ public abstract class ReceiptStoreContract : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_chain_is_cut_where_blocks_and_receipts_together_have_so_many_bytes()
+    public async Task Size_based_prune_height_counts_both_blocks_and_receipts()
     {
         await Blocks.AppendAsync(Chain.Items(1, 1_000), Token);
         long blocks = (await Blocks.GetUsageAsync(Token)).Bytes;

@@ -2,18 +2,21 @@ using OpSync.Storage.Payloads;
 
 namespace OpSync.Storage.Tests;
 
-/// <summary>Watches each step by which a block store changes its real files, knows what of them is durable, and lets accidents
-/// happen between two steps.</summary>
-/// <remarks>A crash takes a picture of the files and fails all further steps. The next process begins with that picture, in a new
-/// place. After a power cut the picture has what was synced, and any part of the rest.</remarks>
-/// <param name="count">Hears of each accident.</param>
+/// <summary>
+/// Intercepts each step in which a block store changes its real files, tracks what is durable, and injects faults between steps.
+/// </summary>
+/// <remarks>
+/// A crash snapshots the files and fails all further steps. The next process starts from that snapshot in a new directory. After
+/// a power loss, the snapshot has what was synced and an arbitrary part of the rest.
+/// </remarks>
+/// <param name="count">Called for each injected fault.</param>
 internal sealed class SimulatedDisk(string root, Random random, Action<string> count)
 {
     private const int SectorBytes = 512;
 
     private static readonly string[] IndexNames = ["blocks.db", "blocks.db-wal"];
 
-    // Pictures: the content of files, by their paths within the place.
+    // Snapshots: file contents by relative path.
     private Dictionary<string, byte[]> _durableIndex = [], _durablePayloads = [];
     private Dictionary<string, byte[]>? _crashed;
     private HashSet<string> _durableNames = [];
@@ -28,12 +31,12 @@ internal sealed class SimulatedDisk(string root, Random random, Action<string> c
 
     public bool HasCrashed => _crashed is not null;
 
-    /// <summary>True if the store was closed last by a power cut.</summary>
+    /// <summary>True if the store last stopped because of a power loss.</summary>
     public bool WasPowerCut { get; private set; }
 
     private long LogBytes => new FileInfo(Path.Combine(Place, IndexNames[1])) is { Exists: true } log ? log.Length : 0;
 
-    /// <summary>An accident may come soon: mostly within the few steps of an append, sometimes deep within a prune.</summary>
+    /// <summary>Schedules a possible fault: usually within the few steps of an append, sometimes deep into a prune.</summary>
     public void Arm()
     {
         EndStep();
@@ -82,7 +85,7 @@ internal sealed class SimulatedDisk(string root, Random random, Action<string> c
         _crashed = index.Concat(payloads).ToDictionary();
     }
 
-    /// <summary>Lays out what the crash has left.</summary>
+    /// <summary>Writes out the files that the crash left.</summary>
     public void Recover()
     {
         Directory.Delete(Place, recursive: true);
@@ -99,7 +102,7 @@ internal sealed class SimulatedDisk(string root, Random random, Action<string> c
         (_durableIndex, WasPowerCut) = (Read(IndexNames), false);
     }
 
-    /// <summary>Notes what the last step has made durable. A call that has returned is within no step.</summary>
+    /// <summary>Records what the last step made durable. Once a call has returned, no step is in progress.</summary>
     public void EndStep()
     {
         switch (_begun)
@@ -116,7 +119,8 @@ internal sealed class SimulatedDisk(string root, Random random, Action<string> c
         _begun = null;
     }
 
-    /// <summary>What a power cut leaves of a file: the old or the new length, and of each sector the old or the new content.
+    /// <summary>
+    /// Returns a file as left by a power loss: the old or new length, and the old or new content of each sector.
     /// </summary>
     private byte[] Tear(byte[] durable, byte[]? written)
     {

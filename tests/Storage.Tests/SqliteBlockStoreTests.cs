@@ -46,7 +46,7 @@ public sealed class SqliteBlockStoreTests : BlockStoreContract
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
-    public async Task Store_of_an_older_version_is_read_as_it_is_and_moved_once_it_is_written(int version)
+    public async Task Older_store_is_read_as_is_and_migrated_once_opened_for_writing(int version)
     {
         AppendItem[] items = Large(1, 60);
         items[20] = Fork.Item(21, TrustRank.Signed);
@@ -59,7 +59,7 @@ public sealed class SqliteBlockStoreTests : BlockStoreContract
         {
             await AssertHoldsAsync(reader.Blocks);
 
-            // It was opened before a writer of this version, and goes on beside it.
+            // This reader was opened before the current-version writer and keeps working alongside it.
             await using DataDirectory beside = OpenOld();
             await beside.Blocks.CompactAsync(Token);
             await AssertHoldsAsync(reader.Blocks);
@@ -128,7 +128,7 @@ public sealed class SqliteBlockStoreTests : BlockStoreContract
     }
 
     [Fact]
-    public async Task Prune_gives_pages_of_an_older_version_back_where_no_payload_has_room_to_move()
+    public async Task Prune_frees_an_older_stores_pages_when_there_is_no_space_to_move_payloads()
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "elsewhere the pages wait until they are used again");
         string path = _temp.File("old");
@@ -142,14 +142,14 @@ public sealed class SqliteBlockStoreTests : BlockStoreContract
     }
 
     [Fact]
-    public async Task Page_is_read_from_wherever_its_blocks_lie()
+    public async Task Page_is_read_regardless_of_where_its_blocks_are_stored()
     {
         string path = _temp.File("parts");
         AppendItem[] items = Large(1, 60);
         await using DataDirectory directory = DataDirectory.OpenWriter(
             path, TestChain.Identity, new StorageOptions { PayloadFileBytes = 300_000 });
 
-        // Neighbours lie one behind the other, in the wrong order, far from each other, and in several files.
+        // Adjacent blocks are stored consecutively, in reverse order, far apart, and in different files.
         Random random = new(11);
         AppendItem[] shuffled = [.. items];
         random.Shuffle(shuffled.AsSpan(20));
@@ -173,7 +173,7 @@ public sealed class SqliteBlockStoreTests : BlockStoreContract
     }
 
     [Fact]
-    public async Task Payloads_whose_index_was_deleted_are_no_blocks_of_the_next_one()
+    public async Task Payloads_of_a_deleted_index_are_not_adopted_by_a_new_one()
     {
         string path = _temp.File("reused");
         await using (DataDirectory first = DataDirectory.OpenWriter(path, TestChain.Identity))
@@ -187,7 +187,7 @@ public sealed class SqliteBlockStoreTests : BlockStoreContract
     }
 
     [Fact]
-    public async Task Prune_gives_space_back_to_the_disk()
+    public async Task Prune_frees_disk_space()
     {
         StorageOptions options = new() { PayloadFileBytes = 300_000, MovesPayloads = false };
         await using DataDirectory directory = DataDirectory.OpenWriter(_temp.File("pruned"), TestChain.Identity, options);
@@ -197,7 +197,7 @@ public sealed class SqliteBlockStoreTests : BlockStoreContract
         Assert.Equal(95, await store.PruneBelowAsync(95, Token));
         Assert.InRange(Payloads(), full / 2, full * 11 / 20);
 
-        // A file of which little is left is given up, and what is left moves.
+        // A mostly empty file is deleted, and its remaining blocks are moved.
         await store.PruneBelowAsync(98, Token);
         await store.CompactAsync(Token);
         Assert.InRange(Payloads(), full / 2, (full / 2) + 100_000);
@@ -209,7 +209,7 @@ public sealed class SqliteBlockStoreTests : BlockStoreContract
     }
 
     [Fact]
-    public async Task Cut_leaves_as_many_bytes_as_it_is_asked_for()
+    public async Task Size_based_prune_height_keeps_the_requested_bytes()
     {
         await Store.AppendAsync([.. Large(1, 30), Fork.Item(7), .. Chain.Items(31, 60)], Token);
         long all = (await Store.GetUsageAsync(Token)).Bytes;
@@ -220,7 +220,7 @@ public sealed class SqliteBlockStoreTests : BlockStoreContract
         Assert.Equal(all - 300_000 - Fork.Block(7).Wire.Length, (await Store.GetUsageAsync(Token)).Bytes);
     }
 
-    /// <summary>Their size is that of pages, which hold more than blocks.</summary>
+    /// <summary>Old payloads are measured in database pages, which hold more than blocks.</summary>
     [Fact]
     public async Task Nothing_is_deleted_by_size_while_payloads_of_an_older_version_move()
     {
@@ -268,7 +268,7 @@ public sealed class SqliteBlockStoreTests : BlockStoreContract
 
     private static string Text(IEnumerable<BlockRun> islands) => string.Join(' ', islands.Select(static i => i.Range));
 
-    /// <summary>Islands as the heights tell them one by one.</summary>
+    /// <summary>Computes the contiguous runs height by height.</summary>
     private async Task<List<BlockRun>> WalkAsync(BlockRange range, TrustRank rankMin)
     {
         List<BlockRun> islands = [];
@@ -332,7 +332,7 @@ public sealed class SqliteBlockStoreTests : BlockStoreContract
     }
 
     [Fact]
-    public async Task Append_larger_than_its_bound_is_refused()
+    public async Task Oversized_append_is_rejected()
     {
         AppendItem item = Chain.Item(1);
         AppendItem[] items = [.. Enumerable.Repeat(item, StoreRules.CountMax + 1)];

@@ -25,7 +25,7 @@ public sealed class SqliteReceiptStoreTests : ReceiptStoreContract
     }
 
     [Fact]
-    public async Task Their_file_is_made_with_the_first_ones_and_may_go()
+    public async Task Receipt_file_is_created_on_first_write_and_can_be_deleted()
     {
         string file = _temp.File("receipts.db");
         await using DataDirectory reader = DataDirectory.OpenReader(_temp.Path);
@@ -36,16 +36,16 @@ public sealed class SqliteReceiptStoreTests : ReceiptStoreContract
         Assert.Contains(
             StoredFile.List(new DataPaths(_temp.Path, [])), static f => f.Name == "receipts.db" && f.Schema == f.Newest);
 
-        // An older version leaves it alone; whoever deletes it loses nothing that cannot be fetched again.
+        // Older versions ignore the file. Deleting it loses nothing that cannot be fetched again.
         await reader.DisposeAsync();
         await _directory.DisposeAsync();
         File.Delete(file);
         Assert.Equal([null], await Open().Receipts!.ReadAsync([item.Block], 1, Token));
     }
 
-    /// <summary>What a process left in the log of a damaged file must not come into the next one.</summary>
+    /// <summary>The leftover log of a corrupt file must not be applied to its replacement.</summary>
     [Fact]
-    public async Task A_damaged_file_is_put_aside_and_a_new_one_begins()
+    public async Task Corrupt_file_is_moved_aside_and_replaced()
     {
         string file = _temp.File("receipts.db");
         StoredReceipts item = Make(new TestChain(1), 5);
@@ -67,7 +67,7 @@ public sealed class SqliteReceiptStoreTests : ReceiptStoreContract
     }
 
     [Fact]
-    public async Task A_damaged_list_hides_no_other()
+    public async Task Corrupt_receipt_list_does_not_affect_others()
     {
         StoredReceipts[] items = [Make(new TestChain(1), 5), Make(new TestChain(1), 6)];
         await Blocks.Receipts!.AppendAsync(items, 6, Token);

@@ -10,7 +10,7 @@ public sealed class SqliteReminderTableTests
     private static readonly DateTime s_start = new(2026, 10, 1, 12, 0, 0, 5, DateTimeKind.Utc);
 
     [Fact]
-    public async Task Reminders_survive_a_restart_and_go_when_deleted()
+    public async Task Reminders_survive_a_restart_and_can_be_deleted()
     {
         using TempDirectory temp = new();
         await using (DataDirectory directory = DataDirectory.OpenWriter(temp.Path, TestChain.Identity))
@@ -28,7 +28,7 @@ public sealed class SqliteReminderTableTests
 
             ReminderEntry poke = (await table.ReadRow(s_chain, "poke"))!;
             await table.UpsertRow(Poke(s_chain, minutes: 3));
-            Assert.False(await table.RemoveRow(s_chain, "poke", poke.ETag!));   // it changed since
+            Assert.False(await table.RemoveRow(s_chain, "poke", poke.ETag!));   // stale ETag
             Assert.True(await table.RemoveRow(s_chain, "poke", (await table.ReadRow(s_chain, "poke"))!.ETag!));
             Assert.False(await table.RemoveRow(s_chain, "absent", ""));
             Assert.Equal([(s_range, s_start, 2)], Facts(await table.ReadRows(0, 0)));
@@ -36,7 +36,7 @@ public sealed class SqliteReminderTableTests
     }
 
     [Fact]
-    public async Task Each_reminder_lies_in_one_part_of_the_ring()
+    public async Task Each_reminder_belongs_to_exactly_one_ring_range()
     {
         using TempDirectory temp = new();
         await using DataDirectory directory = DataDirectory.OpenWriter(temp.Path, TestChain.Identity);

@@ -27,7 +27,7 @@ public sealed class SqliteTrieStoreTests : TrieStoreContract
     }
 
     [Fact]
-    public async Task Second_process_reads_beside_the_writer()
+    public async Task Second_process_reads_concurrently_with_the_writer()
     {
         await using DataDirectory reader = DataDirectory.OpenReader(_temp.Path, TestChain.Identity);
         SqliteTrieStore trie = Open(reader);
@@ -43,7 +43,7 @@ public sealed class SqliteTrieStoreTests : TrieStoreContract
     }
 
     [Fact]
-    public async Task Directory_without_tries_opens_whole_and_gets_them_when_they_are_wanted()
+    public async Task Directory_without_tries_opens_intact_and_creates_them_on_demand()
     {
         string path = _temp.File("older");
         TestChain chain = new(1);
@@ -66,7 +66,7 @@ public sealed class SqliteTrieStoreTests : TrieStoreContract
     }
 
     [Fact]
-    public async Task Pruning_gives_the_disk_back_what_a_refused_state_took()
+    public async Task Pruning_frees_the_disk_space_of_a_rejected_state()
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "Elsewhere the file keeps its pages, and uses them again.");
         TrieItem root = TestTrie.Node(1);

@@ -2,7 +2,7 @@ using Xunit;
 
 namespace OpSync.Storage.Tests;
 
-/// <summary>What every store of grain state and reminders promises.</summary>
+/// <summary>Contract tests for every store of grain state and reminders.</summary>
 public abstract class StateStoreContract : IAsyncLifetime
 {
     private static readonly StateKey Key = new("peer", "16Uiu2HAm", "score"), OtherName = Key with { Name = "addresses" };
@@ -52,7 +52,7 @@ public abstract class StateStoreContract : IAsyncLifetime
     }
 
     [Fact]
-    public async Task State_cleared_and_written_again_refuses_the_version_from_before()
+    public async Task State_cleared_and_rewritten_rejects_the_earlier_version()
     {
         long old = (await Store.WriteAsync(Key, null, [1], Token)).Version!.Value;
         Assert.Equal(new StateChange(true, null), await Store.ClearAsync(Key, old, Token));
@@ -77,7 +77,7 @@ public abstract class StateStoreContract : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Writes_that_wait_together_are_all_kept_over_a_restart()
+    public async Task Concurrently_queued_writes_all_survive_a_restart()
     {
         const int count = 2_000;   // several batches, more than the queue holds
         StateChange[] changes = await Task.WhenAll(Enumerable.Range(0, count).Select(
@@ -93,11 +93,11 @@ public abstract class StateStoreContract : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Write_larger_than_its_bound_is_refused() => await Assert.ThrowsAsync<ArgumentOutOfRangeException>(
+    public async Task Oversized_write_is_rejected() => await Assert.ThrowsAsync<ArgumentOutOfRangeException>(
         async () => await Store.WriteAsync(Key, null, new byte[IStateStore.PayloadMax + 1], Token));
 
     [Fact]
-    public async Task Cancelled_write_is_not_done()
+    public async Task Canceled_write_is_not_applied()
     {
         await Assert.ThrowsAnyAsync<OperationCanceledException>(
             async () => await Store.WriteAsync(Key, null, [1], new CancellationToken(canceled: true)));
@@ -105,7 +105,7 @@ public abstract class StateStoreContract : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Reminders_are_read_by_grain_and_all_over_a_restart()
+    public async Task Reminders_are_readable_by_grain_and_in_full_after_a_restart()
     {
         StoredReminder a = new(Key, Start, Period), b = new(OtherName, Start, Period * 2);
         StoredReminder c = new(new StateKey("range", "10/abc", "poke"), Start, Period);

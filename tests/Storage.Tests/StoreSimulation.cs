@@ -6,14 +6,16 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Storage.Tests;
 
-/// <summary>The files of one chain, and everything that happens to them in random order: groups of blocks, orders and rules that
-/// delete, backups and a full disk. Between any two writes of these, and of a start, a call may fail, the process be killed, or
-/// the power be cut. It remembers what was acknowledged and compares.</summary>
+/// <summary>
+/// Applies random operations to one chain's files: appends, manual and rule-based pruning, backups and a full disk. Between any
+/// two writes, including during startup, a call may fail, the process may be killed, or power may be lost. Tracks acknowledged
+/// blocks and verifies the store against them.
+/// </summary>
 internal sealed class StoreSimulation : IDisposable
 {
     private const int Heights = 400;
 
-    /// <summary>In the proportions of a real disk: a file of 64 MB, groups of 8 MB, and a reserve of 150 MB.</summary>
+    /// <summary>Scaled down from real sizes: 64 MB files, 8 MB groups and a 150 MB reserve.</summary>
     private const long FileBytes = 40_000, GroupBytesMax = 21_000, Reserve = 110_000;
 
     private static readonly StoredBlock[] Blocks = MakeBlocks();
@@ -23,7 +25,7 @@ internal sealed class StoreSimulation : IDisposable
     private readonly SimulatedDisk _disk;
     private readonly StorageOptions _options;
     private readonly SortedSet<ulong> _acknowledged = [];
-    private readonly HashSet<ulong> _unsure = [];   // their call has failed: they may be there, or come to light at a start
+    private readonly HashSet<ulong> _unsure = [];   // their append failed, so they may be present or reappear after a restart
     private BlockWriter? _writer;
     private PayloadFiles? _files;
     private (DirectorySnapshot Snapshot, ulong[] Blocks)? _backup;
@@ -48,7 +50,7 @@ internal sealed class StoreSimulation : IDisposable
         Restart();
     }
 
-    /// <summary>How often what happened.</summary>
+    /// <summary>Event counts by type.</summary>
     public SortedDictionary<string, int> Events { get; } = [];
 
     private BlockWriter Writer => _writer!;
@@ -74,7 +76,7 @@ internal sealed class StoreSimulation : IDisposable
         Close();
     }
 
-    /// <summary>Does something that may meet with an accident. So may the start after it.</summary>
+    /// <summary>Runs an action with fault injection, which also applies to the restart after it.</summary>
     private void Risk(Action act)
     {
         _disk.Arm();
@@ -171,7 +173,7 @@ internal sealed class StoreSimulation : IDisposable
         if (isWhole) Tidy();
     }
 
-    /// <summary>Deletes by size, and looks whether as much is left as the rule says.</summary>
+    /// <summary>Prunes by size and checks that the configured amount remains.</summary>
     private void Keep()
     {
         long all = _acknowledged.Sum(static n => (long)Blocks[n].Wire.Length), keep = _random.NextInt64(all + 1);
@@ -197,7 +199,7 @@ internal sealed class StoreSimulation : IDisposable
             Count("no room to move");
         }
 
-        if (_disk.HasFailed) return;   // a file that did not go is deleted next time
+        if (_disk.HasFailed) return;   // a file that could not be deleted is deleted next time
         long used = Used;
         long needed = _acknowledged.Sum(static n => (long)Blocks[n].Wire.Length + PayloadRecord.PrefixSize(Blocks[n]));
         Require(used <= (2 * needed) + FileBytes + GroupBytesMax, $"{used} bytes are in use for {needed}");
@@ -260,7 +262,7 @@ internal sealed class StoreSimulation : IDisposable
         _writer = new BlockWriter(Index, _files, _options);
         _disk.EndStep();
         FindUnsure();
-        if (_disk.WasPowerCut) _unsure.Clear();   // until then, what was cut off may come back
+        if (_disk.WasPowerCut) _unsure.Clear();   // until then, truncated data may reappear
         using (BlockReader reader = new(Index, _files, _options))
         {
             Check(reader, _acknowledged, "the store");
@@ -270,7 +272,7 @@ internal sealed class StoreSimulation : IDisposable
         if (!_writer.IsCompacted) Tidy();
     }
 
-    /// <summary>What a reader has seen counts as acknowledged: nobody fetches it again.</summary>
+    /// <summary>A block that a reader has seen counts as acknowledged, because it will not be fetched again.</summary>
     private void FindUnsure()
     {
         using BlockReader reader = new(Index, _files!, _options);

@@ -6,10 +6,11 @@ namespace OpSync.Storage.Tests;
 
 public sealed class StoreSimulationTests
 {
-    /// <summary>No acknowledged block is missing above what was to be deleted, and the disk has at most twice what they need.
+    /// <summary>
+    /// No acknowledged block above the prune height is missing, and disk use is at most twice what the blocks need.
     /// </summary>
     [Fact]
-    public void What_is_stored_stays_and_what_is_freed_is_free()
+    public void Stored_blocks_survive_faults_and_pruned_space_is_freed()
     {
         int seeds = int.Parse(Environment.GetEnvironmentVariable("OPSYNC_STORE_SEEDS")
             ?? (Environment.GetEnvironmentVariable("OPSYNC_LONG") == "1" ? "500" : "40"), CultureInfo.InvariantCulture);
@@ -39,7 +40,7 @@ public sealed class StoreSimulationTests
             if (Directory.Exists(root)) Directory.Delete(root, recursive: true);
         }
 
-        // Each of them has happened, or the test says nothing. One seed that is repeated cannot have them all.
+        // Every event type must have occurred, or the test proves nothing. A single replayed seed cannot cover them all.
         if (seeds == 1) return;
         string[] all =
         [

@@ -1,6 +1,6 @@
 namespace OpSync.Storage.Tests;
 
-/// <summary>A new directory that goes when the test ends.</summary>
+/// <summary>A new directory that is deleted when the test ends.</summary>
 internal sealed class TempDirectory : IDisposable
 {
     public string Path { get; } = Directory.CreateTempSubdirectory("opsync-storage-").FullName;

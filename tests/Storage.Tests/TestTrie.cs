@@ -4,7 +4,7 @@ using OpSync.Sync.StateSync;
 
 namespace OpSync.Storage.Tests;
 
-/// <summary>Items in the simplest form that names others: a node is a number and the hashes below it.</summary>
+/// <summary>Minimal trie items that reference others: a node is a number followed by its children's hashes.</summary>
 internal static class TestTrie
 {
     /// <summary>Roots at the end of <see cref="Random"/>.</summary>
@@ -22,8 +22,10 @@ internal static class TestTrie
 
     public static StateRoot Root(ulong number, TrieItem node) => new(new BlockId(number, Node((long)number).Hash), node.Hash);
 
-    /// <summary>Tries that mostly keep to themselves, interleaved, with a root each at the end. One item in ten is code and one
-    /// in ten a preimage; a good third of all is needed by no root.</summary>
+    /// <summary>
+    /// Generates interleaved, mostly disjoint tries with their roots at the end. One item in ten is code and one in ten a
+    /// preimage. Over a third are unreachable from any root.
+    /// </summary>
     public static TrieItem[] Random(int count, int seed)
     {
         const int reach = 60 * RootCount, belowMax = 3, belowRoot = 12, kinds = 10, strayOneIn = 20;
@@ -46,7 +48,7 @@ internal static class TestTrie
         return items;
     }
 
-    /// <summary>What is needed by some roots, by a plain search; preimages always are.</summary>
+    /// <summary>Returns the items reachable from some roots, by a simple search. Preimages are always included.</summary>
     public static HashSet<Hash32> Needed(IReadOnlyList<TrieItem> items, params IEnumerable<Hash32> roots)
     {
         Dictionary<Hash32, TrieItem> all = items.ToDictionary(i => i.Hash);

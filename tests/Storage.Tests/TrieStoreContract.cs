@@ -5,7 +5,7 @@ using Xunit;
 
 namespace OpSync.Storage.Tests;
 
-/// <summary>What every store of state tries promises.</summary>
+/// <summary>Contract tests for every state trie store.</summary>
 public abstract class TrieStoreContract : IAsyncLifetime
 {
     private static readonly TrieItem Leaf = TestTrie.Node(1), Other = TestTrie.Node(2), Top = TestTrie.Node(3, Leaf.Hash);
@@ -26,7 +26,7 @@ public abstract class TrieStoreContract : IAsyncLifetime
 
     public abstract ValueTask DisposeAsync();
 
-    /// <summary>For the store: what a node names. Tells the test that a prune has come to a node.</summary>
+    /// <summary>Returns a node's children for the store, and notifies the test that a prune has reached a node.</summary>
     protected IReadOnlyList<Hash32> Below(ReadOnlyMemory<byte> node)
     {
         _looked?.Invoke();
@@ -50,7 +50,7 @@ public abstract class TrieStoreContract : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Nothing_is_appended_before_a_root_is_wanted()
+    public async Task Append_fails_before_a_root_is_requested()
     {
         await Assert.ThrowsAsync<InvalidOperationException>(async () => await Store.AppendAsync([Leaf], Token));
         Assert.Equal([null], await Store.GetAsync([Leaf.Hash], Token));
@@ -61,7 +61,7 @@ public abstract class TrieStoreContract : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Append_beyond_its_bounds_is_refused()
+    public async Task Oversized_append_is_rejected()
     {
         await Store.WantRootAsync(TestTrie.Root(1, Top), Token);
         TrieItem[] many = [.. Enumerable.Repeat(Leaf, StoreRules.CountMax + 1)];
@@ -89,7 +89,7 @@ public abstract class TrieStoreContract : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Code_that_is_the_bytes_of_a_node_proves_no_subtree()
+    public async Task Code_with_the_same_bytes_as_a_node_does_not_count_as_that_node()
     {
         Hash32 code = StateAccount.CodeKey(Top.Hash);
         await AppendAsync(new TrieItem(code, Top.Bytes, TrieItemKind.Code));
@@ -99,13 +99,13 @@ public abstract class TrieStoreContract : IAsyncLifetime
 
         await Store.AppendAsync([Leaf, Top], Token);
         await Store.AddRootAsync(TestTrie.Root(1, Top), Token);
-        Assert.Equal(1, await Store.PruneAsync([], Token));   // no node names the code
+        Assert.Equal(1, await Store.PruneAsync([], Token));   // no node references the code
         Assert.Equal([true, true], await Store.HasAsync([Top.Hash, Leaf.Hash], Token));
         Assert.Equal(2, await Store.PruneAsync([Top.Hash], Token));
     }
 
     [Fact]
-    public async Task Roots_are_wanted_then_kept_then_forgotten()
+    public async Task Roots_are_requested_then_kept_then_removed()
     {
         StateRoot late = TestTrie.Root(9, Top), early = TestTrie.Root(4, Leaf), same = TestTrie.Root(5, Leaf);
         await Store.WantRootAsync(late, Token);
@@ -117,7 +117,7 @@ public abstract class TrieStoreContract : IAsyncLifetime
 
         await Store.AppendAsync([Leaf, Top], Token);
         foreach (StateRoot root in (StateRoot[])[late, early, early, same]) await Store.AddRootAsync(root, Token);
-        await Store.WantRootAsync(late, Token);   // already whole: it stays so
+        await Store.WantRootAsync(late, Token);   // already complete, and stays complete
         Store = await ReopenAsync();
         Assert.Equal([early, same, late], await Store.GetRootsAsync(Token));
         Assert.Empty(await Store.GetWantedRootsAsync(Token));
@@ -126,7 +126,7 @@ public abstract class TrieStoreContract : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Roots_have_a_bound()
+    public async Task Root_count_is_limited()
     {
         for (int i = 0; i < TrieRules.RootsMax; i++) await Store.WantRootAsync(TestTrie.Root((ulong)i, Leaf), Token);
         await Assert.ThrowsAsync<InvalidOperationException>(
@@ -154,7 +154,7 @@ public abstract class TrieStoreContract : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Prune_that_was_cut_short_leaves_whole_subtrees_and_goes_on_after_a_restart()
+    public async Task Interrupted_prune_leaves_complete_subtrees_and_resumes_after_a_restart()
     {
         TrieItem[] items = TestTrie.Random(4 * TrieSweep.StepLength, 3);
         StateRoot[] roots = await FillAsync(items);
@@ -164,7 +164,7 @@ public abstract class TrieStoreContract : IAsyncLifetime
         _looked = () =>
         {
             looked++;
-            stop.Cancel();   // honoured when this step is done
+            stop.Cancel();   // takes effect after this step
         };
         await Assert.ThrowsAnyAsync<OperationCanceledException>(
             async () => await Store.PruneAsync([.. roots.Skip(1).Select(r => r.Root)], stop.Token));
@@ -183,13 +183,13 @@ public abstract class TrieStoreContract : IAsyncLifetime
         Assert.Equal(shares.Distinct().Order(), shares);
         Assert.Equal((true, 1.0), (shares.Count > 1, shares[^1]));
         Assert.Equal(needed, await StoredAsync(items));
-        // Each node once: it did not begin anew.
+        // Each node was visited once, so the prune did not start over.
         Assert.Equal(items.Count(i => i.Kind == TrieItemKind.Node && needed.Contains(i.Hash)), looked);
         Assert.InRange(first, 1, looked - 1);
     }
 
     [Fact]
-    public async Task Prune_that_meets_a_node_it_cannot_read_deletes_nothing_of_its_step_and_works_later()
+    public async Task Prune_that_hits_an_unreadable_node_deletes_nothing_in_that_step_and_works_later()
     {
         TrieItem[] items = TestTrie.Random(TrieSweep.StepLength / 2, 5);
         StateRoot[] roots = await FillAsync(items);
@@ -207,19 +207,19 @@ public abstract class TrieStoreContract : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Nothing_is_deleted_while_a_root_is_wanted()
+    public async Task Nothing_is_deleted_while_a_root_is_requested()
     {
         TrieItem[] items = TestTrie.Random(3 * TrieSweep.StepLength, 4);
         StateRoot[] roots = await FillAsync(items);
         StateRoot next = TestTrie.Root(99, Other);
         Task<HashSet<Hash32>>? wanting = null;
-        _looked = () => wanting ??= WantAsync();   // amid a prune
+        _looked = () => wanting ??= WantAsync();   // during a prune
         await Store.PruneAsync([.. roots.Skip(1).Select(r => r.Root)], Token);
         HashSet<Hash32> found = await wanting!;
         Assert.Equal(0, await Store.PruneAsync([], Token));
         Assert.Equal(found, await StoredAsync(items));
 
-        // What was found stored is built upon, and kept by that alone.
+        // An item found in the store is reused by the new root, and only that keeps it from being pruned.
         HashSet<Hash32> needed = TestTrie.Needed(items, roots[0].Root);
         TrieItem reused = items.First(i => i.Kind == TrieItemKind.Node && found.Contains(i.Hash) && !needed.Contains(i.Hash));
         TrieItem top = TestTrie.Node(-1, reused.Hash);
@@ -236,7 +236,7 @@ public abstract class TrieStoreContract : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Appends_side_by_side_store_every_item_once()
+    public async Task Concurrent_appends_store_every_item_once()
     {
         TrieItem[] items = [.. Enumerable.Range(0, 600).Select(i => TestTrie.Node(i))];
         await Store.WantRootAsync(TestTrie.Root(1, Leaf), Token);
@@ -246,7 +246,7 @@ public abstract class TrieStoreContract : IAsyncLifetime
         Assert.Equal(items.Length, await Store.PruneAsync([Leaf.Hash], Token));
     }
 
-    /// <summary>Stores items while <see cref="Top"/> is wanted.</summary>
+    /// <summary>Stores items while <see cref="Top"/> is requested.</summary>
     private async Task AppendAsync(params TrieItem[] items)
     {
         await Store.WantRootAsync(TestTrie.Root(1, Top), Token);

@@ -12,9 +12,9 @@ public sealed class WalSizeLimiterTests : IDisposable
     public void Dispose() => _temp.Dispose();
 
     [Theory]
-    [InlineData(50_000, 0)]   // less than an eighth of the log: not worth a copy
+    [InlineData(50_000, 0)]   // less than an eighth of the log, not worth a checkpoint
     [InlineData(200_000, 1)]
-    public void Log_is_copied_beside_the_writer(int bytes, long copied)
+    public void Log_is_checkpointed_concurrently_with_the_writer(int bytes, long copied)
     {
         using Database writer = OpenWriter();
         writer.Execute("CREATE TABLE t (x); PRAGMA wal_checkpoint(TRUNCATE)");
@@ -29,14 +29,15 @@ public sealed class WalSizeLimiterTests : IDisposable
     }
 
     [Fact]
-    public void Copy_that_fails_is_left_to_the_writer()
+    public void Failed_background_checkpoint_is_left_to_the_writer()
     {
         using WalCheckpointer mover = new(_temp.File("no-such-directory/t.db"), TimeSpan.Zero);
         Assert.Null(Record.Exception(mover.Checkpoint));
     }
 
     [Fact]
-    public void Sqlite_can_copy_beside_a_writer() => Assert.True(Version.Parse(SqliteNative.Version) >= new Version(3, 51, 3));
+    public void Sqlite_version_supports_concurrent_checkpoints() =>
+        Assert.True(Version.Parse(SqliteNative.Version) >= new Version(3, 51, 3));
 
     private Database OpenWriter()
     {

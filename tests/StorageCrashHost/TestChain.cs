@@ -7,10 +7,10 @@ using OpSync.Sync.Storing;
 namespace OpSync.StorageCrashHost;
 
 /// <summary>
-/// A chain of blocks with random content, the same for the same seed in every process. Stores do not look inside.
+/// A chain of blocks with random content, identical for the same seed in every process. Stores do not parse the content.
 /// </summary>
-/// <param name="trunk">Seed of the chain that it leaves.</param>
-/// <param name="splitAt">Its first height of its own.</param>
+/// <param name="trunk">Seed of the chain that it branches from.</param>
+/// <param name="splitAt">First height at which it differs.</param>
 public sealed class TestChain(int seed, int trunk = 0, ulong splitAt = 0)
 {
     public static readonly ChainIdentity Identity = new(901, HashOf(0, 0));

@@ -3,7 +3,7 @@ using System.Net.Sockets;
 
 namespace OpSync.TestKit;
 
-/// <summary>Takes no connection and refuses none, as a firewall does.</summary>
+/// <summary>A port that neither accepts nor refuses connections, like a firewall that drops packets.</summary>
 public sealed class BlackholePort : IDisposable
 {
     private readonly Socket _listener = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
@@ -14,7 +14,7 @@ public sealed class BlackholePort : IDisposable
         _listener.Bind(new IPEndPoint(IPAddress.Parse(address), port));
         _listener.Listen(0);
 
-        // Nobody accepts these, and the system lets no more wait.
+        // These connections are never accepted, so they fill the listen backlog.
         for (int i = 0; i < 4; i++)
         {
             Socket socket = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { Blocking = false };
@@ -24,7 +24,7 @@ public sealed class BlackholePort : IDisposable
             }
             catch (SocketException e) when (e.SocketErrorCode is SocketError.WouldBlock or SocketError.InProgress)
             {
-                // It is on its way.
+                // The connection is in progress.
             }
 
             _waiting.Add(socket);

@@ -6,7 +6,7 @@ using Xunit;
 
 namespace OpSync.TestKit;
 
-/// <summary>A certificate authority that keeps the certificate of a cluster's members in files, and renews it.</summary>
+/// <summary>A certificate authority that writes the cluster members' certificate to files and renews it.</summary>
 internal sealed class Certificates : IDisposable
 {
     private readonly ECDsa _key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
@@ -24,11 +24,11 @@ internal sealed class Certificates : IDisposable
         Renew();
     }
 
-    /// <summary>What makes a member use them.</summary>
+    /// <summary>Command-line arguments that make a member use these files.</summary>
     public string[] Arguments =>
         ["--cluster-tls-certificate", Certificate, "--cluster-tls-key", Key, "--cluster-tls-ca", Authority];
 
-    /// <summary>The certificate in the files now, with its key.</summary>
+    /// <summary>The certificate currently in the files, with its key.</summary>
     public X509Certificate2 Current { get; private set; } = null!;
 
     private static DateTimeOffset Now => TimeProvider.System.GetUtcNow();
@@ -39,7 +39,7 @@ internal sealed class Certificates : IDisposable
 
     private string Authority => Path.Combine(_directory, "ca.crt");
 
-    /// <summary>Puts a new certificate with a new key into the files.</summary>
+    /// <summary>Writes a new certificate and key to the files.</summary>
     public void Renew()
     {
         Current?.Dispose();
@@ -70,7 +70,7 @@ internal sealed class Certificates : IDisposable
         return shown.SerialNumber;
     }
 
-    /// <summary>Begins TLS with whoever answers, as somebody with this certificate.</summary>
+    /// <summary>Starts TLS with the given client certificate and accepts any server certificate.</summary>
     public static Task GreetAsync(SslStream stream, SslStreamCertificateContext? own) => stream.AuthenticateAsClientAsync(
         new SslClientAuthenticationOptions
         {

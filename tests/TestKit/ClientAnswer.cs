@@ -3,22 +3,22 @@ using Xunit;
 
 namespace OpSync.TestKit;
 
-/// <summary>Answers of execution clients to <c>eth_getBlockByNumber</c>, and how ours compare with them.</summary>
+/// <summary>Execution clients' responses to <c>eth_getBlockByNumber</c>, and comparison with ours.</summary>
 internal static class ClientAnswer
 {
-    /// <summary>Fields of older clients that say nothing of the block.</summary>
+    /// <summary>Obsolete fields from older clients that carry no block data.</summary>
     private static readonly HashSet<string> OldBlockFields = ["totalDifficulty", "sealFields"];
 
-    /// <summary>Names of the blocks with an answer.</summary>
+    /// <summary>Names of the blocks with a recorded response.</summary>
     public static IEnumerable<string> Names => Directory.GetFiles(Folder).Select(f => Path.GetFileName(f).Split('.')[0]).Order();
 
     private static string Folder { get; } = RepositoryRoot.Combine("tests", "Vectors", "real-blocks", "rpc");
 
-    /// <summary>The block object of an answer.</summary>
+    /// <summary>Loads the block object from a recorded response.</summary>
     public static JsonObject Load(string name) =>
         JsonNode.Parse(File.ReadAllBytes(Path.Combine(Folder, name + ".eth_getBlockByNumber.json")))!["result"]!.AsObject();
 
-    /// <summary>Every field is the same, but for those that are named here with their reason.</summary>
+    /// <summary>Asserts that all fields match, apart from the exceptions explained below.</summary>
     public static void AssertSame(JsonObject expected, JsonObject ours)
     {
         foreach ((string key, JsonNode? value) in expected)
@@ -38,8 +38,8 @@ internal static class ClientAnswer
         bool isDeposit = (string?)expected["type"] == "0x7e";
         foreach ((string key, JsonNode? value) in expected)
         {
-            // The nonce of a deposit stands in its receipt, which is not here;
-            // some clients gave every type the fields of deposits.
+            // A deposit's nonce is in its receipt, which is unavailable here. Some clients added deposit fields to every
+            // transaction type.
             if (key == "nonce" && isDeposit)
             {
                 Assert.Equal("0x0", (string?)ours[key]);
@@ -51,7 +51,7 @@ internal static class ClientAnswer
             Assert.True(JsonNode.DeepEquals(value, ours[key]), $"{expected["hash"]} {key}: {value} is written as {ours[key]}");
         }
 
-        // Both came later than the older of these clients.
+        // The older of these clients predate both fields.
         Assert.DoesNotContain(
             ours, field => !expected.ContainsKey(field.Key) && field.Key is not ("yParity" or "blockTimestamp"));
     }

@@ -5,7 +5,7 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.TestKit;
 
-/// <summary>The blocks of the recorded chain in tests/Vectors/devnet, as op-geth gives them.</summary>
+/// <summary>The blocks of the recorded chain in tests/Vectors/devnet, as op-geth returns them.</summary>
 public static class DevnetBlocks
 {
     private static readonly Lazy<(Dictionary<string, byte[]> All, string Last)> s_blocks = new(Load);
@@ -28,7 +28,7 @@ public static class DevnetBlocks
     /// <summary>The highest block as NUMBER:HASH.</summary>
     public static string Anchor => s_blocks.Value.Last;
 
-    /// <summary>Number and hash of each block, in a list of its own for whoever asks.</summary>
+    /// <summary>Number and hash of each block. Returns a new list on each call.</summary>
     public static List<BlockId> Ids => [.. s_ids.Value];
 
     /// <summary>A block as JSON, by number in hex or by hash; null for none.</summary>

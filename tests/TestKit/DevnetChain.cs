@@ -6,7 +6,7 @@ using Xunit;
 
 namespace OpSync.TestKit;
 
-/// <summary>A chain over all forks as op-node and op-geth gave it, from tests/Vectors/devnet.</summary>
+/// <summary>A chain spanning all hardforks, recorded from op-node and op-geth in tests/Vectors/devnet.</summary>
 public static class DevnetChain
 {
     /// <summary>Highest block.</summary>
@@ -17,7 +17,7 @@ public static class DevnetChain
     /// <summary>The configuration of the chain.</summary>
     public static byte[] Rollup { get; } = File.ReadAllBytes(Path.Combine(Folder, "rollup.json"));
 
-    /// <summary>The chain, by its configuration.</summary>
+    /// <summary>The chain spec parsed from the configuration.</summary>
     public static ChainSpec Spec { get; } = Read();
 
     /// <summary>The responses of payload_by_number for block 1 and all above, ascending.</summary>
@@ -32,7 +32,7 @@ public static class DevnetChain
         }
     }
 
-    /// <summary>The answers of eth_getBlockByNumber for block 1 and all above, ascending.</summary>
+    /// <summary>The responses of eth_getBlockByNumber for block 1 and all above, ascending.</summary>
     public static IEnumerable<JsonObject> Answers() =>
         Lines("eth_getBlockByNumber.jsonl.gz").Skip(1).Select(line => JsonNode.Parse(line)!.AsObject());
 

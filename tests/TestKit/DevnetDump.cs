@@ -12,13 +12,13 @@ public static class DevnetDump
     /// <summary>The dump as it was recorded, gzip.</summary>
     public static string File { get; } = Path.Combine(s_folder, "state", "dump.jsonl.gz");
 
-    /// <summary>Its text.</summary>
+    /// <summary>The decompressed dump.</summary>
     public static string Text { get; } = Unpack(File);
 
-    /// <summary>Answers that geth gave to <c>eth_getProof</c> at this block, a list.</summary>
+    /// <summary>JSON array of geth's responses to <c>eth_getProof</c> at this block.</summary>
     public static string Proofs => System.IO.File.ReadAllText(Path.Combine(s_folder, "state", "eth_getProof.json"));
 
-    /// <summary>The block as <c>payload_by_number</c> gives it.</summary>
+    /// <summary>The block as a <c>payload_by_number</c> response.</summary>
     public static byte[] Payload
     {
         get
@@ -29,7 +29,7 @@ public static class DevnetDump
         }
     }
 
-    /// <summary>The text of a file that was packed with gzip.</summary>
+    /// <summary>Reads a gzip-compressed text file.</summary>
     public static string Unpack(string file)
     {
         using StreamReader reader = new(new GZipStream(System.IO.File.OpenRead(file), CompressionMode.Decompress), Encoding.UTF8);

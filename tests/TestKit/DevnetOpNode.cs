@@ -2,7 +2,7 @@ using System.Text.Json;
 
 namespace OpSync.TestKit;
 
-/// <summary>What the recorded op-node in tests/Vectors/devnet answers about itself, for an <see cref="RpcEndpoint"/>.</summary>
+/// <summary>Responses of the recorded op-node in tests/Vectors/devnet, for an <see cref="RpcEndpoint"/>.</summary>
 public static class DevnetOpNode
 {
     private static readonly Lazy<Dictionary<string, string>> s_answers = new(static () =>
@@ -24,15 +24,15 @@ public static class DevnetOpNode
                 static c => "\"result\":" + c.GetProperty("answer").GetProperty("result").GetRawText());
     });
 
-    /// <summary>Its newest block.</summary>
+    /// <summary>The node's latest block.</summary>
     public const ulong Head = 782;
 
-    /// <summary>The answer to a method, for <see cref="RpcEndpoint.Method"/>.</summary>
+    /// <summary>Returns the response to a method, for <see cref="RpcEndpoint.Method"/>.</summary>
     public static string Answer(string method) => method == "admin_postUnsafePayload"
         ? "\"error\":{\"code\":-32602,\"message\":\"missing value for required argument 0\"}"
         : s_answers.Value.GetValueOrDefault(method) ?? NoMethod(method);
 
-    /// <summary>The same of one that runs without <c>--rpc.enable-admin</c>.</summary>
+    /// <summary>Returns the response of a node that runs without <c>--rpc.enable-admin</c>.</summary>
     public static string AnswerClosed(string method) =>
         method.StartsWith("admin_", StringComparison.Ordinal) ? NoMethod(method) : Answer(method);
 

@@ -3,17 +3,22 @@ using OpSync.Codec.Receipts;
 
 namespace OpSync.TestKit;
 
-/// <summary>The receipts of the recorded chain (<see cref="DevnetBlocks"/>), worked out from its blocks: plain transfers, whose
-/// gas follows from their data, and deposits. The roots of the recorded headers say whether they are right.</summary>
+/// <summary>
+/// The receipts of the recorded chain (<see cref="DevnetBlocks"/>), computed from its blocks. These contain only deposits and
+/// plain transfers, whose gas follows from their data. The receipts roots in the recorded headers verify the result.
+/// </summary>
 public static class DevnetReceipts
 {
-    /// <summary>First blocks of Canyon, from which on deposits have a version, and of Isthmus, which raised the price of
-    /// data.</summary>
+    /// <summary>
+    /// First blocks of Canyon, which added the deposit receipt version, and of Isthmus, which raised the calldata cost.
+    /// </summary>
     public const int Canyon = 50, Isthmus = 300;
 
     private const ulong TransferGas = 21_000;
 
-    /// <summary>The receipts of a block; null for one with several deposits, whose shares of the gas nobody recorded.</summary>
+    /// <summary>
+    /// Returns a block's receipts, or null if it has several deposits, because their individual gas usage was not recorded.
+    /// </summary>
     public static Receipt[]? Of(int number)
     {
         JsonNode block = JsonNode.Parse(DevnetBlocks.Find($"0x{number:x}")!)!;

@@ -66,10 +66,10 @@ public sealed class DuplexEnd : Stream
     /// <inheritdoc/>
     public override Task FlushAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-    /// <summary>Not supported: a blocked thread cannot be told from a hang.</summary>
+    /// <summary>Not supported, because a blocked thread is indistinguishable from a hang.</summary>
     public override int Read(byte[] buffer, int offset, int count) => throw new NotSupportedException();
 
-    /// <summary>Not supported: a blocked thread cannot be told from a hang.</summary>
+    /// <summary>Not supported, because a blocked thread is indistinguishable from a hang.</summary>
     public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException();
 
     /// <inheritdoc/>

@@ -102,7 +102,7 @@ internal sealed class DuplexPipe(int capacity, int readSizeMax)
         return put;
     }
 
-    /// <summary>Wakes both sides; whoever cannot go on waits for the next signal.</summary>
+    /// <summary>Wakes both sides. A side that cannot make progress waits for the next signal.</summary>
     private void Signal()
     {
         _changed.TrySetResult();

@@ -1,11 +1,11 @@
 namespace OpSync.TestKit;
 
-/// <summary>A clock that moves only when a test moves it.</summary>
+/// <summary>A clock that advances only when a test advances it.</summary>
 /// <remarks>
-/// Timers fire on the thread that calls <see cref="Advance"/>, in the order of their due times and, at equal times, in the
-/// order in which they were set; while a callback runs the clock shows exactly its due time. A timer set by a callback fires in
-/// the same call if it is due by then. Nothing fires inside <see cref="CreateTimer"/> or <see cref="ITimer.Change"/>: a timer
-/// due at once waits for the next <see cref="Advance"/>, by zero if need be. Thread-safe; only one thread may advance.
+/// Timers fire on the thread that calls <see cref="Advance"/>, ordered by due time and then by when they were set. While a
+/// callback runs, the clock shows exactly its due time. A timer set by a callback fires in the same call if it is due by then.
+/// Nothing fires inside <see cref="CreateTimer"/> or <see cref="ITimer.Change"/>: a timer that is due immediately waits for the
+/// next <see cref="Advance"/>, which may be by zero. Thread-safe, but only one thread may advance the clock.
 /// </remarks>
 public sealed class FakeTime : TimeProvider
 {
@@ -60,8 +60,8 @@ public sealed class FakeTime : TimeProvider
         Interlocked.Exchange(ref _ticks, until);
     }
 
-    /// <summary>Moves the clock to the next due time and fires all that is due then.</summary>
-    /// <returns>False where no timer is set; the clock then stays.</returns>
+    /// <summary>Advances to the next due time and fires all timers due then.</summary>
+    /// <returns>False if no timer is set, in which case the clock does not move.</returns>
     public bool AdvanceToNext()
     {
         TimeSpan by;
@@ -97,7 +97,7 @@ public sealed class FakeTime : TimeProvider
         return timer;
     }
 
-    /// <summary>Takes the next timer due by then, sets the clock to its time and sets it anew if it repeats.</summary>
+    /// <summary>Dequeues the next timer due by the given time, moves the clock to it, and rearms it if it is periodic.</summary>
     private FakeTimer? TakeDue(long until)
     {
         lock (_gate)
@@ -113,7 +113,7 @@ public sealed class FakeTime : TimeProvider
         }
     }
 
-    /// <summary>The due time of the next timer, past entries that were changed since.</summary>
+    /// <summary>Gets the next timer's due time, discarding stale entries.</summary>
     private bool TryPeek(out long due)
     {
         while (_queue.TryPeek(out (FakeTimer Timer, long Version) entry, out (long Due, long Order) key))

@@ -4,14 +4,13 @@ using System.Security.Cryptography;
 
 namespace OpSync.TestKit;
 
-/// <summary>Ports for processes that are told where to listen, and come back there after they were killed.</summary>
+/// <summary>Finds ports for processes that are given a fixed port and reuse it after being killed.</summary>
 public static class FreePort
 {
-    // Below what Linux gives to others who ask for any port (ip_local_port_range), so that nobody gets it while
-    // its owner is away.
+    // Below the Linux ephemeral range (ip_local_port_range), so the port is not reassigned while its owner is down.
     private const int First = 12_000, End = 32_000;
 
-    /// <summary>A port of the loopback address that nobody listens on.</summary>
+    /// <summary>Returns an unused loopback port.</summary>
     public static int Find()
     {
         while (true)
@@ -25,7 +24,7 @@ public static class FreePort
             }
             catch (SocketException)
             {
-                // It is taken: the next one.
+                // In use; try another port.
             }
         }
     }

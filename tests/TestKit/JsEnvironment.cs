@@ -9,7 +9,7 @@ namespace OpSync.TestKit;
 /// </summary>
 internal static class JsEnvironment
 {
-    /// <summary>A registry far away has bad moments.</summary>
+    /// <summary>A remote registry can fail transiently.</summary>
     private const int TriesMax = 3;
 
     private static readonly ConcurrentDictionary<
@@ -17,10 +17,10 @@ internal static class JsEnvironment
         new();
 
     /// <summary>
-    /// The directory with the installed packages. Skips the calling test where node, npm or the registry is absent.
+    /// Returns the directory with the installed packages. Skips the calling test if node, npm or the registry is unavailable.
     /// </summary>
-    /// <param name="folder">Folder of the test project, with package.json, package-lock.json and scripts.</param>
-    /// <param name="project">Folder of the test project below tests.</param>
+    /// <param name="folder">Folder in the test project with package.json, package-lock.json and scripts.</param>
+    /// <param name="project">Test project folder under tests.</param>
     public static async Task<string> RequireAsync(string folder = "js", string project = "Interop")
     {
         (string? directory, string? missing) = await Ready.GetOrAdd(
@@ -59,7 +59,7 @@ internal static class JsEnvironment
         return (target, null);
     }
 
-    /// <summary>Runs a program to its end.</summary>
+    /// <summary>Runs a program to completion.</summary>
     public static async Task<(int ExitCode, string Output)> RunAsync(string program, string[] arguments, string directory)
     {
         try

@@ -3,7 +3,8 @@ using OpSync.Codec.Bulk;
 namespace OpSync.TestKit;
 
 /// <summary>
-/// Reads a whole answer of payloads item by item (<see cref="PayloadsFrames"/>); the service itself reads them as they arrive.
+/// Reads a complete payloads response item by item (<see cref="PayloadsFrames"/>). The service itself parses responses
+/// incrementally.
 /// </summary>
 public ref struct PayloadsReader
 {
@@ -12,9 +13,9 @@ public ref struct PayloadsReader
     private ReadOnlySpan<byte> _rest;
     private bool _ended;
 
-    /// <summary>Begins to read.</summary>
-    /// <param name="source">The whole answer.</param>
-    /// <param name="request">What was asked.</param>
+    /// <summary>Creates a reader.</summary>
+    /// <param name="source">The complete response.</param>
+    /// <param name="request">The request.</param>
     public PayloadsReader(ReadOnlySpan<byte> source, in PayloadsRequest request)
     {
         _frames = new PayloadsFrames(in request);
@@ -25,13 +26,13 @@ public ref struct PayloadsReader
     /// <summary>Result code.</summary>
     public readonly BulkCode Code => _frames.Code;
 
-    /// <summary>What is wrong with the bytes, as far as they were read.</summary>
+    /// <summary>The error found in the bytes read so far.</summary>
     public BulkFault Fault { get; private set; }
 
-    /// <summary>Why it ends; known when <see cref="TryRead"/> returned false without a fault.</summary>
+    /// <summary>Why the response ended. Set once <see cref="TryRead"/> has returned false without an error.</summary>
     public readonly BulkEnd End => _frames.End;
 
-    /// <summary>When to ask again; zero if not said.</summary>
+    /// <summary>The retry delay; zero if not specified.</summary>
     public readonly TimeSpan RetryAfter => _frames.RetryAfter;
 
     /// <summary>Items read.</summary>
@@ -76,10 +77,10 @@ public ref struct PayloadsReader
     }
 }
 
-/// <summary>One block of an answer; views of its bytes.</summary>
+/// <summary>One block of a response, as views into its bytes.</summary>
 /// <param name="number">Height.</param>
-/// <param name="signature">The signature as the peer has it, not verified; empty if it sent none.</param>
-/// <param name="wire">The block as a response of payload_by_number, unchecked.</param>
+/// <param name="signature">The unverified signature; empty if the peer sent none.</param>
+/// <param name="wire">The unverified block, as a payload_by_number response.</param>
 public readonly ref struct PayloadRead(ulong number, ReadOnlySpan<byte> signature, ReadOnlySpan<byte> wire)
 {
     public ulong Number { get; } = number;

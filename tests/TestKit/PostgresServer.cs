@@ -4,14 +4,14 @@ using System.Globalization;
 namespace OpSync.TestKit;
 
 /// <summary>
-/// A PostgreSQL server of its own, on a socket in a directory of its own. Nobody else can reach it; it goes with this process,
-/// however that ends.
+/// A private PostgreSQL server on a Unix socket in its own directory. It exits with this process, however the process ends.
 /// </summary>
-/// <remarks>The server refuses to run as root, so root starts it as the user "postgres".</remarks>
+/// <remarks>PostgreSQL refuses to run as root, so root starts it as the user "postgres".</remarks>
 public sealed class PostgresServer : IAsyncDisposable
 {
     /// <summary>
-    /// Names a server to use in place of one of our own, as a connection string of a user who may create schemas.
+    /// Environment variable with the connection string of an external server to use instead. The user must be allowed to create
+    /// schemas.
     /// </summary>
     public const string Variable = "OPSYNC_TEST_POSTGRES";
 
@@ -29,7 +29,7 @@ public sealed class PostgresServer : IAsyncDisposable
         _data = Path.Combine(directory, "data");
     }
 
-    /// <summary>Where its files are.</summary>
+    /// <summary>The server's directory.</summary>
     public string Directory { get; }
 
     /// <summary>Connection string of its superuser.</summary>
@@ -41,9 +41,9 @@ public sealed class PostgresServer : IAsyncDisposable
         : Environment.UserName == "root" && Skip.FindTool("setpriv") is null ? "Root cannot start PostgreSQL without 'setpriv'."
         : null;
 
-    /// <summary>Makes a database cluster and starts it.</summary>
-    /// <param name="isDurable">False leaves out the syncs: quicker, and the same in everything but a power cut.</param>
-    /// <param name="address">An address of this machine at which its whole /24 may connect too; null for the socket only.</param>
+    /// <summary>Creates and starts a database cluster.</summary>
+    /// <param name="isDurable">False disables fsync, which is faster and differs only on power loss.</param>
+    /// <param name="address">A local address on which to also accept connections from its /24; null for the socket only.</param>
     public static async Task<PostgresServer> StartAsync(bool isDurable = false, string? address = null)
     {
         string[] durability = isDurable ? [] : ["-c", "fsync=off", "-c", "full_page_writes=off"];
@@ -60,7 +60,7 @@ public sealed class PostgresServer : IAsyncDisposable
         return server;
     }
 
-    /// <summary>Starts another server, which follows this one and takes no changes.</summary>
+    /// <summary>Starts a read-only standby of this server.</summary>
     public async Task<PostgresServer> StartStandbyAsync()
     {
         PostgresServer standby = new(_binaries, await MakeDirectoryAsync(), _settings);
@@ -70,13 +70,13 @@ public sealed class PostgresServer : IAsyncDisposable
         return standby;
     }
 
-    /// <summary>Makes a standby a primary; returns once it takes changes.</summary>
+    /// <summary>Promotes a standby and returns once it accepts writes.</summary>
     public Task PromoteAsync() => RunAsync(AsServerUser([Path.Combine(_binaries, "pg_ctl"), "promote", "-w", "-s", "-D", _data]));
 
-    /// <summary>Starts it after a stop; returns once it takes connections.</summary>
+    /// <summary>Starts the server after a stop and returns once it accepts connections.</summary>
     public async Task StartAgainAsync()
     {
-        // The shell ends the server when its input ends: nothing outlives this process.
+        // The shell stops the server when its input closes, so the server cannot outlive this process.
         const string script = "\"$@\" & pid=$!; read -r signal; kill -\"${signal:-QUIT}\" $pid; wait $pid";
         string[] command = AsServerUser([Path.Combine(_binaries, "postgres"), "-D", _data, "-k", Directory, .. _settings]);
         ProcessStartInfo start =
@@ -88,12 +88,12 @@ public sealed class PostgresServer : IAsyncDisposable
         {
             if (_guard.HasExited || TimeProvider.System.GetElapsedTime(started) > Patience)
                 throw new InvalidOperationException("PostgreSQL did not start.");
-            await Task.Delay(PollPeriod);   // each question is a process, which a busy machine could spend on the server
+            await Task.Delay(PollPeriod);   // each poll starts a process that competes with the server for CPU
         }
     }
 
-    /// <summary>Stops it: connections are cut, what they were about is rolled back.</summary>
-    /// <param name="crash">As a crash would: the next start recovers from the log.</param>
+    /// <summary>Stops the server, closing connections and rolling back their transactions.</summary>
+    /// <param name="crash">True to simulate a crash, so that the next start recovers from the WAL.</param>
     public async Task StopAsync(bool crash = false)
     {
         if (_guard is not { } guard) return;
@@ -103,7 +103,7 @@ public sealed class PostgresServer : IAsyncDisposable
         _guard = null;
     }
 
-    /// <summary>Freezes all of its processes, or lets them go on: it neither answers nor closes a connection.</summary>
+    /// <summary>Suspends or resumes all server processes. A suspended server neither responds nor closes connections.</summary>
     public async Task FreezeAsync(bool on)
     {
         string postmaster = File.ReadLines(Path.Combine(_data, "postmaster.pid")).First();
@@ -113,11 +113,11 @@ public sealed class PostgresServer : IAsyncDisposable
             string pid = Path.GetFileName(path);
             if (!int.TryParse(pid, NumberStyles.None, CultureInfo.InvariantCulture, out _) || ParentOf(path) != postmaster)
                 continue;
-            await SucceedsAsync("kill", on ? "-STOP" : "-CONT", pid);   // one that just ended is none to freeze
+            await SucceedsAsync("kill", on ? "-STOP" : "-CONT", pid);   // may fail if the process has just exited
         }
     }
 
-    /// <summary>Makes a database of its own for a test.</summary>
+    /// <summary>Creates a separate database for a test.</summary>
     /// <returns>Its connection string.</returns>
     public async Task<string> CreateDatabaseAsync()
     {
@@ -133,10 +133,10 @@ public sealed class PostgresServer : IAsyncDisposable
     public Task RestoreAsync(string database, string file) =>
         RunAsync([.. Client("psql", database), "-q", "-v", "ON_ERROR_STOP=1", "-f", file]);
 
-    /// <summary>What the server says of itself, such as <c>postgres (PostgreSQL) 15.1</c>.</summary>
+    /// <summary>Returns the server version, such as <c>postgres (PostgreSQL) 15.1</c>.</summary>
     public async Task<string> VersionAsync() => (await OutputAsync(Path.Combine(_binaries, "postgres"), "--version")).Trim();
 
-    /// <summary>Ends it and removes its files.</summary>
+    /// <summary>Stops the server and deletes its files.</summary>
     public async ValueTask DisposeAsync()
     {
         if (_guard is not null) await FreezeAsync(on: false);   // a test that failed may have left it frozen
@@ -144,7 +144,7 @@ public sealed class PostgresServer : IAsyncDisposable
         System.IO.Directory.Delete(Directory, recursive: true);
     }
 
-    /// <param name="database">What <see cref="CreateDatabaseAsync"/> gave.</param>
+    /// <param name="database">A connection string from <see cref="CreateDatabaseAsync"/>.</param>
     private string[] Client(string program, string database) =>
         [Path.Combine(_binaries, program), "-h", Directory, "-U", "postgres", "-d", database.Split('=')[^1]];
 
@@ -164,11 +164,11 @@ public sealed class PostgresServer : IAsyncDisposable
         }
         catch (IOException)
         {
-            return null;   // it has ended
+            return null;   // the process has exited
         }
     }
 
-    /// <summary>The directory of the server's programs: Debian keeps them by version and out of the path.</summary>
+    /// <summary>Finds the server binaries. Debian installs them in versioned directories outside PATH.</summary>
     private static string? FindBinaries()
     {
         const string debian = "/usr/lib/postgresql";

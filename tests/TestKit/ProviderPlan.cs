@@ -1,19 +1,19 @@
 namespace OpSync.TestKit;
 
-/// <summary>How a provider refuses what its plan does not grant.</summary>
+/// <summary>How a provider rejects calls over its rate limit.</summary>
 public enum PlanRefusal
 {
-    /// <summary>Each call of a batch by itself, beside answers to the others.</summary>
+    /// <summary>Rejects individual calls in a batch and serves the others.</summary>
     EachCall,
 
-    /// <summary>The whole request, with HTTP status 429 and no word on when to come back.</summary>
+    /// <summary>Rejects the whole request with HTTP 429 and no Retry-After.</summary>
     WholeRequest,
 }
 
-/// <summary>What a provider grants one customer: a bucket of credits. Refused calls are free.</summary>
+/// <summary>A provider's rate limit for one customer, as a token bucket of credits. Rejected calls are free.</summary>
 /// <param name="perSecond">Credits per second.</param>
-/// <param name="refusal">How it refuses the rest.</param>
-/// <param name="time">Clock; null for that of the machine.</param>
+/// <param name="refusal">How calls over the limit are rejected.</param>
+/// <param name="time">The clock; null for the system clock.</param>
 public sealed class ProviderPlan(double perSecond, PlanRefusal refusal, TimeProvider? time = null)
 {
     private readonly TimeProvider _time = time ?? TimeProvider.System;
@@ -23,7 +23,7 @@ public sealed class ProviderPlan(double perSecond, PlanRefusal refusal, TimeProv
 
     public PlanRefusal Refusal => refusal;
 
-    /// <summary>Seconds that fill the bucket.</summary>
+    /// <summary>Bucket capacity, in seconds of credits.</summary>
     public double BurstSeconds { get; init; } = 1;
 
     /// <summary>Credits that a method costs.</summary>
@@ -32,7 +32,7 @@ public sealed class ProviderPlan(double perSecond, PlanRefusal refusal, TimeProv
     /// <summary>A request costs one credit, however many calls it has.</summary>
     public bool CountsRequests { get; init; }
 
-    /// <summary>Says of each call of a request whether it is answered.</summary>
+    /// <summary>Returns whether each call in a request is allowed.</summary>
     public bool[] Take(IReadOnlyList<string> methods)
     {
         lock (_lock)

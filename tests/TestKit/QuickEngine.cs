@@ -6,8 +6,7 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.TestKit;
 
-/// <summary>An Engine API that says VALID to everything as soon as the last byte is there, and costs next to nothing
-/// itself.</summary>
+/// <summary>A low-overhead Engine API stub that returns VALID for every request as soon as its last byte arrives.</summary>
 internal sealed class QuickEngine : IDisposable
 {
     private static readonly byte[] s_lengthName = "Content-Length: "u8.ToArray();
@@ -18,9 +17,9 @@ internal sealed class QuickEngine : IDisposable
     private readonly Lock _lock = new();
     private BlockId _head;
 
-    /// <summary>Starts it.</summary>
-    /// <param name="chainId">Its chain.</param>
-    /// <param name="head">Its newest block at first.</param>
+    /// <summary>Starts the server.</summary>
+    /// <param name="chainId">The chain ID.</param>
+    /// <param name="head">The initial head.</param>
     /// <param name="blocks">All blocks by hash.</param>
     public QuickEngine(ulong chainId, BlockId head, IReadOnlyDictionary<string, BlockId> blocks)
     {
@@ -34,10 +33,10 @@ internal sealed class QuickEngine : IDisposable
     /// <summary>Time that it takes to execute a block.</summary>
     public TimeSpan Work { get; init; }
 
-    /// <summary>Told the parent hash of each block that it got.</summary>
+    /// <summary>Called with the parent hash of each received block.</summary>
     public Action<string> BlockGot { get; set; } = static _ => { };
 
-    /// <summary>Told the hash of each new head.</summary>
+    /// <summary>Called with the hash of each new head.</summary>
     public Action<string> HeadTold { get; set; } = static _ => { };
 
     /// <summary>Moves the head as another driver would.</summary>

@@ -28,7 +28,7 @@ public sealed class RealBlock
             _ => ChainAround(Json.GetProperty("chainId").GetUInt64(), Payload, Fork),
         };
 
-        // The largest one is given by its digest only.
+        // The vectors contain only a digest for the largest block.
         string file = Path.Combine(Folder, "ssz", $"{name}.v{(int)Version}.ssz.hex");
         Ssz = File.Exists(file) ? Bytes(File.ReadAllText(file).Trim()) : Payload.ToSsz(Version);
     }
@@ -103,7 +103,7 @@ public sealed class RealBlock
         return payload;
     }
 
-    // Chains without a preset: a schedule that is right at this block.
+    // For chains without a preset, builds a schedule that is correct at this block.
     private static ChainSpec ChainAround(ulong chainId, ExecutionPayload payload, Fork fork) => new(
         chainId, new BlockId(payload.BlockNumber - 1, payload.ParentHash), payload.Timestamp - 2, default,
         ForkSchedule.FromGenesis(fork), new BlockTime(payload.BlockNumber - 1, 2_000));

@@ -4,15 +4,15 @@ using System.Text.Json.Nodes;
 
 namespace OpSync.TestKit;
 
-/// <summary>What a released version left: its README says how each file was made.</summary>
-/// <param name="Commit">That version.</param>
-/// <param name="Anchor">The highest recorded block, which is the anchor of everything below it.</param>
+/// <summary>Files produced by a released version. Their README describes how each was created.</summary>
+/// <param name="Commit">The commit of that version.</param>
+/// <param name="Anchor">The highest recorded block, which anchors all blocks below it.</param>
 internal sealed record ReleasedFiles(string Commit, string Anchor)
 {
     /// <summary>The chain of the recorded blocks.</summary>
     public const string ChainId = "7735701";
 
-    /// <summary>Its stored formats are the oldest that have to open.</summary>
+    /// <summary>The release with the oldest storage formats that must still open.</summary>
     public static ReleasedFiles First { get; } =
         new("70af99e", "64:0xce4f2c2969e60b4f056985f672ca5e3d32647872ccb59ebc63662b8b29c50437");
 
@@ -26,7 +26,7 @@ internal sealed record ReleasedFiles(string Commit, string Anchor)
         new("3a1ee15b", "64:0x4977dd19b596ba8f7209affcca05d18e0eeac3b8f43919e9abbca6e74f947d6d"),
     ];
 
-    /// <summary>What names the chain on a command line.</summary>
+    /// <summary>Command-line arguments that select the chain.</summary>
     public string[] Names => ["--rollup", PathOf("rollup.json")];
 
     public static ReleasedFiles Of(string commit) => All.Single(r => r.Commit == commit);
@@ -37,7 +37,7 @@ internal sealed record ReleasedFiles(string Commit, string Anchor)
 
     public string PathOf(string name) => RepositoryRoot.Combine("tests/Vectors/released", Commit, name);
 
-    /// <summary>Lays a recorded directory out as it was.</summary>
+    /// <summary>Extracts a recorded directory.</summary>
     public async Task ExtractAsync(string archive, string directory, CancellationToken cancellationToken)
     {
         Directory.CreateDirectory(directory);
@@ -53,7 +53,7 @@ internal sealed record ReleasedFiles(string Commit, string Anchor)
         await unpacked.CopyToAsync(target, cancellationToken);
     }
 
-    /// <summary>What the released version answered over the same data.</summary>
+    /// <summary>Returns the released version's responses for the same data.</summary>
     public async Task<JsonNode> AnswersAsync(string name, CancellationToken cancellationToken) =>
         JsonNode.Parse(await File.ReadAllTextAsync(PathOf(name), cancellationToken))!;
 }

@@ -1,6 +1,6 @@
 namespace OpSync.TestKit;
 
-/// <summary>Where the sources of the running test lie.</summary>
+/// <summary>Locates the repository of the running test.</summary>
 public static class RepositoryRoot
 {
     private const string Marker = "OpSync.Orleans.sln";

@@ -1,6 +1,6 @@
 namespace OpSync.TestKit;
 
-/// <summary>How often a test repeats itself: a little always, more where <c>OPSYNC_LONG</c> is 1.</summary>
+/// <summary>Number of iterations for a repeated test: few by default, more if <c>OPSYNC_LONG</c> is 1.</summary>
 public static class Rounds
 {
     /// <summary>Whether this run is a long one.</summary>

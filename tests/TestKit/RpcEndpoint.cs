@@ -9,7 +9,7 @@ using System.Text.Json;
 
 namespace OpSync.TestKit;
 
-/// <summary>An execution client as far as it gives blocks, over HTTP and WebSockets. It can be told to behave badly.</summary>
+/// <summary>A fake execution client that serves blocks over HTTP and WebSockets, with configurable misbehavior.</summary>
 public sealed class RpcEndpoint : IAsyncDisposable
 {
     private readonly ulong _chainId;
@@ -20,9 +20,9 @@ public sealed class RpcEndpoint : IAsyncDisposable
     private int _requests;
     private int _refused;
 
-    /// <summary>Starts it on a free port.</summary>
-    /// <param name="chainId">The chain that it says it is of.</param>
-    /// <param name="block">Gives a block as JSON, by number in hex or by hash; null for none.</param>
+    /// <summary>Starts the server on a free port.</summary>
+    /// <param name="chainId">The chain ID that it reports.</param>
+    /// <param name="block">Returns a block as JSON by hex number or hash, or null.</param>
     public RpcEndpoint(ulong chainId, Func<string, byte[]?> block)
     {
         (_chainId, _block) = (chainId, block);
@@ -35,56 +35,60 @@ public sealed class RpcEndpoint : IAsyncDisposable
 
     public Uri Url { get; }
 
-    /// <summary>The same over a WebSocket.</summary>
+    /// <summary>The WebSocket URL.</summary>
     public Uri SocketUrl => new(Url.ToString().Replace("http:", "ws:", StringComparison.Ordinal));
 
-    /// <summary>Calls for blocks, each of a batch by itself.</summary>
+    /// <summary>Number of block calls, counting each call in a batch.</summary>
     public int Calls => _calls;
 
-    /// <summary>Requests, a batch as one.</summary>
+    /// <summary>Number of requests, counting a batch as one.</summary>
     public int Requests => _requests;
 
-    /// <summary>Most calls in a batch. A larger one is refused as a whole.</summary>
+    /// <summary>Maximum number of calls in a batch. A larger batch is rejected as a whole.</summary>
     public int BatchMax { get; init; } = int.MaxValue;
 
-    /// <summary>Refuses a request before it is looked at: status, body, and seconds to wait. Gets the number of the
-    /// request.</summary>
+    /// <summary>
+    /// Given the request's sequence number, optionally rejects it unprocessed with a status, body and Retry-After seconds.
+    /// </summary>
     public Func<int, (int Status, string Body, int? RetryAfter)?> Refusal { get; set; } = static _ => null;
 
-    /// <summary>What it grants, and how it refuses the rest; null for all.</summary>
+    /// <summary>Observes the body of each request, including refused ones.</summary>
+    public Action<JsonElement>? OnRequest { get; init; }
+
+    /// <summary>The rate limit; null for none.</summary>
     public ProviderPlan? Plan { get; init; }
 
-    /// <summary>Calls that the plan refused.</summary>
+    /// <summary>Number of calls rejected by the rate limit.</summary>
     public int Refused => _refused;
 
-    /// <summary>Answers a method in its own way: <c>"result":...</c> or <c>"error":...</c>; null for the usual one.</summary>
+    /// <summary>Overrides a method's response with <c>"result":...</c> or <c>"error":...</c>. Null selects the default.</summary>
     public Func<string, string?> Method { get; set; } = static _ => null;
 
-    /// <summary>Gives the receipts of a block as JSON, by its hash; null for none.</summary>
+    /// <summary>Returns a block's receipts as JSON by block hash, or null.</summary>
     public Func<string, byte[]?> Receipts { get; set; } = static _ => null;
 
-    /// <summary>Gives the receipt of a transaction as JSON, by its hash; null for none.</summary>
+    /// <summary>Returns a receipt as JSON by transaction hash, or null.</summary>
     public Func<string, byte[]?> Receipt { get; set; } = static _ => null;
 
-    /// <summary>Gives a transaction as JSON, by its hash; null for none.</summary>
+    /// <summary>Returns a transaction as JSON by hash, or null.</summary>
     public Func<string, byte[]?> Transaction { get; set; } = static _ => null;
 
-    /// <summary>Methods that a proxyd before it passes on; null if there is none.</summary>
+    /// <summary>Methods that a simulated proxyd allows; null for no proxy.</summary>
     public IReadOnlyCollection<string>? Listed { get; init; }
 
-    /// <summary>Gives ids back as text, whatever they were.</summary>
+    /// <summary>Returns request IDs as strings, regardless of their type.</summary>
     public bool IdsAsText { get; init; }
 
-    /// <summary>Packs answers with gzip, whether that was asked for or not.</summary>
+    /// <summary>Compresses responses with gzip, even if not requested.</summary>
     public bool Packs { get; init; }
 
-    /// <summary>Sends every request on to another address.</summary>
+    /// <summary>Redirects every request to this address.</summary>
     public Uri? MovedTo { get; init; }
 
     /// <summary>The headers of the last request.</summary>
     public NameValueCollection Headers { get; private set; } = [];
 
-    /// <summary>Awaited before each answer.</summary>
+    /// <summary>Awaited before each response.</summary>
     public Func<Task> Delay { get; init; } = static () => Task.CompletedTask;
 
     public async ValueTask DisposeAsync()
@@ -133,7 +137,7 @@ public sealed class RpcEndpoint : IAsyncDisposable
         }
         catch (Exception e) when (e is HttpListenerException or ObjectDisposedException or WebSocketException or JsonException)
         {
-            // The client has gone.
+            // The client disconnected.
         }
     }
 
@@ -150,6 +154,7 @@ public sealed class RpcEndpoint : IAsyncDisposable
 
     private async Task<(int Status, ReadOnlyMemory<byte> Body, int? RetryAfter)> AnswerAsync(JsonElement request)
     {
+        OnRequest?.Invoke(request);
         if (Refusal(Interlocked.Increment(ref _requests)) is { } refusal)
             return (refusal.Status, Encoding.UTF8.GetBytes(refusal.Body), refusal.RetryAfter);
         await Delay();

@@ -10,8 +10,9 @@ using OpSync.Sync.Nodes;
 
 namespace OpSync.TestKit;
 
-/// <summary>An <see cref="ClientModel"/> behind an Engine API. It checks tokens, versions, and the hash of each
-/// payload.</summary>
+/// <summary>
+/// Serves a <see cref="ClientModel"/> over the Engine API. Validates JWTs, method versions and each payload's hash.
+/// </summary>
 public sealed class ScriptedEngine : IAsyncDisposable
 {
     private readonly ChainSpec _chain;
@@ -22,11 +23,11 @@ public sealed class ScriptedEngine : IAsyncDisposable
     private readonly Lock _lock = new();
     private readonly CancellationTokenSource _end = new();
 
-    /// <summary>Starts it.</summary>
-    /// <param name="chain">Its chain.</param>
-    /// <param name="chainId">The chain that it says it is of; that of the chain if left out.</param>
-    /// <param name="kind">Its program.</param>
-    /// <param name="endPoint">Where; on a free port if left out.</param>
+    /// <summary>Starts the server.</summary>
+    /// <param name="chain">The chain.</param>
+    /// <param name="chainId">The chain ID that it reports; defaults to the chain's.</param>
+    /// <param name="kind">The client implementation.</param>
+    /// <param name="endPoint">The listen address; defaults to a free port.</param>
     public ScriptedEngine(
         ChainSpec chain, ulong? chainId = null, ClientKind kind = ClientKind.Geth, IPEndPoint? endPoint = null)
     {
@@ -47,13 +48,13 @@ public sealed class ScriptedEngine : IAsyncDisposable
     /// <summary>Calls that came over WebSockets.</summary>
     public int Sockets { get; private set; }
 
-    /// <summary>Blocks and heads that it was told over its API.</summary>
+    /// <summary>Number of payloads and forkchoice updates received.</summary>
     public int Orders { get; private set; }
 
-    /// <summary>True for the ordinary RPC, which wants no token and says which upgrades come.</summary>
+    /// <summary>True to act as the regular RPC port, which needs no token and reports upcoming hardforks.</summary>
     public bool IsOrdinary { get; init; }
 
-    /// <summary>True while it works on each new block without an end, and answers everything else.</summary>
+    /// <summary>True to hang on every new payload while responding to all other calls.</summary>
     public bool IsStuck { get; set; }
 
     /// <summary>
@@ -63,7 +64,7 @@ public sealed class ScriptedEngine : IAsyncDisposable
 
     private bool IsNethermind => Model.Name == nameof(ClientKind.Nethermind);
 
-    /// <summary>While it is false, nobody can connect.</summary>
+    /// <summary>Whether the server accepts connections.</summary>
     public bool IsUp
     {
         get => _listener.IsListening;
@@ -75,7 +76,7 @@ public sealed class ScriptedEngine : IAsyncDisposable
         }
     }
 
-    /// <summary>Its newest block.</summary>
+    /// <summary>The node's latest block.</summary>
     public ulong Head
     {
         get
@@ -84,7 +85,7 @@ public sealed class ScriptedEngine : IAsyncDisposable
         }
     }
 
-    /// <summary>Does something with the model while it answers nobody.</summary>
+    /// <summary>Runs an action on the model while no request is being processed.</summary>
     public void Do(Action<ClientModel> act)
     {
         lock (_lock) act(Model);
@@ -133,7 +134,7 @@ public sealed class ScriptedEngine : IAsyncDisposable
         catch (Exception e) when (e is HttpListenerException or ObjectDisposedException or JsonException or WebSocketException
             or OperationCanceledException)
         {
-            // The caller has gone.
+            // The caller disconnected.
         }
     }
 
@@ -177,7 +178,7 @@ public sealed class ScriptedEngine : IAsyncDisposable
             : $$"""{"currentBlock":"{{head}}","highestBlock":"0x0","txIndexFinishedBlocks":"0x{{++_indexed:x}}"}""";
     }
 
-    /// <summary>op-reth and others take the codes of a list only.</summary>
+    /// <summary>op-reth and other clients accept only known client codes.</summary>
     private string Name(string code) =>
         code is "BU" or "EJ" or "EG" or "GE" or "GR" or "LH" or "LS" or "NM" or "NB" or "PM" or "TE" or "TK" or "RH"
         ? Result($"[{{\"code\":\"GE\",\"name\":\"{Model.Name}\"}}]") : Error(-32602, "Invalid params");

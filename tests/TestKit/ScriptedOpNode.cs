@@ -8,8 +8,10 @@ using OpSync.SimulationKit.Nodes;
 
 namespace OpSync.TestKit;
 
-/// <summary>An <see cref="OpNodeModel"/> behind the API of op-node, with the answers of tests/Vectors/devnet, or with those that
-/// a base-consensus gave beside a test network.</summary>
+/// <summary>
+/// Serves an <see cref="OpNodeModel"/> over the op-node API, with responses as in tests/Vectors/devnet or as recorded from
+/// base-consensus on a testnet.
+/// </summary>
 public sealed class ScriptedOpNode : IAsyncDisposable
 {
     private readonly ChainSpec _chain;
@@ -19,10 +21,10 @@ public sealed class ScriptedOpNode : IAsyncDisposable
     private readonly Task _serving;
     private readonly Lock _lock = new();
 
-    /// <summary>Starts it on a free port.</summary>
-    /// <param name="chain">Its chain.</param>
-    /// <param name="isOld">Whether it is of a time before the envelope.</param>
-    /// <param name="kind">Its program.</param>
+    /// <summary>Starts the server on a free port.</summary>
+    /// <param name="chain">The chain.</param>
+    /// <param name="isOld">Whether it predates the payload envelope.</param>
+    /// <param name="kind">The client implementation.</param>
     public ScriptedOpNode(ChainSpec chain, bool isOld = false, OpNodeKind kind = OpNodeKind.OpNode)
     {
         (_chain, _isOld, _kind, Model) = (chain, isOld, kind, new OpNodeModel(chain.Genesis, kind));
@@ -36,19 +38,19 @@ public sealed class ScriptedOpNode : IAsyncDisposable
 
     public OpNodeModel Model { get; }
 
-    /// <summary>What it writes as its chain; null for the number, or for the name that base-consensus has for it.</summary>
+    /// <summary>The chain ID that it reports; null for the number, or the chain name for base-consensus.</summary>
     public string? ChainId { get; set; }
 
-    /// <summary>True if a proxy before it passes no questions for single blocks on.</summary>
+    /// <summary>True if a proxy blocks queries for individual blocks.</summary>
     public bool IsBehindProxy { get; init; }
 
     /// <summary>Its execution client has pruned the blocks below this height.</summary>
     public ulong Lowest { get; init; }
 
-    /// <summary>What a base-consensus says of coming upgrades; null for a program that reads none from L1.</summary>
+    /// <summary>The base-consensus report on upcoming hardforks; null for a client that reads none from L1.</summary>
     public string? UpgradeReadiness { get; init; }
 
-    /// <summary>Does something with the model while it answers nobody.</summary>
+    /// <summary>Runs an action on the model while no request is being processed.</summary>
     public T Do<T>(Func<OpNodeModel, T> act)
     {
         lock (_lock) return act(Model);
@@ -73,7 +75,7 @@ public sealed class ScriptedOpNode : IAsyncDisposable
             lock (_lock) answer = Answer(
                 call.RootElement.GetProperty("method").GetString()!, call.RootElement.GetProperty("params"));
 
-            // proxyd says it with a status, too.
+            // proxyd also sets the HTTP status.
             if (IsBehindProxy && answer.Contains("-32601", StringComparison.Ordinal)) context.Response.StatusCode = 403;
             context.Response.Close(Encoding.UTF8.GetBytes($"{{\"jsonrpc\":\"2.0\",\"id\":1,{answer}}}"), willBlock: false);
         }
@@ -81,7 +83,7 @@ public sealed class ScriptedOpNode : IAsyncDisposable
 
     private string Answer(string method, JsonElement parameters)
     {
-        Model.Work();   // what was posted before this question
+        Model.Work();   // process the payloads posted before this call
         bool hasNone = parameters.GetArrayLength() == 0;
         return method switch
         {

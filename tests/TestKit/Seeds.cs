@@ -2,25 +2,27 @@ using System.Globalization;
 
 namespace OpSync.TestKit;
 
-/// <summary>Random generators whose every run can be repeated.</summary>
-/// <remarks>The seed is fixed unless <c>OPSYNC_SEED</c> is set, which shifts all of them: a long run sets it to new values, a
-/// replay to the value that failed.</remarks>
+/// <summary>Reproducible random generators.</summary>
+/// <remarks>
+/// Seeds are fixed unless <c>OPSYNC_SEED</c> is set, which shifts all of them. A long run sets it to new values, and a replay
+/// sets it to the value that failed.
+/// </remarks>
 public static class Seeds
 {
     /// <summary>Name of the environment variable that shifts all seeds.</summary>
     public const string Variable = "OPSYNC_SEED";
 
-    /// <summary>What <see cref="Variable"/> holds, 0 where it is not set.</summary>
+    /// <summary>The value of <see cref="Variable"/>, or 0 if it is not set.</summary>
     public static int Shift { get; } =
         int.TryParse(Environment.GetEnvironmentVariable(Variable), CultureInfo.InvariantCulture, out int shift) ? shift : 0;
 
-    /// <summary>A generator of its own for each number, so that tests do not disturb each other's sequence.</summary>
+    /// <summary>Creates an independent generator for each number, so that tests do not affect each other's sequences.</summary>
     public static Random Create(int number) => new(unchecked(number * 0x01000193 ^ Shift));
 
-    /// <summary>What a failing assertion should say, to be run again.</summary>
+    /// <summary>Returns the information that an assertion message needs for a replay.</summary>
     public static string Describe(int number) => $"number {number} with {Variable}={Shift}";
 
-    /// <summary>That many random bytes.</summary>
+    /// <summary>Returns the given number of random bytes.</summary>
     public static byte[] NextBytes(this Random random, int length)
     {
         byte[] bytes = new byte[length];

@@ -1,7 +1,9 @@
 namespace OpSync.TestKit;
 
-/// <summary>Ends a test as skipped where a part of its environment is absent.</summary>
-/// <remarks>xunit.v3 reads a skip from the start of an exception's message, so this library needs no reference to it.</remarks>
+/// <summary>Skips a test if part of its environment is missing.</summary>
+/// <remarks>
+/// xunit.v3 recognizes a skip by a prefix in the exception message, so this library needs no reference to xunit.
+/// </remarks>
 public static class Skip
 {
     private const string Token = "$XunitDynamicSkip$";
@@ -12,7 +14,7 @@ public static class Skip
         if (!condition) throw new SkippedTestException(Token + reason);
     }
 
-    /// <summary>Skips unless an executable of that name lies on the search path.</summary>
+    /// <summary>Skips unless the executable is on PATH.</summary>
     public static void UnlessTool(string name) => Unless(FindTool(name) is not null, $"'{name}' is not installed.");
 
     /// <summary>Skips unless an environment variable is set, and returns its value.</summary>

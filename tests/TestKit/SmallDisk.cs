@@ -3,7 +3,7 @@ using Xunit;
 
 namespace OpSync.TestKit;
 
-/// <summary>A small file system in memory, to fill.</summary>
+/// <summary>A small tmpfs for disk-full tests.</summary>
 internal sealed class SmallDisk : IAsyncDisposable
 {
     private SmallDisk(string path) => Path = path;
@@ -25,8 +25,8 @@ internal sealed class SmallDisk : IAsyncDisposable
     public async Task ResizeAsync(int megabytes) =>
         Assert.True(await RunAsync("mount", "-o", $"remount,size={megabytes}m", Path));
 
-    /// <summary>Another program writes until it fails, and leaves it at that.</summary>
-    /// <returns>Its file.</returns>
+    /// <summary>Fills the disk once, as another program would.</summary>
+    /// <returns>The path of the filler file.</returns>
     public string Fill()
     {
         string other = System.IO.Path.Combine(Path, "other");
@@ -38,7 +38,7 @@ internal sealed class SmallDisk : IAsyncDisposable
         return other;
     }
 
-    /// <summary>Another program takes every free byte, also such as become free, until it ends.</summary>
+    /// <summary>Keeps the disk full until canceled, including space that is freed later.</summary>
     public async Task FillAsync(CancellationToken end)
     {
         await using FileStream file = new(

@@ -7,7 +7,7 @@ using Xunit;
 
 namespace OpSync.TestKit;
 
-/// <summary>A caller of JSON-RPC over a WebSocket.</summary>
+/// <summary>A JSON-RPC client over a WebSocket.</summary>
 internal sealed class SocketClient(ClientWebSocket socket) : IDisposable
 {
     private readonly byte[] _buffer = new byte[1 << 20];
@@ -73,7 +73,7 @@ internal sealed class SocketClient(ClientWebSocket socket) : IDisposable
     public void Dispose() => socket.Dispose();
 }
 
-/// <summary>A WebSocket that was not opened.</summary>
+/// <summary>Thrown when the server rejects a WebSocket upgrade.</summary>
 internal sealed class RefusedException(HttpStatusCode status) : Exception
 {
     public HttpStatusCode Status => status;

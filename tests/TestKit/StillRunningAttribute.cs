@@ -5,21 +5,22 @@ using Xunit.v3;
 namespace OpSync.TestKit;
 
 /// <summary>
-/// Has every test that runs for long say so in its output, and ends the wait of one that hangs. Compiled into each test project.
+/// Writes periodic progress output for long-running tests and cancels tests that hang. Compiled into each test project.
 /// </summary>
 /// <remarks>
-/// Not only for people: xunit's adapter for <c>dotnet test</c> counts an ended test process as crashed ("with exit code 0") if
-/// the end of the run has not been read from its pipe yet and the last message before is more than a minute old. After a test
-/// that was silent for longer, that is a race between the process's exit and a reader which a busy machine may hold up.
+/// The output is also needed by xunit's adapter for <c>dotnet test</c>. It treats an exited test process as crashed ("with exit
+/// code 0") if it has not yet read the end of the run from the pipe and the last message is more than a minute old. After a
+/// longer silent test, the process exit would race with the pipe reader, which can be delayed on a busy machine.
 /// </remarks>
 [AttributeUsage(AttributeTargets.Assembly)]
 internal sealed class StillRunningAttribute : BeforeAfterTestAttribute
 {
-    /// <summary>Half of the adapter's minute: the reader has as long again.</summary>
+    /// <summary>Half of the adapter's 1-minute limit, which leaves the reader the other half.</summary>
     private static readonly TimeSpan s_period = TimeSpan.FromSeconds(30);
 
     /// <summary>
-    /// Far beyond what a test takes; the trace then says where it hung. None for long forms, which take what they are told to.
+    /// Timeout far above any normal test duration; the stack trace then shows where the test hung. Disabled for long runs, whose
+    /// duration is configurable.
     /// </summary>
     private static readonly TimeSpan s_max = ((string[])["OPSYNC_LONG", "OPSYNC_SEEDS", "OPSYNC_FUZZ_RUNS"])
         .Any(name => Environment.GetEnvironmentVariable(name) is not null)
@@ -59,7 +60,7 @@ internal sealed class StillRunningAttribute : BeforeAfterTestAttribute
         }
         catch (InvalidOperationException)
         {
-            // It ended in this very moment.
+            // The test has just finished.
         }
     }
 }

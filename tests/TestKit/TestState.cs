@@ -30,10 +30,10 @@ public sealed class TestState
 
     public Hash32 Root { get; private set; }
 
-    /// <summary>The nodes and codes of all roots so far, as a source has them.</summary>
+    /// <summary>The trie nodes and code of all roots so far, as a source stores them.</summary>
     public Dictionary<StateItemKey, byte[]> Items { get; } = [];
 
-    /// <summary>Gives some accounts another nonce or more storage, as blocks do.</summary>
+    /// <summary>Updates the nonce and storage of some accounts, as a block would.</summary>
     public void Change(int accounts)
     {
         foreach (Hash32 key in _accounts.Keys.OrderBy(_ => _random.Next()).Take(accounts).ToArray())
@@ -46,7 +46,7 @@ public sealed class TestState
         Seal();
     }
 
-    /// <summary>Puts an account into the state whose code, or storage, is given.</summary>
+    /// <summary>Adds an account with the given code and storage.</summary>
     public void Add(byte[] code, params (Hash32 Key, ulong Value)[] slots)
     {
         SortedDictionary<Hash32, ulong> storage = [];
@@ -55,7 +55,7 @@ public sealed class TestState
         Seal();
     }
 
-    /// <summary>Everything that hangs below a root, in a store; fails where something is missing.</summary>
+    /// <summary>Counts the stored items reachable from a root, and throws if one is missing.</summary>
     public static int Count(Hash32 root, IReadOnlyDictionary<Hash32, byte[]> store)
     {
         HashSet<Hash32> seen = [];
@@ -106,7 +106,7 @@ public sealed class TestState
         byte[] key = _random.NextBytes(Hash32.Size);
         while (slots.Count < count)
         {
-            // Some keys differ in their last bytes only, so that small nodes stand in their parents.
+            // Some keys differ only in their last bytes, which produces embedded nodes.
             _random.NextBytes(key.AsSpan(_random.Next(20) == 0 ? 28 : 0));
             slots[new Hash32(key)] = (ulong)_random.Next(1, 100);
         }

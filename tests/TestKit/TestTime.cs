@@ -1,16 +1,17 @@
 namespace OpSync.TestKit;
 
-/// <summary>How long tests wait. Compiled into each test project.</summary>
+/// <summary>Test timeouts and polling. Compiled into each test project.</summary>
 internal static class TestTime
 {
-    /// <summary>How long a test waits for something that has to happen. Only a fault lets it wait in vain, so this is far beyond
-    /// what a busy machine takes.</summary>
+    /// <summary>
+    /// Timeout for an expected event. It expires only on a failure, so it is far above what a busy machine needs.
+    /// </summary>
     public static readonly TimeSpan Max = TimeSpan.FromMinutes(4);
 
-    /// <summary>Asks again and again until the answer is as expected; gives that answer.</summary>
-    /// <param name="ask">Asks once.</param>
-    /// <param name="isSo">Whether an answer is as expected.</param>
-    /// <param name="tell">Shows an answer in the message of a test that waited in vain.</param>
+    /// <summary>Polls until the result is as expected, and returns that result.</summary>
+    /// <param name="ask">Polls once.</param>
+    /// <param name="isSo">Returns whether a result is as expected.</param>
+    /// <param name="tell">Formats the last result for the timeout message.</param>
     public static async Task<T> UntilAsync<T>(Func<Task<T>> ask, Func<T, bool> isSo, Func<T, string>? tell = null)
     {
         long started = TimeProvider.System.GetTimestamp();
@@ -20,7 +21,7 @@ internal static class TestTime
             TimeSpan waited = TimeProvider.System.GetElapsedTime(started);
             if (waited >= Max) Xunit.Assert.Fail(tell?.Invoke(answer) ?? $"{answer}");
 
-            // The pause grows with the wait: to ask a service 50 times a second takes a quarter of a core from it.
+            // Back off over time: polling a service 50 times a second costs it a quarter of a core.
             await Task.Delay((int)Math.Clamp(waited.TotalMilliseconds / 8, 20, 200), Xunit.TestContext.Current.CancellationToken);
         }
     }

@@ -10,9 +10,9 @@ using OpSync.Codec.Transactions;
 namespace OpSync.Bench.Micro.Codec;
 
 /// <summary>
-/// Writes one real block as JSON, again and again on one thread. Arguments: a file of SSZ in hex, named as those in
-/// tests/Vectors/real-blocks/ssz, and optionally the seconds per form. Times are of the processor, so other
-/// programs do not count.
+/// Repeatedly serializes one real block to JSON on one thread. Arguments: a hex SSZ file named like those in
+/// tests/Vectors/real-blocks/ssz, and optionally the seconds per format. Measures CPU time, so other programs do not affect the
+/// result.
 /// </summary>
 internal static class BlockJsonRun
 {
@@ -58,7 +58,7 @@ internal static class BlockJsonRun
     private static void Measure(string name, TimeSpan time, ExecutionPayloadView payload, Work work)
     {
         ArrayBufferWriter<byte> buffer = new();
-        Repeat(time / 2, payload, work, buffer);   // until the code is optimised
+        Repeat(time / 2, payload, work, buffer);   // JIT warm-up
         long allocated = GC.GetAllocatedBytesForCurrentThread();
         TimeSpan before = Environment.CpuUsage.TotalTime;
         long rounds = Repeat(time, payload, work, buffer);

@@ -6,7 +6,7 @@ using OpSync.Demo.Samples;
 
 namespace OpSync.Bench.Micro.Codec;
 
-/// <summary>Checking, keeping and generating one block, with allocations.</summary>
+/// <summary>Measures time and allocations for verifying, retaining and generating one block.</summary>
 [MemoryDiagnoser]
 public class PipelineBenchmarks
 {

@@ -9,8 +9,8 @@ using OpSync.Demo.Samples;
 namespace OpSync.Bench.Micro.Codec;
 
 /// <summary>
-/// One thread checks blocks of the default profile as a verifier does: snappy, SSZ, transactions root, block hash. All Keccak
-/// backends run in turns, in many short rounds, and the fastest round of each counts: other work on the machine only adds time.
+/// Measures single-threaded block verification: snappy, SSZ, transactions root, block hash. The Keccak backends alternate in many
+/// short rounds. The fastest round of each is reported, because other load on the machine only adds time.
 /// <c>dotnet run -c Release --project bench/Micro -- pipeline [default|small|huge] [rounds]</c>
 /// </summary>
 public static class PipelineRun

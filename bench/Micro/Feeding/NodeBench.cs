@@ -17,11 +17,12 @@ using OpSync.TestKit;
 
 namespace OpSync.Bench.Micro.Feeding;
 
-/// <summary>How fast a silo brings an execution client to the tip that answers at once, and what many clients take of
-/// memory.</summary>
+/// <summary>
+/// Measures how fast a silo syncs an instantly responding execution client to the tip, and the memory cost of many clients.
+/// </summary>
 internal static class NodeBench
 {
-    /// <summary>Blocks that come while all clients are at the tip.</summary>
+    /// <summary>Number of blocks that arrive while all clients are at the tip.</summary>
     private const int NewBlocks = 100;
 
     public static async Task<int> Run(string[] args)
@@ -67,7 +68,7 @@ internal static class NodeBench
         string tip = blocks[count - 1].Hash.ToString();
         TaskCompletionSource atTip = new(TaskCreationOptions.RunContinuationsAsynchronously);
         using QuickEngine first = new(chain.ChainId, chain.Genesis, byHash);
-        long began = 0;   // the first block: before it, the silo looks whether somebody else drives the client
+        long began = 0;   // set at the first block; before it, the silo checks for another driver
         first.BlockGot = _ => Interlocked.CompareExchange(ref began, Stopwatch.GetTimestamp(), 0);
         first.HeadTold = head =>
         {

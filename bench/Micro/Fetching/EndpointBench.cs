@@ -19,8 +19,10 @@ using OpSync.TestKit;
 
 namespace OpSync.Bench.Micro.Fetching;
 
-/// <summary>Blocks per second from one RPC endpoint that answers after a delay: one block at a time, and as a silo fetches them.
-/// Both sides share the cores.</summary>
+/// <summary>
+/// Measures blocks per second from one RPC endpoint with a response delay, sequentially and as a silo fetches them. Both sides
+/// share the cores.
+/// </summary>
 internal static class EndpointBench
 {
     private const int SingleBlocks = 100;

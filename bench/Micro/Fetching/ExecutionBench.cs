@@ -23,13 +23,15 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Bench.Micro.Fetching;
 
-/// <summary>Blocks as execution clients exchange them, over loopback: headers per second that a store serves in answers of 1,000,
-/// and blocks per second that a silo fetches from one such peer, verifies and stores. Both sides share the cores.</summary>
+/// <summary>
+/// Measures the execution-layer protocol over loopback: headers per second served in responses of 1,000, and blocks per second
+/// that a silo fetches from one peer, verifies and stores. Both sides share the cores.
+/// </summary>
 internal static class ExecutionBench
 {
     private const int HeadersAtOnce = 1_000;
 
-    /// <summary>Blocks that another silo fetches first, so that the program is compiled when it counts.</summary>
+    /// <summary>Number of blocks that another silo fetches first, for JIT warm-up.</summary>
     private const ulong BlocksBefore = 10_000;
 
     public static async Task<int> Run(string[] args)
@@ -76,7 +78,7 @@ internal static class ExecutionBench
             AppendItem[] items = Array.ConvertAll(group, b =>
             {
                 byte[] wire = b.ToWire(), header = new byte[BlockHeaderView.SizeMax];
-                header = header[..HeaderExtractor.Extract(chain.Spec, wire, b.Facts.Id, header)];   // as the verifier leaves it
+                header = header[..HeaderExtractor.Extract(chain.Spec, wire, b.Facts.Id, header)];   // as the verifier produces it
                 return new AppendItem(
                     new StoredBlock(b.Facts.Number, b.Facts.Hash, b.Facts.ParentHash, b.Facts.Timestamp, wire, Header: header),
                     TrustRank.Configured);
@@ -150,7 +152,7 @@ internal static class ExecutionBench
         await host.StopAsync();
     }
 
-    /// <summary>A client that holds genesis alone.</summary>
+    /// <summary>A client that has only the genesis block.</summary>
     private sealed class NoBlocks(SampleChain chain) : IEthBlocks
     {
         public ServedBlockRange Served => new(0, 0, chain.Spec.Genesis.Hash, chain.Spec.GenesisTime);

@@ -3,13 +3,13 @@ using OpSync.TestKit;
 
 namespace OpSync.Bench.Micro.Fetching;
 
-/// <summary>Plays a provider with a plan, in front of the recorded chain, for a program that runs beside it.</summary>
+/// <summary>Serves the recorded chain as a rate-limited RPC provider, for use by another process.</summary>
 internal static class ProviderRun
 {
     private static readonly TimeSpan Longest = TimeSpan.FromMinutes(10);
 
-    /// <summary>Serves until the input ends, ten minutes at most.</summary>
-    /// <param name="args">Calls per second; <c>each</c> or <c>whole</c>; milliseconds before an answer.</param>
+    /// <summary>Serves until standard input closes, for at most 10 minutes.</summary>
+    /// <param name="args">Calls per second; <c>each</c> or <c>whole</c>; response delay in milliseconds.</param>
     public static async Task<int> Run(string[] args)
     {
         double rate = args.Length > 0 ? double.Parse(args[0], CultureInfo.InvariantCulture) : 25;

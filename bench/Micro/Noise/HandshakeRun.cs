@@ -5,8 +5,10 @@ using OpSync.Libp2p.Noise;
 
 namespace OpSync.Bench.Micro.Noise;
 
-/// <summary>noise handshakes on one thread, both sides of each, and the signatures of identities. An argument names the seconds
-/// for each line. Times are of the processor, so other programs do not count.</summary>
+/// <summary>
+/// Measures Noise handshakes (both sides) and identity signatures on one thread. The argument is the seconds per measurement.
+/// Measures CPU time, so other programs do not affect the result.
+/// </summary>
 internal static class HandshakeRun
 {
     private static readonly byte[] s_payload = new byte[104];

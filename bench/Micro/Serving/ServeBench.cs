@@ -51,7 +51,7 @@ internal static class ServeBench
             if (!dial.IsConnected) throw new IOException($"{dial.Outcome} {dial.Detail}");
 
             string[] protocols = [PayloadByNumber.ProtocolId(chain.Spec.ChainId)];
-            await MeasureAsync(swarm, server.Id, protocols, 8, TimeSpan.FromSeconds(2));   // warms the code up
+            await MeasureAsync(swarm, server.Id, protocols, 8, TimeSpan.FromSeconds(2));   // JIT warm-up
             foreach (int streams in (int[])[1, 8, 32])
             {
                 (double requests, double megabytes) = await MeasureAsync(swarm, server.Id, protocols, streams, Duration);

@@ -14,8 +14,9 @@ using OpSync.Sync.StateSync;
 
 namespace OpSync.Bench.Micro.States;
 
-/// <summary>Three sources of one state: an honest one, one that gives 32 nodes twice a second, and one that forges what it
-/// gives.</summary>
+/// <summary>
+/// Three sources for one state: an honest one, a slow one that serves 32 nodes twice a second, and one that forges its responses.
+/// </summary>
 internal sealed class GivingSide : IAsyncDisposable
 {
     private static readonly ServeOptions Quick = new()
@@ -41,22 +42,22 @@ internal sealed class GivingSide : IAsyncDisposable
     private GivingSide(DataDirectory directory, SampleChain chain, StateRoot root) =>
         (_directory, Chain, Root) = (directory, chain, root);
 
-    /// <summary>Its blocks name the state.</summary>
+    /// <summary>The chain whose blocks carry the state root.</summary>
     public SampleChain Chain { get; }
 
     public StateRoot Root { get; }
 
     public IEnumerable<Multiaddr> Addresses => _sources.Select(static s => s.Node.Addresses[0]);
 
-    /// <summary>Bytes of nodes and code that all three gave.</summary>
+    /// <summary>Total bytes of trie nodes and code served by all three sources.</summary>
     public long Given => _given;
 
-    /// <summary>Those of them that were forged.</summary>
+    /// <summary>Number of served bytes that were forged.</summary>
     public long Forged => _forged;
 
     public static async Task<GivingSide> StartAsync(string path, SampleState state)
     {
-        Hash32 root = state.Items().Last().Key.Hash;   // it has to be wanted before anything is stored
+        Hash32 root = state.Items().Last().Key.Hash;   // the root must be requested before anything is stored
         SampleChain chain = ChainOf(root);
         BlockId block = chain.Blocks(1).Single().Facts.Id;
         GivingSide made = new(
@@ -81,7 +82,7 @@ internal sealed class GivingSide : IAsyncDisposable
         return made;
     }
 
-    /// <summary>A chain whose blocks have this state.</summary>
+    /// <summary>Returns a chain whose blocks have this state root.</summary>
     public static SampleChain ChainOf(Hash32 root) =>
         new(new SampleChainOptions { Profile = SampleProfile.Small, StateRoot = root });
 

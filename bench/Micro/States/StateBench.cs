@@ -7,14 +7,17 @@ using OpSync.Sync.StateSync;
 
 namespace OpSync.Bench.Micro.States;
 
-/// <summary>A state on its way to a service in a process of its own, from three sources over libp2p. One of them lies, and one is
-/// slow. All share the cores.</summary>
+/// <summary>
+/// Measures a state download by a separate process from three libp2p sources, of which one is malicious and one is slow. All
+/// share the cores.
+/// </summary>
 internal static class StateBench
 {
     private const int Less = 10;
 
-    /// <summary>Arguments: <c>[LEAVES]</c>, the accounts and slots, 1,000,000 unless said. Measures a tenth of that
-    /// first.</summary>
+    /// <summary>
+    /// Arguments: <c>[LEAVES]</c>, the number of accounts and slots (default 1,000,000). Measures a tenth of that first.
+    /// </summary>
     public static async Task<int> Run(string[] args)
     {
         if (args is [TakingRun.Name, .. string[] rest]) return await TakingRun.RunAsync(rest);
@@ -47,7 +50,7 @@ internal static class StateBench
         }
     }
 
-    /// <summary>Reads all that is below the root, and hashes it.</summary>
+    /// <summary>Reads and hashes the entire trie under the root.</summary>
     private static async Task VerifyAsync(string path, Hash32 root, SampleState state)
     {
         await using DataDirectory directory = DataDirectory.OpenReader(path);

@@ -20,11 +20,11 @@ namespace OpSync.Bench.Micro.States;
 /// <summary>The measured process: a silo that fetches a state, and nothing else.</summary>
 internal static class TakingRun
 {
-    /// <summary>The word that begins it.</summary>
+    /// <summary>The argument that selects this mode.</summary>
     public const string Name = "taking";
 
-    /// <summary>Runs it in a process of its own.</summary>
-    /// <returns>Seconds that it took, those of a processor, what is stored, and the most memory that the process had.</returns>
+    /// <summary>Runs the download in a separate process.</summary>
+    /// <returns>Elapsed seconds, CPU seconds, stored items and bytes, and peak memory.</returns>
     public static async Task<(double Seconds, double Processor, long Items, long Bytes, long Memory)> StartAsync(
         string directory, GivingSide giving)
     {

@@ -11,8 +11,8 @@ using OpSync.TestKit;
 
 namespace OpSync.Bench.Micro.Storage;
 
-/// <summary>What looks at a chain in PostgreSQL cost when the chain is short and when it is long.</summary>
-/// <remarks>The rows of the chain are made in the server, with payloads of one byte: the looks read none.</remarks>
+/// <summary>Measures the cost of queries on short and long chains in PostgreSQL.</summary>
+/// <remarks>The rows are generated in the server with 1-byte payloads, because the queries read no payloads.</remarks>
 public static class LongChainBench
 {
     private const int Rounds = 200, Group = 256, Groups = 80, WireBytes = 30_000;
@@ -20,8 +20,10 @@ public static class LongChainBench
 
     private static readonly BlockRange Everything = new(0, ulong.MaxValue);
 
-    /// <summary>Arguments: the lengths of the chains, in blocks. A million takes 500 MB of the disk of temporary files. Or
-    /// <c>--make</c> or <c>--look</c>, a data directory and one length, for SQLite: 250 MB for a million.</summary>
+    /// <summary>
+    /// Arguments: the chain lengths in blocks. A million blocks take 500 MB in the temporary directory. For SQLite: <c>--make</c>
+    /// or <c>--look</c>, a data directory and one length (250 MB per million).
+    /// </summary>
     public static async Task<int> Run(string[] args)
     {
         if (args is [var what and ("--make" or "--look"), var path, var length])
@@ -49,8 +51,10 @@ public static class LongChainBench
         return 0;
     }
 
-    /// <summary>Makes a long chain in a data directory, or looks at it. In two processes, the memory of the second is that of a
-    /// store.</summary>
+    /// <summary>
+    /// Creates a long chain in a data directory, or queries it. Using separate processes makes the second one's memory usage
+    /// reflect only the store.
+    /// </summary>
     private static async Task UseDirectoryAsync(bool isNew, string path, long blocks)
     {
         ChainIdentity chain = new(901, default);
@@ -118,7 +122,7 @@ public static class LongChainBench
         Console.WriteLine($"  {name,-32} {times[rounds / 2],10:F2} ms, 99 % within {times[rounds * 99 / 100],10:F2} ms");
     }
 
-    /// <summary>Makes pages beside the store's tables and attaches them, which needs no log and sorts each index once.</summary>
+    /// <summary>Builds partitions as standalone tables and attaches them, which needs no WAL and sorts each index once.</summary>
     private static async Task MakeAsync(PostgresServer server, PostgresDatabase database, ulong chain, long blocks)
     {
         await SetAsync("wal_level = minimal", "max_wal_senders = 0", "fsync = off", "max_wal_size = '8GB'");
@@ -174,7 +178,7 @@ public static class LongChainBench
         }
     }
 
-    /// <summary>As the server makes them.</summary>
+    /// <summary>Computes the same hash as the SQL that generates the rows.</summary>
     private static Hash32 HashOf(ulong number)
     {
         byte[] bytes = new byte[sizeof(ulong)];

@@ -5,12 +5,13 @@ using SQLitePCL;
 
 namespace OpSync.Bench.Micro.Storage;
 
-/// <summary>Fills the index of an empty data directory with rows of a long chain, as if its blocks were stored. Their payloads
-/// are not there.</summary>
+/// <summary>Fills the index of an empty data directory with the rows of a long chain, without the payloads.</summary>
 internal static class LongSqliteChain
 {
-    /// <param name="hash">Hash of a height. Looks by hash find only what was appended later: sorting so many would take longer
-    /// than all the rest.</param>
+    /// <param name="hash">
+    /// Returns the hash for a height. Lookups by hash find only blocks appended later, because sorting all hashes would dominate
+    /// the run time.
+    /// </param>
     public static void Make(string directory, long blocks, Func<ulong, Hash32> hash)
     {
         Check(raw.sqlite3_open(Path.Combine(directory, "blocks.db"), out sqlite3 database));
@@ -23,7 +24,7 @@ internal static class LongSqliteChain
                 Hash32 parent = default;
                 for (long number = 0; number < blocks; number++)
                 {
-                    // One hash in a thousand is a real one: the others need only be different.
+                    // Only 1 hash in 1,000 is real. The others just need to be unique.
                     Hash32 own = number % 1_000 == 999 || number >= blocks - 1_000 ? hash((ulong)number) : Cheap((ulong)number);
                     Insert(canonical, number, own.Bytes, parent.Bytes);
                     parent = own;
@@ -41,7 +42,7 @@ internal static class LongSqliteChain
                 """);
             using (sqlite3_stmt entry = Prepare("INSERT INTO hash_index (level, prefix, item) VALUES (3, ?1, ?2)"))
             {
-                // Numbers by their reversed bits: spread like hashes, and in order.
+                // Bit-reversed numbers are distributed like hashes and can be generated in sorted order.
                 int bits = 64 - BitOperations.LeadingZeroCount((ulong)blocks);
                 for (ulong k = 0; k < 1ul << bits; k++)
                 {

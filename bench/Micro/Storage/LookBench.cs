@@ -6,8 +6,10 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Bench.Micro.Storage;
 
-/// <summary>Looks at the heads of a stored chain that is kept from its first block on. The sequencer has signed the newest one,
-/// and a source names a safe and a final one. Ranks are left as they are: the grain of the chain gives them.</summary>
+/// <summary>
+/// Runs head reconcile passes on a chain stored from its first block. The sequencer has signed the latest block, and a source
+/// reports safe and finalized heads. Ranks are not updated, because the chain grain assigns them.
+/// </summary>
 internal sealed class LookBench(IBlockStore store, ulong tip, Func<ulong, Hash32> hashOf) : IBackfillRanges
 {
     private readonly ChainSpec _chain = new(
@@ -16,7 +18,7 @@ internal sealed class LookBench(IBlockStore store, ulong tip, Func<ulong, Hash32
     private readonly Instant _now = (Instant)DateTimeOffset.FromUnixTimeSeconds((long)tip);
     private HeadReconciler _look = null!;
 
-    /// <summary>The first look of a process, which knows no block yet.</summary>
+    /// <summary>Runs the first reconcile pass of a process, with no blocks cached.</summary>
     public async Task BeginAsync()
     {
         FollowOptions following = new() { Depth = FollowOptions.All };

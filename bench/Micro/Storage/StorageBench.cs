@@ -10,15 +10,17 @@ using OpSync.TestKit;
 
 namespace OpSync.Bench.Micro.Storage;
 
-/// <summary>Durable appends and hot reads of the block stores, beside raw synced writes to the same disk in the same run.
-/// Disks vary several-fold from minute to minute: only figures of one run compare.</summary>
+/// <summary>
+/// Measures durable appends and hot reads of the block stores, alongside raw synced writes to the same disk. Disk speed varies
+/// severalfold from minute to minute, so only results from one run are comparable.
+/// </summary>
 public static class StorageBench
 {
     private const int Group = 256, RawRounds = 3;
 
     /// <summary>
-    /// Arguments: <c>[--blocks N] [--bytes N] [--dir D] [--ascending] [--postgres]</c>. Prints a table; with <c>--postgres</c>
-    /// one for PostgreSQL too, on a server of its own with default settings, on the disk of temporary files.
+    /// Arguments: <c>[--blocks N] [--bytes N] [--dir D] [--ascending] [--postgres]</c>. Prints a table. <c>--postgres</c> adds
+    /// one for a private PostgreSQL server with default settings in the temporary directory.
     /// </summary>
     public static async Task<int> Run(string[] args)
     {
@@ -63,7 +65,7 @@ public static class StorageBench
         PostgresBlockStore[] both = [store, await beside.OpenBlocksAsync(chain, default)];
         for (int round = 0; round < 4; round++)
         {
-            // In turns: the disk varies, and what counts is what the lock of the chain costs.
+            // Alternate with and without the chain lock to isolate its cost from disk variance.
             bool isLocked = round % 2 == 0;
             string work = isLocked
                 ? "SELECT pg_advisory_xact_lock('opsync_chains'::regclass::oid::integer, hashint8(chain))" : "SELECT";
@@ -75,7 +77,7 @@ public static class StorageBench
         }
     }
 
-    /// <summary>Two silos fill one chain, each every other group: their groups are neighbours.</summary>
+    /// <summary>Simulates two silos that write alternating, adjacent groups to one chain.</summary>
     private static async Task AppendTogetherAsync(IBlockStore[] stores, string name, int from, int blocks, int bytes)
     {
         byte[][] wires = [.. Enumerable.Range(0, 64).Select(seed => Random(bytes, seed))];
@@ -191,7 +193,7 @@ public static class StorageBench
         Console.WriteLine(line);
     }
 
-    /// <summary>A mixing function: as spread as real hashes, and cheap.</summary>
+    /// <summary>A cheap mixing function that is distributed like real hashes.</summary>
     private static Hash32 Hash(ulong number)
     {
         Span<byte> bytes = stackalloc byte[Hash32.Size];

@@ -14,8 +14,10 @@ public static class TrieBench
 {
     private const int Group = 1_000, Reports = 5, ReadGroups = 200;
 
-    /// <summary>Arguments: <c>[--nodes N] [--dir D] [--postgres]</c>. Prints the rate of each fifth of the nodes; with
-    /// <c>--postgres</c> on a server of its own with default settings, on the disk of temporary files.</summary>
+    /// <summary>
+    /// Arguments: <c>[--nodes N] [--dir D] [--postgres]</c>. Prints the rate for each fifth of the nodes. <c>--postgres</c> uses
+    /// a private server with default settings in the temporary directory.
+    /// </summary>
     public static async Task<int> Run(string[] args)
     {
         int nodes = int.Parse(Argument(args, "--nodes") ?? "1000000", CultureInfo.InvariantCulture);
@@ -94,15 +96,16 @@ public static class TrieBench
         Console.WriteLine($"{name,-24} {rate,10:F0} nodes/s {spent,6:F1} us CPU per node");
     }
 
-    /// <summary>A node's number stands in its first bytes and names the node before it: one long chain, the worst that a sweep
-    /// can meet.</summary>
+    /// <summary>
+    /// Each node starts with its number and links to the previous node. One long chain is the worst case for a sweep.
+    /// </summary>
     private static IReadOnlyList<Hash32> Below(ReadOnlyMemory<byte> node)
     {
         int number = BitConverter.ToInt32(node.Span);
         return number == 0 ? [] : [Hash(number - 1)];
     }
 
-    /// <summary>Three leaves of an account for each branch, by their usual lengths.</summary>
+    /// <summary>Creates three account leaves per branch node, with typical sizes.</summary>
     private static byte[] Node(int number)
     {
         byte[] bytes = new byte[number % 4 == 0 ? 532 : 110];
@@ -118,7 +121,7 @@ public static class TrieBench
         return new Hash32(bytes);
     }
 
-    /// <summary>A mixing function (splitmix64): as spread as real hashes, and cheap.</summary>
+    /// <summary>A cheap mixing function (splitmix64) that is distributed like real hashes.</summary>
     private static void Fill(Span<byte> bytes, int seed)
     {
         ulong state = (ulong)seed << 32;

@@ -10,7 +10,7 @@ using Xunit;
 
 namespace OpSync.Abuse.Kit;
 
-/// <summary>A peer that is asked for blocks and has something else in mind.</summary>
+/// <summary>A peer that misbehaves when it receives block requests.</summary>
 internal sealed class AbusivePeer : ISwarmObserver, IAsyncDisposable
 {
     private readonly PeerIdentity _identity = PeerIdentity.Create(KeyType.Ed25519);
@@ -28,7 +28,7 @@ internal sealed class AbusivePeer : ISwarmObserver, IAsyncDisposable
 
     public Multiaddr Address { get; private set; } = null!;
 
-    /// <summary>Requests that came.</summary>
+    /// <summary>Number of requests received.</summary>
     public long Asked => Interlocked.Read(ref _asked);
 
     public static async Task<AbusivePeer> StartAsync(

@@ -12,13 +12,13 @@ using Xunit;
 
 namespace OpSync.Abuse.Kit;
 
-/// <summary>One <c>opsync up</c> with its default limits in a process of its own, over a chain that it has stored.</summary>
+/// <summary>An <c>opsync up</c> process with default limits that serves a stored chain.</summary>
 public sealed class GatewayTarget : IAsyncLifetime
 {
-    /// <summary>Blocks of the chain.</summary>
+    /// <summary>Number of blocks in the chain.</summary>
     public const int Blocks = 40;
 
-    /// <summary>Resident memory above that of the idle process, at the worst moment of all tests together.</summary>
+    /// <summary>Maximum peak resident memory above that of the idle process, across all tests.</summary>
     private const long MemoryMoreMax = 200L << 20;
 
 
@@ -27,10 +27,10 @@ public sealed class GatewayTarget : IAsyncLifetime
     private Task<string> _errors = null!;
     private ProcessStats _idle;
 
-    /// <summary>Where it listens.</summary>
+    /// <summary>The listen address.</summary>
     internal Uri Address { get; private set; } = null!;
 
-    /// <summary>Tokens: with every scope, without the administrator's, and to read.</summary>
+    /// <summary>Token with all scopes. The next two have all scopes except admin, and only the read scope.</summary>
     internal string Admin { get; private set; } = "";
 
     internal string Syncer { get; private set; } = "";
@@ -40,7 +40,7 @@ public sealed class GatewayTarget : IAsyncLifetime
     /// <summary>Chain id.</summary>
     internal ulong ChainId { get; private set; }
 
-    /// <summary>Path of JSON-RPC.</summary>
+    /// <summary>Path of the JSON-RPC route.</summary>
     internal string Rpc => $"/rpc/{ChainId}";
 
     private static CancellationToken Ct => TestContext.Current.CancellationToken;
@@ -71,7 +71,7 @@ public sealed class GatewayTarget : IAsyncLifetime
         if (address is null) Assert.Fail("up ended: " + await _errors);
         Address = new Uri(address);
 
-        // Idle is a process that has done each thing once.
+        // Warm up each code path once before measuring the idle baseline.
         await AskAsync();
         _idle = ProcessStats.Of(_process.Id);
     }
@@ -92,7 +92,7 @@ public sealed class GatewayTarget : IAsyncLifetime
     }
 
     /// <summary>
-    /// Every route of the REST interface with its method, from the document that the process itself gives, parameters filled in.
+    /// Returns the method and path of every REST route in the process's OpenAPI document, with parameters filled in.
     /// </summary>
     internal async Task<List<(string Method, string Path)>> RoutesAsync()
     {
@@ -118,7 +118,7 @@ public sealed class GatewayTarget : IAsyncLifetime
     }
 
     /// <summary>
-    /// A connection that has sent this, with a small window so that what it does not read stays where it was made.
+    /// Opens a connection and sends the request. The receive buffer is small, so unread response data stays in the server.
     /// </summary>
     internal async Task<Socket> ConnectAsync(string request)
     {
@@ -128,15 +128,15 @@ public sealed class GatewayTarget : IAsyncLifetime
         return socket;
     }
 
-    /// <summary>A request as bytes.</summary>
+    /// <summary>Builds a raw HTTP request.</summary>
     internal static string Request(string method, string path, string token, string body = "", int? length = null) =>
         $"{method} {path} HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer {token}\r\nContent-Type: application/json\r\n"
         + $"Content-Length: {length ?? body.Length}\r\n\r\n{body}";
 
-    /// <summary>While the abuse lasts: others are served.</summary>
+    /// <summary>Asserts that other callers are served during the abuse.</summary>
     internal async Task AssertServesAsync(string during) => Report($"{during}: served within {await AskAsync():0.000} s");
 
-    /// <summary>The end of every test: the service answers, and its memory stayed within bounds all the time.</summary>
+    /// <summary>Final check of every test: the service responds, and its peak memory stayed within the limit.</summary>
     internal async Task AssertUnharmedAsync()
     {
         double seconds = await AskAsync();
@@ -147,9 +147,7 @@ public sealed class GatewayTarget : IAsyncLifetime
             $"{figures.MemoryPeak >> 20} MiB at the worst, {_idle.Memory >> 20} MiB when idle");
     }
 
-    /// <summary>
-    /// Fails unless a caller gets what it asks for: the status, a block, an answer of JSON-RPC. Returns the seconds it took.
-    /// </summary>
+    /// <summary>Fails unless status, block and JSON-RPC requests succeed. Returns the elapsed seconds.</summary>
     private async Task<double> AskAsync()
     {
         long started = Stopwatch.GetTimestamp();

@@ -2,11 +2,11 @@ using System.Globalization;
 
 namespace OpSync.Abuse.Kit;
 
-/// <summary>What the system says of a process.</summary>
+/// <summary>Resource usage of a process, as reported by the OS.</summary>
 /// <param name="Memory">Resident bytes.</param>
-/// <param name="MemoryPeak">The most that was ever resident, in bytes.</param>
+/// <param name="MemoryPeak">Peak resident bytes.</param>
 /// <param name="Sockets">Open sockets.</param>
-/// <param name="Others">Other open files: libraries that the runtime loads when it first needs them, the store's.</param>
+/// <param name="Others">Other open files, such as lazily loaded libraries and the store's files.</param>
 internal readonly record struct ProcessStats(long Memory, long MemoryPeak, int Sockets, int Others)
 {
     public static ProcessStats Of(int processId)

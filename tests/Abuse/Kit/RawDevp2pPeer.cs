@@ -12,8 +12,10 @@ using Xunit;
 
 namespace OpSync.Abuse.Kit;
 
-/// <summary>An execution client with a key and an address of its own, which goes as far into a connection as a test wants and
-/// then sends what it likes.</summary>
+/// <summary>
+/// A scripted execution client with its own key and address. It completes as much of the connection setup as a test needs and
+/// then sends arbitrary data.
+/// </summary>
 internal sealed class RawDevp2pPeer : IDisposable
 {
     private const int FirstId = 0x10;
@@ -26,7 +28,7 @@ internal sealed class RawDevp2pPeer : IDisposable
 
     private static CancellationToken Ct => TestContext.Current.CancellationToken;
 
-    /// <summary>Connects and runs the handshake; null when it was refused on the way.</summary>
+    /// <summary>Connects and runs the handshake. Returns null if the target rejects the connection.</summary>
     public static async Task<RawDevp2pPeer?> ConnectAsync(Target target, IPAddress source)
     {
         Socket socket = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp)
@@ -48,7 +50,7 @@ internal sealed class RawDevp2pPeer : IDisposable
         }
     }
 
-    /// <summary>Connects and becomes a peer, as a client that holds genesis alone; null when it was turned away.</summary>
+    /// <summary>Connects and becomes a peer, as a client that has only genesis. Returns null if the target rejects it.</summary>
     public static async Task<RawDevp2pPeer?> JoinAsync(Target target, IPAddress source)
     {
         if (await ConnectAsync(target, source) is not { } stranger) return null;
@@ -67,17 +69,19 @@ internal sealed class RawDevp2pPeer : IDisposable
         }
         catch (Exception e) when (e is IOException or InvalidOperationException)
         {
-            // The target has hung up.
+            // The target closed the connection.
         }
 
         stranger.Dispose();
         return null;
     }
 
-    /// <summary>Asks for the header of a block; false when the target has hung up.</summary>
+    /// <summary>Requests a block header. Returns false if the target closed the connection.</summary>
     public async Task<bool> TryGetHeaderAsync(ulong number) => await GetHashesAsync(number, 1) is [_];
 
-    /// <summary>Asks for headers upwards, and hashes them; none when the target has hung up.</summary>
+    /// <summary>
+    /// Requests headers in ascending order and returns their hashes; empty if the target closed the connection.
+    /// </summary>
     public async Task<Hash32[]> GetHashesAsync(ulong first, int count)
     {
         HeadersQuery query = new(first, null, count);
@@ -85,11 +89,11 @@ internal sealed class RawDevp2pPeer : IDisposable
         return [.. (await ReadItemsAsync(EthMessageId.BlockHeaders)).Select(static header => Keccak256.Hash(header))];
     }
 
-    /// <summary>Asks for bodies, and does not wait for them.</summary>
+    /// <summary>Requests bodies without waiting for the response.</summary>
     public Task AskForBodiesAsync(Hash32[] hashes) => SendAsync(
         EthMessageId.GetBlockBodies, HashesQuery.Write(1, hashes));
 
-    /// <summary>The headers or bodies of the next answer; none when the target has hung up.</summary>
+    /// <summary>Returns the headers or bodies of the next response; empty if the target closed the connection.</summary>
     public async Task<List<byte[]>> ReadItemsAsync(EthMessageId answer)
     {
         (int Id, byte[] Payload) message;

@@ -8,8 +8,10 @@ using OpSync.Libp2p.Yamux;
 
 namespace OpSync.Abuse.Kit;
 
-/// <summary>Somebody with an identity and an address of his own, who goes as far into a connection as a test wants and then sends
-/// what he likes.</summary>
+/// <summary>
+/// A scripted untrusted peer with its own identity and address. It completes as much of the connection setup as a test needs and
+/// then sends arbitrary data.
+/// </summary>
 internal sealed class RawLibp2pPeer : IDisposable
 {
     private readonly PeerIdentity _identity = PeerIdentity.Create(KeyType.Ed25519);
@@ -20,7 +22,7 @@ internal sealed class RawLibp2pPeer : IDisposable
 
     public Socket Socket => _socket;
 
-    /// <summary>An address of the loopback network: numbers 0 to 65,535 give as many subnets.</summary>
+    /// <summary>Returns a loopback address. Each subnet number from 0 to 65,535 selects a different subnet.</summary>
     public static IPAddress Source(int subnet, int host = 1) => new([127, (byte)(1 + (subnet >> 8)), (byte)subnet, (byte)host]);
 
     /// <summary>Connects from a source address; null when the target refused or dropped it.</summary>
@@ -46,7 +48,8 @@ internal sealed class RawLibp2pPeer : IDisposable
     }
 
     /// <summary>
-    /// Connects and goes through the handshake, yamux agreed on inside it; null when it was refused on the way.
+    /// Connects and completes the Noise handshake, negotiating yamux within it. Returns null if the target rejects the
+    /// connection.
     /// </summary>
     public static async Task<RawLibp2pPeer?> SecureAsync(IPEndPoint target, IPAddress source, CancellationToken cancellationToken)
     {
@@ -67,7 +70,7 @@ internal sealed class RawLibp2pPeer : IDisposable
         return null;
     }
 
-    /// <summary>Sends bytes as they are; false when the target has closed.</summary>
+    /// <summary>Sends raw bytes. Returns false if the target closed the connection.</summary>
     public async Task<bool> TrySendAsync(ReadOnlyMemory<byte> bytes, CancellationToken cancellationToken)
     {
         try
@@ -82,7 +85,7 @@ internal sealed class RawLibp2pPeer : IDisposable
         }
     }
 
-    /// <summary>Sends frames in one piece.</summary>
+    /// <summary>Sends the frames in a single write.</summary>
     public Task<bool> TrySendAsync(IEnumerable<YamuxHeader> frames, CancellationToken cancellationToken)
     {
         List<byte> bytes = [];
@@ -96,7 +99,7 @@ internal sealed class RawLibp2pPeer : IDisposable
         return TrySendAsync(bytes.ToArray(), cancellationToken);
     }
 
-    /// <summary>Opens a stream for a protocol and sends the first bytes behind it, without waiting for an answer.</summary>
+    /// <summary>Opens a stream for a protocol and sends the first bytes without waiting for a response.</summary>
     public Task<bool> TryOpenAsync(uint id, string protocol, ReadOnlySpan<byte> first, CancellationToken cancellationToken)
     {
         byte[] body = [.. Line(MultistreamSelect.ProtocolId), .. Line(protocol), .. first];
@@ -106,8 +109,8 @@ internal sealed class RawLibp2pPeer : IDisposable
         return TrySendAsync(frame, cancellationToken);
     }
 
-    /// <summary>Speaks gossip: opens his stream, takes that of the target, and from then on answers only its pings.</summary>
-    /// <returns>True once the target has named its topics; false if it closes before.</returns>
+    /// <summary>Opens a gossip stream, accepts the target's stream, and then responds only to pings.</summary>
+    /// <returns>True once the target has announced its topics; false if it closes the connection first.</returns>
     public async Task<bool> TryGossipAsync(CancellationToken cancellationToken)
     {
         TaskCompletionSource<bool> heard = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -116,7 +119,7 @@ internal sealed class RawLibp2pPeer : IDisposable
         return await heard.Task;
     }
 
-    /// <summary>Reads and drops until the target closes; returns the bytes that came.</summary>
+    /// <summary>Reads and discards data until the target closes the connection. Returns the number of bytes read.</summary>
     public async Task<long> DrainAsync(CancellationToken cancellationToken)
     {
         long sum = 0;
@@ -173,7 +176,7 @@ internal sealed class RawLibp2pPeer : IDisposable
         }
     }
 
-    /// <summary>A ping is sent back, and so is what the target proposes on a stream of its own: that agrees to it.</summary>
+    /// <summary>Echoes pings, and echoes protocol proposals on streams opened by the target, which accepts them.</summary>
     private static byte[]? AnswerTo(YamuxHeader frame, byte[] whole)
     {
         bool isProposal = frame is { Type: YamuxType.Data, Length: > 0 } && frame.StreamId % 2 == 0 && whole[^1] == '\n';

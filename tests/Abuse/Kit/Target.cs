@@ -15,21 +15,25 @@ using Xunit;
 
 namespace OpSync.Abuse.Kit;
 
-/// <summary>One <c>opsync serve</c> with its default limits in a process of its own, and the honest peer who judges it.</summary>
+/// <summary>
+/// An <c>opsync serve</c> process with default limits, and an honest peer that checks that it still serves blocks.
+/// </summary>
 public sealed class Target : IAsyncLifetime
 {
-    /// <summary>Blocks of the chain that is served.</summary>
+    /// <summary>Number of blocks in the served chain.</summary>
     public const int Blocks = 40;
 
 
-    /// <summary>Resident memory that abuse may leave behind: pools and heaps that are warm now, not what was sent.</summary>
+    /// <summary>
+    /// Maximum growth of resident memory after abuse. Allows for warmed-up pools and heaps, but not for retained input.
+    /// </summary>
     private const long MemoryLeftMax = 128L << 20;
 
-    /// <summary>Files that a process may open on the way that are no connections: libraries, the store.</summary>
+    /// <summary>Allowance for additional open files other than sockets, such as libraries and the store.</summary>
     private const int OthersMore = 24;
 
     /// <summary>
-    /// Sockets that the runtime may make for itself. All tests together have no more: what each of them left would add up.
+    /// Allowance for sockets that the runtime creates. It applies to all tests together, so leaks from individual tests add up.
     /// </summary>
     private const int SocketsMore = 2;
 
@@ -43,10 +47,10 @@ public sealed class Target : IAsyncLifetime
     /// <summary>Full multiaddr with the peer id.</summary>
     internal Multiaddr Address { get; private set; } = null!;
 
-    /// <summary>The URL that execution clients take.</summary>
+    /// <summary>The enode URL for execution clients.</summary>
     internal EnodeUrl Enode { get; private set; } = null!;
 
-    /// <summary>Where raw sockets connect to.</summary>
+    /// <summary>The endpoint for raw socket connections.</summary>
     internal IPEndPoint EndPoint => new(Address.IpAddress!, Address.TcpPort!.Value);
 
     /// <summary>The protocol that is served.</summary>
@@ -58,7 +62,7 @@ public sealed class Target : IAsyncLifetime
     /// <summary>The tip as NUMBER:HASH.</summary>
     internal string Anchor { get; private set; } = "";
 
-    /// <summary>What the process uses now.</summary>
+    /// <summary>Current resource usage of the process.</summary>
     internal ProcessStats Figures => ProcessStats.Of(_process.Id);
 
     private static CancellationToken Ct => TestContext.Current.CancellationToken;
@@ -81,7 +85,7 @@ public sealed class Target : IAsyncLifetime
         _identity = PeerIdentity.Create(KeyType.Secp256k1);
         _honest = NewSwarm(_identity);
 
-        // The base is that of a process that has done each thing once.
+        // Warm up each code path once before measuring the baseline.
         await AskAsync(_honest, 1);
         int open;
         using (PeerIdentity identity = PeerIdentity.Create(KeyType.Ed25519))
@@ -91,7 +95,7 @@ public sealed class Target : IAsyncLifetime
             open = Figures.Sockets;
         }
 
-        _base = await WhenAsync(f => f.Sockets < open);   // the newcomer's is gone
+        _base = await WhenAsync(f => f.Sockets < open);   // the new peer's socket is closed
     }
 
     public async ValueTask DisposeAsync()
@@ -104,10 +108,10 @@ public sealed class Target : IAsyncLifetime
         _temp.Dispose();
     }
 
-    /// <summary>Fails unless a peer that is connected gets a block. Returns the seconds it took.</summary>
+    /// <summary>Fails unless an already connected peer gets a block. Returns the elapsed seconds.</summary>
     internal Task<double> AskAsConnectedAsync() => AskAsync(_honest, 7);
 
-    /// <summary>Fails unless somebody who was never here before connects and gets a block. Returns the seconds it took.</summary>
+    /// <summary>Fails unless a new peer connects and gets a block. Returns the elapsed seconds.</summary>
     internal async Task<double> AskAsNewcomerAsync()
     {
         using PeerIdentity identity = PeerIdentity.Create(KeyType.Ed25519);
@@ -116,7 +120,7 @@ public sealed class Target : IAsyncLifetime
     }
 
     /// <summary>
-    /// The end of every test: both kinds of honest peers are served, no descriptor is left, memory is within bounds.
+    /// Final check of every test: connected and new honest peers are served, no descriptors leak, and memory is within the limit.
     /// </summary>
     internal async Task AssertUnharmedAsync(string during = "")
     {
@@ -160,7 +164,7 @@ public sealed class Target : IAsyncLifetime
         return 0;
     }
 
-    /// <summary>A stranger who must be let in, though the machine may be too busy for the first tries.</summary>
+    /// <summary>Connects a peer that must be accepted. Retries, because the first attempts can fail on a busy machine.</summary>
     internal async Task<RawLibp2pPeer> LetInAsync(IPAddress source)
     {
         long started = Stopwatch.GetTimestamp();
@@ -172,7 +176,9 @@ public sealed class Target : IAsyncLifetime
         }
     }
 
-    /// <summary>Waits, within bounds, for the process to become as told; returns what it is in the end.</summary>
+    /// <summary>
+    /// Waits until the resource usage meets the condition or the timeout expires. Returns the last measurement.
+    /// </summary>
     internal async Task<ProcessStats> WhenAsync(Func<ProcessStats, bool> isDone)
     {
         long started = Stopwatch.GetTimestamp();
@@ -191,7 +197,7 @@ public sealed class Target : IAsyncLifetime
         new(new SwarmOptions(), identity, NullLogger.Instance, TimeProvider.System);
 }
 
-/// <summary>All abuse goes to one process, one test after the other.</summary>
+/// <summary>Runs all abuse tests sequentially against one process.</summary>
 [CollectionDefinition(Name, DisableParallelization = true)]
 public sealed class TargetCollection : ICollectionFixture<Target>
 {

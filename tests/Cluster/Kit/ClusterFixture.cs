@@ -6,12 +6,12 @@ using Xunit;
 
 namespace OpSync.Cluster.Kit;
 
-/// <summary>One PostgreSQL server for all tests; each takes a database of its own.</summary>
+/// <summary>One PostgreSQL server for all tests. Each test uses its own database.</summary>
 public sealed class ClusterFixture : IAsyncLifetime
 {
     private PostgresServer? _server;
 
-    /// <summary>The server; a test that needs it where none can be started is skipped.</summary>
+    /// <summary>The server. Skips the calling test if none can be started.</summary>
     internal PostgresServer Postgres
     {
         get

@@ -9,14 +9,11 @@ using Xunit;
 
 namespace OpSync.Cluster.Kit;
 
-/// <summary>
-/// The service as it is deployed, over a database of its own: processes, the peers they ask, and a look into the database that
-/// asks none of them.
-/// </summary>
+/// <summary>A deployment with its own database: the processes, their peers, and direct database access for assertions.</summary>
 internal sealed class Deployment : IAsyncDisposable
 {
 
-    /// <summary>Time that a peer takes for an answer: one silo, and three.</summary>
+    /// <summary>Peer response latency with one silo and with several.</summary>
     private static readonly TimeSpan s_peerLatency = TimeSpan.FromMilliseconds(320),
         s_peerLatencyOfMany = TimeSpan.FromMilliseconds(500);
 
@@ -42,31 +39,29 @@ internal sealed class Deployment : IAsyncDisposable
         _http = new HttpClient { BaseAddress = new Uri($"http://127.0.0.1:{HttpPort}"), Timeout = TestTime.Max };
     }
 
-    /// <summary>Processes that fetch and store.</summary>
+    /// <summary>The processes that fetch and store blocks.</summary>
     public IReadOnlyList<Member> Silos => _silos;
 
     public IReadOnlyList<RecordingPeer> Peers => _peers;
 
-    /// <summary>Where gateways reach the first silo.</summary>
+    /// <summary>The first silo's port for gateways.</summary>
     public int GatewayPort { get; private set; }
 
-    /// <summary>Where HTTP is answered.</summary>
+    /// <summary>The HTTP port.</summary>
     public int HttpPort { get; }
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
-    /// <summary>Starts everything.</summary>
-    /// <param name="postgres">Where the database is made.</param>
-    /// <param name="blocks">What the peers serve.</param>
-    /// <param name="peers">How many of them.</param>
-    /// <param name="silos">
-    /// 0 for one process that is silo and gateway at once, else how many silos there are beside a gateway.
-    /// </param>
-    /// <param name="gapEvery">Each height that is a multiple of this is lacked by one of them; 0 for none.</param>
-    /// <param name="networks">A network for each silo; null where all share this machine's.</param>
-    /// <param name="name">By which the database is reached; null for that of the server.</param>
-    /// <param name="more">Further arguments of each member.</param>
-    /// <param name="isFast">Whether silos notice failures sooner than by default.</param>
+    /// <summary>Starts the peers and processes.</summary>
+    /// <param name="postgres">Server on which the database is created.</param>
+    /// <param name="blocks">Blocks that the peers serve.</param>
+    /// <param name="peers">Number of peers.</param>
+    /// <param name="silos">Number of silos in addition to a gateway; 0 for a single process that is both.</param>
+    /// <param name="gapEvery">Each height that is a multiple of this is missing from one peer; 0 for no gaps.</param>
+    /// <param name="networks">A network for each silo; null to share the host network.</param>
+    /// <param name="name">Host name for the database; null to use the server's own.</param>
+    /// <param name="more">Additional arguments for each member.</param>
+    /// <param name="isFast">Whether silos use fast failure detection.</param>
     public static async Task<Deployment> StartAsync(
         PostgresServer postgres, SampleBlocks blocks, int peers, int silos = 0, ulong gapEvery = 0, SiloNetworks? networks = null,
         bool isFast = true, FailoverAddress? name = null, params string[] more)
@@ -84,9 +79,10 @@ internal sealed class Deployment : IAsyncDisposable
         }
     }
 
-    /// <summary>Starts silos and a gateway of a released version. Each that is stopped and started again is of that version
-    /// still, until
-    /// <see cref="UpgradeAsync"/> makes it one of today.</summary>
+    /// <summary>
+    /// Starts silos and a gateway of a released version. A restarted member keeps that version until <see cref="UpgradeAsync"/>
+    /// switches it to the current build.
+    /// </summary>
     public static async Task<Deployment> StartAsync(
         PostgresServer postgres, SampleBlocks blocks, int peers, int silos, ReleasedProgram release)
     {
@@ -103,8 +99,8 @@ internal sealed class Deployment : IAsyncDisposable
         }
     }
 
-    /// <summary>Replaces a member by one of today's version, as a rolling upgrade does.</summary>
-    /// <param name="member">A silo by its number, or the gateway after the last one.</param>
+    /// <summary>Restarts a member with the current build, as in a rolling upgrade.</summary>
+    /// <param name="member">Index of a silo; the index after the last silo selects the gateway.</param>
     public async Task UpgradeAsync(int member)
     {
         if (_database is null) await OpenAsync();
@@ -114,11 +110,11 @@ internal sealed class Deployment : IAsyncDisposable
         await old.StartAsync();
     }
 
-    /// <summary>Posts the range of all blocks, or of those from a height on.</summary>
-    /// <returns>Its name.</returns>
+    /// <summary>Posts a range from the given height to the tip.</summary>
+    /// <returns>The range ID.</returns>
     public async Task<string> PostAsync(int first = 1)
     {
-        // Silos that have just started may answer late. The same range posted twice is one.
+        // Silos that have just started may respond late. Retrying is safe because posting a range is idempotent.
         JsonNode body = await TestTime.UntilAsync(
             async () =>
             {
@@ -139,7 +135,7 @@ internal sealed class Deployment : IAsyncDisposable
         return (string)body["id"]!;
     }
 
-    /// <summary>Has a client fed that never answers.</summary>
+    /// <summary>Adds a node that never responds.</summary>
     public async Task AddNodeAsync(string name)
     {
         using HttpResponseMessage added = await _http.PostAsJsonAsync(
@@ -147,10 +143,10 @@ internal sealed class Deployment : IAsyncDisposable
         Assert.True(added.IsSuccessStatusCode, await added.Content.ReadAsStringAsync(Token));
     }
 
-    /// <summary>An answer of the gateway.</summary>
+    /// <summary>Gets a JSON response from the gateway.</summary>
     public async Task<JsonNode> GetAsync(string path) => (await _http.GetFromJsonAsync<JsonNode>(path, Token))!;
 
-    /// <summary>Waits until the gateway answers with this text, whatever the status.</summary>
+    /// <summary>Waits until the gateway's response contains the text, regardless of the status code.</summary>
     public async Task SaysAsync(string path, string expected)
     {
         string said = "";
@@ -164,14 +160,14 @@ internal sealed class Deployment : IAsyncDisposable
             () => $"{path} says {said}");
     }
 
-    /// <summary>Whether a silo of a cluster says that it is ready.</summary>
+    /// <summary>Returns whether a silo reports that it is ready.</summary>
     public async Task<bool> IsReadyAsync(int silo)
     {
         using HttpResponseMessage answer = await _http.GetAsync(new Uri(_doors[silo], "/readyz"), Token);
         return answer.IsSuccessStatusCode;
     }
 
-    /// <summary>Silos that the cluster has given up, or that one of it suspects.</summary>
+    /// <summary>Returns the silos that are declared dead or are suspected by another silo.</summary>
     public async Task<IReadOnlyList<string>> SuspectsAsync()
     {
         await using NpgsqlCommand select = _database.Source.CreateCommand(
@@ -182,7 +178,7 @@ internal sealed class Deployment : IAsyncDisposable
         return names;
     }
 
-    /// <summary>How long after a moment the gateway first answered well.</summary>
+    /// <summary>Returns the time from a timestamp until the gateway's first successful response.</summary>
     public async Task<TimeSpan> AnsweredAsync(string path, long since)
     {
         while (true)
@@ -199,7 +195,7 @@ internal sealed class Deployment : IAsyncDisposable
         }
     }
 
-    /// <summary>An operator's wish.</summary>
+    /// <summary>Posts an operator command.</summary>
     public async Task<JsonNode> SendAsync(string path)
     {
         using HttpResponseMessage answer = await _http.PostAsJsonAsync(path, new { }, Token);
@@ -208,7 +204,7 @@ internal sealed class Deployment : IAsyncDisposable
         return body;
     }
 
-    /// <summary>Waits until the range ended, whatever the gateway goes through meanwhile.</summary>
+    /// <summary>Waits until the range has ended, ignoring gateway errors.</summary>
     public async Task<JsonNode> EndAsync(string range)
     {
         JsonNode? report = null;
@@ -229,10 +225,10 @@ internal sealed class Deployment : IAsyncDisposable
         return report!;
     }
 
-    /// <summary>Blocks in the database now.</summary>
+    /// <summary>Returns the number of blocks in the database.</summary>
     public async Task<long> CountAsync() => await _store.CountAsync(Token);
 
-    /// <summary>Heights in the database now.</summary>
+    /// <summary>Returns the heights in the database.</summary>
     public async Task<HashSet<ulong>> DurableAsync()
     {
         HashSet<ulong> durable = [];
@@ -245,7 +241,7 @@ internal sealed class Deployment : IAsyncDisposable
         return durable;
     }
 
-    /// <summary>The database holds the whole chain, linked to the tip.</summary>
+    /// <summary>Asserts that the database holds the complete chain, linked to the tip.</summary>
     public async Task AssertCompleteAsync()
     {
         BlockRun whole = Assert.Single(
@@ -259,7 +255,7 @@ internal sealed class Deployment : IAsyncDisposable
     public Task StoredAsync(long count) =>
         UntilAsync(async () => await CountAsync() >= count, () => $"{count} blocks were never reached.");
 
-    /// <summary>Where things stand, for the message of a test that failed.</summary>
+    /// <summary>Describes the deployment's status for a test failure message.</summary>
     public async Task<string> DescribeAsync(string range)
     {
         string report;
@@ -276,10 +272,10 @@ internal sealed class Deployment : IAsyncDisposable
             + $"{string.Join('\n', _silos.Concat(_gateways).Select((m, i) => $"-- member {i}\n{m.Said}"))}";
     }
 
-    /// <summary>From here on the peers answer at once: what is left need not last.</summary>
+    /// <summary>Removes the peers' latency so that the remaining work finishes quickly.</summary>
     public void Hurry() => _peers.ForEach(static p => p.Latency = TimeSpan.Zero);
 
-    /// <summary>Heights asked for so far, of each peer in its order.</summary>
+    /// <summary>Returns the heights requested from each peer so far, in order.</summary>
     public ulong[][] Asked() => [.. _peers.Select(p => p.Asked)];
 
     public async ValueTask DisposeAsync()
@@ -318,11 +314,11 @@ internal sealed class Deployment : IAsyncDisposable
         ];
         AddMembers(common, silos, networks);
 
-        // One after the other: three that start at once on a small machine may be too busy to answer each other in time.
+        // Start sequentially: on a small machine, three members that start together can time out on each other.
         foreach (Member member in _silos.Concat(_gateways)) await member.StartAsync();
     }
 
-    /// <summary>Opens the database, which brings it to the schema of today.</summary>
+    /// <summary>Opens the database, which migrates it to the current schema.</summary>
     private async Task OpenAsync()
     {
         _database = await PostgresDatabase.OpenAsync(new PostgresOptions { ConnectionString = _connection }, null, Token);

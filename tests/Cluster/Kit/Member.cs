@@ -7,11 +7,9 @@ using Xunit;
 
 namespace OpSync.Cluster.Kit;
 
-/// <summary>
-/// A process of the deployment, which can be killed, told to stop, frozen, and started again with the same arguments.
-/// </summary>
-/// <param name="arguments">Of <c>opsync</c>.</param>
-/// <param name="launcher">A program with its arguments that starts it, or none.</param>
+/// <summary>A process of the deployment that can be killed, stopped, frozen and restarted with the same arguments.</summary>
+/// <param name="arguments">Arguments of <c>opsync</c>.</param>
+/// <param name="launcher">Optional wrapper command with its arguments.</param>
 internal sealed class Member(string[] arguments, params string[] launcher) : IAsyncDisposable
 {
     private const int LinesKept = 60;
@@ -27,7 +25,7 @@ internal sealed class Member(string[] arguments, params string[] launcher) : IAs
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
-    /// <summary>The latest of what it said on stderr.</summary>
+    /// <summary>The most recent stderr lines.</summary>
     public string Said => string.Join('\n', _said);
 
     /// <summary>TCP ports that it listens on.</summary>
@@ -49,8 +47,8 @@ internal sealed class Member(string[] arguments, params string[] launcher) : IAs
         }
     }
 
-    /// <summary>Starts it and waits until it says where it can be reached.</summary>
-    /// <param name="tries">How often it is started if it ends by itself meanwhile.</param>
+    /// <summary>Starts the process and waits until it prints its address.</summary>
+    /// <param name="tries">Maximum number of attempts if the process exits during startup.</param>
     public async Task StartAsync(int tries = 1)
     {
         _process = Opsync.StartBehind(launcher, arguments);
@@ -70,7 +68,7 @@ internal sealed class Member(string[] arguments, params string[] launcher) : IAs
         await EndAsync();
     }
 
-    /// <summary>SIGTERM, and what follows from it until the process is gone.</summary>
+    /// <summary>Sends SIGTERM and waits for a clean exit.</summary>
     public async Task StopAsync()
     {
         await SignalAsync("-TERM");
@@ -80,8 +78,8 @@ internal sealed class Member(string[] arguments, params string[] launcher) : IAs
     }
 
     /// <summary>
-    /// Starts it again if it has ended by itself, as whoever watches over processes does: a silo that was frozen and is told
-    /// that it counts as dead ends.
+    /// Restarts the process if it has exited, as a supervisor would. A frozen silo exits when it learns that it was declared
+    /// dead.
     /// </summary>
     public async Task ReviveAsync()
     {

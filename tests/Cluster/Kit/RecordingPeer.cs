@@ -8,7 +8,7 @@ using Xunit;
 
 namespace OpSync.Cluster.Kit;
 
-/// <summary>A peer that serves single blocks, as op-node does, and remembers each height it was asked for.</summary>
+/// <summary>A peer that serves single blocks, as op-node does, and records each requested height.</summary>
 internal sealed class RecordingPeer : IAsyncDisposable
 {
     private readonly PeerIdentity _identity = PeerIdentity.Create(KeyType.Ed25519);
@@ -30,15 +30,15 @@ internal sealed class RecordingPeer : IAsyncDisposable
 
     public string PeerId => _identity.Id.ToString();
 
-    /// <summary>Time of each answer.</summary>
+    /// <summary>Delay of each response.</summary>
     public TimeSpan Latency { get; set; }
 
-    /// <summary>Heights asked for, in order.</summary>
+    /// <summary>Requested heights, in order.</summary>
     public ulong[] Asked => [.. _asked.Select(a => a.Number)];
 
     /// <summary>
-    /// How often a silo asked within a second after another one had, which had asked within a second after it: two silos that
-    /// ask at the same time.
+    /// How often requests switched from one silo to another and back within 1 second, which indicates two silos fetching
+    /// concurrently.
     /// </summary>
     public int AskedByTwo
     {
@@ -59,13 +59,12 @@ internal sealed class RecordingPeer : IAsyncDisposable
         }
     }
 
-    /// <summary>Starts to listen.</summary>
-    /// <param name="blocks">What it serves.</param>
+    /// <summary>Starts listening.</summary>
+    /// <param name="blocks">Blocks to serve.</param>
     /// <param name="latency">
-    /// Time of each answer: with the requests that may be in flight it says how fast a range goes, whatever the
-    /// machine.
+    /// Delay of each response. With the in-flight limit, it determines the sync rate independently of the machine.
     /// </param>
-    /// <param name="lacks">Heights it does not have, which it says after half as long again.</param>
+    /// <param name="lacks">Selects the missing heights. Their not-found response takes 1.5 times the latency.</param>
     public static async Task<RecordingPeer> StartAsync(SampleBlocks blocks, TimeSpan latency, Func<ulong, bool> lacks)
     {
         RecordingPeer peer = new(blocks, latency, lacks);

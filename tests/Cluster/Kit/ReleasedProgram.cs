@@ -5,15 +5,14 @@ using Xunit;
 
 namespace OpSync.Cluster.Kit;
 
-/// <summary>The program as it was released, built of the repository's history. Once built it is kept among the
-/// artifacts.</summary>
+/// <summary>A released version of OpSync, built from the repository's history and cached in the artifacts directory.</summary>
 internal sealed class ReleasedProgram
 {
     private readonly string _program;
 
     private ReleasedProgram(string program) => _program = program;
 
-    /// <summary>Builds one, unless it is there.</summary>
+    /// <summary>Builds the version unless it is cached.</summary>
     public static async Task<ReleasedProgram> GetAsync(string commit)
     {
         Skip.UnlessTool("git");
@@ -37,15 +36,18 @@ internal sealed class ReleasedProgram
         return new ReleasedProgram(program);
     }
 
-    /// <summary>Starts a member with this program in the place of today's, until <see cref="Leave"/> is told its name.</summary>
-    /// <param name="name">A file that is not there yet.</param>
+    /// <summary>
+    /// Returns a launcher that runs this version instead of the current build until <see cref="Leave"/> is called with the same
+    /// name.
+    /// </summary>
+    /// <param name="name">Path of a marker file that does not exist yet.</param>
     public string[] Launcher(string name) =>
     [
         "sh", "-c",
         $"if [ -e '{name}' ]; then exec \"$@\"; fi; shift {Opsync.Command.Length}; exec dotnet exec '{_program}' \"$@\"", "sh",
     ];
 
-    /// <summary>Has the next start of a member take today's program.</summary>
+    /// <summary>Makes the member's next start use the current build.</summary>
     public void Leave(string name) => File.WriteAllText(name, "");
 
     private static async Task RunAsync(params string[] command)

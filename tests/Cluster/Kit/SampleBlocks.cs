@@ -4,7 +4,7 @@ using OpSync.Demo.Samples;
 
 namespace OpSync.Cluster.Kit;
 
-/// <summary>A chain of small blocks in the bytes in which peers send them.</summary>
+/// <summary>A chain of small blocks in wire format.</summary>
 internal sealed class SampleBlocks
 {
     private readonly byte[][] _wires;
@@ -23,12 +23,12 @@ internal sealed class SampleBlocks
 
     public ChainSpec Spec { get; }
 
-    /// <summary>The last block, which a range trusts.</summary>
+    /// <summary>The last block, used as the anchor of ranges.</summary>
     public BlockId Tip { get; }
 
-    /// <summary>Blocks 1 to this one.</summary>
+    /// <summary>Number of blocks, starting at height 1.</summary>
     public int Count => _wires.Length;
 
-    /// <summary>The answer for a height, or null where there is no block.</summary>
+    /// <summary>Returns the response for a height, or null if there is no such block.</summary>
     public byte[]? Find(ulong number) => number >= 1 && number <= (ulong)_wires.Length ? _wires[number - 1] : null;
 }

@@ -3,14 +3,14 @@ using OpSync.TestKit;
 
 namespace OpSync.Cluster.Kit;
 
-/// <summary>A network namespace for each silo, as if each had a machine of its own, whose cable can be pulled.</summary>
+/// <summary>A network namespace for each silo, which simulates separate machines that can be disconnected.</summary>
 /// <remarks>
 /// <code>
 /// this machine  .1 ──┐
-/// silo 0        .2 ──┤ bridge, in a namespace too: no packet filter of this machine sees it
+/// silo 0        .2 ──┤ bridge, in its own namespace so that the host's packet filter does not apply
 /// silo 1        .3 ──┘
 /// </code>
-/// A shell takes all of it away when its input ends: nothing outlives this process, however that ends.
+/// A shell deletes the namespaces when its stdin closes, so they are removed however this process exits.
 /// </remarks>
 internal sealed class SiloNetworks : IAsyncDisposable
 {
@@ -22,7 +22,7 @@ internal sealed class SiloNetworks : IAsyncDisposable
 
     private SiloNetworks(int silos)
     {
-        // A process that still runs in a namespace keeps it alive, but not its name and not its cable.
+        // A process that still runs in a namespace keeps it alive, but its name and link are removed.
         string[] names = [Hub, .. Enumerable.Range(0, silos).Select(i => $"{i}")];
         const string script = "trap '' INT TERM HUP; read -r _; for name; do ip netns del \"$name\"; done";
         _guard = Process.Start(new ProcessStartInfo("sh", ["-c", script, "sh", .. names.Select(Namespace)])
@@ -32,10 +32,10 @@ internal sealed class SiloNetworks : IAsyncDisposable
         })!;
     }
 
-    /// <summary>Where silos reach this machine.</summary>
+    /// <summary>The host's address as seen from the silos.</summary>
     public string HostAddress => Address(-1);
 
-    /// <summary>Makes them, or skips the test where that cannot be done.</summary>
+    /// <summary>Creates the namespaces, or skips the test if that is not possible.</summary>
     public static async Task<SiloNetworks> StartAsync(int silos)
     {
         Skip.UnlessTool("ip");
@@ -73,15 +73,13 @@ internal sealed class SiloNetworks : IAsyncDisposable
         }
     }
 
-    /// <summary>Where a silo is reached.</summary>
+    /// <summary>Returns a silo's address.</summary>
     public string Address(int silo) => $"{_prefix}.{silo + 2}";
 
-    /// <summary>The command behind which a silo starts in its own network.</summary>
+    /// <summary>Returns the wrapper command that starts a silo in its namespace.</summary>
     public string[] Launcher(int silo) => ["ip", "netns", "exec", Namespace($"{silo}")];
 
-    /// <summary>
-    /// Pulls the cable of a silo: nothing that it says arrives, nothing that is said to it, and nobody is told.
-    /// </summary>
+    /// <summary>Takes a silo's link down, so that packets in both directions are dropped silently.</summary>
     public Task SilenceAsync(int silo) => InAsync(Hub, "link", "set", Port(silo), "down");
 
     public async ValueTask DisposeAsync()
@@ -109,7 +107,7 @@ internal sealed class SiloNetworks : IAsyncDisposable
             throw new InvalidOperationException($"ip {string.Join(' ', arguments)}: {error}");
     }
 
-    /// <summary>What went wrong, or null.</summary>
+    /// <summary>Runs <c>ip</c>. Returns its error output, or null on success.</summary>
     private static async Task<string?> RunAsync(params string[] arguments)
     {
         using Process process = Process.Start(new ProcessStartInfo("ip", arguments) { RedirectStandardError = true })!;

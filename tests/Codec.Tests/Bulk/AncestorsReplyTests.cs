@@ -13,7 +13,7 @@ public class AncestorsReplyTests
     private static readonly AncestorsRequest Request = new(Blocks[Top].Facts.Hash, 3, 1 << 20);
 
     [Fact]
-    public void Blocks_hang_on_the_hash_that_was_asked_for()
+    public void Blocks_link_to_the_requested_hash()
     {
         Assert.Equal(BulkFault.None, Read(Answer(Top, Top - 1, Top - 2), out AncestorsReply? reply));
         Assert.Equal([12UL, 11, 10], reply!.Blocks.Select(static b => b.Info.Number));
@@ -26,21 +26,21 @@ public class AncestorsReplyTests
     [InlineData(BulkFault.WrongHash, Top, Top)]
     [InlineData(BulkFault.TooMany, Top, Top - 1, Top - 2, Top - 3)]
     [InlineData(BulkFault.Senseless)]
-    public void Whatever_does_not_hang_on_it_is_refused(BulkFault fault, params int[] numbers)
+    public void Response_that_does_not_link_to_the_requested_hash_is_rejected(BulkFault fault, params int[] numbers)
     {
         Assert.Equal(fault, Read(Answer(numbers), out AncestorsReply? reply));
         Assert.Null(reply);
     }
 
     [Fact]
-    public void Every_truncation_is_a_truncation()
+    public void Every_truncation_is_reported_as_truncated()
     {
         byte[] answer = Answer(Top, Top - 1);
         for (int length = 0; length < answer.Length; length++) Assert.Equal(BulkFault.Truncated, Read(answer[..length], out _));
     }
 
     [Fact]
-    public void Mutations_end_in_a_verdict_and_never_in_other_blocks()
+    public void Mutated_response_is_rejected_or_yields_the_same_blocks()
     {
         byte[] answer = Answer(Top, Top - 1);
         Random random = Seeds.Create(0xa9ce);
@@ -54,7 +54,7 @@ public class AncestorsReplyTests
     }
 
     [Fact]
-    public void Request_survives_the_wire_and_too_much_is_refused()
+    public void Request_round_trips_and_an_excessive_count_is_rejected()
     {
         byte[] bytes = new byte[AncestorsRequest.Size];
         Request.Write(bytes);

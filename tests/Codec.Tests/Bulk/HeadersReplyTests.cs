@@ -30,7 +30,7 @@ public class HeadersReplyTests
     [InlineData(BulkEnd.NotFound)]
     [InlineData(BulkEnd.RateLimited)]
     [InlineData(BulkEnd.Failed)]
-    public void Fewer_than_asked_is_legal_and_says_why(BulkEnd end)
+    public void Partial_response_is_valid_and_includes_the_reason(BulkEnd end)
     {
         byte[] answer = Answer(Top, 2, end, TimeSpan.FromMilliseconds(1_500));
 
@@ -42,7 +42,7 @@ public class HeadersReplyTests
     }
 
     [Fact]
-    public void Every_truncation_is_a_truncation()
+    public void Every_truncation_is_reported_as_truncated()
     {
         byte[] answer = Answer(Top, 5, BulkEnd.Complete);
         for (int length = 0; length < answer.Length; length++)
@@ -55,7 +55,7 @@ public class HeadersReplyTests
     }
 
     [Fact]
-    public void Every_changed_byte_of_a_header_is_found_when_the_first_hash_is_known()
+    public void Every_changed_header_byte_is_detected_when_the_first_hash_is_known()
     {
         byte[] answer = Answer(Top, 2, BulkEnd.Complete);
         for (int at = 0; at < answer.Length - BulkProtocols.EndSize - 2; at++)
@@ -68,7 +68,7 @@ public class HeadersReplyTests
     }
 
     [Fact]
-    public void Headers_beyond_the_request_and_bytes_behind_the_end_are_malformed()
+    public void Excess_headers_and_trailing_bytes_are_malformed()
     {
         Assert.Equal(BulkFault.TooMany, HeadersReply.Read(Answer(Top, 6, BulkEnd.Complete), Request, out _));
         Assert.Equal(BulkFault.TrailingBytes, HeadersReply.Read([.. Answer(Top, 5, BulkEnd.Complete), 0], Request, out _));
@@ -99,7 +99,7 @@ public class HeadersReplyTests
     [InlineData(BulkCode.Failed, 0)]
     [InlineData(BulkCode.RateLimited, 2_500)]
     [InlineData(BulkCode.RateLimited, 900_000)]
-    public void Refusal_carries_the_time_to_come_back_within_a_minute(BulkCode code, int milliseconds)
+    public void Rejection_carries_a_retry_delay_capped_at_one_minute(BulkCode code, int milliseconds)
     {
         byte[] answer = BulkResponse.CreateError(code, TimeSpan.FromMilliseconds(milliseconds));
 
@@ -112,7 +112,7 @@ public class HeadersReplyTests
     }
 
     [Fact]
-    public void Request_survives_the_wire_and_senseless_ones_do_not()
+    public void Request_round_trips_and_invalid_requests_are_rejected()
     {
         byte[] bytes = new byte[HeadersRequest.Size];
         foreach (HeadersRequest request in
@@ -135,7 +135,7 @@ public class HeadersReplyTests
     }
 
     [Fact]
-    public void Damaged_stored_block_has_no_header()
+    public void Corrupt_stored_block_yields_no_header()
     {
         byte[] wire = Blocks[5].ToWire(), header = new byte[BlockHeaderView.SizeMax];
         Assert.True(HeaderExtractor.Extract(Chain.Spec, wire, Blocks[5].Facts.Id, header) > 0);

@@ -13,7 +13,7 @@ public class PayloadsReaderTests
     private static readonly PayloadsRequest Request = new(2, 5, 1 << 20);
 
     [Fact]
-    public void Blocks_come_in_order_with_their_signatures()
+    public void Blocks_are_read_in_order_with_their_signatures()
     {
         PayloadsReader reader = new(Answer(2, 4, BulkEnd.Complete), Request);
         for (ulong number = 2; number <= 5; number++)
@@ -29,7 +29,7 @@ public class PayloadsReaderTests
     }
 
     [Fact]
-    public void Partial_answer_says_why_it_ends()
+    public void Partial_response_includes_the_reason()
     {
         (BulkFault fault, int count, BulkEnd end, TimeSpan retryAfter) = Read(
             Answer(2, 2, BulkEnd.RateLimited, TimeSpan.FromSeconds(3)));
@@ -37,7 +37,7 @@ public class PayloadsReaderTests
     }
 
     [Fact]
-    public void Every_truncation_is_a_truncation_and_keeps_the_whole_blocks_before_it()
+    public void Every_truncation_is_reported_and_keeps_the_preceding_complete_blocks()
     {
         byte[] answer = Answer(2, 4, BulkEnd.Complete);
         int before = 0;
@@ -53,7 +53,7 @@ public class PayloadsReaderTests
     }
 
     [Fact]
-    public void Answers_that_break_the_order_are_malformed()
+    public void Responses_that_violate_the_protocol_are_malformed()
     {
         Assert.Equal(BulkFault.WrongNumber, Read(Answer(3, 2, BulkEnd.Complete)).Fault);
         Assert.Equal(BulkFault.TooMany, Read(Answer(2, 5, BulkEnd.Complete)).Fault);
@@ -66,7 +66,7 @@ public class PayloadsReaderTests
     }
 
     [Fact]
-    public void Refusal_has_no_blocks()
+    public void Rejection_has_no_blocks()
     {
         PayloadsReader reader = new(BulkResponse.CreateError(BulkCode.RateLimited, TimeSpan.FromSeconds(1)), Request);
         Assert.False(reader.TryRead(out _));
@@ -75,7 +75,7 @@ public class PayloadsReaderTests
     }
 
     [Fact]
-    public void Request_survives_the_wire_and_senseless_ones_do_not()
+    public void Request_round_trips_and_invalid_requests_are_rejected()
     {
         byte[] bytes = new byte[PayloadsRequest.Size];
         Request.Write(bytes);
@@ -91,7 +91,7 @@ public class PayloadsReaderTests
     }
 
     [Fact]
-    public void Status_survives_the_wire_and_every_damage_is_a_verdict()
+    public void Status_round_trips_and_corruption_returns_a_fault()
     {
         StatusReply status = new([new AvailableSpan(3, 9), new AvailableSpan(20, ulong.MaxValue)], 20.5, 40, 16);
         byte[] bytes = status.Write();

@@ -12,7 +12,7 @@ public class StateItemsTests
     private static readonly byte[] s_end = [0, 0, 0, 0, (byte)BulkEnd.RateLimited, 250, 0, 0, 0];
 
     [Fact]
-    public void Request_is_read_as_written_and_no_part_of_it_is_one()
+    public void Request_round_trips_and_every_truncation_is_rejected()
     {
         StateItemsRequest request = new(
             [.. Enumerable.Range(0, 3).Select(i => new StateItemKey(new Hash32(Seeds.Create(i).NextBytes(32)), i == 1))], 70_000);
@@ -33,7 +33,7 @@ public class StateItemsTests
     }
 
     [Fact]
-    public void Answer_says_of_each_item_whether_it_is_there_and_a_cut_answer_is_none()
+    public void Response_marks_missing_items_and_every_truncation_is_rejected()
     {
         byte[] bytes = [0, .. Item([1, 2, 3]), 0xff, 0xff, 0xff, 0xff, .. Item([4]), .. s_end];
         Assert.Equal(BulkFault.None, StateItemsReply.Read(bytes, 4, out StateItemsReply? reply));
@@ -48,7 +48,7 @@ public class StateItemsTests
     }
 
     [Fact]
-    public void Answer_that_breaks_a_rule_is_named_for_it()
+    public void Invalid_response_returns_the_matching_fault()
     {
         byte[] one = [0, .. Item([1])], complete = [.. s_end];
         complete[4] = (byte)BulkEnd.Complete;

@@ -9,7 +9,7 @@ using Xunit;
 
 namespace OpSync.Codec.Tests.Json;
 
-/// <summary>Blocks as JSON, compared with what execution clients answered for the same blocks.</summary>
+/// <summary>Block JSON compared with execution clients' responses for the same blocks.</summary>
 public class BlockJsonTests
 {
     public static TheoryData<string> Blocks => RealBlock.Names;
@@ -18,14 +18,14 @@ public class BlockJsonTests
 
     [Theory]
     [MemberData(nameof(Answers))]
-    public void Block_is_written_as_execution_clients_answer_it(string name)
+    public void Block_json_matches_execution_client_responses(string name)
     {
         ClientAnswer.AssertSame(ClientAnswer.Load(name), Write(RealBlock.Load(name)));
     }
 
     [Theory]
     [MemberData(nameof(Answers))]
-    public void Block_that_an_execution_client_answered_is_read_to_the_bytes_of_the_wire(string name)
+    public void Execution_client_block_json_parses_to_the_wire_bytes(string name)
     {
         RealBlock block = RealBlock.Load(name);
         using JsonDocument json = JsonDocument.Parse(ClientAnswer.Load(name).ToJsonString());
@@ -37,7 +37,7 @@ public class BlockJsonTests
 
     [Theory]
     [MemberData(nameof(Blocks))]
-    public void Block_that_is_written_is_read_to_the_same_bytes(string name)
+    public void Block_json_round_trips_to_the_same_bytes(string name)
     {
         RealBlock block = RealBlock.Load(name);
         using JsonDocument json = JsonDocument.Parse(Write(block).ToJsonString());
@@ -48,7 +48,7 @@ public class BlockJsonTests
 
     [Theory]
     [MemberData(nameof(Blocks))]
-    public void Engine_envelope_is_read_and_written_as_it_stands(string name)
+    public void Engine_envelope_round_trips_unchanged(string name)
     {
         RealBlock block = RealBlock.Load(name);
         JsonElement envelope = block.Json.GetProperty("executionPayloadEnvelope");
@@ -60,7 +60,7 @@ public class BlockJsonTests
     }
 
     [Fact]
-    public void Hashes_and_header_are_those_of_the_full_block()
+    public void Transaction_hashes_and_header_match_the_full_block()
     {
         RealBlock block = RealBlock.Load("op-sepolia-11065316");
         JsonObject full = Write(block);
@@ -75,7 +75,7 @@ public class BlockJsonTests
     }
 
     [Fact]
-    public void Block_beyond_the_limit_is_cut()
+    public void Block_over_the_size_limit_is_truncated()
     {
         RealBlock block = RealBlock.Load("op-mainnet-109279676");
         Assert.InRange(
@@ -96,7 +96,7 @@ public class BlockJsonTests
     [InlineData("timestamp", "0x1", "withdrawals: not empty|a different fork|bad block hash|missing")]
     [InlineData("transactions", "0x", "transactions: not an array")]
     [InlineData("blockAccessList", "0x", "executionPayload.blockAccessList: a field of an upgrade that this OpSync")]
-    public void Changed_envelope_is_refused_with_the_field_that_is_wrong(string field, object? value, string problem)
+    public void Invalid_envelope_is_rejected_naming_the_field(string field, object? value, string problem)
     {
         RealBlock block = RealBlock.Load("op-sepolia-11065316");
         JsonObject envelope = JsonNode.Parse(block.Json.GetProperty("executionPayloadEnvelope").GetRawText())!.AsObject();
@@ -106,7 +106,7 @@ public class BlockJsonTests
     }
 
     [Fact]
-    public void Withdrawals_are_refused_even_where_the_hash_does_not_cover_them()
+    public void Withdrawals_are_rejected_even_if_the_hash_does_not_cover_them()
     {
         RealBlock block = RealBlock.Load("unichain-sepolia-35535698");
         JsonObject envelope = JsonNode.Parse(block.Json.GetProperty("executionPayloadEnvelope").GetRawText())!.AsObject();
@@ -116,11 +116,11 @@ public class BlockJsonTests
         Assert.Equal("executionPayload.withdrawals: missing", ReadEnvelope(envelope, block.Chain));
     }
 
-    /// <summary>Ethereum's Amsterdam upgrade adds them, and the hash covers them.</summary>
+    /// <summary>Ethereum's Amsterdam upgrade adds these fields, and the block hash covers them.</summary>
     [Theory]
     [InlineData("blockAccessListHash")]
     [InlineData("slotNumber")]
-    public void Fields_of_a_later_upgrade_speak_for_a_newer_version_and_not_against_the_sender(string field)
+    public void Fields_of_a_future_hardfork_indicate_an_unknown_version_not_a_bad_sender(string field)
     {
         RealBlock block = RealBlock.Load("unichain-sepolia-35535698");
         JsonObject written = Write(block);
@@ -139,7 +139,7 @@ public class BlockJsonTests
     }
 
     [Fact]
-    public void Bare_payload_of_the_time_before_envelopes_is_read()
+    public void Payload_without_an_envelope_is_parsed()
     {
         RealBlock block = RealBlock.Load("op-mainnet-107728767");
         using JsonDocument bare = JsonDocument.Parse(
@@ -156,7 +156,7 @@ public class BlockJsonTests
     [InlineData("{}")]
     [InlineData("""{"executionPayload":7}""")]
     [InlineData("""{"executionPayload":null}""")]
-    public void What_is_no_envelope_is_refused(string json)
+    public void Json_that_is_not_an_envelope_is_rejected(string json)
     {
         using JsonDocument document = JsonDocument.Parse(json);
         Assert.NotNull(PayloadJson.ReadEnvelope(document.RootElement, Networks.OpMainnet, out _, out _));
@@ -165,8 +165,8 @@ public class BlockJsonTests
 
     [Theory]
     [InlineData(1, true)]
-    [InlineData(5, false)]   // no point of the curve has this x
-    public void Sender_that_no_account_can_be_is_null(ulong r, bool hasSender)
+    [InlineData(5, false)]   // no curve point has this x coordinate
+    public void Unrecoverable_sender_is_null(ulong r, bool hasSender)
     {
         byte[] transaction = [0x02, 0xe0, 10, 0x80, 0x80, 0x80, 0x80, 0x94, .. new byte[20], 0x80, 0x80, 0xc0, 0x80, (byte)r, 1];
         JsonNode written = JsonNode.Parse(Render(writer => TransactionJson.Write(writer, transaction, default, 0)))!;
@@ -174,7 +174,7 @@ public class BlockJsonTests
     }
 
     [Fact]
-    public void One_transaction_is_written_as_within_its_block()
+    public void Single_transaction_json_matches_its_json_in_the_block()
     {
         RealBlock block = RealBlock.Load("op-sepolia-11065316");
         JsonArray all = Write(block)["transactions"]!.AsArray();

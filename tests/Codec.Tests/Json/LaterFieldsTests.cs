@@ -9,7 +9,7 @@ using Xunit;
 
 namespace OpSync.Codec.Tests.Json;
 
-/// <summary>Fields that upgrades of late 2026 and early 2027 add to answers.</summary>
+/// <summary>Response fields added by the upgrades of late 2026 and early 2027.</summary>
 public sealed class LaterFieldsTests
 {
     private static readonly SampleChain s_sample = new(new SampleChainOptions { Profile = SampleProfile.Small });
@@ -20,7 +20,7 @@ public sealed class LaterFieldsTests
     [Theory]
     [InlineData(0)]
     [InlineData(600)]
-    public void Block_of_Base_tells_its_milliseconds_wherever_it_tells_its_seconds(int milliseconds)
+    public void Base_block_has_a_millisecond_timestamp_beside_every_timestamp(int milliseconds)
     {
         byte[] deposit = new byte[TimeDeposit.Size];
         TimeDeposit.Write(number: 1, milliseconds, deposit);
@@ -44,13 +44,13 @@ public sealed class LaterFieldsTests
         }
     }
 
-    /// <summary>Version 1, block 1, 5,000 for the transaction at place 1 and 7 for that at 2.</summary>
+    /// <summary>Version 1, block 1, with refunds of 5,000 for transaction index 1 and 7 for index 2.</summary>
     [Theory]
     [InlineData("7dcb0101c8c4018213 88c20207", true)]
-    [InlineData("7dcb0102c8c4018213 88c20207", false)]   // of another block
-    [InlineData("7dcb0201c8c4018213 88c20207", false)]   // of a version that nobody here knows
+    [InlineData("7dcb0102c8c4018213 88c20207", false)]   // for another block
+    [InlineData("7dcb0201c8c4018213 88c20207", false)]   // unknown version
     [InlineData("7dc0", false)]
-    public void Receipts_tell_the_gas_that_the_sequencer_gave_back(string last, bool isTold)
+    public void Receipts_include_the_sequencer_gas_refund(string last, bool isTold)
     {
         byte[] refunds = Convert.FromHexString(last.Replace(" ", "", StringComparison.Ordinal));
         Write(null, refunds, out JsonArray receipts, out _);

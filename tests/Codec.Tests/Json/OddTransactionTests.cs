@@ -11,17 +11,16 @@ using Xunit;
 
 namespace OpSync.Codec.Tests.Json;
 
-/// <summary>
-/// Transactions of new, unknown and broken kinds: the block around them is verified and written like any other.
-/// </summary>
+/// <summary>New, unknown and malformed transactions. The containing block is verified and serialized like any other.</summary>
 public class OddTransactionTests
 {
-    // Version 0, block 1, and a third field that nobody here knows.
+    // Version 0, block 1, and an unknown third field.
     private const string PostExecution = "7dc68001831234ff";
     private const string UnknownType = "55c20102";
 
     /// <summary>
-    /// Of a known type, cut in the middle; a deposit with two fields more, as Mantle has them; an old one with nine wrong fields.
+    /// Includes a truncated known type, a deposit with two extra fields (as on Mantle), and a legacy transaction with nine
+    /// invalid fields.
     /// </summary>
     public static TheoryData<string, string, string> Unreadable => new()
     {
@@ -36,7 +35,7 @@ public class OddTransactionTests
     };
 
     [Fact]
-    public void Post_execution_transaction_has_the_fields_that_op_reth_gives_it()
+    public void Post_execution_transaction_has_the_same_fields_as_in_op_reth()
     {
         byte[] raw = Convert.FromHexString(PostExecution);
         JsonObject block = Write(raw);
@@ -59,7 +58,7 @@ public class OddTransactionTests
 
     [Theory]
     [MemberData(nameof(Unreadable))]
-    public void Transaction_that_cannot_be_read_is_given_as_type_hash_and_input(string hex, string type, string input)
+    public void Unparsable_transaction_is_written_as_type_hash_and_input(string hex, string type, string input)
     {
         byte[] raw = Convert.FromHexString(hex);
         JsonObject block = Write(raw);
@@ -82,7 +81,7 @@ public class OddTransactionTests
     [InlineData(UnknownType)]
     [InlineData("02f8")]
     [InlineData("c9808080808080808080")]
-    public void Block_with_such_a_transaction_is_read_back_to_the_same_bytes(string hex)
+    public void Block_with_an_unusual_transaction_round_trips_to_the_same_bytes(string hex)
     {
         ExecutionPayload payload = Block(Convert.FromHexString(hex), out PayloadVersion version, out ChainSpec chain);
         using JsonDocument json = JsonDocument.Parse(Write(Convert.FromHexString(hex)).ToJsonString());
@@ -91,9 +90,9 @@ public class OddTransactionTests
     }
 
     [Fact]
-    public void Foreign_fields_of_an_unknown_type_are_refused_by_name_and_not_guessed()
+    public void Unknown_type_with_foreign_fields_is_rejected_naming_the_type()
     {
-        // As Celo's clients give type 0x7b: the input is call data, and the bytes cannot be told from it.
+        // Celo's clients return type 0x7b this way: the input is calldata, so the raw bytes cannot be reconstructed from it.
         JsonObject block = Write(Convert.FromHexString(UnknownType));
         block["transactions"]!.AsArray()[^1]!["input"] = "0x01";
         Block(Convert.FromHexString(UnknownType), out _, out ChainSpec chain);
@@ -105,7 +104,7 @@ public class OddTransactionTests
     [InlineData(PostExecution)]
     [InlineData(UnknownType)]
     [InlineData("02f8")]
-    public void Verification_looks_at_the_bytes_and_not_at_the_kind_of_a_transaction(string hex)
+    public void Verification_depends_on_transaction_bytes_not_type(string hex)
     {
         ExecutionPayload payload = Block(Convert.FromHexString(hex), out PayloadVersion version, out ChainSpec chain);
         byte[] response = PayloadResponse.Encode(payload.ToSsz(version), version);
@@ -124,7 +123,7 @@ public class OddTransactionTests
         Assert.False(TransactionView.TryRead([.. raw, 0], out _));
     }
 
-    /// <summary>Block 1 of a sample chain with one transaction more, and the hash that it has then.</summary>
+    /// <summary>Block 1 of a sample chain with one extra transaction and a recomputed hash.</summary>
     private static ExecutionPayload Block(byte[] last, out PayloadVersion version, out ChainSpec chain)
     {
         SampleChain sample = new(new SampleChainOptions { Profile = SampleProfile.Small });

@@ -9,7 +9,7 @@ namespace OpSync.Codec.Tests.Keccak;
 
 public class Keccak256Tests
 {
-    /// <summary>Those that this processor has.</summary>
+    /// <summary>The backends that this CPU supports.</summary>
     public static TheoryData<KeccakBackend> Backends => [.. Enum.GetValues<KeccakBackend>().Where(KeccakBackends.IsSupported)];
 
     [Theory]
@@ -22,7 +22,7 @@ public class Keccak256Tests
         Assert.Equal(hash, Keccak256.Hash(Encoding.ASCII.GetBytes(message)).ToString());
 
     [Fact]
-    public void Reference_with_the_padding_of_sha3_equals_the_platform()
+    public void Reference_with_sha3_padding_matches_the_platform_sha3()
     {
         Skip.Unless(SHA3_256.IsSupported, "The platform has no SHA3-256.");
         for (int length = 0; length < 300; length++)
@@ -94,7 +94,7 @@ public class Keccak256Tests
     [InlineData(0, 0, 20, 1)]
     [InlineData(0, 0, 1, int.MaxValue)]
     [InlineData(0, 0, int.MaxValue, int.MaxValue)]
-    public void Batch_message_outside_its_buffers_is_refused(int headOffset, int headLength, int bodyOffset, int bodyLength)
+    public void Batch_message_outside_its_buffers_is_rejected(int headOffset, int headLength, int bodyOffset, int bodyLength)
     {
         byte[] heads = new byte[10], bodies = new byte[20];
         KeccakMessage[] messages = [new(headOffset, headLength, bodyOffset, bodyLength)];
@@ -102,6 +102,6 @@ public class Keccak256Tests
     }
 
     [Fact]
-    public void Batch_without_room_for_all_hashes_is_refused() =>
+    public void Batch_without_room_for_all_hashes_is_rejected() =>
         Assert.Throws<ArgumentException>(() => Keccak256Batch.Hash(new byte[8], new KeccakMessage[2], new Hash32[1]));
 }

@@ -1,7 +1,8 @@
 namespace OpSync.Codec.Tests.Keccak;
 
 /// <summary>
-/// Keccak as FIPS 202 describes it, in loops and with the constants computed: slow and easy to compare with the text.
+/// A direct implementation of Keccak from FIPS 202, with loops and computed constants. Slow, but easy to check against the
+/// standard.
 /// </summary>
 internal static class KeccakReference
 {

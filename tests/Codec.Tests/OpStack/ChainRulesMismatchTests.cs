@@ -6,7 +6,7 @@ using Xunit;
 
 namespace OpSync.Codec.Tests.OpStack;
 
-/// <summary>An answer that is bad by the rules alone is told from one that is bad by any.</summary>
+/// <summary>Distinguishes responses that are invalid only under our chain config from those that are invalid under any.</summary>
 public class ChainRulesMismatchTests
 {
     private const ulong Number = 3;
@@ -19,7 +19,7 @@ public class ChainRulesMismatchTests
     [InlineData(Fork.Canyon, Fork.Regolith, ChainRulesMismatchKind.NewerFork, Fork.Canyon, false, "canyon_time")]
     [InlineData(Fork.Holocene, Fork.Isthmus, ChainRulesMismatchKind.OlderFork, Fork.Isthmus, true, "isthmus_time")]
     [InlineData(Fork.Regolith, Fork.Delta, ChainRulesMismatchKind.OlderFork, Fork.Canyon, true, "canyon_time")]
-    public void Block_of_another_fork_names_the_fork_and_has_its_own_hash(
+    public void Block_from_another_hardfork_reports_the_hardfork_and_its_hash(
         Fork chain, Fork rules, ChainRulesMismatchKind kind, Fork fork, bool isSet, string key)
     {
         SampleBlock block = BlockOf(chain);
@@ -29,7 +29,7 @@ public class ChainRulesMismatchTests
     }
 
     [Fact]
-    public void Fork_that_is_set_too_late_is_told_from_a_missing_one()
+    public void Hardfork_configured_too_late_is_distinguished_from_a_missing_one()
     {
         Assert.True(ForkSchedule.TryCreate([0, 0, 0, 0, 0, 0, 0, 0, Time + 1], out ForkSchedule? forks, out _));
         Assert.True(
@@ -39,7 +39,8 @@ public class ChainRulesMismatchTests
     [Theory]
     [InlineData(1_000, SampleChain.GenesisTime, 2_000)]
     [InlineData(2_000, SampleChain.GenesisTime + 1, 0)]
-    public void Other_timestamp_tells_the_block_time_that_would_fit(ulong milliseconds, ulong genesisTime, ulong expected)
+    public void Unexpected_timestamp_reports_the_block_time_that_would_match(
+        ulong milliseconds, ulong genesisTime, ulong expected)
     {
         Assert.True(ForkSchedule.TryCreate(
             [0, 0, 0, 0, 0, 0, 0, 0, genesisTime == SampleChain.GenesisTime ? Time : Time + 1], out ForkSchedule? forks, out _));
@@ -50,7 +51,7 @@ public class ChainRulesMismatchTests
     }
 
     [Fact]
-    public void Layout_that_grew_beyond_the_latest_one_is_that_of_an_unknown_fork()
+    public void Layout_larger_than_the_latest_indicates_an_unknown_hardfork()
     {
         SampleBlock block = BlockOf(Fork.Isthmus);
         ChainRulesMismatch gap = Assert.NotNull(Find(With(ForkSchedule.FromGenesis(Fork.Karst)), Grown(block, by: 32)));
@@ -59,7 +60,7 @@ public class ChainRulesMismatchTests
     }
 
     [Fact]
-    public void Next_version_on_the_wire_is_that_of_an_unknown_fork_and_a_senseless_one_is_junk()
+    public void Next_wire_version_indicates_an_unknown_hardfork_and_a_distant_one_is_invalid()
     {
         byte[] response = BlockOf(Fork.Isthmus).ToWire();
         response[1] = 2;
@@ -69,7 +70,7 @@ public class ChainRulesMismatchTests
     }
 
     [Fact]
-    public void Bytes_that_are_bad_by_any_rules_speak_against_their_sender()
+    public void Bytes_invalid_under_any_config_are_blamed_on_the_sender()
     {
         ChainSpec rules = With(ForkSchedule.FromGenesis(Fork.Holocene));
         SampleBlock block = BlockOf(Fork.Isthmus);
@@ -79,7 +80,7 @@ public class ChainRulesMismatchTests
         Assert.Null(Find(rules, [1]));
 
         byte[] ssz = [.. block.Ssz];
-        ssz[40] ^= 1;   // the stated hash is not that of the block any more
+        ssz[40] ^= 1;   // the declared hash no longer matches the block
         Assert.Null(Find(rules, PayloadResponse.Encode(ssz, PayloadVersion.V4)));
 
         byte[] wire = block.ToWire();

@@ -26,7 +26,7 @@ public class ChainSpecTests
     [InlineData(1_799_683_200ul, Fork.Karst, PayloadVersion.V4)]
     [InlineData(1_799_683_201ul, Fork.Lagoon, PayloadVersion.V4)]
     [InlineData(ulong.MaxValue, Fork.Lagoon, PayloadVersion.V4)]
-    public void Mainnet_fork_and_version_follow_the_time(ulong time, Fork fork, PayloadVersion version)
+    public void Mainnet_hardfork_and_payload_version_follow_the_timestamp(ulong time, Fork fork, PayloadVersion version)
     {
         Assert.Equal(fork, Networks.OpMainnet.ForkAt(time));
         Assert.Equal(version, Networks.OpMainnet.VersionAt(time));
@@ -45,7 +45,7 @@ public class ChainSpecTests
     [InlineData(1_686_068_903ul, 105_235_063ul)]
     [InlineData(1_686_068_904ul, 105_235_063ul)]
     [InlineData(1_686_068_905ul, 105_235_064ul)]
-    public void Expected_number_is_the_last_block_that_time_allows(ulong time, ulong? expected) =>
+    public void Expected_number_is_the_last_block_due_at_that_time(ulong time, ulong? expected) =>
         Assert.Equal(expected, Networks.OpMainnet.ExpectedNumberAt(time));
 
     [Theory]
@@ -71,9 +71,9 @@ public class ChainSpecTests
     [Theory]
     [InlineData(100ul, 5)]
     [InlineData(109ul, 5)]
-    [InlineData(110ul, 20)]   // it is the last at the old distance: the next one comes after the new one
+    [InlineData(110ul, 20)]   // last block at the old interval; the next one follows at the new interval
     [InlineData(ulong.MaxValue, 40)]
-    public void As_many_blocks_come_in_a_time_as_the_chain_makes_there(ulong number, ulong expected)
+    public void Block_count_for_a_duration_uses_the_block_time_at_that_height(ulong number, ulong expected)
     {
         Assert.Equal(expected, Changing.BlocksIn(TimeSpan.FromSeconds(10), number));
         Assert.Equal(1ul, Changing.BlocksIn(TimeSpan.Zero, number));
@@ -107,7 +107,7 @@ public class ChainSpecTests
     }
 
     [Fact]
-    public void Block_times_that_make_no_schedule_are_refused()
+    public void Invalid_block_time_schedules_are_rejected()
     {
         Assert.Throws<ArgumentException>(() => Create());
         Assert.Throws<ArgumentException>(() => Create(new BlockTime(1, 2_000)));
@@ -120,7 +120,7 @@ public class ChainSpecTests
     }
 
     [Fact]
-    public void Forks_out_of_order_are_refused()
+    public void Out_of_order_hardforks_are_rejected()
     {
         Assert.False(ForkSchedule.TryCreate([0, 0, 10, null, 20], out _, out string? gap));
         Assert.Contains("Ecotone", gap, StringComparison.Ordinal);

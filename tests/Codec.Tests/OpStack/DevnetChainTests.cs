@@ -11,7 +11,7 @@ using Xunit;
 
 namespace OpSync.Codec.Tests.OpStack;
 
-/// <summary>A real chain from Bedrock to Lagoon, against what op-node and op-geth say of it.</summary>
+/// <summary>A real chain from Bedrock to Lagoon, checked against op-node's and op-geth's responses.</summary>
 public class DevnetChainTests
 {
     [Fact]
@@ -42,7 +42,7 @@ public class DevnetChainTests
     }
 
     [Fact]
-    public void Every_block_has_the_base_fee_that_follows_from_the_one_before()
+    public void Every_base_fee_matches_the_value_computed_from_the_parent()
     {
         PayloadResponseReader reader = new(DevnetChain.Spec);
         UInt256? expected = null;
@@ -57,7 +57,7 @@ public class DevnetChainTests
     }
 
     [Fact]
-    public void Every_block_is_written_field_by_field_as_op_geth_answers_it()
+    public void Every_block_json_matches_op_geth_field_by_field()
     {
         PayloadResponseReader reader = new(DevnetChain.Spec);
         ArrayBufferWriter<byte> buffer = new();
@@ -69,7 +69,7 @@ public class DevnetChainTests
             Receipt[]? receipts = DevnetReceipts.Of((int)number);
             using (Utf8JsonWriter writer = new(buffer)) Assert.True(BlockJson.TryWriteFull(writer, view, receipts: receipts));
 
-            // op-geth takes it from the receipt and says 0x0 where that has none.
+            // op-geth takes the deposit nonce from the receipt and returns 0x0 if the receipt has none.
             foreach (JsonNode? deposit in expected["transactions"]!.AsArray().Where(static t => (string?)t!["type"] == "0x7e"))
             {
                 if (receipts is null) deposit!["nonce"] = "0x0";
@@ -83,7 +83,7 @@ public class DevnetChainTests
     }
 
     [Fact]
-    public void Blocks_and_headers_rebuilt_from_the_json_of_op_geth_are_those_that_op_node_sends()
+    public void Blocks_and_headers_rebuilt_from_op_geth_json_match_those_from_op_node()
     {
         byte[] header = new byte[BlockHeaderView.SizeMax];
         PayloadResponseReader sent = new(DevnetChain.Spec), rebuilt = new(DevnetChain.Spec);
@@ -101,9 +101,9 @@ public class DevnetChainTests
     }
 
     [Fact]
-    public void Block_of_other_rules_is_read_as_it_is_and_its_checker_says_which_rule_differs()
+    public void Block_under_a_wrong_config_is_parsed_and_the_mismatched_rule_is_identified()
     {
-        // Somebody forgot the time of Isthmus.
+        // The config lacks the Isthmus activation time.
         ChainSpec spec = DevnetChain.Spec;
         Assert.True(
             ForkSchedule.TryCreate(

@@ -46,7 +46,7 @@ public class ExecutionPayloadViewTests
     [InlineData(PayloadVersion.V2, 512)]
     [InlineData(PayloadVersion.V3, 32 + 528)]
     [InlineData(PayloadVersion.V4, 32 + 560)]
-    public void Payload_without_content_has_the_fixed_size_and_no_less_is_read(PayloadVersion version, int size)
+    public void Empty_payload_has_the_fixed_size_and_shorter_input_is_rejected(PayloadVersion version, int size)
     {
         byte[] ssz = new ExecutionPayload().ToSsz(version);
         Assert.Equal(size, ssz.Length);
@@ -74,7 +74,7 @@ public class ExecutionPayloadViewTests
     [Theory]
     [InlineData(-1, PayloadFault.BadExtraData)]
     [InlineData(+1, PayloadFault.BadExtraData)]
-    public void Extra_data_must_start_behind_the_fixed_part(int by, PayloadFault expected) =>
+    public void Extra_data_must_start_right_after_the_fixed_part(int by, PayloadFault expected) =>
         AssertFault(expected, Example(), PayloadVersion.V4, p => Add(p, ExtraDataOffsetAt, by));
 
     [Fact]
@@ -93,13 +93,13 @@ public class ExecutionPayloadViewTests
     [InlineData(559u)]
     [InlineData(1_000_000u)]
     [InlineData(uint.MaxValue)]
-    public void Transactions_must_start_behind_the_extra_data_and_inside(uint offset) =>
+    public void Transactions_offset_must_follow_the_extra_data_and_be_in_bounds(uint offset) =>
         AssertFault(PayloadFault.BadTransactionsOffset, Example(), PayloadVersion.V4, p => Set(p, TransactionsOffsetAt, offset));
 
     [Theory]
     [InlineData(0u, PayloadFault.BadWithdrawalsOffset)]
     [InlineData(uint.MaxValue, PayloadFault.BadWithdrawalsOffset)]
-    public void Withdrawals_must_start_behind_the_transactions_and_inside(uint offset, PayloadFault expected) =>
+    public void Withdrawals_offset_must_follow_the_transactions_and_be_in_bounds(uint offset, PayloadFault expected) =>
         AssertFault(expected, Example(), PayloadVersion.V2, p => Set(p, WithdrawalsOffsetAt, offset));
 
     [Theory]
@@ -117,13 +117,13 @@ public class ExecutionPayloadViewTests
     [Theory]
     [InlineData(0, 0u)]           // the list would begin before itself
     [InlineData(0, 13u)]          // not a multiple of four
-    [InlineData(0, 1_000u)]       // behind the end
+    [InlineData(0, 1_000u)]       // past the end
     [InlineData(0, uint.MaxValue - 3)]
-    [InlineData(1, 11u)]          // descends
+    [InlineData(1, 11u)]          // descending
     [InlineData(1, 1_000u)]
     [InlineData(2, 12u)]
     [InlineData(2, uint.MaxValue)]
-    public void Transaction_offsets_must_ascend_and_stay_inside(int index, uint offset)
+    public void Transaction_offsets_must_ascend_and_be_in_bounds(int index, uint offset)
     {
         ExecutionPayload payload = Example();
         int listAt = 560 + payload.ExtraData.Length;
@@ -134,7 +134,7 @@ public class ExecutionPayloadViewTests
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
-    public void Transactions_list_shorter_than_one_offset_is_refused(int bytes)
+    public void Transaction_list_shorter_than_one_offset_is_rejected(int bytes)
     {
         byte[] ssz = [.. new ExecutionPayload().ToSsz(PayloadVersion.V1), .. new byte[bytes]];
         Assert.Equal(PayloadFault.BadTransactions, ExecutionPayloadView.Read(ssz, PayloadVersion.V1, out _));
@@ -143,7 +143,7 @@ public class ExecutionPayloadViewTests
     [Theory]
     [InlineData(1 << 20, PayloadFault.None)]
     [InlineData((1 << 20) + 1, PayloadFault.TooManyTransactions)]
-    public void Transactions_may_be_a_million_and_no_more(int count, PayloadFault expected)
+    public void Transaction_count_is_limited_to_2_to_the_20(int count, PayloadFault expected)
     {
         byte[] ssz = [.. new ExecutionPayload().ToSsz(PayloadVersion.V1), .. new byte[4 * count]];
         for (int i = 0; i < count; i++) Set(ssz, 508 + 4 * i, (uint)(4 * count));
@@ -151,7 +151,7 @@ public class ExecutionPayloadViewTests
     }
 
     [Fact]
-    public void Version_that_does_not_exist_is_a_bug_of_the_caller() =>
+    public void Undefined_version_throws() =>
         Assert.Throws<ArgumentOutOfRangeException>(() => ExecutionPayloadView.Read(new byte[1_000], (PayloadVersion)5, out _));
 
     private static ExecutionPayload Example() => new()

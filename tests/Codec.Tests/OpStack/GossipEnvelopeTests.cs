@@ -22,11 +22,11 @@ public class GossipEnvelopeTests
     }
 
     [Fact]
-    public void All_twelve_messages_are_there() => Assert.Equal(12, Names.Count);
+    public void All_twelve_test_messages_are_present() => Assert.Equal(12, Names.Count);
 
     [Theory]
     [MemberData(nameof(Names))]
-    public void Message_has_the_known_verdict_and_content(string name)
+    public void Message_has_the_expected_result_and_content(string name)
     {
         using JsonDocument document = JsonDocument.Parse(File.ReadAllBytes(RealBlock.GossipFile));
         JsonElement message = document.RootElement.EnumerateArray().First(e => RealBlock.Text(e, "name") == name);

@@ -17,7 +17,7 @@ public sealed class GossipedBlockTests
     private static readonly long Now = (long)Block.Facts.Timestamp;
 
     [Fact]
-    public void Messages_of_a_real_sequencer_on_all_topics_are_good()
+    public void Real_sequencer_messages_are_valid_on_all_topics()
     {
         Assert.True(Address.TryParse("0xEB4665750b1382DF4AeBF49E04B429AAAc4d9929", out Address signer));
         int count = 0;
@@ -28,7 +28,7 @@ public sealed class GossipedBlockTests
             string topic = json.RootElement.GetProperty("topic").GetString()!;
             PayloadVersion version = BlockTopic.Versions.Single(v => BlockTopic.Name(DevnetChain.Spec.ChainId, v) == topic);
 
-            // They are of an earlier run than the other files, so that only the fork of each topic is known.
+            // These messages were recorded in an earlier run than the other files, so only each topic's hardfork is known.
             Fork fork = version switch
             {
                 PayloadVersion.V1 =>
@@ -43,7 +43,8 @@ public sealed class GossipedBlockTests
             GossipedBlockReader reader = new(chain);
             Assert.Equal(GossipRule.WrongSigner, reader.Read(data, version, Signers, 0, out _, out Address found));
             Assert.Equal(signer, found);
-            long now = version == PayloadVersion.V4 ? 1_797_609_000 : 1_797_608_990;   // each was made within a minute of it
+            // Each message was created within a minute of this time.
+            long now = version == PayloadVersion.V4 ? 1_797_609_000 : 1_797_608_990;
             Assert.Equal(GossipRule.None, reader.Read(data, version, new BlockSigners(signer), now, out L2BlockRef block, out _));
             Assert.Equal(version.ToWire(), BitConverter.ToUInt32(reader.ToWire(), 1));
             Assert.NotNull(block.L1Origin);
@@ -54,7 +55,7 @@ public sealed class GossipedBlockTests
     }
 
     [Fact]
-    public void Own_message_is_good_until_a_minute_has_passed_and_five_seconds_early()
+    public void Message_is_valid_from_five_seconds_early_to_one_minute_late()
     {
         byte[] message = Sequencer.ToMessage(Block);
         Assert.Equal(GossipRule.None, Judge(message, Now + 60));
@@ -64,7 +65,7 @@ public sealed class GossipedBlockTests
     }
 
     [Fact]
-    public void First_rule_that_is_broken_decides()
+    public void First_violated_rule_is_reported()
     {
         byte[] ssz = Block.Ssz, signature = Sequencer.Sign(ssz);
         Assert.Equal(GossipRule.BadLength, Judge([], Now));
@@ -87,12 +88,12 @@ public sealed class GossipedBlockTests
         Assert.Equal(GossipRule.None, Judge(SampleSequencer.Pack(signature, ssz), Now));
     }
 
-    /// <summary>The chain may have it, and our configuration lack it.</summary>
+    /// <summary>Jovian may be active on the chain but missing from our configuration.</summary>
     [Theory]
     [InlineData(null, GossipRule.OtherLayout)]
     [InlineData(long.MaxValue, GossipRule.BlobGas)]
     [InlineData(0L, GossipRule.None)]
-    public void Blob_gas_convicts_nobody_where_Jovian_has_no_time(long? jovian, GossipRule expected)
+    public void Blob_gas_is_not_blamed_on_the_sender_when_Jovian_is_not_configured(long? jovian, GossipRule expected)
     {
         SampleChain sample = new(new SampleChainOptions { Profile = SampleProfile.Small, Fork = Fork.Jovian });
         ulong?[] times = [0, 0, 0, 0, 0, 0, 0, 0, 0, (ulong?)jovian];
@@ -107,7 +108,7 @@ public sealed class GossipedBlockTests
     }
 
     [Fact]
-    public void Signer_before_a_change_counts_while_it_is_named()
+    public void Previous_signer_is_accepted_while_it_is_listed()
     {
         using SampleSequencer next = new(SampleChainOptions.DefaultChainId, seed: 2);
         GossipedBlockReader reader = new(Chain.Spec);
@@ -120,14 +121,14 @@ public sealed class GossipedBlockTests
     }
 
     [Fact]
-    public void Every_cut_of_a_message_is_refused()
+    public void Every_truncation_of_a_message_is_rejected()
     {
         byte[] message = Sequencer.ToMessage(Block);
         for (int length = 0; length < message.Length; length++) Assert.NotEqual(GossipRule.None, Judge(message[..length], Now));
     }
 
     [Fact]
-    public void Id_covers_topic_and_unpacked_content()
+    public void Message_id_covers_topic_and_decompressed_content()
     {
         GossipedBlockReader reader = new(Chain.Spec);
         byte[] IdOf(string topic, byte[] data)

@@ -26,7 +26,7 @@ public class L2BlockRefTests
     }
 
     [Fact]
-    public void Genesis_has_the_origin_of_the_chain_and_no_other_block_of_its_number_passes()
+    public void Genesis_has_the_chains_L1_origin_and_a_different_genesis_is_rejected()
     {
         SampleChain chain = new(new SampleChainOptions { Seed = 1 });
         Assert.True(L2BlockRef.TryRead(View(chain.Genesis), chain.Spec, out L2BlockRef reference));
@@ -38,7 +38,7 @@ public class L2BlockRefTests
     }
 
     [Fact]
-    public void Block_without_a_deposit_is_legal_and_has_no_origin()
+    public void Block_without_a_deposit_is_valid_and_has_no_origin()
     {
         SampleChain chain = new(new SampleChainOptions());
         ExecutionPayload payload = new() { BlockNumber = 1 };

@@ -2,7 +2,7 @@ using OpSync.TestKit;
 
 namespace OpSync.Codec.Tests.OpStack;
 
-/// <summary>Changes valid bytes in the ways that decoders trip over.</summary>
+/// <summary>Mutates valid input in ways that commonly break decoders.</summary>
 internal sealed class Mutator(ulong seed, int length)
 {
     private static readonly byte[] Edges = [0x00, 0x01, 0x7f, 0x80, 0xb8, 0xc0, 0xf8, 0xff];
@@ -20,7 +20,7 @@ internal sealed class Mutator(ulong seed, int length)
     {
         if (bytes.Length == 0) return [0];
 
-        // The head holds most of the structure.
+        // Most of the structure is near the start.
         int at = _random.Next(2) == 0 ? _random.Next(Math.Min(bytes.Length, 700)) : _random.Next(bytes.Length);
         int count = 1 + _random.Next(Math.Min(40, bytes.Length - at));
         switch (_random.Next(8))

@@ -24,7 +24,7 @@ public class PayloadResponseReaderTests
     [InlineData(new byte[] { 0, 1, 0, 0 }, PayloadFault.Truncated, false)]
     [InlineData(new byte[] { 0, 1, 0, 0, 0 }, PayloadFault.Truncated, false)]
     [InlineData(new byte[] { 0, 1, 0, 0, 0, 1, 2, 3 }, PayloadFault.BadSnappy, true)]
-    public void Short_answer_is_judged(byte[] response, PayloadFault fault, bool isMalformed)
+    public void Short_response_returns_the_matching_fault(byte[] response, PayloadFault fault, bool isMalformed)
     {
         Assert.Equal(fault, new PayloadResponseReader(Chain.Spec).Read(response, 3, out _));
         Assert.Equal(isMalformed, fault.IsMalformed());
@@ -42,12 +42,12 @@ public class PayloadResponseReaderTests
         PayloadResponseReader reader = new(Chain.Spec);
         Assert.Equal(expected, reader.Read(response, 3, out _));
 
-        // Whoever asks us gets what op-node would send.
+        // We serve the same bytes that op-node would.
         if (expected == PayloadFault.None) Assert.Equal(Response, reader.ToWire(response));
     }
 
     [Fact]
-    public void Plain_response_is_judged_as_the_packed_one()
+    public void Uncompressed_response_is_validated_like_the_compressed_one()
     {
         byte[] good = [.. Response.AsSpan(0, PayloadByNumber.ResponseHeaderSize), .. Block.Ssz];
         PayloadResponseReader ofPacked = new(Chain.Spec), ofPlain = new(Chain.Spec);
@@ -75,9 +75,9 @@ public class PayloadResponseReaderTests
     }
 
     [Fact]
-    public void Timestamp_of_another_fork_is_refused_though_the_hash_is_right()
+    public void Timestamp_from_another_hardfork_is_rejected_despite_a_correct_hash()
     {
-        // Canyon begins at block 10: block 9 may not carry its time.
+        // Canyon activates at block 10, so block 9 must not have a Canyon timestamp.
         Assert.True(ForkSchedule.TryCreate([0, 0, 120], out ForkSchedule? forks, out _));
         ChainSpec chain = new(1, default, 100, default, forks, new BlockTime(0, 2_000));
         PayloadResponseReader reader = new(chain);
@@ -105,7 +105,7 @@ public class PayloadResponseReaderTests
     }
 
     [Fact]
-    public void Empty_transaction_is_refused_though_the_hash_is_right()
+    public void Empty_transaction_is_rejected_despite_a_correct_hash()
     {
         foreach (int empty in new[] { 0, 1, 2 })
         {
@@ -127,14 +127,14 @@ public class PayloadResponseReaderTests
     }
 
     [Fact]
-    public void Withdrawal_behind_a_right_block_is_refused()
+    public void Withdrawal_appended_to_a_valid_block_is_rejected()
     {
         byte[] response = PayloadResponse.Encode([.. Block.Ssz, .. new byte[44]], PayloadVersion.V4);
         Assert.Equal(PayloadFault.HasWithdrawals, new PayloadResponseReader(Chain.Spec).Read(response, 3, out _));
     }
 
     [Fact]
-    public void Changed_content_is_a_wrong_hash()
+    public void Modified_content_is_reported_as_a_wrong_hash()
     {
         byte[] ssz = [.. Block.Ssz];
         ssz[^1] ^= 1;
@@ -146,7 +146,7 @@ public class PayloadResponseReaderTests
     }
 
     [Fact]
-    public void Framing_with_skippable_chunks_is_accepted_and_not_kept()
+    public void Framing_with_skippable_chunks_is_accepted_and_normalized()
     {
         byte[] skippable = [0x80, 3, 0, 0, 1, 2, 3];
         byte[] response = [.. Response, .. skippable];
@@ -156,7 +156,7 @@ public class PayloadResponseReaderTests
     }
 
     [Fact]
-    public void Framing_in_tiny_chunks_is_accepted_and_not_kept()
+    public void Framing_in_tiny_chunks_is_accepted_and_normalized()
     {
         List<byte> response = [0, 1, 0, 0, 0, 0xff, 6, 0, 0, .. "sNaPpY"u8];
         for (int i = 0; i < Block.Ssz.Length; i += 10)
@@ -172,7 +172,7 @@ public class PayloadResponseReaderTests
     }
 
     [Fact]
-    public void Response_and_content_may_not_pass_ten_mebibytes()
+    public void Response_and_content_are_limited_to_ten_mebibytes()
     {
         PayloadResponseReader reader = new(Chain.Spec);
         Assert.Equal(PayloadFault.TooLarge, reader.Read(new byte[PayloadByNumber.SizeMax + 1], 3, out _));
@@ -183,7 +183,7 @@ public class PayloadResponseReaderTests
     }
 
     [Fact]
-    public void Answer_cut_between_two_chunks_is_cut_short_not_malformed()
+    public void Response_cut_at_a_chunk_boundary_is_truncated_not_malformed()
     {
         foreach (Fork fork in new[] { Fork.Regolith, Fork.Canyon, Fork.Isthmus })
         {

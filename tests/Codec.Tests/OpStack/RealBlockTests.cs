@@ -10,10 +10,10 @@ namespace OpSync.Codec.Tests.OpStack;
 
 public class RealBlockTests
 {
-    /// <summary>Set to 1 to take no shortcuts with the largest blocks.</summary>
+    /// <summary>Set to 1 to test the largest blocks exhaustively.</summary>
     private const string LongVariable = "OPSYNC_LONG";
 
-    // Shortcuts below this size would save nothing worth it.
+    // Below this size, sampling saves little time.
     private const int LargeFrom = 50_000;
     private const int LargeStep = 13;
 
@@ -22,11 +22,11 @@ public class RealBlockTests
     public static TheoryData<string> Blocks => RealBlock.Names;
 
     [Fact]
-    public void All_twenty_two_blocks_are_there() => Assert.Equal(22, Blocks.Count);
+    public void All_twenty_two_test_blocks_are_present() => Assert.Equal(22, Blocks.Count);
 
     [Theory]
     [MemberData(nameof(Blocks))]
-    public void Block_is_read_written_to_the_same_bytes_and_hashes_to_its_hash(string name)
+    public void Block_round_trips_to_the_same_bytes_and_has_the_expected_hash(string name)
     {
         RealBlock block = RealBlock.Load(name);
         JsonElement vectors = block.Json.GetProperty("vectors");
@@ -79,20 +79,20 @@ public class RealBlockTests
 
     [Theory]
     [MemberData(nameof(Blocks))]
-    public void Chain_knows_the_time_and_the_layout_of_the_block(string name)
+    public void Chain_spec_predicts_the_blocks_timestamp_and_layout(string name)
     {
         RealBlock block = RealBlock.Load(name);
         Assert.Equal(block.Payload.Timestamp, block.Chain.TimestampOf(block.Number));
         Assert.Equal(block.Number, block.Chain.ExpectedNumberAt(block.Payload.Timestamp));
         Assert.Equal(block.Version, block.Chain.VersionAt(block.Payload.Timestamp));
 
-        // The vectors name the layout's fork; later ones may be active as well.
+        // The vectors name the hardfork that introduced the layout. Later ones may also be active.
         Assert.True(block.Chain.ForkAt(block.Payload.Timestamp) >= block.Fork);
     }
 
     [Theory]
     [MemberData(nameof(Blocks))]
-    public void Response_is_accepted_and_kept_in_its_bytes(string name)
+    public void Response_is_accepted_and_its_bytes_are_preserved(string name)
     {
         RealBlock block = RealBlock.Load(name);
         byte[] response = PayloadResponse.Encode(block.Ssz, block.Version);
@@ -133,7 +133,7 @@ public class RealBlockTests
 
     [Theory]
     [MemberData(nameof(Blocks))]
-    public void Every_mutation_ends_in_a_verdict_and_none_is_accepted_as_another_block(string name)
+    public void Mutated_payload_never_throws_and_is_never_accepted_as_another_block(string name)
     {
         RealBlock block = RealBlock.Load(name);
         int count = block.Ssz.Length >= LargeFrom && !IsLong ? 1_000 : 10_000;
@@ -143,7 +143,7 @@ public class RealBlockTests
         {
             byte[] mutated = mutator.Next(block.Ssz);
 
-            // The same hash has to mean the same block in every byte, or a liar could change what the hash does not cover.
+            // Equal hashes must imply identical bytes, or a malicious peer could alter fields that the hash does not cover.
             if (IsAccepted(mutated, block)) Assert.True(mutated.AsSpan().SequenceEqual(block.Ssz), $"mutation {i}");
             else refused++;
         }
@@ -153,7 +153,7 @@ public class RealBlockTests
 
     [Theory]
     [MemberData(nameof(Blocks))]
-    public void Every_mutation_of_a_response_ends_in_a_verdict_and_only_the_block_itself_is_accepted(string name)
+    public void Mutated_response_never_throws_and_only_the_original_block_is_accepted(string name)
     {
         RealBlock block = RealBlock.Load(name);
         byte[] response = PayloadResponse.Encode(block.Ssz, block.Version);
@@ -172,7 +172,7 @@ public class RealBlockTests
                 continue;
             }
 
-            // Framing may differ and hold the same content; what is kept has to read as the same block.
+            // Different framing can hold the same content. The stored bytes must decode to the same block.
             Assert.True(reader.Ssz.SequenceEqual(block.Ssz), $"mutation {i}");
             byte[] wire = reader.ToWire(mutated);
             Assert.Equal(PayloadFault.None, reader.Read(wire, block.Number, out _));
@@ -185,7 +185,7 @@ public class RealBlockTests
 
     [Theory]
     [MemberData(nameof(Headers))]
-    public void Header_alone_hashes_to_its_hash(string file)
+    public void Standalone_header_has_the_expected_hash(string file)
     {
         using JsonDocument document = JsonDocument.Parse(File.ReadAllBytes(Path.Combine(RealBlock.HeaderFolder, file)));
         JsonElement json = document.RootElement, header = json.GetProperty("header");
@@ -226,13 +226,13 @@ public class RealBlockTests
         ExecutionPayloadView.Read(ssz, block.Version, out ExecutionPayloadView view) == PayloadFault.None
         && view.ComputeBlockHash() == view.BlockHash;
 
-    // All of the fixed part, then every byte, or some of a large block.
+    // Steps through every byte, except that large blocks are sampled after the fixed part.
     private static int StepAt(int position, int length) => position < 1_000 || length < LargeFrom || IsLong ? 1 : LargeStep;
 
     [Fact]
     public void Framing_of_large_blocks_has_several_chunks()
     {
-        // Or the truncations above would never fall between two.
+        // Otherwise the truncations above would never fall on a chunk boundary.
         byte[] largest = RealBlock.Load("op-sepolia-26207962").Ssz;
         Assert.True(largest.Length > SnappyFraming.ChunkContentMax);
     }

@@ -8,7 +8,7 @@ namespace OpSync.Codec.Tests.OpStack;
 
 public class RollupConfigTests
 {
-    // Shaped like the answer of optimism_rollupConfig, with keys that are of no use here.
+    // Shaped like an optimism_rollupConfig response, including keys that are unused here.
     private const string Example = """
         {
           "genesis": {
@@ -47,12 +47,14 @@ public class RollupConfigTests
         }
         """;
 
-    /// <summary>kona-node and base-consensus write names, and which chain is meant stands in the genesis block.</summary>
+    /// <summary>
+    /// kona-node and base-consensus write a chain name instead of an ID. The genesis block identifies the chain.
+    /// </summary>
     [Theory]
     [InlineData("base-mainnet", "base", 8453)]
     [InlineData("base-sepolia", "base-sepolia", 84532)]
     [InlineData("unichain-mainnet", "unichain", 130)]
-    public void Name_in_place_of_the_chain_id_is_understood(string network, string name, ulong id)
+    public void Chain_name_is_accepted_in_place_of_the_chain_id(string network, string name, ulong id)
     {
         Assert.True(SuperchainRegistry.TryGet(network, out ChainSpec? known, out ReadOnlyMemory<byte> rollup));
         JsonNode file = JsonNode.Parse(rollup.Span)!;
@@ -66,7 +68,7 @@ public class RollupConfigTests
     }
 
     [Fact]
-    public void File_of_op_node_is_read()
+    public void Op_node_config_file_is_parsed()
     {
         ChainSpec chain = Read(Example);
         Assert.Equal(10ul, chain.ChainId);
@@ -84,7 +86,7 @@ public class RollupConfigTests
     [InlineData("\"karst_time\": 1783526401, \"lagoon_time\": 1799683201", 1_799_683_201ul)]
     [InlineData("\"karst_time\": 1783526401, \"interop_time\": 1799683201", 1_799_683_201ul)]
     [InlineData("\"karst_time\": 1783526401, \"lagoon_time\": 1799683201, \"interop_time\": 1799683201", 1_799_683_201ul)]
-    // op-node too reads the new one
+    // op-node also prefers the new key
     [InlineData("\"karst_time\": 1783526401, \"lagoon_time\": 1799683201, \"interop_time\": 1783526402", 1_799_683_201ul)]
     // older than Karst, and the file is still read
     [InlineData("\"karst_time\": 1783526401, \"interop_time\": 1783526400", null)]
@@ -108,7 +110,7 @@ public class RollupConfigTests
     }
 
     [Fact]
-    public void Key_of_each_fork_is_the_one_that_is_written()
+    public void Key_of_each_hardfork_matches_the_written_key()
     {
         string json = Encoding.UTF8.GetString(RollupConfig.Write(Networks.OpMainnet));
         for (Fork fork = Fork.Regolith; (int)fork < ForkSchedule.Count; fork++)
@@ -182,7 +184,7 @@ public class RollupConfigTests
         "\"block_time\": 2, \"opsync_block_times\": [{\"from_number\": 105235063, \"milliseconds\": "
             + "1}, {\"from_number\": 105235063, \"milliseconds\": 1}]",
         "opsync_block_times")]
-    public void Wrong_value_is_named(string good, string bad, string named)
+    public void Error_names_the_invalid_value(string good, string bad, string named)
     {
         Assert.Contains(good, Example, StringComparison.Ordinal);
         string json = Example.Replace(good, bad, StringComparison.Ordinal);
@@ -197,21 +199,21 @@ public class RollupConfigTests
     [InlineData("[]")]
     [InlineData("{")]
     [InlineData("not json")]
-    public void Text_that_is_no_object_is_refused(string json)
+    public void Input_that_is_not_a_json_object_is_rejected(string json)
     {
         Assert.False(RollupConfig.TryRead(Encoding.UTF8.GetBytes(json), out _, out string? error));
         Assert.NotEmpty(error);
     }
 
     [Fact]
-    public void File_beyond_the_limit_is_refused_unread()
+    public void File_over_the_size_limit_is_rejected_without_parsing()
     {
         Assert.False(RollupConfig.TryRead(new byte[RollupConfig.SizeMax + 1], out _, out string? error));
         Assert.Contains(RollupConfig.SizeMax.ToString(), error, StringComparison.Ordinal);
     }
 
     [Fact]
-    public void Every_truncation_is_refused()
+    public void Every_truncation_is_rejected()
     {
         byte[] json = Encoding.UTF8.GetBytes(Example);
         for (int length = 0; length < json.Length; length++)
@@ -228,8 +230,8 @@ public class RollupConfigTests
     [InlineData("3600", null, 3_600)]
     [InlineData("12", null, 12)]
     [InlineData("12", """{"da_challenge_window":3600,"da_resolve_window":1800}""", 5_400)]
-    [InlineData("\"many\"", "1.5", 3_600)]   // no reason to refuse the file
-    public void Window_is_the_longer_one(string size, string? outside, int expected)
+    [InlineData("\"many\"", "1.5", 3_600)]   // no reason to reject the file
+    public void Sequencing_window_is_the_longer_of_the_L1_and_alt_da_windows(string size, string? outside, int expected)
     {
         const string before = "\"seq_window_size\": 3600";
         string after = $"\"seq_window_size\": {size}" + (outside is null ? "" : $", \"alt_da\": {outside}");

@@ -6,19 +6,19 @@ using Xunit;
 
 namespace OpSync.Codec.Tests.OpStack;
 
-/// <summary>Rollup configurations of chains that changed the OP Stack.</summary>
+/// <summary>Rollup configurations of chains that run a modified OP Stack.</summary>
 public class RollupVariantsTests
 {
     private const ulong OpBnbGenesis = 1_691_753_723, Volta = 1_745_204_400, Fourier = 1_767_754_800;
 
     [Theory]
-    [InlineData(53_450_677ul, Volta)]   // the last one a second after the one before
+    [InlineData(53_450_677ul, Volta)]   // the last block with a one-second interval
     [InlineData(53_450_678ul, Volta)]
     [InlineData(53_450_679ul, Volta + 1)]
     [InlineData(98_551_477ul, Fourier)]
     [InlineData(98_551_480ul, Fourier)]
     [InlineData(98_551_481ul, Fourier + 1)]
-    public void Blocks_of_opBNB_come_faster_from_its_own_forks_on(ulong number, ulong time)
+    public void OpBNB_block_time_decreases_at_its_own_hardforks(ulong number, ulong time)
     {
         JsonObject json = OpBnb();
         json["volta_time"] = Volta;
@@ -41,7 +41,7 @@ public class RollupVariantsTests
     }
 
     [Fact]
-    public void Listed_block_times_count_in_place_of_those_of_the_forks()
+    public void Explicit_block_times_override_hardfork_block_times()
     {
         JsonObject json = OpBnb();
         json["volta_time"] = Volta;
@@ -50,7 +50,7 @@ public class RollupVariantsTests
     }
 
     [Fact]
-    public void Time_that_no_block_can_have_is_named()
+    public void Activation_time_that_matches_no_block_is_rejected()
     {
         JsonObject json = OpBnb();
         json["block_time"] = 2;
@@ -79,9 +79,9 @@ public class RollupVariantsTests
     [InlineData(-10, 0)]   // from genesis on
     [InlineData(0, 0)]
     [InlineData(14, 7)]
-    [InlineData(15, 8)]    // off the grid of two seconds: the first slot behind it
+    [InlineData(15, 8)]    // not on the two-second grid, so the next slot applies
     [InlineData(16, 8)]
-    public void Blocks_of_Base_come_five_times_a_second_from_the_first_slot_of_Denim_on(int denim, int first)
+    public void Base_produces_five_blocks_per_second_from_the_first_Denim_slot(int denim, int first)
     {
         JsonObject json = Base(denim);
         ChainSpec chain = Read(json);
@@ -94,9 +94,9 @@ public class RollupVariantsTests
     }
 
     [Theory]
-    [InlineData(8, 200)]    // what was listed before "base" was read
-    [InlineData(0, 2_000)]  // somebody says that nothing changes
-    public void Listed_block_times_of_Base_count_in_place_of_Denim(int number, int milliseconds)
+    [InlineData(8, 200)]    // as listed in configs that predate support for the "base" key
+    [InlineData(0, 2_000)]  // the config explicitly keeps the block time
+    public void Explicit_block_times_override_Denim_on_Base(int number, int milliseconds)
     {
         JsonObject json = Base(15);
         json["opsync_block_times"] = new JsonArray(new JsonObject { ["from_number"] = number, ["milliseconds"] = milliseconds });
@@ -115,7 +115,7 @@ public class RollupVariantsTests
     [InlineData("5", "base: must be an object")]
     [InlineData("""{ "denim": "soon" }""", "base.denim: must be a whole number, not negative")]
     [InlineData("""{ "denim": 1, "denim": 2 }""", "base.denim")]
-    public void Base_without_Denim_has_two_seconds_and_a_wrong_value_is_named(string forks, string? error)
+    public void Base_without_Denim_has_two_second_blocks_and_invalid_values_are_named(string forks, string? error)
     {
         JsonObject file = Base(15);
         string json = file.ToJsonString().Replace(file["base"]!.ToJsonString(), forks, StringComparison.Ordinal);
@@ -132,7 +132,7 @@ public class RollupVariantsTests
 
     private const ulong BaseGenesis = 1_797_609_000;
 
-    /// <summary>The devnet as a Base chain, with Denim so many seconds after genesis.</summary>
+    /// <summary>The devnet as a Base chain, with Denim the given number of seconds after genesis.</summary>
     private static JsonObject Base(int denim)
     {
         JsonObject json = Devnet();

@@ -5,21 +5,21 @@ using Xunit;
 
 namespace OpSync.Codec.Tests.OpStack;
 
-/// <summary>The chains that are known by the name that op-node has for them.</summary>
+/// <summary>Built-in chains, identified by their op-node network names.</summary>
 public class SuperchainRegistryTests
 {
-    /// <summary>Keys of the devnet that a chain may lack, and the other way round.</summary>
+    /// <summary>Keys that may be present in only one of the devnet's and a chain's config.</summary>
     private static readonly string[] Optional =
         ["pectra_blob_schedule_time", "alt_da", "base", "keep_karst_upgrade_gas", .. RollupConfig.OptionalKeys];
 
-    /// <summary>Keys of the system configuration that only op-node writes. Base has software of its own.</summary>
+    /// <summary>System config keys that only op-node writes. Base has its own node software.</summary>
     private static readonly string[] OfOpNode = ["eip1559Params", "operatorFeeParams", "minBaseFee", "daFootprintGasScalar"];
 
     public static TheoryData<string> Names => [.. SuperchainRegistry.Names];
 
     [Theory]
     [MemberData(nameof(Names))]
-    public void Each_chain_has_the_keys_of_op_node_and_can_be_told_from_all_others(string name)
+    public void Each_chain_has_op_nodes_keys_and_a_unique_id_and_genesis(string name)
     {
         Assert.True(SuperchainRegistry.TryGet(name, out ChainSpec? chain, out ReadOnlyMemory<byte> rollup));
 
@@ -44,7 +44,8 @@ public class SuperchainRegistryTests
     [InlineData("redstone-mainnet", 690ul, 2_000ul, null, null)]
     [InlineData("fraxtal-mainnet", 252ul, 2_000ul, 1_755_716_401ul, null)]
     [InlineData("giwa-sepolia", 91_342ul, 1_000ul, 1_753_349_700ul, null)]
-    public void Facts_are_those_of_the_chain(string name, ulong id, ulong milliseconds, ulong? isthmus, ulong? lagoon)
+    public void Chain_has_the_expected_id_block_time_and_hardforks(
+        string name, ulong id, ulong milliseconds, ulong? isthmus, ulong? lagoon)
     {
         Assert.True(SuperchainRegistry.TryGet(name, out ChainSpec? chain, out _));
         Assert.Equal(id, chain.ChainId);
@@ -53,13 +54,13 @@ public class SuperchainRegistryTests
         Assert.Equal(lagoon, chain.Forks[Fork.Lagoon]);
     }
 
-    /// <summary>A chain whose signer is known is followed at once.</summary>
+    /// <summary>A chain with a known signer can be followed immediately.</summary>
     [Theory]
     [MemberData(nameof(Names))]
-    public void Signer_of_a_known_chain_is_known(string name)
+    public void Built_in_chain_has_a_known_signer(string name)
     {
         Assert.True(SuperchainRegistry.TryGet(name, out ChainSpec? chain, out _));
-        if (name != "giwa-sepolia") Assert.NotNull(Networks.SignerOf(chain.ChainId));   // which the registry lacks
+        if (name != "giwa-sepolia") Assert.NotNull(Networks.SignerOf(chain.ChainId));   // missing from the registry
     }
 
     [Theory]
@@ -68,14 +69,14 @@ public class SuperchainRegistryTests
     [InlineData("base", "base-mainnet")]
     [InlineData("ink-sepolia", "ink-sepolia")]
     [InlineData("nothing", "nothing")]
-    public void Main_network_needs_no_more_than_its_name(string name, string expected) =>
+    public void Short_name_resolves_to_the_mainnet(string name, string expected) =>
         Assert.Equal(expected, SuperchainRegistry.FullName(name));
 
     [Fact]
-    public void Another_name_is_not_found() => Assert.False(SuperchainRegistry.TryGet("base", out _, out _));
+    public void Unlisted_name_is_not_found() => Assert.False(SuperchainRegistry.TryGet("base", out _, out _));
 
     [Fact]
-    public void Base_has_its_forks_as_its_own_nodes_write_them()
+    public void Base_hardforks_use_the_format_of_Base_nodes()
     {
         Assert.True(SuperchainRegistry.TryGet("base-mainnet", out _, out ReadOnlyMemory<byte> rollup));
         Assert.Equal(
@@ -83,9 +84,9 @@ public class SuperchainRegistryTests
             JsonNode.Parse(rollup.Span)!["base"]!.ToJsonString());
     }
 
-    /// <summary>The lists of op-node v1.21.0 and of the registry: nobody else has these.</summary>
+    /// <summary>Per op-node v1.21.0 and the registry, no other chains have these settings.</summary>
     [Fact]
-    public void Lagoon_and_the_gas_of_Karst_are_set_for_the_chains_that_have_them()
+    public void Lagoon_and_Karst_upgrade_gas_are_set_for_exactly_the_expected_chains()
     {
         string[] lagoon =
         [
@@ -101,9 +102,9 @@ public class SuperchainRegistryTests
                 && JsonNode.Parse(rollup.Span)![key] is not null);
     }
 
-    /// <summary>After the registry was copied anew, what it says itself need not be added.</summary>
+    /// <summary>After the registry copy is refreshed, additions that it already contains should be removed.</summary>
     [Fact]
-    public void Each_addition_says_something_that_the_copy_does_not()
+    public void No_addition_duplicates_the_registry_copy()
     {
         Dictionary<string, JsonObject> copied = Read("SuperchainRegistry.txt"), added = Read("SuperchainAdditions.txt");
         Assert.All(added, one => Assert.All(one.Value, pair => Assert.False(

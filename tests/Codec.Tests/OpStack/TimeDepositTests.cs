@@ -5,7 +5,7 @@ using Xunit;
 
 namespace OpSync.Codec.Tests.OpStack;
 
-/// <summary>The time of Base's blocks, and the deposit that says it.</summary>
+/// <summary>Base block timestamps and the deposit that carries them.</summary>
 public sealed class TimeDepositTests
 {
     private const ulong Genesis = 1_800_000_000, FirstOfDenim = 5;
@@ -22,9 +22,9 @@ public sealed class TimeDepositTests
     [InlineData("base-mainnet", 53_556_127ul, 1_793_901_601_000)]
     [InlineData("base-mainnet", 53_556_128ul, 1_793_901_601_200)]
     [InlineData("base-mainnet", 53_556_132ul, 1_793_901_602_000)]
-    [InlineData("base-mainnet", 53_766_445ul, 1_793_943_664_600)]   // as the chain itself says it
+    [InlineData("base-mainnet", 53_766_445ul, 1_793_943_664_600)]   // as reported by the live chain
     [InlineData("base-sepolia", 48_418_656ul, 1_792_605_600_000)]
-    public void Time_of_a_block_of_Base_follows_from_its_height(string network, ulong number, long milliseconds)
+    public void Base_block_time_is_derived_from_its_height(string network, ulong number, long milliseconds)
     {
         Assert.True(SuperchainRegistry.TryGet(network, out ChainSpec? chain, out _));
         Assert.Equal(milliseconds, chain.TimeOf(number).ToUnixTimeMilliseconds());
@@ -32,7 +32,7 @@ public sealed class TimeDepositTests
         Assert.Equal(chain.BlockTimes[^1].FromNumber, chain.FirstDenimBlock);
     }
 
-    /// <summary>Source hashes as Base's own software makes them.</summary>
+    /// <summary>Source hashes as computed by Base's own software.</summary>
     [Theory]
     [InlineData(2ul, 0, "002c6109309955fa0a804192573fbb620035638bfc135b9190bc5f3dd964498a")]
     [InlineData(3ul, 200, "1ad4ef655c527f07678b9b8a465b2fca1ebbfc4a7d3dec72485f547f49fce2a8")]
@@ -44,7 +44,7 @@ public sealed class TimeDepositTests
     }
 
     [Fact]
-    public void Block_is_taken_if_its_second_transaction_says_its_time()
+    public void Block_is_accepted_if_its_second_transaction_carries_its_time()
     {
         for (ulong number = 1; number < FirstOfDenim; number++) Assert.Equal(GossipRule.None, Judge(number));
         for (ulong number = FirstOfDenim; number < 20; number++)
@@ -52,7 +52,7 @@ public sealed class TimeDepositTests
     }
 
     [Fact]
-    public void Block_that_does_not_say_its_time_as_it_must_is_refused()
+    public void Block_with_a_missing_or_wrong_time_deposit_is_rejected()
     {
         const ulong number = FirstOfDenim + 7;   // 1.4 s after the first one
         byte[] right = Deposit(number, 400), user = [2, 0xc0];
@@ -72,7 +72,7 @@ public sealed class TimeDepositTests
     }
 
     [Fact]
-    public void Block_with_another_second_than_its_height_has_is_refused() => Assert.Equal(
+    public void Block_whose_timestamp_does_not_match_its_height_is_rejected() => Assert.Equal(
         GossipRule.TimeDeposit, Judge(Chain, FirstOfDenim, Chain.TimestampOf(FirstOfDenim) + 1, Deposit(FirstOfDenim, 0)));
 
     [Fact]

@@ -27,7 +27,7 @@ public class FileTextTests
     {
         { Encoding.Latin1.GetBytes("a\nb\r\nDuë\n"), "not UTF-8, line 3" },
         { Encoding.Latin1.GetBytes("a\rb\rDuë\r"), "not UTF-8, line 3" },   // old Mac line ends
-        { [.. "ok\n"u8, 0xe9, 0x97], "not UTF-8, line 2" },   // cut off inside a letter
+        { [.. "ok\n"u8, 0xe9, 0x97], "not UTF-8, line 2" },   // truncated inside a character
         {
             [.. Encoding.Unicode.Preamble, .. Encoding.Unicode.GetBytes("a\r\nb\n"), 0x00, 0xd8, (byte)'c', 0],
             "neither UTF-8 nor UTF-16, line 3"
@@ -38,7 +38,7 @@ public class FileTextTests
 
     [Theory]
     [MemberData(nameof(Forms))]
-    public void Text_is_the_same_in_every_form(string form, byte[] bytes)
+    public void Text_is_the_same_in_every_supported_encoding(string form, byte[] bytes)
     {
         Assert.True(FileText.TryRead(bytes, out ReadOnlyMemory<byte> text, out string? error), form + error);
         Assert.Equal(Text, Encoding.UTF8.GetString(text.Span));
@@ -46,7 +46,7 @@ public class FileTextTests
 
     [Theory]
     [MemberData(nameof(Others))]
-    public void Another_encoding_is_refused_with_its_first_line(byte[] bytes, string expected)
+    public void Unsupported_encoding_is_rejected_with_the_first_bad_line(byte[] bytes, string expected)
     {
         Assert.False(FileText.TryRead(bytes, out ReadOnlyMemory<byte> text, out string? error));
         Assert.Equal(expected, error);
@@ -54,7 +54,7 @@ public class FileTextTests
     }
 
     [Fact]
-    public void Any_bytes_end_in_UTF8_or_in_words()
+    public void Arbitrary_bytes_yield_valid_UTF8_or_an_error_message()
     {
         Random random = Seeds.Create(21);
         byte[][] starts = [[], [0xff, 0xfe], [0xfe, 0xff], [0xef, 0xbb, 0xbf], [(byte)'{', 0], [0, (byte)'{']];
@@ -67,7 +67,7 @@ public class FileTextTests
     }
 
     [Fact]
-    public void Nothing_and_one_byte_are_texts()
+    public void Empty_and_single_byte_inputs_are_valid_text()
     {
         Assert.True(FileText.TryRead(default, out ReadOnlyMemory<byte> text, out _));
         Assert.True(text.IsEmpty);

@@ -8,16 +8,16 @@ using Xunit;
 
 namespace OpSync.Codec.Tests.Receipts;
 
-/// <summary>Fees for data on L1, worked out by hand from the formulas of the OP Stack specs.</summary>
+/// <summary>L1 data fees, calculated by hand from the formulas in the OP Stack specs.</summary>
 public sealed class L1FeesTests
 {
-    private static readonly byte[] s_transaction = [1, 0, 2, 0, 3];   // 3 bytes that are not zero, 2 that are
+    private static readonly byte[] s_transaction = [1, 0, 2, 0, 3];   // 3 nonzero bytes, 2 zero bytes
 
     [Theory]
     [InlineData(0, 0)]
     [InlineData(5, 6)]
     [InlineData(1_000, 21)]
-    public void Repeated_bytes_pack_to_a_few(int count, uint length)
+    public void Repeated_bytes_compress_to_a_few_bytes(int count, uint length)
     {
         Assert.Equal(length, FastLz.CompressedLength(new byte[count]));
         Assert.Equal(length, FastLz.CompressedLength([.. Enumerable.Repeat((byte)1, count)]));
@@ -26,7 +26,7 @@ public sealed class L1FeesTests
     [Theory]
     [InlineData(Fork.Bedrock, 1_194, 8_358_000)]   // 2 * 4 + (3 + 68) * 16 + 50; times 1,000 and 7
     [InlineData(Fork.Regolith, 106, 742_000)]
-    public void Before_Ecotone_a_factor_and_an_overhead_count(Fork fork, ulong gas, ulong fee)
+    public void Fee_before_Ecotone_uses_scalar_and_overhead(Fork fork, ulong gas, ulong fee)
     {
         byte[] call = new byte[260];
         BinaryPrimitives.WriteUInt32BigEndian(call, 0x015d8eb9);
@@ -41,7 +41,7 @@ public sealed class L1FeesTests
     [Theory]
     [InlineData(Fork.Ecotone, 56, 112_105)]       // 56 * (16 * 2 * 1e9 + 3 * 1e7) / 16e6
     [InlineData(Fork.Fjord, 1_600, 3_203_000)]    // 100 bytes at least
-    public void From_Ecotone_on_blobs_count_and_from_Fjord_on_the_packed_size(Fork fork, ulong gas, ulong fee)
+    public void Fee_uses_the_blob_base_fee_from_Ecotone_and_compressed_size_from_Fjord(Fork fork, ulong gas, ulong fee)
     {
         L1Fees fees = Of(Packed(0x440a5e20, 164), fork);
         Assert.Equal((null, 2u, 3u, null),
@@ -50,7 +50,7 @@ public sealed class L1FeesTests
     }
 
     [Fact]
-    public void From_Jovian_on_a_transaction_takes_a_part_of_the_footprint()
+    public void Transaction_has_a_DA_footprint_from_Jovian()
     {
         byte[] call = Packed(0x3db6be2b, 178);
         BinaryPrimitives.WriteUInt32BigEndian(call.AsSpan(164), 5);

@@ -12,11 +12,11 @@ using Xunit;
 
 namespace OpSync.Codec.Tests.Receipts;
 
-/// <summary>Receipts against the roots that op-geth put into its headers.</summary>
+/// <summary>Receipts checked against the receipts roots in op-geth's headers.</summary>
 public sealed class ReceiptListTests
 {
     [Fact]
-    public void Roots_are_those_of_op_geth_over_all_forks()
+    public void Receipts_roots_match_op_geth_across_all_hardforks()
     {
         int proven = 0;
         for (int number = 1; number <= DevnetBlocks.Last; number++)
@@ -38,7 +38,7 @@ public sealed class ReceiptListTests
     }
 
     [Fact]
-    public void A_nonce_of_a_deposit_counts_from_Canyon_on()
+    public void Deposit_nonce_affects_the_root_from_Canyon()
     {
         foreach ((int number, bool counts) in
             ((int, bool)[])[(DevnetReceipts.Canyon - 1, false), (DevnetReceipts.Canyon + 1, true)])
@@ -50,20 +50,20 @@ public sealed class ReceiptListTests
         }
     }
 
-    /// <summary>Before Canyon a root says nothing about the nonces of deposits.</summary>
+    /// <summary>Before Canyon, the receipts root does not cover deposit nonces.</summary>
     private static bool AreOf(Receipt[] receipts, Hash32 root) =>
         ReceiptList.ComputeRoot(receipts, hasNonces: true) == root || ReceiptList.ComputeRoot(receipts, hasNonces: false) == root;
 
-    /// <summary>The receipt is that of block 60, as op-geth and op-reth sent it.</summary>
+    /// <summary>Block 60's receipt, as sent by op-geth and op-reth.</summary>
     [Fact]
-    public void Bytes_are_those_of_clients()
+    public void Encoding_matches_execution_clients()
     {
         byte[] list = ReceiptList.Write(DevnetReceipts.Of(60)!);
         Assert.Equal("c87e01825930c03b01", Convert.ToHexStringLower(list.AsSpan(1, 9)));
     }
 
     [Fact]
-    public void The_form_with_filters_is_read_the_same()
+    public void Format_with_bloom_filters_parses_to_the_same_receipts()
     {
         foreach (int number in (int[])[3, DevnetReceipts.Canyon + 10, 260, DevnetBlocks.Last - 1])
         {
@@ -75,7 +75,7 @@ public sealed class ReceiptListTests
             for (int length = 0; length < old.Length; length++) Assert.False(ReceiptList.TryRead(old.AsMemory(0, length), out _));
         }
 
-        // [status, cumulative gas, filter, [log, ...]], and nonce and version; with a type it is a string.
+        // [status, cumulative gas, bloom, [log, ...]], plus nonce and version. A typed receipt is wrapped in a string.
         static byte[] WriteOld(Receipt receipt)
         {
             byte[] items = new byte[400 + receipt.Logs.Length];
@@ -106,7 +106,7 @@ public sealed class ReceiptListTests
     }
 
     [Fact]
-    public void Whatever_is_cut_off_or_of_another_form_is_not_read()
+    public void Truncated_or_malformed_receipt_list_is_rejected()
     {
         byte[] list =
             ReceiptList.Write([new Receipt(2, true, 21_000, Log(2, 5)), new Receipt(0x7e, false, 50_000, default, 3, 1)]);
@@ -117,10 +117,11 @@ public sealed class ReceiptListTests
         Assert.False(ReceiptList.TryRead(ReceiptList.Write([new Receipt(2, true, 1, Log(5, 0))]), out _));   // five topics
     }
 
-    /// <summary>Celo's clients hash the base fee in the other currency behind the logs, and give it in JSON (celo-org/op-geth,
-    /// 347).</summary>
+    /// <summary>
+    /// Celo's clients hash the fee currency's base fee after the logs and include it in JSON (celo-org/op-geth, 347).
+    /// </summary>
     [Fact]
-    public void Receipts_with_fees_in_another_currency_have_a_field_more()
+    public void Receipts_with_a_fee_currency_have_an_extra_field()
     {
         Receipt receipt = new(0x7b, true, 21_000, default, BaseFee: new UInt256(0x42b6_4e76_7142_44cb, 0x029d, 0, 0));
         byte[] list = ReceiptList.Write([receipt]);
@@ -149,7 +150,7 @@ public sealed class ReceiptListTests
     }
 
     [Fact]
-    public void Logs_are_read_and_show_in_the_filter()
+    public void Logs_are_parsed_and_set_in_the_bloom_filter()
     {
         Receipt receipt = new(2, true, 21_000, (byte[])[.. Log(2, 5), .. Log(0, 100)]);
         Span<byte> bloom = stackalloc byte[LogsBloom.Size];

@@ -14,7 +14,7 @@ public class RlpTests
     [InlineData("0x7f", "0x7f")]
     [InlineData("0x80", "0x8180")]
     [InlineData("0x646f67", "0x83646f67")]
-    public void String_is_written_as_in_the_yellow_paper_and_read_back(string value, string rlp)
+    public void String_is_encoded_per_the_yellow_paper_and_round_trips(string value, string rlp)
     {
         Assert.True(Hex.TryDecode(value, out byte[]? bytes));
         byte[] target = new byte[bytes.Length + RlpWriter.HeaderSizeMax];
@@ -39,7 +39,7 @@ public class RlpTests
     [InlineData(65_535)]
     [InlineData(65_536)]
     [InlineData(16_777_216)]
-    public void String_of_any_length_is_read_back_and_no_truncation_of_it_is(int length)
+    public void String_of_any_length_round_trips_and_every_truncation_is_rejected(int length)
     {
         byte[] value = new byte[length];
         value.AsSpan().Fill(0xab);
@@ -87,13 +87,13 @@ public class RlpTests
     [InlineData("0xb837")]
     [InlineData("0xb90000")]                     // a length with leading zeros
     [InlineData("0xb900ff")]
-    [InlineData("0xbfffffffffffffffff")]         // lengths beyond everything
+    [InlineData("0xbfffffffffffffffff")]         // lengths out of range
     [InlineData("0xbf7fffffffffffffff")]
     [InlineData("0xbf8000000000000000")]
-    [InlineData("0x83646f")]                     // cut off
+    [InlineData("0x83646f")]                     // truncated
     [InlineData("0xc0")]                         // a list
     [InlineData("0x")]
-    public void String_that_is_none_or_not_canonical_is_refused_and_the_position_stays(string rlp)
+    public void Invalid_or_non_canonical_string_is_rejected_without_advancing(string rlp)
     {
         Assert.True(Hex.TryDecode(rlp, out byte[]? bytes));
         RlpReader reader = new(bytes);
@@ -107,7 +107,7 @@ public class RlpTests
     [InlineData("0x89010000000000000000")]
     [InlineData("0xc0")]
     [InlineData("0x")]
-    public void Integer_that_is_too_long_or_not_canonical_is_refused(string rlp)
+    public void Oversized_or_non_canonical_integer_is_rejected(string rlp)
     {
         Assert.True(Hex.TryDecode(rlp, out byte[]? bytes));
         RlpReader reader = new(bytes);
@@ -120,7 +120,7 @@ public class RlpTests
     [InlineData("0xc1")]
     [InlineData("0xffffffffffffffffff")]
     [InlineData("0x80")]
-    public void List_that_is_none_or_not_canonical_is_refused(string rlp)
+    public void Invalid_or_non_canonical_list_is_rejected(string rlp)
     {
         Assert.True(Hex.TryDecode(rlp, out byte[]? bytes));
         RlpReader reader = new(bytes);
@@ -128,7 +128,7 @@ public class RlpTests
     }
 
     [Fact]
-    public void String_longer_than_the_limit_is_refused_and_can_be_read_with_a_higher_one()
+    public void String_over_the_limit_is_rejected_and_readable_with_a_higher_limit()
     {
         RlpReader reader = new([0x83, 1, 2, 3]);
         Assert.False(reader.TryReadString(out _, lengthMax: 2));
@@ -153,7 +153,7 @@ public class RlpTests
     }
 
     [Fact]
-    public void Wide_integer_survives_both_byte_orders()
+    public void UInt256_round_trips_in_both_byte_orders()
     {
         for (int round = 0; round < 200; round++)
         {

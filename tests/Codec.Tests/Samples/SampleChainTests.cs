@@ -55,7 +55,7 @@ public class SampleChainTests
     }
 
     [Fact]
-    public void Every_transaction_is_signed_as_Ethereum_takes_it_by_a_sender_of_its_own()
+    public void Every_transaction_has_a_valid_signature_and_a_unique_sender()
     {
         HashSet<Address> senders = [];
         byte[] halfOrder = Convert.FromHexString("7fffffffffffffffffffffffffffffff5d576e7357a4501ddfe92f46681b20a0");
@@ -92,7 +92,7 @@ public class SampleChainTests
     [Fact]
     public void Content_does_not_change_between_releases()
     {
-        // Processes of different builds generate the same chain for each other.
+        // Processes from different builds must generate the same chain.
         SampleChain chain = new(new SampleChainOptions());
         Assert.Equal(
             "0x15c453f052a039d3d2b8449769e182a92a62399aed6505c5712cccc151580258", chain.Genesis.Facts.Hash.ToString());

@@ -13,7 +13,7 @@ public class SampleStateTests
     [InlineData(1)]
     [InlineData(30)]
     [InlineData(5_000)]
-    public void State_is_whole_and_of_the_size_that_was_asked_for(int leaves)
+    public void State_is_complete_and_has_the_requested_size(int leaves)
     {
         SampleState state = new(leaves);
         Assert.InRange(state.Accounts + state.Slots, leaves / 2, leaves);
@@ -26,6 +26,6 @@ public class SampleStateTests
             last = key;
         }
 
-        Assert.Equal(items.Count, TestState.Count(last.Hash, items));   // nothing is missing, and nothing stands aside
+        Assert.Equal(items.Count, TestState.Count(last.Hash, items));   // no missing or unreachable items
     }
 }

@@ -6,7 +6,7 @@ using Xunit;
 
 namespace OpSync.Codec.Tests.Secp256k1;
 
-/// <summary>Signatures in the form that libp2p has.</summary>
+/// <summary>Signatures in the DER format that libp2p uses.</summary>
 public sealed class DerSignatureTests : IDisposable
 {
     private static readonly BigInteger s_order =
@@ -36,7 +36,7 @@ public sealed class DerSignatureTests : IDisposable
     }
 
     [Fact]
-    public void Der_is_read_in_its_shortest_form_only()
+    public void Only_minimal_der_encoding_is_accepted()
     {
         byte[] signature = _key.SignDer(_hash);
         for (int size = 0; size < signature.Length; size++) Assert.False(Verify(signature[..size]));
@@ -45,11 +45,11 @@ public sealed class DerSignatureTests : IDisposable
 
         Assert.True(Verify(Sequence([.. first, .. second])));
         Assert.False(Verify([.. signature, 0]));
-        Assert.False(Verify(Sequence([.. first, 2, (byte)(second[1] + 1), 0, .. second[2..]])));   // a zero that is not needed
+        Assert.False(Verify(Sequence([.. first, 2, (byte)(second[1] + 1), 0, .. second[2..]])));   // redundant leading zero
         Assert.False(Verify(Sequence([.. first, .. Number(s - (BigInteger.One << 256))])));        // negative
         Assert.False(Verify(Sequence([.. first, .. Number(0)])));
-        Assert.False(Verify(Sequence([.. first, .. second, 0])));                                  // bytes behind the numbers
-        Assert.False(Verify(Sequence([.. first, 3, .. second[1..]])));                             // no integer
+        Assert.False(Verify(Sequence([.. first, .. second, 0])));                                  // trailing bytes
+        Assert.False(Verify(Sequence([.. first, 3, .. second[1..]])));                             // not an integer
         Assert.False(Verify([0x30, 0x81, .. Sequence([.. first, .. second])[1..]]));               // length in the long form
     }
 

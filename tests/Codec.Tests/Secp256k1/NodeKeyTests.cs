@@ -7,7 +7,7 @@ namespace OpSync.Codec.Tests.Secp256k1;
 public class NodeKeyTests
 {
     [Fact]
-    public void Key_of_eip_778_has_its_node_id_in_every_form()
+    public void Eip_778_key_has_the_expected_node_id_in_every_encoding()
     {
         using NodeKey key = Key("b71c71a67e1177ad4e901695e1b4b9ee17ae16c6668d313eac2f96dbcda3f291");
         byte[] compressed = new byte[33];
@@ -25,7 +25,7 @@ public class NodeKeyTests
     }
 
     [Fact]
-    public void Agreement_of_the_discv5_vectors_gives_the_whole_point_and_its_x()
+    public void Ecdh_on_the_discv5_vectors_returns_the_full_point_and_its_x()
     {
         using NodeKey key = Key("fb757dc581730490a1d7a00deea65e9b1936924caaea8f44d476014856b68736");
         NodePublicKey other = PublicKey("039961e4c2356d61bedb83052c115d311acb3a96f5777296dcf297351130266231");
@@ -59,11 +59,11 @@ public class NodeKeyTests
     [InlineData("0000000000000000000000000000000000000000000000000000000000000000")]
     [InlineData("fffffffffffffffffffffffffffffffebaaedce6af48a03bbfd25e8cd0364141")]
     [InlineData("01")]
-    public void Secret_that_is_no_key_is_refused(string secret) =>
+    public void Invalid_secret_key_is_rejected(string secret) =>
         Assert.False(NodeKey.TryCreate(Convert.FromHexString(secret), out _));
 
     [Fact]
-    public void Disposed_key_signs_nothing_more()
+    public void Signing_with_a_disposed_key_throws()
     {
         NodeKey key = NodeKey.Create();
         key.Dispose();
@@ -90,12 +90,13 @@ public class NodeKeyTests
     }
 
     [Theory]
-    [InlineData("020000000000000000000000000000000000000000000000000000000000000005")]   // x of no point
+    [InlineData("020000000000000000000000000000000000000000000000000000000000000005")]   // no curve point has this x
     [InlineData("02fffffffffffffffffffffffffffffffffffffffffffffffffffffffefffffc2f")]   // x = p
-    [InlineData("02fffffffffffffffffffffffffffffffffffffffffffffffffffffffefffffc30")]   // x = p + 1, which would lift
+    // X = p + 1, which would be valid modulo p.
+    [InlineData("02fffffffffffffffffffffffffffffffffffffffffffffffffffffffefffffc30")]
     [InlineData("0479be667ef9dcbbac55a06295ce870b07029bfcdb2dce28d959f2815b16f81798")]
     [InlineData("")]
-    public void Bytes_that_are_no_point_are_no_key(string form) =>
+    public void Public_key_that_is_not_a_curve_point_is_rejected(string form) =>
         Assert.False(NodePublicKey.TryRead(Convert.FromHexString(form), out _));
 
     private static NodeKey Key(string secret)

@@ -45,7 +45,7 @@ public class Secp256k1EcdsaTests
             Assert.True(verifier.VerifyHash(hash, signature.AsSpan(0, 64)));
         }
 
-        // Half of all numbers are the x of a point.
+        // About half of all values are the x coordinate of a curve point.
         Assert.InRange(recovered, 20, 80);
     }
 
@@ -62,7 +62,7 @@ public class Secp256k1EcdsaTests
         null,
         "0x04e32df42865e97135acfb65f3bae71bdc86f4d49150ad6a440b6f15878109880a" +
         "0a2b2667f7e725ceea70c673093bf67663e0312623c8e091b13cf2c0f11ef652")]
-    public void Published_signature_leads_to_its_signer(string hash, string signature, string? address, string? publicKey = null)
+    public void Published_signature_recovers_its_signer(string hash, string signature, string? address, string? publicKey = null)
     {
         Assert.True(Hex.TryDecode(hash, out byte[]? signed));
         Assert.True(Hex.TryDecode(signature, out byte[]? bytes));
@@ -76,11 +76,11 @@ public class Secp256k1EcdsaTests
     }
 
     [Fact]
-    public void Address_is_taken_of_a_whole_key_only() =>
+    public void Address_requires_a_full_public_key() =>
         Assert.Throws<ArgumentException>(() => Secp256k1Ecdsa.AddressOf(new byte[64]));
 
     [Fact]
-    public void Signature_that_no_key_makes_is_refused()
+    public void Invalid_signature_is_rejected()
     {
         byte[] hash = Seeds.Create(43).NextBytes(32);
         using ECDsa signer = ECDsa.Create(ECCurve.CreateFromFriendlyName("secp256k1"));
@@ -98,14 +98,14 @@ public class Secp256k1EcdsaTests
         Assert.Null(Recover(hash, valid[..64]));
         Assert.Null(Recover(hash, [.. valid, 0]));
         Assert.Null(Recover(hash[..31], valid));
-        Assert.Null(Recover(hash, [.. new byte[31], 5, .. valid[32..]]));   // 5 is the x of no point
+        Assert.Null(Recover(hash, [.. new byte[31], 5, .. valid[32..]]));   // no curve point has x = 5
         Assert.Throws<ArgumentException>(() => Secp256k1Ecdsa.TryRecover(hash, valid, new byte[64]));
     }
 
     [Fact]
-    public void Signature_made_so_that_its_key_is_the_neutral_element_is_refused()
+    public void Signature_that_recovers_the_point_at_infinity_is_rejected()
     {
-        // With R = G, Q = (s G - z G) / r, which is nothing for s = z.
+        // With R = G, Q = (s G - z G) / r, which is the point at infinity for s = z.
         byte[] x = Convert.FromHexString("79be667ef9dcbbac55a06295ce870b07029bfcdb2dce28d959f2815b16f81798");
         byte[] hash = Seeds.Create(44).NextBytes(32);
         Assert.Null(Recover(hash, [.. x, .. hash, 0]));

@@ -8,7 +8,7 @@ namespace OpSync.Codec.Tests.Snappy;
 public class Crc32CTests
 {
     [Fact]
-    public void Sum_of_the_RFC_3720_examples_matches()
+    public void Checksum_matches_the_RFC_3720_examples()
     {
         byte[] ascending = [.. Enumerable.Range(0, 32).Select(i => (byte)i)];
         byte[] ones = new byte[32];
@@ -22,7 +22,7 @@ public class Crc32CTests
     }
 
     [Fact]
-    public void Sum_of_any_length_equals_the_one_taken_bit_by_bit()
+    public void Checksum_of_any_length_matches_the_bitwise_reference()
     {
         byte[] data = Seeds.Create(1).NextBytes(5_000);
         for (int length = 0; length <= data.Length; length += length is > 1_500 and < 1_600 or > 3_050 and < 3_100 ? 1 : 37)

@@ -1,6 +1,6 @@
 namespace OpSync.Codec.Tests.Snappy;
 
-/// <summary>A target between two strips of known bytes, which show a write outside of it.</summary>
+/// <summary>A target buffer between two guard regions that detect out-of-bounds writes.</summary>
 internal sealed class GuardedBuffer
 {
     private const int StripSize = 128;
@@ -20,7 +20,7 @@ internal sealed class GuardedBuffer
 
     public bool IsIntact => IsMarked(_bytes.AsSpan(0, StripSize)) && IsMarked(_bytes.AsSpan(StripSize + _length));
 
-    /// <summary>Nothing wrote at or after that place of the target, provided that nothing wrote there before.</summary>
+    /// <summary>True if the target's marker bytes are intact from this offset on.</summary>
     public bool IsUntouchedFrom(int start) => IsMarked(_bytes.AsSpan(StripSize + start));
 
     public void Reset() => _bytes.AsSpan().Fill(Mark);

@@ -3,7 +3,7 @@ using OpSync.TestKit;
 
 namespace OpSync.Codec.Tests.Snappy;
 
-/// <summary>Content of many shapes: what compresses, what does not, and every boundary of lengths.</summary>
+/// <summary>Varied test content: compressible, incompressible, and at every length boundary.</summary>
 internal static class Samples
 {
     /// <summary>Lengths around the boundaries of literals, copies, fragments and vectors.</summary>

@@ -50,13 +50,13 @@ public class SnappyBlockTests
     [InlineData("0x01f8000000aa", "0xaa")]
     [InlineData("0x01fc00000000aa", "0xaa")]
     [InlineData("0x01fcffffffffaa", "0x", SnappyFault.BadBlock)]                 // 4 GiB of literal
-    [InlineData("0x810000aa", "0xaa")]                                           // a length that is not in its shortest form
+    [InlineData("0x810000aa", "0xaa")]                                           // non-minimal length encoding
     [InlineData("0xffffffff7f", "0x", SnappyFault.BadHeader)]                    // 35 bits
     [InlineData("0x808080808000", "0x", SnappyFault.BadHeader)]                  // six bytes
     [InlineData("0xffffffff0f", "0x", SnappyFault.TooLarge)]                     // 4 GiB - 1
-    [InlineData("0xffffffff07", "0x", SnappyFault.Truncated)]                    // 2 GiB - 1 from nothing
+    [InlineData("0xffffffff07", "0x", SnappyFault.Truncated)]                    // declares 2 GiB - 1 with no data
     [InlineData("0x", "0x", SnappyFault.Truncated)]
-    public void Block_by_hand_gives(string block, string content, SnappyFault fault = SnappyFault.None)
+    public void Handwritten_block_decodes_as_expected(string block, string content, SnappyFault fault = SnappyFault.None)
     {
         GuardedBuffer target = new(64);
         Assert.True(Hex.TryDecode(block, out byte[]? source));
@@ -66,7 +66,7 @@ public class SnappyBlockTests
     }
 
     [Fact]
-    public void Every_truncation_is_called_truncated()
+    public void Every_truncation_is_reported_as_truncated()
     {
         byte[] block = Compress(Samples.Mixed(Seeds.Create(3), 3_000));
         GuardedBuffer target = new(3_000);
@@ -80,7 +80,7 @@ public class SnappyBlockTests
     }
 
     [Fact]
-    public void Content_beyond_the_target_is_refused_before_anything_is_written()
+    public void Content_larger_than_the_target_is_rejected_before_any_write()
     {
         byte[] block = Compress(new byte[10_000]);
         GuardedBuffer target = new(9_999);
@@ -92,7 +92,7 @@ public class SnappyBlockTests
     }
 
     [Fact]
-    public void Declared_length_that_the_bytes_cannot_yield_is_refused_by_its_header_alone()
+    public void Impossible_declared_length_is_rejected_from_the_header_alone()
     {
         // 22 bytes can yield 469 bytes of content at most.
         byte[] block = new byte[2 + 22];
@@ -118,7 +118,7 @@ public class SnappyBlockTests
     }
 
     [Fact]
-    public void Target_smaller_than_the_bound_is_an_error_of_the_caller()
+    public void Target_smaller_than_the_bound_throws()
     {
         byte[] content = new byte[100];
         Assert.Throws<ArgumentException>(() => SnappyBlock.Compress(content, new byte[SnappyBlock.CompressedSizeMax(100) - 1]));

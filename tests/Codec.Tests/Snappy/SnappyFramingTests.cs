@@ -85,7 +85,8 @@ public class SnappyFramingTests
     [InlineData("00070000" + "81222240" + "0104aa", "0x", SnappyFault.BadBlock)]
     [InlineData("00070000" + "81222240" + "7f00aa", "0x", SnappyFault.BadBlock)]                 // 127 bytes cannot come from 2
     [InlineData("00040000" + "81222240", "0x", SnappyFault.BadBlock)]                            // no length
-    public void Stream_by_hand_gives(string chunks, string content, SnappyFault fault = SnappyFault.None, bool optional = false)
+    public void Handwritten_stream_decodes_as_expected(
+        string chunks, string content, SnappyFault fault = SnappyFault.None, bool optional = false)
     {
         GuardedBuffer target = new(64);
         Assert.True(Hex.TryDecode(Start + chunks, out byte[]? source));
@@ -117,7 +118,7 @@ public class SnappyFramingTests
         int secondChunk = 10 + 4 + (stream[11] | stream[12] << 8 | stream[13] << 16);
         byte[] target = new byte[content.Length];
 
-        // Expanding 64 KiB for each of the truncations inside the second chunk would only repeat itself.
+        // Decompressing 64 KiB for every truncation inside the second chunk would add no coverage.
         for (int length = 0; length < stream.Length; length += length is > 2_000 && length + 2_000 < secondChunk ? 53 : 1)
         {
             SnappyFault fault = SnappyFraming.Decode(stream.AsSpan(0, length), target, out int written, out _);
@@ -127,7 +128,7 @@ public class SnappyFramingTests
     }
 
     [Fact]
-    public void Content_over_the_limit_is_refused_before_it_is_expanded()
+    public void Content_over_the_limit_is_rejected_before_decompression()
     {
         byte[] stream = Encode(new byte[300_000]);
         GuardedBuffer target = new(65_536 + 100);
@@ -142,9 +143,9 @@ public class SnappyFramingTests
     }
 
     [Fact]
-    public void Raw_chunk_over_the_limit_is_refused_by_its_header()
+    public void Raw_chunk_over_the_limit_is_rejected_from_its_header()
     {
-        Assert.True(Hex.TryDecode(Start + "01040001", out byte[]? source));   // 65,536 bytes that are not there
+        Assert.True(Hex.TryDecode(Start + "01040001", out byte[]? source));   // declares 65,536 bytes that are absent
         Assert.Equal(SnappyFault.TooLarge, SnappyFraming.Decode(source, new byte[65_535], out _, out _));
         Assert.Equal(SnappyFault.Truncated, SnappyFraming.Decode(source, new byte[65_536], out _, out _));
     }
@@ -178,8 +179,10 @@ public class SnappyFramingTests
         return content;
     }
 
-    /// <summary>IronSnappy's framing carries the plain CRC-32 of the content, not the masked CRC-32C of the format, so the
-    /// two agree on everything else only.</summary>
+    /// <summary>
+    /// IronSnappy's framing uses the plain CRC-32 of the content instead of the format's masked CRC-32C, so checksums must be
+    /// rewritten to interoperate.
+    /// </summary>
     private static void SetChecksums(byte[] stream, ReadOnlySpan<byte> content, Func<ReadOnlySpan<byte>, uint> checksum)
     {
         for (int at = 10; at < stream.Length;)

@@ -22,7 +22,7 @@ public class StateTrieTests
     [InlineData(3)]
     [InlineData(33)]
     [InlineData(110)]
-    public void Root_of_random_keys_equals_the_definition(int valueMax)
+    public void Root_of_random_keys_matches_the_reference_trie(int valueMax)
     {
         for (int count = 1; count <= 120; count++)
         {
@@ -33,7 +33,7 @@ public class StateTrieTests
     }
 
     [Fact]
-    public void Nodes_come_after_everything_below_them_and_can_all_be_read()
+    public void Nodes_are_emitted_after_their_children_and_all_parse()
     {
         int embedded = 0;
         for (int round = 0; round < 60; round++)
@@ -59,7 +59,7 @@ public class StateTrieTests
     }
 
     [Fact]
-    public void Keys_out_of_order_and_empty_values_are_refused()
+    public void Unordered_keys_and_empty_values_are_rejected()
     {
         StateTrieBuilder builder = new((in Hash32 _, ReadOnlySpan<byte> _) => { });
         Hash32 key = Keccak256.Hash([1]);
@@ -71,7 +71,7 @@ public class StateTrieTests
     }
 
     [Fact]
-    public void Entries_in_any_order_are_sorted_and_repetitions_found()
+    public void Entries_are_sorted_and_duplicates_detected()
     {
         Dictionary<Hash32, byte[]> pairs = TestTrie.RandomPairs(Seeds.Create(5), 20_000, 33);
         TrieEntries entries = new(16 << 20);
@@ -88,7 +88,7 @@ public class StateTrieTests
     }
 
     [Fact]
-    public void Entries_refuse_what_does_not_fit_their_memory()
+    public void Entries_beyond_the_memory_limit_are_rejected()
     {
         TrieEntries entries = new(1 << 20);
         int count = 0;

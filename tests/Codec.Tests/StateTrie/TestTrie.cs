@@ -20,21 +20,21 @@ internal sealed class TestTrie
 
     public Hash32 Root { get; }
 
-    /// <summary>Hashes as they were given out.</summary>
+    /// <summary>Node hashes in the order emitted.</summary>
     public List<Hash32> Order { get; } = [];
 
     public Dictionary<Hash32, byte[]> Nodes { get; } = [];
 
     public ReadOnlyMemory<byte>? Find(Hash32 hash) => Nodes.TryGetValue(hash, out byte[]? node) ? node : null;
 
-    /// <summary>Random keys, some of which share a long beginning, so that small nodes stand in their parents.</summary>
+    /// <summary>Random keys, some with a long common prefix, so that small nodes are embedded in their parents.</summary>
     public static Dictionary<Hash32, byte[]> RandomPairs(Random random, int count, int valueMax)
     {
         Dictionary<Hash32, byte[]> pairs = [];
         byte[] key = random.NextBytes(Hash32.Size);
         while (pairs.Count < count)
         {
-            // The rest of the last key is drawn anew from somewhere on.
+            // Randomizes a suffix of the previous key.
             int from = random.Next(4) == 0 ? random.Next(Hash32.Size) : 0;
             random.NextBytes(key.AsSpan(from));
             if (random.Next(4) == 0) key[^1] ^= (byte)random.Next(1, 256);

@@ -11,7 +11,7 @@ public class TrieNodeViewTests
     private static readonly byte[] Hash = Keccak256.Hash([1]).ToArray();
 
     [Fact]
-    public void Every_truncation_and_extension_of_a_node_is_refused()
+    public void Truncated_or_extended_node_is_rejected()
     {
         TestTrie trie = new(TestTrie.RandomPairs(Seeds.Create(1), 400, 40).Select(p => (p.Key, p.Value)));
         Assert.True(TrieLookup.Run(trie.Root, trie.Root, trie.Find, out _).Nodes.Count > 0);
@@ -25,7 +25,7 @@ public class TrieNodeViewTests
     }
 
     [Fact]
-    public void Changed_nodes_are_refused_or_read_without_a_fault()
+    public void Mutated_nodes_are_rejected_or_parsed_without_throwing()
     {
         Random random = Seeds.Create(2);
         TestTrie trie = new(TestTrie.RandomPairs(random, 200, 3).Select(p => (p.Key, p.Value)));
@@ -47,7 +47,7 @@ public class TrieNodeViewTests
         Assert.True(read > 100);
     }
 
-    /// <summary>Nodes that no client writes, each with what makes them valid beside it.</summary>
+    /// <summary>Non-canonical nodes, each paired with a valid counterpart.</summary>
     public static TheoryData<string, int, byte[], byte[]> OddNodes
     {
         get
@@ -81,14 +81,14 @@ public class TrieNodeViewTests
 
     [Theory]
     [MemberData(nameof(OddNodes))]
-    public void Nodes_that_no_client_writes_are_refused(string what, int depth, byte[] odd, byte[] valid)
+    public void Non_canonical_nodes_are_rejected(string what, int depth, byte[] odd, byte[] valid)
     {
         Assert.False(TrieNodeView.TryRead(odd, depth, out _), what);
         Assert.True(valid.Length == 0 || TrieNodeView.TryRead(valid, depth, out _), $"the counterpart of {what}");
     }
 
     [Fact]
-    public void Account_survives_the_round_trip_and_no_truncation()
+    public void Account_round_trips_and_every_truncation_is_rejected()
     {
         Random random = Seeds.Create(3);
         Span<byte> target = stackalloc byte[StateAccount.SizeMax];
@@ -105,7 +105,7 @@ public class TrieNodeViewTests
     }
 
     [Fact]
-    public void Code_key_differs_from_the_hash_and_leads_back()
+    public void Code_key_differs_from_the_hash_and_is_its_own_inverse()
     {
         Hash32 hash = new(Hash);
         Assert.NotEqual(hash, StateAccount.CodeKey(hash));

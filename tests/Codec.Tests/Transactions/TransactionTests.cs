@@ -34,7 +34,7 @@ public class TransactionTests
     }
 
     [Fact]
-    public void Senders_and_hashes_are_those_that_execution_clients_give()
+    public void Senders_and_hashes_match_execution_clients()
     {
         int compared = 0;
         foreach (string file in Directory.GetFiles(RpcFolder))
@@ -80,7 +80,7 @@ public class TransactionTests
 
     /// <summary>The example in EIP-155.</summary>
     [Fact]
-    public void Example_of_the_replay_protection_standard_is_met()
+    public void Eip_155_example_is_reproduced()
     {
         byte[] raw = RealBlock.Bytes(
             "0xf86c098504a817c800825208943535353535353535353535353535353535353535880de0b6b3a76400008025a0"
@@ -126,7 +126,7 @@ public class TransactionTests
     [Theory]
     [InlineData("0x765de816845861e75a25fca122bb6898b8b1282a")]
     [InlineData(null)]
-    public void Transaction_with_fees_in_another_currency_is_written_back_also_from_json(string? currency)
+    public void Fee_currency_transaction_round_trips_through_bytes_and_json(string? currency)
     {
         byte[] raw = Convert.FromHexString(
             (currency is null ? "7be9" : "7bf83d") + "82a4ec" + "07" + "03" + "19" + "8301155894" + new string('0', 40)
@@ -160,12 +160,12 @@ public class TransactionTests
     [InlineData("c9800080808080258080")]                        // gas price is the byte 0
     [InlineData("c98080808080802580 00")]                   // s is the byte 0
     [InlineData("01cc80808080808080c180808080")]
-    [InlineData("04cd8080808080808080c0c0808080")]              // set-code without a receiver
-    public void Bytes_of_another_form_are_refused(string hex) =>
+    [InlineData("04cd8080808080808080c0c0808080")]              // set-code without a recipient
+    public void Malformed_transaction_is_rejected(string hex) =>
         Assert.False(TransactionView.TryRead(Convert.FromHexString(hex.Replace(" ", "")), out _));
 
     [Fact]
-    public void Cut_transaction_is_refused_at_every_length()
+    public void Every_truncation_of_a_transaction_is_rejected()
     {
         foreach (JsonElement vector in Vectors())
         {
@@ -178,7 +178,7 @@ public class TransactionTests
     }
 
     [Fact]
-    public void Changed_transaction_is_refused_or_written_back_to_its_own_bytes()
+    public void Mutated_transaction_is_rejected_or_round_trips()
     {
         int rounds = Environment.GetEnvironmentVariable("OPSYNC_LONG") == "1" ? LongRounds : 1;
         RealBlock block = RealBlock.Load("op-mainnet-109279675");

@@ -7,7 +7,7 @@ namespace OpSync.Codec.Tests.Transactions;
 
 internal static class TransactionText
 {
-    /// <summary>The bytes of a transaction in JSON.</summary>
+    /// <summary>Encodes a transaction given as JSON.</summary>
     public static byte[] Read(ReadOnlySpan<byte> json)
     {
         Utf8JsonReader reader = new(json);
@@ -15,7 +15,7 @@ internal static class TransactionText
         return bytes;
     }
 
-    /// <summary>The bytes of a transaction that was written as JSON.</summary>
+    /// <summary>Round-trips a transaction through JSON and returns its bytes.</summary>
     public static byte[] Again(ReadOnlySpan<byte> transaction)
     {
         ArrayBufferWriter<byte> json = new();

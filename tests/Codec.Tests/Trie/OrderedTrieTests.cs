@@ -7,7 +7,7 @@ namespace OpSync.Codec.Tests.Trie;
 
 public class OrderedTrieTests
 {
-    /// <summary>Those that this processor has.</summary>
+    /// <summary>The backends that this CPU supports.</summary>
     public static TheoryData<KeccakBackend> Backends => [.. Enum.GetValues<KeccakBackend>().Where(KeccakBackends.IsSupported)];
 
     [Fact]
@@ -16,7 +16,7 @@ public class OrderedTrieTests
 
     [Theory]
     [MemberData(nameof(Backends))]
-    public void Root_of_every_count_equals_the_definition(KeccakBackend backend)
+    public void Root_for_every_count_matches_the_reference_trie(KeccakBackend backend)
     {
         for (int count = 0; count <= 300; count++)
         {
@@ -35,9 +35,9 @@ public class OrderedTrieTests
     [InlineData(29)]
     [InlineData(30)]
     [InlineData(60)]
-    public void Root_of_small_equal_sizes_equals_the_definition(int size)
+    public void Root_of_small_equal_sized_values_matches_the_reference_trie(int size)
     {
-        // Around 28 bytes a leaf changes from standing in its parent to standing there by its hash.
+        // At around 28 bytes, a leaf switches from being embedded in its parent to being referenced by hash.
         for (int count = 1; count <= 150; count++)
         {
             Random random = Seeds.Create(count);
@@ -46,7 +46,7 @@ public class OrderedTrieTests
     }
 
     [Fact]
-    public void Root_of_one_byte_values_equals_the_definition()
+    public void Root_of_one_byte_values_matches_the_reference_trie()
     {
         for (int value = 0; value < 256; value++) AssertRoot([[(byte)value], [(byte)value, 0], [0]]);
     }
@@ -58,21 +58,21 @@ public class OrderedTrieTests
     [InlineData(1_300)]
     [InlineData(4_100)]
     [InlineData(66_000)]
-    public void Root_of_long_lists_equals_the_definition(int count)
+    public void Root_of_long_lists_matches_the_reference_trie(int count)
     {
         Random random = Seeds.Create(count);
         AssertRoot([.. Enumerable.Range(0, count).Select(_ => random.NextBytes(random.Next(50)))]);
     }
 
     [Fact]
-    public void Root_of_large_values_equals_the_definition()
+    public void Root_of_large_values_matches_the_reference_trie()
     {
         Random random = Seeds.Create(7);
         AssertRoot([.. Enumerable.Range(0, 20).Select(i => random.NextBytes(i * 4_001)), random.NextBytes(1_000_000)]);
     }
 
     [Fact]
-    public void Offsets_that_descend_or_leave_the_buffer_are_refused()
+    public void Descending_or_out_of_bounds_offsets_are_rejected()
     {
         Assert.ThrowsAny<ArgumentException>(() => OrderedTrie.Root(new byte[10], [5, 4]));
         Assert.ThrowsAny<ArgumentException>(() => OrderedTrie.Root(new byte[10], [0, 11]));

@@ -14,7 +14,7 @@ internal static class SlowTrie
         return Keccak256.Hash(Structure(pairs, 0)).ToArray();
     }
 
-    /// <summary>The root of a trie with any keys, of which none begins with another.</summary>
+    /// <summary>The root of a trie with arbitrary keys, none of which is a prefix of another.</summary>
     public static byte[] Root(IEnumerable<(byte[] Key, byte[] Value)> pairs) =>
         Keccak256.Hash(Structure([.. pairs.Select(p => (Nibbles(p.Key), p.Value))], 0)).ToArray();
 

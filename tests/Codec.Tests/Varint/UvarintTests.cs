@@ -41,7 +41,7 @@ public class UvarintTests
     [InlineData("0x8000")]
     [InlineData("0xff8000")]
     [InlineData("0x80808080808080808000")]
-    public void Form_that_is_too_long_is_refused_only_where_canonical_is_asked(string text)
+    public void Non_minimal_encoding_is_rejected_only_in_canonical_mode(string text)
     {
         Assert.True(Hex.TryDecode(text, out byte[]? bytes));
         Assert.Equal(OperationStatus.InvalidData, Uvarint.Read(bytes, out _, out int size));
@@ -54,14 +54,14 @@ public class UvarintTests
     [InlineData("0xffffffffffffffffff02")]
     [InlineData("0x80808080808080808080")]
     [InlineData("0xffffffffffffffffffff01")]
-    public void More_than_64_bits_are_refused(string text)
+    public void More_than_64_bits_are_rejected(string text)
     {
         Assert.True(Hex.TryDecode(text, out byte[]? bytes));
         Assert.Equal(OperationStatus.InvalidData, Uvarint.Read(bytes, out _, out _, canonical: false));
     }
 
     [Fact]
-    public void Values_of_every_length_come_back()
+    public void Values_of_every_length_round_trip()
     {
         Random random = Seeds.Create(21);
         byte[] target = new byte[Uvarint.SizeMax + 3];

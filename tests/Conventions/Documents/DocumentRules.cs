@@ -3,13 +3,13 @@ using OpSync.Conventions.Sources;
 
 namespace OpSync.Conventions.Documents;
 
-/// <summary>What documents keep to.</summary>
+/// <summary>Repository conventions for documents.</summary>
 internal static partial class DocumentRules
 {
-    /// <summary>Relative links of a Markdown file that lead nowhere: to no file, or to no heading of a document.</summary>
+    /// <summary>Returns the relative links in a Markdown file whose target file or heading does not exist.</summary>
     /// <param name="file">The document.</param>
-    /// <param name="exists">Whether a path below the root exists.</param>
-    /// <param name="textOf">The text of another document, by its path.</param>
+    /// <param name="exists">Returns whether a path under the repository root exists.</param>
+    /// <param name="textOf">Returns the content of another document by path.</param>
     public static IEnumerable<string> BrokenLinks(SourceFile file, Func<string, bool> exists, Func<string, string> textOf)
     {
         foreach (Match match in Link().Matches(Prose(file.Text)))
@@ -26,7 +26,9 @@ internal static partial class DocumentRules
         }
     }
 
-    /// <summary>Decision records with a wrong name or the number of another. A withdrawn one leaves its number empty.</summary>
+    /// <summary>
+    /// Returns the ADRs with an invalid name or a duplicate number. A withdrawn ADR leaves a gap in the numbering.
+    /// </summary>
     public static IEnumerable<string> MisnumberedDecisions(IEnumerable<string> fileNames)
     {
         HashSet<string> numbers = [];
@@ -38,11 +40,11 @@ internal static partial class DocumentRules
         }
     }
 
-    /// <summary>What the headings of a document are called in links.</summary>
+    /// <summary>Returns the link anchors of a document's headings.</summary>
     private static IEnumerable<string> Anchors(string text) => Heading().Matches(Fence().Replace(text, ""))
         .Select(static m => NoAnchor().Replace(m.Groups[1].Value.Trim().ToLowerInvariant(), "").Replace(' ', '-'));
 
-    /// <summary>The text without its code.</summary>
+    /// <summary>Removes code blocks and inline code.</summary>
     private static string Prose(string text) => CodeBlock().Replace(text, "");
 
     [GeneratedRegex("^ {0,3}```.*?^ {0,3}```", RegexOptions.Multiline | RegexOptions.Singleline)]

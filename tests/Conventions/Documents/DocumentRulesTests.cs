@@ -7,7 +7,7 @@ namespace OpSync.Conventions.Documents;
 public class DocumentRulesTests
 {
     [Fact]
-    public void Relative_links_lead_somewhere() =>
+    public void Relative_links_resolve() =>
         Faults.None(SourceTree.All
             .Where(f => f.Path.EndsWith(".md", StringComparison.Ordinal))
             .SelectMany(f => DocumentRules.BrokenLinks(
@@ -27,7 +27,7 @@ public class DocumentRulesTests
     [InlineData("[a](b.md) [c](../missing.md#part)", false)]
     [InlineData("`[a](missing.md)`\n\n```md\n[a](missing.md)\n```\n", true)]
     [InlineData("```md\n[a](missing.md)\n```\n[a](missing.md)", false)]
-    public void Broken_link_is_found(string text, bool whole) =>
+    public void Broken_link_is_detected(string text, bool whole) =>
         Assert.Equal(whole, !DocumentRules.BrokenLinks(
             new SourceFile("docs/a.md", text), p => p is "docs/b.md" or "img/x.png", _ => "## A part of `b`\n").Any());
 
@@ -38,6 +38,6 @@ public class DocumentRulesTests
     [InlineData("0001-one.md 0001-other.md", false)]
     [InlineData("one.md", false)]
     [InlineData("0001-One.md", false)]
-    public void Wrong_name_and_number_of_another_are_found(string names, bool whole) =>
+    public void Invalid_name_and_duplicate_number_are_detected(string names, bool whole) =>
         Assert.Equal(whole, !DocumentRules.MisnumberedDecisions(names.Split(' ', StringSplitOptions.RemoveEmptyEntries)).Any());
 }

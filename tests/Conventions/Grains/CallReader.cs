@@ -38,7 +38,7 @@ internal sealed partial class CallReader
     /// <summary>All calls, those of helpers once for each grain that uses them.</summary>
     public IEnumerable<GrainCall> Calls => _files.SelectMany(CallsOf);
 
-    /// <summary>True if nobody can wait for the method's answer.</summary>
+    /// <summary>Returns true if the called method is one-way.</summary>
     public bool IsOneWay(GrainCall call) => _oneWay.Contains($"{call.Target}.{call.Method}");
 
     private IEnumerable<GrainCall> CallsOf(SourceFile file)
@@ -55,7 +55,9 @@ internal sealed partial class CallReader
         }
     }
 
-    /// <summary>The grains in a file; or those that use what is in it, also through other helpers.</summary>
+    /// <summary>
+    /// Returns the grains declared in a file, or else the grains that use its types, directly or through other helpers.
+    /// </summary>
     private HashSet<string> OwnersOf(SourceFile file)
     {
         HashSet<string> owners = [];
@@ -80,7 +82,7 @@ internal sealed partial class CallReader
         return owners;
     }
 
-    /// <summary>Where a file gets grains, and what it calls on variables and members that hold one.</summary>
+    /// <summary>Finds where a file obtains grain references, and the calls on variables and members that hold one.</summary>
     private IEnumerable<(int Offset, string Target, string Method)> References(string code)
     {
         foreach (Match match in Get().Matches(code))
@@ -107,7 +109,7 @@ internal sealed partial class CallReader
         return MemberCall().Match(code, Math.Min(at, code.Length)).Groups[1].Value;
     }
 
-    /// <summary>An await between the start of the statement and the call.</summary>
+    /// <summary>Returns whether there is an await between the start of the statement and the call.</summary>
     private static bool IsAwaited(string code, int offset)
     {
         int start = code.AsSpan(0, offset).LastIndexOfAny(";{}") + 1;

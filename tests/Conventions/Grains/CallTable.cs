@@ -1,9 +1,9 @@
 namespace OpSync.Conventions.Grains;
 
-/// <summary>Which grain may call which, so that no chain of awaited calls can close into a circle.</summary>
+/// <summary>The allowed grain-to-grain calls, which ensure that awaited calls cannot form a cycle.</summary>
 internal static class CallTable
 {
-    /// <summary>Grain to the grain interfaces it may await, and those it may only notify.</summary>
+    /// <summary>Maps each grain to the interfaces that it may await and those that it may only notify.</summary>
     private static readonly Dictionary<string, (string[] Awaited, string[] OneWay)> Arrows = new()
     {
         ["NodeGrain"] = (["IHeadGrain", "IChainGrain", "ISyncRangeGrain"], []),
@@ -32,14 +32,14 @@ internal static class CallTable
         ["ClusterGrain"] = ([], []),
     };
 
-    /// <summary>Calls that the table does not have, and arrows that no call needs: one of the two is wrong.</summary>
+    /// <summary>Returns calls missing from the table, and table entries that no call uses.</summary>
     public static IEnumerable<string> Faults(CallReader reader)
     {
         GrainCall[] calls = [.. reader.Calls];
         return [.. ForbiddenCalls(reader, calls), .. UnusedArrows(reader, calls)];
     }
 
-    /// <summary>A circle of awaited calls in the table itself, or null.</summary>
+    /// <summary>Returns a grain on a cycle of awaited calls in the table, or null.</summary>
     public static string? FindCircle()
     {
         foreach (string start in Arrows.Keys)
@@ -69,7 +69,7 @@ internal static class CallTable
             if (awaited.Contains(call.Target)) continue;
             if (!notified.Contains(call.Target))
                 yield return $"{what} must not call {(call.Target.Length > 0 ? call.Target : "an unnamed grain")}.";
-            else if (call.Method.Length == 0) continue;   // kept, and seen where it is used
+            else if (call.Method.Length == 0) continue;   // only stored here; checked where it is used
             else if (call.IsAwaited) yield return $"{what} awaits {call.Target}.{call.Method}.";
             else if (!reader.IsOneWay(call)) yield return $"{what} calls {call.Target}.{call.Method}, which is not [OneWay].";
         }

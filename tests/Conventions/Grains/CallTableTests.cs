@@ -26,11 +26,11 @@ public class CallTableTests
     ];
 
     [Fact]
-    public void Grains_call_what_the_table_has_and_nothing_else() =>
+    public void Grain_calls_match_the_call_table() =>
         Faults.None(CallTable.Faults(new CallReader(SourceTree.CSharp("src/Grains"), SourceTree.CSharp("src/Contracts"))));
 
     [Fact]
-    public void Awaited_calls_close_no_circle() => Assert.Null(CallTable.FindCircle());
+    public void Awaited_calls_form_no_cycle() => Assert.Null(CallTable.FindCircle());
 
     [Theory]
     [InlineData("ChainGrain", "await GrainFactory.GetRange(key).GetStatus();")]
@@ -54,12 +54,12 @@ public class CallTableTests
     [InlineData("PeerGrain", "private ISyncRangeGrain Range(string key) => x; Task F() => Range(G(k)).GetStatus();")]
     [InlineData("BlockReaderGrain", "await GrainFactory.GetRange(1).Read();")]
     [InlineData("AuditGrain", "")]
-    public void Call_outside_of_the_table_is_found(string grain, string body) => Assert.NotEmpty(FaultsOf(grain, body));
+    public void Call_missing_from_the_table_is_detected(string grain, string body) => Assert.NotEmpty(FaultsOf(grain, body));
 
     [Theory]
     [InlineData("ChainGrain", false)]
     [InlineData("PeerGrain", true)]
-    public void Helper_calls_for_the_grains_that_use_it(string user, bool found)
+    public void Helper_calls_are_attributed_to_the_grains_that_use_the_helper(string user, bool found)
     {
         SourceFile[] grains =
         [
@@ -71,7 +71,7 @@ public class CallTableTests
     }
 
     [Fact]
-    public void Arrow_that_no_call_needs_is_found() =>
+    public void Unused_table_entry_is_detected() =>
         Assert.Contains(CallTable.Faults(new CallReader([Grain("HeadGrain", "")], Contracts)), IsUnused);
 
     private static IEnumerable<string> FaultsOf(string grain, string body) => Forbidden([Grain(grain, body)]);

@@ -56,7 +56,7 @@ public class FakeTimeTests
     }
 
     [Fact]
-    public void Timer_due_at_once_waits_for_the_next_advance()
+    public void Timer_due_immediately_waits_for_the_next_advance()
     {
         Timer("now", 0);
         Assert.Empty(_fired);

@@ -44,7 +44,7 @@ public class InMemoryDuplexTests
     }
 
     [Fact]
-    public async Task Abort_fails_what_waits_on_either_end()
+    public async Task Abort_fails_pending_operations_on_both_ends()
     {
         InMemoryDuplex duplex = new(capacity: 1);
         Task<int> read = duplex.Left.ReadAsync(new byte[1]).AsTask();
@@ -67,7 +67,7 @@ public class InMemoryDuplexTests
     }
 
     [Fact]
-    public async Task Waiting_can_be_cancelled()
+    public async Task Pending_read_can_be_canceled()
     {
         InMemoryDuplex duplex = new();
         using CancellationTokenSource source = new();

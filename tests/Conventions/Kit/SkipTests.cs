@@ -6,11 +6,11 @@ namespace OpSync.Conventions.Kit;
 public class SkipTests
 {
     [Fact]
-    public void Skip_speaks_the_language_of_the_runner() =>
+    public void Skip_throws_the_same_message_as_xunit() =>
         Assert.Equal(Caught(() => Assert.Skip("because")), Caught(() => Skip.Unless(false, "because")));
 
     [Fact]
-    public void Only_what_is_absent_skips()
+    public void Test_is_skipped_only_if_a_prerequisite_is_missing()
     {
         Assert.Null(Caught(() => Skip.Unless(true, "because")));
         Assert.Null(Caught(() => Skip.UnlessTool("dotnet")));
@@ -19,7 +19,7 @@ public class SkipTests
         Assert.Contains("OPSYNC_NO_SUCH", Caught(() => Skip.UnlessVariable("OPSYNC_NO_SUCH")), StringComparison.Ordinal);
     }
 
-    /// <summary>The assertions of xunit let a skip through, so it has to be caught by hand.</summary>
+    /// <summary>xunit assertions rethrow a skip exception, so it must be caught manually.</summary>
     private static string? Caught(Action action)
     {
         try

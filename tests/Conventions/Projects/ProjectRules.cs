@@ -4,13 +4,13 @@ using OpSync.Conventions.Sources;
 
 namespace OpSync.Conventions.Projects;
 
-/// <summary>Which project may see which, and that the solution knows all of them.</summary>
+/// <summary>Checks the allowed project references, and that the solution lists every project.</summary>
 internal static partial class ProjectRules
 {
     /// <summary>The grain API.</summary>
     public const string Orleans = "Orleans";
 
-    /// <summary>A missing arrow is a design decision: it belongs into an ADR before it belongs here.</summary>
+    /// <summary>Allowed references. Adding one is a design decision that needs an ADR first.</summary>
     private static readonly Dictionary<string, string[]> Arrows = new()
     {
         ["Codec"] = [],
@@ -37,7 +37,7 @@ internal static partial class ProjectRules
         ["Hosting"] = ["Microsoft.Extensions.Hosting", "Microsoft.Extensions.Hosting.Systemd"],   // no System.CommandLine
     };
 
-    /// <summary>References of a project below src that the map of the architecture does not have.</summary>
+    /// <summary>Returns the references of a project under src that the architecture does not allow.</summary>
     public static IEnumerable<string> ForbiddenArrows(SourceFile project)
     {
         string name = project.Parts[1];
@@ -64,8 +64,8 @@ internal static partial class ProjectRules
     }
 
     /// <summary>
-    /// What the code of a project uses and its project file does not name, and the other way round. A project sees all that its
-    /// references refer to, so the project file alone says little.
+    /// Returns projects that the code uses without a direct reference, and references that it does not use. References are
+    /// transitive, so checking the project file alone is not enough.
     /// </summary>
     public static IEnumerable<string> HiddenArrows(SourceFile project, IEnumerable<SourceFile> code)
     {
@@ -103,7 +103,7 @@ internal static partial class ProjectRules
         }
     }
 
-    /// <summary>Projects missing in the solution, and entries of the solution that are no project.</summary>
+    /// <summary>Returns projects missing from the solution, and solution entries that do not exist.</summary>
     public static IEnumerable<string> SolutionGaps(string solution, IEnumerable<string> projects)
     {
         string[] listed = [.. ProjectEntry().Matches(solution).Select(m => m.Groups[1].Value.Replace('\\', '/'))];

@@ -22,7 +22,7 @@ public class ProjectRulesTests
     }
 
     [Fact]
-    public void Projects_refer_only_where_the_map_has_an_arrow()
+    public void Projects_have_only_allowed_references()
     {
         SourceFile[] projects = [.. SourceTree.Below("src", ".csproj")];
         Assert.NotEmpty(projects);
@@ -30,7 +30,7 @@ public class ProjectRulesTests
     }
 
     [Fact]
-    public void Projects_name_what_their_code_uses() => Faults.None(
+    public void Project_references_match_what_the_code_uses() => Faults.None(
         SourceTree.Below("src", ".csproj").SelectMany(p => ProjectRules.HiddenArrows(p, SourceTree.CSharp($"src/{p.Parts[1]}"))));
 
     [Fact]
@@ -57,7 +57,7 @@ public class ProjectRulesTests
     [InlineData("Silo", "<ProjectReference Include=\"../Gateway/OpSync.Gateway.csproj\" />", false)]
     [InlineData("Silo", "<ProjectReference Include=\"../../tests/TestKit/OpSync.TestKit.csproj\" />", false)]
     [InlineData("Common", "", false)]
-    public void Arrow_that_the_map_does_not_have_is_found(string project, string content, bool allowed)
+    public void Forbidden_reference_is_detected(string project, string content, bool allowed)
     {
         SourceFile file = new($"src/{project}/OpSync.{project}.csproj", $"<Project><ItemGroup>{content}</ItemGroup></Project>");
         Assert.Equal(allowed, !ProjectRules.ForbiddenArrows(file).Any());
@@ -67,7 +67,7 @@ public class ProjectRulesTests
     [InlineData("Codec", "using OpSync.Codec.Rlp;\nnamespace OpSync.Sync.Peers;", true)]
     [InlineData("Codec", "using OpSync.Codec.Rlp;\nOpSync.Storage.IStateStore store;", false)]
     [InlineData("Codec", "// OpSync.Codec", false)]
-    public void Use_that_the_project_file_does_not_name_is_found(string named, string code, bool allowed)
+    public void Undeclared_or_unused_reference_is_detected(string named, string code, bool allowed)
     {
         SourceFile project = new(
             "src/Sync/OpSync.Sync.csproj",
@@ -76,7 +76,7 @@ public class ProjectRulesTests
     }
 
     [Fact]
-    public void Gap_of_the_solution_is_found()
+    public void Missing_or_stale_solution_entry_is_detected()
     {
         const string Solution =
             "Project(\"{X}\") = \"A\", \"src\\A\\A.csproj\", \"{Y}\"\nProject(\"{X}\") = \"src\", \"src\", \"{Z}\"\n";

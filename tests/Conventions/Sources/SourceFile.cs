@@ -7,7 +7,7 @@ internal sealed record SourceFile(string Path, string Text)
 {
     private string? _code;
 
-    /// <summary>The content as C# without comments and without what stands in literals; lines stay where they are.</summary>
+    /// <summary>The content with C# comments and literals blanked out. Line numbers are preserved.</summary>
     public string Code => _code ??= CodeText.Strip(Text);
 
     /// <summary>Folder names and file name.</summary>

@@ -2,20 +2,20 @@ using System.Text.RegularExpressions;
 
 namespace OpSync.Conventions.Sources;
 
-/// <summary>What every source file keeps to. Each rule takes one file and says what is wrong with it.</summary>
+/// <summary>Repository conventions for source files. Each rule takes one file and returns its violations.</summary>
 internal static partial class SourceRules
 {
     private const int FileLinesMax = 500;
 
-    /// <summary>Lines of a public type that may share the file of another.</summary>
+    /// <summary>Maximum number of lines for a public type that shares another type's file.</summary>
     private const int CompanionLinesMax = 30;
 
-    /// <summary>What in Sync is no decision: it lends the pure parts to shells that wait for them.</summary>
+    /// <summary>Files in Sync that are adapters between the pure logic and its asynchronous callers.</summary>
     private static readonly string[] AdaptersInSync =
     [
         "src/Sync/Fetching/ByteBudget.cs",
 
-        // They carry out what the pure choice beside them says, through two ports alone, so that worlds can run them as they are.
+        // These execute the decisions of the pure logic through ports only, so simulations can run them unchanged.
         "src/Sync/Heads/ForkChoice/HeadReconciler.cs",
         "src/Sync/Heads/ForkChoice/HeadBackfill.cs", "src/Sync/Heads/ForkChoice/HeadStore.cs",
         "src/Sync/Heads/ForkChoice/StoredBranches.cs",
@@ -44,7 +44,7 @@ internal static partial class SourceRules
     }
 
     /// <summary>
-    /// Public types of one name in different namespaces: whoever reads the name must not have to look which one is meant.
+    /// Finds public types with the same name in different namespaces, which make the name ambiguous to readers.
     /// </summary>
     public static IEnumerable<string> Namesakes(IEnumerable<SourceFile> files) =>
         from file in files
@@ -82,15 +82,17 @@ internal static partial class SourceRules
         foreach (Match match in LeftOver().Matches(file.Text)) yield return $"{At(file, match)} has {match.Value}.";
     }
 
-    /// <summary>The decisions in Sync see no clock, task, thread, logger, file or socket: what those tell arrives as an event.
-    /// Ports are interfaces of the shells, and may be asynchronous.</summary>
+    /// <summary>
+    /// The logic in Sync must not use clocks, tasks, threads, loggers, files or sockets; their results arrive as events. Ports
+    /// are interfaces to the callers and may be asynchronous.
+    /// </summary>
     public static IEnumerable<string> Impurities(SourceFile file)
     {
         if (AdaptersInSync.Contains(file.Path) || IsPort(file.Parts[^1])) yield break;
         foreach (Match match in Impure().Matches(file.Code)) yield return $"{At(file, match)} uses {match.Value}: Sync is pure.";
     }
 
-    /// <summary>A file with the name of an interface.</summary>
+    /// <summary>Returns whether a file is named like an interface.</summary>
     private static bool IsPort(string name) => name is ['I', >= 'A' and <= 'Z', ..];
 
     public static IEnumerable<string> LineEnds(SourceFile file)
@@ -105,7 +107,7 @@ internal static partial class SourceRules
             yield return $"{At(file, match)} names a path of one machine: {match.Value}.";
     }
 
-    /// <summary>Types that stand directly in the file's namespace, with the lines they span.</summary>
+    /// <summary>Returns the top-level types of a file with their line counts.</summary>
     private static IEnumerable<(string Name, bool IsPublic, int Lines)> TopLevelTypes(SourceFile file)
     {
         string code = file.Code;

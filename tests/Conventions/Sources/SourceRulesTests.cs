@@ -10,10 +10,10 @@ public class SourceRulesTests
     public void Sources_have_no_conditional_code() => Holds(SourceRules.Conditions, SourceTree.CSharp("src"));
 
     [Fact]
-    public void Public_types_have_files_of_their_own() => Holds(SourceRules.PublicTypes, SourceTree.CSharp("src"));
+    public void Public_types_have_their_own_files() => Holds(SourceRules.PublicTypes, SourceTree.CSharp("src"));
 
     [Fact]
-    public void Public_types_have_names_of_their_own() => Faults.None(SourceRules.Namesakes(SourceTree.CSharp("src")));
+    public void Public_type_names_are_unique() => Faults.None(SourceRules.Namesakes(SourceTree.CSharp("src")));
 
     [Fact]
     public void Source_files_stay_short() => Holds(SourceRules.Length, SourceTree.CSharp("src"));
@@ -33,11 +33,11 @@ public class SourceRulesTests
     [InlineData("  3456789", false)]
     [InlineData("\"\"\"\n12 456\n\"\"\"", false)]
     [InlineData("\"\"\"\n\"\"\"\n12 456", true)]
-    public void Long_line_is_found(string text, bool found) =>
+    public void Long_line_is_detected(string text, bool found) =>
         Finds(file => SourceRules.LongLines(file, max: 5), "src/X/A.cs", text, found);
 
     [Fact]
-    public void Source_has_no_left_overs() => Holds(SourceRules.LeftOvers, SourceTree.CSharp("src"));
+    public void Sources_have_no_unfinished_work_markers() => Holds(SourceRules.LeftOvers, SourceTree.CSharp("src"));
 
     [Fact]
     public void Sync_is_pure() => Holds(SourceRules.Impurities, SourceTree.CSharp("src/Sync"));
@@ -46,7 +46,7 @@ public class SourceRulesTests
     public void Lines_end_in_line_feeds() => Holds(SourceRules.LineEnds, SourceTree.All);
 
     [Fact]
-    public void Nothing_names_paths_of_one_machine() =>
+    public void No_file_contains_machine_specific_paths() =>
         Holds(SourceRules.LocalPaths, SourceTree.All.Where(f => f.Parts[^1] != Self));
 
     private const string Self = nameof(SourceRulesTests) + ".cs";
@@ -56,7 +56,7 @@ public class SourceRulesTests
     [InlineData("src/Codec/A.cs", "  #elif X\n", true)]
     [InlineData("src/Codec/A.cs", "// #if\n/*\n#if X\n*/ var a = \"#if\";\n", false)]
     [InlineData("src/Silo/A.cs", "#if ORLEANS\n", true)]
-    public void Conditional_code_is_found(string path, string text, bool found) =>
+    public void Conditional_code_is_detected(string path, string text, bool found) =>
         Finds(SourceRules.Conditions, path, text, found);
 
     [Theory]
@@ -68,7 +68,7 @@ public class SourceRulesTests
     [InlineData("internal class B { }", false)]
     [InlineData("/// <summary>a public class B</summary>\npublic enum A { X = 1 }", false)]
     [InlineData("public delegate Task<int> B(int x);", true)]
-    public void Public_type_in_the_file_of_another_is_found(string text, bool found, int lines = 0) =>
+    public void Public_type_in_the_file_of_another_is_detected(string text, bool found, int lines = 0) =>
         Finds(
             SourceRules.PublicTypes, "src/X/A.cs",
             "namespace X;\n" + text + new string('\n', lines) + (lines > 0 ? "}" : ""), found);
@@ -78,7 +78,7 @@ public class SourceRulesTests
     [InlineData("Y", "public class B;", false)]
     [InlineData("Y", "internal class A;", false)]
     [InlineData("Y", "public enum A { }", true)]
-    public void Public_types_of_one_name_are_found(string folder, string type, bool found)
+    public void Duplicate_public_type_name_is_detected(string folder, string type, bool found)
     {
         SourceFile[] files =
         [
@@ -90,7 +90,7 @@ public class SourceRulesTests
     [Theory]
     [InlineData(500, false)]
     [InlineData(501, true)]
-    public void Long_file_is_found(int lines, bool found) =>
+    public void Long_file_is_detected(int lines, bool found) =>
         Finds(SourceRules.Length, "src/A.cs", new string('\n', lines), found);
 
     [Theory]
@@ -98,7 +98,8 @@ public class SourceRulesTests
     [InlineData("throw new NotImplementedException();", true)]
     [InlineData("// FIXME", true)]
     [InlineData("var TODOS = 1; // not a todo, no hacks", false)]
-    public void Left_over_is_found(string text, bool found) => Finds(SourceRules.LeftOvers, "src/A.cs", text, found);
+    public void Unfinished_work_marker_is_detected(string text, bool found) =>
+        Finds(SourceRules.LeftOvers, "src/A.cs", text, found);
 
     [Theory]
     [InlineData("DateTime now;", true)]
@@ -111,20 +112,20 @@ public class SourceRulesTests
     [InlineData("TimeProvider time;", true)]
     [InlineData("TimeProvider time;", false, "Fetching/ByteBudget.cs")]
     [InlineData("using System.Threading;\nvoid Step(DateTimeOffset now) { } // no Task.Delay, no Thread", false)]
-    public void Impure_code_is_found(string text, bool found, string file = "Ranges/A.cs") =>
+    public void Impure_code_is_detected(string text, bool found, string file = "Ranges/A.cs") =>
         Finds(SourceRules.Impurities, "src/Sync/" + file, text, found);
 
     [Theory]
     [InlineData("a\r\n", true)]
     [InlineData("a\n", false)]
-    public void Carriage_return_is_found(string text, bool found) => Finds(SourceRules.LineEnds, "a.md", text, found);
+    public void Carriage_return_is_detected(string text, bool found) => Finds(SourceRules.LineEnds, "a.md", text, found);
 
     [Theory]
     [InlineData("see /home/jane/x", true)]
     [InlineData("(/root/.nuget)", true)]
     [InlineData("C:\\Users\\jane", true)]
     [InlineData("https://example.org/home/x and src/work/x and $HOME/work/x", false)]
-    public void Local_path_is_found(string text, bool found) => Finds(SourceRules.LocalPaths, "a.md", text, found);
+    public void Local_path_is_detected(string text, bool found) => Finds(SourceRules.LocalPaths, "a.md", text, found);
 
     [Theory]
     [InlineData("a // b\nc", "a     \nc")]

@@ -2,7 +2,7 @@ using OpSync.TestKit;
 
 namespace OpSync.Conventions.Sources;
 
-/// <summary>The files of the repository, without what builds and tools leave behind.</summary>
+/// <summary>The files of the repository, excluding build and tool output.</summary>
 internal static class SourceTree
 {
     private static readonly string[] SkippedFolders =
@@ -20,7 +20,7 @@ internal static class SourceTree
     /// <summary>C# files below a folder.</summary>
     public static IEnumerable<SourceFile> CSharp(string folder) => Below(folder, ".cs");
 
-    /// <summary>Files below a folder whose name ends so.</summary>
+    /// <summary>Returns the files under a folder that have the given extension.</summary>
     public static IEnumerable<SourceFile> Below(string folder, string extension) =>
         All.Where(f => f.Path.StartsWith(folder + "/", StringComparison.Ordinal)
             && f.Path.EndsWith(extension, StringComparison.Ordinal));

@@ -7,11 +7,11 @@ using Xunit;
 namespace OpSync.Dashboard.Kit;
 
 /// <summary>
-/// The machine's own Chromium, driven by Playwright. With PAGE_SCREENSHOTS set to a directory, pictures go there.
+/// The locally installed Chromium, driven by Playwright. Set PAGE_SCREENSHOTS to a directory to save screenshots there.
 /// </summary>
 public sealed class Browser : IAsyncLifetime
 {
-    /// <summary>What a process of a loaded machine may take; nothing passes sooner or later because of it.</summary>
+    /// <summary>Timeout that allows for a loaded machine. It does not affect how long passing tests take.</summary>
     public const float PatienceMs = 60_000;
 
     private static readonly string[] Names = ["chromium", "chromium-browser", "google-chrome"];
@@ -27,7 +27,7 @@ public sealed class Browser : IAsyncLifetime
         {
             ExecutablePath = path,
             Args = ["--disable-dev-shm-usage", "--disable-gpu"],
-            ChromiumSandbox = !Environment.IsPrivilegedProcess,   // Chromium refuses to run as root with one
+            ChromiumSandbox = !Environment.IsPrivilegedProcess,   // Chromium does not run as root with the sandbox enabled
         });
     }
 
@@ -37,9 +37,7 @@ public sealed class Browser : IAsyncLifetime
         _playwright?.Dispose();
     }
 
-    /// <summary>
-    /// A tab of its own with nothing kept from others. Whatever the page complains of fails the test at its end.
-    /// </summary>
+    /// <summary>Opens a tab in an isolated browser context. Any error that the page logs fails the test at its end.</summary>
     internal async Task<Tab> OpenAsync(int width = 1_400, int height = 900, bool dark = false)
     {
         Skip.Unless(_browser is not null, "No Chromium is installed.");

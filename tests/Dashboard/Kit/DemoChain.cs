@@ -8,7 +8,7 @@ using Xunit;
 
 namespace OpSync.Dashboard.Kit;
 
-/// <summary>A made chain in a store, with peers that serve it, each in a process of its own.</summary>
+/// <summary>A generated chain in a store, with peers that serve it, each in its own process.</summary>
 public sealed class DemoChain : IAsyncLifetime
 {
     public const int Blocks = 800;
@@ -45,11 +45,11 @@ public sealed class DemoChain : IAsyncLifetime
     internal Task<Server> StartHonestAsync() =>
         KeepAsync(Server.StartHonestAsync("--rollup", Rollup, "--data-dir", _temp["source"]));
 
-    /// <summary>Starts a peer that gives forged blocks and headers.</summary>
+    /// <summary>Starts a peer that serves forged blocks and headers.</summary>
     internal Task<Server> StartLyingAsync() =>
         KeepAsync(Server.StartLyingAsync("--rollup", Rollup, "--data-dir", _temp["source"]));
 
-    /// <summary>Starts a service of the chain, on a free port or on the one that is given.</summary>
+    /// <summary>Starts a service for the chain, on the given port or a free one.</summary>
     internal Task<Service> StartServiceAsync(string dataDir, string listen = "127.0.0.1:0", params string[] arguments) =>
         Service.StartAsync(["--rollup", Rollup, "--data-dir", dataDir, "--http-listen", listen, .. arguments]);
 

@@ -4,7 +4,7 @@ using Xunit;
 
 namespace OpSync.Dashboard.Kit;
 
-/// <summary>The page with scripted answers, each scene below an address of its own. See <c>Scenes/scenes.mjs</c>.</summary>
+/// <summary>The dashboard with scripted API responses, each scenario under its own URL. See <c>Scenes/scenes.mjs</c>.</summary>
 public sealed class Scenes : IAsyncLifetime
 {
     private Process? _server;

@@ -3,7 +3,7 @@ using Microsoft.Playwright;
 
 namespace OpSync.Dashboard.Kit;
 
-/// <summary>A tab of the browser, and what its page complained of.</summary>
+/// <summary>A browser tab and the errors that its page logged.</summary>
 internal sealed class Tab : IAsyncDisposable
 {
     private readonly IBrowserContext _context;
@@ -16,7 +16,7 @@ internal sealed class Tab : IAsyncDisposable
         page.PageError += (_, error) => _complaints.Enqueue(error);
         page.Console += (_, message) =>
         {
-            // A request that was refused or found nobody is logged by the browser itself; the tests make them on purpose.
+            // The browser itself logs rejected and unreachable requests, which the tests cause deliberately.
             if (message.Type is "error" or "warning"
                 && !message.Text.StartsWith("Failed to load resource", StringComparison.Ordinal))
                 _complaints.Enqueue(message.Text);
@@ -25,7 +25,7 @@ internal sealed class Tab : IAsyncDisposable
 
     public IPage Page { get; }
 
-    /// <summary>What the page said of itself: script errors, and what its content policy refused.</summary>
+    /// <summary>Errors logged by the page: script errors and content security policy violations.</summary>
     public IEnumerable<string> Complaints => _complaints;
 
     public ILocator this[string selector] => Page.Locator(selector);
@@ -53,10 +53,10 @@ internal sealed class Tab : IAsyncDisposable
         }
     }
 
-    /// <summary>Sends the form that is open.</summary>
+    /// <summary>Submits the open form.</summary>
     public Task SendAsync() => Page.ClickAsync("#wish-form button.primary");
 
-    /// <summary>Another tab beside it, in the same browser: both are seen, and share its connections.</summary>
+    /// <summary>Opens another tab in the same browser context. Both are visible and share its connections.</summary>
     public async Task<Tab> OpenAnotherAsync() => new(_context, await _context.NewPageAsync());
 
     /// <summary>Posts a range.</summary>
@@ -84,14 +84,14 @@ internal sealed class Tab : IAsyncDisposable
         await SeeNotAsync(peer);
     }
 
-    /// <summary>Says yes to the question that a click brought up.</summary>
+    /// <summary>Accepts the confirmation dialog.</summary>
     public async Task AgreeAsync()
     {
         await Page.ClickAsync("#ask-yes");
         await SeeNotAsync("#ask-dialog");
     }
 
-    /// <summary>Begins to add up how far things jump without anybody's doing (W3C Layout Instability).</summary>
+    /// <summary>Starts accumulating layout shifts not caused by user input (W3C Layout Instability).</summary>
     public Task WatchShiftsAsync() => Page.EvaluateAsync(
         """
         () => {
@@ -100,10 +100,10 @@ internal sealed class Tab : IAsyncDisposable
         }
         """);
 
-    /// <summary>The sum so far; 0.1 is what the measure's authors call good.</summary>
+    /// <summary>The cumulative layout shift so far. Up to 0.1 is rated good.</summary>
     public Task<double> ShiftsAsync() => Page.EvaluateAsync<double>("window.shifts");
 
-    /// <summary>A picture of the whole page, for whoever wants to look.</summary>
+    /// <summary>Saves a full-page screenshot for manual review.</summary>
     public async Task ShootAsync(string name)
     {
         if (Environment.GetEnvironmentVariable("PAGE_SCREENSHOTS") is not { Length: > 0 } directory) return;

@@ -18,7 +18,7 @@ public class AesCtrTests
     [InlineData("603deb1015ca71be2b73aef0857d77811f352c073b6108d72d9810a30914dff4",
         "601ec313775789a5b7a7f504bbf3d228f443e3ca4d62b59aca84e990cacaf5c5"
         + "2b0930daa23de94ce87017ba2d84988ddfc9c58db67aada613c2dd08457941a6")]
-    public void Stream_of_the_standard_is_the_same_in_any_pieces(string key, string cipher)
+    public void Nist_vector_is_reproduced_for_any_chunk_size(string key, string cipher)
     {
         using AesCtr aes = new(Convert.FromHexString(key), Convert.FromHexString(Counter));
         for (int piece = 1; piece <= 64; piece++)
@@ -34,7 +34,7 @@ public class AesCtrTests
     [InlineData(16)]
     [InlineData(24)]
     [InlineData(32)]
-    public void Processor_and_platform_make_the_same_stream(int keySize)
+    public void Hardware_and_platform_implementations_produce_the_same_stream(int keySize)
     {
         Random random = Seeds.Create(keySize);
         for (int length = 0; length <= 400; length++)
@@ -49,7 +49,7 @@ public class AesCtrTests
     }
 
     [Fact]
-    public void Long_stream_passes_the_end_of_the_counter()
+    public void Counter_wraps_around_in_a_long_stream()
     {
         byte[] key = Seeds.Create(1).NextBytes(32), data = Seeds.Create(2).NextBytes(10_000), copy = [.. data];
         byte[] last = Enumerable.Repeat((byte)0xff, 16).ToArray();

@@ -7,7 +7,7 @@ namespace OpSync.Devp2p.Tests.Crypto;
 public class RunningKeccak256Tests
 {
     [Fact]
-    public void Digest_after_every_piece_is_that_of_the_message_so_far()
+    public void Digest_after_every_chunk_matches_the_message_so_far()
     {
         Random random = Seeds.Create(1);
         byte[] message = random.NextBytes(20_000);

@@ -8,7 +8,7 @@ using Xunit;
 
 namespace OpSync.Devp2p.Tests.Discovery;
 
-/// <summary>What go-ethereum's suite for discv5 asks of a node, packet by packet.</summary>
+/// <summary>The checks of go-ethereum's discv5 conformance suite, packet by packet.</summary>
 public sealed class ConformanceTests : IDisposable
 {
     private static readonly RequestId Id = new(7, 4);
@@ -34,7 +34,7 @@ public sealed class ConformanceTests : IDisposable
     }
 
     [Fact]
-    public void Session_does_not_count_at_another_address()
+    public void Session_is_not_valid_from_another_address()
     {
         using ScriptedPeer peer = new(2, _node.Record);
         CheckPong(Request(peer, "127.0.0.1:4000", Ping(Id)), "127.0.0.1:4000");
@@ -43,12 +43,12 @@ public sealed class ConformanceTests : IDisposable
         Assert.Equal(PacketFlag.WhoAreYou, challenge.Flag);
         CheckPong(Assert.Single(Send(peer, "127.0.0.2:4000", Ping(Id), challenge)), "127.0.0.2:4000");
 
-        // The peer has new keys now, which its first address does not.
+        // The peer has new keys, which the session for its first address does not have.
         Assert.Equal(PacketFlag.WhoAreYou, Assert.Single(Send(peer, "127.0.0.1:4000", Ping(Id))).Flag);
     }
 
     [Fact]
-    public void Open_challenge_is_repeated_and_a_late_one_is_new()
+    public void Pending_challenge_is_repeated_and_an_expired_one_is_replaced()
     {
         using ScriptedPeer peer = new(2, _node.Record);
         Heard first = Assert.Single(Send(peer, "127.0.0.1:4000", Ping(Id)));
@@ -62,7 +62,7 @@ public sealed class ConformanceTests : IDisposable
     }
 
     [Fact]
-    public void Talk_request_is_answered_with_nothing()
+    public void Talk_request_gets_an_empty_response()
     {
         using ScriptedPeer peer = new(2, _node.Record);
         foreach (RequestId id in (RequestId[])[Id, default])
@@ -76,14 +76,14 @@ public sealed class ConformanceTests : IDisposable
     }
 
     [Fact]
-    public void Find_node_with_distance_zero_gives_our_record()
+    public void Find_node_with_distance_zero_returns_our_record()
     {
         using ScriptedPeer peer = new(2, _node.Record);
         Assert.Equal([_node.Record.ToString()], Records(Request(peer, "127.0.0.1:4000", FindNode(0))));
     }
 
     [Fact]
-    public void Nodes_that_have_answered_are_given_to_others()
+    public void Nodes_that_have_responded_are_returned_to_others()
     {
         ScriptedPeer[] bystanders =
             [.. Enumerable.Range(10, 5).Select(n => new ScriptedPeer(n, _node.Record, $"127.0.0.1:{4000 + n}"))];
@@ -111,7 +111,7 @@ public sealed class ConformanceTests : IDisposable
         Assert.Equal(bystanders.Length, answered.Count);
         Assert.Equal(answered.Order(), Records(Request(asker, "127.0.0.1:4000", FindNode(distances))).Order());
 
-        // To somebody on the internet these addresses are of no use.
+        // These addresses are useless to a requester on the public internet.
         Assert.Empty(Records(Request(asker, "8.8.8.8:4000", FindNode(distances))));
         foreach (ScriptedPeer bystander in bystanders) bystander.Dispose();
     }
@@ -147,7 +147,7 @@ public sealed class ConformanceTests : IDisposable
         return texts;
     }
 
-    /// <summary>Sends a request, with a handshake if it is asked for, and gives the answer.</summary>
+    /// <summary>Sends a request, performs a handshake if challenged, and returns the response.</summary>
     private Heard Request(ScriptedPeer peer, string from, byte[] message)
     {
         Heard answer = Assert.Single(Send(peer, from, message));

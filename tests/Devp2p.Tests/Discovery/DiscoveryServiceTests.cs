@@ -41,14 +41,14 @@ public class DiscoveryServiceTests
         DiscoveryOptions same = new() { Listen = service.LocalEndPoint };
         Assert.Throws<SocketException>(() => Start(key, same));
         await service.DisposeAsync();
-        await service.DisposeAsync();   // its owner does so, and then the host that has it
+        await service.DisposeAsync();   // disposed by its owner, then again by its host
 
         Assert.False(await service.Found.WaitToReadAsync(Token));
         await Start(key, same).DisposeAsync();
     }
 
     [Fact]
-    public void Options_out_of_range_are_named()
+    public void Out_of_range_option_is_named_in_the_exception()
     {
         using NodeKey key = NodeKey.Create();
         Assert.Contains(nameof(DiscoveryOptions.ProtocolId), Assert.Throws<ArgumentException>(

@@ -8,7 +8,7 @@ namespace OpSync.Devp2p.Tests.Discovery;
 public sealed class KnownBootnodesTests
 {
     [Fact]
-    public void Built_in_bootnodes_can_be_read_and_asked()
+    public void Built_in_bootnodes_parse_and_have_usable_addresses()
     {
         IReadOnlyList<Bootnode> all = KnownBootnodes.All;
         Assert.True(all.Count > 20, $"{all.Count}");
@@ -20,7 +20,7 @@ public sealed class KnownBootnodesTests
     }
 
     [Fact]
-    public void Url_of_a_client_gives_the_name_of_its_node()
+    public void Enode_url_yields_the_nodes_key()
     {
         Bootnode node = KnownBootnodes.All[0];
         string url = $"enode://{node.PublicKey}@{node.Host}:{node.UdpPort}";

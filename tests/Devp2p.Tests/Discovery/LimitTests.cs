@@ -11,7 +11,7 @@ using Xunit;
 
 namespace OpSync.Devp2p.Tests.Discovery;
 
-/// <summary>What strangers can make a node do and remember.</summary>
+/// <summary>Limits on the work and memory that untrusted peers can cause.</summary>
 public class LimitTests
 {
     /// <summary>PING without a request id, seq 1.</summary>
@@ -29,7 +29,7 @@ public class LimitTests
     }
 
     [Fact]
-    public void Recent_map_forgets_what_was_used_longest_ago()
+    public void Recent_map_evicts_the_least_recently_used_entry()
     {
         LruMap<int, string> map = new(3);
         Assert.Null(map.Set(1, "a"));
@@ -45,29 +45,29 @@ public class LimitTests
     }
 
     [Fact]
-    public void Address_changes_only_when_most_sites_say_so()
+    public void External_address_changes_only_when_most_subnets_agree()
     {
         EndpointVote vote = new();
         UdpAddress ours = Address("30.0.0.1:30303"), wrong = Address("30.0.0.2:30303");
         TimeSpan life = TimeSpan.FromMinutes(10);
 
-        // One site has one voice, however many nodes it has.
+        // Each subnet has one vote, however many nodes it has.
         for (int n = 1; n < 100; n++) Assert.Null(vote.Count(Address($"20.0.0.{n}:1"), wrong, default, life));
         Assert.Null(vote.Count(Address("20.0.1.1:1"), ours, default, life));
         Assert.Null(vote.Count(Address("20.0.2.1:1"), ours, default, life));
         Assert.Equal(ours, vote.Count(Address("20.0.3.1:1"), ours, default, life));
 
-        // From the internet nobody sees us at an address that is not of the internet.
+        // A public peer cannot observe us at a private address.
         for (int n = 4; n < 100; n++) Assert.Null(vote.Count(Address($"20.0.{n}.1:1"), Address("10.0.0.1:1"), default, life));
 
-        // Old voices do not count.
+        // Expired votes do not count.
         Assert.Null(vote.Count(Address("20.1.0.1:1"), wrong, life, life));
         Assert.Null(vote.Count(Address("20.1.1.1:1"), wrong, life, life));
         Assert.Equal(wrong, vote.Count(Address("20.1.2.1:1"), wrong, life, life));
     }
 
     [Fact]
-    public void Strangers_get_no_more_bytes_than_they_send_and_fill_nothing()
+    public void Unknown_senders_cannot_amplify_traffic_or_grow_state()
     {
         using CoreNode node = new(1, "20.0.0.1:30303", new DiscoveryOptions { ChallengesMax = 10, SessionsMax = 10 });
         for (int n = 0; n < 100; n++)
@@ -84,7 +84,7 @@ public class LimitTests
     }
 
     [Fact]
-    public void One_host_gets_few_handshakes_and_another_its_own()
+    public void Handshakes_are_rate_limited_per_host()
     {
         using CoreNode node = new(1, "20.0.0.1:30303", new DiscoveryOptions { HandshakeRatePerHost = 2 });
         int[] accepted = [.. Enumerable.Range(0, 24).Select(n =>
@@ -98,7 +98,7 @@ public class LimitTests
     }
 
     [Fact]
-    public void Changed_packets_of_a_handshake_are_never_answered_with_a_message()
+    public void Mutated_handshake_packets_never_get_a_message_response()
     {
         using CoreNode node = new(1, "20.0.0.1:30303");
         using ScriptedPeer peer = new(2, node.Record);
@@ -118,14 +118,14 @@ public class LimitTests
     }
 
     [Fact]
-    public void Found_records_pass_the_filter_and_come_once_in_a_while()
+    public void Discovered_records_are_filtered_and_reported_once_per_interval()
     {
         DiscoveryOptions options = new() { FoundMax = 2 };
         RecordFeed feed = new(options, static record => record.OpStackChainId == 10);
         NodeRecord[] records = [.. Enumerable.Range(0, 4).Select(static n => Record(n, n == 0 ? 11u : 10u, 1))];
 
         feed.Offer(records, default);
-        Assert.Equal([records[1], records[2]], Read(feed));   // the fourth had no place, and comes again
+        Assert.Equal([records[1], records[2]], Read(feed));   // the fourth did not fit and is reported later
         feed.Offer(records, default);
         Assert.Equal([records[3]], Read(feed));
         NodeRecord newer = Record(1, 10, 2);

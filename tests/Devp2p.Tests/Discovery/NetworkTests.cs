@@ -11,9 +11,9 @@ public class NetworkTests
     private const int Count = 50;
 
     [Fact]
-    public void Fifty_nodes_find_each_other_from_one_though_packets_get_lost()
+    public void Fifty_nodes_discover_each_other_from_one_bootnode_despite_packet_loss()
     {
-        // One in five knows its own address. The others hear it from the nodes that they ask.
+        // One in five knows its own address. The others learn it from the nodes that they query.
         CoreNode[] nodes =
             [.. Enumerable.Range(0, Count).Select(static n => new CoreNode(1_000 + n, $"20.{n}.0.1:30303", isKnown: n % 5 == 0))];
         Dictionary<string, CoreNode> byAddress = nodes.ToDictionary(static n => n.Address.ToString());
@@ -39,7 +39,7 @@ public class NetworkTests
 
         Assert.Equal(nodes.Select(static n => n.Address.ToEndPoint()), nodes.Select(static n => n.Record.GetUdp()));
         Assert.InRange(nodes.Min(static n => n.Core.Status.Proven), Count / 2, Count - 1);
-        Assert.InRange(sent / Count / now.TotalSeconds, 1, 30);   // packets a second
+        Assert.InRange(sent / Count / now.TotalSeconds, 1, 30);   // packets per second
         foreach (CoreNode node in nodes) node.Dispose();
 
         void Post(List<Datagram> datagrams, TimeSpan at)

@@ -10,13 +10,13 @@ public class SessionTests
     private static readonly TimeSpan Beat = TimeSpan.FromMilliseconds(100);
 
     [Fact]
-    public void Nodes_that_greet_each_other_at_the_same_time_need_no_further_handshake()
+    public void Simultaneous_handshakes_need_no_further_handshake()
     {
         using CoreNode a = new(1, "20.0.0.1:30303"), b = new(2, "20.1.0.1:30303");
         a.Core.AddBootnode(b.Contact);
         b.Core.AddBootnode(a.Contact);
 
-        // Each step delivers what both sent in the one before, so that their packets cross on the way.
+        // Each step delivers what both sent in the previous step, so their packets cross in transit.
         List<Datagram> way = [];
         int handshakes = 0;
         for (TimeSpan now = default; now < TimeSpan.FromSeconds(20); now += Beat)
@@ -44,7 +44,7 @@ public class SessionTests
     }
 
     [Fact]
-    public void Changed_record_is_fetched_by_who_knows_the_old_one()
+    public void Updated_record_is_fetched_by_nodes_that_have_the_old_one()
     {
         DiscoveryOptions options = new() { RecheckTime = TimeSpan.FromSeconds(10) };
         using CoreNode a = new(1, "20.0.0.1:30303", options), b = new(2, "20.1.0.1:30303", options);
@@ -59,7 +59,7 @@ public class SessionTests
     }
 
     [Fact]
-    public void Bootnodes_are_asked_again_after_growing_pauses()
+    public void Bootnodes_are_retried_with_increasing_backoff()
     {
         using CoreNode a = new(1, "20.0.0.1:30303"), silent = new(2, "20.1.0.1:30303");
         a.Core.AddBootnode(silent.Contact);

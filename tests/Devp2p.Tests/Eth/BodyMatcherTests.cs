@@ -12,7 +12,7 @@ namespace OpSync.Devp2p.Tests.Eth;
 public class BodyMatcherTests
 {
     [Fact]
-    public async Task Every_block_of_the_recorded_chain_is_put_together_again()
+    public async Task Every_block_of_the_recorded_chain_is_reassembled()
     {
         (PayloadVersion Version, byte[] Ssz)[] payloads = [.. DevnetFile.Payloads()];
         (ReadOnlyMemory<byte>[] headers, ReadOnlyMemory<byte>[] bodies) = await ReadAllAsync();
@@ -28,7 +28,7 @@ public class BodyMatcherTests
     }
 
     [Fact]
-    public async Task Bodies_that_a_peer_leaves_out_do_not_shift_the_others()
+    public async Task Bodies_omitted_by_a_peer_do_not_shift_the_others()
     {
         (ReadOnlyMemory<byte>[] headers, ReadOnlyMemory<byte>[] bodies) = await ReadAllAsync();
         BodyMatcher matcher = new(headers);
@@ -38,22 +38,22 @@ public class BodyMatcherTests
             Assert.Equal(i, index);
         }
 
-        Assert.False(matcher.TryTake(bodies[7].Span, out _, out _));   // its header was passed
+        Assert.False(matcher.TryTake(bodies[7].Span, out _, out _));   // its header was already skipped
     }
 
     [Fact]
-    public async Task Body_is_foreign_if_its_transactions_are_those_of_no_block_that_was_asked_for()
+    public async Task Body_is_foreign_if_its_transactions_match_no_requested_block()
     {
         (ReadOnlyMemory<byte>[] headers, ReadOnlyMemory<byte>[] bodies) = await ReadAllAsync();
         BodyMatcher matcher = new(headers[100..110]);
         Assert.True(matcher.IsUnrequested(bodies[7].Span));
         Assert.True(matcher.TryTake(bodies[109].Span, out _, out _));
-        Assert.False(matcher.IsUnrequested(bodies[100].Span));   // out of turn
-        Assert.False(matcher.IsUnrequested([0xC1, 0x80]));       // no body that is known here
+        Assert.False(matcher.IsUnrequested(bodies[100].Span));   // out of order
+        Assert.False(matcher.IsUnrequested([0xC1, 0x80]));       // not a recognized body format
     }
 
     [Fact]
-    public void Real_blocks_of_every_layout_go_both_ways()
+    public void Real_blocks_of_every_layout_round_trip()
     {
         string folder = RepositoryRoot.Combine("tests", "Vectors", "real-blocks");
         int count = 0;
@@ -79,7 +79,7 @@ public class BodyMatcherTests
     }
 
     [Fact]
-    public void Headers_that_no_op_stack_block_has_are_refused()
+    public void Headers_invalid_for_the_op_stack_are_rejected()
     {
         string[] files = Directory.GetFiles(RepositoryRoot.Combine("tests", "Vectors", "real-blocks", "blocks"));
         Random random = Seeds.Create(31);
@@ -90,7 +90,7 @@ public class BodyMatcherTests
             for (int length = 0; length < header.Length; length++)
                 Assert.False(HeaderRlp.TryRead(header.AsSpan(0, length), out _));
 
-            // Whatever is accepted is written back to the same bytes.
+            // Every accepted header re-encodes to the same bytes.
             byte[] again = new byte[BlockHeaderView.SizeMax];
             for (int i = 0; i < Rounds.Of(200, 20_000); i++)
             {
@@ -108,16 +108,16 @@ public class BodyMatcherTests
     [InlineData("c4c0c0c0c0", false)]
     [InlineData("c4c0c1c0c0", false)]   // an ommer
     [InlineData("c4c0c0c1c0", false)]   // a withdrawal
-    [InlineData("c4c180c0c0", false)]   // a transaction without a byte
+    [InlineData("c4c180c0c0", false)]   // an empty transaction
     [InlineData("c4c102c0c0", true)]
     [InlineData("83c0c0c0", false)]
     [InlineData("c3c0c0c000", false)]
     [InlineData("", false)]
-    public void Body_is_read_or_refused(string hex, bool isRead) =>
+    public void Body_is_parsed_or_rejected_as_expected(string hex, bool isRead) =>
         Assert.Equal(isRead, BodyRlp.TryRead(Convert.FromHexString(hex), []));
 
     [Fact]
-    public async Task Mutated_bodies_never_pass_for_the_blocks()
+    public async Task Mutated_bodies_never_match_the_blocks()
     {
         (ReadOnlyMemory<byte>[] headers, ReadOnlyMemory<byte>[] bodies) = await ReadAllAsync();
         byte[] body = bodies[400].ToArray();
@@ -132,7 +132,7 @@ public class BodyMatcherTests
         }
     }
 
-    /// <summary>The hash that follows from all of the payload.</summary>
+    /// <summary>Computes the block hash from the full payload.</summary>
     private static Hash32 ComputeHash(JoinedBlock block)
     {
         byte[] ssz = block.ToSsz();

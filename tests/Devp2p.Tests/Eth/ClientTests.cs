@@ -7,7 +7,7 @@ using Xunit;
 
 namespace OpSync.Devp2p.Tests.Eth;
 
-/// <summary>Asking peers, on their good and bad days.</summary>
+/// <summary>Requests to well-behaved and misbehaving peers.</summary>
 public sealed class ClientTests : IAsyncDisposable
 {
     private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(10);
@@ -19,7 +19,7 @@ public sealed class ClientTests : IAsyncDisposable
     public ValueTask DisposeAsync() => _rig.DisposeAsync();
 
     [Fact]
-    public async Task Answers_find_their_requests_in_any_order()
+    public async Task Responses_are_matched_to_requests_in_any_order()
     {
         (ScriptedPeer script, EthPeer peer) = await _rig.ConnectAsync();
         Task<EthReply>[] asking =
@@ -40,7 +40,7 @@ public sealed class ClientTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Late_answer_is_nobodys()
+    public async Task Late_response_is_discarded()
     {
         (ScriptedPeer script, EthPeer peer) = await _rig.ConnectAsync();
         Task<EthReply> asking = AskAsync(peer, new HeadersQuery(5, null, 1));
@@ -57,7 +57,7 @@ public sealed class ClientTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Caller_can_give_up()
+    public async Task Request_can_be_canceled()
     {
         (ScriptedPeer script, EthPeer peer) = await _rig.ConnectAsync();
         using CancellationTokenSource cancellation = new();
@@ -70,7 +70,7 @@ public sealed class ClientTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Peer_that_hangs_up_in_the_middle_of_an_answer_ends_the_requests()
+    public async Task Disconnect_during_a_response_fails_pending_requests()
     {
         (ScriptedPeer script, EthPeer peer) = await _rig.ConnectAsync();
         Task<EthReply> asking = AskAsync(peer, new HeadersQuery(1, null, 400));
@@ -85,9 +85,9 @@ public sealed class ClientTests : IAsyncDisposable
     }
 
     [Theory]
-    [InlineData(2)]    // more than asked for
-    [InlineData(-1)]   // no list of headers
-    public async Task Answer_that_cannot_be_is_the_last_one(int count)
+    [InlineData(2)]    // more than requested
+    [InlineData(-1)]   // not a list of headers
+    public async Task Invalid_response_ends_the_session(int count)
     {
         (ScriptedPeer script, EthPeer peer) = await _rig.ConnectAsync();
         Task<EthReply> asking = AskAsync(peer, new HeadersQuery(1, null, 1));
@@ -106,7 +106,7 @@ public sealed class ClientTests : IAsyncDisposable
         foreach ((HeadersQuery sent, bool matches) in new[]
         {
             (asked, true),
-            (asked with { Count = 2 }, true),   // less is allowed
+            (asked with { Count = 2 }, true),   // fewer are allowed
             (asked with { Start = 199 }, false),
             (asked with { IsDownwards = false }, false),
             (asked with { Skip = 1 }, false),

@@ -9,8 +9,10 @@ using Xunit;
 
 namespace OpSync.Devp2p.Tests.Eth;
 
-/// <summary>What the conformance suite of go-ethereum checks of a server, for those who do not have it at hand: a client that
-/// waits for our Status first, and asks all sorts of things.</summary>
+/// <summary>
+/// The server checks of go-ethereum's conformance suite, runnable without it. The client waits for our Status first and then
+/// sends a variety of requests.
+/// </summary>
 public sealed class ConformanceTests : IAsyncDisposable
 {
     private readonly NodeRig _rig = new();
@@ -20,20 +22,20 @@ public sealed class ConformanceTests : IAsyncDisposable
     public ValueTask DisposeAsync() => _rig.DisposeAsync();
 
     [Fact]
-    public async Task Status_comes_to_a_client_that_waits_for_it()
+    public async Task Status_is_sent_to_a_client_that_waits_for_it()
     {
         ScriptedPeer client = await PeerAsync();
         client.HangUp();
     }
 
     [Fact]
-    public async Task Headers_are_those_of_the_chain_whatever_the_request_is_called()
+    public async Task Headers_match_the_chain_for_any_request_id()
     {
         ScriptedPeer client = await PeerAsync();
         await AskHeadersAsync(client, 33, new HeadersQuery(0, WindowBlocks.HashOf(1), 2, 1));
         await AssertHeadersAsync(client, 33, 1, 3);
 
-        // Two at once, two with the same number, and one with the number zero.
+        // Two concurrent requests, two with the same ID, and one with ID zero.
         await AskHeadersAsync(client, 111, new HeadersQuery(0, WindowBlocks.HashOf(1), 2, 1));
         await AskHeadersAsync(client, 222, new HeadersQuery(0, WindowBlocks.HashOf(1), 4, 1));
         await AssertHeadersAsync(client, 111, 1, 3);
@@ -47,7 +49,7 @@ public sealed class ConformanceTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Requests_for_a_block_that_cannot_be_do_not_end_the_session()
+    public async Task Requests_for_an_impossible_block_do_not_end_the_session()
     {
         ScriptedPeer client = await PeerAsync();
         for (ulong i = 0; i < 10; i++) await AskHeadersAsync(client, i, new HeadersQuery(ulong.MaxValue, null, 1));
@@ -55,7 +57,7 @@ public sealed class ConformanceTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Bodies_come_for_known_blocks_and_nothing_for_receipts_and_transactions()
+    public async Task Known_bodies_are_served_and_receipt_and_transaction_responses_are_empty()
     {
         ScriptedPeer client = await PeerAsync();
         Hash32[] hashes = [WindowBlocks.HashOf(54), WindowBlocks.HashOf(75)];
@@ -76,7 +78,7 @@ public sealed class ConformanceTests : IAsyncDisposable
     [Theory]
     [InlineData(450, 460)]   // history that has expired
     [InlineData(470, 510)]   // blocks that we do not have
-    public async Task Range_that_can_be_is_accepted(ulong earliest, ulong latest)
+    public async Task Valid_block_range_update_is_accepted(ulong earliest, ulong latest)
     {
         ScriptedPeer client = await PeerAsync();
         await SendRangeAsync(client, new EthRange(earliest, latest, new Hash32(RandomNumberGenerator.GetBytes(32))));
@@ -90,7 +92,7 @@ public sealed class ConformanceTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Range_that_cannot_be_ends_the_session_with_a_readable_reason()
+    public async Task Invalid_block_range_update_ends_the_session_with_a_readable_reason()
     {
         ScriptedPeer client = await PeerAsync();
         await SendRangeAsync(client, new EthRange(10, 8, WindowBlocks.HashOf(8)));
@@ -111,7 +113,7 @@ public sealed class ConformanceTests : IAsyncDisposable
         client.Key.PublicKey.Point[..Math.Min(64, keySize)].CopyTo(key);
         await client.SendAsync(0, WriteHello(name, key));
 
-        Assert.Equal(0, (await client.ReadAsync()).Id);   // ours crosses theirs
+        Assert.Equal(0, (await client.ReadAsync()).Id);   // our Hello crosses theirs
         Assert.InRange((await client.ReadAsync()).Id, -1, 1);
         client.HangUp();
         Assert.Null((await accepting).Peer);
@@ -139,7 +141,7 @@ public sealed class ConformanceTests : IAsyncDisposable
         (ScriptedPeer client, Task<ConnectResult> accepting) = await _rig.DialAsync();
         await client.GreetAsync(new Capability("eth", 70), new Capability("eth", 69));
 
-        // The node, its connection, the time for Status, and the time that the other side has to speak first.
+        // Timers for the node, its connection, the Status timeout, and the wait for the other side to send first.
         await _rig.Time.WhenArmedAsync(4, Token);
         _rig.Time.Advance(TimeSpan.FromSeconds(1));
         (int id, byte[] message) = await client.ReadAsync();

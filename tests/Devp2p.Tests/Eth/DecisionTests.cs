@@ -12,7 +12,7 @@ public class DecisionTests
     private static readonly TimeSpan s_idle = s_options.IdleAfter;
 
     [Fact]
-    public void Places_for_clients_far_behind_are_not_given_to_others()
+    public void Slots_reserved_for_lagging_clients_are_not_given_to_others()
     {
         OccupiedSlot[] upToDate = [.. Enumerable.Range(1, 3).Select(static i => Place(i))];
         Assert.Equal(EndCause.NoPlace, PeerSlotPolicy.Decide(Place(9), upToDate, s_options).Refusal);
@@ -25,7 +25,7 @@ public class DecisionTests
     }
 
     [Fact]
-    public void Idlest_peer_gives_way_when_all_places_are_taken()
+    public void Longest_idle_peer_is_evicted_when_all_slots_are_taken()
     {
         OccupiedSlot[] taken =
         [
@@ -41,7 +41,7 @@ public class DecisionTests
     }
 
     [Fact]
-    public void Host_that_has_its_share_takes_places_only_from_itself()
+    public void Host_at_its_limit_can_only_evict_its_own_peers()
     {
         EthNodeOptions options = s_options with { InboundPerHostMax = 2 };
         OccupiedSlot[] taken =
@@ -54,18 +54,18 @@ public class DecisionTests
     }
 
     [Fact]
-    public void Client_that_is_up_to_date_gets_no_place_where_all_others_are_far_behind()
+    public void Synced_client_gets_no_slot_when_all_peers_are_lagging()
     {
         OccupiedSlot[] taken = [.. Enumerable.Range(1, 5).Select(static i => Place(i, isBehind: true, idle: 2 * s_idle))];
         Assert.Equal(EndCause.NoPlace, PeerSlotPolicy.Decide(Place(9), taken, s_options).Refusal);
     }
 
     [Fact]
-    public void Node_has_one_place() =>
+    public void Node_gets_only_one_slot() =>
         Assert.Equal(EndCause.Duplicate, PeerSlotPolicy.Decide(Place(1, isInbound: false), [Place(1)], s_options).Refusal);
 
     [Fact]
-    public void Full_peer_is_dialled_again_soon_and_then_ever_later()
+    public void Full_peer_is_redialed_with_exponential_backoff()
     {
         DialBackoff notes = new();
         ConnectionEnd full = new(EndCause.Disconnected, DisconnectReason.TooManyPeers);
@@ -87,7 +87,7 @@ public class DecisionTests
     [InlineData(EndCause.Disconnected, DisconnectReason.UselessPeer, 900)]
     [InlineData(EndCause.Disconnected, DisconnectReason.SelfConnection, 6 * 3600)]
     [InlineData(EndCause.Disconnected, (DisconnectReason)77, 900)]
-    public void Pause_depends_on_what_happened(EndCause cause, DisconnectReason? reason, int seconds)
+    public void Dial_backoff_depends_on_the_disconnect_cause(EndCause cause, DisconnectReason? reason, int seconds)
     {
         DialBackoff notes = new();
         for (int i = 0; i < 100; i++) notes.Add(Node(2), new ConnectionEnd(cause, reason), wasPeer: false, s_now);
@@ -97,7 +97,7 @@ public class DecisionTests
     }
 
     [Fact]
-    public void Notes_are_bounded()
+    public void Dial_history_is_bounded()
     {
         DialBackoff notes = new();
         for (int i = 0; i < DialBackoff.CountMax + 10; i++)
@@ -112,7 +112,7 @@ public class DecisionTests
     }
 
     [Fact]
-    public void Peers_hear_of_new_blocks_now_and_then_and_of_lost_ones_at_once()
+    public void New_blocks_are_announced_periodically_and_removed_blocks_immediately()
     {
         EthRange told = new(100, 1_000, Node(1));
         RangeUpdateSchedule news = new(told, 0);
@@ -126,7 +126,7 @@ public class DecisionTests
         Assert.True(news.ShouldSend(told with { LatestHash = Node(2) }, default));
         Assert.False(news.ShouldSend(told with { Earliest = 101, Latest = 1_001 }, some));
         Assert.True(news.ShouldSend(told with { Earliest = 140 }, some));
-        Assert.False(news.ShouldSend(told with { Earliest = 0 }, some));   // more than promised
+        Assert.False(news.ShouldSend(told with { Earliest = 0 }, some));   // more than announced
 
         news.MarkSent(told with { Latest = 1_032 }, 5);
         Assert.False(news.ShouldSend(told with { Latest = 1_032 }, long_));
@@ -139,8 +139,8 @@ public class DecisionTests
     [InlineData(new[] { "eth/69" }, 0x10)]
     [InlineData(new[] { "snap/1", "eth/68", "eth/69" }, 0x10)]
     [InlineData(new[] { "snap/1", "eth/69", "abc/1" }, 0x15)]
-    [InlineData(new[] { "snap/1", "eth/69", "eth/70" }, null)]   // the higher version is the one that is spoken
-    public void Ids_of_a_protocol_follow_from_what_both_sides_speak(string[] theirs, int? expected)
+    [InlineData(new[] { "snap/1", "eth/69", "eth/70" }, null)]   // the higher version is negotiated
+    public void Message_id_offset_follows_from_shared_capabilities(string[] theirs, int? expected)
     {
         Dictionary<Capability, int> ours = new()
         {

@@ -27,7 +27,7 @@ public class FileTests
     }
 
     [Fact]
-    public void Genesis_with_a_state_has_the_header_that_ethereumjs_makes()
+    public void Genesis_with_state_has_the_same_header_as_in_ethereumjs()
     {
         string path = RepositoryRoot.Combine("tests", "Vectors", "genesis", "ethereumjs.json");
         JsonObject vector = JsonNode.Parse(File.ReadAllText(path))!.AsObject();
@@ -44,16 +44,16 @@ public class FileTests
     }
 
     [Fact]
-    public void Chain_file_gives_the_recorded_chain()
+    public void Chain_file_yields_the_recorded_chain()
     {
         ChainFile blocks = DevnetFile.Blocks;
         Assert.Equal(DevnetBlocks.Anchor, new BlockId(blocks.Served.Last, blocks.Served.LastHash).ToString());
         Assert.Equal(0UL, blocks.Served.First);
     }
 
-    /// <summary>Amsterdam adds blockAccessListHash and slotNumber, the fields 21 and 22.</summary>
+    /// <summary>Amsterdam adds blockAccessListHash and slotNumber as fields 21 and 22.</summary>
     [Fact]
-    public async Task Chain_of_Amsterdam_is_read_hashed_and_served()
+    public async Task Amsterdam_chain_is_parsed_hashed_and_served()
     {
         JsonObject json = JsonNode.Parse(DevnetFile.GenesisJson().GetRawText())!.AsObject();
         foreach (string fork in (string[])["shanghai", "cancun", "prague", "amsterdam"]) json["config"]![fork + "Time"] = 0;
@@ -91,7 +91,7 @@ public class FileTests
     }
 
     [Fact]
-    public void Chain_file_that_is_cut_or_changed_is_refused_in_words()
+    public void Truncated_or_modified_chain_file_is_rejected_with_a_message()
     {
         byte[] content = DevnetFile.Content;
         Assert.Equal(0UL, ChainFile.Read(ReadOnlyMemory<byte>.Empty, DevnetFile.Genesis).Served.Last);
@@ -122,7 +122,7 @@ public class FileTests
     [InlineData("alloc", "{\"zz\":{\"balance\":\"1\"}}")]
     [InlineData("alloc", "{\"01\":{\"balance\":\"1\"},\"0x01\":{\"balance\":\"1\"}}")]
     [InlineData("alloc", "{\"01\":{\"balance\":\"1\",\"storage\":{\"0x01\":\"0xgg\"}}}")]
-    public void Genesis_with_a_bad_field_is_refused_in_words(string name, string value)
+    public void Genesis_with_a_bad_field_is_rejected_with_a_message(string name, string value)
     {
         JsonObject genesis = JsonNode.Parse(DevnetFile.GenesisJson().GetRawText())!.AsObject();
         genesis.Remove("stateHash");
@@ -137,7 +137,7 @@ public class FileTests
     [InlineData("{}")]
     [InlineData("{")]
     [InlineData("")]
-    public void File_that_is_no_genesis_is_refused_in_words(string content)
+    public void Non_genesis_file_is_rejected_with_a_message(string content)
     {
         string path = Path.GetTempFileName();
         File.WriteAllText(path, content);

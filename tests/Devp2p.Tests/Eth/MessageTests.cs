@@ -13,7 +13,7 @@ public class MessageTests
 
     private delegate bool Reader(ReadOnlySpan<byte> message, out byte[] again);
 
-    /// <summary>Each message: an example, and how it is read and written again.</summary>
+    /// <summary>An example of each message, with a function that parses and re-encodes it.</summary>
     private static readonly (string Name, byte[] Example, Reader Read)[] s_messages =
     [
         ("Status",
@@ -60,7 +60,7 @@ public class MessageTests
 
     [Theory]
     [MemberData(nameof(Names))]
-    public void Message_is_written_as_it_was_read_and_no_part_of_it_is_enough(string name)
+    public void Message_round_trips_and_every_truncation_is_rejected(string name)
     {
         (_, byte[] example, Reader read) = s_messages.Single(message => message.Name == name);
         Assert.True(read(example, out byte[] again));
@@ -69,7 +69,7 @@ public class MessageTests
     }
 
     [Fact]
-    public void Headers_query_with_a_huge_count_is_taken_for_what_an_answer_may_have()
+    public void Huge_header_count_is_clamped_to_the_response_limit()
     {
         byte[] message = Convert.FromHexString("ce01cc01 88ffffffffffffffff 80 80".Replace(" ", "", StringComparison.Ordinal));
         Assert.True(HeadersQuery.TryRead(message, out ulong id, out HeadersQuery query));
@@ -78,7 +78,7 @@ public class MessageTests
     }
 
     [Fact]
-    public void Body_request_beyond_the_limit_is_answered_as_far_as_an_answer_goes()
+    public void Oversized_body_request_is_clamped_to_the_response_limit()
     {
         byte[] message = HashesQuery.Write(5, new Hash32[2_000]);
         Assert.True(EthRequest.TryRead(EthMessageId.GetBlockBodies, message, 0, out EthRequest request));
@@ -86,7 +86,7 @@ public class MessageTests
     }
 
     [Fact]
-    public void Answer_with_more_than_was_asked_for_is_refused()
+    public void Response_with_more_items_than_requested_is_rejected()
     {
         byte[] message = Answer([0xc0], [0xc0], [0xc0]);
         Assert.Null(EthItems.Read(new RlpxMessage(0, message, message.Length), 2));
@@ -99,7 +99,7 @@ public class MessageTests
         Assert.True(HelloMessage.TryRead(Rlpx.Eip8.Bytes("hello"), out HelloMessage? hello));
         Assert.Equal("kneth/v0.91/plan9", hello.ClientName);
         Assert.Equal([new Capability("eth", 61), new Capability("mork", 22)], hello.Capabilities);
-        Assert.Equal(55UL, hello.Version);   // whatever it means, it is 5 or more
+        Assert.Equal(55UL, hello.Version);   // any version of 5 or more is accepted
         Assert.Equal(NodePublicKey.PointSize, hello.Key.Length);
     }
 

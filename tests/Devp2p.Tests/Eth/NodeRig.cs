@@ -11,7 +11,7 @@ using Xunit;
 
 namespace OpSync.Devp2p.Tests.Eth;
 
-/// <summary>A node in memory on a clock that stands still, and scripted peers around it.</summary>
+/// <summary>An in-memory node on a fake clock, with scripted peers.</summary>
 internal sealed class NodeRig : IEthObserver, IAsyncDisposable
 {
     public const int FirstId = 0x10;
@@ -39,15 +39,15 @@ internal sealed class NodeRig : IEthObserver, IAsyncDisposable
 
     public EthNode Node { get; }
 
-    /// <summary>What the observer was told: a peer, or how one ended.</summary>
+    /// <summary>Observer notifications: a connected peer, or how a connection ended.</summary>
     public ConcurrentQueue<object> Told { get; } = [];
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
-    /// <summary>What a peer of the chain says that holds all of it.</summary>
+    /// <summary>The Status of a peer that has the whole chain.</summary>
     public static EthStatus Status => DevnetFile.Genesis.Chain.StatusOf(DevnetFile.Blocks.Served);
 
-    /// <summary>Lets a scripted peer run the handshake.</summary>
+    /// <summary>Runs the handshake from a scripted peer.</summary>
     public async Task<(ScriptedPeer Peer, Task<ConnectResult> Accepting)> DialAsync(NodeKey? key = null)
     {
         InMemoryDuplex duplex = new(capacity: 1 << 20);
@@ -57,7 +57,7 @@ internal sealed class NodeRig : IEthObserver, IAsyncDisposable
         return (peer, accepting);
     }
 
-    /// <summary>Lets a scripted peer become one of the node's.</summary>
+    /// <summary>Connects a scripted peer to the node.</summary>
     public async Task<(ScriptedPeer Script, EthPeer Peer)> ConnectAsync(EthStatus? status = null)
     {
         (ScriptedPeer script, Task<ConnectResult> accepting) = await DialAsync();
@@ -75,7 +75,7 @@ internal sealed class NodeRig : IEthObserver, IAsyncDisposable
     public static Task SendAsync(ScriptedPeer script, EthMessageId id, byte[] message) =>
         script.SendAsync(FirstId + (int)id, message);
 
-    /// <summary>The next answer of the node: its number and its items.</summary>
+    /// <summary>Reads the node's next response: its request ID and items.</summary>
     public static async Task<(ulong Id, byte[][] Items)> ReadAnswerAsync(ScriptedPeer script, EthMessageId expected)
     {
         (int id, byte[] message) = await script.ReadAsync();

@@ -47,7 +47,7 @@ public class NodeTests
     }
 
     [Fact]
-    public async Task Client_gets_the_chain_that_it_names()
+    public async Task Client_is_served_the_chain_in_its_status()
     {
         await using NodeRig rig = new();
         EthChain other = DevnetFile.Genesis.Chain with { NetworkId = 7 };
@@ -59,7 +59,7 @@ public class NodeTests
 
         (_, EthPeer first) = await rig.ConnectAsync();
         (ScriptedPeer script, EthPeer peer) = await rig.ConnectAsync(NodeRig.Status with { NetworkId = 7 });
-        using ScriptedPeer client = script;   // hangs up before the node says goodbye to it
+        using ScriptedPeer client = script;   // closes before the node sends Disconnect
         Assert.Same(first, Assert.Single(rig.Node.Peers));
         Assert.Same(peer, Assert.Single(second.Peers));
         HeadersQuery query = new(9, null, 1);
@@ -67,7 +67,7 @@ public class NodeTests
         (_, byte[][] items) = await NodeRig.ReadAnswerAsync(script, EthMessageId.BlockHeaders);
         Assert.Equal(WindowBlocks.HashOf(9), Keccak256.Hash(Assert.Single(items)));
 
-        // The other chain has places of its own.
+        // The other chain has its own slots.
         (ScriptedPeer late, Task<ConnectResult> accepting) = await rig.DialAsync();
         await late.GreetAsync(new Capability(EthProtocol.Name, EthProtocol.Version));
         await NodeRig.SendStatusAsync(late, NodeRig.Status with { NetworkId = 7 });
@@ -79,7 +79,7 @@ public class NodeTests
     [Theory]
     [InlineData(7, true)]
     [InlineData(8, false)]
-    public async Task Client_that_is_dialled_gets_the_chain_that_it_names_or_no_status(ulong network, bool isOurs)
+    public async Task Dialed_client_gets_the_chain_in_its_status_or_no_status(ulong network, bool isOurs)
     {
         await using NodeRig rig = new();
         EthChain other = DevnetFile.Genesis.Chain with { NetworkId = 7 };
@@ -112,7 +112,7 @@ public class NodeTests
     }
 
     [Fact]
-    public async Task Node_that_stops_says_so()
+    public async Task Stopping_node_sends_a_disconnect()
     {
         await using NodeRig server = new();
         await using NodeRig client = new(time: server.Time);
@@ -131,7 +131,7 @@ public class NodeTests
     [InlineData("forks", EndCause.OtherForks)]
     [InlineData("range", EndCause.BadMessage)]
     [InlineData("message", EndCause.BadMessage)]
-    public async Task Peer_that_does_not_fit_hears_no_status_and_goes(string part, EndCause expected)
+    public async Task Incompatible_peer_is_disconnected_without_a_status(string part, EndCause expected)
     {
         await using NodeRig rig = new();
         (ScriptedPeer script, Task<ConnectResult> accepting) = await rig.DialAsync();
@@ -147,7 +147,7 @@ public class NodeTests
             _ => status with { Range = new EthRange(3, 2, status.Genesis) },
         });
 
-        // For a status of another chain, reth bans our address for 12 hours.
+        // reth bans our address for 12 hours if we send another chain's Status.
         (int id, byte[] reason) = await script.ReadAsync();
         Assert.Equal((1, DisconnectReason.SubprotocolError), (id, DisconnectMessage.Read(reason)));
         script.HangUp();
@@ -158,8 +158,8 @@ public class NodeTests
     [Theory]
     [InlineData(0xeae8062cu, 0UL)]
     [InlineData(0x22e15a71u, 1797609693UL)]   // an empty node
-    [InlineData(0xeae8062cu, 1999999999UL)]   // knows a fork that we do not
-    public async Task Peer_with_an_older_or_newer_head_fits(uint hash, ulong next)
+    [InlineData(0xeae8062cu, 1999999999UL)]   // knows a hardfork that we do not
+    public async Task Peer_with_an_older_or_newer_head_is_compatible(uint hash, ulong next)
     {
         await using NodeRig rig = new();
         (_, EthPeer peer) = await rig.ConnectAsync(NodeRig.Status with { ForkId = new ForkId(hash, next) });
@@ -169,7 +169,7 @@ public class NodeTests
     }
 
     [Fact]
-    public async Task Peer_without_the_protocol_is_useless()
+    public async Task Peer_without_the_protocol_is_disconnected_as_useless()
     {
         await using NodeRig rig = new();
         (ScriptedPeer script, Task<ConnectResult> accepting) = await rig.DialAsync();
@@ -179,12 +179,12 @@ public class NodeTests
     }
 
     [Fact]
-    public async Task Full_node_says_so_in_place_of_hello()
+    public async Task Node_at_capacity_sends_disconnect_instead_of_hello()
     {
         await using NodeRig rig = new(options: new EthNodeOptions { InboundMax = 2, InboundKeptForBehind = 1 });
         (ScriptedPeer first, _) = await rig.ConnectAsync();
 
-        // The place that is left is for a client that lacks blocks, and this one does not.
+        // The remaining slot is reserved for a lagging client, and this one is synced.
         (ScriptedPeer second, Task<ConnectResult> accepting) = await rig.DialAsync();
         await second.GreetAsync(s_eth);
         await NodeRig.SendStatusAsync(second, NodeRig.Status);
@@ -192,7 +192,7 @@ public class NodeTests
         Assert.Equal(DisconnectReason.TooManyPeers, await second.ReadReasonAsync());
         Assert.Equal(EndCause.NoPlace, (await accepting).End!.Cause);
 
-        // Somebody else is just introducing itself, so there is no place at all.
+        // Another peer is in its handshake, so there is no slot at all.
         await rig.DialAsync();
         (ScriptedPeer fourth, accepting) = await rig.DialAsync();
         (int id, byte[] payload) = await fourth.ReadAsync();
@@ -204,7 +204,7 @@ public class NodeTests
     }
 
     [Fact]
-    public async Task Idle_peer_gives_way_to_a_new_one()
+    public async Task Idle_peer_is_evicted_for_a_new_one()
     {
         await using NodeRig rig = new(options: new EthNodeOptions
         {
@@ -222,7 +222,7 @@ public class NodeTests
     }
 
     [Fact]
-    public async Task Slow_stranger_is_left()
+    public async Task Slow_inbound_handshake_times_out()
     {
         await using NodeRig rig = new();
         InMemoryDuplex duplex = new();
@@ -239,7 +239,7 @@ public class NodeTests
     }
 
     [Fact]
-    public async Task Strangers_beyond_the_limit_are_closed_at_once()
+    public async Task Inbound_handshakes_over_the_limit_are_closed_immediately()
     {
         await using NodeRig rig = new(options: new EthNodeOptions { HandshakesMax = 1 });
         InMemoryDuplex first = new(), second = new();
@@ -251,7 +251,7 @@ public class NodeTests
     }
 
     [Fact]
-    public async Task Site_with_many_strangers_gives_way_to_others()
+    public async Task Subnet_with_many_pending_handshakes_is_evicted_for_others()
     {
         await using NodeRig rig = new(options: new EthNodeOptions { HandshakesMax = 3 });
         InMemoryDuplex[] crowd = [new(), new(), new()];
@@ -267,7 +267,7 @@ public class NodeTests
     }
 
     [Fact]
-    public async Task Large_messages_are_taken_only_from_peers_that_were_asked_for_something()
+    public async Task Large_messages_are_accepted_only_from_peers_that_were_sent_a_request()
     {
         await using NodeRig rig = new();
         byte[] large = new byte[EthProtocol.UnsolicitedSizeMax + 1];
@@ -287,7 +287,7 @@ public class NodeTests
     }
 
     [Fact]
-    public async Task Node_is_not_dialled_twice_and_not_by_itself()
+    public async Task Node_is_not_dialed_twice_or_by_itself()
     {
         await using NodeRig rig = new();
         await using NodeRig client = new(time: rig.Time);
@@ -301,7 +301,7 @@ public class NodeTests
     }
 
     [Fact]
-    public async Task Second_connection_of_a_node_is_refused_and_one_from_here_too()
+    public async Task Duplicate_and_self_connections_are_rejected()
     {
         await using NodeRig rig = new();
         (ScriptedPeer first, _) = await rig.ConnectAsync();
@@ -317,7 +317,7 @@ public class NodeTests
     }
 
     [Fact]
-    public async Task Dial_that_fails_is_remembered()
+    public async Task Failed_dial_is_recorded()
     {
         await using NodeRig rig = new();
         using NodeKey key = NodeKey.Create();
@@ -327,7 +327,7 @@ public class NodeTests
     }
 
     [Fact]
-    public async Task Client_that_needs_older_blocks_than_there_are_is_sent_elsewhere()
+    public async Task Client_that_needs_blocks_older_than_ours_is_disconnected()
     {
         await using NodeRig rig = new(new WindowBlocks(400, 460));
         (ScriptedPeer script, EthPeer peer) = await rig.ConnectAsync();
@@ -336,9 +336,9 @@ public class NodeTests
         Assert.Equal(EndCause.AskedTooFarBack, peer.End!.Cause);
     }
 
-    /// <summary>op-geth asks for 512 headers downwards, however few are left.</summary>
+    /// <summary>op-geth requests 512 headers in descending order, however few remain.</summary>
     [Fact]
-    public async Task Client_gets_all_headers_down_to_genesis_where_that_is_not_stored()
+    public async Task Client_gets_all_headers_down_to_genesis_even_if_genesis_is_not_stored()
     {
         await using NodeRig rig = new(new WindowBlocks(1, 460));
         (ScriptedPeer script, _) = await rig.ConnectAsync();
@@ -348,13 +348,13 @@ public class NodeTests
     }
 
     [Fact]
-    public async Task Peer_is_told_of_new_blocks()
+    public async Task Peer_is_notified_of_new_blocks()
     {
         WindowBlocks blocks = new(0, 400);
         await using NodeRig rig = new(blocks);
         (ScriptedPeer script, _) = await rig.ConnectAsync();
         blocks.Last = 440;
-        await rig.Time.WhenArmedAsync(3, Token);   // the node, the connection, and when to tell the peer next
+        await rig.Time.WhenArmedAsync(3, Token);   // the node, the connection, and the next range announcement
         rig.Time.Advance(TimeSpan.FromSeconds(10));
         (int id, byte[] message) = await script.ReadAsync();
         Assert.Equal(0x21, id);
@@ -363,7 +363,7 @@ public class NodeTests
     }
 
     [Fact]
-    public async Task What_is_held_is_looked_at_also_without_a_peer()
+    public async Task Stored_range_is_polled_even_without_peers()
     {
         BrokenBlocks blocks = new();
         await using NodeRig rig = new(blocks);
@@ -372,7 +372,7 @@ public class NodeTests
     }
 
     [Fact]
-    public async Task Blocks_that_cannot_be_read_end_the_session()
+    public async Task Unreadable_blocks_end_the_session()
     {
         await using NodeRig rig = new(new BrokenBlocks());
         (ScriptedPeer script, _) = await rig.ConnectAsync();
@@ -390,8 +390,8 @@ public class NodeTests
         Task<ConnectResult> dialling =
             client.Node.DialAsync(server.Key.PublicKey, _ => new ValueTask<Stream?>(duplex.Left), Token).AsTask();
 
-        // Each side lets the other one speak first: two nodes, connections, times for Status, and times to wait for the other
-        // one.
+        // Each side waits for the other to send first. Each has timers for the node, the connection, the Status timeout and that
+        // wait.
         await client.Time.WhenArmedAsync(8, Token);
         client.Time.Advance(TimeSpan.FromSeconds(1));
         Assert.Null((await accepting).End);

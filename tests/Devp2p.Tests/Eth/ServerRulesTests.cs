@@ -5,7 +5,7 @@ using Xunit;
 
 namespace OpSync.Devp2p.Tests.Eth;
 
-/// <summary>What execution clients ask, and what they punish.</summary>
+/// <summary>What execution clients request, and which responses they penalize.</summary>
 public class ServerRulesTests
 {
     private readonly FakeTime _time = new();
@@ -16,7 +16,7 @@ public class ServerRulesTests
     [InlineData(400, null, 100, 0, true, 100)]
     [InlineData(5, null, 10, 0, true, 6)]       // down to genesis
     [InlineData(5, null, 10, 0, false, 10)]
-    [InlineData(455, null, 100, 0, false, 6)]   // up to the newest block
+    [InlineData(455, null, 100, 0, false, 6)]   // up to the latest block
     [InlineData(0, 400, 100, 0, true, 100)]
     [InlineData(0, 400, 3, 1, true, 3)]
     [InlineData(460, null, 1024, 0, true, 461)]
@@ -24,8 +24,8 @@ public class ServerRulesTests
     [InlineData(100, null, 50, 9, false, 37)]
     [InlineData(100, null, 50, ulong.MaxValue, false, 1)]
     [InlineData(100, null, 50, ulong.MaxValue, true, 1)]
-    [InlineData(ulong.MaxValue, null, 1, 0, false, 0)]   // geth's suite asks for it ten times, and wants to stay
-    public async Task Headers_are_as_many_as_there_can_be(
+    [InlineData(ulong.MaxValue, null, 1, 0, false, 0)]   // geth's suite requests this ten times and expects to stay connected
+    public async Task Response_has_as_many_headers_as_are_available(
         ulong start, int? startHash, int count, ulong skip, bool isDownwards, int expected)
     {
         HeadersQuery query = new(start, startHash is { } number ? WindowBlocks.HashOf(number) : null, count, skip, isDownwards);
@@ -38,7 +38,8 @@ public class ServerRulesTests
     [InlineData(0, 200, 102, true)]
     [InlineData(98, null, 2, false)]
     [InlineData(0, null, 2, false)]
-    public async Task Headers_below_what_is_held_leave_only_hanging_up(ulong start, int? startHash, int count, bool isDownwards)
+    public async Task Request_for_headers_below_the_stored_range_causes_a_disconnect(
+        ulong start, int? startHash, int count, bool isDownwards)
     {
         HeadersQuery query = new(start, startHash is { } number ? WindowBlocks.HashOf(number) : null, count, 0, isDownwards);
         Assert.Null(await AnswerAsync(new WindowBlocks(100, 460), query));
@@ -47,9 +48,9 @@ public class ServerRulesTests
         Assert.Equal(count, answer!.Count);
     }
 
-    /// <summary>geth with --eth.requiredblocks asks for one, and stays with whoever lacks it.</summary>
+    /// <summary>geth with --eth.requiredblocks requests a single header and stays connected to peers that lack it.</summary>
     [Fact]
-    public async Task Single_header_below_what_is_held_is_answered_with_none()
+    public async Task Single_header_below_the_stored_range_gets_an_empty_response()
     {
         using EthResponseBuilder? answer = await AnswerAsync(new WindowBlocks(100, 460), new HeadersQuery(99, null, 1));
         Assert.Equal(0, answer!.Count);
@@ -58,7 +59,7 @@ public class ServerRulesTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task Header_that_is_not_there_yet_is_waited_for(bool isByHash)
+    public async Task Server_waits_for_a_header_that_has_not_arrived_yet(bool isByHash)
     {
         WindowBlocks blocks = new(0, 450);
         HeadersQuery query = new(451, isByHash ? WindowBlocks.HashOf(451) : null, 1);
@@ -72,7 +73,7 @@ public class ServerRulesTests
     }
 
     [Fact]
-    public async Task Header_that_does_not_come_is_not_waited_for_any_longer()
+    public async Task Wait_for_a_missing_header_times_out()
     {
         HeadersQuery query = new(0, WindowBlocks.HashOf(451), 1);
         Task<EthResponseBuilder?> answering = AnswerAsync(new WindowBlocks(0, 450), query).AsTask();
@@ -83,7 +84,7 @@ public class ServerRulesTests
     }
 
     [Fact]
-    public async Task Bodies_come_in_the_order_asked_up_to_the_first_one_that_lacks()
+    public async Task Bodies_are_returned_in_request_order_up_to_the_first_missing_one()
     {
         WindowBlocks blocks = new(100, 450);
         Assert.Equal(3, await CountBodiesAsync(blocks, 450, 100, 300));
@@ -94,7 +95,7 @@ public class ServerRulesTests
     }
 
     [Fact]
-    public async Task Body_that_is_not_there_yet_is_waited_for()
+    public async Task Server_waits_for_a_body_that_has_not_arrived_yet()
     {
         WindowBlocks blocks = new(0, 450);
         Task<int?> counting = CountBodiesAsync(blocks, 451);
@@ -105,7 +106,7 @@ public class ServerRulesTests
     }
 
     [Fact]
-    public void Answer_ends_behind_the_body_that_passes_the_limit()
+    public void Response_ends_after_the_body_that_exceeds_the_soft_limit()
     {
         using EthResponseBuilder answer = new(EthProtocol.ItemsMax, EthProtocol.ResponseSizeSoft);
         byte[] body = new byte[600_000];
@@ -114,13 +115,13 @@ public class ServerRulesTests
         Assert.Equal(3, count);
 
         using EthResponseBuilder large = new(2, EthProtocol.ResponseSizeSoft);
-        Assert.False(large.TryAdd(new byte[EthProtocol.MessageSizeMax]));   // fits no message
+        Assert.False(large.TryAdd(new byte[EthProtocol.MessageSizeMax]));   // too large for any message
         Assert.True(large.TryAdd(new byte[EthProtocol.MessageSizeMax - 100]));
         Assert.True(large.Finish(ulong.MaxValue).Length <= EthProtocol.MessageSizeMax);
     }
 
     [Fact]
-    public void Answers_get_shorter_while_many_wait_for_their_readers()
+    public void Responses_shrink_while_many_are_unread()
     {
         ResponseMemoryBudget unread = new();
         int[] shares = [.. Enumerable.Range(0, 100).Select(_ => unread.Take())];
@@ -136,7 +137,7 @@ public class ServerRulesTests
     private ValueTask<EthResponseBuilder?> AnswerAsync(IEthBlocks blocks, HeadersQuery query) =>
         AnswerAsync(blocks, new EthRequest(EthMessageId.BlockHeaders, 1, _time.GetTimestamp(), query, default));
 
-    /// <summary>The answer, or null for hanging up.</summary>
+    /// <summary>Returns the response, or null for a disconnect.</summary>
     private async ValueTask<EthResponseBuilder?> AnswerAsync(IEthBlocks blocks, EthRequest request)
     {
         EthResponseBuilder answer = request.BeginResponse(EthProtocol.ResponseSizeSoft);
@@ -151,7 +152,7 @@ public class ServerRulesTests
         return answer?.Count;
     }
 
-    /// <summary>Lets the server look again, each time when it has come to wait.</summary>
+    /// <summary>Advances the clock to the server's next poll, each time once it is waiting.</summary>
     private async Task StepAsync(int times)
     {
         for (int i = 0; i < times; i++)

@@ -6,7 +6,7 @@ using OpSync.TestKit;
 
 namespace OpSync.Devp2p.Tests.Eth;
 
-/// <summary>A part of the recorded chain, as a server holds it that began at an anchor and is still at work.</summary>
+/// <summary>Part of the recorded chain, as held by a server that started from an anchor and is still syncing.</summary>
 internal sealed class WindowBlocks(int first, int last) : IEthBlocks
 {
     private static readonly List<BlockId> s_ids = DevnetBlocks.Ids;
@@ -15,7 +15,7 @@ internal sealed class WindowBlocks(int first, int last) : IEthBlocks
 
     public int First { get; } = first;
 
-    /// <summary>The newest block.</summary>
+    /// <summary>The latest block.</summary>
     public int Last { get => _last; set => _last = value; }
 
     public ServedBlockRange Served
@@ -51,7 +51,7 @@ internal sealed class WindowBlocks(int first, int last) : IEthBlocks
         await DevnetFile.Blocks.ReadBodiesAsync(hashes[..count], answer, cancellationToken);
     }
 
-    /// <summary>Headers below the first body are known by their hashes, as of a chain that was checked from genesis on.</summary>
+    /// <summary>Headers below the first body can be looked up by hash, as on a chain verified from genesis.</summary>
     public ValueTask<ulong?> FindNumberAsync(Hash32 hash, CancellationToken cancellationToken) =>
         new(Find(hash) is var number && number >= 0 && number <= Last ? (ulong)number : null);
 

@@ -36,11 +36,11 @@ public class EnodeUrlTests
     [InlineData("a b:30303")]
     [InlineData("127.0.0.1:30303?discport=")]
     [InlineData("127.0.0.1:30303?port=1")]
-    public void Url_with_a_wrong_place_is_refused(string place) =>
+    public void Url_with_an_invalid_endpoint_is_rejected(string place) =>
         Assert.False(EnodeUrl.TryParse($"enode://{Key}@{place}", out _));
 
     [Fact]
-    public void Url_with_a_key_that_is_no_point_is_refused() =>
+    public void Url_whose_key_is_not_a_curve_point_is_rejected() =>
         Assert.False(EnodeUrl.TryParse($"enode://{Key.Replace('7', '8')}@127.0.0.1:30303", out _));
 
     [Fact]

@@ -10,7 +10,7 @@ public class ForkListTests
 {
     private const ulong Now = 1_797_800_000;   // December 2026
 
-    /// <summary>Ethereum's forks up to Shanghai. EIP-2124 and EIP-6122 give ids of it.</summary>
+    /// <summary>Ethereum's hardforks up to Shanghai. EIP-2124 and EIP-6122 list their fork IDs.</summary>
     private static readonly ForkList Ethereum = new(
         Hash32.Parse("0xd4e56740f876aef8c010b86a40d5f56745a118d0906a34e69aec8c0db1cb8fa3"), 0,
         [
@@ -30,11 +30,11 @@ public class ForkListTests
     [InlineData(7_280_000, 0, 0x668db0afu, 9_069_000ul)]
     [InlineData(20_000_000, 1_681_338_454, 0xf0afd0e3u, 1_681_338_455ul)]
     [InlineData(20_000_000, 1_681_338_455, 0xdce96c2du, 0ul)]
-    public void Ids_of_ethereum_are_those_of_the_eips(ulong number, ulong time, uint hash, ulong next) =>
+    public void Ethereum_fork_ids_match_the_eips(ulong number, ulong time, uint hash, ulong next) =>
         Assert.Equal(new ForkId(hash, next), Ethereum.At(number, time));
 
     [Fact]
-    public void Ids_of_the_devnet_are_those_that_op_geth_announces()
+    public void Devnet_fork_ids_match_those_announced_by_op_geth()
     {
         string file = Path.Combine(RepositoryRoot.Directory, "tests/Vectors/devnet/rollup.json");
         Assert.True(RollupConfig.TryRead(File.ReadAllBytes(file), out ChainSpec? chain, out string? error), error);
@@ -62,7 +62,7 @@ public class ForkListTests
     [InlineData("unichain-mainnet", Now, 0x1faa456eu, 1_799_683_201ul)]
     [InlineData("ink-mainnet", Now, 0x1d36535du, 1_799_683_201ul)]
     [InlineData("soneium-mainnet", Now, 0x7f489745u, 1_799_683_201ul)]
-    public void Ids_of_public_chains_are_those_on_the_network(string name, ulong time, uint hash, ulong next)
+    public void Public_chain_fork_ids_match_the_live_networks(string name, ulong time, uint hash, ulong next)
     {
         Assert.True(SuperchainRegistry.TryGet(name, out ChainSpec? chain, out _));
         Assert.True(ForkList.TryCreate(chain, out ForkList? forks));
@@ -74,7 +74,7 @@ public class ForkListTests
         Assert.Equal(new ForkId(hash, next), forks.At(150_000_000, time));
     }
 
-    // The cases of EIP-2124 at Petersburg, whose next fork we do not know yet.
+    // The EIP-2124 test cases at Petersburg, with no next hardfork known.
     [Theory]
     [InlineData(7_987_396, 0x668db0afu, 0ul, ForkIdVerdict.Fits)]
     [InlineData(7_987_396, 0x668db0afu, ulong.MaxValue, ForkIdVerdict.Fits)]
@@ -90,14 +90,14 @@ public class ForkListTests
     [InlineData(7_987_396, 0xafec6b27u, 0ul, ForkIdVerdict.Unknown)]
     [InlineData(88_888_888, 0x668db0afu, 88_888_888ul, ForkIdVerdict.Unknown)]
     [InlineData(7_279_999, 0xa00bc324u, 7_279_999ul, ForkIdVerdict.Unknown)]
-    public void Ids_of_others_are_judged_as_the_eip_says(ulong number, uint hash, ulong next, ForkIdVerdict verdict)
+    public void Remote_fork_ids_are_validated_per_eip_2124(ulong number, uint hash, ulong next, ForkIdVerdict verdict)
     {
         ForkList petersburg = new(Ethereum.Genesis, 0, [1_150_000, 1_920_000, 2_463_000, 2_675_000, 4_370_000, 7_280_000], []);
         Assert.Equal(verdict, petersburg.Validate(new ForkId(hash, next), number, 0));
     }
 
     [Fact]
-    public void Early_times_of_a_test_chain_are_not_taken_for_numbers()
+    public void Small_timestamps_of_a_test_chain_are_not_mistaken_for_block_numbers()
     {
         ForkList forks = new(default, 0, [], [780, 840]);
         Assert.Equal(780ul, forks.At(1_000, 779).Next);

@@ -17,7 +17,7 @@ public class NodeRecordTests
     private static NodeKey Key => Keys.Read("b71c71a67e1177ad4e901695e1b4b9ee17ae16c6668d313eac2f96dbcda3f291");
 
     [Fact]
-    public void Record_of_eip_778_is_made_and_read()
+    public void Eip_778_record_is_reproduced_and_parsed()
     {
         NodeRecord made = new NodeRecordBuilder().SetEndpoint(IPAddress.Loopback, 30303, tcp: null).Sign(Key, 1);
         Assert.True(NodeRecord.TryParse(Eip778, out NodeRecord? read));
@@ -29,7 +29,7 @@ public class NodeRecordTests
     }
 
     [Fact]
-    public void Record_of_an_execution_client_tells_its_chain()
+    public void Execution_client_record_identifies_its_chain()
     {
         Assert.True(NodeRecord.TryParse(
                 "enr:-Jy4QJkRhvu6RoCt1pxhhBw8Wg-TARL0uGz9QFN5Ix5TA_SZYGNVpmwqC6D_59gi27MNymdO3QeRP1nMK4113oY_NGeGAaKVjiyD"
@@ -43,7 +43,7 @@ public class NodeRecordTests
     }
 
     [Fact]
-    public void Record_of_a_consensus_client_tells_its_chain()
+    public void Consensus_client_record_identifies_its_chain()
     {
         Assert.True(NodeRecord.TryParse(
                 "enr:-J24QNz9lbrKbN4iSmmjtnr7SjUMk4zB7f1krHZcTZx-JRKZd0kA2gjufUROD6T3sOWDVDnFJRvqBBo62zuF-hYCohOGAYiOoEyE"
@@ -54,7 +54,7 @@ public class NodeRecordTests
     }
 
     [Fact]
-    public void Everything_that_is_written_is_read_back_and_fits()
+    public void Record_with_all_entries_round_trips_within_the_size_limit()
     {
         ForkId forkId = new(uint.MaxValue, 1_799_683_201);
         NodeRecord record = new NodeRecordBuilder()
@@ -79,13 +79,13 @@ public class NodeRecordTests
         NodeRecordBuilder builder = new();
         Assert.Equal(new ForkId(hash, next), builder.Set(key, Convert.FromHexString(value)).Sign(Key, 1).ForkId);
 
-        // Where both stand, eth is the newer one.
+        // If both are present, eth is the newer one.
         builder.SetForkId(new ForkId(1, 2)).Set("eth", Convert.FromHexString(value));
         if (key == "eth") Assert.Equal(new ForkId(hash, next), builder.Sign(Key, 1).ForkId);
     }
 
     [Fact]
-    public void Entry_that_makes_no_sense_counts_as_missing()
+    public void Malformed_entry_is_treated_as_missing()
     {
         NodeRecordBuilder builder = new();
         builder.SetEndpoint(IPAddress.Loopback, 1, 2).SetForkId(new ForkId(1, 2)).SetOpStack(10);
@@ -112,7 +112,7 @@ public class NodeRecordTests
     }
 
     [Fact]
-    public void Every_truncation_and_every_flipped_bit_is_refused()
+    public void Every_truncation_and_every_flipped_bit_is_rejected()
     {
         NodeRecord record = new NodeRecordBuilder().SetEndpoint(IPAddress.Loopback, 1, 2).SetForkId(new(1, 2)).Sign(Key, 7);
         byte[] bytes = record.Bytes.ToArray();
@@ -132,5 +132,5 @@ public class NodeRecordTests
     [InlineData("enr:====")]
     [InlineData("enr:a b")]
     [InlineData("enode://")]
-    public void Other_text_is_no_record(string text) => Assert.False(NodeRecord.TryParse(text, out _));
+    public void Text_that_is_not_a_record_is_rejected(string text) => Assert.False(NodeRecord.TryParse(text, out _));
 }

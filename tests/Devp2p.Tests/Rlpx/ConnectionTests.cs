@@ -26,7 +26,7 @@ public sealed class ConnectionTests : IDisposable
     [InlineData(1)]
     [InlineData(7)]
     [InlineData(int.MaxValue)]
-    public async Task Messages_of_any_size_arrive_however_the_network_cuts_them(int readSizeMax)
+    public async Task Messages_of_any_size_arrive_regardless_of_fragmentation(int readSizeMax)
     {
         (RlpxConnection left, RlpxConnection right) = await PairAsync(new InMemoryDuplex(readSizeMax: readSizeMax));
         int[] sizes = [0, 1, 15, 16, 17, 3_000, 70_000, 1_000_000, RlpxConnection.MessageSizeMax];
@@ -56,11 +56,11 @@ public sealed class ConnectionTests : IDisposable
     }
 
     [Fact]
-    public async Task Side_that_closes_says_why_and_the_other_side_knows()
+    public async Task Closing_side_sends_its_reason_to_the_other_side()
     {
         (RlpxConnection left, RlpxConnection right) = await PairAsync(new InMemoryDuplex());
         left.Close(EndCause.NoPlace, DisconnectReason.TooManyPeers);
-        left.Close(EndCause.Closed, DisconnectReason.Requested);   // the first one counts
+        left.Close(EndCause.Closed, DisconnectReason.Requested);   // the first reason is used
         left.Abort(new ConnectionEnd(EndCause.HungUp));
         Assert.Equal(new ConnectionEnd(EndCause.NoPlace, DisconnectReason.TooManyPeers), left.End);
         await EndAsync(left, right);
@@ -79,7 +79,7 @@ public sealed class ConnectionTests : IDisposable
     }
 
     [Fact]
-    public async Task Peer_that_does_not_hang_up_is_left_after_a_while()
+    public async Task Peer_that_does_not_close_is_dropped_after_a_timeout()
     {
         (RlpxConnection connection, ScriptedPeer peer) = await IntroduceAsync();
         using (peer)
@@ -90,7 +90,7 @@ public sealed class ConnectionTests : IDisposable
             Assert.Equal(DisconnectReason.ClientQuitting, DisconnectMessage.Read(payload));
 
             ValueTask<RlpxMessage> reading = connection.ReadAsync(Token);
-            await peer.SendAsync(FirstId, "c0");   // is not read any more
+            await peer.SendAsync(FirstId, "c0");   // no longer read
             Assert.False(reading.IsCompleted);
             _time.Advance(_options.CloseTimeout);
             Assert.True((await reading).IsNone);
@@ -100,7 +100,7 @@ public sealed class ConnectionTests : IDisposable
     }
 
     [Fact]
-    public async Task Ping_is_answered_even_when_nobody_reads_further()
+    public async Task Ping_is_answered_without_further_reads_by_the_caller()
     {
         (RlpxConnection connection, ScriptedPeer peer) = await IntroduceAsync();
         using (peer)
@@ -122,7 +122,7 @@ public sealed class ConnectionTests : IDisposable
     }
 
     [Fact]
-    public async Task Quiet_peer_is_pinged_and_then_left()
+    public async Task Idle_peer_is_pinged_and_then_dropped()
     {
         (RlpxConnection connection, ScriptedPeer peer) = await IntroduceAsync();
         using (peer)
@@ -132,7 +132,7 @@ public sealed class ConnectionTests : IDisposable
             Assert.Equal(2, (await peer.ReadAsync()).Id);
             await peer.SendAsync(3, "c0");
             await peer.SendAsync(FirstId, "c0");
-            (await reading).Dispose();   // so the answer to the ping was read as well
+            (await reading).Dispose();   // so the pong was read as well
 
             reading = connection.ReadAsync(Token).AsTask();
             _time.Advance(_options.PingAfter);
@@ -146,7 +146,7 @@ public sealed class ConnectionTests : IDisposable
     }
 
     [Fact]
-    public async Task Peer_that_does_not_read_is_left()
+    public async Task Peer_that_does_not_read_is_dropped()
     {
         (RlpxConnection connection, ScriptedPeer peer) = await IntroduceAsync(new InMemoryDuplex(capacity: 4_096));
         using (peer)
@@ -186,7 +186,7 @@ public sealed class ConnectionTests : IDisposable
     [InlineData("c104", DisconnectReason.TooManyPeers)]
     [InlineData("04", DisconnectReason.TooManyPeers)]
     [InlineData("80", DisconnectReason.Requested)]
-    public async Task Reason_is_understood_without_the_compression_that_it_should_have(string payload, DisconnectReason reason)
+    public async Task Uncompressed_disconnect_reason_is_still_parsed(string payload, DisconnectReason reason)
     {
         (RlpxConnection connection, ScriptedPeer peer) = await IntroduceAsync();
         using (peer)
@@ -199,9 +199,9 @@ public sealed class ConnectionTests : IDisposable
     }
 
     [Theory]
-    [InlineData("ffffffff7f00", EndCause.BadMessage)]       // no length of a snappy block
-    [InlineData("0500", EndCause.BadMessage)]               // less than it says
-    [InlineData("8080800500000000", EndCause.BadMessage)]   // 10 MiB out of nothing
+    [InlineData("ffffffff7f00", EndCause.BadMessage)]       // invalid snappy length
+    [InlineData("0500", EndCause.BadMessage)]               // shorter than declared
+    [InlineData("8080800500000000", EndCause.BadMessage)]   // declares 10 MiB with almost no data
     public async Task Unreadable_compression_ends_the_connection(string payload, EndCause cause)
     {
         (RlpxConnection connection, ScriptedPeer peer) = await IntroduceAsync();
@@ -217,7 +217,7 @@ public sealed class ConnectionTests : IDisposable
     }
 
     [Fact]
-    public async Task Message_that_unpacks_to_more_than_the_limit_ends_the_connection()
+    public async Task Message_that_decompresses_beyond_the_limit_ends_the_connection()
     {
         (RlpxConnection connection, ScriptedPeer peer) = await IntroduceAsync(new InMemoryDuplex(capacity: 1 << 21));
         using (peer)
@@ -254,7 +254,7 @@ public sealed class ConnectionTests : IDisposable
     }
 
     [Fact]
-    public async Task Hello_with_another_key_than_that_of_the_handshake_is_refused()
+    public async Task Hello_with_a_different_key_than_the_handshake_is_rejected()
     {
         InMemoryDuplex duplex = new();
         Task<ScriptedPeer> dialling = ScriptedPeer.DialAsync(duplex.Right, _ours.PublicKey);
@@ -269,7 +269,7 @@ public sealed class ConnectionTests : IDisposable
     }
 
     [Fact]
-    public async Task Peer_that_is_full_is_understood_although_our_hello_fails()
+    public async Task Too_many_peers_reason_is_read_even_if_sending_our_hello_fails()
     {
         InMemoryDuplex duplex = new();
         Task<ScriptedPeer> accepting = ScriptedPeer.AcceptAsync(duplex.Right, _theirs);
@@ -289,7 +289,7 @@ public sealed class ConnectionTests : IDisposable
     [InlineData("0801")]
     [InlineData("16030100")]   // TLS
     [InlineData("132f6d756c74697374")]
-    public async Task Stranger_that_speaks_something_else_is_left(string bytes)
+    public async Task Peer_using_another_protocol_is_dropped(string bytes)
     {
         InMemoryDuplex duplex = new();
         await duplex.Right.WriteAsync(Convert.FromHexString(bytes), Token);
@@ -299,7 +299,7 @@ public sealed class ConnectionTests : IDisposable
     }
 
     [Fact]
-    public async Task Dialler_that_expects_another_key_gets_no_connection()
+    public async Task Dialer_that_expects_another_key_gets_no_connection()
     {
         InMemoryDuplex duplex = new();
         Task<(RlpxConnection? Connection, EndCause)> dialling =

@@ -23,7 +23,7 @@ public sealed class HandshakeTests : IDisposable
     }
 
     [Fact]
-    public void Published_handshake_gives_the_frames_that_others_read()
+    public void Published_handshake_produces_interoperable_frames()
     {
         Assert.True(A.TryFinish(Eip8.Bytes("auth"), Eip8.Bytes("ack"), out FrameCodec? dialler));
         using FrameCodec listener = B.Derive(
@@ -47,7 +47,7 @@ public sealed class HandshakeTests : IDisposable
     }
 
     [Fact]
-    public void Code_of_what_b_receives_is_the_published_one()
+    public void Recipient_ingress_mac_matches_the_published_value()
     {
         using FrameMac mac = new(default);
         byte[] start = new byte[Hash32.Size];
@@ -83,7 +83,7 @@ public sealed class HandshakeTests : IDisposable
     {
         HandshakeCore dialler = HandshakeCore.Create(_a, _oneTimeA), listener = HandshakeCore.Create(_b, _oneTimeB);
         byte[] auth = dialler.WriteAuth(_b.PublicKey);
-        Assert.True(auth.Length > 307);   // or it could be taken for the old format
+        Assert.True(auth.Length > 307);   // otherwise it could be mistaken for the pre-EIP-8 format
         Assert.Equal(auth.Length - HandshakeMessage.HeadSize, BinaryPrimitives.ReadUInt16BigEndian(auth));
         Assert.True(listener.TryRespond(auth, out NodePublicKey? remote, out byte[]? ack, out FrameCodec? theirs));
         Assert.Equal(_a.PublicKey, remote);
@@ -107,7 +107,7 @@ public sealed class HandshakeTests : IDisposable
     }
 
     [Fact]
-    public void Truncated_changed_and_misdirected_messages_are_refused()
+    public void Truncated_modified_and_misdirected_messages_are_rejected()
     {
         byte[] auth = Eip8.Bytes("auth"), ack = Eip8.Bytes("ack");
         Assert.False(A.TryRespond(auth, out _, out _, out _));
@@ -134,5 +134,5 @@ public sealed class HandshakeTests : IDisposable
     [InlineData(0x00, true)]
     [InlineData(0x09, false)]
     [InlineData((byte)'G', false)]
-    public void First_byte_tells_the_protocol(byte first, bool expected) => Assert.Equal(expected, EthNode.IsRlpx(first));
+    public void First_byte_identifies_the_protocol(byte first, bool expected) => Assert.Equal(expected, EthNode.IsRlpx(first));
 }

@@ -12,7 +12,7 @@ using Xunit;
 
 namespace OpSync.EndToEnd.Backups;
 
-/// <summary>The data of a running service, copied, and trimmed.</summary>
+/// <summary>Backup, restore and pruning of a running service's data.</summary>
 public sealed class BackupTests(SharedChains chains) : IDisposable
 {
     private readonly TempDirectory _temp = new();
@@ -22,7 +22,7 @@ public sealed class BackupTests(SharedChains chains) : IDisposable
     public void Dispose() => _temp.Dispose();
 
     [Fact]
-    public async Task Service_goes_on_from_a_backup_that_was_made_while_it_fetched()
+    public async Task Service_resumes_from_a_backup_taken_during_a_sync()
     {
         ServedChain chain = await chains.SmallAsync();
         string[] peer = ["--peer", chain.Server.Address, "--p2p-peer-rate"];
@@ -53,7 +53,7 @@ public sealed class BackupTests(SharedChains chains) : IDisposable
 
     [Long]
     [Fact]
-    public async Task Running_service_gives_up_old_blocks_on_a_command()
+    public async Task Prune_command_deletes_old_blocks_of_a_running_service()
     {
         ServedChain chain = await chains.SmallAsync();
         await using Service service = await Service.StartAsync(
@@ -72,7 +72,7 @@ public sealed class BackupTests(SharedChains chains) : IDisposable
 
     [Long]
     [Fact]
-    public async Task Backup_goes_through_a_pipe()
+    public async Task Backup_and_restore_work_through_a_pipe()
     {
         await chains.ImportMainnetAsync(_temp["source"]);
         using Process backup = Opsync.Start(["backup", "-", "--data-dir", _temp["source"]]);
@@ -85,21 +85,21 @@ public sealed class BackupTests(SharedChains chains) : IDisposable
         Assert.Equal(6, (long)(await Opsync.RunAsync("blocks", "verify", "--network", "op-mainnet", "--data-dir",
             _temp["target"], "--json")).ExpectExit(0).Json["verified"]!);
 
-        // Each file is compared with what was copied, also what no reader would look at for long.
+        // Every file's checksum is verified, including data that would not be read for a long time.
         byte[] damaged = tar.ToArray();
         damaged[damaged.AsSpan().IndexOf("/000001.blocks"u8) + 2_000] ^= 1;
         Assert.Equal(1, await RestoreAsync(damaged, _temp["half"]));
 
-        // A pipe that breaks leaves nothing behind.
+        // A broken pipe leaves no files behind.
         Assert.Equal(1, await RestoreAsync(tar.ToArray()[..(int)(tar.Length / 2)], _temp["half"]));
         int list = tar.ToArray().AsSpan().LastIndexOf("SHA256SUMS"u8) / 512 * 512;
         Assert.Equal(1, await RestoreAsync(tar.ToArray()[..list], _temp["half"]));
         Assert.False(Directory.Exists(_temp["half"]));
     }
 
-    /// <summary>A slow reader may take hours, and the service needs its disk meanwhile.</summary>
+    /// <summary>A slow reader may take hours, during which the service needs its disk space.</summary>
     [Fact]
-    public async Task Backup_into_a_pipe_leaves_no_scratch_files_also_when_it_is_killed()
+    public async Task Backup_to_a_pipe_leaves_no_scratch_files_even_when_killed()
     {
         Skip.UnlessLinux();
         (await Opsync.RunAsync("backup", _temp["source"], "--data-dir", (await chains.SmallAsync()).DataDir)).ExpectExit(0);
@@ -112,7 +112,7 @@ public sealed class BackupTests(SharedChains chains) : IDisposable
     }
 
     [Fact]
-    public async Task Damaged_or_missing_file_of_a_backup_is_named_and_nothing_is_restored()
+    public async Task Corrupt_or_missing_backup_file_is_reported_and_nothing_is_restored()
     {
         await chains.ImportMainnetAsync(_temp["source"]);
         (await Opsync.RunAsync("backup", _temp["backup"], "--data-dir", _temp["source"])).ExpectExit(0);
@@ -145,9 +145,9 @@ public sealed class BackupTests(SharedChains chains) : IDisposable
             _temp["target"], "--json")).ExpectExit(0).Json["verified"]!);
     }
 
-    /// <summary>The root of a disk has a directory of its own, and a run that was killed leaves what it had begun.</summary>
+    /// <summary>The root of a file system contains lost+found, and a killed run leaves partial files.</summary>
     [Fact]
-    public async Task Disk_root_and_what_a_killed_run_left_are_no_obstacle()
+    public async Task Backup_and_restore_tolerate_lost_and_found_and_leftovers_of_a_killed_run()
     {
         await chains.ImportMainnetAsync(_temp["source"]);
         foreach (string place in (string[])["source", "backup", "target"])
@@ -172,7 +172,7 @@ public sealed class BackupTests(SharedChains chains) : IDisposable
         Assert.Equal(6, (long)(await Opsync.RunAsync("blocks", "verify", "--network", "op-mainnet", "--data-dir",
             _temp["target"], "--json")).ExpectExit(0).Json["verified"]!);
 
-        // What a service has used since is not taken back.
+        // Files that a service has used since then are not rolled back.
         Directory.CreateDirectory(_temp["target/.partial"]);
         await File.WriteAllTextAsync(_temp["target/.partial/.running"], "", Token);
         await File.WriteAllTextAsync(_temp["target/.partial/.moved"], "blocks.db\n", Token);
@@ -183,9 +183,9 @@ public sealed class BackupTests(SharedChains chains) : IDisposable
             .Order(StringComparer.Ordinal)];
     }
 
-    /// <summary>Whoever looks after the data of a service has to know all of its directories.</summary>
+    /// <summary>Maintenance commands must find all data directories of a service.</summary>
     [Fact]
-    public async Task Chain_with_a_directory_of_its_own_is_copied_checked_and_restored_where_it_belongs()
+    public async Task Chain_with_its_own_directory_is_backed_up_checked_and_restored_to_the_configured_path()
     {
         ServedChain chain = await chains.SmallAsync();
         (await Opsync.RunAsync("backup", _temp["disk2/chain"], "--data-dir", chain.DataDir)).ExpectExit(0);
@@ -205,10 +205,10 @@ public sealed class BackupTests(SharedChains chains) : IDisposable
         Opsync.Result check = await Opsync.RunAsync("upgrade-check", "--data-dir", _temp["data"]);
         Assert.Contains(_temp["disk2/chain/blocks.db"], check.Output, StringComparison.Ordinal);
 
-        // On a machine that knows of no second disk, and on one that has the chain on another.
+        // Restore on a machine without a second disk, then on one that stores the chain on another disk.
         (await Opsync.RunAsync("restore", _temp["backup"], "--data-dir", _temp["one"])).ExpectExit(0);
         Directory.CreateDirectory(_temp["one/backup-1.partial"]);
-        await File.WriteAllTextAsync(_temp["one/backup-1.partial/.running"], "", Token);   // of a killed 'opsync backup -'
+        await File.WriteAllTextAsync(_temp["one/backup-1.partial/.running"], "", Token);   // left by a killed 'opsync backup -'
         await using (Service one = await Service.StartAsync(["--config", _temp["one/configuration/opsync.json"], .. alone]))
             Assert.Equal(answers, await AnswersAsync(one));
         Assert.False(Directory.Exists(_temp["one/backup-1.partial"]));
@@ -222,13 +222,13 @@ public sealed class BackupTests(SharedChains chains) : IDisposable
             await File.ReadAllTextAsync(_temp["one/identity.key"], Token));
         Assert.False(File.Exists(_temp["two/identity.key"]));
 
-        // The chain came back into the data directory, and no service has run since.
+        // The chain was moved back into the data directory, and no service has run since.
         Directory.Move(_temp["disk3/chain"], _temp[$"two/{Path.GetFileName(Assert.Single(Chains("one")))}"]);
         config = await ConfigureAsync("two", null);
         (await Opsync.RunBehindAsync(["env", $"OPSYNC_CONFIG={config}"], ["backup", _temp["back"]])).ExpectExit(0);
         Assert.Single(Chains("back"));
 
-        // A disk that is not mounted is no empty chain.
+        // An unmounted disk must not be treated as an empty chain.
         Directory.Move(_temp["disk2"], _temp["away"]);
         Opsync.Result refused = await Opsync.RunAsync("backup", _temp["late"], "--data-dir", _temp["data"]);
         Assert.Contains("mounted", refused.ExpectExit(1).Error, StringComparison.Ordinal);
@@ -260,9 +260,9 @@ public sealed class BackupTests(SharedChains chains) : IDisposable
         }
     }
 
-    /// <summary>Others get such a backup, for instance with a question.</summary>
+    /// <summary>Such a backup is shared with others, for example in a support request.</summary>
     [Fact]
-    public void Configuration_without_secrets_has_none_wherever_they_stand()
+    public void Configuration_copy_without_secrets_omits_them_in_any_position()
     {
         const string key = "k3y", config = $$"""
             { "chains": [ { "network": "op-mainnet", "endpoints": [ "https://rpc.example/{{key}}", "http://10.0.0.1:8545" ] } ],
@@ -272,7 +272,7 @@ public sealed class BackupTests(SharedChains chains) : IDisposable
         Assert.DoesNotContain(key, copy, StringComparison.Ordinal);
         Assert.Contains("http://10.0.0.1:8545", copy, StringComparison.Ordinal);
         Assert.Contains("chains[0].endpoints[0], postgress", missing, StringComparison.Ordinal);
-        Assert.Equal("", Copy(config[..^5], out missing));   // it is being written
+        Assert.Equal("", Copy(config[..^5], out missing));   // a partially written file
         Assert.Contains("opsync.json, which is invalid", missing, StringComparison.Ordinal);
 
         string Copy(string text, out string missing)
@@ -281,13 +281,13 @@ public sealed class BackupTests(SharedChains chains) : IDisposable
             DataPaths places = new(_temp["data"], [], null, _temp["opsync.json"]);
             BackupConfig copied = BackupConfig.Read(places, hasSecrets: false);
             missing = copied.Missing ?? "";
-            Assert.False(copied.Includes("configuration/jwt.hex"));   // of an earlier backup
+            Assert.False(copied.Includes("configuration/jwt.hex"));   // from an earlier backup
             return string.Concat(copied.Files.Select(static f => Encoding.UTF8.GetString(f.Content)));
         }
     }
 
     [Fact]
-    public async Task Keys_within_the_data_directory_come_back_where_they_were_or_stay_out_of_the_backup()
+    public async Task Keys_in_the_data_directory_keep_their_paths_or_are_excluded_from_the_backup()
     {
         const string key = "k3y";
         await chains.ImportMainnetAsync(_temp["data/10"]);
@@ -312,7 +312,7 @@ public sealed class BackupTests(SharedChains chains) : IDisposable
     }
 
     [Fact]
-    public async Task Backup_says_what_it_has_not_of_a_service_on_a_database()
+    public async Task Backup_reports_that_data_in_PostgreSQL_is_not_included()
     {
         JsonObject config = new()
         {
@@ -326,7 +326,7 @@ public sealed class BackupTests(SharedChains chains) : IDisposable
         Assert.Contains("pg_dump", refused, StringComparison.Ordinal);
         Assert.Contains(_temp["own.key"], refused, StringComparison.Ordinal);
 
-        // What is in the directory is from before.
+        // The directory holds data from before the switch to PostgreSQL.
         await chains.ImportMainnetAsync(_temp["data"]);
         Opsync.Result partly = await Opsync.RunBehindAsync(here, ["backup", _temp["backup"], "--data-dir", _temp["data"]]);
         Assert.Contains("Not copied: the data in PostgreSQL", partly.ExpectExit(0).Error, StringComparison.Ordinal);
@@ -335,7 +335,7 @@ public sealed class BackupTests(SharedChains chains) : IDisposable
     [Theory]
     [InlineData("usb", "usb/.partial")]
     [InlineData("nas/opsync", "nas/opsync.partial")]
-    public async Task What_others_keep_under_the_name_of_an_unfinished_copy_stays(string target, string place)
+    public async Task Foreign_files_in_a_partial_directory_are_not_deleted(string target, string place)
     {
         await chains.ImportMainnetAsync(_temp["source"]);
         (await Opsync.RunAsync("backup", _temp["backup"], "--data-dir", _temp["source"])).ExpectExit(0);
@@ -350,14 +350,14 @@ public sealed class BackupTests(SharedChains chains) : IDisposable
     }
 
     [Fact]
-    public async Task Backups_within_the_data_directory_do_not_hold_each_other()
+    public async Task Backups_inside_the_data_directory_do_not_include_each_other()
     {
         await chains.ImportMainnetAsync(_temp["source"]);
         for (int i = 1; i <= 3; i++)
             (await Opsync.RunAsync("backup", _temp[$"source/backups/{i}"], "--data-dir", _temp["source"])).ExpectExit(0);
         Assert.Equal(Names("1"), Names("3"));
 
-        // One that a service has worked with is its data.
+        // A restored backup is ordinary service data.
         (await Opsync.RunAsync("restore", _temp["source/backups/3"], "--data-dir", _temp["again"])).ExpectExit(0);
         Opsync.Result counted = await Opsync.RunAsync("blocks", "count", "--data-dir", _temp["again"], "--json");
         Assert.Equal(6, (long)counted.ExpectExit(0).Json["blocks"]!);
@@ -371,7 +371,7 @@ public sealed class BackupTests(SharedChains chains) : IDisposable
     }
 
     [Fact]
-    public async Task Restore_that_was_stopped_while_its_files_moved_is_no_data()
+    public async Task Restore_interrupted_while_moving_files_is_not_opened_as_data()
     {
         await chains.ImportMainnetAsync(_temp["half"]);
         Directory.CreateDirectory(_temp["half/.partial"]);
@@ -382,7 +382,7 @@ public sealed class BackupTests(SharedChains chains) : IDisposable
     }
 
     [Fact]
-    public async Task Backup_that_was_stopped_while_its_files_moved_is_not_restored()
+    public async Task Backup_interrupted_while_moving_files_is_not_restored()
     {
         await chains.ImportMainnetAsync(_temp["source"]);
         (await Opsync.RunAsync("backup", _temp["usb"], "--data-dir", _temp["source"])).ExpectExit(0);
@@ -394,15 +394,15 @@ public sealed class BackupTests(SharedChains chains) : IDisposable
         Assert.Contains("incomplete backup", (await Opsync.RunAsync(restore)).ExpectExit(1).Error, StringComparison.Ordinal);
         Assert.False(Directory.Exists(_temp["target"]));
 
-        // As the text says.
+        // Follow the advice in the error message.
         foreach (string name in (string[])["payloads", "SHA256SUMS"])
             Directory.Move(_temp[$"usb/.partial/{name}"], _temp[$"usb/{name}"]);
         (await Opsync.RunAsync(restore)).ExpectExit(0);
     }
 
-    /// <summary>A service manager may start it in the empty directory.</summary>
+    /// <summary>A service manager may start the service in the empty directory during the restore.</summary>
     [Fact]
-    public async Task Restore_leaves_what_a_service_has_begun_meanwhile()
+    public async Task Restore_does_not_overwrite_files_that_a_service_created_concurrently()
     {
         Directory.CreateDirectory(_temp["target"]);
         using StagingDirectory copy = StagingDirectory.For(_temp["target"]);
@@ -415,9 +415,9 @@ public sealed class BackupTests(SharedChains chains) : IDisposable
         Assert.Equal("begun", await File.ReadAllTextAsync(_temp["target/state.db"], Token));
     }
 
-    /// <summary>The next run deletes only what has the mark.</summary>
+    /// <summary>The next run deletes only directories that contain the marker file.</summary>
     [Fact]
-    public async Task Unfinished_copy_keeps_its_mark_until_it_is_in_its_place()
+    public async Task Partial_copy_keeps_its_marker_file_until_it_is_moved_into_place()
     {
         using StagingDirectory copy = StagingDirectory.For(_temp["new"]);
         Directory.CreateDirectory(_temp["new"]);
@@ -430,7 +430,7 @@ public sealed class BackupTests(SharedChains chains) : IDisposable
     }
 
     [Fact]
-    public async Task Full_backup_disk_is_named_and_not_the_data()
+    public async Task Full_backup_disk_is_reported_instead_of_the_data_disk()
     {
         await using SmallDisk disk = await SmallDisk.MountAsync(_temp["usb"], 1);
         disk.Fill();

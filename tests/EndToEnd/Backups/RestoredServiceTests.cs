@@ -12,8 +12,10 @@ using Xunit;
 
 namespace OpSync.EndToEnd.Backups;
 
-/// <summary>A service has something of every kind: blocks, a range, a state, receipts, a node with a sealed secret, a pause and a
-/// blocked peer. Its copies answer as it does, though nobody is left to fetch from.</summary>
+/// <summary>
+/// A service holds every kind of data: blocks, a range, a state, receipts, a node with an encrypted secret, a pause and a blocked
+/// peer. Its restored copies must respond identically without any data source.
+/// </summary>
 [Long]
 public sealed class RestoredServiceTests : IAsyncDisposable
 {
@@ -35,7 +37,7 @@ public sealed class RestoredServiceTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Backup_and_restored_directory_answer_as_the_service_does()
+    public async Task Backup_and_restored_directory_respond_like_the_original_service()
     {
         string[] answers = await FillAsync(["--data-dir", _temp["data"]], async () =>
             (await Opsync.RunAsync("backup", _temp["backup"], "--data-dir", _temp["data"])).ExpectExit(0));
@@ -44,9 +46,9 @@ public sealed class RestoredServiceTests : IAsyncDisposable
         await AssertSameAsync(answers, "--data-dir", _temp["backup"]);
     }
 
-    /// <summary>As the manual says: a dump, and the identity.</summary>
+    /// <summary>Follows the documented procedure: a database dump plus the identity key.</summary>
     [Fact]
-    public async Task Restored_database_answers_as_the_service_does()
+    public async Task Restored_database_responds_like_the_original_service()
     {
         Skip.Unless(PostgresServer.Obstacle is null, PostgresServer.Obstacle ?? "");
         await using PostgresServer server = await PostgresServer.StartAsync();
@@ -78,8 +80,8 @@ public sealed class RestoredServiceTests : IAsyncDisposable
         return body.ToJsonString();
     }
 
-    /// <summary>Runs a service until it has everything, and has it copied while it runs.</summary>
-    /// <returns>What it answers.</returns>
+    /// <summary>Runs a service until it holds every kind of data, and copies the data while it runs.</summary>
+    /// <returns>The service's responses.</returns>
     private async Task<string[]> FillAsync(string[] store, Func<Task> copy)
     {
         await using RpcEndpoint endpoint = new(DevnetBlocks.ChainId, DevnetBlocks.Find) { Receipts = _ => ReceiptsOfLastBlock() };
@@ -113,7 +115,7 @@ public sealed class RestoredServiceTests : IAsyncDisposable
         await using Service service = await Service.StartAsync([.. s_rollup, .. store]);
         Assert.Equal(answers, await AnswersAsync(service));
 
-        // Only with its secret does the client take blocks.
+        // The client accepts blocks only if its secret was restored.
         _engine.Do(static client => client.Restart(lost: 10));
         (await Opsync.RunAsync("nodes", "resume", "replica", "--gateway", service.Address)).ExpectExit(0);
         await TestTime.UntilAsync(() => Task.FromResult(_engine.Head), static head => head == DevnetBlocks.Last);

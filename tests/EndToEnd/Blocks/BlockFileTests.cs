@@ -11,7 +11,9 @@ using Xunit;
 
 namespace OpSync.EndToEnd.Blocks;
 
-/// <summary>Blocks go out and in through links, pipes and packed files, and in the form of execution clients.</summary>
+/// <summary>
+/// Block export and import through symlinks, pipes and compressed files, and in the execution clients' RLP format.
+/// </summary>
 public sealed class BlockFileTests(SharedChains chains) : IDisposable
 {
     private readonly TempDirectory _temp = new();
@@ -23,7 +25,7 @@ public sealed class BlockFileTests(SharedChains chains) : IDisposable
     public void Dispose() => _temp.Dispose();
 
     [Fact]
-    public async Task A_link_stays_one_and_its_file_is_written_where_that_is()
+    public async Task Export_to_a_symlink_keeps_the_link_and_writes_its_target()
     {
         Directory.CreateDirectory(_temp["large disk"]);
         string link = _temp["link"];
@@ -38,7 +40,7 @@ public sealed class BlockFileTests(SharedChains chains) : IDisposable
     }
 
     [Fact]
-    public async Task An_unfinished_file_of_another_program_stays()
+    public async Task Export_does_not_overwrite_another_programs_partial_file()
     {
         await File.WriteAllTextAsync(_temp["blocks.partial"], "mine", Token);
         await ExportAsync(_temp["blocks"]);
@@ -46,7 +48,7 @@ public sealed class BlockFileTests(SharedChains chains) : IDisposable
     }
 
     [Fact]
-    public async Task A_pipe_is_written_to_and_read_from()
+    public async Task Export_and_import_work_with_a_named_pipe()
     {
         string pipe = _temp["pipe"];
         using (Process made = Process.Start("mkfifo", [pipe])) await made.WaitForExitAsync(Token);
@@ -67,7 +69,7 @@ public sealed class BlockFileTests(SharedChains chains) : IDisposable
     [InlineData("blocks.opsync.gz", "opsync", 0x1f)]
     [InlineData("blocks.rlp", "rlp", 0xf9)]
     [InlineData("blocks.rlp.gz", "rlp", 0x1f)]
-    public async Task What_is_exported_in_any_form_is_imported_the_same(string name, string format, int firstByte)
+    public async Task Export_and_import_round_trip_in_every_format(string name, string format, int firstByte)
     {
         await ExportAsync(_temp[name], "--format", format);
         (await ImportAsync(_temp[name], Anchor)).ExpectExit(0);
@@ -81,7 +83,7 @@ public sealed class BlockFileTests(SharedChains chains) : IDisposable
     [Theory]
     [InlineData("opsync")]
     [InlineData("rlp")]
-    public async Task Of_a_download_that_broke_off_the_whole_blocks_can_be_taken(string format)
+    public async Task Complete_blocks_of_a_truncated_file_can_be_imported(string format)
     {
         await ExportAsync(_temp["whole"], "--format", format);
         await File.WriteAllBytesAsync(_temp["cut"], (await File.ReadAllBytesAsync(_temp["whole"], Token))[..^100], Token);
@@ -95,10 +97,12 @@ public sealed class BlockFileTests(SharedChains chains) : IDisposable
         Assert.Contains($"is truncated: its last complete block is {below}", taken.Error, StringComparison.Ordinal);
     }
 
-    /// <summary>geth begins with the genesis block, and writes one block behind the other: header, transactions, ommers, and from
-    /// Canyon on withdrawals (go-ethereum, core/types/block.go).</summary>
+    /// <summary>
+    /// geth starts with the genesis block and concatenates the blocks: header, transactions, ommers and, from Canyon on,
+    /// withdrawals (go-ethereum, core/types/block.go).
+    /// </summary>
     [Fact]
-    public async Task A_whole_chain_in_the_form_of_geth_is_taken_and_written_the_same()
+    public async Task Full_chain_in_geth_format_is_imported_and_exported_unchanged()
     {
         Assert.True(RollupConfig.TryRead(await File.ReadAllBytesAsync(DevnetBlocks.Rollup, Token), out ChainSpec? chain, out _));
         using MemoryStream file = new();
@@ -123,7 +127,7 @@ public sealed class BlockFileTests(SharedChains chains) : IDisposable
 
     /// <summary>Ethereum's Amsterdam upgrade adds two fields to a header.</summary>
     [Fact]
-    public async Task A_block_of_a_later_upgrade_asks_for_a_newer_version()
+    public async Task Import_of_a_block_from_an_unknown_hardfork_advises_upgrading()
     {
         Assert.True(RollupConfig.TryRead(await File.ReadAllBytesAsync(DevnetBlocks.Rollup, Token), out ChainSpec? chain, out _));
         using JsonDocument json = JsonDocument.Parse(DevnetBlocks.Find("0x1")!);
@@ -143,9 +147,9 @@ public sealed class BlockFileTests(SharedChains chains) : IDisposable
         Assert.Contains("belongs to an unsupported hardfork", refused.ExpectExit(1).Error, StringComparison.Ordinal);
     }
 
-    /// <summary>A chain that is followed begins above its genesis block.</summary>
+    /// <summary>A followed chain is stored only above its genesis block.</summary>
     [Fact]
-    public async Task Where_the_genesis_block_lacks_the_command_that_fetches_it_is_named_and_works()
+    public async Task Export_without_the_genesis_block_suggests_a_working_command_to_fetch_it()
     {
         await using RpcEndpoint provider = new(DevnetBlocks.ChainId, DevnetBlocks.Find);
         await using Service service = await Service.StartAsync(
@@ -160,7 +164,7 @@ public sealed class BlockFileTests(SharedChains chains) : IDisposable
 
     [Long]
     [Fact]
-    public async Task Two_commands_hand_blocks_over_through_a_pipe_of_the_shell()
+    public async Task Export_can_be_piped_into_import_by_a_shell()
     {
         await chains.MainnetAsync();
         string opsync = $"dotnet exec '{Path.Combine(AppContext.BaseDirectory, "opsync.dll")}'";
@@ -174,7 +178,7 @@ public sealed class BlockFileTests(SharedChains chains) : IDisposable
         Assert.Equal(0, shell.ExitCode);
     }
 
-    /// <summary>Writes a block that op-geth gave as JSON.</summary>
+    /// <summary>RLP-encodes a block from op-geth's JSON.</summary>
     private static byte[] WriteBlock(JsonElement json, ChainSpec chain)
     {
         byte[] header = new byte[BlockHeaderView.SizeMax];

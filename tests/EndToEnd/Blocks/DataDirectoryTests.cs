@@ -6,14 +6,12 @@ using Xunit;
 
 namespace OpSync.EndToEnd.Blocks;
 
-/// <summary>
-/// A data directory that cannot be used is refused with words that help, and one in use survives whatever its user does.
-/// </summary>
+/// <summary>An unusable data directory is rejected with a helpful message, and one in use survives operator errors.</summary>
 public sealed class DataDirectoryTests(SharedChains chains)
 {
     [Long]
     [Fact]
-    public async Task A_second_writer_and_another_chain_are_refused_and_an_interrupted_sync_goes_on()
+    public async Task Second_writer_and_wrong_chain_are_rejected_and_an_interrupted_sync_resumes()
     {
         ServedChain chain = await chains.SmallAsync();
         using TempDirectory temp = new();

@@ -5,15 +5,15 @@ using Xunit;
 
 namespace OpSync.EndToEnd.Blocks;
 
-/// <summary>A full disk stalls a sync with words that help, and loses nothing.</summary>
+/// <summary>A full disk stalls a sync with a helpful message and loses no data.</summary>
 public sealed class DiskFullTests
 {
-    /// <summary>21 MB, of which the small disk takes a part.</summary>
+    /// <summary>21 MB of blocks, more than fits on the small disk.</summary>
     private const int Blocks = 700;
 
     [Long]
     [Fact]
-    public async Task A_full_disk_ends_incomplete_with_what_to_free_and_goes_on_once_there_is_room()
+    public async Task Sync_on_a_full_disk_ends_incomplete_with_advice_and_resumes_once_space_is_free()
     {
         using TempDirectory temp = new();
         await using SmallDisk disk = await SmallDisk.MountAsync(temp["disk"], megabytes: 14);
@@ -29,7 +29,7 @@ public sealed class DiskFullTests
             "--data-dir", data, "--peer-rate", "5000", "--json",
         ];
 
-        // From an empty disk each time: on one that is full already a sync does not even begin.
+        // Start each attempt on an empty disk, because a sync does not start on a full one.
         JsonObject full = await Opsync.RunUntilAsync(
             j => ((string)j["reason"]!).Contains(disk.Path, StringComparison.Ordinal), sync,
             again: () => Directory.Delete(data, recursive: true));
@@ -50,9 +50,9 @@ public sealed class DiskFullTests
 
     [Long]
     [Fact]
-    public async Task A_service_on_a_full_disk_says_so_starts_and_goes_on_once_it_is_pruned()
+    public async Task Service_on_a_full_disk_starts_reports_the_problem_and_resumes_after_pruning()
     {
-        const int blocks = 2_200, half = blocks / 2;   // 66 MB, of which the small disk takes two thirds
+        const int blocks = 2_200, half = blocks / 2;   // 66 MB, of which two thirds fit on the small disk
         using TempDirectory temp = new();
         await using SmallDisk disk = await SmallDisk.MountAsync(temp["disk"], megabytes: 64);
         string[] names = ["--rollup", temp["rollup.json"]], source = [.. names, "--data-dir", temp["source"]];
@@ -72,7 +72,7 @@ public sealed class DiskFullTests
             await first.UntilAsync(upper, r => $"{r["stall"]?["text"]}".Contains("No space", StringComparison.Ordinal));
         }
 
-        // It starts on the full disk, and whoever looks after it can see what is wrong and help.
+        // The service starts on the full disk so that the operator can diagnose and fix the problem.
         await using Service service = await Service.StartAsync(up);
         using HttpResponseMessage ready = await service.Http.GetAsync("/readyz", TestContext.Current.CancellationToken);
         Assert.Equal(System.Net.HttpStatusCode.ServiceUnavailable, ready.StatusCode);
@@ -87,7 +87,7 @@ public sealed class DiskFullTests
         JsonNode done = await service.UntilAsync(upper, r => (string?)r["state"] != "running");
         Assert.Equal("complete", (string?)done["state"]);
 
-        // What is left of the deleted blocks' files is moved together first.
+        // The files of the pruned blocks are compacted first.
         await TestTime.UntilAsync(
             async () =>
             {
@@ -99,10 +99,12 @@ public sealed class DiskFullTests
             static well => well.Text);
     }
 
-    /// <summary>It writes before it frees anything. What the service keeps free for that is there without it, too.</summary>
+    /// <summary>
+    /// Pruning writes before it frees space. The service's ballast file is usable even when the service is not running.
+    /// </summary>
     [Long]
     [Fact]
-    public async Task A_prune_on_a_disk_without_any_room_says_what_is_left_and_uses_what_a_service_kept()
+    public async Task Prune_on_a_full_disk_fails_safely_and_succeeds_with_the_services_ballast_file()
     {
         const int blocks = 200, below = 101, mebibyte = 1 << 20;
         using TempDirectory temp = new();

@@ -11,7 +11,7 @@ using Xunit;
 
 namespace OpSync.EndToEnd.Blocks;
 
-/// <summary>What is missing between stored blocks is found and filled in, and what goes is said first.</summary>
+/// <summary>Gaps between stored blocks are found and backfilled, and pruning first reports what it deletes.</summary>
 public sealed class GapsTests(SharedChains chains)
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
@@ -20,7 +20,7 @@ public sealed class GapsTests(SharedChains chains)
     [InlineData("", null, "")]
     [InlineData("", 5ul, "")]
     [InlineData("5..9", null, "")]
-    [InlineData("5..9,10..12", null, "")]   // two runs that do not link leave no height out
+    [InlineData("5..9,10..12", null, "")]   // adjacent runs that do not link have no gap
     [InlineData("5..9,12..14,20..20", null, "10..11,15..19")]
     [InlineData("5..9,12..14", 1ul, "1..4,10..11")]
     [InlineData("5..9,12..14", 7ul, "10..11")]
@@ -29,24 +29,24 @@ public sealed class GapsTests(SharedChains chains)
     public void Gaps_are_between_runs(string stored, ulong? first, string expected) =>
         Assert.Equal(expected, string.Join(',', Gaps.Between(Runs(stored), first)));
 
-    /// <summary>Who asks for the genesis block gets it fetched, and wants no more than that.</summary>
+    /// <summary>The genesis block is fetched on demand, which does not imply that the blocks above it are wanted.</summary>
     [Theory]
     [InlineData("0..0,12..14,20..20", null, "15..19")]
     [InlineData("0..0,12..14", 0ul, "1..11")]
     [InlineData("0..1,12..14", null, "2..11")]
     [InlineData("0..0", null, "")]
-    public void Genesis_block_that_stands_alone_is_no_beginning(string stored, ulong? first, string expected) =>
+    public void Isolated_genesis_block_does_not_start_a_gap(string stored, ulong? first, string expected) =>
         Assert.Equal(expected, string.Join(',', Gaps.Between(Runs(stored), first, genesis: 0)));
 
     [Theory]
     [InlineData("5..9,12..14", 13ul, "6 blocks to delete, from 5 to 12; 2 retained.")]
     [InlineData("5..9,12..14", 5ul, "No block below 5 is stored; all 8 are retained.")]
     [InlineData("5..9", 100ul, "5 blocks to delete, from 5 to 9; 0 retained.")]
-    public void Prune_says_what_goes(string stored, ulong below, string expected) =>
+    public void Prune_reports_which_blocks_it_deletes(string stored, ulong below, string expected) =>
         Assert.Equal(expected, PruneCommand.Describe([.. Runs(stored)], below));
 
     [Fact]
-    public async Task Missing_blocks_are_listed_and_filled_in()
+    public async Task Missing_blocks_are_listed_and_backfilled()
     {
         ServedChain chain = await chains.SmallAsync();
         using TempDirectory temp = new();

@@ -7,12 +7,12 @@ using Xunit;
 
 namespace OpSync.EndToEnd.Blocks;
 
-/// <summary>A killed sync continues where it was.</summary>
+/// <summary>A killed sync resumes where it stopped.</summary>
 public sealed class KillTests(SharedChains chains)
 {
     [Long]
     [Fact]
-    public async Task A_sync_killed_again_and_again_completes_and_fetches_nothing_durable_twice()
+    public async Task Repeatedly_killed_sync_completes_and_refetches_no_durable_block()
     {
         int kills = Rounds.Of(3, 8);
         ServedChain chain = await chains.SmallAsync();
@@ -22,7 +22,7 @@ public sealed class KillTests(SharedChains chains)
         long stored = 0;
         for (int kill = 0; kill < kills; kill++)
         {
-            // far from the end, however late the kill comes
+            // slow enough not to finish even if the kill comes late
             using Process process = Opsync.Start([.. sync, "--peer-rate", "50"]);
             long reached = await StoreWatch.UntilAsync(temp["target"], stored + 60, process);
             process.Kill();
@@ -37,7 +37,7 @@ public sealed class KillTests(SharedChains chains)
         Assert.Equal(blocks, (long)json["stored"]!);
         Assert.True(stored < blocks, "the kills came too late to show anything");
         long requests = (long)json["peers"]!.AsArray().Single()!["ok"]!;
-        // of this run alone: nothing that was durable is asked for again, but for second copies
+        // this run only: no durable block is requested again, with a margin for hedged requests
         Assert.InRange(requests, 1, (blocks - stored) * 1.05);
         (await Opsync.RunAsync(["blocks", "verify", .. chain.Names, "--data-dir", temp["target"], "--anchor", chain.Anchor]))
             .ExpectExit(0);

@@ -4,12 +4,12 @@ using Xunit;
 
 namespace OpSync.EndToEnd.Blocks;
 
-/// <summary><c>opsync migrate</c>. What becomes of a service over PostgreSQL that is killed is in tests/Cluster.</summary>
+/// <summary>Tests <c>opsync migrate</c>. Crash tests for a service on PostgreSQL are in tests/Cluster.</summary>
 public sealed class MigrateTests
 {
     [Long]
     [Fact]
-    public async Task Migrate_brings_a_database_up_to_date_and_says_so()
+    public async Task Migrate_updates_the_schema_and_reports_the_result()
     {
         Skip.Unless(PostgresServer.Obstacle is null, PostgresServer.Obstacle ?? "");
         await using PostgresServer postgres = await PostgresServer.StartAsync();

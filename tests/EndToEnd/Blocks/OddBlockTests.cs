@@ -10,7 +10,7 @@ using Xunit;
 
 namespace OpSync.EndToEnd.Blocks;
 
-/// <summary>A block with transactions of a new, an unknown and a broken kind goes every way that blocks go.</summary>
+/// <summary>A block with transactions of a new, an unknown and a malformed type passes through every block path.</summary>
 public sealed class OddBlockTests
 {
     private static readonly string[] Odd = ["0x55c20102", "0x02f8", "0x7dc20001"];
@@ -19,7 +19,7 @@ public sealed class OddBlockTests
 
     [Long]
     [Fact]
-    public async Task It_is_imported_shown_exported_and_served_whole()
+    public async Task Block_with_unusual_transactions_is_imported_shown_exported_and_served_intact()
     {
         using TempDirectory temp = new();
         (ChainSpec chain, BlockId block) = WriteFile(temp["in"]);
@@ -56,7 +56,7 @@ public sealed class OddBlockTests
         return (await response.Content.ReadFromJsonAsync<JsonNode>(Token))!["result"]!;
     }
 
-    /// <summary>An export file with block 1 of a sample chain and the odd transactions in it.</summary>
+    /// <summary>Writes an export file with block 1 of a sample chain, extended by the unusual transactions.</summary>
     private static (ChainSpec Chain, BlockId Block) WriteFile(string path)
     {
         SampleChain chain = new(new SampleChainOptions { Profile = SampleProfile.Small });

@@ -6,7 +6,7 @@ using Xunit;
 
 namespace OpSync.EndToEnd.Blocks;
 
-/// <summary>Blocks in PostgreSQL, seen and trimmed by <c>opsync blocks</c>.</summary>
+/// <summary>Inspecting and pruning blocks in PostgreSQL with <c>opsync blocks</c>.</summary>
 public sealed class PostgresBlocksTests(SharedChains chains)
 {
     [Long]

@@ -34,7 +34,7 @@ public sealed class RealBlocksTests
         Assert.Equal(last - first + 1, (ulong)json["stored"]!);
         JsonNode peer = json["peers"]!.AsArray().Single()!;
         Assert.Equal(server.PeerId, (string?)peer["peerId"]);
-        // a late answer counts as a timeout, and is used
+        // a late response counts as a timeout but is still used
         Assert.InRange((long)peer["ok"]! + (long)peer["timeouts"]!, (long)(last - first + 1), long.MaxValue);
         Assert.Equal(0, (long)peer["rejected"]! + (long)peer["malformed"]!);
 

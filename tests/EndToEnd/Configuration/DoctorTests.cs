@@ -10,7 +10,7 @@ using Xunit;
 
 namespace OpSync.EndToEnd.Configuration;
 
-/// <summary><c>opsync doctor</c> names each link that does not work, and what to change.</summary>
+/// <c>opsync doctor</c> reports each failed check and how to fix it.
 public sealed class DoctorTests : IDisposable
 {
     private readonly TempDirectory _temp = new();
@@ -20,7 +20,7 @@ public sealed class DoctorTests : IDisposable
     public void Dispose() => _temp.Dispose();
 
     [Fact]
-    public async Task Each_link_that_does_not_work_is_named_with_what_to_change()
+    public async Task Each_failed_check_is_reported_with_advice()
     {
         Assert.True(RollupConfig.TryRead(await File.ReadAllBytesAsync(DevnetBlocks.Rollup, Token), out ChainSpec? chain, out _));
         await using RpcEndpoint source = new(DevnetBlocks.ChainId, DevnetBlocks.Find) { Method = DevnetOpNode.AnswerClosed };
@@ -59,10 +59,11 @@ public sealed class DoctorTests : IDisposable
         CheckResult Of(string about) => Assert.Single(trials, t => t.About == about && t.NeedsAction);
     }
 
-    /// <summary>proxyd refuses a method that is not on its list with 403, as an Engine API refuses a caller without a
-    /// token.</summary>
+    /// <summary>
+    /// proxyd rejects a method that is not allowlisted with 403, as an Engine API does for a caller without a token.
+    /// </summary>
     [Fact]
-    public async Task Endpoint_behind_proxyd_is_no_engine_API_and_receivers_get_a_trial_message()
+    public async Task Endpoint_behind_proxyd_is_not_mistaken_for_an_Engine_API_and_webhooks_get_a_test()
     {
         await using RpcEndpoint endpoint = new(DevnetBlocks.ChainId, DevnetBlocks.Find)
         {
@@ -84,9 +85,9 @@ public sealed class DoctorTests : IDisposable
         Assert.Equal(1, chat.Requests);
     }
 
-    /// <summary>The service asks a source for its heads only. A node that it feeds must tell its chain.</summary>
+    /// <summary>The service only polls a trusted source for its heads, but a driven node must report its chain.</summary>
     [Fact]
-    public async Task Op_node_behind_proxyd_is_a_good_source_though_it_does_not_tell_its_chain()
+    public async Task Op_node_behind_proxyd_is_a_valid_source_without_reporting_its_chain()
     {
         await using RpcEndpoint proxyd = new(DevnetBlocks.ChainId, DevnetBlocks.Find)
         {
@@ -108,12 +109,12 @@ public sealed class DoctorTests : IDisposable
         Assert.Contains("Allow optimism_rollupConfig in the proxy", node.Text, StringComparison.Ordinal);
     }
 
-    /// <summary>A message from another chain can make a block invalid that an op-node calls safe.</summary>
+    /// <summary>A cross-chain message can invalidate a block that an op-node reports as safe.</summary>
     [Theory]
     [InlineData(1_301, false, true)]
     [InlineData(1_301, true, false)]
     [InlineData(901, false, false)]
-    public async Task Source_that_is_no_supernode_is_told_of_on_a_chain_with_interop(ulong id, bool isSupernode, bool isTold)
+    public async Task Source_that_is_not_a_supernode_is_reported_on_an_interop_chain(ulong id, bool isSupernode, bool isTold)
     {
         string Of(string text) => Regex.Replace(text, "(?<=\"l2_chain_id\": ?)901", $"{id}");
         await using RpcEndpoint source = new(id, DevnetBlocks.Find)
@@ -138,7 +139,7 @@ public sealed class DoctorTests : IDisposable
     [Theory]
     [InlineData("", true)]
     [InlineData(""", "driver": "op-supernode" """, false)]
-    public async Task Client_beside_a_supernode_is_told_of_until_the_configuration_says_who_drives_it(string driver, bool isTold)
+    public async Task Client_with_a_supernode_source_is_reported_until_its_driver_is_configured(string driver, bool isTold)
     {
         await using RpcEndpoint source = new(901, DevnetBlocks.Find)
         {
@@ -173,7 +174,7 @@ public sealed class DoctorTests : IDisposable
     }
 
     [Fact]
-    public async Task Mistakes_of_the_configuration_come_first_and_the_exit_code_tells()
+    public async Task Configuration_errors_are_reported_first_and_set_the_exit_code()
     {
         await File.WriteAllTextAsync(_temp["x.json"], """{ "chains": [ { "network": "op-manet" } ] }""", Token);
 
@@ -188,7 +189,8 @@ public sealed class DoctorTests : IDisposable
     [InlineData("clock is 20 s behind", 20.0, 19.5, 21.0)]
     [InlineData("clock is 1 min 0 s ahead", -60.0, -60.0, 0.0)]
     [InlineData("The clock of server-2 is 30 s ahead", 0.1, 0.2, 30.0)]
-    public void Clock_that_most_disagree_with_is_ours(string? expected, params double[] ahead)
+    public void Clock_skew_is_attributed_to_the_local_clock_when_most_servers_disagree_with_it(
+        string? expected, params double[] ahead)
     {
         CheckResult trial = ClockSkewHandler.Evaluate(
             ahead.Index().ToDictionary(static a => $"server-{a.Index}", static a => a.Item))!;
@@ -197,7 +199,7 @@ public sealed class DoctorTests : IDisposable
     }
 
     [Fact]
-    public void Head_that_moves_is_behind_and_one_that_stands_still_is_wrong()
+    public void Lagging_head_is_a_notice_when_advancing_and_a_warning_when_stalled()
     {
         DateTimeOffset now = DateTimeOffset.UnixEpoch.AddDays(20_000);
         ProbedNode node =

@@ -8,7 +8,7 @@ using Xunit;
 
 namespace OpSync.EndToEnd.Configuration;
 
-/// <summary><c>opsync init</c> makes a configuration of what nodes say, and asks for what they cannot tell.</summary>
+/// <c>opsync init</c> generates a configuration from what the nodes report, and prompts for the rest.
 public sealed class InitTests : IDisposable
 {
     private readonly TempDirectory _temp = new();
@@ -31,7 +31,7 @@ public sealed class InitTests : IDisposable
         Opsync.Result done = await Opsync.RunAsync([.. command, "--jwt-secret", secret]);
         Opsync.Result again = await Opsync.RunAsync([.. command, "--jwt-secret", secret]);
 
-        // A script is told the flag of what it left out.
+        // In non-interactive use, the error names the missing flag.
         Assert.Contains("--jwt-secret", closed.ExpectExit(2).Error, StringComparison.Ordinal);
         Assert.Contains("opsync up --config", done.ExpectExit(0).Output, StringComparison.Ordinal);
         Assert.Contains("--force", again.ExpectExit(2).Error, StringComparison.Ordinal);
@@ -40,7 +40,7 @@ public sealed class InitTests : IDisposable
         JsonNode chain = written["chains"]!.AsArray().Single()!;
         Assert.Equal(("rollup.json", opNode.Url.ToString()), ((string)chain["rollup"]!, (string)chain["source"]!));
         Assert.Equal([client.Url.ToString()], chain["endpoints"]!.AsArray().Select(static e => (string)e!));
-        Assert.Null(chain["peers"]);   // nobody listens where they did when this was recorded
+        Assert.Null(chain["peers"]);   // the recorded peer addresses are unreachable
         Assert.Equal(
             [("op-node", opNode.Url.ToString()), ("geth", engine.Url.ToString())],
             written["nodes"]!.AsArray().Select(static n => ((string)n!["name"]!, (string)(n["opNode"] ?? n["engine"])!)));
@@ -51,13 +51,14 @@ public sealed class InitTests : IDisposable
     }
 
     [Fact]
-    public async Task Several_op_nodes_are_trusted_together_unless_one_is_named()
+    public async Task All_op_nodes_become_trusted_sources_unless_one_is_specified()
     {
         await using RpcEndpoint first = OpNode(), second = OpNode();
         string[] command = ["init", first.Url.ToString(), second.Url.ToString(), "--config", Config];
 
         Assert.Contains(
-            "not one of the usable nodes", (await Opsync.RunAsync([.. command, "--source", "http://127.0.0.1:1"])).ExpectExit(2).Error,
+            "not one of the usable nodes",
+            (await Opsync.RunAsync([.. command, "--source", "http://127.0.0.1:1"])).ExpectExit(2).Error,
             StringComparison.Ordinal);
         Assert.False(File.Exists(Config));
         (await Opsync.RunAsync([.. command, "--l1", "http://10.0.0.9:8545"])).ExpectExit(0);
@@ -90,11 +91,11 @@ public sealed class InitTests : IDisposable
         (await Opsync.RunAsync("config", "check", "--config", Config)).ExpectExit(0);
     }
 
-    /// <summary>Its key may have changed since this program was made.</summary>
+    /// <summary>The signer key may have changed since this version was built.</summary>
     [Theory]
     [InlineData("l1", "http://l1.example:8545")]
     [InlineData("signer", "0x57cacbb0d30b01eb2462e5dc940c161aff3230d3")]
-    public async Task Who_vouches_is_written_also_for_a_network_whose_signer_is_built_in(string setting, string value)
+    public async Task Signer_or_L1_setting_is_written_even_for_a_network_with_a_built_in_signer(string setting, string value)
     {
         await using RpcEndpoint client = Client(130);
 
@@ -106,10 +107,12 @@ public sealed class InitTests : IDisposable
         (await Opsync.RunAsync("config", "check", "--config", Config)).ExpectExit(0);
     }
 
-    /// <summary>base-consensus is no sequencer, writes the name of a chain for its number, and has a name of its own among
-    /// peers. Half a character and other odd answers end nothing.</summary>
+    /// <summary>
+    /// base-consensus is not a sequencer, reports a chain name instead of a chain ID, and has its own P2P user agent. A lone
+    /// surrogate and other odd responses must not abort the command.
+    /// </summary>
     [Fact]
-    public async Task Base_consensus_is_understood()
+    public async Task Base_consensus_node_is_recognized()
     {
         Assert.True(SuperchainRegistry.TryGet("base-mainnet", out _, out ReadOnlyMemory<byte> rollup));
         JsonNode config = JsonNode.Parse(rollup.Span)!;
@@ -136,7 +139,7 @@ public sealed class InitTests : IDisposable
     }
 
     [Fact]
-    public async Task Somebody_at_a_terminal_is_asked_until_the_answers_fit()
+    public async Task Interactive_init_prompts_until_the_answers_are_valid()
     {
         await using RpcEndpoint first = OpNode(), second = OpNode();
         await using ScriptedEngine engine = new(await ChainAsync());
@@ -158,7 +161,7 @@ public sealed class InitTests : IDisposable
         JsonNode written = JsonNode.Parse(await File.ReadAllTextAsync(Config, Token))!;
         Assert.Equal((2, signer), (written["chains"]![0]!["source"]!.AsArray().Count, (string)written["chains"]![0]!["signer"]!));
         Assert.Equal("jwt.hex", (string)written["nodes"]![2]!["jwtSecret"]!);
-        if (!OperatingSystem.IsWindows())   // a URL in it may have a password
+        if (!OperatingSystem.IsWindows())   // a URL in the file may contain a password
             Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(Config));
     }
 
@@ -183,7 +186,7 @@ public sealed class InitTests : IDisposable
     }
 
     [Fact]
-    public async Task Node_that_does_not_answer_is_named_and_nothing_is_written()
+    public async Task Unreachable_node_is_reported_and_nothing_is_written()
     {
         await using RpcEndpoint opNode = OpNode();
         string nobody = $"http://127.0.0.1:{FreePort.Find()}";
@@ -194,9 +197,9 @@ public sealed class InitTests : IDisposable
         Assert.Empty(Directory.GetFiles(_temp.Path));
     }
 
-    /// <summary>Two nodes of one client would be in each other's way.</summary>
+    /// <summary>Two node entries for one client would conflict.</summary>
     [Fact]
-    public async Task Node_with_two_names_counts_once()
+    public async Task Node_with_two_host_names_is_detected_as_a_duplicate()
     {
         ProbedNode[] found =
         [
@@ -212,7 +215,7 @@ public sealed class InitTests : IDisposable
     }
 
     [Fact]
-    public void Known_network_needs_no_file_and_its_strangers_are_left_to_discovery()
+    public void Known_network_needs_no_rollup_file_and_leaves_other_peers_to_discovery()
     {
         const string self = "/ip4/10.0.0.7/tcp/9222/p2p/16Uiu2HAm26wEWvZ2veJ1wz7PqcWs4HhAfBXKsj7YQCuLsYvVcsSR";
         const string stranger = "/ip4/8.8.4.4/tcp/9222/p2p/16Uiu2HAmTF9Wt4qBDXoN5sYobrtJSSuxzy3GBS8hpyTvQ2HKkv2h";

@@ -7,7 +7,7 @@ using Xunit;
 
 namespace OpSync.EndToEnd.Configuration;
 
-/// <summary>Files that come after the service was started, and signals that mean nothing to it.</summary>
+/// <summary>Files that appear after the service has started, and signals that must not stop it.</summary>
 public sealed class LateFilesTests(SharedChains chains) : IDisposable
 {
     private readonly TempDirectory _temp = new();
@@ -16,23 +16,23 @@ public sealed class LateFilesTests(SharedChains chains) : IDisposable
 
     public void Dispose() => _temp.Dispose();
 
-    /// <summary>The unit of the service never tries again after exit code 2.</summary>
+    /// <summary>The systemd unit does not restart the service after exit code 2.</summary>
     [Fact]
-    public async Task Missing_file_ends_the_service_with_the_code_after_which_it_is_started_again()
+    public async Task Missing_file_exits_with_the_code_that_allows_a_restart()
     {
         string rollup = _temp["rollup.json"];
         Opsync.Result missing = (await Opsync.RunAsync("up", "--rollup", rollup, "--data-dir", _temp["data"])).ExpectExit(1);
         Assert.Contains($"{rollup}' does not exist", missing.Error, StringComparison.Ordinal);
 
-        // A mistake beside it does not mend itself.
+        // An additional configuration error is permanent.
         (await Opsync.RunAsync("up", "--rollup", rollup, "--data-dir", _temp["data"], "--log-level", "loud")).ExpectExit(2);
         (await Opsync.RunAsync("up", "--config", _temp["none.json"])).ExpectExit(2);
     }
 
-    /// <summary>Its disk may be mounted after the service was started.</summary>
+    /// <summary>The file's disk may be mounted after the service starts.</summary>
     [Long]
     [Fact]
-    public async Task Service_starts_without_the_rollup_file_that_it_had_before()
+    public async Task Service_starts_when_its_previous_rollup_file_is_missing()
     {
         ServedChain chain = await chains.SmallAsync();
         string rollup = _temp["rollup.json"];
@@ -52,11 +52,12 @@ public sealed class LateFilesTests(SharedChains chains) : IDisposable
             () => service.Http.GetStringAsync("/v1/status", Token), isSo, static text => text);
     }
 
-    /// <summary>One file of one chain is damaged. The nodes of the other are fed, and the chain comes back once the file is
-    /// gone.</summary>
+    /// <summary>
+    /// One chain has a corrupt file. The other chain keeps working, and the first recovers once the file is deleted.
+    /// </summary>
     [Long]
     [Fact]
-    public async Task Chain_whose_store_cannot_be_opened_holds_up_no_other()
+    public async Task Chain_whose_store_cannot_be_opened_does_not_block_other_chains()
     {
         ServedChain chain = await chains.SmallAsync();
         string broken = Directory.CreateDirectory(_temp["broken"]).FullName, config = _temp["opsync.json"];
@@ -84,7 +85,7 @@ public sealed class LateFilesTests(SharedChains chains) : IDisposable
     /// <summary>The disk of the only chain is not mounted at the second start.</summary>
     [Long]
     [Fact]
-    public async Task Service_runs_and_names_the_directory_until_its_disk_is_there()
+    public async Task Service_runs_and_reports_the_directory_until_its_disk_is_mounted()
     {
         string directory = _temp["disk/chain"];
         string[] arguments =
@@ -109,10 +110,10 @@ public sealed class LateFilesTests(SharedChains chains) : IDisposable
             static text => text);
     }
 
-    /// <summary>A client makes the secret when it starts for the first time.</summary>
+    /// <summary>A client creates its JWT secret on first start.</summary>
     [Long]
     [Fact]
-    public async Task Client_is_fed_once_its_secret_is_there_and_SIGHUP_ends_nothing()
+    public async Task Client_is_driven_once_its_secret_exists_and_SIGHUP_does_not_stop_the_service()
     {
         Skip.UnlessLinux();
         ServedChain chain = await chains.SmallAsync();

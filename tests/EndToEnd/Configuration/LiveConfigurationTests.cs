@@ -12,7 +12,7 @@ using Xunit;
 
 namespace OpSync.EndToEnd.Configuration;
 
-/// <summary>The configuration changes while a service runs, and its clients notice nothing.</summary>
+/// <summary>Configuration hot reload does not disturb a running service's clients.</summary>
 public sealed class LiveConfigurationTests : IDisposable
 {
     private static int Changes => Rounds.Of(250, 1_000);
@@ -26,7 +26,7 @@ public sealed class LiveConfigurationTests : IDisposable
     public void Dispose() => _temp.Dispose();
 
     [Fact]
-    public async Task Nodes_and_tokens_change_with_the_file_and_a_mistake_changes_nothing()
+    public async Task Nodes_and_tokens_are_reloaded_and_an_invalid_file_changes_nothing()
     {
         await using Sequencer sequencer = await Sequencer.StartAsync(_temp.Path, "--blocks", "30", "--block-ms", "1000");
         await MakeEnginesAsync(sequencer, 2);
@@ -34,7 +34,7 @@ public sealed class LiveConfigurationTests : IDisposable
         await using Service service = await StartAsync();
         await UntilAsync(service, "one", 0);
 
-        // A node that a command has added moves into the file by its name.
+        // A node that was added by a command is taken over by the file entry with the same name.
         await File.WriteAllTextAsync(_temp["token"], "one", Token);
         string[] remote = ["--gateway", service.Address, "--token-file", _temp["token"]];
         (await Opsync.RunAsync(
@@ -61,11 +61,11 @@ public sealed class LiveConfigurationTests : IDisposable
         await service.SignalAsync("-HUP");
         await UntilTroubleAsync(service, "two", null);
 
-        // A second start here, and a command, know the service by the same file.
+        // A second start with the same file detects the running service.
         Assert.Contains("OpSync is already running", (await Opsync.RunAsync(
             "up", "--config", _temp["opsync.json"])).ExpectExit(1).Error, StringComparison.Ordinal);
 
-        // A command that has read the file of another service names that one.
+        // A command that read another service's file sends that service's ID, and is rejected.
         service.Http.DefaultRequestHeaders.Add("OpSync-Service", "another");
         Assert.Equal(HttpStatusCode.MisdirectedRequest, (await AskAsync(service, "two")).StatusCode);
         foreach (ScriptedEngine engine in _engines) await engine.DisposeAsync();
@@ -73,7 +73,7 @@ public sealed class LiveConfigurationTests : IDisposable
 
     [Long]
     [Fact]
-    public async Task Fork_time_in_a_rollup_file_counts_without_a_restart()
+    public async Task Hardfork_time_in_a_rollup_file_takes_effect_without_a_restart()
     {
         const ulong Time = 4_000_000_000;
         await using LeashedSequencer sequencer = await LeashedSequencer.StartAsync(_temp.Path, Token);
@@ -103,7 +103,7 @@ public sealed class LiveConfigurationTests : IDisposable
 
     [Long]
     [Fact]
-    public async Task Second_service_with_a_database_is_told_from_another_program_at_its_port()
+    public async Task Running_PostgreSQL_service_is_distinguished_from_another_program_on_its_port()
     {
         Skip.Unless(PostgresServer.Obstacle is null, PostgresServer.Obstacle ?? "");
         await using PostgresServer postgres = await PostgresServer.StartAsync();
@@ -113,7 +113,7 @@ public sealed class LiveConfigurationTests : IDisposable
         Assert.Contains("OpSync is already running", await StartAgainAsync(database), StringComparison.Ordinal);
         Assert.Contains("another program", await StartAgainAsync(await postgres.CreateDatabaseAsync()), StringComparison.Ordinal);
 
-        // So 'opsync init' knows it, too.
+        // 'opsync init' also detects the running service.
         Save($$"""{ "postgres": "{{database}}", "chains": [ { "rollup": "{{DevnetBlocks.Rollup}}" } ] }""");
         File.Copy(_temp["opsync.json"], _temp["opsync.json.bak"]);
         Assert.NotNull(await OpSync.Cli.Config.ExistingConfig.DescribeReloadAsync(_temp["opsync.json"], Token));
@@ -122,10 +122,10 @@ public sealed class LiveConfigurationTests : IDisposable
             (await Opsync.RunAsync(["up", "--http-listen", service.EndPoint, .. settings, at])).ExpectExit(1).Error;
     }
 
-    /// <summary>A client reads its secret when it is started: until then it wants the former one.</summary>
+    /// <summary>A client reads its secret at startup, so it expects the previous one until it is restarted.</summary>
     [Long]
     [Fact]
-    public async Task Clients_are_fed_before_and_after_they_take_another_secret()
+    public async Task Clients_are_driven_before_and_after_they_load_a_rotated_secret()
     {
         await using Sequencer sequencer = await Sequencer.StartAsync(_temp.Path, "--blocks", "30", "--block-ms", "1000");
         await MakeEnginesAsync(sequencer, 2);
@@ -137,7 +137,7 @@ public sealed class LiveConfigurationTests : IDisposable
         Write([0, 1], "two");
         await UntilAsync(service, "two", 0, 1);
         await UntilFedAsync();
-        _engines[0].JwtSecret.AsSpan().Fill(0x77);   // it was started again
+        _engines[0].JwtSecret.AsSpan().Fill(0x77);   // the client was restarted
         await UntilFedAsync();
         foreach (ScriptedEngine engine in _engines) await engine.DisposeAsync();
 
@@ -148,7 +148,9 @@ public sealed class LiveConfigurationTests : IDisposable
         }
     }
 
-    /// <summary>Half of a fleet leaves and comes back while keys and certificates change. Nobody else falls behind.</summary>
+    /// <summary>
+    /// Half of the fleet is removed and added again while keys and certificates change. The other clients must not fall behind.
+    /// </summary>
     [Long]
     [Fact]
     public async Task Forty_clients_stay_at_the_tip_while_the_file_changes()
@@ -170,7 +172,7 @@ public sealed class LiveConfigurationTests : IDisposable
         await using Service service = await Service.StartAsAsync("gateway", "--config", _temp["opsync.json"]);
         await UntilAsync(service, "one", all);
 
-        // From here on, the chain goes on only while no client that stays is more than two blocks behind it.
+        // From here on, the chain advances only while every remaining client is within 2 blocks of the tip.
         await sequencer.GrowAsync(5);
         sequencer.Leash = () => half.Min(i => _engines[i].Head) + 2;
         for (int round = 0; round < 3; round++)
@@ -186,7 +188,7 @@ public sealed class LiveConfigurationTests : IDisposable
             await TestTime.UntilAsync(() => certificates.ShownAtAsync(gatewayPort), s => s == certificates.Current.SerialNumber);
             await sequencer.GrowAsync(3);
 
-            // The others must not wait for those that come back: these hang until the chain has grown, and are restarted.
+            // Returning clients must not delay the others. They hang until the chain has grown, and are then restarted.
             ScriptedEngine[] hanging = round == 0 ? [.. all.Except(half).Select(i => _engines[i])] : [];
             foreach (ScriptedEngine engine in hanging) engine.IsStuck = true;
             Write(all, token);
@@ -199,13 +201,13 @@ public sealed class LiveConfigurationTests : IDisposable
 
         Assert.All(_engines, static e => Assert.Empty(e.Model.Mistakes));
 
-        // No command removes a node of the file, so the last ones have to leave with it, too.
+        // Commands cannot remove a node that is in the file, so emptying the list must remove the last nodes.
         Write([], "last");
         await UntilAsync(service, "last");
         foreach (ScriptedEngine engine in _engines) await engine.DisposeAsync();
     }
 
-    /// <summary>Nothing of a former configuration stays in memory.</summary>
+    /// <summary>Previous configurations are not retained in memory.</summary>
     [Long]
     [Fact]
     public async Task Memory_stays_flat_over_many_changes()
@@ -268,7 +270,7 @@ public sealed class LiveConfigurationTests : IDisposable
 
     private string Listen() => (string)JsonNode.Parse(_config)!["http"]!["listen"]!;
 
-    /// <summary>Waits until the service has these nodes and no other ones, all at the tip.</summary>
+    /// <summary>Waits until the service has exactly these nodes, all at the tip.</summary>
     private static Task UntilAsync(Service service, string token, params int[] nodes) => TestTime.UntilAsync(
         async () => await (await AskAsync(service, token)).Content.ReadAsStringAsync(Token),
         text => JsonNode.Parse(text)!["items"] is JsonArray items && items.Count == nodes.Length

@@ -8,32 +8,32 @@ using Xunit;
 
 namespace OpSync.EndToEnd.Configuration;
 
-/// <summary>What is told of a rollup file that can be read and may be wrong all the same.</summary>
+/// <summary>Warnings for a rollup file that parses but may still be wrong.</summary>
 public sealed class RollupWarningsTests
 {
     private static readonly string Rollup = RepositoryRoot.Combine("tests", "Vectors", "devnet", "rollup.json");
 
     [Fact]
-    public void Known_fork_without_a_time_is_named() => Assert.Equal(
+    public void Known_hardfork_without_a_time_is_reported() => Assert.Equal(
         ["No time is set for Karst, Lagoon. If the chain has planned it, add karst_time, lagoon_time; if not, null says so."],
         Notes(json => Remove(json, "karst_time", "interop_time")));
 
     [Fact]
-    public void Fork_that_changes_the_payload_is_named_with_what_follows() => Assert.EndsWith(
+    public void Missing_hardfork_that_changes_the_payload_is_reported_with_the_consequence() => Assert.EndsWith(
         "Without it, blocks from Isthmus on are refused.",
         Assert.Single(Notes(json => Remove(json, "isthmus_time", "jovian_time", "karst_time", "interop_time"))),
         StringComparison.Ordinal);
 
     [Fact]
-    public void Null_says_that_no_time_is_meant() => Assert.Empty(Notes(json =>
+    public void Null_hardfork_time_suppresses_the_warning() => Assert.Empty(Notes(json =>
     {
         Remove(json, "karst_time", "interop_time");
         json["karst_time"] = json["lagoon_time"] = null;
     }));
 
-    /// <summary>op-node leaves out what its chain does not plan.</summary>
+    /// <summary>op-node omits hardforks that its chain has not scheduled.</summary>
     [Fact]
-    public void What_an_op_node_tells_needs_no_note()
+    public void Rollup_config_from_an_op_node_needs_no_warning()
     {
         JsonObject json = JsonNode.Parse(File.ReadAllText(Rollup))!.AsObject();
         Remove(json, "karst_time", "interop_time");
@@ -43,7 +43,7 @@ public sealed class RollupWarningsTests
     }
 
     [Fact]
-    public void Key_that_resembles_a_known_one_is_named()
+    public void Misspelled_key_is_reported_with_a_suggestion()
     {
         string[] notes = Notes(json => Rename(json, "interop_time", "lagon_time"));
         Assert.Equal("'lagon_time' is no known key and is ignored. Did you mean 'lagoon_time'?", notes[0]);
@@ -51,7 +51,7 @@ public sealed class RollupWarningsTests
     }
 
     [Fact]
-    public void Other_keys_that_op_node_and_its_relatives_read_resemble_none() => Assert.Empty(Notes(json =>
+    public void Other_keys_of_op_node_and_its_derivatives_are_not_reported_as_misspelled() => Assert.Empty(Notes(json =>
     {
         Rename(json, "interop_time", "lagoon_time");
         foreach (string key in (string[])[
@@ -61,7 +61,7 @@ public sealed class RollupWarningsTests
     }));
 
     [Fact]
-    public void Fork_that_nobody_here_knows_is_named()
+    public void Unknown_hardfork_is_reported()
     {
         string note = Assert.Single(Notes(json =>
         {
@@ -73,7 +73,7 @@ public sealed class RollupWarningsTests
     }
 
     [Fact]
-    public void Relatives_are_not_asked_for_forks_that_they_do_not_have() => Assert.Empty(Notes(json =>
+    public void Derived_chains_get_no_warning_about_hardforks_that_they_do_not_have() => Assert.Empty(Notes(json =>
     {
         Remove(json, "isthmus_time", "jovian_time", "karst_time", "interop_time");
         json["volta_time"] = 1_797_610_993;
@@ -86,7 +86,7 @@ public sealed class RollupWarningsTests
     [InlineData(902, """{ "denim": null }""", false)]
     [InlineData(8453, """{ "denim": 1797611999 }""", false)]
     [InlineData(902, null, false)]
-    public void Base_without_a_time_of_Denim_is_told(int chain, string? forks, bool isTold)
+    public void Base_chain_without_a_Denim_time_gets_a_warning(int chain, string? forks, bool isTold)
     {
         string[] notes = Notes(json =>
         {
@@ -107,14 +107,16 @@ public sealed class RollupWarningsTests
         " Otherwise blocks from Isthmus on are refused.")]
     [InlineData(
         "lisk-mainnet", "op-node dropped this network in v1.21.0, so its built-in fork times stay those of August 2026. ", "")]
-    public void Network_says_which_forks_it_lacks_and_speaks_of_no_key(string network, string lack, string loss) => Assert.Equal(
-        $"{lack}If the chain has had a newer fork, give --rollup FILE of a node in step.{loss}", NoteOf(network));
+    public void Built_in_network_reports_missing_hardforks_without_mentioning_config_keys(
+        string network, string lack, string loss) =>
+        Assert.Equal(
+            $"{lack}If the chain has had a newer fork, give --rollup FILE of a node in step.{loss}", NoteOf(network));
 
     [Theory]
     [InlineData("unichain-mainnet")]
     [InlineData("zora-mainnet")]
     [InlineData("base-mainnet")]
-    public void Network_that_lacks_no_fork_says_nothing(string network) => Assert.Null(NoteOf(network));
+    public void Built_in_network_with_all_hardforks_has_no_warning(string network) => Assert.Null(NoteOf(network));
 
     private static string? NoteOf(string network)
     {
@@ -123,7 +125,7 @@ public sealed class RollupWarningsTests
     }
 
     [Fact]
-    public void Old_name_of_Lagoon_is_told_with_what_became_of_it()
+    public void Old_key_for_Lagoon_is_reported_as_used_or_ignored()
     {
         Assert.Equal(
             [
@@ -140,7 +142,7 @@ public sealed class RollupWarningsTests
 
     [Long]
     [Fact]
-    public async Task Check_and_start_tell_the_same_as_warnings_and_go_on()
+    public async Task Config_check_and_startup_print_the_same_warnings_and_continue()
     {
         using TempDirectory temp = new();
         JsonObject json = Load();
@@ -165,7 +167,7 @@ public sealed class RollupWarningsTests
     }
 
     [Fact]
-    public async Task Slip_that_makes_the_file_unreadable_is_named_in_the_error()
+    public async Task Typo_that_makes_the_file_invalid_is_reported_in_the_error()
     {
         using TempDirectory temp = new();
         JsonObject json = Load();

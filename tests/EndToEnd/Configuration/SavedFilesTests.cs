@@ -13,7 +13,7 @@ using Xunit;
 namespace OpSync.EndToEnd.Configuration;
 
 /// <summary>
-/// Files as editors, other systems and templates save them give the same as a clean one, or are refused with the cause.
+/// Files saved by various editors, systems and templates are read like a clean file, or are rejected with the cause.
 /// </summary>
 public sealed class SavedFilesTests : IDisposable
 {
@@ -32,10 +32,10 @@ public sealed class SavedFilesTests : IDisposable
 
     private readonly TempDirectory _temp = new();
 
-    /// <summary>How any text is saved.</summary>
+    /// <summary>Encoding and whitespace variants of any text file.</summary>
     public static TheoryData<string> Encodings => ["bom", "utf16", "utf16be", "crlf", "cr", "blank lines", "trailing spaces"];
 
-    /// <summary>How JSON is written besides.</summary>
+    /// <summary>JSON syntax variants, plus the encoding variants.</summary>
     public static TheoryData<string> Spellings =>
         ["comments", "trailing commas", "text", "point", "exponent", .. Encodings.Select(static row => row.Data)];
 
@@ -43,7 +43,7 @@ public sealed class SavedFilesTests : IDisposable
 
     [Theory]
     [MemberData(nameof(Spellings))]
-    public void Settings_are_the_same(string form)
+    public void Settings_are_read_identically_in_every_file_format(string form)
     {
         ServiceConfig clean = Plan(Settings), plan = Plan(Save(Settings, form));
 
@@ -58,7 +58,7 @@ public sealed class SavedFilesTests : IDisposable
 
     [Theory]
     [MemberData(nameof(Spellings))]
-    public void Rollup_file_is_the_same_to_us_and_to_callers(string form)
+    public void Rollup_file_is_read_and_served_identically_in_every_file_format(string form)
     {
         RollupFile file = RollupFile.Read(Write(Save(Rollup, form)));
 
@@ -70,7 +70,7 @@ public sealed class SavedFilesTests : IDisposable
 
     [Theory]
     [MemberData(nameof(Encodings))]
-    public void Secret_token_and_key_are_the_same(string form)
+    public void Secret_token_and_key_are_read_identically_in_every_encoding(string form)
     {
         string file = Write(Save(Secret + "\n", form));
         SettingValues values = Values("""{ "chains": [ { "network": "op-mainnet" } ] }"""u8.ToArray());
@@ -86,7 +86,7 @@ public sealed class SavedFilesTests : IDisposable
 
     [Long]
     [Fact]
-    public async Task Rollup_file_that_was_accepted_is_answered_later()
+    public async Task Rollup_file_with_a_BOM_and_comments_is_served_over_JSON_RPC()
     {
         string file = Write([.. Encoding.UTF8.Preamble, .. Encoding.UTF8.GetBytes("// ours\r\n" + Rollup)]);
         await using Service service = await Service.StartAsync("--rollup", file, "--data-dir", _temp["data"]);
@@ -100,7 +100,7 @@ public sealed class SavedFilesTests : IDisposable
     }
 
     [Fact]
-    public void Another_encoding_is_named_with_its_line()
+    public void Unsupported_encoding_is_reported_with_the_line_number()
     {
         byte[] bytes = Encoding.Latin1.GetBytes("\n{ \"name\":\n \"Duë\" }");
         string file = Write(bytes);
@@ -113,7 +113,7 @@ public sealed class SavedFilesTests : IDisposable
     }
 
     [Fact]
-    public void Number_in_other_words_is_named()
+    public void Invalid_numeric_setting_is_reported_with_the_expected_format()
     {
         Assert.Contains("block_time: must be a whole number", Assert.Throws<UsageException>(
             () => RollupFile.Read(Write(Encoding.UTF8.GetBytes(
@@ -129,7 +129,7 @@ public sealed class SavedFilesTests : IDisposable
     }
 
     [Fact]
-    public void Times_in_milliseconds_are_named()
+    public void Timestamps_in_milliseconds_are_reported()
     {
         string late = Regex.Replace(Rollup, "_time\": ([0-9]{10})", "_time\": ${1}000");
         Assert.Contains(
@@ -143,7 +143,7 @@ public sealed class SavedFilesTests : IDisposable
     }
 
     [Fact]
-    public void Directory_in_place_of_a_file_is_called_one_everywhere()
+    public void Directory_instead_of_a_file_is_reported_for_every_file_setting()
     {
         SettingValues values = Values("""{ "chains": [ { "network": "op-mainnet" }, { "rollup": "." } ], "p2p": { "key": "." }, "http": { "jwtSecret": "." } }"""u8.ToArray());
 
@@ -158,7 +158,7 @@ public sealed class SavedFilesTests : IDisposable
     }
 
     [Fact]
-    public void File_beyond_the_limit_is_not_read()
+    public void File_above_the_size_limit_is_not_read()
     {
         Assert.True(TextFile.TryRead(
             Write(new byte[TextFile.SizeMax].Select(static _ => (byte)' ').ToArray()), out ReadOnlyMemory<byte> text, out _));

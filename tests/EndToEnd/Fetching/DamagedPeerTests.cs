@@ -9,12 +9,12 @@ using Xunit;
 
 namespace OpSync.EndToEnd.Fetching;
 
-/// <summary>What is stored of a configured peer and of a node cannot be read: the service starts, and goes on.</summary>
+/// <summary>The service starts and runs even if the persisted state of a configured peer or node is unreadable.</summary>
 [Long]
 public sealed class DamagedPeerTests(SharedChains chains)
 {
     [Fact]
-    public async Task A_peer_whose_state_is_damaged_keeps_no_service_from_starting()
+    public async Task Corrupt_peer_state_does_not_prevent_startup()
     {
         ServedChain chain = await chains.SmallAsync();
         using TempDirectory temp = new();

@@ -26,7 +26,7 @@ public sealed class EndpointTests : IDisposable
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Chain_is_rebuilt_from_the_answers_of_op_geth_alone(bool overSocket)
+    public async Task Chain_is_rebuilt_from_op_geth_responses_alone(bool overSocket)
     {
         await using RpcEndpoint endpoint = new(DevnetBlocks.ChainId, DevnetBlocks.Find);
         Opsync.Result result = (await SyncAsync(overSocket ? endpoint.SocketUrl : endpoint.Url)).ExpectExit(0);
@@ -38,7 +38,7 @@ public sealed class EndpointTests : IDisposable
     [Theory]
     [InlineData(PlanRefusal.EachCall)]
     [InlineData(PlanRefusal.WholeRequest)]
-    public async Task Provider_with_a_plan_is_asked_for_blocks_alone_and_its_limit_is_told(PlanRefusal refusal)
+    public async Task Rate_limited_provider_gets_few_extra_calls_and_its_limit_is_reported(PlanRefusal refusal)
     {
         await using RpcEndpoint provider = new(DevnetBlocks.ChainId, DevnetBlocks.Find) { Plan = new ProviderPlan(100, refusal) };
         Opsync.Result result = (await SyncAsync(provider.Url)).ExpectExit(0);
@@ -49,11 +49,11 @@ public sealed class EndpointTests : IDisposable
 
     [Long]
     [Fact]
-    public async Task Provider_that_says_when_to_come_back_is_not_tried_before()
+    public async Task Provider_is_not_retried_before_its_Retry_After_delay()
     {
         await using RpcEndpoint provider = new(DevnetBlocks.ChainId, DevnetBlocks.Find)
         {
-            Refusal = static n => n == 4 ? (429, "{}", 3) : null,   // behind the questions who it is
+            Refusal = static n => n == 4 ? (429, "{}", 3) : null,   // after the identification requests
         };
         Opsync.Result result = (await SyncAsync(provider.Url)).ExpectExit(0);
         Assert.Equal("complete", (string?)result.Json["result"]);
@@ -61,7 +61,7 @@ public sealed class EndpointTests : IDisposable
     }
 
     [Fact]
-    public async Task Range_completes_beside_a_liar_and_a_limiter_and_only_the_liar_is_blamed()
+    public async Task Range_completes_with_a_faulty_and_a_throttling_endpoint_and_only_the_first_is_penalized()
     {
         await using RpcEndpoint honest = new(DevnetBlocks.ChainId, DevnetBlocks.Find) { BatchMax = 10 };
         await using RpcEndpoint liar = new(
@@ -86,7 +86,7 @@ public sealed class EndpointTests : IDisposable
 
     /// <summary>Ethereum's Amsterdam upgrade adds two fields, which the hash covers.</summary>
     [Fact]
-    public async Task Endpoint_of_a_chain_with_a_later_upgrade_is_no_liar_and_a_newer_version_is_advised()
+    public async Task Endpoint_with_an_unknown_hardfork_is_not_penalized_and_an_upgrade_is_advised()
     {
         await using RpcEndpoint endpoint = new(
             DevnetBlocks.ChainId, static b => DevnetBlocks.Find(b) is { } block
@@ -102,7 +102,7 @@ public sealed class EndpointTests : IDisposable
 
     [Long]
     [Fact]
-    public async Task Account_is_proven_by_an_endpoint_or_the_error_says_what_is_wrong_there()
+    public async Task Account_is_verified_with_an_endpoints_proof_or_the_error_explains_the_failure()
     {
         await using RpcEndpoint endpoint = new(DevnetBlocks.ChainId, DevnetBlocks.Find);
         await using Service service = await Service.StartAsync(
@@ -124,7 +124,7 @@ public sealed class EndpointTests : IDisposable
         JsonNode code = await AskAsync($"\"result\":{proof.ToJsonString()}");
         Assert.Equal("0x", (string?)code["result"]);   // an account without code
 
-        // Of op-reth as it starts by default, and of somebody who has another state.
+        // Responses of op-reth with default settings, and of an endpoint with a different state.
         string window = "\"error\":{\"code\":-32602,\"message\":\"distance to target block exceeds maximum proof window\"}";
         Assert.Contains(
             "--rpc.eth-proof-window=N", (string?)(await AskAsync(window))["error"]!["message"], StringComparison.Ordinal);
@@ -153,7 +153,7 @@ public sealed class EndpointTests : IDisposable
 
         foreach (string name in (string[])["safe", "finalized"])
         {
-            JsonNode answer = await TestTime.UntilAsync(   // until the source was asked
+            JsonNode answer = await TestTime.UntilAsync(   // until the trusted source has been polled
                 () => AskAsync("eth_getBlockByNumber", name, false), static answer => answer["result"] is not null);
             Assert.Equal(DevnetBlocks.Ids[0].Hash.ToString(), (string?)answer["result"]!["hash"]);
         }
@@ -163,7 +163,7 @@ public sealed class EndpointTests : IDisposable
 
     [Long]
     [Fact]
-    public async Task Sync_goes_to_a_hash_alone_and_to_the_safe_head_in_a_service()
+    public async Task Sync_targets_a_hash_standalone_and_the_safe_head_through_a_service()
     {
         await using RpcEndpoint endpoint = new(
             DevnetBlocks.ChainId, static b => DevnetBlocks.Find(b switch { "safe" => "0x190", "finalized" => "0x12c", _ => b }));
@@ -180,14 +180,14 @@ public sealed class EndpointTests : IDisposable
             .. chain, "--source", endpoint.Url.ToString(), "--set", "chains[0].sourceKind=execution",
             "--data-dir", Path.Combine(_directory.Path, "service"),
         ]);
-        Opsync.Result remote = await TestTime.UntilAsync(   // until the source was asked
+        Opsync.Result remote = await TestTime.UntilAsync(   // until the trusted source has been polled
             () => Opsync.RunAsync("sync", "--gateway", service.Address, "--to", "safe", "--first", "350", "--json"),
             static result => result.ExitCode == 0);
         Assert.Equal(("complete", 400), ((string?)remote.Json["state"], (int)remote.Json["number"]!));
     }
 
     [Fact]
-    public async Task Range_whose_blocks_were_replaced_is_filled_anew_under_another_anchor()
+    public async Task Reorged_range_is_synced_again_with_a_new_anchor()
     {
         const ulong Last = 20;
         SampleChain before = new(new SampleChainOptions()), after = new(new SampleChainOptions { SplitAt = 16, SplitSeed = 7 });
@@ -221,7 +221,7 @@ public sealed class EndpointTests : IDisposable
     }
 
     [Fact]
-    public async Task Wait_for_a_head_that_nobody_tells_ends_with_the_time_given()
+    public async Task Waiting_for_a_head_that_no_source_reports_times_out()
     {
         await using RpcEndpoint endpoint = new(DevnetBlocks.ChainId, static _ => null);
         Opsync.Result result = await Opsync.RunAsync(

@@ -11,16 +11,14 @@ using Xunit;
 
 namespace OpSync.EndToEnd.Fetching;
 
-/// <summary>
-/// What is to be expected is told in a line that says what to do, and nothing of anybody's is lost without a word.
-/// </summary>
+/// <summary>Foreseeable problems are reported in one line with advice, and no user data is lost silently.</summary>
 public sealed class ExpectedEventsTests(SharedChains chains)
 {
     [Theory]
     [InlineData("http.listen", "127.0.0.1:PORT", "Set http.listen (--http-listen)")]
     [InlineData("p2p.listen", "/ip4/127.0.0.1/tcp/PORT", "Set p2p.listen (--p2p-listen)")]
     [InlineData("eth.listen", "127.0.0.1:PORT", "Set eth.listen (--eth-listen)")]
-    public void Port_in_use_is_named_with_its_setting(string setting, string address, string expected)
+    public void Port_in_use_is_reported_with_its_setting(string setting, string address, string expected)
     {
         using TcpListener taken = new(IPAddress.Loopback, 0);
         taken.Start();
@@ -42,7 +40,7 @@ public sealed class ExpectedEventsTests(SharedChains chains)
     }
 
     [Fact]
-    public async Task Configuration_file_that_nobody_named_is_named()
+    public async Task Implicitly_loaded_configuration_file_is_reported()
     {
         using TempDirectory temp = new();
         Directory.CreateDirectory(temp["here"]);
@@ -57,7 +55,7 @@ public sealed class ExpectedEventsTests(SharedChains chains)
     }
 
     [Fact]
-    public void Height_below_the_genesis_is_refused()
+    public void Height_below_genesis_is_rejected()
     {
         using TempDirectory temp = new();
         ChainLocation site = ChainLocation.Find(temp["data"], "op-mainnet", null);
@@ -75,11 +73,11 @@ public sealed class ExpectedEventsTests(SharedChains chains)
     [InlineData("", false)]
     [InlineData("no", false)]
     [InlineData(null, false)]
-    public void Only_a_yes_is_a_yes(string? answer, bool expected) => Assert.Equal(expected, Prompt.IsYes(answer));
+    public void Prompt_accepts_only_y_or_yes(string? answer, bool expected) => Assert.Equal(expected, Prompt.IsYes(answer));
 
-    /// <summary>Released versions did so, and scripts rely on it; at a terminal the command asks first.</summary>
+    /// <summary>Released versions overwrite the file, and scripts rely on it. In a terminal, the command prompts first.</summary>
     [Fact]
-    public async Task Export_of_a_script_replaces_its_file()
+    public async Task Non_interactive_export_overwrites_an_existing_file()
     {
         ServedChain chain = await chains.SmallAsync();
         using TempDirectory temp = new();

@@ -25,7 +25,7 @@ public sealed class FollowTests : IDisposable
 
     [Fact]
     [Long]
-    public async Task Service_that_was_off_closes_the_gap_and_is_live_again()
+    public async Task Restarted_service_backfills_the_gap_and_is_live_again()
     {
         await using Sequencer sequencer = await Sequencer.StartAsync(_directory.Path, "--blocks", "30", "--block-ms", "500");
         string data = Path.Combine(_directory.Path, "service");
@@ -40,14 +40,14 @@ public sealed class FollowTests : IDisposable
         await using Service again = await sequencer.FollowAsync(data);
         JsonNode after = await UntilAsync(again, c => (string?)c["state"] == "live" && (long)c["missing"]! == 0
             && (ulong)c["stored"]!["number"]! > last + 4
-            // A block below the first one that was heard may be stored, too.
+            // A block below the first one received by gossip may also be stored.
             && (ulong)c["stored"]!["number"]! - (ulong)c["from"]! + 1 <= (ulong)c["blocks"]!);
         Assert.Equal((ulong)before["from"]!, (ulong)after["from"]!);
     }
 
     [Long]
     [Fact]
-    public async Task Service_that_starts_while_the_sequencer_stands_still_has_its_newest_block()
+    public async Task Service_started_while_the_sequencer_is_stalled_gets_its_latest_block()
     {
         await using Sequencer sequencer = await Sequencer.StartAsync(_directory.Path, "--blocks", "30", "--block-ms", "600000");
         await using Service service = await sequencer.FollowAsync(Path.Combine(_directory.Path, "service"));
@@ -57,7 +57,7 @@ public sealed class FollowTests : IDisposable
 
     [Fact]
     [Long]
-    public async Task Long_gap_is_filled_from_below_where_peers_have_signatures()
+    public async Task Long_gap_is_backfilled_from_the_bottom_when_peers_serve_signatures()
     {
         await using Sequencer sequencer = await Sequencer.StartAsync(_directory.Path, "--blocks", "9000", "--block-ms", "1000");
         await using Service service = await sequencer.FollowAsync(
@@ -71,7 +71,7 @@ public sealed class FollowTests : IDisposable
 
     [Long]
     [Fact]
-    public async Task Missing_block_is_found_for_a_peer_that_asks_and_is_not_stored()
+    public async Task Missing_block_is_fetched_for_a_requesting_peer_and_not_stored()
     {
         await using Sequencer sequencer = await Sequencer.StartAsync(_directory.Path, "--blocks", "30");
         int port = FreePort.Find();
@@ -86,7 +86,7 @@ public sealed class FollowTests : IDisposable
         DialResult dialled = await asker.DialAsync(null, [address], Token);
         Assert.True(dialled.IsConnected, dialled.Detail);
 
-        // Several ask for one old block at a time: the service has none of the old ones, and its peer has all.
+        // Concurrent requests for one old block. The service has no old blocks, and its peer has all of them.
         RollupConfig.TryRead(await File.ReadAllBytesAsync(sequencer.Rollup, Token), out ChainSpec? chain, out _);
         PayloadResponseReader reader = new(chain!);
         byte[][] answers = await Task.WhenAll(Enumerable.Range(0, 3).Select(_ => AskAsync(asker, dialled.Connection!.Peer, 5)));
@@ -95,12 +95,12 @@ public sealed class FollowTests : IDisposable
             $"/v1/chains/{SampleChainOptions.DefaultChainId}/blocks/5?format=json", Token);
         Assert.Equal(HttpStatusCode.NotFound, stored.StatusCode);
 
-        // Nobody can have a block of tomorrow.
+        // No peer can have a future block.
         Assert.Equal((byte)ResultCode.InvalidRequest, Assert.Single(await AskAsync(asker, dialled.Connection!.Peer, 50_000)));
     }
 
     [Fact]
-    public async Task Sync_without_anchor_and_end_goes_up_to_the_block_that_was_signed_last()
+    public async Task Sync_without_anchor_or_last_height_ends_at_the_latest_signed_block()
     {
         await using Sequencer sequencer = await Sequencer.StartAsync(_directory.Path, "--blocks", "30", "--block-ms", "500");
         Opsync.Result result = (await Opsync.RunAsync(
@@ -113,7 +113,7 @@ public sealed class FollowTests : IDisposable
 
     [Long]
     [Fact]
-    public async Task Tour_of_the_demo_comes_to_its_end_whatever_is_set_up_where_it_runs()
+    public async Task Demo_tour_completes_regardless_of_local_configuration()
     {
         string theirs = Path.Combine(_directory.Path, "opsync.json");
         await File.WriteAllTextAsync(theirs, "{ \"dataDir\": \"theirs\", \"wrong\": 1 }", Token);

@@ -6,16 +6,16 @@ using Xunit;
 
 namespace OpSync.EndToEnd.Fetching;
 
-/// <summary>OpSync fills itself from OpSync: headers first, then bodies in any order.</summary>
+/// <summary>OpSync syncs from another OpSync: headers first, then bodies in any order.</summary>
 public sealed class HeadersTests(SharedChains chains)
 {
-    /// <summary>Blocks are asked for slowly enough that headers, which have a rate of their own, come first.</summary>
+    /// <summary>A block rate low enough that headers, which have their own rate limit, arrive first.</summary>
     private static readonly string[] Rate = ["--peer-rate", "400"];
 
-    /// <summary>Nothing here says that the anchor is final, so nobody is convicted.</summary>
+    /// <summary>The anchor is not known to be finalized, so no peer is penalized.</summary>
     [Long]
     [Fact]
-    public async Task Lying_source_of_headers_beside_an_honest_one_stops_nothing()
+    public async Task Sync_completes_with_one_malicious_and_one_honest_header_source()
     {
         ServedChain chain = await chains.SmallAsync();
         using TempDirectory temp = new();

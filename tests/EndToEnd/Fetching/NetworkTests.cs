@@ -7,7 +7,7 @@ using Xunit;
 
 namespace OpSync.EndToEnd.Fetching;
 
-/// <summary>Processes that find each other by discovery, and that exchange blocks as execution clients do.</summary>
+/// <summary>Processes that find each other by discovery and exchange blocks over the execution clients' protocol.</summary>
 public sealed class NetworkTests(SharedChains chains) : IDisposable
 {
     private readonly TempDirectory _temp = new();
@@ -17,7 +17,7 @@ public sealed class NetworkTests(SharedChains chains) : IDisposable
     public void Dispose() => _temp.Dispose();
 
     [Fact]
-    public async Task Range_is_filled_from_an_execution_client_that_is_named_by_its_url()
+    public async Task Range_is_synced_from_an_execution_client_specified_by_enode_URL()
     {
         ServedChain chain = await chains.SmallAsync();
         await using Service service = await Service.StartAsync(
@@ -31,9 +31,9 @@ public sealed class NetworkTests(SharedChains chains) : IDisposable
         Assert.StartsWith("eth:", (string)peers["items"]![0]!["peerId"]!, StringComparison.Ordinal);
     }
 
-    /// <summary>With the URL that geth tells if it takes no part in discovery.</summary>
+    /// <summary>Uses the URL format that geth reports when discovery is disabled.</summary>
     [Fact]
-    public async Task Command_alone_fills_a_range_from_an_execution_client()
+    public async Task Standalone_sync_fetches_a_range_from_an_execution_client()
     {
         ServedChain chain = await chains.SmallAsync();
         JsonObject done = (await Opsync.RunAsync(
@@ -45,13 +45,13 @@ public sealed class NetworkTests(SharedChains chains) : IDisposable
 
     [Long]
     [Fact]
-    public async Task Service_finds_another_by_its_record_and_keeps_it_over_a_restart()
+    public async Task Service_discovers_another_by_its_ENR_and_reconnects_after_a_restart()
     {
         ServedChain chain = await chains.SmallAsync();
         string[] common =
             [.. chain.Names, "--p2p-listen", "/ip4/127.0.0.1/tcp/0", "--http-listen", "127.0.0.1:0", "--p2p-discovery", "true"];
 
-        // The first one begins with nobody: its own port 1 does not answer.
+        // The first service starts without peers, because its bootnode on port 1 is unreachable.
         string nobody = chain.Server.Enode![..chain.Server.Enode!.IndexOf('@')] + "@127.0.0.1:1";
         using Process known = Opsync.Start(["up", .. common, "--data-dir", _temp["known"], "--p2p-bootnodes", nobody]);
         try
@@ -61,7 +61,7 @@ public sealed class NetworkTests(SharedChains chains) : IDisposable
             string id = said[1][(said[1].LastIndexOf('/') + 1)..];
             await FindAsync([.. common, "--data-dir", _temp["new"], "--p2p-bootnodes", record], id);
 
-            // This time nobody tells: the peer is known.
+            // No reachable bootnode this time, so the peer must come from persisted state.
             await FindAsync([.. common, "--data-dir", _temp["new"], "--p2p-bootnodes", nobody], id);
         }
         finally

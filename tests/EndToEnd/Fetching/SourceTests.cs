@@ -8,7 +8,7 @@ using Xunit;
 
 namespace OpSync.EndToEnd.Fetching;
 
-/// <summary>A service with trusted sources of which some are down or wrong, and a client that it keeps at the tip.</summary>
+/// <summary>A service that keeps a client at the tip while some trusted sources are down or wrong.</summary>
 public sealed class SourceTests : IDisposable
 {
     private const ulong BlockMilliseconds = 2_000;
@@ -21,7 +21,7 @@ public sealed class SourceTests : IDisposable
 
     [Long]
     [Fact]
-    public async Task Of_three_sources_one_may_be_dead_and_one_on_another_branch()
+    public async Task Client_stays_in_sync_when_one_of_three_sources_is_down_and_one_has_diverged()
     {
         await using Sequencer sequencer = await StartAsync();
         await using SampleSource good = new(sequencer.Rollup, BlockMilliseconds);
@@ -45,7 +45,7 @@ public sealed class SourceTests : IDisposable
 
     [Long]
     [Fact]
-    public async Task Client_stays_near_the_tip_whatever_its_only_source_says_and_all_is_well_once_that_is_mended()
+    public async Task Client_stays_near_the_tip_while_the_only_source_diverges_and_health_recovers_afterwards()
     {
         await using Sequencer sequencer = await StartAsync();
         await using SampleSource source = new(sequencer.Rollup, BlockMilliseconds);
@@ -87,10 +87,10 @@ public sealed class SourceTests : IDisposable
             static chain => (int)chain["openRanges"]! == 0, static chain => $"Ranges are left over: {chain}");
     }
 
-    /// <summary>Seen from here, everybody else's clock is wrong.</summary>
+    /// <summary>From this machine's perspective, all other clocks are skewed.</summary>
     [Long]
     [Fact]
-    public async Task Wrong_clock_of_this_machine_is_a_trouble_until_it_is_set_right()
+    public async Task Local_clock_skew_is_reported_as_a_problem_until_it_is_corrected()
     {
         await using Sequencer sequencer = await StartAsync();
         await using SampleSource source = new(sequencer.Rollup, BlockMilliseconds) { ClockAhead = TimeSpan.FromMinutes(5) };

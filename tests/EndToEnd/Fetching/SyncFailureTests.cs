@@ -7,7 +7,7 @@ using Xunit;
 
 namespace OpSync.EndToEnd.Fetching;
 
-/// <summary>What <c>opsync sync</c> says and does when something is not as it should be.</summary>
+/// <summary>Error reporting and behavior of <c>opsync sync</c> when something goes wrong.</summary>
 public sealed class SyncFailureTests(SharedChains chains) : IAsyncLifetime
 {
     private readonly TempDirectory _temp = new();
@@ -25,16 +25,16 @@ public sealed class SyncFailureTests(SharedChains chains) : IAsyncLifetime
 
     [Long]
     [Fact]
-    public async Task A_wrong_anchor_is_a_mismatch_with_both_hashes_and_nobody_is_charged()
+    public async Task Wrong_anchor_is_reported_as_a_mismatch_with_both_hashes_and_no_peer_is_penalized()
     {
         await using Server second = await Server.StartAsync(
             [.. _chain.Names, "--data-dir", _chain.DataDir, "--key", NewKey().File]);
         await MismatchAsync([_chain.Server.Address, second.Address]);
 
-        // The word of one alone takes the time in which others could be heard.
+        // With a single peer, the sync first waits for other peers to respond.
         await MismatchAsync([_chain.Server.Address]);
 
-        // The mistake costs nothing: the right anchor then works on the same directory.
+        // The error has no lasting effect: the correct anchor then works in the same directory.
         (await SyncAsync(["--peer", _chain.Server.Address, "--anchor", _chain.Anchor])).ExpectExit(0);
     }
 
@@ -53,7 +53,7 @@ public sealed class SyncFailureTests(SharedChains chains) : IAsyncLifetime
 
     [Long]
     [Fact]
-    public async Task A_configuration_that_lacks_a_fork_is_named_nobody_is_charged_and_the_corrected_one_works_at_once()
+    public async Task Missing_hardfork_is_reported_without_penalties_and_the_fixed_config_works_immediately()
     {
         ServedChain chain = await chains.SmallAsync();
         string rollup = _temp["rollup.json"],
@@ -80,7 +80,7 @@ public sealed class SyncFailureTests(SharedChains chains) : IAsyncLifetime
 
     [Long]
     [Fact]
-    public async Task Peers_that_cannot_help_are_named_and_the_others_fill_the_range()
+    public async Task Unusable_peers_are_reported_and_the_others_complete_the_range()
     {
         using TempDirectory other = new();
         RealBlocks sepolia = RealBlocks.Load("op-sepolia", 26207960, 26207962);
@@ -99,7 +99,7 @@ public sealed class SyncFailureTests(SharedChains chains) : IAsyncLifetime
             "--peer", otherChain.Address, "--anchor", _chain.Anchor,
         ];
 
-        // Alone they are the reason why nothing moves.
+        // Without a usable peer, they are reported as the cause of the stall.
         await Opsync.RunUntilAsync(
             j => new[]
             {
@@ -121,7 +121,7 @@ public sealed class SyncFailureTests(SharedChains chains) : IAsyncLifetime
 
     [Long]
     [Fact]
-    public async Task Heights_that_nobody_has_end_incomplete_with_the_heights_and_who_was_asked()
+    public async Task Heights_that_no_peer_has_end_incomplete_and_list_the_heights_and_queried_peers()
     {
         JsonObject json = await Opsync.RunUntilAsync(
             j => (ulong)j["stored"]! > _chain.Last - _chain.First && (long)j["peers"]![0]!["notFound"]! > 0,
@@ -138,7 +138,7 @@ public sealed class SyncFailureTests(SharedChains chains) : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_data_directory_of_another_chain_is_refused_and_unchanged()
+    public async Task Data_directory_of_another_chain_is_rejected_and_unchanged()
     {
         await chains.ImportMainnetAsync(_temp["source"]);
         Dictionary<string, DateTime> before = Directory.GetFiles(_temp["source"]).ToDictionary(f => f, File.GetLastWriteTimeUtc);
@@ -167,7 +167,7 @@ public sealed class SyncFailureTests(SharedChains chains) : IAsyncLifetime
 
     [Long]
     [Fact]
-    public async Task An_import_needs_no_anchor_below_a_stored_block_that_names_it_and_one_elsewhere()
+    public async Task Import_needs_an_anchor_unless_it_links_to_a_stored_child_block()
     {
         RealBlocks upper = RealBlocks.Load("op-mainnet", _chain.Last - 2, _chain.Last),
             lower = RealBlocks.Load("op-mainnet", _chain.First, _chain.Last - 3);
@@ -175,7 +175,7 @@ public sealed class SyncFailureTests(SharedChains chains) : IAsyncLifetime
         await lower.WriteArchiveAsync(_temp["lower.opsync"]);
         string[] import = ["--network", "op-mainnet", "--data-dir", _temp["joined"]];
 
-        // A trusted block below proves nothing of what is above it.
+        // A trusted lower block does not verify the blocks above it.
         (await Opsync.RunAsync(["import", _temp["lower.opsync"], .. import, "--anchor", lower.Anchor])).ExpectExit(0);
         Opsync.Result refused = (await Opsync.RunAsync(["import", _temp["upper.opsync"], .. import])).ExpectExit(1);
         Assert.Contains("--anchor", refused.Error, StringComparison.Ordinal);
@@ -190,9 +190,9 @@ public sealed class SyncFailureTests(SharedChains chains) : IAsyncLifetime
 
     [Long]
     [Fact]
-    public async Task A_range_left_open_by_a_mistake_does_not_block_the_next_one()
+    public async Task Range_left_open_by_a_wrong_anchor_does_not_block_the_next_range()
     {
-        // Nobody has this anchor's height: the range stays open when the time is over.
+        // No peer has this anchor's height, so the range stays open after the timeout.
         (await SyncAsync(
             ["--peer", _chain.Server.Address, "--anchor", $"{_chain.Last + 50}:0x{new string('2', 64)}", "--timeout", "1"]))
             .ExpectExit(3);
@@ -201,7 +201,7 @@ public sealed class SyncFailureTests(SharedChains chains) : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_damaged_export_file_is_refused_whole()
+    public async Task Corrupt_export_file_is_rejected_entirely()
     {
         byte[] bytes = await File.ReadAllBytesAsync(chains.MainnetArchive, TestContext.Current.CancellationToken);
         bytes[^1000] ^= 1;

@@ -7,8 +7,10 @@ using OpSync.TestKit;
 
 namespace OpSync.EndToEnd.Kit;
 
-/// <summary>A sequencer that makes a block each second, but none above a height that the test allows. A test then counts blocks
-/// and no time: a busy machine makes the chain slower, and a client that is not fed ends it.</summary>
+/// <summary>
+/// A sequencer that produces one block per second, up to a height limit set by the test. Tests can then count blocks instead of
+/// time: a busy machine slows the chain, and a client that is not driven stalls it.
+/// </summary>
 internal sealed class LeashedSequencer : IAsyncDisposable
 {
     private readonly SampleChain _chain = new(new SampleChainOptions
@@ -31,10 +33,10 @@ internal sealed class LeashedSequencer : IAsyncDisposable
 
     public string Signer => $"{_key.Address}";
 
-    /// <summary>The newest block that was made.</summary>
+    /// <summary>The latest block produced.</summary>
     public ulong Head => Volatile.Read(ref _head);
 
-    /// <summary>The highest block that may be made now.</summary>
+    /// <summary>Returns the highest block that may currently be produced.</summary>
     public Func<ulong> Leash { get; set; } = static () => ulong.MaxValue;
 
     public static async Task<LeashedSequencer> StartAsync(string directory, CancellationToken cancellationToken)
@@ -52,7 +54,7 @@ internal sealed class LeashedSequencer : IAsyncDisposable
         return made;
     }
 
-    /// <summary>Waits until so many more blocks were made.</summary>
+    /// <summary>Waits until the given number of additional blocks has been produced.</summary>
     public Task GrowAsync(ulong blocks)
     {
         ulong wanted = Head + blocks;

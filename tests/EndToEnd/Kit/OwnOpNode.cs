@@ -3,8 +3,7 @@ using OpSync.TestKit;
 
 namespace OpSync.EndToEnd.Kit;
 
-/// <summary>An op-node with an execution client of its own: it hands each block of the sequencer over as soon as it is
-/// due.</summary>
+/// <summary>Simulates a client's own op-node, which submits each sequencer block as soon as it is due.</summary>
 internal sealed class OwnOpNode : IAsyncDisposable
 {
     private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(50);
@@ -14,7 +13,7 @@ internal sealed class OwnOpNode : IAsyncDisposable
     private readonly CancellationTokenSource _end = new();
     private readonly Task _driving;
 
-    /// <param name="chain">Knows the blocks.</param>
+    /// <param name="chain">The source of the blocks.</param>
     public OwnOpNode(SampleSource chain, ScriptedEngine client)
     {
         (_chain, _client) = (chain, client);

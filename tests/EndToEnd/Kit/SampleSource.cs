@@ -10,8 +10,10 @@ using OpSync.TestKit;
 
 namespace OpSync.EndToEnd.Kit;
 
-/// <summary>An op-node as far as a trusted source is asked, for the chain of a <see cref="Sequencer"/>. It may have missed an
-/// upgrade: then it has blocks of its own from some height on.</summary>
+/// <summary>
+/// A stub op-node that implements the trusted-source methods for the chain of a <see cref="Sequencer"/>. It can simulate a missed
+/// hardfork by diverging from a given height.
+/// </summary>
 internal sealed class SampleSource : IAsyncDisposable
 {
     private const ulong SafeLag = 5, FinalizedLag = 10;
@@ -23,8 +25,8 @@ internal sealed class SampleSource : IAsyncDisposable
     private readonly IEnumerator<SampleBlock> _blocks;
     private readonly List<L2BlockRef> _made = [];
 
-    /// <summary>Starts it on a free port.</summary>
-    /// <param name="rollup">The file that the sequencer has written.</param>
+    /// <summary>Starts the server on a free port.</summary>
+    /// <param name="rollup">The rollup file written by the sequencer.</param>
     public SampleSource(string rollup, ulong milliseconds)
     {
         RollupConfig.TryRead(File.ReadAllBytes(rollup), out ChainSpec? chain, out _);
@@ -44,13 +46,13 @@ internal sealed class SampleSource : IAsyncDisposable
 
     public string Url { get; }
 
-    /// <summary>From here on it has other blocks than the sequencer; null if it has the same.</summary>
+    /// <summary>The first height at which it diverges from the sequencer, or null if it does not.</summary>
     public ulong? LostFrom { get; set; }
 
-    /// <summary>How far the clock of its machine is ahead of ours. Each answer has a date.</summary>
+    /// <summary>Simulated clock skew, applied to the Date header of each response.</summary>
     public TimeSpan ClockAhead { get; set; }
 
-    /// <summary>The newest block that the sequencer has made.</summary>
+    /// <summary>The height of the sequencer's latest block.</summary>
     public ulong Newest => _chain.ExpectedNumberAt((ulong)TimeProvider.System.GetUtcNow().ToUnixTimeSeconds()) ?? 0;
 
     public async ValueTask DisposeAsync()
@@ -60,7 +62,7 @@ internal sealed class SampleSource : IAsyncDisposable
         _blocks.Dispose();
     }
 
-    /// <summary>The sequencer's block of a height.</summary>
+    /// <summary>Returns the sequencer's block at a height.</summary>
     public L2BlockRef At(ulong number)
     {
         lock (_lock)

@@ -7,9 +7,7 @@ using Xunit;
 
 namespace OpSync.EndToEnd.Kit;
 
-/// <summary>
-/// Chains that many tests fetch from. Each is made and served when the first test asks, and no test changes it.
-/// </summary>
+/// <summary>Chains shared by many tests. Each is created and served on first use, and no test modifies it.</summary>
 public sealed class SharedChains : IAsyncDisposable
 {
     private const int SmallBlocks = 1_000;
@@ -24,10 +22,10 @@ public sealed class SharedChains : IAsyncDisposable
         _mainnet = new(MakeMainnetAsync);
     }
 
-    /// <summary>True for the long form of the tests.</summary>
+    /// <summary>True in the long test run.</summary>
     internal static bool IsLong { get; } = Environment.GetEnvironmentVariable("OPSYNC_LONG") == "1";
 
-    /// <summary>A made chain of blocks of 1 kB, from block 1 on.</summary>
+    /// <summary>A generated chain of 1 kB blocks, starting at block 1.</summary>
     internal Task<ServedChain> SmallAsync() => _small.Value;
 
     /// <summary>Six real blocks of OP Mainnet.</summary>
@@ -39,7 +37,7 @@ public sealed class SharedChains : IAsyncDisposable
     /// <summary>Export file of the real blocks.</summary>
     internal string MainnetArchive => _temp["mainnet.opsync"];
 
-    /// <summary>Makes another data directory with the real blocks, for a test that changes or looks at files.</summary>
+    /// <summary>Creates a separate data directory with the real blocks, for tests that modify or inspect files.</summary>
     internal async Task ImportMainnetAsync(string directory)
     {
         await MainnetAsync();

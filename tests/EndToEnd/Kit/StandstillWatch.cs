@@ -2,7 +2,7 @@ using OpSync.TestKit;
 
 namespace OpSync.EndToEnd.Kit;
 
-/// <summary>Measures for how long the head of a client stands still at most.</summary>
+/// <summary>Measures the longest stall of a client's head.</summary>
 internal sealed class StandstillWatch : IAsyncDisposable
 {
     private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(50);

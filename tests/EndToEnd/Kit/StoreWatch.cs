@@ -5,11 +5,11 @@ using Xunit;
 
 namespace OpSync.EndToEnd.Kit;
 
-/// <summary>Looks at a data directory that another process writes.</summary>
+/// <summary>Reads a data directory that another process is writing.</summary>
 internal static class StoreWatch
 {
 
-    /// <summary>Durable blocks of a data directory.</summary>
+    /// <summary>Returns the number of durable blocks in a data directory.</summary>
     public static async Task<long> CountAsync(string directory)
     {
         await using DataDirectory store = DataDirectory.OpenReader(directory);
@@ -33,7 +33,7 @@ internal static class StoreWatch
             }
             catch (IOException)
             {
-                // The writer has not made it yet.
+                // The writer has not created the store yet.
             }
         }
 

@@ -16,8 +16,10 @@ using Xunit;
 
 namespace OpSync.EndToEnd.Lifecycle;
 
-/// <summary>Ends each part of a service that runs in the background, one after the other. The process ends with an error that
-/// names the part, and the next one brings the clients to the tip.</summary>
+/// <summary>
+/// Stops each background component of a service, one at a time. The process must exit with an error that names the component, and
+/// the next process must bring the clients to the tip.
+/// </summary>
 public sealed class BackgroundServiceTests : IDisposable
 {
     private readonly TempDirectory _temp = new();
@@ -33,7 +35,7 @@ public sealed class BackgroundServiceTests : IDisposable
 
     [Long]
     [Fact]
-    public async Task Service_ends_with_any_of_its_parts()
+    public async Task Service_exits_when_any_background_component_stops()
     {
         ChainSpec chain = await FillAsync();
         await using ScriptedEngine engine = new(chain);
@@ -42,12 +44,12 @@ public sealed class BackgroundServiceTests : IDisposable
         values.AddText("dataDir", _temp.Path, "test");
         values.AddText("chains[0].dataDir", _temp["data"], "test");
         int ended = await EndEachAsync(values, Role.Up, static _ => true, () => AtTipAsync(engine));
-        Assert.True(ended > 6, $"{ended} parts");   // there are as many in the code
+        Assert.True(ended > 6, $"{ended} parts");   // the code has at least this many
     }
 
     [Long]
     [Fact]
-    public async Task Silo_and_gateway_end_with_any_of_their_own_parts()
+    public async Task Silo_and_gateway_exit_when_any_of_their_own_background_components_stops()
     {
         Skip.Unless(PostgresServer.Obstacle is null, PostgresServer.Obstacle ?? "");
         await using PostgresServer server = await PostgresServer.StartAsync();
@@ -65,7 +67,7 @@ public sealed class BackgroundServiceTests : IDisposable
         values.AddText("health.listen", $"127.0.0.1:{FreePort.Find()}", "test");
         values.AddText("http.listen", $"127.0.0.1:{http}", "test");
 
-        // What a silo shares with 'opsync up' has its turn there.
+        // Components shared with 'opsync up' are covered by the previous test.
         int ended = await EndEachAsync(
             values, Role.Silo, static p => p.GetType().Name == "DatabaseClock", () => AtTipAsync(engine));
         Assert.Equal(1, ended);
@@ -89,9 +91,9 @@ public sealed class BackgroundServiceTests : IDisposable
         return values;
     }
 
-    /// <summary>Starts the process anew for each of its parts, and ends that.</summary>
-    /// <param name="work">Has to work each time.</param>
-    /// <returns>How many there are.</returns>
+    /// <summary>Starts the service once per background component and stops that component.</summary>
+    /// <param name="work">A check that must pass after each start.</param>
+    /// <returns>The number of components.</returns>
     private static async Task<int> EndEachAsync(
         SettingValues values, Role role, Func<BackgroundService, bool> isMeant, Func<Task> work)
     {
@@ -102,7 +104,7 @@ public sealed class BackgroundServiceTests : IDisposable
             BackgroundService[] parts = [.. running.Parts.Where(isMeant)];
             if (i == parts.Length) return i;
 
-            // As if its loop had come to an end that nobody thought of.
+            // Simulate an unexpected exit of the component's loop.
             FieldInfo stop = typeof(BackgroundService).GetField("_stoppingCts", BindingFlags.Instance | BindingFlags.NonPublic)!;
             await ((CancellationTokenSource)stop.GetValue(parts[i])!).CancelAsync();
             IOException end = await Assert.ThrowsAsync<IOException>(() => running.Run.WaitAsync(TestTime.Max, Token));
@@ -110,7 +112,9 @@ public sealed class BackgroundServiceTests : IDisposable
         }
     }
 
-    /// <summary>The client reaches the tip, and then loses blocks: the next service has to bring them again.</summary>
+    /// <summary>
+    /// Waits until the client reaches the tip, then drops blocks from it so that the next service must send them again.
+    /// </summary>
     private static async Task AtTipAsync(ScriptedEngine engine)
     {
         await TestTime.UntilAsync(() => Task.FromResult(engine.Head), static h => h == DevnetBlocks.Last);
@@ -139,7 +143,7 @@ public sealed class BackgroundServiceTests : IDisposable
         return chain;
     }
 
-    /// <summary>A service in the process of the tests.</summary>
+    /// <summary>A service running in the test process.</summary>
     private sealed class Running(Task run, WebApplication app, CancellationTokenSource stop) : IAsyncDisposable
     {
         public Task Run => run;

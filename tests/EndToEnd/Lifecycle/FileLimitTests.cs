@@ -8,7 +8,7 @@ using Xunit;
 
 namespace OpSync.EndToEnd.Lifecycle;
 
-/// <summary>A service that may open few files, as most have by default.</summary>
+/// <summary>A service with a low open-file limit, which is the common default.</summary>
 public sealed class FileLimitTests(SharedChains chains)
 {
     private const int Callers = 800;
@@ -17,7 +17,7 @@ public sealed class FileLimitTests(SharedChains chains)
 
     [Long]
     [Fact]
-    public async Task Callers_that_keep_their_connections_leave_files_for_the_rest()
+    public async Task Keep_alive_connections_are_limited_so_that_file_descriptors_remain()
     {
         Skip.UnlessLinux();
         using TempDirectory temp = new();
@@ -41,7 +41,7 @@ public sealed class FileLimitTests(SharedChains chains)
             }
 
             Assert.Equal(512, answers.Count(static a => a));
-            callers[0].Dispose();   // whoever comes next gets its place
+            callers[0].Dispose();   // frees a slot for the next caller
             await TestTime.UntilAsync(
                 async () =>
                 {
@@ -62,7 +62,7 @@ public sealed class FileLimitTests(SharedChains chains)
         Assert.Contains("limit of 512 HTTP connections; rejecting new ones", log, StringComparison.Ordinal);
     }
 
-    /// <summary>Asks whether the service is ready, and keeps the connection.</summary>
+    /// <summary>Requests /readyz and keeps the connection open.</summary>
     private static async Task<bool> AskAsync(TcpClient caller, int port)
     {
         byte[] answer = new byte[1_024];

@@ -11,7 +11,7 @@ using Xunit;
 
 namespace OpSync.EndToEnd.Lifecycle;
 
-/// <summary>Commands that ask a gateway, and what they find in its place.</summary>
+/// <summary>Commands that call a gateway, including when the address serves something else.</summary>
 public sealed class RemoteTests : IDisposable
 {
     private const string Status = """
@@ -25,7 +25,7 @@ public sealed class RemoteTests : IDisposable
     public void Dispose() => _temp.Dispose();
 
     [Fact]
-    public async Task A_gateway_below_a_path_is_asked_there_and_may_tell_more_than_is_known()
+    public async Task Gateway_URL_may_have_a_path_prefix_and_unknown_response_fields_are_tolerated()
     {
         using TcpListener listener = new(IPAddress.Loopback, 0);
         listener.Start();
@@ -39,7 +39,7 @@ public sealed class RemoteTests : IDisposable
     }
 
     [Fact]
-    public async Task Who_stops_watching_is_told_that_the_range_goes_on()
+    public async Task Interrupted_watch_reports_that_the_range_continues()
     {
         const string range = """
             {"id":"10-7","chainId":10,"first":1,"last":9,"state":"running","stored":0,"total":9,"bytes":0,"cursor":9,"inFlight":0,
@@ -52,16 +52,17 @@ public sealed class RemoteTests : IDisposable
         using Process watch = Opsync.Start("ranges", "watch", "10-7", "--gateway", $"http://{listener.LocalEndpoint}");
         Task<string> error = watch.StandardError.ReadToEndAsync(Token);
         await asked;
-        using TcpClient next = await listener.AcceptTcpClientAsync(Token);   // it asks again: now it watches
+        // The second request shows that the watch has started.
+        using TcpClient next = await listener.AcceptTcpClientAsync(Token);
 
-        await Opsync.SignalAsync(watch, "-TERM");   // as ctrl-C does; a process in the background may be deaf to that
+        await Opsync.SignalAsync(watch, "-TERM");   // like Ctrl+C, which a background process may ignore
 
         Assert.Contains("The range continues at ", await error, StringComparison.Ordinal);
         Assert.Contains("'opsync ranges watch 10-7'", await error, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task An_answer_without_an_end_is_given_up()
+    public async Task Endless_response_is_aborted()
     {
         using TcpListener listener = new(IPAddress.Loopback, 0);
         listener.Start();
@@ -86,13 +87,13 @@ public sealed class RemoteTests : IDisposable
             }
             catch (IOException)
             {
-                // Nobody listens any more.
+                // The client closed the connection.
             }
         }
     }
 
     [Fact]
-    public async Task A_service_that_stops_is_missed_within_seconds()
+    public async Task Watch_reports_an_unreachable_service_within_seconds()
     {
         using CapturedConsole console = new();
         using CancellationTokenSource stop = CancellationTokenSource.CreateLinkedTokenSource(Token);
@@ -109,7 +110,7 @@ public sealed class RemoteTests : IDisposable
 
     [Long]
     [Fact]
-    public async Task Variable_names_the_service_unless_the_command_is_for_this_machine()
+    public async Task Gateway_variable_selects_the_service_unless_the_command_is_local()
     {
         string[] service = ["env", "OPSYNC_GATEWAY=http://127.0.0.1:1"];
         string[] sync = ["sync", "--network", "op-mainnet", "--first", "109279674"];
@@ -123,7 +124,7 @@ public sealed class RemoteTests : IDisposable
     }
 
     [Fact]
-    public async Task What_is_no_gateway_is_said_to_be_none()
+    public async Task Server_that_is_not_a_gateway_is_reported_without_a_stack_trace()
     {
         using TcpListener listener = new(IPAddress.Loopback, 0);
         listener.Start();
@@ -137,7 +138,7 @@ public sealed class RemoteTests : IDisposable
     }
 
     [Fact]
-    public async Task Token_is_sent_however_its_file_was_saved()
+    public async Task Token_is_sent_regardless_of_its_file_encoding()
     {
         using TcpListener listener = new(IPAddress.Loopback, 0);
         listener.Start();
@@ -153,20 +154,21 @@ public sealed class RemoteTests : IDisposable
     [Theory]
     [InlineData("Cannot reach the gateway at http://127.0.0.1:1/", 1, "status", "--gateway", "http://127.0.0.1:1")]
     [InlineData("--timeout -5", 2, "ranges", "watch", "x", "--timeout", "-5")]
-    public async Task A_mistake_is_told_at_once(string expected, int exitCode, params string[] arguments) =>
+    public async Task Unreachable_gateway_or_invalid_option_is_reported_immediately(
+        string expected, int exitCode, params string[] arguments) =>
         Assert.Contains(expected, (await Opsync.RunAsync(arguments)).ExpectExit(exitCode).Error, StringComparison.Ordinal);
 
     [Theory]
     [InlineData("two\nlines", "Invalid token")]
     [InlineData(" \n", "is empty")]
-    public async Task A_token_that_cannot_be_one_is_told_so(string token, string expected)
+    public async Task Malformed_token_is_rejected_with_the_reason(string token, string expected)
     {
         await File.WriteAllTextAsync(_temp["token"], token, Token);
         Opsync.Result result = await Opsync.RunAsync("status", "--gateway", "http://127.0.0.1:1", "--token-file", _temp["token"]);
         Assert.Contains(expected, result.ExpectExit(2).Error, StringComparison.Ordinal);
     }
 
-    /// <summary>Answers one request with status 200; gives its first line and its headers.</summary>
+    /// <summary>Responds to one request with status 200. Returns the request line and headers.</summary>
     private static async Task<string> AnswerAsync(TcpListener listener, string body)
     {
         using TcpClient client = await listener.AcceptTcpClientAsync(Token);

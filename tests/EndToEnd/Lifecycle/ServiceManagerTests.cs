@@ -9,12 +9,12 @@ using Xunit;
 
 namespace OpSync.EndToEnd.Lifecycle;
 
-/// <summary>What systemd and the health check of a container rely on.</summary>
+/// <summary>Behavior that systemd and container health checks rely on.</summary>
 public sealed class ServiceManagerTests(SharedChains chains)
 {
     [Long]
     [Fact]
-    public async Task A_service_says_when_it_is_ready_and_whoever_asks_hears_it()
+    public async Task Service_notifies_systemd_when_ready_and_the_health_command_reports_its_status()
     {
         Skip.UnlessLinux();
         using TempDirectory temp = new();
@@ -49,7 +49,7 @@ public sealed class ServiceManagerTests(SharedChains chains)
     }
 
     [Fact]
-    public async Task A_silo_that_is_well_does_not_answer_for_a_gateway_that_is_gone()
+    public async Task Healthy_silo_does_not_mask_a_missing_gateway()
     {
         using TempDirectory temp = new();
         int silo = FreePort.Find(), gateway = FreePort.Find();
@@ -65,7 +65,7 @@ public sealed class ServiceManagerTests(SharedChains chains)
         Assert.Contains($"No service listens on 127.0.0.1:{gateway}.", gone.Error, StringComparison.Ordinal);
         (await Opsync.RunAsync("health", "--config", config, "--role", "silo")).ExpectExit(0);
 
-        // Without a role, it cannot know whether there should be one.
+        // Without a role, the command cannot know whether a gateway is expected.
         Opsync.Result alone = (await Opsync.RunAsync("health", "--config", config)).ExpectExit(0);
         Assert.Contains($"No gateway listens on 127.0.0.1:{gateway}", alone.Error, StringComparison.Ordinal);
 
@@ -86,10 +86,10 @@ public sealed class ServiceManagerTests(SharedChains chains)
         }
     }
 
-    /// <summary>Long before there is a command that could stop.</summary>
+    /// <summary>The signal arrives long before a command is running that could handle it.</summary>
     [Long]
     [Fact]
-    public async Task A_service_that_is_told_to_stop_as_it_starts_ends_well()
+    public async Task SIGTERM_during_early_startup_exits_cleanly()
     {
         Skip.UnlessLinux();
         using TempDirectory temp = new();
@@ -99,7 +99,8 @@ public sealed class ServiceManagerTests(SharedChains chains)
             $"127.0.0.1:{FreePort.Find()}");
         await TestTime.UntilAsync(
             () => File.ReadAllTextAsync($"/proc/{up.Id}/maps"),
-            static files => files.Contains("System.CommandLine.dll", StringComparison.Ordinal));   // it reads its arguments
+            // The process is parsing its arguments.
+            static files => files.Contains("System.CommandLine.dll", StringComparison.Ordinal));
         await Opsync.SignalAsync(up, "-TERM");
         string said = await up.StandardError.ReadToEndAsync(TestContext.Current.CancellationToken);
         CancellationToken stop = TestContext.Current.CancellationToken;

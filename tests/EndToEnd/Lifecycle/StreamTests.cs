@@ -12,7 +12,7 @@ using Xunit;
 namespace OpSync.EndToEnd.Lifecycle;
 
 /// <summary>
-/// Many clients stream the same range from a service while it is filled, one of them a hundred times slower than the rest.
+/// Many clients stream the same range while the service syncs it. One client is 100 times slower than the others.
 /// </summary>
 public sealed class StreamTests
 {
@@ -22,14 +22,14 @@ public sealed class StreamTests
     private const int StreamMib = 16;
     private const long OverheadMax = 200L << 20;
 
-    /// <summary>Blocks of 30 kB: several times what the sockets between service and client hold.</summary>
+    /// <summary>Number of 30 kB blocks: several times the capacity of the socket buffers between service and client.</summary>
     private static int Blocks => SharedChains.IsLong ? 3_000 : 400;
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Long]
     [Fact]
-    public async Task Ten_clients_of_a_range_under_way_cost_one_download_and_a_slow_one_delays_nobody()
+    public async Task Ten_clients_of_a_syncing_range_cause_one_download_and_a_slow_one_delays_no_other()
     {
         Skip.UnlessLinux();
         using TempDirectory temp = new();
@@ -52,7 +52,7 @@ public sealed class StreamTests
         Task<long> most = WatchAsync(service, Task.WhenAll(clients));
         Assert.All(await Task.WhenAll(clients[1..]), count => Assert.Equal(Blocks, count));
 
-        // The slow one has had its hundredth, and no more, when the others have everything. Then it reads on as it likes.
+        // When the others finish, the slow client has read at most 1% of the data. It then reads at full speed.
         Assert.InRange(progress.Of(0), 1, progress.Fastest / SlowFactor + Progress.StepMax);
         progress.Release();
         Assert.Equal(Blocks, await clients[0]);
@@ -65,15 +65,14 @@ public sealed class StreamTests
         Assert.Equal(0, await service.StopAsync());
         Assert.Equal(0, await server.StopAsync());
 
-        // Each block once, what a busy machine answered too late, and what second copies of slow requests may cost
-        // (RangeSyncOptions.HedgeShareMax).
+        // Each block is served once, plus late responses on a busy machine and hedged requests (RangeSyncOptions.HedgeShareMax).
         Match served = Regex.Match(await server.Errors, "Stopped: ([0-9]+) blocks served, 0 requests refused");
         Assert.True(served.Success, await server.Errors);
         Assert.InRange(long.Parse(served.Groups[1].Value, CultureInfo.InvariantCulture), Blocks, (Blocks * 105 / 100) + timeouts);
     }
 
     /// <summary>
-    /// Reads a stream to its end and checks the order; gives the number of blocks. The first client is the slow one.
+    /// Reads a stream to its end, checks the block order and returns the number of blocks. Client 0 is the slow one.
     /// </summary>
     private static async Task<int> ReadAsync(Service service, string path, ulong first, int client, Progress progress)
     {
@@ -114,7 +113,7 @@ public sealed class StreamTests
         }
     }
 
-    /// <summary>A small receive buffer: what a client has not read waits in the service, not in the machine.</summary>
+    /// <summary>Uses a small receive buffer, so that unread data stays in the service instead of the OS.</summary>
     private static async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken cancellationToken)
     {
         Socket socket = new(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true, ReceiveBufferSize = 16 << 10 };
@@ -123,7 +122,7 @@ public sealed class StreamTests
     }
 
     /// <summary>
-    /// The most bytes of blocks that were on their way to callers, while the payloads in memory stay within their own limit.
+    /// Returns the peak block bytes buffered for callers, and asserts that payloads stay within the memory budget.
     /// </summary>
     private static async Task<long> WatchAsync(Service service, Task end)
     {
@@ -143,10 +142,10 @@ public sealed class StreamTests
         return most;
     }
 
-    /// <summary>Bytes that each client has read, and the pace of the slow one.</summary>
+    /// <summary>Tracks the bytes read by each client and throttles the slow one.</summary>
     private sealed class Progress(int clients)
     {
-        /// <summary>Most bytes of one read.</summary>
+        /// <summary>Maximum bytes per read.</summary>
         public const int StepMax = 4 << 10;
 
         private readonly long[] _read = new long[clients];
@@ -160,7 +159,9 @@ public sealed class StreamTests
 
         public void Release() => _released = true;
 
-        /// <summary>Waits until the slow client may read so many bytes and still have a hundredth of the fastest.</summary>
+        /// <summary>
+        /// Waits until the slow client can read this many bytes and stay within 1% of the fastest client's total.
+        /// </summary>
         public async Task WaitForTurnAsync(int bytes)
         {
             using PeriodicTimer timer = new(TimeSpan.FromMilliseconds(5));

@@ -17,7 +17,7 @@ public sealed class UpTests(SharedChains chains) : IDisposable
     public void Dispose() => _temp.Dispose();
 
     [Fact]
-    public async Task A_running_service_fills_a_range_for_a_remote_sync_and_stops_with_everything_stored()
+    public async Task Running_service_syncs_a_range_for_a_remote_command_and_stops_with_everything_stored()
     {
         ServedChain chain = await chains.MainnetAsync();
         Opsync.Result token = (await Opsync.RunAsync("token", "new", "--name", "test")).ExpectExit(0);
@@ -53,7 +53,7 @@ public sealed class UpTests(SharedChains chains) : IDisposable
                 ])).ExpectExit(0).Json;
             Assert.Equal(("complete", chain.Last - chain.First + 1), ((string)done["state"]!, (ulong)done["stored"]!));
 
-            // Ids in tables are there to be copied.
+            // IDs in tables must be usable by copy and paste.
             Assert.Contains(
                 chain.Server.Address[(chain.Server.Address.LastIndexOf('/') + 1)..],
                 (await Opsync.RunAsync(["peers", "list", .. remote[..^1]])).ExpectExit(0).Output, StringComparison.Ordinal);
@@ -100,14 +100,14 @@ public sealed class UpTests(SharedChains chains) : IDisposable
             await up.WaitForExitAsync(CancellationToken.None);
         }
 
-        // What it stored, other commands read.
+        // Other commands can read the stored blocks.
         JsonObject verified = (await Opsync.RunAsync(
             "blocks", "verify", "--data-dir", _temp["data/10"], "--anchor", chain.Anchor, "--json")).ExpectExit(0).Json;
         Assert.Equal(6, (long)verified["verified"]!);
     }
 
     [Fact]
-    public async Task A_configuration_is_told_all_its_mistakes_at_once()
+    public async Task All_configuration_errors_are_reported_together()
     {
         await File.WriteAllTextAsync(
             _temp["wrong.json"],
@@ -142,7 +142,7 @@ public sealed class UpTests(SharedChains chains) : IDisposable
     }
 
     [Fact]
-    public async Task Address_that_is_taken_is_named_when_up_cannot_listen_on_it()
+    public async Task Up_reports_a_listen_address_that_is_in_use()
     {
         using TcpListener taken = new(IPAddress.Loopback, 0);
         taken.Start();
@@ -158,16 +158,16 @@ public sealed class UpTests(SharedChains chains) : IDisposable
     }
 
     [Fact]
-    public async Task Up_that_is_told_to_stop_while_it_starts_has_done_what_it_was_told()
+    public async Task Up_exits_successfully_on_SIGTERM_during_startup()
     {
-        using TcpListener silent = new(IPAddress.Loopback, 0);   // a database that takes connections and says nothing
+        using TcpListener silent = new(IPAddress.Loopback, 0);   // a database that accepts connections and never responds
         silent.Start();
         using Process up = Opsync.Start(
             "up", "--network", "op-sepolia", "--data-dir", _temp["silent"],
             "--p2p-listen", "none", "--http-listen", "127.0.0.1:0",
             "--postgres", $"Host=127.0.0.1;Port={((IPEndPoint)silent.LocalEndpoint).Port};Username=u;Database=d");
         using TcpClient connected = await silent.AcceptTcpClientAsync(TestContext.Current.CancellationToken);
-        // it waits for the answer now
+        // the process is waiting for the response
         await connected.GetStream().ReadExactlyAsync(new byte[1], TestContext.Current.CancellationToken);
 
         await Opsync.SignalAsync(up, "-TERM");
@@ -177,7 +177,7 @@ public sealed class UpTests(SharedChains chains) : IDisposable
         Assert.Equal(0, up.ExitCode);
     }
 
-    /// <summary>Every measure has its name in docs/monitoring.md, or that of its instrument.</summary>
+    /// <summary>Asserts that docs/monitoring.md lists every metric by its Prometheus or instrument name.</summary>
     private static async Task AssertMetricsAreDocumentedAsync(string gateway, string token)
     {
         using HttpClient client =

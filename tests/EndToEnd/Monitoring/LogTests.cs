@@ -10,7 +10,7 @@ using Xunit;
 
 namespace OpSync.EndToEnd.Monitoring;
 
-/// <summary>The log speaks of blocks, peers and ranges, and not of the libraries that it all runs on.</summary>
+/// <summary>The log describes blocks, peers and ranges, not the underlying libraries.</summary>
 public sealed partial class LogTests(SharedChains chains)
 {
     private const string Libraries = "(?i)polly|orleans|watchdog|participant check";
@@ -19,7 +19,7 @@ public sealed partial class LogTests(SharedChains chains)
 
     [Long]
     [Fact]
-    public async Task A_healthy_start_and_stop_of_up_names_no_library()
+    public async Task Log_of_a_normal_start_and_stop_mentions_no_library()
     {
         using TempDirectory temp = new();
         using Process up = Opsync.Start(
@@ -38,10 +38,10 @@ public sealed partial class LogTests(SharedChains chains)
     }
 
     [Fact]
-    public async Task All_that_a_service_with_a_log_in_JSON_says_is_JSON()
+    public async Task All_stderr_output_is_JSON_when_JSON_logging_is_enabled()
     {
         using TempDirectory temp = new();
-        Opsync.Result result = await Opsync.RunAsync(   // a warning for the old name of a fork, and an end
+        Opsync.Result result = await Opsync.RunAsync(   // causes a warning about a hardfork's old name, and a fatal error
             "up", "--rollup", DevnetBlocks.Rollup, "--data-dir", temp["data"], "--log-json", "--http-listen", "203.0.113.1:1");
         string[] lines = [.. result.Error.Split('\n').Where(static l => l.Length > 0)];
         Assert.Equal(2, result.ExitCode);
@@ -72,7 +72,7 @@ public sealed partial class LogTests(SharedChains chains)
 
     [Long]
     [Fact]
-    public async Task A_sync_that_tells_everything_names_no_library()
+    public async Task Verbose_sync_log_mentions_no_library()
     {
         ServedChain chain = await chains.MainnetAsync();
         using TempDirectory temp = new();
@@ -83,7 +83,7 @@ public sealed partial class LogTests(SharedChains chains)
         Assert.DoesNotMatch(Libraries, Frame().Replace(log, ""));
     }
 
-    /// <summary>Where an exception came from: a busy machine may time a call out.</summary>
+    /// <summary>Matches a stack frame. One may be logged when a call times out on a busy machine.</summary>
     [GeneratedRegex("^ +at .*$", RegexOptions.Multiline)]
     private static partial Regex Frame();
 }

@@ -10,13 +10,13 @@ using Xunit;
 
 namespace OpSync.EndToEnd.Monitoring;
 
-/// <summary>What deploy/monitoring asks of Prometheus, a running service answers.</summary>
+/// <summary>A running service exports every metric that deploy/monitoring queries.</summary>
 public sealed partial class MonitoringTests : IDisposable
 {
-    /// <summary>What Prometheus itself gives to every series.</summary>
+    /// <summary>Labels that Prometheus adds to every series.</summary>
     private static readonly string[] s_ofTargets = ["job", "namespace", "pod", "instance"];
 
-    /// <summary>Counted from the first refusal on, and no peer is refused here.</summary>
+    /// <summary>Exported only after the first rejection, and this test rejects no peer.</summary>
     private const string Refusals = "opsync_libp2p_limit_refusals_total";
 
     private readonly TempDirectory _directory = new();
@@ -27,7 +27,7 @@ public sealed partial class MonitoringTests : IDisposable
 
     [Long]
     [Fact]
-    public async Task Every_panel_and_every_alert_finds_its_figures()
+    public async Task Every_panel_and_alert_query_finds_its_metrics()
     {
         Skip.UnlessTool("prometheus");
         await using Sequencer sequencer = await Sequencer.StartAsync(_directory.Path, "--blocks", "30", "--block-ms", "500");
@@ -35,7 +35,7 @@ public sealed partial class MonitoringTests : IDisposable
         await using ScriptedEngine engine = new(chain);
         await File.WriteAllTextAsync(_directory["jwt.hex"], Convert.ToHexStringLower(engine.JwtSecret), Token);
 
-        // How long the disk lasts is looked up at the start, and then every minute.
+        // The time until the disk is full is estimated at startup and then every minute.
         await using (Service first = await sequencer.FollowAsync(_directory["service"]))
         {
             await TestTime.UntilAsync(
@@ -44,12 +44,12 @@ public sealed partial class MonitoringTests : IDisposable
             await first.StopAsync();
         }
 
-        // Nobody is at port 1: neither the second node nor the source answers.
+        // Nothing listens on port 1, so the second node and the trusted source are unreachable.
         await using Service service = await sequencer.FollowAsync(
             _directory["service"], "--set", "chains[0].source=http://127.0.0.1:1", "--set", "nodes[0].name=well",
             "--set", $"nodes[0].engine={engine.Url}", "--set", $"nodes[0].jwtSecret={_directory["jwt.hex"]}",
             "--set", "nodes[1].name=gone", "--set", "nodes[1].engine=http://127.0.0.1:1");
-        await service.PostRangeAsync(100, 101, "0x" + new string('1', 64));   // nobody has it
+        await service.PostRangeAsync(100, 101, "0x" + new string('1', 64));   // does not exist
         using ByteArrayContent tooMuch = new(new byte[1 << 20]);
         using HttpResponseMessage refused = await service.Http.PostAsync("/v1/ranges", tooMuch, Token);
         Assert.Equal(HttpStatusCode.RequestEntityTooLarge, refused.StatusCode);
@@ -77,7 +77,7 @@ public sealed partial class MonitoringTests : IDisposable
 
     [Long]
     [Fact]
-    public async Task Alerts_go_off_for_what_lasts_and_for_nothing_else()
+    public async Task Alerts_fire_only_for_persistent_conditions()
     {
         Skip.UnlessTool("promtool");
         using Process process = Process.Start(new ProcessStartInfo(
@@ -92,7 +92,7 @@ public sealed partial class MonitoringTests : IDisposable
         Assert.True(process.ExitCode == 0, output + await errors);
     }
 
-    /// <summary>Asks for each metric of an alert, with each label that it selects by, and each one that it groups by.</summary>
+    /// <summary>Returns queries for each metric of an alert and for each label that the alert selects or groups by.</summary>
     private static IEnumerable<string> Needs(string query)
     {
         string[] metrics = [.. Selector().Matches(query).Select(static m => m.Groups[1].Value).Distinct()];

@@ -13,12 +13,12 @@ using Xunit;
 
 namespace OpSync.EndToEnd.Monitoring;
 
-/// <summary>Metrics and traces over OTLP, with a collector that takes them and with one that does not.</summary>
+/// <summary>Metrics and traces over OTLP, with a working and a failing collector.</summary>
 public sealed class OtlpTests(SharedChains chains)
 {
     [Long]
     [Fact]
-    public async Task A_collector_hears_the_metrics_with_their_units_and_the_life_of_a_range()
+    public async Task Collector_receives_metrics_with_units_and_the_span_of_a_range()
     {
         ServedChain chain = await chains.MainnetAsync();
         using TempDirectory temp = new();
@@ -53,7 +53,7 @@ public sealed class OtlpTests(SharedChains chains)
 
     [Long]
     [Fact]
-    public async Task A_range_that_outlives_its_process_is_told_as_interrupted_and_a_silo_tells_how_it_goes_on()
+    public async Task Range_span_ends_as_interrupted_on_shutdown_and_the_next_silo_reports_a_new_span()
     {
         ServedChain chain = await chains.SmallAsync();
         using TempDirectory temp = new();
@@ -87,12 +87,12 @@ public sealed class OtlpTests(SharedChains chains)
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task A_collector_that_hangs_or_is_not_there_hurts_nothing_and_holds_nobody_up(bool listens)
+    public async Task Hung_or_unreachable_collector_does_not_affect_the_service(bool listens)
     {
         ServedChain chain = await chains.MainnetAsync();
         using TempDirectory temp = new();
         using TcpListener silent = new(IPAddress.Loopback, 0);
-        silent.Start();   // connections are made by the system, and nobody ever answers
+        silent.Start();   // the OS accepts connections, but nothing responds
         string address = $"http://{silent.LocalEndpoint}";
         if (!listens) silent.Stop();
         await using Service service = await StartAsync(chain, temp, address);
@@ -101,7 +101,7 @@ public sealed class OtlpTests(SharedChains chains)
         Assert.Equal(0, await service.StopAsync());
     }
 
-    /// <summary>A silo as a cluster has it, but alone, for as long as it takes to store another block.</summary>
+    /// <summary>Runs a single process in the silo role until it has stored another block.</summary>
     private static async Task RunSiloAsync(ServedChain chain, TempDirectory temp, string collector, long before)
     {
         SettingValues values = new();

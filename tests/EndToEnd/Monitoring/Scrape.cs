@@ -2,7 +2,7 @@ using System.Text.RegularExpressions;
 
 namespace OpSync.EndToEnd.Monitoring;
 
-/// <summary>What dashboards and alerts rely on in a text of Prometheus.</summary>
+/// <summary>Extracts the parts of a Prometheus scrape that dashboards and alerts rely on.</summary>
 internal static partial class Scrape
 {
     /// <summary>
@@ -26,8 +26,9 @@ internal static partial class Scrape
         return shape;
     }
 
-    /// <summary>What of a recorded shape is gone. A sample may have more labels than before: dashboards go on without
-    /// them.</summary>
+    /// <summary>
+    /// Returns the recorded entries that are missing. Additional labels are allowed because they do not break dashboards.
+    /// </summary>
     public static string[] Missing(IEnumerable<string> recorded, HashSet<string> now)
     {
         ILookup<string, string[]> samples = now.Where(IsSample).ToLookup(NameOf, LabelsOf);

@@ -8,19 +8,22 @@ using Xunit;
 
 namespace OpSync.EndToEnd.Monitoring;
 
-/// <summary>Metrics keep the names, labels and bounds with which people made their dashboards.</summary>
+/// <summary>Metrics keep the names, labels and bucket bounds that users' dashboards depend on.</summary>
 public sealed class ScrapeTests(SharedChains chains)
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60), Period = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>There are no exceptions before the first; and nothing is dropped any more, so nothing counts it.</summary>
+    /// <summary>
+    /// Metrics that may be absent: the first appears only after an exception, and the second is obsolete because no metrics are
+    /// dropped.
+    /// </summary>
     private static readonly string[] Left = ["dotnet_exceptions_total", "opsync_metrics_dropped_total"];
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Long]
     [Fact]
-    public async Task A_service_that_filled_a_range_has_every_name_label_and_bound_of_the_recorded_scrape()
+    public async Task Scrape_after_a_range_sync_has_every_recorded_name_label_and_bucket_bound()
     {
         string text = string.Join('\n', ReleasedFiles.SurfaceFiles("metrics.txt").Select(File.ReadAllText));
         string[] recorded = [.. Scrape.Shape(text).Where(s => !Left.Any(l => s.StartsWith(l, StringComparison.Ordinal)))];
@@ -35,7 +38,7 @@ public sealed class ScrapeTests(SharedChains chains)
         await service.UntilAsync(range, static r => (string?)r["state"] == "complete");
         foreach (HttpRequestMessage request in new[]
         {
-            new HttpRequestMessage(HttpMethod.Patch, "/v1/status"),   // refused before it has a route
+            new HttpRequestMessage(HttpMethod.Patch, "/v1/status"),   // rejected before it matches a route
             new HttpRequestMessage(HttpMethod.Post, "/rpc/10")
             {
                 Content = JsonContent.Create(new JsonObject { ["jsonrpc"] = "2.0", ["id"] = 1, ["method"] = "eth_chainId" })
@@ -45,7 +48,7 @@ public sealed class ScrapeTests(SharedChains chains)
             using HttpResponseMessage answer = await service.Http.SendAsync(request, Token);
         }
 
-        // Some things are counted a moment after they were done.
+        // Some metrics are recorded shortly after the operation completes.
         long started = TimeProvider.System.GetTimestamp();
         using PeriodicTimer timer = new(Period);
         HashSet<string> shape;

@@ -9,7 +9,7 @@ using Xunit;
 
 namespace OpSync.EndToEnd.Nodes;
 
-/// <summary>HAProxy with the lines of the manual, before two clients.</summary>
+/// <summary>Runs HAProxy with the documented configuration in front of two clients.</summary>
 public sealed partial class BalancerTests : IDisposable
 {
     private readonly TempDirectory _directory = new();
@@ -20,7 +20,7 @@ public sealed partial class BalancerTests : IDisposable
 
     [Long]
     [Fact]
-    public async Task Readers_are_sent_to_the_other_client_while_one_is_restarted_in_turn()
+    public async Task HAProxy_routes_to_the_other_client_during_a_rolling_restart()
     {
         Skip.UnlessTool("haproxy");
         await using Sequencer sequencer = await Sequencer.StartAsync(_directory.Path, "--blocks", "30", "--block-ms", "1000");
@@ -53,7 +53,7 @@ public sealed partial class BalancerTests : IDisposable
             using HttpClient reader = new() { BaseAddress = new Uri($"http://127.0.0.1:{port}") };
             foreach (string node in (string[])["node-1", "node-2"])
             {
-                // Before its first check, the proxy takes every client for well.
+                // Before its first health check, the proxy treats every client as healthy.
                 await TestTime.UntilAsync(
                     () => service.Http.GetAsync($"/v1/nodes/{node}/health?maxLag=10", Token), static r => r.IsSuccessStatusCode);
             }
@@ -77,7 +77,7 @@ public sealed partial class BalancerTests : IDisposable
 
     private string InDirectory(string name) => Path.Combine(_directory.Path, name);
 
-    /// <summary>Waits until these answer, and no others.</summary>
+    /// <summary>Waits until exactly the given clients respond.</summary>
     private static Task UntilAsync(HttpClient reader, string names) => TestTime.UntilAsync(
         async () =>
         {
@@ -100,11 +100,11 @@ public sealed partial class BalancerTests : IDisposable
         }
         catch (HttpRequestException)
         {
-            return null;   // the proxy has yet to start
+            return null;   // the proxy has not started yet
         }
     }
 
-    /// <summary>The RPC of a client, which says whose it is.</summary>
+    /// <summary>Starts a stub client RPC server that responds with its name.</summary>
     private static HttpListener Serve(string name, out string address)
     {
         address = $"127.0.0.1:{FreePort.Find()}";

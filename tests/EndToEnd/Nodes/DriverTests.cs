@@ -9,7 +9,7 @@ using Xunit;
 
 namespace OpSync.EndToEnd.Nodes;
 
-/// <summary>Services that share an execution client, and know nothing of each other.</summary>
+/// <summary>Independent services that share an execution client.</summary>
 public sealed class DriverTests : IDisposable
 {
     private readonly TempDirectory _directory = new();
@@ -18,10 +18,10 @@ public sealed class DriverTests : IDisposable
 
     public void Dispose() => _directory.Dispose();
 
-    /// <summary>Either may be killed or stopped, and comes back as the one that looks on.</summary>
+    /// <summary>Either service may be killed or stopped, and restarts as the standby.</summary>
     [Long]
     [Fact]
-    public async Task Two_services_keep_one_client_whichever_ends()
+    public async Task Two_services_keep_one_client_in_sync_when_either_exits()
     {
         await using Sequencer sequencer = await Sequencer.StartAsync(_directory.Path, "--blocks", "30", "--block-ms", "1000");
         await using ScriptedEngine engine = await EngineAsync(sequencer);
@@ -61,7 +61,7 @@ public sealed class DriverTests : IDisposable
             "--engine", engine.Url.ToString(), "--engine-jwt", secret);
     }
 
-    /// <summary>The service has kept some room for this.</summary>
+    /// <summary>The service reserves disk space for this case.</summary>
     [Long]
     [Fact]
     public async Task Client_gets_new_blocks_after_another_program_has_filled_the_disk()
@@ -83,10 +83,10 @@ public sealed class DriverTests : IDisposable
         Assert.Empty(engine.Model.Mistakes);
     }
 
-    /// <summary>What is stored nowhere is handed to nobody, so the other one takes over.</summary>
+    /// <summary>A service does not send blocks that it cannot store, so the other service takes over.</summary>
     [Long]
     [Fact]
-    public async Task Two_services_keep_one_client_though_the_disk_of_one_is_full()
+    public async Task Two_services_keep_one_client_in_sync_when_one_has_a_full_disk()
     {
         await using Sequencer sequencer = await Sequencer.StartAsync(_directory.Path, "--blocks", "30", "--block-ms", "1000");
         await using ScriptedEngine engine = await EngineAsync(sequencer);
@@ -117,10 +117,10 @@ public sealed class DriverTests : IDisposable
             text => text.Contains("storeFull", StringComparison.Ordinal) == isThere, static text => text);
     }
 
-    /// <summary>OpSync is added beside what runs, and stops nothing.</summary>
+    /// <summary>OpSync can be added to a running setup without disrupting it.</summary>
     [Long]
     [Fact]
-    public async Task Client_with_an_op_node_of_its_own_is_told_nothing_until_that_one_stops()
+    public async Task Client_with_its_own_op_node_is_not_driven_until_the_op_node_stops()
     {
         const int milliseconds = 1_000;
         await using Sequencer sequencer = await Sequencer.StartAsync(
@@ -158,10 +158,10 @@ public sealed class DriverTests : IDisposable
         Assert.Empty(engine.Model.Mistakes);
     }
 
-    /// <summary>A client was set up anew, and another secret lies in the same file.</summary>
+    /// <summary>The client was reinstalled and wrote a new secret to the same file.</summary>
     [Long]
     [Fact]
-    public async Task New_secret_in_the_same_file_is_read()
+    public async Task Changed_JWT_secret_file_is_reloaded()
     {
         await using Sequencer sequencer = await Sequencer.StartAsync(_directory.Path, "--blocks", "30", "--block-ms", "1000");
         await using ScriptedEngine engine = await EngineAsync(sequencer);

@@ -22,7 +22,7 @@ public sealed class NodeTests : IDisposable
 
     [Fact]
     [Long]
-    public async Task Node_that_a_command_saves_stands_in_the_file_and_is_changed_there()
+    public async Task Node_saved_by_a_command_is_added_updated_and_removed_in_the_config_file()
     {
         ChainSpec chain = await FillAsync();
         await using ScriptedEngine engine = new(chain);
@@ -59,7 +59,7 @@ public sealed class NodeTests : IDisposable
         Assert.Contains("\"opsync.json.replica.jwt\"", await File.ReadAllTextAsync(config, Token), StringComparison.Ordinal);
         await UntilAsync(service, "replica", "atTip");
 
-        // A container may lack the copy: the service has the secret all the same.
+        // The copy may be missing in a container, but the service still has the secret.
         File.Move(config + ".replica.jwt", config + ".away");
         Assert.Equal(0, await service.StopAsync());
         await using Service again = await Service.StartAsAsync("up", "--p2p-listen", "none", "--config", config);
@@ -72,12 +72,12 @@ public sealed class NodeTests : IDisposable
 
     [Fact]
     [Long]
-    public async Task Clients_of_the_configuration_and_of_the_command_reach_the_tip_and_come_back_after_bad_days()
+    public async Task Configured_and_added_clients_reach_the_tip_and_recover_from_failures()
     {
         ChainSpec chain = await FillAsync();
         await using ScriptedEngine first = new(chain), second = new(chain), locked = new(chain), wrong = new(chain, chainId: 10);
         string secret = Path.Combine(_directory.Path, "jwt.hex");
-        // As clients save it.
+        // The format in which clients save the secret.
         await File.WriteAllTextAsync(secret, "0x" + Convert.ToHexStringLower(first.JwtSecret) + "\r\n", Token);
         await using Service service = await Service.StartAsync(
             ["--rollup", DevnetBlocks.Rollup, "--data-dir", _directory.Path, "--set", $"chains[0].dataDir={Data}", "--engine",
@@ -97,7 +97,7 @@ public sealed class NodeTests : IDisposable
         Assert.Contains("JWT", await UntilAsync(service, "locked", "refusing"), StringComparison.Ordinal);
         Assert.Contains("chain 10", await UntilAsync(service, "wrong", "stopped"), StringComparison.Ordinal);
 
-        // Killed, and back with fewer blocks.
+        // The client is killed and restarts with fewer blocks.
         first.IsUp = false;
         await UntilAsync(service, "node-0", "unreachable");
         first.Model.Restart(lost: 100);
@@ -111,7 +111,7 @@ public sealed class NodeTests : IDisposable
             new HashSet<string> { "locked", "node-0", "second", "wrong" }, OpSync.Cli.Program.CreateRoot()
                 .Parse($"nodes pause --gateway {service.Address} ").GetCompletions().Select(static c => c.Label).ToHashSet());
 
-        // The configuration names it.
+        // The node is defined in the configuration, so it cannot be removed.
         Assert.Equal(1, (await Opsync.RunAsync(["nodes", "remove", "node-0", .. gateway])).ExitCode);
         (await Opsync.RunAsync(["nodes", "pause", "second", .. gateway])).ExpectExit(0);
         await UntilAsync(service, "second", "paused");
@@ -123,7 +123,7 @@ public sealed class NodeTests : IDisposable
 
     [Long]
     [Fact]
-    public async Task Entry_with_a_name_stands_for_its_addresses()
+    public async Task Node_entry_with_eachAddress_expands_to_the_resolved_addresses()
     {
         ChainSpec chain = await FillAsync();
         await using ScriptedEngine engine = new(chain);
@@ -165,9 +165,9 @@ public sealed class NodeTests : IDisposable
 
     [Long]
     [Fact]
-    public async Task Op_nodes_of_before_and_after_the_envelope_are_pushed_to_the_tip()
+    public async Task Op_nodes_with_and_without_payload_envelopes_are_driven_to_the_tip()
     {
-        ChainSpec chain = await FillAsync(last: 99);   // Ecotone begins at 100, and with it the envelope
+        ChainSpec chain = await FillAsync(last: 99);   // Ecotone activates at block 100 and introduces the envelope
         await using ScriptedOpNode old = new(chain, isOld: true), young = new(chain);
         await using Service service = await Service.StartAsync(
         [
@@ -182,7 +182,7 @@ public sealed class NodeTests : IDisposable
 
     [Long]
     [Fact]
-    public async Task Nodes_are_restarted_in_turn_and_the_command_goes_on_where_it_stopped()
+    public async Task Rolling_restart_resumes_where_it_stopped()
     {
         ChainSpec chain = await FillAsync();
         await using ScriptedEngine a = new(chain), b = new(chain), c = new(chain);
@@ -191,7 +191,7 @@ public sealed class NodeTests : IDisposable
         await File.WriteAllTextAsync(secret, Convert.ToHexStringLower(a.JwtSecret), Token);
         await File.WriteAllTextAsync(fault, "", Token);
 
-        // It waits for the test at the first node, and fails at the second as long as there is a fault.
+        // The script waits for the test at the first node, and fails at the second while the fault file exists.
         await File.WriteAllTextAsync(script, $$"""
             echo "$OPSYNC_NODE $OPSYNC_HEIGHT:$OPSYNC_HASH" >> {{log}}
             while [ $OPSYNC_NODE = a ] && [ -e {{secret}} ] && [ ! -e {{log}}.go ]; do sleep 0.1; done
@@ -212,7 +212,7 @@ public sealed class NodeTests : IDisposable
             "nodes", "turn", "--all", "--settle", "0s", "--drain", "0s", "--gateway", service.Address, "--json",
             "--", "sh", script,
         ];
-        foreach (string signal in (string[])["-TERM", "-HUP"])   // the latter comes when an SSH session breaks
+        foreach (string signal in (string[])["-TERM", "-HUP"])   // SIGHUP is sent when an SSH session drops
         {
             using Process stoppedSoon = Opsync.Start(turn);
             await UntilScriptRunsAsync();
@@ -268,14 +268,14 @@ public sealed class NodeTests : IDisposable
     [InlineData("nodes", "turn", "a", "--all", "--", "true")]
     [InlineData("nodes", "turn", "a", "--settle", "soon", "--", "true")]
     [InlineData("nodes", "turn", "a", "--", "./no-such-script")]
-    public async Task Commands_on_nodes_that_lack_something_say_so_before_they_ask(params string[] command) =>
+    public async Task Invalid_node_commands_fail_before_contacting_the_service(params string[] command) =>
         Assert.NotEmpty((await Opsync.RunAsync([.. command])).ExpectExit(2).Error);
 
     [Theory]
     [InlineData("--l2.engine-sync", "--syncmode", "execution-layer")]
     [InlineData("--syncmode", "snap")]
     [InlineData("--l2", "ftp://10.0.0.1")]
-    public async Task Flags_of_op_node_that_contradict_or_say_nothing_are_refused(params string[] flags)
+    public async Task Conflicting_or_invalid_op_node_flags_are_rejected(params string[] flags)
     {
         Opsync.Result refused = (await Opsync.RunAsync(
             ["up", "--network", "op-sepolia", "--data-dir", _directory.Path, "--l2", "http://127.0.0.1:8551",
@@ -297,7 +297,7 @@ public sealed class NodeTests : IDisposable
     private static async Task<JsonArray> ListAsync(Service service) =>
         JsonNode.Parse(await service.Http.GetStringAsync("/v1/nodes", Token))!["items"]!.AsArray();
 
-    /// <summary>Waits for a state, and gives the note that comes with it.</summary>
+    /// <summary>Waits for a node state and returns its note.</summary>
     private static async Task<string> UntilAsync(Service service, string name, string state)
     {
         JsonNode node = await TestTime.UntilAsync(

@@ -12,7 +12,7 @@ using Xunit;
 
 namespace OpSync.EndToEnd.Nodes;
 
-/// <summary>Blocks that an earlier process stored, and a chain that has left them since.</summary>
+/// <summary>Blocks that an earlier process stored and that have since been reorged out.</summary>
 public sealed class OneChainTests : IDisposable
 {
     private const ulong Stored = 40, Split = 21;
@@ -29,7 +29,7 @@ public sealed class OneChainTests : IDisposable
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task Blocks_that_L1_has_taken_back_give_way_to_those_of_the_chain(bool isAnchored)
+    public async Task Blocks_reorged_out_by_L1_are_replaced_with_canonical_blocks(bool isAnchored)
     {
         Sequencer after;
         string[] pace = ["--blocks", $"{Stored}", "--block-ms", "1000"];
@@ -48,7 +48,7 @@ public sealed class OneChainTests : IDisposable
         await using (Service service = await after.FollowAsync(
             Data, "--set", "chains[0].follow.depth=all", "--engine", $"{engine.Url}", "--engine-jwt", await SecretAsync(engine)))
         {
-            // The former process may have stored a few blocks more than it was asked for, so the count alone says nothing.
+            // The previous process may have stored a few more blocks than requested, so the count alone proves nothing.
             string taken = await HashAsync(after.Data, Split);
             await TestTime.UntilAsync(
                 () => HashAsync(service, Split), hash => hash == taken, hash => $"{hash} stands at height {Split}, not {taken}");
@@ -60,7 +60,7 @@ public sealed class OneChainTests : IDisposable
             for (ulong height = 1; height <= Stored + 1; height++)
                 Assert.Equal((height, await HashAsync(after.Data, height)), (height, await HashAsync(service, height)));
 
-            // The client stood on the newest block of the dead branch.
+            // The client's head was the tip of the non-canonical branch.
             await TestTime.UntilAsync(
                 async () => engine.Head > Stored && $"{engine.Model.At(Split)?.Hash}" == taken && await IsAtTipAsync(service),
                 static isThere => isThere, _ => $"The client is at {engine.Model.Head}.");
@@ -68,10 +68,10 @@ public sealed class OneChainTests : IDisposable
         }
     }
 
-    /// <summary>Nobody vouches for the tip: what an operator orders is all that there is.</summary>
+    /// <summary>There is no signer or trusted source, so the operator's anchors are the only trust input.</summary>
     [Long]
     [Fact]
-    public async Task Operators_anchor_on_another_branch_takes_the_blocks_below_it_along()
+    public async Task Operator_anchor_on_another_branch_also_replaces_its_ancestors()
     {
         const ulong first = 30, last = 60;
         Sequencer after;
@@ -92,7 +92,7 @@ public sealed class OneChainTests : IDisposable
             for (ulong height = 1; height <= last; height++)
                 Assert.Equal((height, await HashAsync(after.Data, height)), (height, await HashAsync(service, height)));
 
-            // What is higher and counts as much stays, and the operator hears why.
+            // A higher block of equal trust rank is kept, and the error explains why.
             Opsync.Result refused = await Opsync.RunAsync(
                 "sync", "--first", "1", "--last", $"{Stored}", "--anchor", $"{Stored}:{await HashAsync(before.Data, Stored)}",
                 "--gateway", service.Address);
@@ -108,7 +108,7 @@ public sealed class OneChainTests : IDisposable
         }
     }
 
-    /// <summary>An execution client that has all blocks of the directory.</summary>
+    /// <summary>Starts an execution client that has all blocks in the directory.</summary>
     private async Task<ScriptedEngine> StartClientAsync(string rollup)
     {
         Assert.True(RollupConfig.TryRead(await File.ReadAllBytesAsync(rollup, Token), out ChainSpec? chain, out _));
@@ -139,7 +139,7 @@ public sealed class OneChainTests : IDisposable
     private static async Task<JsonNode> ChainAsync(Service service) =>
         (await service.Http.GetFromJsonAsync<JsonNode>("/v1/chains", Token))!["items"]![0]!;
 
-    /// <summary>The block that readers get; empty if there is none at the moment.</summary>
+    /// <summary>Returns the canonical block's hash, or an empty string if there is none.</summary>
     private static async Task<string> HashAsync(Service service, ulong height)
     {
         using HttpResponseMessage answer = await service.Http.GetAsync(

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json.Nodes;
@@ -8,7 +9,7 @@ using Xunit;
 
 namespace OpSync.EndToEnd.Nodes;
 
-/// <summary>Two services for one fleet that name each other: what is said to one of them holds at both.</summary>
+/// <summary>An HA pair for one fleet: a command sent to either instance applies to both.</summary>
 public sealed class PairTests : IDisposable
 {
     private readonly TempDirectory _temp = new();
@@ -20,12 +21,22 @@ public sealed class PairTests : IDisposable
 
     [Long]
     [Fact]
-    public async Task What_one_service_is_told_holds_at_both_whoever_is_away()
+    public async Task Operator_commands_apply_to_both_instances_despite_outages_and_partitions()
     {
         await using Sequencer sequencer = await Sequencer.StartAsync(_temp.Path, "--blocks", "30", "--block-ms", "1000");
         Assert.True(RollupConfig.TryRead(await File.ReadAllBytesAsync(sequencer.Rollup, Token), out ChainSpec? chain, out _));
         await using ScriptedEngine a = new(chain), b = new(chain), c = new(chain);
-        await using RpcEndpoint alarms = new(chain.ChainId, static _ => null) { Refusal = static _ => (200, "ok", null) };
+        ConcurrentQueue<string> outages = [];   // other incidents, such as failovers, resolve in the same period
+        await using RpcEndpoint alarms = new(chain.ChainId, static _ => null)
+        {
+            Refusal = static _ => (200, "ok", null),
+            OnRequest = body =>
+            {
+                JsonNode incident = JsonNode.Parse(body.GetRawText())!["incident"]!;
+                if ($"{incident["code"]} {incident["node"]}" == "nodeUnreachable c")
+                    outages.Enqueue(incident["ended"] is null ? "opened" : "resolved");
+            },
+        };
         await File.WriteAllTextAsync(_temp["jwt.hex"], Convert.ToHexStringLower(a.JwtSecret), Token);
         await File.WriteAllTextAsync(_temp["token"], "good", Token);
         Connect(true);
@@ -36,7 +47,7 @@ public sealed class PairTests : IDisposable
             await UntilAsync(services, "b", IsFed);
             await UntilStatusAsync(services, static s => s["verdict"]!["pair"] is { } pair && pair["problem"] is null);
 
-            // A node that a command adds, and a pause.
+            // Add a node by command, then pause a node.
             await RunAsync(services[0], "add", "c", "--engine", $"{c.Url}", "--jwt-secret", _temp["jwt.hex"]);
             await UntilAsync(services, "c", IsFed);
             await RunAsync(services[0], "pause", "a", "--for", "1h", "--why", "Its disk is changed.");
@@ -48,7 +59,7 @@ public sealed class PairTests : IDisposable
             await UntilAsync(services, "a", IsFed);
             await UntilAsync(a, b.Head);
 
-            // Both are told to restart a client: they do so one after the other, or the second one says why not.
+            // Both instances get a rolling restart. They run in sequence, or the second is rejected with a reason.
             string script = $"mkdir {_temp["away"]} && echo $OPSYNC_NODE >> {_temp["done"]} && rmdir {_temp["away"]}";
             Opsync.Result[] turns = await Task.WhenAll(services.Select((s, i) => Opsync.RunApartAsync(
                 ["nodes", "turn", i == 0 ? "a" : "b", "--settle", "1s", .. Remote(s), "--", "sh", "-c", script])));
@@ -58,7 +69,7 @@ public sealed class PairTests : IDisposable
                 static t => Assert.Contains("other instance", t.Error, StringComparison.Ordinal));
             Assert.Equal(turns.Count(static t => t.ExitCode == 0), File.ReadLines(_temp["done"]).Count());
 
-            // One is killed. The other one goes on alone, and tells it afterwards what was decided.
+            // One instance is killed. The other continues alone and sends it the new decisions after the restart.
             await services[0].KillAsync();
             await UntilAsync(a, a.Head + 5);
             await RunAsync(services[1], "pause", "b");
@@ -66,7 +77,7 @@ public sealed class PairTests : IDisposable
             services[0] = await StartAsync(0);
             await UntilAsync(services, "b", static n => (string?)n["state"] == "paused");
 
-            // Both run, and neither lets the other one in.
+            // Both instances run, but each rejects the other's token.
             Connect(false);
             await UntilStatusAsync(services, static s => HasTrouble(s, "pairSilent"));
             await RunAsync(services[0], "resume", "b");
@@ -76,15 +87,18 @@ public sealed class PairTests : IDisposable
             await UntilAsync(services, "b", IsFed);
             await UntilStatusAsync(services, static s => !HasTrouble(s, "pairSilent"));
 
-            // Both see a client that is down, and one of them tells of it.
-            int before = alarms.Requests;
+            // Both instances detect an unreachable client, and only one sends the alert.
             c.IsUp = false;
             await UntilStatusAsync(services, static s => HasTrouble(s, "nodeUnreachable"));
-            await TestTime.UntilAsync(() => Task.FromResult(alarms.Requests), n => n > before);
+            await TestTime.UntilAsync(() => Task.FromResult(outages.Count), static n => n > 0);
             c.IsUp = true;
             await UntilStatusAsync(services, static s => !HasTrouble(s, "nodeUnreachable"));
-            await TestTime.UntilAsync(() => Task.FromResult(alarms.Requests), n => n > before + 1);
-            Assert.Equal(before + 2, alarms.Requests);
+            await TestTime.UntilAsync(() => Task.FromResult(outages.Count), static n => n > 1);
+            Assert.Equal(["opened", "resolved"], outages);
+
+            // The pause of node a was decided on the other instance.
+            await services[1].StopAsync();
+            Assert.Matches(@"Audit: t \(.*\) called POST /v1/fleet/pair .*pause/a=paused.*: 200", await services[1].Errors);
         }
         finally
         {
@@ -100,7 +114,7 @@ public sealed class PairTests : IDisposable
             "--set", $"pair.url=http://{_listen[1 - number]}", "--set", $"pair.token={_temp["pair-token"]}",
             "--set", "http.tokens[0].name=t", "--set", "http.tokens[0].scopes=read,admin",
             "--set", $"http.tokens[0].hash={Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes("good")))}",
-            "--set", $"alerts.webhook={alarms.Url}");
+            "--set", $"alerts.webhook={alarms.Url}", "--log-level", "information");
     }
 
     private void Connect(bool isOn) => File.WriteAllText(_temp["pair-token"], isOn ? "good" : "bad");

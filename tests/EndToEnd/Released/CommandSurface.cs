@@ -11,19 +11,19 @@ using OpSync.Hosting.Configuration;
 
 namespace OpSync.EndToEnd.Released;
 
-/// <summary>What the command line offers: taken from what parses it and from what makes its help.</summary>
+/// <summary>Lists the command line's public surface, derived from the parser and the help texts.</summary>
 internal static partial class CommandSurface
 {
     /// <summary>
-    /// Commands with their arguments, flags, and the values that a flag is limited to.
-    /// Those that the help hides are nobody's to rely on.
+    /// Returns commands with their arguments, flags and allowed flag values. Hidden ones are excluded because they carry no
+    /// compatibility guarantee.
     /// </summary>
     public static IEnumerable<string> Commands() => Of(Program.CreateRoot(), "opsync", []);
 
     /// <summary>Keys of <c>opsync.json</c>.</summary>
     public static IEnumerable<string> Settings() => SettingTable.All.Select(s => s.Path);
 
-    /// <summary>Environment variables: one for each setting, and those that the help names.</summary>
+    /// <summary>Returns the environment variables: one per setting, plus those mentioned in the help.</summary>
     public static IEnumerable<string> Variables() =>
         SettingTable.All.Select(s => s.Variable).Append(AmbientConfig.ConfigVariable)
             .Concat(Descriptions(Program.CreateRoot()).SelectMany(d => Variable().Matches(d)).Select(m => m.Value));
@@ -32,7 +32,7 @@ internal static partial class CommandSurface
         typeof(ExitCode).GetFields(BindingFlags.Public | BindingFlags.Static).Select(f => $"{f.GetRawConstantValue()} {f.Name}");
 
     /// <summary>
-    /// Members of what <c>--json</c> prints of a command's own work. What it prints of a service is the gateway's.
+    /// Returns the fields of the CLI's own <c>--json</c> output. Service responses belong to the gateway's surface.
     /// </summary>
     public static IEnumerable<string> JsonFields() =>
         typeof(CliJson).GetProperties().Where(p => p.PropertyType.IsAssignableTo(typeof(JsonTypeInfo)))

@@ -2,21 +2,23 @@ using Xunit;
 
 namespace OpSync.EndToEnd.Released;
 
-/// <summary>What the command line of a released version offered, that of this build offers.</summary>
+/// <summary>This build's command line offers everything that the released version did.</summary>
 public sealed class CommandSurfaceTests
 {
     [Fact]
-    public Task Commands_and_flags_are_there() => Surface.AssertOffersAsync("commands.txt", CommandSurface.Commands());
+    public Task Released_commands_and_flags_still_exist() => Surface.AssertOffersAsync("commands.txt", CommandSurface.Commands());
 
     [Fact]
-    public Task Settings_are_there() => Surface.AssertOffersAsync("settings.txt", CommandSurface.Settings());
+    public Task Released_settings_still_exist() => Surface.AssertOffersAsync("settings.txt", CommandSurface.Settings());
 
     [Fact]
-    public Task Environment_variables_are_there() => Surface.AssertOffersAsync("variables.txt", CommandSurface.Variables());
+    public Task Released_environment_variables_still_exist() =>
+        Surface.AssertOffersAsync("variables.txt", CommandSurface.Variables());
 
     [Fact]
-    public Task Exit_codes_are_the_same() => Surface.AssertOffersAsync("exit-codes.txt", CommandSurface.ExitCodes());
+    public Task Released_exit_codes_are_unchanged() => Surface.AssertOffersAsync("exit-codes.txt", CommandSurface.ExitCodes());
 
     [Fact]
-    public Task Fields_of_printed_JSON_are_there() => Surface.AssertOffersAsync("command-json.txt", CommandSurface.JsonFields());
+    public Task Released_JSON_output_fields_still_exist() =>
+        Surface.AssertOffersAsync("command-json.txt", CommandSurface.JsonFields());
 }

@@ -5,14 +5,14 @@ using Xunit;
 
 namespace OpSync.EndToEnd.Released;
 
-/// <summary>A service that has fetched the recorded chain from a peer, for the tests that look at what it offers.</summary>
+/// <summary>A service that has synced the recorded chain from a peer, for the API surface tests.</summary>
 public sealed class FilledService : IAsyncLifetime
 {
     private readonly TempDirectory _temp = new();
     private Server? _peer;
     private Service? _service;
 
-    /// <summary>A client of it.</summary>
+    /// <summary>An HTTP client for the service.</summary>
     internal HttpClient Http => _service!.Http;
 
     public async ValueTask InitializeAsync()
@@ -20,7 +20,7 @@ public sealed class FilledService : IAsyncLifetime
         await ReleasedFiles.First.ExtractAsync("sync.tar.gz", _temp["peer"], TestContext.Current.CancellationToken);
         _peer = await Server.StartAsync([.. ReleasedFiles.First.Names, "--data-dir", _temp["peer"]]);
 
-        // Without a listener it would speak no protocols: --set wins over the 'none' that services of tests get.
+        // Without a listener, the service supports no protocols. --set overrides the 'none' that test services get by default.
         _service = await Service.StartAsync(
             [
                 .. ReleasedFiles.First.Names, "--data-dir", _temp["data"], "--peer", _peer.Address,

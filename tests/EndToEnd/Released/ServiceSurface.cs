@@ -10,7 +10,7 @@ using Xunit;
 
 namespace OpSync.EndToEnd.Released;
 
-/// <summary>What a running service offers: asked of it, as its users do.</summary>
+/// <summary>Lists a running service's public surface by querying it as a client would.</summary>
 internal static partial class ServiceSurface
 {
     private const string Document = "/openapi/v1.json", Chain = ReleasedFiles.ChainId;
@@ -19,7 +19,7 @@ internal static partial class ServiceSurface
     private static readonly string[] Undocumented = ["/", "/page/{name}", "/rpc/{chain}", Document];
 
     /// <summary>
-    /// Every method of JSON-RPC, with parameters that give an answer; those that change something get none, and refuse.
+    /// Every JSON-RPC method, with parameters that produce a result. Mutating methods get no parameters and return an error.
     /// </summary>
     private static readonly (string Method, JsonArray Parameters)[] Calls =
     [
@@ -44,7 +44,7 @@ internal static partial class ServiceSurface
         List<string> found = [];
         foreach (string path in paths.Select(p => p.Key).Concat(Undocumented))
         {
-            // No route takes this method, and the refusal names those that it does take.
+            // No route accepts this method, and the 405 response lists the allowed ones.
             using HttpRequestMessage request = new(HttpMethod.Patch, Placeholder().Replace(path, Chain));
             using HttpResponseMessage refusal = await service.SendAsync(request, Token);
             if (refusal.StatusCode == HttpStatusCode.MethodNotAllowed)
@@ -63,7 +63,7 @@ internal static partial class ServiceSurface
         return found;
     }
 
-    /// <summary>Members of all that REST takes and gives.</summary>
+    /// <summary>Returns the fields of all REST request and response schemas.</summary>
     public static async Task<IEnumerable<string>> JsonFieldsAsync(HttpClient service)
     {
         JsonNode document = (await service.GetFromJsonAsync<JsonNode>(Document, Token))!;
@@ -71,7 +71,7 @@ internal static partial class ServiceSurface
             .SelectMany(schema => (schema.Value!["properties"]?.AsObject() ?? []).Select(member => $"{schema.Key}.{member.Key}"));
     }
 
-    /// <summary>Methods of JSON-RPC, and the members of their answers.</summary>
+    /// <summary>Returns the JSON-RPC methods and the fields of their results.</summary>
     public static async Task<List<string>> RpcAsync(HttpClient service)
     {
         const int unknownMethod = -32601;
@@ -87,13 +87,13 @@ internal static partial class ServiceSurface
         return found;
     }
 
-    /// <summary>Protocols that are spoken with peers.</summary>
+    /// <summary>Returns the supported P2P protocols.</summary>
     public static async Task<IEnumerable<string>> ProtocolsAsync(HttpClient service) =>
         (await CallAsync(service, "opp2p_self", []))["result"]!["protocols"]!.AsArray()
             .Select(p => ((string)p!).Replace(Chain, "{chain}", StringComparison.Ordinal))
             .Concat([MultistreamSelect.ProtocolId, NoiseUpgrade.ProtocolId, YamuxSession.ProtocolId]);
 
-    /// <summary>Kinds of live events that come until all that are wanted have come.</summary>
+    /// <summary>Collects live event types until all wanted types have arrived or the timeout expires.</summary>
     public static async Task<HashSet<string>> EventsAsync(
         HttpClient service, IReadOnlyCollection<string> wanted, TimeSpan patience)
     {
@@ -111,7 +111,7 @@ internal static partial class ServiceSurface
         }
         catch (OperationCanceledException) when (!Token.IsCancellationRequested)
         {
-            // What has not come by now is missing.
+            // Events that have not arrived by the timeout count as missing.
         }
 
         return found;

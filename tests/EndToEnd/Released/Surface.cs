@@ -9,16 +9,16 @@ namespace OpSync.EndToEnd.Released;
 internal static class Surface
 {
     /// <summary>
-    /// If set, today's lists are written to the directory that it names, and not compared: so a released version is recorded.
+    /// If set, the current lists are written to this directory instead of being compared. Used to record a release.
     /// </summary>
     private const string RecordVariable = "OPSYNC_RECORD_SURFACE";
 
-    /// <summary>True if today's lists are written and not compared.</summary>
+    /// <summary>True if the current lists are written instead of compared.</summary>
     public static bool IsRecording => Environment.GetEnvironmentVariable(RecordVariable) is { Length: > 0 };
 
-    /// <summary>Fails by naming each recorded entry that is not there any more.</summary>
-    /// <param name="name">File of the entries, one a line.</param>
-    /// <param name="offered">What this build offers.</param>
+    /// <summary>Fails with a list of the recorded entries that no longer exist.</summary>
+    /// <param name="name">File with one entry per line.</param>
+    /// <param name="offered">The entries of this build.</param>
     public static async Task AssertOffersAsync(string name, IEnumerable<string> offered)
     {
         string[] today = [.. offered.Distinct().Order(StringComparer.Ordinal)];
@@ -35,7 +35,7 @@ internal static class Surface
             missing.Length == 0, $"A released version offered this, and this build does not:\n{string.Join('\n', missing)}");
     }
 
-    /// <summary>Writes a file into the directory of the record.</summary>
+    /// <summary>Writes a file to the recording directory.</summary>
     public static Task RecordAsync(string name, string text)
     {
         string directory = Environment.GetEnvironmentVariable(RecordVariable)!;

@@ -6,13 +6,13 @@ using Xunit;
 
 namespace OpSync.EndToEnd.Released;
 
-/// <summary>What a released version stored, this one opens, and goes on with.</summary>
+/// <summary>This build opens and continues with the data that a released version stored.</summary>
 public sealed class UpgradeTests(SharedChains chains) : IDisposable
 {
     private const long Blocks = 64;
 
     /// <summary>
-    /// Nobody is dialled, so that a range can only end by what is stored, and no address of back then is bothered.
+    /// Disables dialing, so that a range can complete only from stored blocks and no recorded address is contacted.
     /// </summary>
     private static readonly string[] Alone = ["--p2p-allow-only", "--p2p-allow", "192.0.2.1"];
 
@@ -27,7 +27,7 @@ public sealed class UpgradeTests(SharedChains chains) : IDisposable
     [Long]
     [Theory]
     [MemberData(nameof(Commits))]
-    public async Task A_killed_service_goes_on_in_its_data_directory(string commit)
+    public async Task Service_resumes_from_the_data_directory_of_a_killed_released_version(string commit)
     {
         ReleasedFiles released = ReleasedFiles.Of(commit);
         await released.ExtractAsync("up.tar.gz", _temp["data"], Token);
@@ -48,7 +48,7 @@ public sealed class UpgradeTests(SharedChains chains) : IDisposable
     [Long]
     [Theory]
     [MemberData(nameof(Commits))]
-    public async Task A_killed_service_goes_on_in_its_database(string commit)
+    public async Task Service_resumes_from_the_database_of_a_killed_released_version(string commit)
     {
         ReleasedFiles released = ReleasedFiles.Of(commit);
         Skip.Unless(PostgresServer.Obstacle is null, PostgresServer.Obstacle ?? "");
@@ -66,7 +66,7 @@ public sealed class UpgradeTests(SharedChains chains) : IDisposable
     [Long]
     [Theory]
     [MemberData(nameof(Commits))]
-    public async Task A_filled_directory_of_sync_is_whole_and_nothing_of_it_is_fetched_again(string commit)
+    public async Task Sync_directory_of_a_released_version_is_complete_and_nothing_is_refetched(string commit)
     {
         ReleasedFiles released = ReleasedFiles.Of(commit);
         await released.ExtractAsync("sync.tar.gz", _temp["data"], Token);
@@ -85,7 +85,7 @@ public sealed class UpgradeTests(SharedChains chains) : IDisposable
     }
 
     [Fact]
-    public async Task Upgrade_check_says_what_will_happen_and_changes_nothing()
+    public async Task Upgrade_check_reports_pending_migrations_and_changes_nothing()
     {
         ReleasedFiles released = ReleasedFiles.First;
         await released.ExtractAsync("up.tar.gz", _temp["data"], Token);
@@ -104,7 +104,7 @@ public sealed class UpgradeTests(SharedChains chains) : IDisposable
 
     [Theory]
     [MemberData(nameof(Commits))]
-    public async Task An_export_file_fills_an_empty_directory(string commit)
+    public async Task Export_file_of_a_released_version_is_imported_into_an_empty_directory(string commit)
     {
         ReleasedFiles released = ReleasedFiles.Of(commit);
         await released.UnpackAsync("blocks.opsync.gz", _temp["blocks.opsync"], Token);
@@ -116,7 +116,7 @@ public sealed class UpgradeTests(SharedChains chains) : IDisposable
     }
 
     /// <summary>
-    /// Starts the service: the open range ends without a request, and what was known of ranges and peers is known.
+    /// Starts the service and asserts that the open range completes without requests and that range and peer state is preserved.
     /// </summary>
     private static async Task AssertGoesOnAsync(ReleasedFiles released, string answers, params string[] where)
     {
@@ -128,7 +128,7 @@ public sealed class UpgradeTests(SharedChains chains) : IDisposable
 
         Assert.Equal((32, 0, 0), ((int)done["stored"]!, (int)done["bytes"]!, done["shares"]!.AsArray().Count));
         Assert.NotNull(done["ended"]);
-        Assert.Equal(open["began"] is null, done["began"] is null);   // it was not always noted
+        Assert.Equal(open["began"] is null, done["began"] is null);   // not every release recorded it
         JsonArray ranges = await ListAsync(service, "ranges"),
             peers = await ListAsync(service, "peers"), blocked = await ListAsync(service, "blocked");
         foreach (JsonNode? range in before["ranges"]!.AsArray().Where(r => r != open))
@@ -137,7 +137,7 @@ public sealed class UpgradeTests(SharedChains chains) : IDisposable
             AssertHas(blocked, "subject", entry!, "kind", "byOperator", "until");
         foreach (JsonNode? peer in before["peers"]!.AsArray())
         {
-            // The score fades with time. The counters and the ledger, which it comes from, stay.
+            // The score decays over time. The counters and the ledger from which it is derived are preserved.
             JsonNode now = AssertHas(
                 peers, "peerId", peer!, "addresses", "chains", "configured", "protected",
                 "bannedUntil", "requests", "ok", "notFound", "rateLimited", "timeouts", "failed",
@@ -149,7 +149,7 @@ public sealed class UpgradeTests(SharedChains chains) : IDisposable
         Assert.Equal(0, await service.StopAsync());
     }
 
-    /// <summary>Finds what has the same key, and compares the members named.</summary>
+    /// <summary>Finds the item with the same key and compares the given members.</summary>
     private static JsonNode AssertHas(JsonArray items, string key, JsonNode expected, params string[] members)
     {
         JsonNode found = Assert.Single(items, i => JsonNode.DeepEquals(i![key], expected[key]))!;

@@ -13,12 +13,12 @@ using Xunit;
 
 namespace OpSync.EndToEnd.States;
 
-/// <summary><c>opsync state</c> with the state that geth dumped of a recorded block.</summary>
+/// <summary>Tests <c>opsync state</c> with geth's state dump of a recorded block.</summary>
 public sealed class StateCommandTests : IAsyncLifetime
 {
     private readonly TempDirectory _temp = new();
 
-    /// <summary>How people have a dump.</summary>
+    /// <summary>Formats in which users may have a dump.</summary>
     public static TheoryData<string> Forms => ["gzip", "bom", "utf16", "utf16be", "crlf", "list", "log", "snapshot"];
 
     private string Store => _temp["data"];
@@ -49,14 +49,14 @@ public sealed class StateCommandTests : IAsyncLifetime
 
     [Theory]
     [MemberData(nameof(Forms))]
-    public async Task Dump_is_taken_as_people_have_it(string form)
+    public async Task Dump_is_imported_in_every_common_format(string form)
     {
         Assert.Equal(ExitCode.Done, await ImportAsync(Write("dump", Save(form))));
         Assert.Single(await RootsAsync(isWhole: true));
     }
 
     [Fact]
-    public async Task State_comes_from_the_tables_of_a_stopped_op_reth()
+    public async Task State_is_imported_from_op_reth_table_dumps()
     {
         string[] files = [.. StateForms.Tables.Select((t, i) => Write($"table{i}", Encoding.UTF8.GetBytes(t)))];
         UsageException lacking = await Assert.ThrowsAsync<UsageException>(() => ImportAsync(files[0]));
@@ -89,7 +89,7 @@ public sealed class StateCommandTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task What_is_pruned_is_gone_and_can_be_imported_again()
+    public async Task Pruned_state_is_deleted_and_can_be_imported_again()
     {
         await ImportAsync(DevnetDump.File);
         int full = await CountAsync();
@@ -106,7 +106,7 @@ public sealed class StateCommandTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Damaged_state_is_found_and_can_be_imported_again()
+    public async Task Corrupt_state_is_detected_and_can_be_imported_again()
     {
         await ImportAsync(DevnetDump.File);
         string file = Path.Combine(Store, "trie.db");
@@ -132,7 +132,7 @@ public sealed class StateCommandTests : IAsyncLifetime
     [InlineData("cut gzip", "cut off")]
     [InlineData("no preimages", "preimages")]
     [InlineData("another block", "another block")]
-    public async Task Dump_that_does_not_give_the_state_root_leaves_nothing(string what, string cause)
+    public async Task Dump_that_does_not_match_the_state_root_leaves_no_data(string what, string cause)
     {
         string text = DevnetDump.Text;
         byte[] bytes = what switch
@@ -152,7 +152,7 @@ public sealed class StateCommandTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Block_that_is_not_stored_is_named_with_the_way_to_get_it()
+    public async Task Missing_block_is_reported_with_the_command_to_fetch_it()
     {
         string other = $"459:{default(Hash32)}", same = $"460:{default(Hash32)}";
         IOException missing = await Assert.ThrowsAsync<IOException>(() => RunAsync("import", DevnetDump.File, "--block", other));
@@ -190,7 +190,7 @@ public sealed class StateCommandTests : IAsyncLifetime
 
     private Task<int> RunAsync(params string[] arguments) => RunInAsync(Store, arguments);
 
-    /// <summary>Runs a command in this process; a refusal is an exception.</summary>
+    /// <summary>Runs a command in-process. Errors are thrown as exceptions.</summary>
     private static Task<int> RunInAsync(string store, params string[] arguments) =>
         Program.CreateRoot().Parse(["state", .. arguments, "--data-dir", store])
             .InvokeAsync(new InvocationConfiguration { EnableDefaultExceptionHandler = false }, Token);
@@ -202,7 +202,7 @@ public sealed class StateCommandTests : IAsyncLifetime
         return isWhole ? await states.GetRootsAsync(Token) : await states.GetWantedRootsAsync(Token);
     }
 
-    /// <summary>How many of the accounts' keys and storage roots in the dump are stored.</summary>
+    /// <summary>Counts the dump's account keys and storage roots that are stored.</summary>
     private async Task<int> CountAsync()
     {
         Hash32[] hashes =

@@ -20,8 +20,7 @@ using Xunit;
 
 namespace OpSync.EndToEnd.States;
 
-/// <summary>A fetch of a state whose process is killed again and again, each time by its source, after a random number of
-/// items.</summary>
+/// <summary>A state download whose process is repeatedly killed by the serving peer after a random number of items.</summary>
 [Long]
 public sealed class StateFetchKillTests
 {
@@ -43,7 +42,7 @@ public sealed class StateFetchKillTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Killed_fetch_completes_and_asks_for_nothing_that_was_durable()
+    public async Task Killed_state_fetch_completes_and_requests_no_durable_item_again()
     {
         int kills = Rounds.Of(usual: 3, often: 20);
         Random random = Seeds.Create(1);

@@ -9,7 +9,7 @@ using OpSync.TestKit;
 
 namespace OpSync.EndToEnd.States;
 
-/// <summary>The recorded dump as other commands would have written it.</summary>
+/// <summary>The recorded dump in the output formats of other commands.</summary>
 internal static class StateForms
 {
     private const string GethLog = "INFO [12-21|00:14:22.975] State dumping in progress   at=0x12 accounts=7 elapsed=8s\n";
@@ -18,10 +18,10 @@ internal static class StateForms
     private static IEnumerable<JsonObject> Accounts =>
         DevnetDump.Text.TrimEnd().Split('\n').Skip(1).Select(static l => JsonNode.Parse(l)!.AsObject());
 
-    /// <summary>By <c>geth dump</c>, with the log saved too.</summary>
+    /// <summary>Output of <c>geth dump</c>, interleaved with its log.</summary>
     public static string Logged => GethLog + DevnetDump.Text.Replace("\n", "\n" + GethLog, StringComparison.Ordinal);
 
-    /// <summary>By <c>geth snapshot dump</c>: no addresses, slots by their hashes, values as they stand in the trie.</summary>
+    /// <summary>Output of <c>geth snapshot dump</c>: no addresses, slots keyed by hash, and values in trie encoding.</summary>
     public static string Snapshot
     {
         get
@@ -39,7 +39,7 @@ internal static class StateForms
 
                 JsonNode key = account["key"]!.DeepClone();
                 account.Remove("key");
-                account["key"] = key;   // behind the storage
+                account["key"] = key;   // after the storage
                 lines.Append(account.ToJsonString()).Append('\n');
             }
 
@@ -47,7 +47,7 @@ internal static class StateForms
         }
     }
 
-    /// <summary>By <c>op-reth db list --json</c>: the tables HashedAccounts, HashedStorages and Bytecodes.</summary>
+    /// <summary>Output of <c>op-reth db list --json</c> for the tables HashedAccounts, HashedStorages and Bytecodes.</summary>
     public static string[] Tables
     {
         get

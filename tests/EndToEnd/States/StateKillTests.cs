@@ -29,7 +29,7 @@ public sealed class StateKillTests
         BlockId block = await DevnetStore.MakeAsync(store, root);
         string[] command = ["--block", $"{block}", "--data-dir", store];
 
-        // It gets half of the dump and waits for the rest, so that the kill cannot come too late.
+        // The import gets half of the dump and waits for the rest, so the kill cannot come too late.
         using (Process half = Opsync.Start(["state", "import", "-", .. command]))
         {
             foreach (string line in (await File.ReadAllLinesAsync(dump, Token)).Take(Accounts / 2))

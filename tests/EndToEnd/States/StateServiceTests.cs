@@ -9,7 +9,7 @@ using Xunit;
 
 namespace OpSync.EndToEnd.States;
 
-/// <summary>A running service answers from a state that a command has imported, wherever that is kept.</summary>
+/// <summary>A running service serves a state imported by a command, from either storage backend.</summary>
 public sealed class StateServiceTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
@@ -37,7 +37,7 @@ public sealed class StateServiceTests
 
     [Long]
     [Fact]
-    public async Task Service_answers_from_a_state_in_its_directory()
+    public async Task Service_serves_a_state_from_its_data_directory()
     {
         using TempDirectory temp = new();
         await DevnetStore.MakeAsync(Path.Combine(temp["data"], $"{DevnetBlocks.ChainId}"));
@@ -49,7 +49,7 @@ public sealed class StateServiceTests
 
     [Long]
     [Fact]
-    public async Task Service_answers_from_a_state_that_came_to_its_database_meanwhile()
+    public async Task Service_serves_a_state_imported_into_its_database_while_it_runs()
     {
         Skip.Unless(PostgresServer.Obstacle is null, PostgresServer.Obstacle ?? "");
         using TempDirectory temp = new();
@@ -89,7 +89,7 @@ public sealed class StateServiceTests
         Assert.True(JsonNode.DeepEquals(expected, answer["result"]), answer.ToJsonString());
     }
 
-    /// <summary>Asks for the first recorded proof.</summary>
+    /// <summary>Requests the first recorded proof.</summary>
     private static async Task<JsonNode> CallAsync(Service service, string keys)
     {
         JsonNode address = JsonNode.Parse(DevnetDump.Proofs)![0]!["address"]!;

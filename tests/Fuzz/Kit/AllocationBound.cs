@@ -12,7 +12,9 @@ internal readonly struct AllocationBound
     public static AllocationBound Start() => new(GC.GetAllocatedBytesForCurrentThread());
 
     /// <summary>Ends the measurement.</summary>
-    /// <param name="bytesMax">The bound. Buffers that a pool has to make anew count, so it is never below a pool's steps.</param>
+    /// <param name="bytesMax">
+    /// The limit. Buffers that a pool must allocate count, so it is never below a pool's bucket size.
+    /// </param>
     public void End(long bytesMax)
     {
         long allocated = GC.GetAllocatedBytesForCurrentThread() - _before;

@@ -1,6 +1,6 @@
 namespace OpSync.Fuzz.Kit;
 
-/// <summary>Results of tasks that must not have to wait.</summary>
+/// <summary>Gets the results of tasks that must complete synchronously.</summary>
 internal static class Completed
 {
     public static T Get<T>(ValueTask<T> task)

@@ -1,8 +1,8 @@
 namespace OpSync.Fuzz.Kit;
 
-/// <summary>A decoder did what it must not do.</summary>
-/// <param name="kind">Which rule was broken; stays the same while an input is shrunk.</param>
-/// <param name="detail">What was seen.</param>
+/// <summary>A decoder violated an invariant.</summary>
+/// <param name="kind">The violated rule, which stays the same while an input is shrunk.</param>
+/// <param name="detail">What was observed.</param>
 internal sealed class FuzzFailure(string kind, string detail = "") : Exception($"{kind} {detail}".TrimEnd())
 {
     public string Kind => kind;
@@ -12,14 +12,14 @@ internal sealed class FuzzFailure(string kind, string detail = "") : Exception($
         if (!condition) throw new FuzzFailure(kind, detail);
     }
 
-    /// <summary>Demands equal values.</summary>
+    /// <summary>Fails unless the values are equal.</summary>
     public static void UnlessEqual<T>(T expected, T actual, string kind)
     {
         if (!EqualityComparer<T>.Default.Equals(expected, actual))
             throw new FuzzFailure(kind, $"expected {expected}, saw {actual}");
     }
 
-    /// <summary>Demands equal bytes.</summary>
+    /// <summary>Fails unless the bytes are equal.</summary>
     public static void UnlessSame(ReadOnlySpan<byte> expected, ReadOnlySpan<byte> actual, string kind)
     {
         if (expected.SequenceEqual(actual)) return;

@@ -4,10 +4,10 @@ using OpSync.TestKit;
 
 namespace OpSync.Fuzz.Kit;
 
-/// <summary>Runs a target: inputs from its grammar, mutations of them, and mutations of what showed something new.</summary>
+/// <summary>Runs a target on generated inputs, their mutations, and mutations of inputs that produced a new outcome.</summary>
 internal static class Fuzzer
 {
-    /// <summary>Runs per target, where the default is not wanted.</summary>
+    /// <summary>Overrides the number of runs per target.</summary>
     public const string RunsVariable = "OPSYNC_FUZZ_RUNS";
 
     /// <summary>One input in hex, to be run instead of everything else.</summary>
@@ -15,7 +15,7 @@ internal static class Fuzzer
 
     private const int RunsShort = 2_000;
 
-    /// <summary>Inputs kept for further mutation; a new one then takes the place of any.</summary>
+    /// <summary>Maximum number of inputs kept for further mutation. Beyond it, a new input replaces a random one.</summary>
     private const int CorpusMax = 256;
 
     private const int VerdictsMax = 65_536;
@@ -24,14 +24,16 @@ internal static class Fuzzer
     private const int ShrinkAttemptsMax = 2_000;
 
     /// <summary>
-    /// Allocations of static constructors and pools happen once; a bound passed this often in a row is a fault.
+    /// Static constructors and pools allocate once, so only exceeding the limit this many times in a row is a failure.
     /// </summary>
     private const int AllocationAttempts = 3;
 
-    /// <summary>A long run goes on with each target for this time.</summary>
+    /// <summary>Duration per target in a long run.</summary>
     private static readonly TimeSpan s_long = TimeSpan.FromSeconds(5);
 
-    /// <summary>Runs a target as often as the environment says and fails with an input that reproduces the fault.</summary>
+    /// <summary>
+    /// Runs a target as many times as the environment specifies, and fails with an input that reproduces the fault.
+    /// </summary>
     public static void Run(FuzzTarget target)
     {
         using Watchdog watchdog = new(target.Name);
@@ -113,9 +115,9 @@ internal static class Fuzzer
             }
             catch (FuzzFailure e) when (e.Kind == AllocationBound.Kind && attempt < AllocationAttempts)
             {
-                // Once more.
+                // Retry.
             }
-#pragma warning disable CA1031 // what a decoder throws is the finding
+#pragma warning disable CA1031 // any exception from a decoder is a finding
             catch (Exception e)
 #pragma warning restore CA1031
             {
@@ -125,10 +127,10 @@ internal static class Fuzzer
         }
     }
 
-    /// <summary>Drops ever smaller pieces, and zeroes bytes, while the same thing goes wrong.</summary>
+    /// <summary>Removes progressively smaller chunks and zeroes bytes, as long as the same failure occurs.</summary>
     private static byte[] Shrink(FuzzTarget target, byte[] input, bool isValid, Exception fault, Watchdog watchdog)
     {
-        if (isValid) return input;   // only the whole of it is known to be valid
+        if (isValid) return input;   // only the complete input is known to be valid
         int attempts = 0;
         for (int size = input.Length / 2; size > 0 && attempts < ShrinkAttemptsMax; size /= 2)
         {

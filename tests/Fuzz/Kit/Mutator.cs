@@ -2,7 +2,7 @@ using OpSync.Codec.Varint;
 
 namespace OpSync.Fuzz.Kit;
 
-/// <summary>Changes inputs: some changes know the structure that the target describes, some do not.</summary>
+/// <summary>Mutates inputs. Some mutations use the structure that the target describes, others are blind.</summary>
 internal sealed class Mutator(FuzzTarget target)
 {
     private static readonly ulong[] Boundaries =
@@ -15,10 +15,10 @@ internal sealed class Mutator(FuzzTarget target)
 
     private readonly Structure _structure = new();
 
-    /// <summary>Applies one to four changes.</summary>
-    /// <param name="random">Source of all choices.</param>
-    /// <param name="input">Stays as it is.</param>
-    /// <param name="other">Another input to take parts from.</param>
+    /// <summary>Applies one to four mutations.</summary>
+    /// <param name="random">Source of randomness.</param>
+    /// <param name="input">The input, which is not modified.</param>
+    /// <param name="other">Another input to splice parts from.</param>
     public byte[] Mutate(Random random, byte[] input, byte[] other)
     {
         int changes = 1 + random.Next(2) * random.Next(4);
@@ -61,11 +61,11 @@ internal sealed class Mutator(FuzzTarget target)
                 byte[] without = Replace(input, start, end, []);
                 int place = at >= end ? at - bytes.Length : Math.Min(at, start);
                 return Replace(without, place, place, bytes);
-            case 3:   // end there
+            case 3:   // truncate there
                 return input[..end];
-            case 4:   // a part of another input in its place
+            case 4:   // replace it with a part of another input
                 return TakePart(random, other) is { } foreign ? Replace(input, start, end, foreign) : input[..start];
-            default:  // a word
+            default:  // a dictionary token
                 IReadOnlyList<byte[]> words = target.Dictionary;
                 return words.Count == 0
                     ? Replace(input, start, end, [])
@@ -101,7 +101,7 @@ internal sealed class Mutator(FuzzTarget target)
         if (field.Form == NumberForm.Varint)
         {
             Uvarint.Write(value, written, out size);
-            if (random.Next(8) == 0)   // a longer form of the same number
+            if (random.Next(8) == 0)   // a non-minimal encoding of the same number
             {
                 written[size - 1] |= 0x80;
                 written[size++] = 0;

@@ -3,7 +3,7 @@ namespace OpSync.Fuzz.Kit;
 /// <summary>Runs asynchronous code on one thread, in the order of its continuations, until nothing is left to do.</summary>
 internal sealed class Pump : SynchronizationContext
 {
-    /// <summary>Continuations of one run; scripts end long before.</summary>
+    /// <summary>Maximum continuations per run. Scripts end long before this.</summary>
     private const int StepsMax = 200_000;
 
     private readonly Queue<(SendOrPostCallback Callback, object? State)> _queue = new();
@@ -16,7 +16,7 @@ internal sealed class Pump : SynchronizationContext
 
     public override void Send(SendOrPostCallback d, object? state) => throw new NotSupportedException();
 
-    /// <summary>Starts an action and works off all that follows from it.</summary>
+    /// <summary>Starts an action and runs all resulting continuations.</summary>
     public void Run(Action start)
     {
         SynchronizationContext? before = Current;

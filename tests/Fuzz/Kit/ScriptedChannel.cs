@@ -2,12 +2,10 @@ using OpSync.Libp2p.Transport;
 
 namespace OpSync.Fuzz.Kit;
 
-/// <summary>
-/// A secure channel whose remote has said everything it will ever say. Between two pieces everybody else has his turn.
-/// </summary>
-/// <param name="input">What is read.</param>
-/// <param name="chunkSize">Bytes of a piece.</param>
-/// <param name="breaks">The end is a lost connection.</param>
+/// <summary>A secure channel whose input is fixed in advance. It yields between chunks.</summary>
+/// <param name="input">The bytes to read.</param>
+/// <param name="chunkSize">Chunk size in bytes.</param>
+/// <param name="breaks">Whether the input ends with a lost connection.</param>
 internal sealed class ScriptedChannel(byte[] input, int chunkSize, bool breaks) : ISecureChannel
 {
     private readonly List<byte> _written = [];

@@ -2,11 +2,13 @@ using OpSync.Libp2p.Streams;
 
 namespace OpSync.Fuzz.Kit;
 
-/// <summary>A stream whose remote has said everything it will ever say. Nothing waits: what a protocol does on it is done when
-/// its method returns, and a task that is not complete by then hangs.</summary>
-/// <param name="input">What is read.</param>
-/// <param name="chunkMax">Bytes a read returns at most.</param>
-/// <param name="breaks">The end is a lost connection, not a half-close.</param>
+/// <summary>
+/// A stream whose input is fixed in advance. All operations complete synchronously, so a protocol task that is incomplete when
+/// its method returns is hung.
+/// </summary>
+/// <param name="input">The bytes to read.</param>
+/// <param name="chunkMax">Maximum bytes per read.</param>
+/// <param name="breaks">Whether the input ends with a lost connection instead of a half-close.</param>
 internal sealed class ScriptedStream(byte[] input, int chunkMax, bool breaks) : Libp2pStream
 {
     private readonly List<byte> _written = [];

@@ -1,6 +1,6 @@
 namespace OpSync.Fuzz.Kit;
 
-/// <summary>What a target tells the mutators of one input. Cleared and used again for each.</summary>
+/// <summary>A target's description of one input, for the mutators. Cleared and reused for each input.</summary>
 internal sealed class Structure
 {
     private const int EntriesMax = 512;
@@ -20,7 +20,9 @@ internal sealed class Structure
         _numbers.Clear();
     }
 
-    /// <summary>A part begins or ends here. Called in ascending order; repetitions and all beyond a bound are dropped.</summary>
+    /// <summary>
+    /// Marks a part boundary. Must be called in ascending order. Duplicates and entries over the limit are dropped.
+    /// </summary>
     public void Cut(int at)
     {
         if (_cuts.Count < EntriesMax && (_cuts.Count == 0 || at > _cuts[^1])) _cuts.Add(at);
@@ -32,7 +34,7 @@ internal sealed class Structure
     }
 }
 
-/// <summary>How a number is written.</summary>
+/// <summary>How a number is encoded.</summary>
 internal enum NumberForm
 {
     LittleEndian,

@@ -1,11 +1,11 @@
 namespace OpSync.Fuzz.Kit;
 
 /// <summary>
-/// Ends the process when one input keeps a decoder busy for a minute or more: nothing else could report an endless loop.
+/// Terminates the process if one input keeps a decoder busy for a minute or more. Nothing else could report an infinite loop.
 /// </summary>
 internal sealed class Watchdog : IDisposable
 {
-    /// <summary>Runs take microseconds; an input that is still running at the second look in a row hangs.</summary>
+    /// <summary>Runs take microseconds, so an input that is still running at two consecutive checks is hung.</summary>
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(60);
 
     private readonly string _target;

@@ -34,7 +34,7 @@ internal static class SlowBase58
         string.Concat(bytes.Select(b => Convert.ToString(b, 2).PadLeft(8, '0'))).Chunk(5)
             .Select(digit => Alphabet32[Convert.ToInt32(new string(digit).PadRight(5, '0'), 2)]));
 
-    /// <summary>Base 32 without padding; null for other digits, spare bits that are set, and digits that yield nothing.</summary>
+    /// <summary>Decodes unpadded base 32. Returns null for invalid digits, nonzero spare bits, or surplus digits.</summary>
     public static byte[]? Decode32(string text)
     {
         if (text.Any(c => !Alphabet32.Contains(c, StringComparison.Ordinal))) return null;

@@ -2,7 +2,7 @@ using System.Text;
 
 namespace OpSync.Fuzz.Reference;
 
-/// <summary>What a gossipsub frame says, as lines of text, part by part (gossipsub 1.0 to 1.2, "Protobuf").</summary>
+/// <summary>The content of a gossipsub frame as lines of text, part by part (gossipsub 1.0 to 1.2, "Protobuf").</summary>
 internal sealed class SlowGossipRpc
 {
     private const int ItemsMax = 1_024, IdsMax = 20_000, IdSizeMax = 20, TopicSizeMax = 128;
@@ -12,10 +12,10 @@ internal sealed class SlowGossipRpc
     /// <summary>Lines in their order within each kind.</summary>
     public Dictionary<string, List<string>> Lines { get; } = [];
 
-    /// <summary>Some part is no protobuf.</summary>
+    /// <summary>Some part is not valid protobuf.</summary>
     public bool IsMalformed { get; private set; }
 
-    /// <summary>There is too much of something.</summary>
+    /// <summary>Some limit is exceeded.</summary>
     public bool IsTooMuch { get; private set; }
 
     public SlowGossipRpc(byte[] body)
@@ -73,7 +73,7 @@ internal sealed class SlowGossipRpc
         return fields ?? [];
     }
 
-    /// <summary>The last of a message's topics; null where it cannot be ours.</summary>
+    /// <summary>The last of a message's topics, or null if it cannot be one of ours.</summary>
     private static string? Topic(List<(int Field, int Wire, ulong Number, byte[] Bytes)> fields, int field)
     {
         byte[] name = fields.LastOrDefault(f => f.Field == field && f.Wire == 2).Bytes ?? [];

@@ -5,13 +5,13 @@ using OpSync.Codec.OpStack;
 
 namespace OpSync.Fuzz.Reference;
 
-/// <summary>op-node's rules for gossiped blocks (p2p/gossip.go), one after the other, on the chain of
-/// <see cref="SlowResponse"/>.</summary>
-/// <param name="Rule">The first rule that is broken. <see cref="GossipRule.BadSnappy"/> stands for everything that is wrong with
-/// the packing.</param>
-/// <param name="Signer">20 bytes, or null if nobody can have signed or nobody looked.</param>
-/// <param name="Payload">The block, where it can be read.</param>
-/// <param name="Ssz">Its bytes.</param>
+/// <summary>
+/// op-node's validation rules for gossiped blocks (p2p/gossip.go), applied in order on the chain of <see cref="SlowResponse"/>.
+/// </summary>
+/// <param name="Rule">The first violated rule. <see cref="GossipRule.BadSnappy"/> covers all compression errors.</param>
+/// <param name="Signer">20 bytes, or null if the signer is unrecoverable or was not checked.</param>
+/// <param name="Payload">The block, if it parses.</param>
+/// <param name="Ssz">The block's bytes.</param>
 internal sealed record SlowGossipedBlock(GossipRule Rule, byte[]? Signer = null, SlowPayload? Payload = null, byte[]? Ssz = null)
 {
     private const int SignatureSize = 65;
@@ -33,7 +33,7 @@ internal sealed record SlowGossipedBlock(GossipRule Rule, byte[]? Signer = null,
     public static byte[] SignedHash(byte[] ssz) => SlowKeccak.Hash(
         [.. new byte[32], .. SlowSecp256k1.Bytes(SlowResponse.Chain.ChainId), .. SlowKeccak.Hash(ssz)]);
 
-    /// <summary>The name of a message: 20 bytes of SHA-256 over whether it can be unpacked, its topic and its content.</summary>
+    /// <summary>The message ID: 20 bytes of SHA-256 over whether the message decompresses, its topic and its content.</summary>
     public static byte[] IdOf(string topic, byte[] data)
     {
         byte[]? content = SlowSnappy.Block(data, PayloadByNumber.SizeMax);

@@ -2,7 +2,7 @@ using System.Numerics;
 
 namespace OpSync.Fuzz.Reference;
 
-/// <summary>Keccak-256 as FIPS 202 writes it down, step by step, with the padding of the original submission.</summary>
+/// <summary>Keccak-256, step by step as specified in FIPS 202, with the padding of the original submission.</summary>
 internal static class SlowKeccak
 {
     private const int Rate = 136;

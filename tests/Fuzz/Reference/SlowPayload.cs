@@ -28,7 +28,7 @@ internal sealed class SlowPayload
 
     public byte[] StatedHash => Fields[12];
 
-    /// <summary>Decodes; null where a rule is broken.</summary>
+    /// <summary>Decodes a payload. Returns null if it is invalid.</summary>
     public static SlowPayload? Decode(byte[] ssz, int version)
     {
         using MemoryStream stream = new(ssz);

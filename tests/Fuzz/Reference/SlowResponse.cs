@@ -9,7 +9,7 @@ internal static class SlowResponse
     public const ulong GenesisTime = 1_000;
     public const ulong BlockSeconds = 2;
 
-    /// <summary>First number of Canyon, Ecotone, Isthmus and Jovian.</summary>
+    /// <summary>First block numbers of Canyon, Ecotone, Isthmus and Jovian.</summary>
     public const ulong Canyon = 100, Ecotone = 200, Isthmus = 300, Jovian = 350;
 
     public static ChainSpec Chain { get; } = Create();
@@ -23,7 +23,7 @@ internal static class SlowResponse
     public static (SlowPayload Payload, byte[] Ssz, byte[] Hash)? Decode(byte[] response, ulong number)
     {
         if (response.Length < 5 || response[0] != 0) return null;
-        int version = number > 1ul << 40 ? 4 : VersionAt(TimestampOf(number));   // far numbers have far times
+        int version = number > 1ul << 40 ? 4 : VersionAt(TimestampOf(number));   // very high numbers are past all hardforks
         uint wire = BitConverter.ToUInt32(response, 1);
         if (wire != (version >= 3 ? 1u : 0u)) return null;
         if (SlowSnappy.Stream(response.AsSpan(5), PayloadByNumber.SizeMax) is not { } stream) return null;

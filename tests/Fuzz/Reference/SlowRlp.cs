@@ -5,7 +5,7 @@ namespace OpSync.Fuzz.Reference;
 /// <summary>RLP by the yellow paper's appendix B, as a tree: a byte array or a list of trees.</summary>
 internal static class SlowRlp
 {
-    /// <summary>Reads one item and demands that nothing follows; null where the bytes are not canonical RLP.</summary>
+    /// <summary>Reads exactly one item with no trailing bytes. Returns null if the bytes are not canonical RLP.</summary>
     public static object? Decode(byte[] bytes)
     {
         int at = 0;
@@ -22,11 +22,11 @@ internal static class SlowRlp
 
     public static byte[] Number(BigInteger value) => value.IsZero ? [] : value.ToByteArray(isUnsigned: true, isBigEndian: true);
 
-    /// <summary>Null where an item is no number of up to 64 bits in its shortest form.</summary>
+    /// <summary>Returns null unless the item is a minimally encoded number of up to 64 bits.</summary>
     public static ulong? ToUInt64(object? item) => item is byte[] { Length: <= 8 } bytes and not [0, ..]
         ? bytes.Aggregate(0ul, static (sum, digit) => sum << 8 | digit) : null;
 
-    /// <summary>The items of a list, each with its header and not looked into; null unless all the bytes are one list.</summary>
+    /// <summary>Returns a list's items, unparsed and with their headers. Null unless the bytes are exactly one list.</summary>
     public static List<byte[]>? Split(byte[] list)
     {
         List<byte[]> items = FirstItems(list);
@@ -34,7 +34,9 @@ internal static class SlowRlp
             ? items : null;
     }
 
-    /// <summary>The same for readers that stop early: the items up to a broken one. Anything may follow the list.</summary>
+    /// <summary>
+    /// Returns a list's items up to the first malformed one, for readers that stop early. Trailing bytes are allowed.
+    /// </summary>
     public static List<byte[]> FirstItems(byte[] bytes)
     {
         List<byte[]> items = [];
@@ -50,7 +52,7 @@ internal static class SlowRlp
         return [(byte)(start + 55 + digits.Length), .. digits];
     }
 
-    /// <summary>Where the content of an item lies; null where its header is not canonical, or it does not fit.</summary>
+    /// <summary>Returns the bounds of an item's content. Null if its header is not canonical or it does not fit.</summary>
     private static (bool IsList, int Start, int Stop)? Bounds(byte[] bytes, int at, int end)
     {
         if (at >= end) return null;

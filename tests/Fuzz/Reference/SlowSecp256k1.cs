@@ -3,8 +3,9 @@ using System.Numerics;
 
 namespace OpSync.Fuzz.Reference;
 
-/// <summary>Who made a signature on the curve secp256k1 (SEC 1, section 4.1.6), with big integers and the formulas of a
-/// textbook.</summary>
+/// <summary>
+/// Recovers the signer of a secp256k1 signature (SEC 1, section 4.1.6), using big integers and textbook formulas.
+/// </summary>
 internal static class SlowSecp256k1
 {
     private static readonly BigInteger s_p = BigInteger.Pow(2, 256) - BigInteger.Pow(2, 32) - 977;
@@ -17,7 +18,7 @@ internal static class SlowSecp256k1
     /// <summary>The order of the group: every s has a second form, n - s.</summary>
     public static BigInteger Order => s_n;
 
-    /// <summary>The address of the signer, or null if nobody can have made the signature.</summary>
+    /// <summary>Returns the signer's address, or null if the signature is invalid.</summary>
     /// <param name="hash">32 bytes.</param>
     /// <param name="signature">r, s, and 0 or 1.</param>
     public static byte[]? Recover(byte[] hash, byte[] signature)
@@ -44,7 +45,7 @@ internal static class SlowSecp256k1
         return SlowKeccak.Hash([.. Bytes(Mod(key.X * z * z)), .. Bytes(Mod(key.Y * z * z * z))])[12..];
     }
 
-    /// <summary>32 bytes, the highest first.</summary>
+    /// <summary>Encodes a number as 32 big-endian bytes.</summary>
     public static byte[] Bytes(BigInteger number)
     {
         byte[] bytes = new byte[32];

@@ -5,12 +5,12 @@ using OpSync.Sync.Storing;
 namespace OpSync.Fuzz.Reference;
 
 /// <summary>
-/// What a server has to answer one asker at one moment, by docs/protocols.md and block by block: no pages, no buckets but a
-/// count of tokens.
+/// Reference model of a server's responses to one peer at one instant, per docs/protocols.md. Works block by block, with no
+/// paging and a plain token count instead of buckets.
 /// </summary>
-/// <param name="blocks">What it holds.</param>
-/// <param name="options">Its limits; a peer that has no token is refused at once.</param>
-/// <param name="newest">Highest number that is not in the future.</param>
+/// <param name="blocks">The stored blocks.</param>
+/// <param name="options">The limits. A peer with no tokens is rejected immediately.</param>
+/// <param name="newest">Highest block number that is not in the future.</param>
 internal sealed class SlowServe(ServedBlocks blocks, ServeOptions options, ulong newest)
 {
     public const int ByNumber = 0, Headers = 1, Payloads = 2, Status = 3;
@@ -21,7 +21,7 @@ internal sealed class SlowServe(ServedBlocks blocks, ServeOptions options, ulong
 
     public static int SizeOf(int kind) => kind switch { ByNumber => 8, Headers => 46, Payloads => 20, _ => 1 };
 
-    /// <summary>The answer; null where the request is too short for one.</summary>
+    /// <summary>Returns the response, or null if the request is too short.</summary>
     public byte[]? Answer(int kind, byte[] request) => kind switch
     {
         ByNumber => AnswerByNumber(request),
@@ -105,7 +105,7 @@ internal sealed class SlowServe(ServedBlocks blocks, ServeOptions options, ulong
             break;
         }
 
-        // Looking in vain costs one token.
+        // An unsuccessful lookup costs one token.
         if (isLook || end is NotFound or Failed) _tokens--;
         return sent == 0 ? Refusal(CodeOf(end)) : [.. items, 0, 0, 0, 0, end, .. Milliseconds(end == RateLimited)];
     }
@@ -128,6 +128,6 @@ internal sealed class SlowServe(ServedBlocks blocks, ServeOptions options, ulong
 
     private byte[] Refusal(byte code) => [code, .. Milliseconds(code == 4)];
 
-    /// <summary>One token at the peer's rate.</summary>
+    /// <summary>The time to refill one token at the peer's rate.</summary>
     private byte[] Milliseconds(bool isLimited) => BitConverter.GetBytes(isLimited ? (uint)(1_000 / options.PeerRate) : 0);
 }

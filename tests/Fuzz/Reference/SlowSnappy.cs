@@ -44,7 +44,7 @@ internal static class SlowSnappy
     }
 
     /// <summary>
-    /// Content of a framed stream and whether it has chunks without any, null where it is malformed or too large.
+    /// Returns a framed stream's content and whether it has chunks without content. Null if it is malformed or too large.
     /// </summary>
     public static (byte[] Content, bool HasOptional)? Stream(ReadOnlySpan<byte> source, int lengthMax)
     {

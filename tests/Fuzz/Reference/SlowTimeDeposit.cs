@@ -2,15 +2,16 @@ using System.Numerics;
 
 namespace OpSync.Fuzz.Reference;
 
-/// <summary>Base's rules for the deposit that says a block's time (docs.base.org, Denim, "200ms Native Blocks"), field by
-/// field.</summary>
+/// <summary>
+/// Base's rules for the deposit that carries a block's time (docs.base.org, Denim, "200ms Native Blocks"), field by field.
+/// </summary>
 internal static class SlowTimeDeposit
 {
     private const string Selector = "86bdf394", Sender = "deaddeaddeaddeaddeaddeaddeaddeaddead0001";
 
-    /// <summary>True if the block's transactions say its time as the rules demand.</summary>
+    /// <summary>True if the block's transactions carry its time as the rules require.</summary>
     /// <param name="number">Height.</param>
-    /// <param name="milliseconds">The block's part of the second; null before Denim.</param>
+    /// <param name="milliseconds">The block's sub-second time, or null before Denim.</param>
     /// <param name="transactions">All transactions of the block.</param>
     public static bool IsRight(ulong number, int? milliseconds, IReadOnlyList<byte[]> transactions)
     {

@@ -3,8 +3,9 @@ namespace OpSync.Fuzz.Reference;
 /// <summary>A node of a trie whose keys have 64 nibbles, by the yellow paper's appendices C and D.</summary>
 internal static class SlowTrieNode
 {
-    /// <summary>What a node leads to, as <c>path=hash</c> and <c>path:value</c>; null where no such node can stand at this
-    /// depth.</summary>
+    /// <summary>
+    /// Returns a node's children and values as <c>path=hash</c> and <c>path:value</c>. Null if the node is invalid at this depth.
+    /// </summary>
     public static List<string>? Read(byte[] bytes, int depth) =>
         bytes.Length <= 532 && SlowRlp.Decode(bytes) is List<object> items ? Read(items, depth, "") : null;
 

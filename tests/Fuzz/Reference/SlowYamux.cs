@@ -3,8 +3,10 @@ using OpSync.Libp2p.Yamux;
 
 namespace OpSync.Fuzz.Reference;
 
-/// <summary>What a yamux session makes of a remote's bytes by the yamux spec and our limits, worked off frame by frame over an
-/// array. No reader ever consumes enough for a window update, and no handler ends its stream.</summary>
+/// <summary>
+/// Reference model of a yamux session's handling of remote bytes, per the yamux spec and our limits, processed frame by frame
+/// from an array. No reader consumes enough for a window update, and no handler ends its stream.
+/// </summary>
 internal sealed class SlowYamux
 {
     public const int StreamsMax = 64;
@@ -113,7 +115,7 @@ internal sealed class SlowYamux
         if (type == WindowUpdate)
         {
             stream.SendWindow += length;
-            // nothing is ever sent, so it is never due
+            // nothing is ever sent, so an update is never warranted
             return stream.SendWindow > uint.MaxValue ? YamuxEnd.WindowOverflow : Annoy(1);
         }
 

@@ -78,7 +78,7 @@ internal sealed class ArchiveTarget : FuzzTarget
         }
         catch (IOException e)
         {
-            problem = e.Message;   // the answer to a bad file, which the command prints
+            problem = e.Message;   // the expected result for a bad file, which the command prints
         }
 
         bound.End(256 * 1024 + 8 * input.Length);
@@ -97,7 +97,9 @@ internal sealed class ArchiveTarget : FuzzTarget
         return Verdict.Of(true, 64 + blocks.Count, input.Length / 128);
     }
 
-    /// <summary>The hashes of the whole blocks in the file, null for a bad one, and whether more should have come.</summary>
+    /// <summary>
+    /// Returns the hashes of the file's complete blocks (null for an invalid file) and whether the file is truncated.
+    /// </summary>
     private static (List<byte[]>? Hashes, bool IsCut) Expect(byte[] input)
     {
         if (input.Length < HeaderSize) return default;

@@ -5,8 +5,10 @@ using OpSync.TestKit;
 
 namespace OpSync.Fuzz.Targets;
 
-/// <summary>What an OpSync peer answers when it is asked for payloads from 1,000 on, or for its status: a byte for which of them,
-/// then the answer.</summary>
+/// <summary>
+/// An OpSync peer's response to a request for payloads from block 1,000 or for its status. Input: one selector byte, then the
+/// response.
+/// </summary>
 internal sealed class BulkReplyTarget : FuzzTarget
 {
     private const ulong First = 1_000;
@@ -137,7 +139,7 @@ internal sealed class BulkReplyTarget : FuzzTarget
             return Verdict.Of(isRefusal, 256 | (int)fault << 3 | (isRefusal ? (int)code : 0));
         }
 
-        // A number of spans, spans in order without touching or overlap, and nothing else.
+        // A span count, then ascending spans that neither touch nor overlap, and nothing else.
         List<(ulong First, ulong Last)> spans = [];
         bool isGood = answer.Length >= 18 && answer[17] <= 64 && answer.Length == 18 + 16 * answer[17]
             && BitConverter.ToInt32(answer, 9) >= 0 && BitConverter.ToInt32(answer, 13) >= 0;
@@ -190,7 +192,7 @@ internal sealed class BulkReplyTarget : FuzzTarget
 
         public byte[] Wire { get; private set; } = [];
 
-        /// <summary>The next number, null behind the last.</summary>
+        /// <summary>Returns the next number, or null after the last.</summary>
         public ulong? Next()
         {
             if (_isOver) return null;

@@ -5,7 +5,7 @@ using OpSync.TestKit;
 
 namespace OpSync.Fuzz.Targets;
 
-/// <summary>A body in an answer of eth/69.</summary>
+/// <summary>A body in an eth/69 response.</summary>
 internal sealed class EthBodyTarget : FuzzTarget
 {
     public override string Name => "eth-body";
@@ -35,7 +35,7 @@ internal sealed class EthBodyTarget : FuzzTarget
         bool isRead = BodyRlp.TryRead(input, places);
         bound.End(64);
 
-        // A legacy transaction is a list, and stays as it is. Any other one stands in a string.
+        // A legacy transaction is a list and stays as is. Any other is wrapped in a string.
         List<byte[]>? parts = SlowRlp.Split(input);
         List<byte[]?>? expected = parts is [_, [0xc0]] or [_, [0xc0], [0xc0]]
             ? SlowRlp.Split(parts[0])?.ConvertAll(static item => item[0] >= 0xc0 ? item : SlowRlp.Decode(item) as byte[]) : null;

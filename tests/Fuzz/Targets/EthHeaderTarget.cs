@@ -7,7 +7,7 @@ using OpSync.TestKit;
 
 namespace OpSync.Fuzz.Targets;
 
-/// <summary>A header in an answer of eth/69.</summary>
+/// <summary>A header in an eth/69 response.</summary>
 internal sealed class EthHeaderTarget : FuzzTarget
 {
     /// <summary>Fields of a header of each version, from 1 on.</summary>

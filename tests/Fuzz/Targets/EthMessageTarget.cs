@@ -45,10 +45,11 @@ internal sealed class EthMessageTarget : FuzzTarget
         bool isRange = EthRange.TryRead(input, out EthRange range);
         bool isQuery = HeadersQuery.TryRead(input, out ulong queryId, out HeadersQuery query);
         bool isHashes = HashesQuery.TryRead(input, out ulong hashesId, out Hash32[] hashes);
-        EthItems? answer = EthItems.Read(new RlpxMessage(0, input, input.Length), Asked);   // not disposed of: no pool's array
+        // Not disposed, because the array is not pooled.
+        EthItems? answer = EthItems.Read(new RlpxMessage(0, input, input.Length), Asked);
         bound.End(1_024 + (8 * input.Length));
 
-        // RLP has one form for each value: what is written again to the same bytes was read right.
+        // RLP has one encoding per value, so a message that re-encodes to the same bytes was parsed correctly.
         List<object> items = SlowRlp.Decode(input) as List<object> ?? [];
         FuzzFailure.UnlessEqual(IsStatus(items), isStatus, "as Status:");
         if (isStatus) FuzzFailure.UnlessSame(input, status.ToRlp(), "Status written again:");
@@ -70,7 +71,7 @@ internal sealed class EthMessageTarget : FuzzTarget
         return Verdict.Of(code != 0, code, asked?.Count ?? items.Count);
     }
 
-    /// <summary>What stands in the items of an answer is left to the readers of headers and bodies.</summary>
+    /// <summary>The contents of response items are left to the header and body readers.</summary>
     private static void CheckAnswer(byte[] input, EthItems? answer)
     {
         List<byte[]>? items = SlowRlp.Split(input) is [var id, var list] && IsNumber(SlowRlp.Decode(id))

@@ -41,7 +41,7 @@ internal sealed class GossipRpcTarget : FuzzTarget
         {
             GossipRpcVerdict.Ok => !expected.IsMalformed && !expected.IsTooMuch,
             GossipRpcVerdict.Malformed => expected.IsMalformed,
-            _ => expected.IsTooMuch || expected.IsMalformed,   // what stands behind the place where it breaks is not looked at
+            _ => expected.IsTooMuch || expected.IsMalformed,   // nothing after the first error is parsed
         };
         FuzzFailure.Unless(isRight, "verdict:", $"{verdict}, malformed {expected.IsMalformed}, too much {expected.IsTooMuch}");
         if (verdict != GossipRpcVerdict.Ok) return Verdict.Of(false, (int)verdict, input.Length / 16);

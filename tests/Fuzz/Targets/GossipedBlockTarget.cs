@@ -8,8 +8,10 @@ using OpSync.Fuzz.Reference;
 
 namespace OpSync.Fuzz.Targets;
 
-/// <summary>The data of a gossip message with a signed block: a byte for the topic and for whose signatures count, 4 bytes for
-/// our clock, then the data.</summary>
+/// <summary>
+/// The data of a gossip message with a signed block. Input: one byte selecting the topic and accepted signers, 4 bytes for our
+/// clock, then the data.
+/// </summary>
 internal sealed class GossipedBlockTarget : FuzzTarget
 {
     private const int Head = 5;
@@ -23,7 +25,7 @@ internal sealed class GossipedBlockTarget : FuzzTarget
 
     public override int SizeMax => 32_768;
 
-    /// <summary>The plain arithmetic of signatures takes a millisecond.</summary>
+    /// <summary>The reference signature arithmetic takes a millisecond.</summary>
     public override int Cost => 2;
 
     public override int VerdictsMin => 14;
@@ -52,8 +54,10 @@ internal sealed class GossipedBlockTarget : FuzzTarget
         structure.Cut(input.Length);
     }
 
-    /// <summary>Changes the signature or the block and packs them again; a changed block is mostly signed again, and gets its own
-    /// hash in half of the cases.</summary>
+    /// <summary>
+    /// Mutates the signature or the block and recompresses. A mutated block is usually re-signed, and gets a recomputed hash half
+    /// of the time.
+    /// </summary>
     public override byte[]? MutateDeeply(Random random, byte[] input)
     {
         if (input.Length < Head || SlowSnappy.Block(input.AsSpan(Head), UnpackedMax) is not { } content) return null;
@@ -105,7 +109,7 @@ internal sealed class GossipedBlockTarget : FuzzTarget
         FuzzFailure.UnlessSame(payload.StatedHash, block.Id.Hash.Bytes, "hash:");
         FuzzFailure.UnlessSame(payload.ParentHash, block.ParentHash.Bytes, "parent:");
 
-        // What is kept and served is a response of payload_by_number with the same block.
+        // The stored and served form is a payload_by_number response with the same block.
         byte[] wire = _reader.ToWire();
         FuzzFailure.UnlessSame([0, payload.Version >= 3 ? (byte)1 : (byte)0, 0, 0, 0], wire.AsSpan(0, 5), "kept head:");
         FuzzFailure.UnlessSame(ssz, SlowSnappy.Stream(wire.AsSpan(5), PayloadByNumber.SizeMax)?.Content ?? [], "kept bytes:");

@@ -8,9 +8,7 @@ using OpSync.TestKit;
 
 namespace OpSync.Fuzz.Targets;
 
-/// <summary>
-/// What an OpSync peer answers when it is asked for headers: 8 bytes for the number that was asked for, then the answer.
-/// </summary>
+/// <summary>An OpSync peer's response to a headers request. Input: 8 bytes for the requested number, then the response.</summary>
 internal sealed class HeadersTarget : FuzzTarget
 {
     private const int NumberSize = 8;
@@ -78,7 +76,7 @@ internal sealed class HeadersTarget : FuzzTarget
     }
 
     /// <summary>
-    /// The hashes of an answer and the parent below them; empty for a refusal, null for what must not be accepted.
+    /// Returns a response's hashes and the lowest one's parent. Empty for a rejection, null for an invalid response.
     /// </summary>
     private static List<byte[]>? Slow(byte[] answer, ulong number)
     {

@@ -8,7 +8,7 @@ using OpSync.TestKit;
 
 namespace OpSync.Fuzz.Targets;
 
-/// <summary>Everything that comes on an identify stream.</summary>
+/// <summary>All bytes received on an identify stream.</summary>
 internal sealed class IdentifyTarget : FuzzTarget
 {
     private const int PartsMax = 10, AddressesMax = 32, ProtocolsMax = 512,
@@ -55,7 +55,7 @@ internal sealed class IdentifyTarget : FuzzTarget
         }
     }
 
-    /// <summary>Changes one part and gives it its right length again.</summary>
+    /// <summary>Mutates one part and fixes its length prefix.</summary>
     public override byte[]? MutateDeeply(Random random, byte[] input)
     {
         int at = 0;
@@ -105,7 +105,7 @@ internal sealed class IdentifyTarget : FuzzTarget
         {
             int start = at;
 
-            // The length has one form only; what is inside may have others.
+            // The length must be minimally encoded. The content need not be.
             if (SlowProtobuf.Varint(input, ref at) is not { } length
                 || at > start + 1 && input[at - 1] == 0 || length > (ulong)(input.Length - at))
                 break;
@@ -113,7 +113,7 @@ internal sealed class IdentifyTarget : FuzzTarget
             var fields = SlowProtobuf.Fields(input[at..(at + (int)length)]);
             at += (int)length;
 
-            // What stands before the place where a part breaks may already have told a wrong key.
+            // A wrong key may already have been read before the point where a part is malformed.
             if (fields is null) return ([IdentifyVerdict.Malformed, IdentifyVerdict.WrongKey], told);
             foreach ((int field, int wire, _, byte[] bytes) in fields)
             {

@@ -62,7 +62,7 @@ internal sealed class L1AttributesTarget : FuzzTarget
 
     public override byte[]? MutateDeeply(Random random, byte[] input)
     {
-        // Another field in a list that is whole again.
+        // Replaces a field and re-encodes the list.
         if (input.Length == 0 || SlowRlp.Decode(input[1..]) is not List<object> { Count: > 0 } fields) return null;
         int field = random.Next(fields.Count);
         switch (random.Next(4))

@@ -6,7 +6,7 @@ using OpSync.Libp2p.Multiaddrs;
 
 namespace OpSync.Fuzz.Targets;
 
-/// <summary>Multiaddrs as people write them; a byte is a character.</summary>
+/// <summary>Multiaddrs in text format, one byte per character.</summary>
 internal sealed class MultiaddrTextTarget : FuzzTarget
 {
     public override string Name => "multiaddr-text";
@@ -70,7 +70,7 @@ internal sealed class MultiaddrTextTarget : FuzzTarget
             true, 64 + (int)address.HostKind * 4 + (address.TcpPort is null ? 0 : 1) + (address.PeerId is null ? 0 : 2));
     }
 
-    /// <summary>Text and bytes of an address lead back to it.</summary>
+    /// <summary>Checks that an address round-trips through both text and bytes.</summary>
     public static void Check(Multiaddr address)
     {
         FuzzFailure.Unless(

@@ -5,7 +5,7 @@ using OpSync.Libp2p.Multistream;
 namespace OpSync.Fuzz.Targets;
 
 /// <summary>
-/// multistream-select, both sides: a byte for the role, one for the size of the pieces, then what the remote sends.
+/// multistream-select in both roles. Input: one byte for the role, one for the chunk size, then the remote's bytes.
 /// </summary>
 internal sealed class MultistreamTarget : FuzzTarget
 {
@@ -92,7 +92,7 @@ internal sealed class MultistreamTarget : FuzzTarget
             ? [(byte)(text.Length + 1), .. Encoding.ASCII.GetBytes(text), (byte)'\n']
             : throw new ArgumentException(text);
 
-    /// <summary>The conversation as the libp2p connections spec has it, over an array.</summary>
+    /// <summary>The negotiation per the libp2p connections spec, over an array.</summary>
     private sealed class Model(byte[] script, bool breaks)
     {
         private const int LineSizeMax = 1_024, ProposalsMax = 64;
@@ -109,7 +109,7 @@ internal sealed class MultistreamTarget : FuzzTarget
                 (MultistreamVerdict verdict, string text) = ReadLine();
                 if (verdict != MultistreamVerdict.Selected)
                 {
-                    // Who proposed something hears the answers even so, as long as the stream can carry them.
+                    // Responses to earlier proposals are still sent, as long as the stream is writable.
                     bool isLost = verdict == MultistreamVerdict.Closed && breaks;
                     if (line > 1 && !isLost) Output.AddRange(pending);
                     return (verdict, null);

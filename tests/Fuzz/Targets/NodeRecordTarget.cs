@@ -10,7 +10,7 @@ using OpSync.TestKit;
 
 namespace OpSync.Fuzz.Targets;
 
-/// <summary>What a node record says, signed after the mutations, so that every other rule is reached.</summary>
+/// <summary>The content of a node record, signed after mutation so that every other rule is reached.</summary>
 internal sealed class NodeRecordTarget : FuzzTarget
 {
     /// <summary>Always the same, so that an input can be replayed.</summary>
@@ -53,7 +53,8 @@ internal sealed class NodeRecordTarget : FuzzTarget
         bound.End(2_048);
 
         List<object>? items = SlowRlp.Decode(signed) as List<object>;
-        if (items is null && isRead) return Verdict.Of(true, 1);   // only what stands in a list is not canonical: nobody reads it
+        // Only a list's contents are non-canonical, and they are never parsed.
+        if (items is null && isRead) return Verdict.Of(true, 1);
         SortedDictionary<string, object>? entries = items is null || record.Length > NodeRecord.SizeMax ? null : Entries(items);
         FuzzFailure.UnlessEqual(entries is not null, isRead, "slow reader and reader disagree:");
         if (actual is null) return Verdict.Of(false, items is null ? 0 : 2, input.Length / 16);

@@ -5,11 +5,9 @@ using OpSync.Libp2p.Noise;
 
 namespace OpSync.Fuzz.Targets;
 
-/// <summary>
-/// A whole noise handshake against a remote that sends the payload in the input and tampers with its own messages.
-/// </summary>
+/// <summary>A full Noise handshake against a remote that sends the input's payload and tampers with its own messages.</summary>
 /// <remarks>
-/// Layout: a byte for roles, one for the count of edits, four per edit (message, kind, place, value), the payload.
+/// Layout: one byte for roles, one for the edit count, four per edit (message, kind, offset, value), then the payload.
 /// </remarks>
 internal sealed class NoiseHandshakeTarget : FuzzTarget
 {
@@ -105,7 +103,7 @@ internal sealed class NoiseHandshakeTarget : FuzzTarget
         else FuzzFailure.Unless(!result.IsOk, "accepted a signature that nobody made");
     }
 
-    /// <summary>The other side, which answers when it is read from.</summary>
+    /// <summary>The remote side, which responds when it is read from.</summary>
     private sealed class Remote(bool isInitiator, byte[] payload, byte[] edits) : Stream
     {
         private const int MessageMax = 4_096;
@@ -118,7 +116,7 @@ internal sealed class NoiseHandshakeTarget : FuzzTarget
         private bool _isBroken;
         private (CipherState Send, CipherState Receive) _ciphers;
 
-        /// <summary>A message reached the other side changed.</summary>
+        /// <summary>True if a tampered message was delivered.</summary>
         public bool HasTampered { get; private set; }
 
         public bool WasTooLong { get; private set; }
@@ -159,7 +157,7 @@ internal sealed class NoiseHandshakeTarget : FuzzTarget
             (_said, _saidAt) = (frame, 0);
         }
 
-        /// <summary>The plaintext of the frame that was heard.</summary>
+        /// <summary>Returns the plaintext of the received frame.</summary>
         public byte[] Hear()
         {
             byte[] plain = new byte[_heard.Count - 2 - CipherState.TagSize];
@@ -187,7 +185,7 @@ internal sealed class NoiseHandshakeTarget : FuzzTarget
             base.Dispose(disposing);
         }
 
-        /// <summary>Takes the message that the other side has sent.</summary>
+        /// <summary>Processes the message that the other side sent.</summary>
         private void Listen()
         {
             if (_isBroken || _heard.Count < 2) return;

@@ -62,7 +62,9 @@ internal sealed class NoisePayloadTarget : FuzzTarget
         return Verdict.Of(true, 32 + (int)key.Type, muxers.Count);
     }
 
-    /// <summary>The verdict, where it can be known: for a key that was never seen, only that it is none of success.</summary>
+    /// <summary>
+    /// Returns the expected result, if it can be determined. For an unknown key, it is only known not to be success.
+    /// </summary>
     public static (NoiseVerdict? Verdict, byte[]? Identity, List<string>? Muxers) Expect(byte[] payload)
     {
         if (SlowProtobuf.Fields(payload) is not { } fields) return (NoiseVerdict.BadPayload, null, null);
@@ -72,7 +74,7 @@ internal sealed class NoisePayloadTarget : FuzzTarget
         int known = Array.FindIndex(Identities.All, i => i.PublicKey.Protobuf.Span.SequenceEqual(identity));
         if (known < 0 || !Identities.Signatures[known].AsSpan().SequenceEqual(signature))
         {
-            // Thirty-two bytes are an Ed25519 key whatever they are; other kinds have to be looked at.
+            // Any 32 bytes parse as an Ed25519 key. Other key types need validation.
             bool isEd25519 = identity.Length == 36 && identity.AsSpan().StartsWith((byte[])[8, 1, 18, 32]);
             return (isEd25519 || known >= 0 ? NoiseVerdict.BadSignature : null, null, null);
         }

@@ -5,9 +5,9 @@ using OpSync.Libp2p.Noise;
 
 namespace OpSync.Fuzz.Targets;
 
-/// <summary>The encrypted channel: sizes of honest frames, then edits of the bytes on the wire.</summary>
+/// <summary>The encrypted channel. Input: sizes of valid frames, then edits to the bytes on the wire.</summary>
 /// <remarks>
-/// Layout: piece size, count of frames, two bytes per frame for its size, and four bytes per edit: kind, value, place.
+/// Layout: chunk size, frame count, two bytes per frame for its size, and four bytes per edit (kind, value, offset).
 /// </remarks>
 internal sealed class NoiseTransportTarget : FuzzTarget
 {
@@ -116,8 +116,8 @@ internal sealed class NoiseTransportTarget : FuzzTarget
                 1 => wire[..place],
                 2 => [.. wire.AsSpan(0, place), .. new byte[value], .. wire.AsSpan(place)],
                 3 => [.. wire.AsSpan(0, place), .. wire.AsSpan(Math.Min(wire.Length, place + value))],
-                4 when frames.Count > 0 => [.. wire, .. frames[value % frames.Count].Wire],   // a frame once more
-                5 => [.. wire, 0, value],                                                     // a frame header of its own
+                4 when frames.Count > 0 => [.. wire, .. frames[value % frames.Count].Wire],   // replay a frame
+                5 => [.. wire, 0, value],                                                     // inject a frame header
                 _ => wire,
             };
         }

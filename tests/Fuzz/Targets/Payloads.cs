@@ -5,7 +5,7 @@ using OpSync.TestKit;
 
 namespace OpSync.Fuzz.Targets;
 
-/// <summary>Random execution payloads, and where their offsets stand.</summary>
+/// <summary>Random execution payloads and the positions of their offsets.</summary>
 internal static class Payloads
 {
     /// <summary>A payload whose stated hash is right.</summary>

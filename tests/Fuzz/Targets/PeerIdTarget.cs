@@ -6,7 +6,7 @@ using OpSync.TestKit;
 
 namespace OpSync.Fuzz.Targets;
 
-/// <summary>Peer ids as people write them; a byte is a character.</summary>
+/// <summary>Peer IDs in text format, one byte per character.</summary>
 internal sealed class PeerIdTarget : FuzzTarget
 {
     private const int TextMax = 128;
@@ -59,7 +59,7 @@ internal sealed class PeerIdTarget : FuzzTarget
 
     private static string CidOf(PeerId id) => 'b' + SlowBase58.Encode32([0x01, 0x72, .. id.Bytes.Span]);
 
-    /// <summary>The multihash in a text, by the peer-ids spec; null for a text that is none.</summary>
+    /// <summary>Returns the multihash in a string per the peer-ids spec, or null if it is not a peer ID.</summary>
     public static byte[]? Expect(string text)
     {
         byte[]? bytes = null;

@@ -29,7 +29,7 @@ internal static class Proto
         };
     }
 
-    /// <summary>Marks fields, with their lengths and tags, from a place on.</summary>
+    /// <summary>Marks fields with their lengths and tags, starting at an offset.</summary>
     public static void Describe(ReadOnlySpan<byte> input, int start, int end, Structure structure)
     {
         int at = start;

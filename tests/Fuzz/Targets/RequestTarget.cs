@@ -6,7 +6,7 @@ using OpSync.TestKit;
 
 namespace OpSync.Fuzz.Targets;
 
-/// <summary>A request of payload_by_number, and the bounds that a server holds its number against.</summary>
+/// <summary>A payload_by_number request, and the bounds that a server checks its number against.</summary>
 internal sealed class RequestTarget : FuzzTarget
 {
     public override string Name => "request";

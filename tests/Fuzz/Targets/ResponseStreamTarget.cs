@@ -6,7 +6,7 @@ using OpSync.TestKit;
 
 namespace OpSync.Fuzz.Targets;
 
-/// <summary>The reader that gathers an answer: limit, expected size, piece size, end, then the answer.</summary>
+/// <summary>The reader that buffers a response. Input: limit, expected size, chunk size, ending, then the response.</summary>
 internal sealed class ResponseStreamTarget : FuzzTarget
 {
     private const int Head = 6;
@@ -56,14 +56,14 @@ internal sealed class ResponseStreamTarget : FuzzTarget
         }
         catch (StreamResetException)
         {
-            // The connection was lost, which the exchange makes an outcome.
+            // The connection was lost, which the exchange reports as an outcome.
         }
 
         bound.End(8 * 1024 + 4 * Math.Max(Math.Min(limit, 256), Math.Max(Math.Min(limit, expected), 2 * answer.Length)));
         bool? due = answer.Length > limit ? false : breaks ? null : true;
         FuzzFailure.UnlessEqual(due, isWhole, "outcome:");
 
-        // What is accounted is what may be held: never above the limit, and no more than the answer made necessary.
+        // The reserved bytes bound what may be buffered: never above the limit, and no more than the response required.
         int accounted = Math.Clamp(expected, Math.Min(256, limit), limit) + budget.Granted;
         FuzzFailure.Unless(accounted <= limit, "accounted more than the limit:", $"{accounted} of {limit}");
         FuzzFailure.Unless(

@@ -5,7 +5,7 @@ using OpSync.Fuzz.Reference;
 
 namespace OpSync.Fuzz.Targets;
 
-/// <summary>What a peer answers to payload_by_number: 8 bytes for the number that was asked for, then the response.</summary>
+/// <summary>A peer's response to payload_by_number. Input: 8 bytes for the requested number, then the response.</summary>
 internal sealed class ResponseTarget : FuzzTarget
 {
     private const int NumberSize = 8;
@@ -42,8 +42,10 @@ internal sealed class ResponseTarget : FuzzTarget
         SnappyFramingTarget.DescribeFrom(input, Head, structure);
     }
 
-    /// <summary>Changes the payload and packs it again, with its own hash in half of the cases: so a change reaches the checks
-    /// behind the checksum, and behind the hash.</summary>
+    /// <summary>
+    /// Mutates the payload and recompresses it, recomputing its hash half of the time, so that mutations reach the checks after
+    /// the checksum and the hash.
+    /// </summary>
     public override byte[]? MutateDeeply(Random random, byte[] input)
     {
         if (input.Length < Head || SlowSnappy.Stream(input.AsSpan(Head), 1 << 20) is not { } stream) return null;
@@ -101,7 +103,7 @@ internal sealed class ResponseTarget : FuzzTarget
                 (PayloadVersion)e.Payload.Version, e.Ssz.Length, e.Payload.Transactions.Count),
             facts, "facts:");
 
-        // What is kept and served says the same, in bytes of our choice.
+        // The stored and served form has the same content in our own encoding.
         byte[] wire = _reader.ToWire(response);
         FuzzFailure.Unless(wire.Length <= PayloadResponse.EncodedSizeMax(e.Ssz.Length), "kept bytes are too large");
         FuzzFailure.UnlessSame(e.Ssz, SlowResponse.Decode(wire, number)?.Ssz ?? [], "kept bytes:");
@@ -109,7 +111,7 @@ internal sealed class ResponseTarget : FuzzTarget
         return Verdict.Of(true, (int)fault, response.Length / 64);
     }
 
-    /// <summary>A success of a payload in one or two parts.</summary>
+    /// <summary>Builds a success response with the payload in one or two chunks.</summary>
     public static byte[] Frame(Random random, byte[] ssz, PayloadVersion version)
     {
         List<byte> stream = [0, .. BitConverter.GetBytes(version.ToWire()), 0xff, 6, 0, 0, 0x73, 0x4e, 0x61, 0x50, 0x70, 0x59];

@@ -17,7 +17,7 @@ internal sealed class RlpTarget : FuzzTarget
 
     public override void Describe(ReadOnlySpan<byte> input, Structure structure) => DescribeItems(input, structure);
 
-    /// <summary>Headers one after the other, lists entered: exact for valid input and good enough for the rest.</summary>
+    /// <summary>Marks headers sequentially, descending into lists. Exact for valid input and approximate otherwise.</summary>
     public static void DescribeItems(ReadOnlySpan<byte> input, Structure structure)
     {
         for (int at = 0; at < input.Length;)

@@ -7,7 +7,7 @@ using OpSync.TestKit;
 
 namespace OpSync.Fuzz.Targets;
 
-/// <summary>The bytes of an RLPx connection behind its handshake.</summary>
+/// <summary>The bytes of an RLPx connection after its handshake.</summary>
 internal sealed class RlpxFramesTarget : FuzzTarget
 {
     private const int DataSizeMax = 100;
@@ -28,7 +28,7 @@ internal sealed class RlpxFramesTarget : FuzzTarget
         for (int at = 0; at <= input.Length; at += FrameMac.Size) structure.Cut(at);
     }
 
-    /// <summary>Frames with good codes and sizes at the bounds: no change of bytes makes these.</summary>
+    /// <summary>Generates frames with valid MACs and boundary sizes, which byte mutations cannot produce.</summary>
     public override byte[]? MutateDeeply(Random random, byte[] input) =>
         Frames(random, () => random.GetItems([0, 1, 16, DataSizeMax, DataSizeMax + 1], 1)[0]);
 
@@ -62,7 +62,7 @@ internal sealed class RlpxFramesTarget : FuzzTarget
         return [.. Enumerable.Range(0, random.Next(1, 4)).SelectMany(_ => writer.Write(random.NextBytes(size())))];
     }
 
-    /// <summary>Gives its bytes some at a time, and never waits.</summary>
+    /// <summary>Returns its bytes in chunks, always synchronously.</summary>
     private sealed class Pieces(byte[] bytes, int size) : MemoryStream(bytes)
     {
         public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>

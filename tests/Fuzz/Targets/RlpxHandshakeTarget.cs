@@ -8,8 +8,10 @@ using OpSync.TestKit;
 
 namespace OpSync.Fuzz.Targets;
 
-/// <summary>What a message of the RLPx handshake says, encrypted after the mutations: everybody can encrypt for our key. Each
-/// input is given to a listener as auth, and to a dialler as ack.</summary>
+/// <summary>
+/// The plaintext of an RLPx handshake message, encrypted after mutation because anyone can encrypt to our key. Each input is
+/// passed to a listener as auth and to a dialer as ack.
+/// </summary>
 internal sealed class RlpxHandshakeTarget : FuzzTarget
 {
     private static readonly BigInteger s_prime = BigInteger.Pow(2, 256) - BigInteger.Pow(2, 32) - 977;
@@ -25,7 +27,7 @@ internal sealed class RlpxHandshakeTarget : FuzzTarget
 
     public override byte[] Generate(Random random)
     {
-        // Whatever was signed, a key can be recovered. It is nobody's, so the frames that follow cannot be read.
+        // A key can be recovered whatever was signed. Its private key is unknown, so the following frames cannot be read.
         byte[] signature = new byte[NodeKey.RecoverableSize];
         s_theirs.Sign(random.NextBytes(32), signature);
         object[] ack = [s_theirs.PublicKey.Point.ToArray(), random.NextBytes(32), SlowRlp.Number(random.Next(6))];
@@ -50,7 +52,7 @@ internal sealed class RlpxHandshakeTarget : FuzzTarget
         listener?.Dispose();
         dialler?.Dispose();
 
-        // Further items and the padding are not looked at (EIP-8).
+        // Additional items and padding are ignored (EIP-8).
         List<byte[]> items = SlowRlp.FirstItems(input);
         byte[]?[] fields = [.. items.Take(3).Select(static item => SlowRlp.Decode(item) as byte[])];
         FuzzFailure.UnlessEqual(fields is [{ } oneTime, { Length: 32 }, ..] && IsPoint(oneTime), isAck, "as ack:");

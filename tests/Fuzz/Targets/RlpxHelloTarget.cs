@@ -39,7 +39,7 @@ internal sealed class RlpxHelloTarget : FuzzTarget
         HelloMessage.TryRead(input, out HelloMessage? hello);
         bound.End(2_048 + (32 * input.Length));
 
-        // Further items, here and in each capability, are not looked at (EIP-8).
+        // Additional items, here and in each capability, are ignored (EIP-8).
         List<byte[]> items = SlowRlp.FirstItems(input);
         object?[] fields = [.. items.Take(5).Select(SlowRlp.Decode)];
         List<Capability>? capabilities = items.Count < 5 ? null : Capabilities(items[2]);
@@ -57,7 +57,7 @@ internal sealed class RlpxHelloTarget : FuzzTarget
         return Verdict.Of(true, 1, hello.Capabilities.Count);
     }
 
-    /// <summary>Those that can exist; null if one has another form.</summary>
+    /// <summary>Returns the capabilities that can exist, or null if any is malformed.</summary>
     private static List<Capability>? Capabilities(byte[] list)
     {
         if (SlowRlp.Split(list) is not { } pairs) return null;

@@ -89,7 +89,7 @@ internal sealed class RollupConfigTarget : FuzzTarget
         CheckTimes(chain, input);
         if (chain is { DenimTime: { } denim, FirstDenimBlock: { } start } && start < ulong.MaxValue)
         {
-            // Of two blocks in a row only the later one is of Denim.
+            // The first Denim block is at or after the activation time, and its parent is before it.
             FuzzFailure.Unless(chain.TimestampOf(start) >= denim, "first block of Denim:", $"{start}");
             bool isFirst = start == chain.Genesis.Number || chain.TimestampOf(start - 1) < denim;
             FuzzFailure.Unless(isFirst, "a block of Denim before its first one:", $"{start - 1}");
@@ -97,7 +97,7 @@ internal sealed class RollupConfigTarget : FuzzTarget
         return Verdict.Of(true, 1, chain.BlockTimes.Length);
     }
 
-    /// <summary>Numbers and times against unlimited integers.</summary>
+    /// <summary>Checks block numbers and times against arbitrary-precision integers.</summary>
     private static void CheckTimes(ChainSpec chain, byte[] input)
     {
         Random random = new(input.Length);
@@ -116,7 +116,7 @@ internal sealed class RollupConfigTarget : FuzzTarget
             FuzzFailure.UnlessEqual(expected, chain.TimestampOf(number), $"time of {number}:");
             if (number < chain.Genesis.Number || expected == ulong.MaxValue) continue;
 
-            // At its own time a block may exist; one second earlier only blocks of earlier times may.
+            // A block may exist at its own timestamp. One second earlier, only blocks with earlier timestamps may.
             ulong? highest = chain.ExpectedNumberAt((ulong)expected);
             FuzzFailure.Unless(highest >= number, "number at a time:", $"{highest} at the time of {number}");
             if (expected > chain.GenesisTime && chain.ExpectedNumberAt((ulong)expected - 1) is { } before)
@@ -139,7 +139,7 @@ internal sealed class RollupConfigTarget : FuzzTarget
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException)
         {
-            return false;   // no JSON, or text that is no Unicode
+            return false;   // invalid JSON or invalid Unicode
         }
     }
 
@@ -165,12 +165,12 @@ internal sealed class RollupConfigTarget : FuzzTarget
             before = fork;
         }
 
-        // Whatever number the old key of Lagoon has, the file is read.
+        // The file is accepted with any number under Lagoon's old key.
         return TryNumber(root, "interop_time", out _) && AreBlockTimes(root, first)
             && IsBase(root, first, time.Value, blockTime.Value);
     }
 
-    /// <summary>Denim may have any time that a block of 64 bits can have.</summary>
+    /// <summary>Denim may activate at any time that a 64-bit block number can reach.</summary>
     private static bool IsBase(JsonElement root, ulong first, ulong genesisTime, ulong blockTime)
     {
         if (!root.TryGetProperty("base", out JsonElement forks) || forks.ValueKind == JsonValueKind.Null) return true;
@@ -212,14 +212,14 @@ internal sealed class RollupConfigTarget : FuzzTarget
         return digits.Length == 64 && digits.All(char.IsAsciiHexDigit);
     }
 
-    /// <summary>True if no key of these stands in the object twice.</summary>
+    /// <summary>True if none of these keys appears twice in the object.</summary>
     private static bool AreSingle(JsonElement parent, params IEnumerable<string> keys) =>
         keys.All(key => parent.EnumerateObject().Count(p => p.NameEquals(key)) <= 1);
 
     private static bool TryObject(JsonElement parent, string key, out JsonElement value) =>
         parent.TryGetProperty(key, out value) && value.ValueKind == JsonValueKind.Object;
 
-    /// <summary>A number of 64 bits, or null where there is none; false for anything else.</summary>
+    /// <summary>Reads a 64-bit number, or null if absent. Returns false for any other value.</summary>
     private static bool TryNumber(JsonElement parent, string key, out ulong? value)
     {
         value = null;

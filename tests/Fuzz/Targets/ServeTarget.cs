@@ -12,8 +12,10 @@ using OpSync.TestKit;
 
 namespace OpSync.Fuzz.Targets;
 
-/// <summary>A few requests of one peer at one moment, on streams of their own, to all that is served: limits, piece size and how
-/// streams end, then for each request its protocol, its length and its bytes.</summary>
+/// <summary>
+/// Several simultaneous requests from one peer, on separate streams, to all served protocols. Input: limits, chunk size and how
+/// streams end, then each request's protocol, length and bytes.
+/// </summary>
 internal sealed class ServeTarget : FuzzTarget
 {
     private const int Head = 2;
@@ -34,8 +36,8 @@ internal sealed class ServeTarget : FuzzTarget
         {
             PeerRate = 1,
             PeerBurst = burst,
-            ThrottleMax = TimeSpan.Zero,   // nothing waits
-            PeerOpenMax = 1,               // a request that is never ended, or bytes never given back, end all service
+            ThrottleMax = TimeSpan.Zero,   // completes synchronously
+            PeerOpenMax = 1,               // so a leaked request or leaked bytes block all further service
             AnswerBytesMax = 24_000,
             Bulk =
                 new BulkOptions
@@ -161,7 +163,7 @@ internal sealed class ServeTarget : FuzzTarget
         return Verdict.Of(isAccepted, code, bytes);
     }
 
-    /// <summary>True if the handler ended as it should, false if it gave up for want of a request.</summary>
+    /// <summary>True if the handler completed normally, false if it aborted for lack of a request.</summary>
     private static bool Serve(ProtocolHandler handler, ScriptedStream stream, bool breaks)
     {
         try
@@ -180,7 +182,7 @@ internal sealed class ServeTarget : FuzzTarget
         }
     }
 
-    /// <summary>A day that never ends: only what measures spans sees time pass.</summary>
+    /// <summary>A frozen wall clock. Only the monotonic timestamp advances.</summary>
     private sealed class Clock : TimeProvider
     {
         private long _ticks;
@@ -189,7 +191,7 @@ internal sealed class ServeTarget : FuzzTarget
 
         public override long GetTimestamp() => _ticks;
 
-        // The margin for clocks that go ahead is 5 s, and a block every 2 s.
+        // The allowed clock skew is 5 s, and the block time is 2 s.
         public override DateTimeOffset GetUtcNow() =>
             DateTimeOffset.FromUnixTimeSeconds((long)SlowResponse.TimestampOf(Newest - 2));
 

@@ -7,8 +7,10 @@ using OpSync.TestKit;
 
 namespace OpSync.Fuzz.Targets;
 
-/// <summary>A store of a few runs of blocks around the forks, the same in every run, with one height that cannot be read, one
-/// block whose bytes are damaged, and one that does not link to the block below.</summary>
+/// <summary>
+/// A deterministic store with a few runs of blocks around the hardforks, including one unreadable height, one corrupt block, and
+/// one block that does not link to its parent.
+/// </summary>
 internal sealed class ServedBlocks : IBlockStore
 {
     public const ulong Genesis = 5, Unreadable = 12;
@@ -29,7 +31,7 @@ internal sealed class ServedBlocks : IBlockStore
         }
     }
 
-    /// <summary>What is held, ascending, first and last height included.</summary>
+    /// <summary>The stored ranges, ascending and inclusive.</summary>
     public static (ulong First, ulong Last)[] Runs { get; } = [(8, 20), (96, 104), (198, 203), (297, 315)];
 
     public ulong ChainId => SlowResponse.Chain.ChainId;
@@ -38,7 +40,7 @@ internal sealed class ServedBlocks : IBlockStore
 
     public StoredBlock? Find(ulong number) => _blocks.GetValueOrDefault(number);
 
-    /// <summary>The header of a block, null where its bytes give none.</summary>
+    /// <summary>Returns a block's header, or null if none can be extracted.</summary>
     public byte[]? HeaderOf(ulong number) => _headers.GetValueOrDefault(number);
 
     public ValueTask<StoredBlock?> GetAsync(ulong number, TrustRank rankMin, CancellationToken cancellationToken)

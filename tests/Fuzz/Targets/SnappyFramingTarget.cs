@@ -52,7 +52,7 @@ internal sealed class SnappyFramingTarget : FuzzTarget
 
     public override void Describe(ReadOnlySpan<byte> input, Structure structure) => DescribeFrom(input, 0, structure);
 
-    /// <summary>Marks the chunks of a stream that begins at a place.</summary>
+    /// <summary>Marks the chunks of a stream that starts at an offset.</summary>
     public static void DescribeFrom(ReadOnlySpan<byte> input, int start, Structure structure)
     {
         int at = start;
@@ -68,7 +68,7 @@ internal sealed class SnappyFramingTarget : FuzzTarget
         structure.Cut(Math.Min(at, input.Length));
     }
 
-    /// <summary>Changes the body of a chunk and corrects its size, so that the change is met behind the outer checks.</summary>
+    /// <summary>Mutates a chunk's body and fixes its size, so that the mutation gets past the outer checks.</summary>
     public override byte[]? MutateDeeply(Random random, byte[] input)
     {
         Structure structure = new();

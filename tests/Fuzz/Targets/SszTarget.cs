@@ -26,7 +26,7 @@ internal sealed class SszTarget : FuzzTarget
         if (input.Length > 0) Payloads.Describe(input, 1, VersionOf(input[0]), structure);
     }
 
-    /// <summary>Takes bytes out of the middle and corrects the offsets behind: the list shrinks or grows as a whole.</summary>
+    /// <summary>Resizes the list by editing bytes in the middle, and fixes the offsets that follow.</summary>
     public override byte[]? MutateDeeply(Random random, byte[] input)
     {
         if (input.Length == 0) return null;

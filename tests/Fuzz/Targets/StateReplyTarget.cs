@@ -4,7 +4,7 @@ using OpSync.TestKit;
 
 namespace OpSync.Fuzz.Targets;
 
-/// <summary>What an OpSync peer answers when it is asked for some nodes of a state.</summary>
+/// <summary>An OpSync peer's response to a request for state trie nodes.</summary>
 internal sealed class StateReplyTarget : FuzzTarget
 {
     private const int CountMax = 4;
@@ -25,7 +25,7 @@ internal sealed class StateReplyTarget : FuzzTarget
             answer.AddRange(random.Next(4) == 0 ? [255, 255, 255, 255] : [.. BitConverter.GetBytes(item.Length), .. item]);
         }
 
-        // Only an answer with all items is complete.
+        // Only a response with all items is complete.
         byte end = (byte)random.Next(count == CountMax ? 0 : 1, 5);
         return [.. answer, 0, 0, 0, 0, end, .. BitConverter.GetBytes(random.Next(90_000))];
     }
@@ -64,7 +64,7 @@ internal sealed class StateReplyTarget : FuzzTarget
         return Verdict.Of(true, 64 | (int)reply.Code << 3 | (int)reply.End, reply.Items.Count);
     }
 
-    /// <summary>The items of an answer; none for a refusal, null for what must not be accepted.</summary>
+    /// <summary>Returns a response's items. Empty for a rejection, null for an invalid response.</summary>
     private static List<byte[]?>? Slow(byte[] answer)
     {
         if (answer.Length == 0) return null;

@@ -4,8 +4,10 @@ using OpSync.Fuzz.Reference;
 
 namespace OpSync.Fuzz.Targets;
 
-/// <summary>What the transactions of a Base block say of its time: a byte for the height, then each transaction behind a byte
-/// with its length.</summary>
+/// <summary>
+/// The time carried by a Base block's transactions. Input: one byte for the height, then each transaction with a one-byte length
+/// prefix.
+/// </summary>
 internal sealed class TimeDepositTarget : FuzzTarget
 {
     private const ulong GenesisTime = 1_000, FirstOfDenim = 8;
@@ -39,7 +41,7 @@ internal sealed class TimeDepositTarget : FuzzTarget
         }
     }
 
-    /// <summary>Moves or repeats a transaction, or changes a field of a deposit that is whole again afterwards.</summary>
+    /// <summary>Moves or duplicates a transaction, or changes a deposit field and re-encodes the deposit.</summary>
     public override byte[]? MutateDeeply(Random random, byte[] input)
     {
         if (Read(input) is not { Count: > 0 } transactions) return null;

@@ -6,7 +6,7 @@ using OpSync.TestKit;
 
 namespace OpSync.Fuzz.Targets;
 
-/// <summary>A node of a state trie, behind a byte with its depth.</summary>
+/// <summary>A state trie node, prefixed by one byte for its depth.</summary>
 internal sealed class TrieNodeTarget : FuzzTarget
 {
     public override string Name => "trie-node";
@@ -15,7 +15,7 @@ internal sealed class TrieNodeTarget : FuzzTarget
 
     public override byte[] Generate(Random random)
     {
-        // Keys that share most of their nibbles make small nodes, which stand in their parents.
+        // Keys that share most of their nibbles produce small nodes, which are embedded in their parents.
         SortedSet<Hash32> keys = [];
         byte[] key = random.NextBytes(Hash32.Size);
         int from = random.Next(Hash32.Size);

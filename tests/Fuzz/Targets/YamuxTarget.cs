@@ -7,9 +7,7 @@ using OpSync.TestKit;
 
 namespace OpSync.Fuzz.Targets;
 
-/// <summary>
-/// A yamux session whose remote sends frames: a byte for the side, one for the size of the pieces, then the frames.
-/// </summary>
+/// <summary>A yamux session receiving frames. Input: one byte for the role, one for the chunk size, then the frames.</summary>
 internal sealed class YamuxTarget : FuzzTarget
 {
     private const int Head = 2, HeaderSize = 12;
@@ -113,14 +111,14 @@ internal sealed class YamuxTarget : FuzzTarget
             for (int i = 0; i < opened; i++) outbound.Add(new Reader((YamuxStream)session.TryOpen()!));
             _ = AcceptAsync(session, inbound);
         });
-        bound.End(1024 * 1024 + 64 * script.Length + 256 * (script.Length / pieceSize));   // the pump's own for each piece
+        bound.End(1024 * 1024 + 64 * script.Length + 256 * (script.Length / pieceSize));   // the pump's own allocations per chunk
 
         FuzzFailure.Unless(ending!.IsCompleted, "the session does not end with its channel");
         YamuxEnd end = ending.GetAwaiter().GetResult();
         SlowYamux model = new(isDialer, opened);
         FuzzFailure.UnlessEqual(model.Feed(script, breaks), end, "end:");
 
-        // A violation may end the session before somebody has come for the last streams.
+        // A violation may end the session before the last streams are accepted.
         bool isOrderly = end is YamuxEnd.RemoteClose or YamuxEnd.ChannelBroken;
         uint[] ids = [.. model.Accepted.Select(a => a.Id)];
         FuzzFailure.Unless(ids.AsSpan().StartsWith([.. inbound.Select(r => r.Stream.Id)]), "accepted streams:");
@@ -146,8 +144,10 @@ internal sealed class YamuxTarget : FuzzTarget
         while (await session.AcceptAsync(CancellationToken.None) is { } stream) readers.Add(new Reader((YamuxStream)stream));
     }
 
-    /// <summary>Every ping and every refusal was answered, in order, with frames that are frames; inputs are too short to use up
-    /// half a window, so none was granted anew.</summary>
+    /// <summary>
+    /// Checks that every ping and every rejected stream got a well-formed response, in order. Inputs are too short to use half a
+    /// window, so no window update was granted.
+    /// </summary>
     private static void CheckWritten(byte[] written, SlowYamux model)
     {
         List<uint> pings = [], refused = [];
@@ -176,7 +176,7 @@ internal sealed class YamuxTarget : FuzzTarget
         return frame;
     }
 
-    /// <summary>Reads a stream to its end, whichever it is.</summary>
+    /// <summary>Reads a stream until it ends or fails.</summary>
     private sealed class Reader
     {
         public Reader(YamuxStream stream)

@@ -10,9 +10,9 @@ using Client = OpSync.TestKit.RpcEndpoint;
 
 namespace OpSync.Gateway.Rpc.Tests.Kit;
 
-/// <summary>A host of a chain that has logs and can leave blocks for others. A client gives the receipts of both.</summary>
-/// <param name="left">The blocks that it has at first.</param>
-/// <param name="taken">Those that it can have in their place.</param>
+/// <summary>Hosts a chain that has logs and can reorg. A stub client serves the receipts of both branches.</summary>
+/// <param name="left">The initial branch.</param>
+/// <param name="taken">The branch that replaces it.</param>
 /// <param name="splitAt">The lowest height at which they differ.</param>
 internal sealed class LogHost(LoggedChain left, LoggedChain taken, ulong splitAt) : IAsyncDisposable
 {
@@ -29,12 +29,14 @@ internal sealed class LogHost(LoggedChain left, LoggedChain taken, ulong splitAt
 
     public FakeHeads Heads => _heads;
 
-    /// <summary>Not before <see cref="StartAsync"/>.</summary>
+    /// <summary>Available after <see cref="StartAsync"/>.</summary>
     public RpcHost Rpc { get; private set; } = null!;
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
-    /// <summary>Starts it with some blocks. The gateway calls grains through <paramref name="over"/>, if it is given.</summary>
+    /// <summary>
+    /// Starts the host with blocks up to a height. The gateway calls grains through <paramref name="over"/>, if specified.
+    /// </summary>
     public async Task StartAsync(ulong last, RpcLimits? limits = null, Func<IGrainFactory, IGrainFactory>? over = null)
     {
         BlockEndpoint endpoint = new(Client.Url, PeerPreference.Usual, []);
@@ -61,7 +63,7 @@ internal sealed class LogHost(LoggedChain left, LoggedChain taken, ulong splitAt
         _heads.Say(r => r with { From = below });
     }
 
-    /// <summary>The chain leaves its blocks from the height on at which the others begin.</summary>
+    /// <summary>Reorgs the chain to the second branch.</summary>
     public async Task ReplaceAsync(ulong last)
     {
         await taken.StoreAsync(Rpc.Directory.Blocks, Token, (int)(splitAt - 1)..(int)last, TrustRank.Caller);
@@ -75,15 +77,15 @@ internal sealed class LogHost(LoggedChain left, LoggedChain taken, ulong splitAt
         });
     }
 
-    /// <summary>Opens a filter of logs.</summary>
+    /// <summary>Creates a log filter.</summary>
     public async Task<string> NewFilterAsync(string query) =>
         (string)(await Rpc.ResultAsync(Chain, "eth_newFilter", $"[{query}]"))!;
 
-    /// <summary>What a filter gives now.</summary>
+    /// <summary>Returns a filter's pending changes.</summary>
     public async Task<List<JsonNode>> ChangesAsync(string filter) =>
         [.. (await Rpc.ResultAsync(Chain, "eth_getFilterChanges", $"[\"{filter}\"]"))!.AsArray().Select(static l => l!)];
 
-    /// <summary>Asks a filter until so many logs have come.</summary>
+    /// <summary>Polls a filter until the given number of logs has arrived.</summary>
     public async Task<List<JsonNode>> ReadAsync(string filter, int count)
     {
         List<JsonNode> logs = [];
@@ -98,7 +100,7 @@ internal sealed class LogHost(LoggedChain left, LoggedChain taken, ulong splitAt
         return logs;
     }
 
-    /// <summary>Opens a subscription to logs on a connection of its own.</summary>
+    /// <summary>Subscribes to logs on a new connection.</summary>
     public async Task<(SocketClient Client, string Id)> SubscribeAsync(string query)
     {
         SocketClient client = await SocketClient.OpenAsync(new Uri(Rpc.Url, $"/rpc/{Chain}"));

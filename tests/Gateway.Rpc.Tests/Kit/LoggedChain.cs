@@ -10,9 +10,10 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Gateway.Rpc.Tests.Kit;
 
-/// <summary>The sample chain, whose transactions have written logs, with receipts that the headers vouch for.</summary>
-/// <remarks>In block N the contract 0xaa... has written a log with the topics 0x11... and N in each transaction but the
-/// first.</remarks>
+/// <summary>The sample chain with logs, and with receipts that match the headers' receipts roots.</summary>
+/// <remarks>
+/// In block N, each transaction except the first has a log from contract 0xaa... with the topics 0x11... and N.
+/// </remarks>
 internal sealed class LoggedChain
 {
     private readonly Dictionary<string, byte[]> _answers = [];
@@ -25,12 +26,13 @@ internal sealed class LoggedChain
 
     public ChainSpec Spec { get; }
 
-    /// <summary>From block 1 on.</summary>
+    /// <summary>The blocks, starting at block 1.</summary>
     public List<(BlockInfo Facts, byte[] Wire, Receipt[] Receipts)> Blocks { get; } = [];
 
-    /// <summary>Makes the chain up to a height; with <paramref name="noLogsAt"/> some heights have none, and from
-    /// <paramref name="splitAt"/> on there are other blocks. With <paramref name="milliseconds"/> each block says its time as
-    /// those of Base do.</summary>
+    /// <summary>
+    /// Builds the chain up to a height. <paramref name="noLogsAt"/> selects heights without logs, and the chain diverges from
+    /// <paramref name="splitAt"/>. With <paramref name="milliseconds"/>, each block carries a millisecond timestamp as on Base.
+    /// </summary>
     public static LoggedChain Make(
         ulong last, Func<ulong, bool>? noLogsAt = null, ulong? splitAt = null, int? milliseconds = null)
     {
@@ -51,7 +53,7 @@ internal sealed class LoggedChain
         return chain;
     }
 
-    /// <summary>Receipts of a block's transactions, with the logs that are given for each.</summary>
+    /// <summary>Builds receipts for a block's transactions, with the given logs for each.</summary>
     public static Receipt[] Execute(ExecutionPayload payload, Func<int, byte[]?> logs) =>
     [
         .. payload.Transactions.Select((t, i) => new Receipt(
@@ -59,7 +61,7 @@ internal sealed class LoggedChain
             t.Span[0] == 0x7e ? payload.BlockNumber : null, t.Span[0] == 0x7e ? 1UL : null)),
     ];
 
-    /// <summary>Gives sample blocks receipts, and links them anew.</summary>
+    /// <summary>Adds receipts to sample blocks and recomputes their hashes and parent links.</summary>
     public static IEnumerable<(ExecutionPayload Payload, PayloadVersion Version, Receipt[] Receipts)> Link(
         SampleChain samples, ulong last, Func<ExecutionPayload, Receipt[]> execute)
     {
@@ -78,7 +80,7 @@ internal sealed class LoggedChain
         }
     }
 
-    /// <summary>A log as receipts have it.</summary>
+    /// <summary>RLP-encodes a log as it appears in a receipt.</summary>
     public static byte[] Log(ReadOnlySpan<byte> contract, ReadOnlySpan<byte> data, params byte[][] topics)
     {
         int topicsSize = 33 * topics.Length;
@@ -93,7 +95,7 @@ internal sealed class LoggedChain
         return log;
     }
 
-    /// <summary>The answer of an execution client to <c>eth_getBlockReceipts</c>.</summary>
+    /// <summary>Returns an execution client's response to <c>eth_getBlockReceipts</c>.</summary>
     public byte[]? FindReceipts(string hash) => _answers.GetValueOrDefault(hash);
 
     /// <summary>Returns a block as <c>eth_getBlockByNumber</c> does.</summary>

@@ -3,7 +3,7 @@ using Xunit;
 
 namespace OpSync.Gateway.Rpc.Tests.Kit;
 
-/// <summary>One host with usual limits and no blocks, for all tests of a class that change nothing.</summary>
+/// <summary>A host with default limits and no blocks, shared by the read-only tests of a class.</summary>
 public sealed class PlainHost : IAsyncLifetime
 {
     internal RpcHost Host { get; private set; } = null!;

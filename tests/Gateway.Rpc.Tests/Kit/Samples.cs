@@ -8,7 +8,7 @@ using OpSync.SiloKit;
 
 namespace OpSync.Gateway.Rpc.Tests.Kit;
 
-/// <summary>Blocks of a sample chain, and of one that parts from it at block 1.</summary>
+/// <summary>Blocks of a sample chain, and of a branch that diverges from it at block 1.</summary>
 internal static class Samples
 {
     public const ulong ChainId = SampleChainOptions.DefaultChainId;

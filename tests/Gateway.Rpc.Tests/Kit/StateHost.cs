@@ -13,7 +13,7 @@ namespace OpSync.Gateway.Rpc.Tests.Kit;
 /// <summary>One host with the highest block of the recorded chain and its state.</summary>
 public sealed class StateHost : IAsyncLifetime
 {
-    /// <summary>A block that somebody else had at that height, with the same state.</summary>
+    /// <summary>A non-canonical block at the same height with the same state.</summary>
     internal static BlockId Other { get; } = new(DevnetBlocks.Last, StateAccount.EmptyCodeHash);
 
     internal RpcHost Host { get; private set; } = null!;

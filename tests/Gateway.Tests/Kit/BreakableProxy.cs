@@ -4,7 +4,7 @@ using System.Net.Sockets;
 
 namespace OpSync.Gateway.Tests.Kit;
 
-/// <summary>A line to a server that can be cut. Its near end is there before the server is.</summary>
+/// <summary>A TCP proxy that can be disconnected. It listens before the target server exists.</summary>
 internal sealed class BreakableProxy : IDisposable
 {
     private readonly TcpListener _listener = new(IPAddress.Loopback, 0);
@@ -19,7 +19,7 @@ internal sealed class BreakableProxy : IDisposable
 
     public Uri Near => new($"http://{_listener.LocalEndpoint}");
 
-    /// <summary>The server; null while the line is cut.</summary>
+    /// <summary>The target server; null while disconnected.</summary>
     public Uri? To
     {
         get => _to;
@@ -61,7 +61,7 @@ internal sealed class BreakableProxy : IDisposable
         }
         catch (Exception e) when (e is IOException or SocketException or InvalidOperationException)
         {
-            // One end is gone.
+            // One side closed the connection.
         }
         finally
         {

@@ -7,8 +7,9 @@ using OpSync.SimulationKit;
 
 namespace OpSync.Gateway.Tests.Kit;
 
-/// <summary>The sample chain at its tip: it grows and reorganises as a test says, and both grains that tell of it
-/// agree.</summary>
+/// <summary>
+/// The tip of the sample chain, which a test can extend and reorg. The fake head and block reader grains stay consistent.
+/// </summary>
 internal sealed class FakeChainTip
 {
     private readonly Lock _lock = new();
@@ -20,11 +21,11 @@ internal sealed class FakeChainTip
 
     public FakeHeads Heads { get; } = new(TestChain.Id);
 
-    /// <summary>The same grains, but for those of this chain's blocks and heads.</summary>
+    /// <summary>Wraps a grain factory so that it returns the fake head and block reader grains.</summary>
     public IGrainFactory Over(IGrainFactory inner) =>
         StubProxy.Over(Heads.Over(inner), (method, _) => method.ReturnType == typeof(IBlockReaderGrain) ? _reader : null);
 
-    /// <summary>Stores blocks of the right chain.</summary>
+    /// <summary>Stores blocks of the main branch.</summary>
     public void Grow(ulong first, ulong last)
     {
         Store(TestChain.Right, first, last);
@@ -37,7 +38,7 @@ internal sealed class FakeChainTip
         });
     }
 
-    /// <summary>Leaves the blocks from a height on for those of the fork.</summary>
+    /// <summary>Reorgs to the other branch from the given height.</summary>
     public void Reorganise(ulong first, ulong last)
     {
         ulong left;
@@ -100,7 +101,7 @@ internal sealed class FakeChainTip
     private bool IsStored(BlockId block) =>
         _stored.TryGetValue(block.Number, out TestChain? chain) && chain.IdAt(block.Number) == block;
 
-    /// <summary>A block of either chain: those that were left stay stored.</summary>
+    /// <summary>Finds a block on either branch, because reorged blocks remain stored.</summary>
     private static StoredPayload? Find(Hash32 hash)
     {
         foreach (TestChain chain in (TestChain[])[TestChain.Right, TestChain.Fork])

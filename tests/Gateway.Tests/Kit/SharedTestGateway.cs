@@ -7,15 +7,15 @@ using Xunit;
 
 namespace OpSync.Gateway.Tests.Kit;
 
-/// <summary>Gateways for tests that change nothing: to start one costs more than to ask it.</summary>
+/// <summary>Shared gateways for read-only tests, because starting one costs more than querying it.</summary>
 public sealed class SharedTestGateway : IAsyncDisposable
 {
     private static readonly ConcurrentDictionary<string, Lazy<Task<TestGateway>>> s_doors = new();
 
-    /// <summary>The one with the usual settings.</summary>
+    /// <summary>Returns the gateway with default settings.</summary>
     internal static Task<TestGateway> GetAsync() => GetAsync(static () => TestGateway.OpenAsync(), "");
 
-    /// <summary>One for all cases of a test.</summary>
+    /// <summary>Returns a gateway shared by all cases of a test.</summary>
     internal static Task<TestGateway> GetAsync(Func<Task<TestGateway>> open, [CallerMemberName] string test = "") =>
         s_doors.GetOrAdd(test, _ => new Lazy<Task<TestGateway>>(() => ShareAsync(open))).Value;
 

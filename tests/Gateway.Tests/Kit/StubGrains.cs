@@ -12,8 +12,7 @@ using OpSync.SimulationKit;
 
 namespace OpSync.Gateway.Tests.Kit;
 
-/// <summary>Grains that say the same whenever they are asked: of each kind of thing one that has everything, and one that has
-/// next to nothing.</summary>
+/// <summary>Stub grains with fixed responses. Each kind of entity has a fully populated and a minimal instance.</summary>
 internal static class StubGrains
 {
     public const string Peer = "16Uiu2HAm26wEWvZ2veJ1wz7PqcWs4HhAfBXKsj7YQCuLsYvVcsSR", Endpoint = "rpc:node.example:8545";
@@ -23,7 +22,7 @@ internal static class StubGrains
 
     private static TestChain Chain => TestChain.Right;
 
-    /// <summary>These in the place of the others of their kind.</summary>
+    /// <summary>Wraps a grain factory so that it returns these stubs.</summary>
     public static IGrainFactory Over(IGrainFactory inner) =>
         StubProxy.Over(inner, static (method, arguments) => Find(method.ReturnType, arguments));
 
@@ -86,7 +85,7 @@ internal static class StubGrains
         ],
     };
 
-    /// <summary>A grain that answers each call with what has the type of its answer.</summary>
+    /// <summary>Creates a stub grain that responds to each call with the value that matches its return type.</summary>
     private static T Of<T>(params object[] answers)
         where T : class =>
         StubProxy.Of<T>((method, _) =>

@@ -16,7 +16,7 @@ using Xunit;
 
 namespace OpSync.Gateway.Tests.Kit;
 
-/// <summary>A gateway on a port of its own, over a silo with a scripted crowd.</summary>
+/// <summary>A gateway on its own port, backed by a silo with scripted peers.</summary>
 internal sealed class TestGateway : IAsyncDisposable
 {
     public const string ChainName = "samples";
@@ -40,10 +40,10 @@ internal sealed class TestGateway : IAsyncDisposable
 
     public Uri Address { get; }
 
-    /// <summary>With every scope.</summary>
+    /// <summary>A client with all scopes.</summary>
     public HttpClient Client { get; }
 
-    /// <summary>Tokens with every scope, without the admin's, and to read only.</summary>
+    /// <summary>Token with all scopes. The next two have all scopes except admin, and only the read scope.</summary>
     public static (string Token, byte[] Hash) Admin { get; } = TokenRegistry.Create();
 
     public static (string Token, byte[] Hash) Syncer { get; } = TokenRegistry.Create();
@@ -54,14 +54,14 @@ internal sealed class TestGateway : IAsyncDisposable
 
     public IServiceProvider Services => _app.Services;
 
-    /// <summary>Whether other tests use it at the same time: then nobody may change anything.</summary>
+    /// <summary>Whether other tests use the gateway concurrently, in which case mutating requests fail the test.</summary>
     public bool IsShared { get; set; }
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     /// <summary>
-    /// Opens with tokens of every kind; or, with <paramref name="tokens"/> false, without any. The gateway sees the grains
-    /// through <paramref name="grains"/>, and <paramref name="others"/> besides the chain of the silo.
+    /// Starts a gateway with tokens of every kind, or without any if <paramref name="tokens"/> is false. The gateway calls grains
+    /// through <paramref name="grains"/>, and serves <paramref name="others"/> in addition to the silo's chain.
     /// </summary>
     public static async Task<TestGateway> OpenAsync(
         GatewayLimits? limits = null, bool tokens = true, bool openRead = false,
@@ -122,7 +122,7 @@ internal sealed class TestGateway : IAsyncDisposable
         return await ReadAsync(await Client.SendAsync(request, Token), expected);
     }
 
-    /// <summary>Posts a range that must be taken, anchored at its last block, and gives its id.</summary>
+    /// <summary>Posts a range anchored at its last block, asserts that it is accepted, and returns its ID.</summary>
     public async Task<string> PostRangeAsync(ulong first, ulong last) =>
         (string)(await PostAsync("/v1/ranges", RangeBody(first, last), HttpStatusCode.Accepted))["id"]!;
 
@@ -138,7 +138,7 @@ internal sealed class TestGateway : IAsyncDisposable
         return range;
     }
 
-    /// <summary>Fills a range with an honest peer.</summary>
+    /// <summary>Syncs a range from an honest peer.</summary>
     public async Task FillAsync(ulong first, ulong last)
     {
         await World.AddAsync(ScriptedPeer.Honest("honest"));

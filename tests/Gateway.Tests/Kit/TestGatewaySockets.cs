@@ -6,7 +6,7 @@ internal static class TestGatewaySockets
 {
     extension(SocketClient)
     {
-        /// <summary>Opens a WebSocket to a gateway; as its administrator, unless another token or none is given.</summary>
+        /// <summary>Opens a WebSocket to a gateway. Uses the admin token unless another token or null is given.</summary>
         public static Task<SocketClient> OpenAsync(
             TestGateway door, string path = "/rpc/samples", string? token = "", string? origin = null) =>
             SocketClient.OpenAsync(new Uri(door.Address, path), token is "" ? TestGateway.Admin.Token : token, origin);

@@ -3,18 +3,18 @@ using OpSync.Contracts.Storing;
 
 namespace OpSync.GrainSimulationKit.Hosting;
 
-/// <summary>One activation of a grain: it takes turns as in Orleans, on the agenda.</summary>
+/// <summary>One grain activation. Runs turns as Orleans does, on the virtual-time scheduler.</summary>
 /// <remarks>
 /// <code>
-/// starts ──► calls and ticks, one at a time ──► ends: when it says so, or has been idle
-///               └─ what it has begun goes on between them     └─ calls that still wait go to the next activation
+/// starts ──► calls and ticks, one at a time ──► ends: on request, or after being idle
+///               └─ background work runs between them          └─ queued calls go to the next activation
 /// </code>
 /// </remarks>
 internal sealed class Activation(SimSilo silo, GrainId id) : SynchronizationContext
 {
     private readonly GrainClass _class = GrainClass.Of(id.Type);
     private readonly List<Turn> _waiting = [];
-    private GrainServices _services = null!;   // at the start
+    private GrainServices _services = null!;   // set in Start
     private DeactivationReason? _end;
     private TimeSpan _neededUntil;
     private int _running = 1;   // the start counts as a turn
@@ -50,11 +50,11 @@ internal sealed class Activation(SimSilo silo, GrainId id) : SynchronizationCont
         if (_end is null) Queue(new Turn(tick, options.Interleave, null));
     }
 
-    /// <summary>It does not count as idle for so long.</summary>
+    /// <summary>Delays idle deactivation for the given time.</summary>
     public void KeepFor(TimeSpan time) => _neededUntil = TimeSpan.FromTicks(
         Math.Max(_neededUntil.Ticks, (silo.Agenda.Now + time).Ticks));
 
-    /// <summary>Has it end once its turns are over.</summary>
+    /// <summary>Deactivates the grain once its running turns have finished.</summary>
     public void End(DeactivationReasonCode reason)
     {
         _end ??= new DeactivationReason(reason, "");
@@ -73,14 +73,14 @@ internal sealed class Activation(SimSilo silo, GrainId id) : SynchronizationCont
         Go();
     }
 
-    /// <summary>Begins what may begin now.</summary>
+    /// <summary>Starts all turns that may run.</summary>
     private void Go()
     {
         while (Grain is not null && _end is null && _waiting.FindIndex(t => t.Interleaves || !_isBusy) is var at and >= 0)
         {
             Turn turn = _waiting[at];
             _waiting.RemoveAt(at);
-            if (turn.Call?.Answer.IsCompleted == true) continue;   // Orleans begins no call whose caller has given up
+            if (turn.Call?.Answer.IsCompleted == true) continue;   // Orleans drops calls that have timed out
             _running++;
             _isBusy |= !turn.Interleaves;
             Enter(() => _ = RunAsync(turn));

@@ -1,7 +1,7 @@
 namespace OpSync.GrainSimulationKit.Hosting;
 
-/// <summary>What chance does within the process under test. One seed decides all of it.</summary>
-/// <param name="loss">Share of calls that go wrong. Writes of state fail a quarter as often.</param>
+/// <summary>Seeded randomness for the process under test.</summary>
+/// <param name="loss">Share of calls that fail. State writes fail a quarter as often.</param>
 public sealed class FaultInjector(int seed, double loss)
 {
     private readonly Random _random = new(seed);
@@ -10,10 +10,10 @@ public sealed class FaultInjector(int seed, double loss)
 
     public bool Roll(double share) => share > 0 && _random.NextDouble() < share;
 
-    /// <summary>One way of a call.</summary>
+    /// <summary>Returns the one-way latency of a call.</summary>
     public TimeSpan CallTime() => TimeSpan.FromMicroseconds(100 + _random.Next(400));
 
-    /// <summary>The same for one that is late.</summary>
+    /// <summary>Returns the one-way latency of a delayed call.</summary>
     public TimeSpan LateTime() => TimeSpan.FromMilliseconds(_random.Next(250, 3_000));
 
     public Fate OfCall() => Draw(loss);
@@ -23,20 +23,20 @@ public sealed class FaultInjector(int seed, double loss)
     private Fate Draw(double share) => Roll(share) ? (Fate)_random.Next(1, 5) : Fate.Usual;
 }
 
-/// <summary>What becomes of a call or a write.</summary>
+/// <summary>The outcome of a call or a write.</summary>
 public enum Fate
 {
     Usual,
 
-    /// <summary>It is done, and later ones overtake it and its answer.</summary>
+    /// <summary>Executed, but later calls overtake it and its response.</summary>
     Late,
 
-    /// <summary>It is not done, and the caller hears so at once.</summary>
+    /// <summary>Not executed; the caller gets an error immediately.</summary>
     Refused,
 
-    /// <summary>It is not done, and the caller waits in vain.</summary>
+    /// <summary>Not executed; the caller times out.</summary>
     Lost,
 
-    /// <summary>It is done, and the caller waits in vain.</summary>
+    /// <summary>Executed, but the caller times out.</summary>
     Unanswered,
 }

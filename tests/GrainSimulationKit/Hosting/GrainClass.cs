@@ -4,10 +4,10 @@ using Orleans.Concurrency;
 
 namespace OpSync.GrainSimulationKit.Hosting;
 
-/// <summary>A grain class of the product, with what its attributes tell Orleans.</summary>
+/// <summary>A production grain class and its Orleans attributes.</summary>
 internal sealed class GrainClass(Type type)
 {
-    /// <summary>Orleans ends an activation that was idle for so long, unless its class names another time.</summary>
+    /// <summary>Idle time after which Orleans deactivates a grain, unless its class overrides it.</summary>
     private static readonly TimeSpan s_idleMax = TimeSpan.FromMinutes(15);
 
     private static readonly GrainClass[] s_all =

@@ -2,7 +2,7 @@ using Orleans.Timers;
 
 namespace OpSync.GrainSimulationKit.Hosting;
 
-/// <summary>What one activation asks of Orleans: its name, other grains, timers, reminders and its own end.</summary>
+/// <summary>The Orleans services that one activation uses: its ID, other grains, timers, reminders and deactivation.</summary>
 internal sealed class GrainServices : IServiceProvider, ITimerRegistry
 {
     private readonly SimSilo _silo;
@@ -23,7 +23,7 @@ internal sealed class GrainServices : IServiceProvider, ITimerRegistry
 
     public IGrainContext Context { get; }
 
-    /// <summary>Who wants to hear of the start and the end.</summary>
+    /// <summary>The observer of activation and deactivation.</summary>
     public ILifecycleObserver? Observer { get; private set; }
 
     public IGrainLifecycle Lifecycle => StubProxy.Of<IGrainLifecycle>((_, arguments) =>
@@ -111,5 +111,5 @@ internal sealed class GrainServices : IServiceProvider, ITimerRegistry
     }
 }
 
-/// <summary>What Orleans throws if an activation that has ended calls a grain.</summary>
+/// <summary>Mirrors the exception that Orleans throws when a deactivated grain calls another grain.</summary>
 internal sealed class ActivationEndedException() : InvalidOperationException("The activation has ended.");

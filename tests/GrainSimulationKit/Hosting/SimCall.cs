@@ -4,14 +4,14 @@ using Orleans.Concurrency;
 
 namespace OpSync.GrainSimulationKit.Hosting;
 
-/// <summary>One call of a grain, from its sending to its answer.</summary>
+/// <summary>One grain call, from request to response.</summary>
 public abstract class SimCall
 {
     private static readonly ConcurrentDictionary<MethodInfo, Func<SimCall>> s_makers = new();
 
     public GrainId Target { get; private set; }
 
-    /// <summary>The grain that calls; null for anybody else.</summary>
+    /// <summary>The calling grain; null if the caller is not a grain.</summary>
     public GrainId? From { get; private set; }
 
     public MethodInfo Method { get; private set; } = null!;
@@ -20,13 +20,13 @@ public abstract class SimCall
 
     public bool IsOneWay { get; private init; }
 
-    /// <summary>True if it need not wait for the end of other calls.</summary>
+    /// <summary>True if the call may interleave with other calls.</summary>
     public bool Interleaves { get; private init; }
 
-    /// <summary>What the caller waits for.</summary>
+    /// <summary>The task that the caller awaits.</summary>
     public abstract Task Answer { get; }
 
-    /// <summary>Takes how the call has ended at the grain, on its way back.</summary>
+    /// <summary>Receives the grain's result and routes it back to the caller.</summary>
     public Action<Task> Ended { get; set; } = static _ => { };
 
     public static SimCall Of(GrainId? from, GrainId target, MethodInfo method, object?[] arguments)
@@ -36,7 +36,7 @@ public abstract class SimCall
         return call;
     }
 
-    /// <summary>Gives the caller the result of a task that has ended, or its exception. Only the first one counts.</summary>
+    /// <summary>Completes the call with a finished task's result or exception. Only the first completion takes effect.</summary>
     public abstract void Complete(Task ended);
 
     private static Func<SimCall> FindMaker(MethodInfo method)

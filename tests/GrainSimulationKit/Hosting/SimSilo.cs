@@ -7,14 +7,16 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace OpSync.GrainSimulationKit.Hosting;
 
-/// <summary>One life of a silo that runs the product's own grains, on one thread and in virtual time. It takes the place of
-/// Orleans: calls take a moment, overtake each other, and some go wrong.</summary>
-/// <remarks>A grain that uses the thread pool cannot run here: those that feed nodes and fetch states.</remarks>
+/// <summary>
+/// One silo process that runs the production grains on one thread in virtual time. It replaces Orleans: calls have latency, get
+/// reordered, and sometimes fail.
+/// </summary>
+/// <remarks>Grains that use the thread pool cannot run here, which excludes those that drive nodes or fetch state.</remarks>
 public sealed class SimSilo
 {
     private const string RuntimeContext = "Orleans.Runtime.RuntimeContext, Orleans.Core.Abstractions";
 
-    /// <summary>After this time Orleans gives up waiting for an answer.</summary>
+    /// <summary>The Orleans response timeout.</summary>
     private static readonly TimeSpan s_answerMax = TimeSpan.FromSeconds(30);
 
     private static readonly TimeSpan s_reminderPeriod = TimeSpan.FromMinutes(1);
@@ -33,7 +35,7 @@ public sealed class SimSilo
     private Activation? _current;
     private volatile Exception? _fault;
 
-    // Grains catch much, and nobody awaits their background work. So an exception counts where it is thrown.
+    // Grains catch many exceptions and their background work is not awaited, so exceptions are recorded when first thrown.
     static SimSilo() => AppDomain.CurrentDomain.FirstChanceException += static (_, thrown) =>
     {
         bool isOutage = thrown.Exception is TimeoutException or OrleansException or IOException or OperationCanceledException
@@ -53,38 +55,38 @@ public sealed class SimSilo
 
     public StateDisk Disk { get; }
 
-    /// <summary>Calls grains as parts of the process do.</summary>
+    /// <summary>Grain factory for in-process components, with simulated latency and faults.</summary>
     public IGrainFactory Grains { get; }
 
-    /// <summary>Calls grains for a test: at once, and nothing goes wrong on the way.</summary>
+    /// <summary>Grain factory for tests, without latency or faults.</summary>
     public IGrainFactory SureGrains { get; }
 
-    /// <summary>Sees each call of a grain to another one, as it is made.</summary>
+    /// <summary>Called for each grain-to-grain call as it is sent.</summary>
     public Action<SimCall> Sent { get; init; } = static _ => { };
 
-    /// <summary>Sees a grain whenever some of its code has run.</summary>
+    /// <summary>Called each time a grain's code has run.</summary>
     public Action<Grain> Ran { get; init; } = static _ => { };
 
     internal bool IsOnItsThread => Environment.CurrentManagedThreadId == _thread;
 
-    /// <summary>Adds what grains may ask for in their constructors.</summary>
+    /// <summary>Registers a service for constructor injection into grains.</summary>
     public void Add<TService>(TService service)
         where TService : notnull => _services[typeof(TService)] = service;
 
-    /// <summary>The name of a grain.</summary>
+    /// <summary>Returns the ID of a grain reference.</summary>
     public static GrainId IdOf(IAddressable grain) => ((Reference)grain).Id;
 
-    /// <summary>A grain itself, for a look that changes nothing; null unless it is active.</summary>
+    /// <summary>Returns a grain instance for read-only inspection, or null if it is not active.</summary>
     public Grain? Peek(GrainId grain) => _active.GetValueOrDefault(grain)?.Grain;
 
-    /// <summary>Ends activations once their turns are over, as Orleans may at any time.</summary>
+    /// <summary>Deactivates grains once their running turns have finished, as Orleans may at any time.</summary>
     public void Deactivate(Func<GrainId, bool> which)
     {
         foreach (Activation activation in _active.Values.Where(a => which(a.Id)))
             activation.End(DeactivationReasonCode.RuntimeRequested);
     }
 
-    /// <summary>Throws what a grain has thrown and no outage explains.</summary>
+    /// <summary>Rethrows a grain exception that no simulated outage explains.</summary>
     public void ThrowIfFailed()
     {
         if (_fault is { } fault) ExceptionDispatchInfo.Throw(fault);
@@ -97,7 +99,7 @@ public sealed class SimSilo
             service, static t => Activator.CreateInstance(typeof(NullLogger<>).MakeGenericType(t.GenericTypeArguments))!)
         : _services.GetValueOrDefault(service) ?? throw new NotSupportedException($"This silo has no {service.Name}.");
 
-    /// <summary>Runs code of an activation. What it awaits comes back to it.</summary>
+    /// <summary>Runs code in an activation's context, to which its continuations return.</summary>
     internal void Enter(Activation activation, IGrainContext context, Action act)
     {
         SynchronizationContext? outer = SynchronizationContext.Current;
@@ -118,15 +120,15 @@ public sealed class SimSilo
         if (activation.Grain is { } grain) Ran(grain);
     }
 
-    /// <summary>An activation has ended.</summary>
-    /// <param name="left">Calls that it has not begun.</param>
+    /// <summary>Removes an activation that has ended.</summary>
+    /// <param name="left">Calls that it had not started.</param>
     internal void Forget(Activation activation, SimCall[] left)
     {
         _active.Remove(activation.Id);
         foreach (SimCall call in left) Agenda.After(TimeSpan.Zero, () => Deliver(call));
     }
 
-    // Grains learn who they are from this thread's context, which Orleans does not let others set.
+    // Grains get their identity from this thread-local context, for which Orleans has no public setter.
     [UnsafeAccessor(UnsafeAccessorKind.StaticMethod, Name = "SetExecutionContext")]
     private static extern void SetContext(
         [UnsafeAccessorType(RuntimeContext)] object? type, IGrainContext context, out IGrainContext? former);
@@ -165,7 +167,7 @@ public sealed class SimSilo
         else if (fate == Fate.Refused) Answer(Way(), Task.FromException(new SiloUnavailableException()));
         if (fate is not (Fate.Refused or Fate.Lost)) Agenda.After(Way(), () => Deliver(call));
 
-        // The caller gives up, though a call that has begun goes on.
+        // The caller times out, but a call that has started keeps running.
         if (!call.IsOneWay)
         {
             Agenda.After(s_answerMax, () =>

@@ -1,12 +1,12 @@
 namespace OpSync.GrainSimulationKit.Hosting;
 
-/// <summary>The clocks of a simulated machine. Their timers are entries of the agenda.</summary>
+/// <summary>The clocks of a simulated machine. Timers run on the virtual-time scheduler.</summary>
 public sealed class SimTime(EventScheduler agenda) : TimeProvider
 {
-    /// <summary>How long the process was frozen. Both clocks have gone on, and no timer has noticed.</summary>
+    /// <summary>Time for which the process was suspended. Both clocks have advanced, but no timer has fired.</summary>
     public TimeSpan Slept { get; set; }
 
-    /// <summary>How far somebody has set the time of day, forward or back.</summary>
+    /// <summary>Adjustment of the wall clock, forward or back.</summary>
     public TimeSpan Set { get; set; }
 
     public override long TimestampFrequency => TimeSpan.TicksPerSecond;
@@ -22,7 +22,7 @@ public sealed class SimTime(EventScheduler agenda) : TimeProvider
         return timer;
     }
 
-    /// <summary>Delays and deadlines need no more. What repeats in a grain is a timer of its activation.</summary>
+    /// <summary>A one-shot timer, which is enough for delays and deadlines. Periodic work in grains uses grain timers.</summary>
     private sealed class OneShot(EventScheduler agenda, Action fire) : ITimer
     {
         private int _version;

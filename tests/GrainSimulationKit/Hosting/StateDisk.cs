@@ -3,7 +3,7 @@ using Orleans.Storage;
 
 namespace OpSync.GrainSimulationKit.Hosting;
 
-/// <summary>What grains have written, and their reminders. It outlives the process.</summary>
+/// <summary>Persisted grain state and reminders. Survives restarts.</summary>
 public sealed class StateDisk(EventScheduler agenda, FaultInjector chance)
 {
     private readonly Dictionary<GrainId, Row> _rows = [];
@@ -12,20 +12,20 @@ public sealed class StateDisk(EventScheduler agenda, FaultInjector chance)
     /// <summary>The name of each grain's reminder.</summary>
     public Dictionary<GrainId, string> Reminders { get; } = [];
 
-    /// <summary>Types of grains whose states cannot be written now.</summary>
+    /// <summary>Grain types whose state writes currently fail.</summary>
     public HashSet<string> Unwritable { get; } = [];
 
     /// <summary>Writes so far, by the type of the grain.</summary>
     public Dictionary<string, int> Writes { get; } = [];
 
-    /// <summary>Puts a state there, as another version or another activation has written it.</summary>
+    /// <summary>Stores a state as if another version or activation had written it.</summary>
     public void Put(GrainId grain, int version, byte[] json) => _rows[grain] = new Row(version, json, ++_tags);
 
-    /// <summary>The state of a grain, as Orleans hands it to a new activation.</summary>
+    /// <summary>Returns a grain's state as Orleans provides it to a new activation.</summary>
     public IPersistentState<StateBlob> Read(GrainId grain) => new GrainState(this, grain, _rows.GetValueOrDefault(grain));
 
-    /// <summary>Sets a grain's reminder. It is a write of its own, so a crash can come between the state and it.</summary>
-    /// <param name="name">Null to delete it.</param>
+    /// <summary>Sets a grain's reminder. This is a separate write, so a crash can occur between it and the state write.</summary>
+    /// <param name="name">Null to delete the reminder.</param>
     internal Task RemindAsync(GrainId grain, string? name) => ChangeAsync(chance.OfWrite(), () =>
     {
         if (name is null) Reminders.Remove(grain);
@@ -33,8 +33,8 @@ public sealed class StateDisk(EventScheduler agenda, FaultInjector chance)
         return true;
     });
 
-    /// <summary>Replaces a row, unless somebody else has done so since it was read.</summary>
-    /// <param name="next">Null to delete it.</param>
+    /// <summary>Replaces a row unless it has changed since it was read.</summary>
+    /// <param name="next">Null to delete the row.</param>
     private Task WriteAsync(GrainId grain, Row? expected, Row? next)
     {
         string type = $"{grain.Type}";
@@ -48,7 +48,7 @@ public sealed class StateDisk(EventScheduler agenda, FaultInjector chance)
         });
     }
 
-    /// <param name="change">Gives false if somebody else was quicker.</param>
+    /// <param name="change">Returns false on a write conflict.</param>
     private Task ChangeAsync(Fate fate, Func<bool> change)
     {
         TaskCompletionSource done = new();

@@ -12,13 +12,13 @@ using Xunit;
 
 namespace OpSync.Grains.Tests.Fetching;
 
-/// <summary>Consecutive heights in one request: each keeps an outcome, a time and a cancellation of its own.</summary>
+/// <summary>Consecutive heights in one request. Each keeps its own outcome, timing and cancellation.</summary>
 public sealed class SpanFetchTests
 {
     private const ulong First = 1, Last = 120;
 
     [Fact]
-    public async Task Consecutive_heights_travel_together_and_are_counted_one_by_one()
+    public async Task Consecutive_heights_share_a_request_and_are_counted_individually()
     {
         await using World world = await World.StartAsync();
         await world.AddAsync(Giving("peer", _ => null));
@@ -34,7 +34,7 @@ public sealed class SpanFetchTests
     }
 
     [Fact]
-    public async Task Missing_block_is_not_found_for_it_alone()
+    public async Task Missing_block_of_a_span_is_the_only_one_reported_as_not_found()
     {
         await using World world = await World.StartAsync();
         ScriptedPeer lacking = ScriptedPeer.Lacking("lacking", static n => n == 60);
@@ -55,7 +55,7 @@ public sealed class SpanFetchTests
     }
 
     [Fact]
-    public async Task Torn_stream_fails_what_had_not_come_and_costs_its_peer_one_failure()
+    public async Task Broken_stream_fails_the_remaining_blocks_and_counts_as_one_peer_failure()
     {
         await using World world = await World.StartAsync();
         int left = 1;
@@ -73,7 +73,7 @@ public sealed class SpanFetchTests
     }
 
     [Fact]
-    public async Task Malformed_bytes_convict_once_however_many_blocks_they_were_for()
+    public async Task Malformed_response_is_penalized_once_regardless_of_its_block_count()
     {
         await using World world = await World.StartAsync();
         await world.AddAsync(Giving("liar", static _ => SpanPart.Malformed));
@@ -83,14 +83,14 @@ public sealed class SpanFetchTests
 
         Assert.Equal(RangeState.Complete, (await world.EndAsync(range)).State);
 
-        // Of the requests that were out before the first was known each convicts by itself.
+        // Each request that was in flight before the first failure is penalized separately.
         int spans = world.Crowd.Spans.Length;
         Assert.Equal(spans, await UntilToldAsync(world, "liar", r => r.Malformed, spans));
         await AssertNothingOpenAsync(world, "liar");
     }
 
     [Fact]
-    public async Task Cancelled_block_of_a_span_ends_alone_and_the_last_one_ends_the_stream()
+    public async Task Canceling_a_block_of_a_span_ends_only_that_block_and_the_last_one_ends_the_stream()
     {
         await using World world = await World.StartAsync();
         HeldSource source = new();
@@ -111,7 +111,7 @@ public sealed class SpanFetchTests
     }
 
     [Fact]
-    public async Task Blocks_whose_time_is_up_are_told_and_their_stream_goes_on_where_a_place_is_left()
+    public async Task Timed_out_blocks_are_reported_and_their_stream_continues_if_a_late_slot_is_free()
     {
         await using World world = await World.StartAsync(new WorldOptions { RepliesTimeOut = true });
         HeldSource patient = new() { LatePlaces = 1 }, strict = new();
@@ -158,7 +158,7 @@ public sealed class SpanFetchTests
         await world.BudgetReturnsAsync();
     }
 
-    /// <summary>Keeps its one answer back until it is told to give it.</summary>
+    /// <summary>A data source that withholds its single response until it is released.</summary>
     private sealed class HeldSource : IFetchSource
     {
         private readonly TaskCompletionSource _answer = new(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -15,7 +15,7 @@ using Xunit;
 
 namespace OpSync.Grains.Tests.Heads;
 
-/// <summary>A chain that is followed: what is missing below a trusted head is fetched without anybody's order.</summary>
+/// <summary>A followed chain backfills gaps below a trusted head automatically.</summary>
 public sealed class HeadGrainTests
 {
     private static readonly SampleSequencer Sequencer = new(TestChain.Id);
@@ -25,7 +25,7 @@ public sealed class HeadGrainTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Gap_below_a_signed_block_closes_by_itself()
+    public async Task Gap_below_a_signed_block_is_backfilled_automatically()
     {
         await using World world = await World.StartAsync(Signed with { Silos = 2 });
         await world.AddAsync(ScriptedPeer.Honest("honest"));
@@ -46,10 +46,12 @@ public sealed class HeadGrainTests
         Assert.Equal("L1", (await Heads(world).GetReport()).SignerFrom);
     }
 
-    /// <summary>What ae2fa5ad wrote while source and sequencer disagreed and no peer had the blocks of the source: 17 open
-    /// ranges, which overlap. Each line has the grain, its key, the name of the state, and its JSON.</summary>
+    /// <summary>
+    /// Uses the state that version ae2fa5ad persisted while the source and sequencer disagreed and no peer had the source's
+    /// blocks: 17 overlapping open ranges. Each line has the grain, its key, the state name and its JSON.
+    /// </summary>
     [Fact]
-    public async Task Overlapping_ranges_of_a_former_version_end_and_the_chain_becomes_whole()
+    public async Task Overlapping_ranges_of_an_older_version_end_and_the_chain_becomes_contiguous()
     {
         await using World world = await World.StartAsync(Signed);
         await world.AddAsync(ScriptedPeer.Honest("old"));
@@ -78,9 +80,9 @@ public sealed class HeadGrainTests
         Assert.Equal(TestChain.Fork.HashAt(395), whole.LastHash);
     }
 
-    /// <summary>A silo that stops waits for calls that are under way: one of 20 s would hold it up.</summary>
+    /// <summary>A stopping silo waits for in-flight calls, so a 20-second long poll would delay it.</summary>
     [Fact]
-    public async Task Wait_for_news_ends_when_the_silo_stops()
+    public async Task Long_poll_for_updates_ends_when_the_silo_stops()
     {
         FakeTime time = new();
         await using World world = await World.StartAsync(Signed with { Time = time });
@@ -91,7 +93,7 @@ public sealed class HeadGrainTests
         await World.UntilAsync(
             () =>
             {
-                if (steps++ < 40) time.Advance(TimeSpan.FromMilliseconds(250));   // 10 s in all
+                if (steps++ < 40) time.Advance(TimeSpan.FromMilliseconds(250));   // 10 s in total
                 return Task.FromResult(waiting.IsCompleted);
             },
             "It waits on.");
@@ -99,7 +101,7 @@ public sealed class HeadGrainTests
 
     private static IHeadGrain Heads(World world) => world.Grains.GetHeads(TestChain.Id);
 
-    /// <summary>Gossip brings a signed block: it is stored, and its head grain is told.</summary>
+    /// <summary>Simulates a signed block from gossip: stores it and notifies the head grain.</summary>
     private static async Task HearAsync(World world, TestChain chain, ulong number)
     {
         BlockInfo facts = chain[number];

@@ -29,15 +29,17 @@ public sealed class HeadSourceStateTests
         _quorum = new SourceQuorum(Chain, _steady.Now);
     }
 
-    /// <summary>Messages of other chains can replace a block. An op-node by itself calls it safe all the same, and the sequencer
-    /// signs on it for a while.</summary>
+    /// <summary>
+    /// Cross-chain messages can cause a block to be replaced. A standalone op-node still reports it as safe, and the sequencer
+    /// builds on it for a while.
+    /// </summary>
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void Supernode_alone_says_what_is_safe_where_blocks_can_be_replaced(bool hasInterop)
+    public void Only_a_supernode_determines_the_safe_head_on_an_interop_chain(bool hasInterop)
     {
         HeadSourceState sources = Create(First, Second);
-        if (hasInterop) _time.Advance(TimeSpan.FromSeconds(1));   // Lagoon begins while the service runs
+        if (hasInterop) _time.Advance(TimeSpan.FromSeconds(1));   // Lagoon activates while the service runs
         sources.Apply(Update(First, 1) with { Kind = SourceKind.Supernode });
         sources.Apply(Update(Second, 2) with { Kind = SourceKind.OpNode });
         Assert.Equal(Block(hasInterop ? 1 : 2), Vote(signed: Block(2)).Safe);
@@ -45,8 +47,9 @@ public sealed class HeadSourceStateTests
 
     [Theory]
     [InlineData(SourceKind.Supernode, SourceKind.Supernode)]
-    [InlineData(SourceKind.OpNode, null)]   // a guess
-    public void Source_that_a_gateway_names_stays_one_that_follows_a_supernode(SourceKind offered, SourceKind? expected)
+    [InlineData(SourceKind.OpNode, null)]   // only a guess
+    public void Source_offered_by_a_gateway_keeps_its_detected_kind_only_if_it_is_a_supernode(
+        SourceKind offered, SourceKind? expected)
     {
         HeadSourceState sources = Create();
         sources.Offer(new GatewaySourceConfig("http://source.example/", offered, [], IsKindInferred: true));
@@ -54,7 +57,7 @@ public sealed class HeadSourceStateTests
     }
 
     [Fact]
-    public void Two_names_of_one_source_do_not_outvote_another_one()
+    public void Duplicate_sources_do_not_outvote_another_source()
     {
         SourceEndpoint twin = First with { Url = new Uri("http://source-3.example/"), DuplicateOf = First.Key };
         HeadSourceState sources = Create(First, twin, Second);

@@ -14,7 +14,7 @@ using Xunit;
 
 namespace OpSync.Grains.Tests.Heads;
 
-/// <summary>What endpoints that the configuration names may answer, and what is made of it.</summary>
+/// <summary>Interpretation of the responses of configured trusted sources and L1 endpoints.</summary>
 public sealed class TrustedSourceClientTests : IDisposable
 {
     private readonly Endpoint _endpoint = new();
@@ -39,7 +39,7 @@ public sealed class TrustedSourceClientTests : IDisposable
     [InlineData("""{"jsonrpc":"2.0","id":1,"result":{}}""")]
     [InlineData("""{"jsonrpc":"2.0","id":1,"result":{"current_l1":{}}}""")]
     [InlineData("""{"jsonrpc":"2.0","id":1,"result":[1]}""")]
-    public async Task Answer_without_heads_is_a_problem_in_our_own_words(string answer)
+    public async Task Response_without_heads_is_a_problem_that_does_not_quote_the_sources_error(string answer)
     {
         _endpoint.Answer = answer;
         foreach (SourceKind kind in Enum.GetValues<SourceKind>())
@@ -48,21 +48,22 @@ public sealed class TrustedSourceClientTests : IDisposable
             Assert.Null(news.Safe);
             Assert.Equal(problem!.Text, news.Problem);
             foreach (string phrase in (string[])["not found", "unknown block"])
-                Assert.DoesNotContain(phrase, news.Problem, StringComparison.OrdinalIgnoreCase);   // an op-node would believe it
+                // op-node would treat it as a missing block
+                Assert.DoesNotContain(phrase, news.Problem, StringComparison.OrdinalIgnoreCase);
         }
     }
 
     [Theory]
     [InlineData(SourceKind.OpNode, "set sourceKind to execution")]
     [InlineData(SourceKind.Execution, "set sourceKind to opNode")]
-    public async Task Source_of_the_other_kind_is_told_as_that(SourceKind kind, string advice)
+    public async Task Source_of_the_wrong_kind_is_reported_with_the_setting_to_change(SourceKind kind, string advice)
     {
         _endpoint.Answer = """{"jsonrpc":"2.0","id":1,"error":{"code":-32601,"message":"the method does not exist"}}""";
         Assert.Contains(advice, (await Poll(kind).PollAsync(null, Token)).News.Problem, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task Heads_of_a_node_that_just_started_replace_nothing_that_it_said_before()
+    public async Task Unknown_heads_of_a_restarted_node_do_not_replace_its_earlier_status()
     {
         TrustedSourceClient poll = Poll(SourceKind.OpNode);
         _endpoint.Result = Status(0, 0, 0, isKnown: false);
@@ -83,12 +84,12 @@ public sealed class TrustedSourceClientTests : IDisposable
         Assert.Equal(2UL, (ulong)JsonNode.Parse(later.StatusJson)!["finalized_l2"]!["number"]!);
     }
 
-    /// <summary>Each program has its own methods, and an op-supernode has its chains below paths.</summary>
+    /// <summary>Each implementation has its own methods, and an op-supernode serves each chain under its own path.</summary>
     [Theory]
     [InlineData("/ optimism_syncStatus", SourceKind.OpNode, "/")]
     [InlineData("/ eth_getBlockByNumber", SourceKind.Execution, "/")]
     [InlineData("/ supernode_syncStatus,/10 optimism_syncStatus", SourceKind.Supernode, "/10")]
-    public async Task What_a_source_is_is_found_out(string known, SourceKind kind, string path)
+    public async Task Source_kind_is_detected_automatically(string known, SourceKind kind, string path)
     {
         _endpoint.Known = known.Split(',');
         _endpoint.Result = Status(5, 4, 2);
@@ -108,7 +109,7 @@ public sealed class TrustedSourceClientTests : IDisposable
     [InlineData("/ optimism_syncStatus", "/")]
     [InlineData("/ eth_getBlockByNumber", "/")]
     [InlineData("/ supernode_syncStatus,/10 optimism_syncStatus", "/10")]
-    public async Task What_follows_a_supernode_may_be_of_any_kind(string known, string path)
+    public async Task Source_configured_as_a_supernode_may_be_any_kind_of_node(string known, string path)
     {
         _endpoint.Known = known.Split(',');
         _endpoint.Result = Status(5, 4, 2);
@@ -123,15 +124,15 @@ public sealed class TrustedSourceClientTests : IDisposable
     [InlineData(10, 0, true)]
     [InlineData(130, 0, true)]
     [InlineData(57_073, 0, false)]
-    public void Other_chains_can_make_blocks_invalid_from_Lagoon_on(ulong chain, int seconds, bool expected) => Assert.Equal(
+    public void Interop_can_invalidate_blocks_from_Lagoon_on(ulong chain, int seconds, bool expected) => Assert.Equal(
         expected, Networks.HasInterop(
             chain, DateTimeOffset.FromUnixTimeSeconds((long)Networks.OpMainnet.Forks[Fork.Lagoon]!.Value + seconds)));
 
-    /// <summary>Other chains can make blocks invalid that an op-node by itself calls safe.</summary>
+    /// <summary>Cross-chain messages can invalidate blocks that a standalone op-node reports as safe.</summary>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Source_that_is_no_supernode_is_named_once_though_it_was_late(bool isBeforeLagoon)
+    public async Task Source_that_is_not_a_supernode_is_logged_once_even_if_it_starts_late(bool isBeforeLagoon)
     {
         _endpoint.Known = ["/ optimism_syncStatus"];
         _endpoint.Result = Status(0, 0, 0, isKnown: false);
@@ -168,9 +169,9 @@ public sealed class TrustedSourceClientTests : IDisposable
             () => string.Join('\n', log.All));
     }
 
-    /// <summary>So speaks an op-node whose client has just fetched the chain by itself.</summary>
+    /// <summary>An op-node reports such heads right after its client has completed execution-layer sync.</summary>
     [Fact]
-    public async Task Block_that_L1_has_not_finalized_is_neither_final_nor_safe()
+    public async Task Block_whose_L1_origin_is_not_finalized_is_not_accepted_as_finalized_or_safe()
     {
         TrustedSourceClient poll = Poll(SourceKind.OpNode);
         async Task<(ulong?, ulong?, ulong?)> AskAsync(ulong safe, ulong finalized, ulong l1, bool isKnown = true)
@@ -186,17 +187,18 @@ public sealed class TrustedSourceClientTests : IDisposable
 
         Assert.Equal((null, null, null), await AskAsync(safe: 90, finalized: 90, l1: 11));
         Assert.Equal((null, null, null), await AskAsync(safe: 90, finalized: 90, l1: 0, isKnown: false));
-        Assert.Equal((91UL, 91UL, null), await AskAsync(safe: 91, finalized: 90, l1: 11));   // L1 names the blocks above it
+        // The blocks above it were derived from L1.
+        Assert.Equal((91UL, 91UL, null), await AskAsync(safe: 91, finalized: 90, l1: 11));
         Assert.Equal((91UL, 91UL, 90UL), await AskAsync(safe: 91, finalized: 90, l1: 12));
 
-        // L1 may have finalized the origin of a block, and never get the block.
+        // L1 may have finalized a block's origin and still never receive the block.
         Assert.Equal((95UL, 95UL, 90UL), await AskAsync(safe: 95, finalized: 95, l1: 12));
         Assert.Equal((95UL, 95UL, null), await AskAsync(safe: 95, finalized: 95, l1: 12));
         Assert.Equal((96UL, 96UL, 95UL), await AskAsync(safe: 96, finalized: 96, l1: 12));
     }
 
     [Fact]
-    public async Task Final_block_of_an_execution_client_is_as_old_as_L1s_or_ten_minutes()
+    public async Task Execution_clients_finalized_block_must_be_as_old_as_L1s_or_ten_minutes_old()
     {
         Uri l1 = new("http://l1.example");
         _endpoint.Result = Block(_time.GetUtcNow(), 4);
@@ -209,7 +211,7 @@ public sealed class TrustedSourceClientTests : IDisposable
         Assert.Equal((4, null), await AskAsync(beside));
         _time.Advance(TimeSpan.FromMinutes(2));
         Assert.Equal((4, 3), await AskAsync(Poll(SourceKind.Execution)));
-        Assert.Equal((4, null), await AskAsync(beside));   // L1 may finalize nothing for long
+        Assert.Equal((4, null), await AskAsync(beside));   // L1 finality may stall for a long time
         _endpoint.OfL1 = Block(_time.GetUtcNow() - TimeSpan.FromMinutes(11));
         Assert.Equal((4, 3), await AskAsync(beside));
 
@@ -229,7 +231,7 @@ public sealed class TrustedSourceClientTests : IDisposable
     }
 
     [Fact]
-    public async Task Execution_client_tells_its_tags()
+    public async Task Execution_client_source_reports_its_block_tags()
     {
         _endpoint.Result = new JsonObject
         {
@@ -246,7 +248,7 @@ public sealed class TrustedSourceClientTests : IDisposable
     }
 
     [Fact]
-    public async Task Password_and_headers_are_sent_and_a_header_goes_before_the_user_of_the_url()
+    public async Task Password_and_headers_are_sent_and_a_header_overrides_the_URL_credentials()
     {
         Uri url = new("http://ops:p%40ss:w@source.example/key");
         _endpoint.Result = Status(5, 4, 2);
@@ -384,12 +386,12 @@ public sealed class TrustedSourceClientTests : IDisposable
         return status;
     }
 
-    /// <summary>Gives every request one answer.</summary>
+    /// <summary>An HTTP handler that returns a fixed response.</summary>
     private sealed class Endpoint : HttpMessageHandler
     {
         public JsonNode? Result { get; set; }
 
-        /// <summary>The finalized block; null if that is the same.</summary>
+        /// <summary>The result for the finalized block; null to use the default result.</summary>
         public JsonNode? Finalized { get; set; }
 
         /// <summary>The rollup config; null to return <see cref="Result"/>.</summary>
@@ -397,20 +399,20 @@ public sealed class TrustedSourceClientTests : IDisposable
 
         public bool IsL1Hanging { get; set; }
 
-        /// <summary>What L1 answers; null if that is the same.</summary>
+        /// <summary>The L1 endpoint's result; null to use the default result.</summary>
         public JsonNode? OfL1 { get; set; }
 
-        /// <summary>The whole answer, or "404" for that status.</summary>
+        /// <summary>The complete response body, or "404" for that status.</summary>
         public string? Answer { get; set; }
 
         public Dictionary<string, string> Headers { get; private set; } = [];
 
         public string Asked { get; private set; } = "";
 
-        /// <summary>Paths and methods that it knows; null for all.</summary>
+        /// <summary>Supported paths and methods; null for all.</summary>
         public string[]? Known { get; set; }
 
-        /// <summary>Where it was asked last.</summary>
+        /// <summary>The path of the last request.</summary>
         public string Path { get; private set; } = "";
 
         protected override async Task<HttpResponseMessage> SendAsync(

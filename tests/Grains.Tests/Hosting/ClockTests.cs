@@ -4,11 +4,11 @@ using Xunit;
 
 namespace OpSync.Grains.Tests.Hosting;
 
-/// <summary>What a machine's clock can do to grains.</summary>
+/// <summary>Effects of wall-clock changes on grains.</summary>
 public sealed class ClockTests
 {
     [Fact]
-    public async Task Grains_are_activated_after_a_clock_that_was_ahead_is_set_right()
+    public async Task Grains_are_activated_after_a_clock_that_was_ahead_is_corrected()
     {
         ShiftedTime time = new();
         time.SkipWall(TimeSpan.FromHours(1));

@@ -17,7 +17,7 @@ using Xunit;
 
 namespace OpSync.Grains.Tests.Hosting;
 
-/// <summary>The end of a silo's swarm, which others may hold up.</summary>
+/// <summary>Shutdown of a silo's swarm, which peers may delay.</summary>
 public sealed class SwarmStopTests
 {
     private const string Protocol = "/test/never/1";
@@ -25,7 +25,7 @@ public sealed class SwarmStopTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Stop_whose_time_is_over_does_not_wait_for_an_answer_that_never_ends()
+    public async Task Stop_past_its_deadline_does_not_wait_for_a_hung_handler()
     {
         FakeTime time = new();
         using PeerIdentity identity = PeerIdentity.Create(KeyType.Ed25519), other = PeerIdentity.Create(KeyType.Ed25519);
@@ -43,13 +43,13 @@ public sealed class SwarmStopTests
         await client.DialAsync(identity.Id, holder.Value.ListenAddresses, Token);
         OpenResult opened = await client.OpenStreamAsync(identity.Id, [Protocol], Token);
         Assert.True(opened.IsOpened);
-        await opened.Stream.WriteAsync(new byte[1], Token);   // until then the other side may not know of the stream
+        await opened.Stream.WriteAsync(new byte[1], Token);   // the remote side may not see the stream before the first write
         await begun.Task.WaitAsync(TestTime.Max, Token);
 
         await Service(holder, identity, time).StopAsync(new CancellationToken(canceled: true)).WaitAsync(TestTime.Max, Token);
 
         Task ended = holder.Value.DisposeAsync().AsTask();
-        Assert.False(ended.IsCompleted);   // its own patience is not over
+        Assert.False(ended.IsCompleted);   // the swarm's own timeout has not expired
         end.SetResult();
         await World.UntilAsync(
             () =>

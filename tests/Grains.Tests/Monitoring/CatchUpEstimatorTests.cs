@@ -8,7 +8,7 @@ using Xunit;
 
 namespace OpSync.Grains.Tests.Monitoring;
 
-/// <summary>Between "all is well" and "not well": how much is left, and how long it takes.</summary>
+/// <summary>The state between healthy and unhealthy: how many blocks remain and how long they will take.</summary>
 public sealed class CatchUpEstimatorTests
 {
     private static readonly HeadsReport s_live = HeadsReport.Of(TestChain.Id, 1, FollowState.Live);
@@ -23,7 +23,7 @@ public sealed class CatchUpEstimatorTests
     };
 
     [Fact]
-    public void Nothing_is_said_where_all_are_where_they_should_be()
+    public void No_catch_up_message_when_all_nodes_are_on_target()
     {
         Assert.Null(CatchUpEstimator.Describe([s_well], []));
         Assert.Null(CatchUpEstimator.Describe(
@@ -34,16 +34,16 @@ public sealed class CatchUpEstimatorTests
     }
 
     [Fact]
-    public void Blocks_that_are_missing_are_counted_and_their_time_is_told()
+    public void Missing_blocks_are_reported_with_count_and_estimated_time()
     {
         Assert.Equal("Catching up: 1,250 blocks, about a minute.", CatchUpEstimator.Describe([s_well, s_behind], []));
         Assert.Equal("Catching up: 1,250 blocks.", CatchUpEstimator.Describe([s_behind with { Ranges = [] }], []));
         Assert.Equal(("Catching up: 9 blocks.", HealthState.CatchingUp, true), Told("Catching up: 9 blocks."));
     }
 
-    /// <summary>The tip moves on while a node comes nearer.</summary>
+    /// <summary>The tip advances while a node catches up.</summary>
     [Fact]
-    public void Node_that_is_behind_is_counted_from_the_newest_block_on()
+    public void Node_lag_is_measured_from_the_latest_block()
     {
         NodeReport late = NodeOf("b", NodeState.Syncing) with
         {
@@ -60,9 +60,9 @@ public sealed class CatchUpEstimatorTests
             CatchUpEstimator.Describe([s_well with { Nodes = [late with { BlocksPerSecond = 0 }] }], []));
     }
 
-    /// <summary>The newest blocks are here within seconds. Those that a node waits for take longer.</summary>
+    /// <summary>The latest blocks arrive within seconds. The blocks that a node is waiting for take longer.</summary>
     [Fact]
-    public void Time_is_told_only_where_the_speed_of_all_is_known()
+    public void Time_is_estimated_only_if_every_rate_is_known()
     {
         NodeReport late = NodeOf("b", NodeState.Waiting) with
         {
@@ -78,7 +78,7 @@ public sealed class CatchUpEstimatorTests
     }
 
     [Fact]
-    public void Nodes_of_which_nothing_is_known_yet_are_named()
+    public void Nodes_with_no_known_status_yet_are_listed_by_name()
     {
         NodeReport[] nodes = [.. new[] { "n10", "n2", "n1" }.Select(static n => NodeOf(n, NodeState.Starting))];
         Assert.Equal(
@@ -88,9 +88,11 @@ public sealed class CatchUpEstimatorTests
             "Catching up: n10 is not at the tip yet.", CatchUpEstimator.Describe([s_well with { Nodes = nodes[..1] }], []));
     }
 
-    /// <summary>A silent source or a clock that is off is told at once, though it becomes a trouble only if it lasts.</summary>
+    /// <summary>
+    /// An unresponsive source or clock skew is shown immediately, although it only becomes an incident if it persists.
+    /// </summary>
     [Fact]
-    public void What_has_just_begun_is_told_before_everything_else()
+    public void New_finding_takes_precedence_over_catch_up_progress()
     {
         HealthFinding[] begun =
         [

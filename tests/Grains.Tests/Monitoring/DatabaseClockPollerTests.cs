@@ -8,13 +8,13 @@ using Xunit;
 
 namespace OpSync.Grains.Tests.Monitoring;
 
-/// <summary>The silos of a cluster have one clock in common, that of the database.</summary>
+/// <summary>The silos of a cluster use the database's clock as their common reference.</summary>
 public sealed class DatabaseClockPollerTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Silo_that_is_ahead_of_the_database_knows_it()
+    public async Task Silo_detects_that_its_clock_is_ahead_of_the_database()
     {
         Skip.Unless(PostgresServer.Obstacle is null, PostgresServer.Obstacle ?? "");
         await using PostgresServer server = await PostgresServer.StartAsync();
@@ -32,9 +32,9 @@ public sealed class DatabaseClockPollerTests
         Assert.True(clock.Ahead <= -60, $"{clock.Ahead}");
     }
 
-    /// <summary>A password is changed, or a pooler refuses while the database restarts.</summary>
+    /// <summary>For example, a password was changed, or a pooler rejects connections while the database restarts.</summary>
     [Fact]
-    public async Task Comparison_goes_on_after_the_database_has_refused_it_once()
+    public async Task Clock_comparison_resumes_after_the_database_rejects_a_connection()
     {
         Skip.Unless(PostgresServer.Obstacle is null, PostgresServer.Obstacle ?? "");
         await using PostgresServer server = await PostgresServer.StartAsync();

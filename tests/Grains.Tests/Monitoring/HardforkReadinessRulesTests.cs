@@ -5,13 +5,13 @@ using Xunit;
 
 namespace OpSync.Grains.Tests.Monitoring;
 
-/// <summary>Who has to be upgraded before the chain's next fork.</summary>
+/// <summary>Which nodes must be upgraded before the chain's next hardfork.</summary>
 public sealed class HardforkReadinessRulesTests
 {
     private static readonly ulong s_lagoon = Networks.OpMainnet.Forks[Fork.Lagoon]!.Value;
 
     [Fact]
-    public void Nodes_that_do_not_know_the_next_fork_are_named_in_one_trouble()
+    public void Nodes_that_do_not_know_the_next_hardfork_are_listed_in_one_problem()
     {
         NodeReport[] fleet = [.. Enumerable.Range(1, 40).Select(
             static n => Node($"replica-{n}", n is 7 or 9 or 12 ? [1] : [1, s_lagoon]))];
@@ -27,7 +27,7 @@ public sealed class HardforkReadinessRulesTests
     }
 
     [Fact]
-    public void Nodes_that_do_not_tell_are_a_notice()
+    public void Nodes_that_do_not_report_their_hardforks_cause_a_notice()
     {
         HealthFinding found = Judge([Node("replica-1", [s_lagoon]), Node("replica-2", null)], daysBefore: 14)!;
         Assert.Equal((Severity.Notice, "forkUnasked"), (found.Level, found.Code));
@@ -35,11 +35,11 @@ public sealed class HardforkReadinessRulesTests
     }
 
     [Theory]
-    [InlineData("reth 2.10.0", null, true, "forkUntold")]        // its RPC knows no eth_config
+    [InlineData("reth 2.10.0", null, true, "forkUntold")]        // its RPC does not support eth_config
     [InlineData("reth 2.10.0", 1ul, true, "forkUnknown")]
-    [InlineData("Geth v1.101702.2", 1ul, false, "forkUntold")]   // which lists the upgrades of L1 only
+    [InlineData("Geth v1.101702.2", 1ul, false, "forkUntold")]   // lists only L1 hardforks
     [InlineData("Geth v1.101702.2", null, false, "forkUnasked")]
-    public void What_a_client_does_not_list_proves_something_only_if_it_lists_such_upgrades(
+    public void Unlisted_hardfork_is_conclusive_only_if_the_client_lists_OP_Stack_hardforks(
         string version, ulong? known, bool hasRpc, string expected)
     {
         NodeReport node = Node("replica-1", known is { } one ? [one] : null) with { Version = version, HasRpc = hasRpc };
@@ -47,7 +47,7 @@ public sealed class HardforkReadinessRulesTests
     }
 
     [Fact]
-    public void Upgrade_that_only_L1_announces_is_told_of_too()
+    public void Hardfork_announced_only_on_L1_is_also_reported()
     {
         ulong time = s_lagoon - 86_400;
         NodeReport node = Node("replica-1", [1, s_lagoon, time]) with { Announced = [new AnnouncedUpgrade("Everest", time)] };

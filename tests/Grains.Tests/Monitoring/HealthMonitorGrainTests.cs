@@ -10,11 +10,11 @@ using Xunit;
 
 namespace OpSync.Grains.Tests.Monitoring;
 
-/// <summary>The service looks at itself, tells what is wrong, and remembers it.</summary>
+/// <summary>The service monitors itself, reports problems and persists them.</summary>
 public sealed class HealthMonitorGrainTests
 {
     [Fact]
-    public async Task Trouble_is_told_everywhere_and_outlives_the_silo()
+    public async Task Incident_is_reported_everywhere_and_survives_a_silo_restart()
     {
         Notifier outlet = new();
         await using World world = await World.StartAsync(new WorldOptions
@@ -37,7 +37,7 @@ public sealed class HealthMonitorGrainTests
     }
 
     [Fact]
-    public async Task Certificate_that_runs_out_is_named_until_nobody_sees_it_any_more()
+    public async Task Expiring_certificate_is_reported_until_it_is_no_longer_observed()
     {
         FakeTime time = new(new DateTimeOffset(2026, 12, 1, 0, 0, 0, TimeSpan.Zero));
         CertificateExpiryRules judge = new();
@@ -60,9 +60,9 @@ public sealed class HealthMonitorGrainTests
             "Nobody hears of the certificate.");
     }
 
-    /// <summary>They get no blocks, and belong to no chain that is looked at.</summary>
+    /// <summary>These nodes receive no blocks and belong to no monitored chain.</summary>
     [Fact]
-    public async Task Node_without_a_chain_or_without_a_word_is_told_of()
+    public async Task Node_without_a_chain_or_a_status_is_reported()
     {
         ShiftedTime time = new();
         await using World world = await World.StartAsync(new WorldOptions { Time = time });
@@ -82,7 +82,7 @@ public sealed class HealthMonitorGrainTests
     }
 
     [Fact]
-    public async Task Nothing_is_called_well_while_the_names_of_the_nodes_cannot_be_read()
+    public async Task Status_is_not_healthy_while_the_node_list_is_unreadable()
     {
         ShiftedTime time = new();
         await using World world = await World.StartAsync(new WorldOptions
@@ -111,7 +111,7 @@ public sealed class HealthMonitorGrainTests
     }
 
     [Fact]
-    public async Task Nodes_and_speed_are_remembered()
+    public async Task History_records_nodes_and_sync_rate()
     {
         await using World world = await World.StartAsync();
         await world.Grains.GetNodeRegistry().Add("away");

@@ -9,7 +9,7 @@ using Xunit;
 
 namespace OpSync.Grains.Tests.Monitoring;
 
-/// <summary>What is said of a chain and of a node. One cause is told once.</summary>
+/// <summary>Health checks for chains and nodes. Each cause is reported once.</summary>
 public sealed class HealthRulesTests
 {
     private static readonly DateTimeOffset s_now = new(2026, 12, 1, 0, 0, 0, TimeSpan.Zero);
@@ -38,12 +38,12 @@ public sealed class HealthRulesTests
         new() { Name = "n", ChainId = TestChain.Id, Address = "http://n:8551", State = NodeState.AtTip };
 
     [Fact]
-    public void Chain_that_is_well_has_no_trouble() => Assert.Empty(ChainHealthRules.Evaluate(s_well, s_now));
+    public void Healthy_chain_has_no_problems() => Assert.Empty(ChainHealthRules.Evaluate(s_well, s_now));
 
     [Theory]
     [InlineData(1, null)]
     [InlineData(9, "New blocks arrive 9 s late. The nodes are not the cause.")]
-    public void Blocks_that_come_late_are_no_fault_of_the_nodes(int seconds, string? text)
+    public void Late_blocks_are_not_attributed_to_the_nodes(int seconds, string? text)
     {
         L2BlockRef block = new(TestChain.Right.IdAt(9), TestChain.Right[9].ParentHash, TestChain.Right[9].Timestamp, null, 0);
         Head newest = new(block, HeadSource.Signature, TestChain.Right.Spec.TimeOf(9).AddSeconds(seconds));
@@ -52,15 +52,15 @@ public sealed class HealthRulesTests
     }
 
     [Fact]
-    public void Chain_that_does_not_answer_is_told_of() =>
+    public void Unresponsive_chain_is_reported() =>
         Assert.Equal("unreadable", Assert.Single(ChainHealthRules.Evaluate(s_well with { Heads = null }, s_now)).Code);
 
     [Theory]
     [InlineData(FollowState.Behind, 0, "chainSilent")]
     [InlineData(FollowState.Behind, 9, "chainBehind")]
-    [InlineData(FollowState.CaughtUp, 0, "chainSilent")]   // it stands still, and so do all nodes
+    [InlineData(FollowState.CaughtUp, 0, "chainSilent")]   // the chain has halted, and so have all nodes
     [InlineData(FollowState.Waiting, 0, "tipUnknown")]
-    public void Chain_that_is_late_is_told_of(FollowState state, int missing, string code)
+    public void Lagging_chain_is_reported(FollowState state, int missing, string code)
     {
         ChainSnapshot look = s_well with { Heads = s_live with { State = state, Missing = (ulong)missing, Text = "Why." } };
         HealthFinding found = Assert.Single(ChainHealthRules.Evaluate(look, s_now));
@@ -68,7 +68,7 @@ public sealed class HealthRulesTests
     }
 
     [Fact]
-    public void Chain_that_gets_its_blocks_is_not_in_trouble()
+    public void Chain_that_is_catching_up_is_only_a_notice()
     {
         ChainSnapshot look = s_well with
         {
@@ -79,9 +79,9 @@ public sealed class HealthRulesTests
         Assert.Equal((Severity.Notice, "Catching up: 12,000 blocks left, 500 per second."), (found.Level, found.Text));
     }
 
-    /// <summary>The cause stands where the trouble is told.</summary>
+    /// <summary>The problem's message includes its cause.</summary>
     [Fact]
-    public void Only_peer_that_is_away_is_named_once()
+    public void Unavailable_only_peer_is_named_once()
     {
         HealthFinding silent = Assert.Single(ChainHealthRules.Evaluate(
             s_well with { Chain = s_alone, Heads = s_live with { State = FollowState.Behind, Text = "It is old." } }, s_now));
@@ -92,11 +92,11 @@ public sealed class HealthRulesTests
         Assert.EndsWith("a is away.", wanted.Text, StringComparison.Ordinal);
     }
 
-    /// <summary>Without a signer, no new block comes because the source is silent.</summary>
+    /// <summary>Without a signer, the unresponsive source is the reason that no new blocks arrive.</summary>
     [Theory]
     [InlineData(null, "chainSilent")]
     [InlineData("0x1", "sourceSilent,chainSilent")]
-    public void Silent_source_from_which_alone_blocks_come_is_told_once(string? signer, string codes)
+    public void Unresponsive_source_that_is_the_only_block_source_is_reported_once(string? signer, string codes)
     {
         SourceReport silent = new(SourceKind.OpNode, "http://n:9545", "It is away.", null, null, "sourceSilent");
         HeadsReport heads = s_live with
@@ -113,7 +113,7 @@ public sealed class HealthRulesTests
     }
 
     [Fact]
-    public void Range_that_stalls_is_told_of_and_one_that_waits_for_another_is_not()
+    public void Stalled_range_is_reported_unless_it_waits_for_another_range()
     {
         RangeReport lacking = s_stalled with { Stall = StallReason.NobodyHasHeight, StallText = "Nobody has it." };
         RangeReport waiting = s_stalled with { Stall = StallReason.WaitingForOtherRange, StallText = "Another one does." };
@@ -123,7 +123,7 @@ public sealed class HealthRulesTests
     }
 
     [Fact]
-    public void Ranges_that_stall_for_one_reason_are_one_trouble()
+    public void Ranges_stalled_for_the_same_reason_are_one_problem()
     {
         RangeReport[] many =
         [
@@ -141,7 +141,7 @@ public sealed class HealthRulesTests
     [InlineData(0.5, Severity.Critical, "less than a day")]
     [InlineData(1.5, Severity.Warning, "in a day")]
     [InlineData(6.9, Severity.Warning, "6 days")]
-    public void Disk_that_fills_is_told_of(double days, Severity level, string words)
+    public void Disk_that_is_filling_up_is_reported(double days, Severity level, string words)
     {
         HealthFinding found = Assert.Single(
             ChainHealthRules.Evaluate(s_well with { Store = new StoreReport { DaysLeft = days } }, s_now));
@@ -150,9 +150,9 @@ public sealed class HealthRulesTests
         Assert.Empty(ChainHealthRules.Evaluate(s_well with { Store = new StoreReport { DaysLeft = 8 } }, s_now));
     }
 
-    /// <summary>A wrong clock makes every new block look late.</summary>
+    /// <summary>Clock skew makes every new block appear late.</summary>
     [Fact]
-    public void Clock_that_is_off_is_the_cause()
+    public void Clock_skew_is_reported_as_the_root_cause()
     {
         HeadsReport heads = s_live with { State = FollowState.Behind, ClockProblem = "It is off.", Text = "Late." };
         ChainSnapshot look = s_well with { Heads = heads };
@@ -168,8 +168,8 @@ public sealed class HealthRulesTests
     [InlineData(NodeState.Syncing, 5, false, null)]
     [InlineData(NodeState.Syncing, 90, false, "nodeBehind")]
     [InlineData(NodeState.Waiting, 90, false, "nodeBehind")]
-    [InlineData(NodeState.Waiting, 90, true, null)]   // the chain is what is wrong
-    public void Node_in_trouble_is_told_of(NodeState state, double lag, bool isChainLate, string? code)
+    [InlineData(NodeState.Waiting, 90, true, null)]   // the problem is with the chain
+    public void Unhealthy_node_is_reported(NodeState state, double lag, bool isChainLate, string? code)
     {
         HealthFinding? found = NodeHealthRules.Evaluate(
             s_node with { State = state, LagSeconds = lag, Text = "Why." }, isChainLate);
@@ -178,23 +178,23 @@ public sealed class HealthRulesTests
     }
 
     [Fact]
-    public void Node_that_is_where_it_is_kept_is_well_however_old_its_newest_block_is() => Assert.Null(NodeHealthRules.Evaluate(
+    public void Node_at_its_configured_target_is_healthy_regardless_of_head_age() => Assert.Null(NodeHealthRules.Evaluate(
         s_node with { State = NodeState.Waiting, Head = new(1, default), KeptAt = "1h", LagSeconds = 3_600, LateSeconds = 1 },
         isChainLate: false));
 
     [Fact]
-    public void Node_that_never_said_where_it_stands_is_told_of()
+    public void Node_that_never_reported_its_head_is_reported()
     {
         NodeReport node = s_node with { State = NodeState.Waiting, Head = null, Text = "Why." };
         Assert.Equal("The node receives no blocks. Why.", NodeHealthRules.Evaluate(node, isChainLate: false)?.Text);
     }
 
-    /// <summary>A copied entry: the second one stands by for the first.</summary>
+    /// <summary>With a duplicated config entry, the second node is on standby for the first.</summary>
     [Theory]
     [InlineData("10.0.0.7:8551", NodeState.Standby, 1)]
     [InlineData("10.0.0.7:8551", NodeState.AtTip, 0)]   // two clients behind one proxy
-    [InlineData("10.0.0.8:8551", NodeState.Standby, 0)]   // it has an op-node of its own
-    public void Two_nodes_with_one_client_are_told_of(string server, NodeState state, int expected)
+    [InlineData("10.0.0.8:8551", NodeState.Standby, 0)]   // driven by its own op-node
+    public void Two_nodes_sharing_one_client_are_reported(string server, NodeState state, int expected)
     {
         NodeReport first = s_node with { Name = "a", State = NodeState.AtTip, Server = "10.0.0.7:8551" };
         HealthFinding[] found =

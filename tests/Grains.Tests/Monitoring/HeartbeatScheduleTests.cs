@@ -8,7 +8,7 @@ using Xunit;
 
 namespace OpSync.Grains.Tests.Monitoring;
 
-/// <summary>Signs of life come each minute, and only while the service does its work.</summary>
+/// <summary>Heartbeats are sent once a minute, and only while the service is working.</summary>
 public sealed class HeartbeatScheduleTests
 {
     private static readonly HeadsReport s_live = HeadsReport.Of(TestChain.Id, 1, FollowState.Live);
@@ -20,11 +20,11 @@ public sealed class HeartbeatScheduleTests
         Store = new StoreReport(),
     };
 
-    /// <summary>Chains of which none is served, each in another way.</summary>
+    /// <summary>Different ways in which a chain can fail to be served.</summary>
     public static TheoryData<string> Failures => ["chain", "heads", "store", "disk", "silence", "nodes"];
 
     [Fact]
-    public void Sixty_come_in_an_hour_whenever_somebody_looks()
+    public void Sixty_heartbeats_are_sent_per_hour_regardless_of_check_interval()
     {
         HeartbeatSchedule pulse = new();
         TimeSpan hour = TimeSpan.FromHours(1);
@@ -35,7 +35,7 @@ public sealed class HeartbeatScheduleTests
     }
 
     [Theory, MemberData(nameof(Failures))]
-    public void None_comes_while_nothing_works_and_one_as_soon_as_something_does(string failure)
+    public void Heartbeats_stop_while_no_chain_works_and_resume_as_soon_as_one_does(string failure)
     {
         HeartbeatSchedule pulse = new();
         ChainSnapshot fails = failure switch
@@ -55,7 +55,7 @@ public sealed class HeartbeatScheduleTests
     }
 
     [Fact]
-    public void Some_trouble_is_no_end()
+    public void Partial_failure_does_not_stop_heartbeats()
     {
         Assert.True(new HeartbeatSchedule().IsDue(
             [s_works with { Nodes = [NodeOf("a", NodeState.Unreachable), NodeOf("b", NodeState.AtTip)] }], TimeSpan.Zero));

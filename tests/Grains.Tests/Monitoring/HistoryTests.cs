@@ -4,13 +4,13 @@ using Xunit;
 
 namespace OpSync.Grains.Tests.Monitoring;
 
-/// <summary>A week of figures in a byte each.</summary>
+/// <summary>A week of metrics history, stored as 1 byte per sample.</summary>
 public sealed class HistoryTests
 {
     private static readonly DateTimeOffset s_start = new(2026, 12, 1, 0, 0, 0, TimeSpan.Zero);
 
     [Fact]
-    public void Code_is_exact_to_a_twentieth()
+    public void Encoding_is_accurate_to_about_5_percent()
     {
         Assert.Null(CompactTimeSeries.Decode(CompactTimeSeries.Encode(null)));
         Assert.Equal(0, CompactTimeSeries.Decode(CompactTimeSeries.Encode(0)));
@@ -20,7 +20,7 @@ public sealed class HistoryTests
     }
 
     [Fact]
-    public void Steps_without_a_look_are_unknown_and_old_ones_go()
+    public void Steps_without_a_sample_are_null_and_old_steps_expire()
     {
         HistoryDocument history = new();
         Note(history, 0, 10, "a");
@@ -33,7 +33,7 @@ public sealed class HistoryTests
 
         HistoryReport week = history.Report(7, 168);
         Assert.Equal((288, 2_100), (week.Lag.Length, week.StepSeconds));
-        Assert.Equal(20, Rounded(week.Lag[^1]));   // the greatest of the steps in it
+        Assert.Equal(20, Rounded(week.Lag[^1]));   // the maximum of the aggregated steps
 
         Note(history, CompactTimeSeries.StepsMax + 1, 30, "b");
         Assert.Equal("b", Assert.Single(history.Nodes).Key);
@@ -41,7 +41,7 @@ public sealed class HistoryTests
     }
 
     [Fact]
-    public void Clock_that_is_set_back_costs_nothing()
+    public void History_keeps_recording_after_the_clock_is_set_back()
     {
         HistoryDocument history = new();
         Note(history, 10, 10, "a");

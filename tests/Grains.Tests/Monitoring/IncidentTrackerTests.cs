@@ -4,14 +4,14 @@ using Xunit;
 
 namespace OpSync.Grains.Tests.Monitoring;
 
-/// <summary>When a finding becomes an incident, and when that is over.</summary>
+/// <summary>When a finding becomes an incident, and when the incident is resolved.</summary>
 public sealed class IncidentTrackerTests
 {
     private static readonly DateTimeOffset s_start = new(2026, 12, 1, 0, 0, 0, TimeSpan.Zero);
     private readonly HealthMonitorDocument _document = new();
 
     [Fact]
-    public void What_comes_and_goes_is_no_trouble()
+    public void Flapping_finding_does_not_become_an_incident()
     {
         IncidentTracker book = new(_document);
         for (int second = 0; second < 300; second += 5)
@@ -22,13 +22,13 @@ public sealed class IncidentTrackerTests
     }
 
     [Fact]
-    public void What_lasts_is_told_once_and_once_when_it_is_over()
+    public void Persistent_finding_is_reported_once_when_it_starts_and_once_when_it_ends()
     {
         IncidentTracker book = new(_document);
         List<Incident> news = [];
         for (int second = 0; second <= 600; second += 5)
         {
-            // It is away for half a minute in between.
+            // The finding disappears for 30 seconds in between.
             news.AddRange(Take(book, second, second is < 200 or > 230 and <= 400 ? [Symptom("late")] : []));
             if (second == 215) Assert.True(book.Summary.Ok);
             if (second == 300) Assert.Equal("Unhealthy: 1 problem.", book.Summary.Text);
@@ -40,7 +40,7 @@ public sealed class IncidentTrackerTests
     }
 
     [Fact]
-    public void Worst_comes_first_and_notices_do_not_count()
+    public void Problems_are_sorted_by_severity_and_notices_are_not_counted()
     {
         IncidentTracker book = new(_document);
         HealthFinding[] all =
@@ -55,7 +55,7 @@ public sealed class IncidentTrackerTests
     }
 
     [Fact]
-    public void Nodes_that_lose_the_same_are_one_thing_and_begin_together()
+    public void Nodes_with_the_same_failure_count_as_one_problem_and_start_together()
     {
         IncidentTracker book = new(_document);
         HealthFinding[] all =
@@ -63,23 +63,23 @@ public sealed class IncidentTrackerTests
             .. Enumerable.Range(1, 41).Select(static i => Symptom("down") with { Node = $"n{i}", Text = $"n{i} has {i} peers." }),
         ];
         Assert.Empty(Take(book, 0, all[..1]));
-        Assert.Equal(41, Take(book, 30, all).Count);   // 40 of them were seen just now
+        Assert.Equal(41, Take(book, 30, all).Count);   // 40 of them were first seen in this call
         Assert.Equal(("Unhealthy: 1 problem.", HealthState.NotWell), (book.Summary.Text, book.Summary.State));
         Assert.Single(Incidents.GroupByCause(book.Summary.Troubles));
 
         Take(book, 900, [.. all, Symptom("down") with { Node = "late", Text = "late has 0 peers." }]);
         Take(book, 930, [.. all, Symptom("down") with { Node = "late", Text = "late has 0 peers." }]);
-        Assert.Equal("Unhealthy: 2 problems.", book.Summary.Text);   // what begins so much later has a cause of its own
+        Assert.Equal("Unhealthy: 2 problems.", book.Summary.Text);   // a failure that starts this much later has a separate cause
     }
 
     [Fact]
-    public void Outages_that_do_not_overlap_have_causes_of_their_own()
+    public void Non_overlapping_outages_are_not_grouped()
     {
         IncidentTracker book = new(_document);
         HealthFinding down = Symptom("down") with { Node = "a", Text = "It does not answer." };
         for (int second = 0; second <= 300; second += 5)
         {
-            // The other one was removed after 20 s, and this one fails a minute later.
+            // The other node was removed after 20 s, and this one fails a minute later.
             Take(book, second, second <= 40 ? [down with { Node = "gone" }] : second >= 100 ? [down] : []);
         }
 
@@ -87,7 +87,7 @@ public sealed class IncidentTrackerTests
     }
 
     [Fact]
-    public void What_is_gone_has_ended_for_a_reader_at_once()
+    public void Cleared_finding_is_listed_as_ended_immediately()
     {
         IncidentTracker book = new(_document);
         Take(book, 0, [Symptom("late")]);
@@ -100,7 +100,7 @@ public sealed class IncidentTrackerTests
     }
 
     [Fact]
-    public void Ranges_of_a_chain_that_an_older_version_told_one_by_one_become_one()
+    public void Per_range_incidents_stored_by_an_older_version_are_merged_per_chain()
     {
         _document.Incidents.AddRange(Enumerable.Range(1, 3).Select(static i => new Incident
         {
@@ -117,7 +117,7 @@ public sealed class IncidentTrackerTests
     }
 
     [Fact]
-    public void Restart_ends_nothing_and_begins_nothing_anew()
+    public void Restart_neither_ends_nor_reopens_incidents()
     {
         IncidentTracker book = new(_document);
         Take(book, 0, [Symptom("stays"), Symptom("goes")]);
@@ -131,7 +131,7 @@ public sealed class IncidentTrackerTests
     }
 
     [Fact]
-    public void Week_and_number_bound_what_is_kept()
+    public void Incident_history_is_limited_to_one_week_and_a_maximum_count()
     {
         IncidentTracker book = new(_document);
         HealthFinding[] many =
@@ -143,7 +143,7 @@ public sealed class IncidentTrackerTests
         Assert.Equal(IncidentTracker.IncidentsMax, _document.Incidents.Count);
         Assert.Equal(HealthSummary.ProblemsMax, book.Summary.Troubles.Length);
         Take(book, 120, [Symptom("other")]);
-        Take(book, 180, [Symptom("other")]);   // the many are over, and the oldest of them makes room
+        Take(book, 180, [Symptom("other")]);   // the earlier incidents have ended, so the oldest is evicted
         Assert.Equal(IncidentTracker.IncidentsMax, _document.Incidents.Count);
         Assert.Contains(_document.Incidents, static i => i.Code == "other");
         Take(book, 300, []);
@@ -158,7 +158,7 @@ public sealed class IncidentTrackerTests
     [Theory]
     [InlineData(-7_200)]
     [InlineData(5_000_000)]
-    public void What_lasts_is_told_and_ends_whatever_is_done_to_the_time_of_day(int jump)
+    public void Incident_starts_and_ends_correctly_across_wall_clock_jumps(int jump)
     {
         IncidentTracker book = new(_document);
         List<Incident> news = [];
@@ -174,7 +174,7 @@ public sealed class IncidentTrackerTests
     }
 
     [Fact]
-    public void Seconds_of_a_clock_that_is_months_ahead_delete_no_incident()
+    public void Clock_briefly_months_ahead_does_not_delete_incidents()
     {
         IncidentTracker book = new(_document);
         for (int second = 0; second <= 180; second += 5) Take(book, second, second < 60 ? [Symptom("late")] : []);

@@ -5,7 +5,7 @@ using Xunit;
 
 namespace OpSync.Grains.Tests.Monitoring;
 
-/// <summary>Two services see the same fleet, and one of them raises the alarm.</summary>
+/// <summary>Both instances of an HA pair monitor the same fleet, and only one sends the alert.</summary>
 public sealed class PairAlertDeduplicatorTests
 {
     private static readonly Incident s_node = new()
@@ -23,7 +23,7 @@ public sealed class PairAlertDeduplicatorTests
     private PairAlertDeduplicator _duty = new([], TimeSpan.Zero);
 
     [Fact]
-    public void First_one_and_one_that_is_alone_tell_at_once()
+    public void Primary_or_standalone_instance_alerts_immediately()
     {
         Assert.Equal([s_node], Take([s_node], null, 0));
         Assert.Equal([s_node], Take([s_node], s_first with { IsSecond = false }, 0));
@@ -34,31 +34,31 @@ public sealed class PairAlertDeduplicatorTests
     [InlineData("sourceStopped")]
     [InlineData("sourceLate")]
     [InlineData("sourceElsewhere")]
-    public void Trouble_of_a_source_is_left_to_the_first(string code) =>
+    public void Secondary_leaves_source_alerts_to_the_primary(string code) =>
         Assert.Empty(Take([s_node with { Code = code, Node = null }], s_first, 0));
 
     [Fact]
-    public void Second_one_is_silent_about_what_the_first_tells_until_that_is_gone()
+    public void Secondary_suppresses_an_alert_sent_by_the_primary_until_the_primary_is_gone()
     {
         PairReport tells = s_first with { Told = ["nodeUnreachable 10 a"] };
         Assert.Empty(Take([s_node], s_first, 0));
         Assert.Empty(Take([], tells, 5));
         Assert.Empty(Take([], tells, 600));
         Assert.Empty(_duty.GetAlertedKeys([s_node]));
-        Assert.Equal([s_node], Take([], s_first with { IsSecond = false }, 605));   // nothing is heard of it
+        Assert.Equal([s_node], Take([], s_first with { IsSecond = false }, 605));   // the primary is unreachable
         Assert.Single(_duty.GetAlertedKeys([s_node]));
         Assert.Single(Take([s_node with { Ended = DateTimeOffset.UnixEpoch }], tells, 700));
     }
 
     [Fact]
-    public void End_of_what_it_kept_to_itself_is_not_told_either()
+    public void Resolution_of_a_suppressed_alert_is_also_suppressed()
     {
         Assert.Empty(Take([s_node], s_first, 0));
         Assert.Empty(Take([s_node with { Ended = DateTimeOffset.UnixEpoch }], s_first, 5));
     }
 
     [Fact]
-    public void What_ends_at_the_first_one_a_moment_earlier_is_no_news()
+    public void Incident_that_ends_slightly_earlier_on_the_primary_causes_no_alert()
     {
         PairReport tells = s_first with { Told = ["nodeUnreachable 10 a"] };
         Assert.Empty(Take([s_node], tells, 0));
@@ -67,20 +67,20 @@ public sealed class PairAlertDeduplicatorTests
         Assert.Empty(Take([s_node with { Ended = DateTimeOffset.UnixEpoch }], s_first, 610));
 
         Assert.Empty(Take([s_node], tells, 700));
-        Assert.Equal([s_node], Take([], s_first, 715));   // here it goes on
+        Assert.Equal([s_node], Take([], s_first, 715));   // the incident continues on this instance
     }
 
     [Fact]
-    public void Second_one_tells_what_the_first_does_not_see_and_what_is_wrong_with_itself()
+    public void Secondary_alerts_on_its_own_problems_and_on_those_that_the_primary_does_not_see()
     {
         Incident disk = s_node with { Id = 2, Code = "storeFull", Node = null };
         Assert.Equal([disk], Take([s_node, disk], s_first, 0));
         Assert.Equal([s_node], Take([], s_first, 15));
     }
 
-    /// <summary>It takes a while until they hear each other.</summary>
+    /// <summary>The instances need some time to reconnect.</summary>
     [Fact]
-    public void What_was_kept_back_before_a_restart_is_told_if_the_first_is_gone()
+    public void Alert_suppressed_before_a_restart_is_sent_if_the_primary_is_gone()
     {
         _duty = new PairAlertDeduplicator([s_node], TimeSpan.FromSeconds(100));
         Assert.Empty(Take([], s_first with { IsSecond = false }, 105));

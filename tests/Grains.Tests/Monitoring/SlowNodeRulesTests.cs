@@ -6,11 +6,11 @@ using Xunit;
 
 namespace OpSync.Grains.Tests.Monitoring;
 
-/// <summary>Who is slow, and why.</summary>
+/// <summary>Detecting slow nodes and the likely cause.</summary>
 public sealed class SlowNodeRulesTests
 {
     [Fact]
-    public void One_that_takes_longer_than_the_others_is_named()
+    public void Node_slower_than_the_others_is_reported()
     {
         NodeReport[] fleet = [Node("replica-1", 0.06), Node("replica-2", 0.05), Node("replica-9", 0.41), Node("replica-3", 0.07)];
         HealthFinding found = Assert.Single(Judge(fleet));
@@ -32,7 +32,7 @@ public sealed class SlowNodeRulesTests
     }
 
     [Fact]
-    public void Client_that_cannot_keep_pace_is_a_warning()
+    public void Client_that_cannot_keep_up_with_the_chain_is_a_warning()
     {
         HealthFinding found = Assert.Single(Judge([Node("a", 2.4)]));
         Assert.Equal((Severity.Warning, "nodeTooSlow"), (found.Level, found.Code));
@@ -40,7 +40,7 @@ public sealed class SlowNodeRulesTests
     }
 
     [Fact]
-    public void Pace_is_that_of_the_latest_blocks()
+    public void Block_processing_time_reflects_the_most_recent_blocks()
     {
         ExecutionTimeAverage pace = default;
         pace.Add(1, TimeSpan.FromSeconds(9));

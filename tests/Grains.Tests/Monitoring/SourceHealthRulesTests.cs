@@ -12,7 +12,7 @@ using Xunit;
 
 namespace OpSync.Grains.Tests.Monitoring;
 
-/// <summary>The only trusted source fails, while the sequencer's signatures keep the tip going.</summary>
+/// <summary>The only trusted source fails while sequencer-signed blocks keep advancing the tip.</summary>
 public sealed class SourceHealthRulesTests
 {
     private readonly FakeTime _time = new();
@@ -35,7 +35,7 @@ public sealed class SourceHealthRulesTests
         Silent,
         Stopped,
 
-        /// <summary>It hears new blocks from its peers, and derives none.</summary>
+        /// <summary>Receives new blocks from its peers but derives none.</summary>
         WithoutL1,
     }
 
@@ -43,7 +43,7 @@ public sealed class SourceHealthRulesTests
     [InlineData(nameof(Manner.Silent), "sourceSilent")]
     [InlineData(nameof(Manner.Stopped), "sourceStopped")]
     [InlineData(nameof(Manner.WithoutL1), "sourceStopped")]
-    public void Source_that_has_stopped_is_a_trouble_after_a_minute(string manner, string code)
+    public void Stopped_source_becomes_an_incident_after_a_minute(string manner, string code)
     {
         for (int second = 0; second < 300; second++) Assert.Empty(LookAfterASecond(Manner.Good));
 
@@ -61,7 +61,7 @@ public sealed class SourceHealthRulesTests
     }
 
     [Fact]
-    public void Silence_has_one_length_in_the_text_and_in_the_history()
+    public void Source_outage_has_the_same_duration_in_the_message_and_the_history()
     {
         for (int second = 0; second < 300; second++) LookAfterASecond(Manner.Good);
         DateTimeOffset last = _time.GetUtcNow();
@@ -72,10 +72,10 @@ public sealed class SourceHealthRulesTests
 
         for (int second = 0; second < 90; second++) LookAfterASecond(Manner.Good);
         Incident outage = Assert.Single(_book.List(_time.GetUtcNow()));
-        Assert.Equal((last, last.AddSeconds(111)), (outage.Began, outage.Ended));   // it is asked again 112 s after that answer
+        Assert.Equal((last, last.AddSeconds(111)), (outage.Began, outage.Ended));   // the next poll is 112 s after that response
     }
 
-    /// <summary>The chain makes a block every second, L1 one every twelve, and the source is asked every four.</summary>
+    /// <summary>The chain produces a block every second, L1 one every 12 seconds, and the source is polled every 4.</summary>
     private Incident[] LookAfterASecond(Manner manner)
     {
         _time.Advance(TimeSpan.FromSeconds(1));

@@ -15,13 +15,13 @@ using Xunit;
 
 namespace OpSync.Grains.Tests.Nodes;
 
-/// <summary>Nodes that are found by a name with many addresses.</summary>
+/// <summary>DNS discovery of nodes.</summary>
 public sealed class DnsNodeDiscoveryTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Clients_of_a_name_are_fed_as_they_come_and_forgotten_when_they_have_gone()
+    public async Task Discovered_clients_are_driven_when_they_appear_and_removed_when_they_disappear()
     {
         await using World world = await World.StartAsync(new WorldOptions
         {
@@ -39,10 +39,10 @@ public sealed class DnsNodeDiscoveryTests
             IsConfigured = true,
         });
 
-        // Two silos do the same at the same time.
+        // Two silos run discovery concurrently.
         await using Name name = new(group, world.Grains), other = new(group, world.Grains);
         await TellAsync(null);
-        Assert.Equal(["replicas"], await world.Grains.GetNodeRegistry().List());   // all see that nobody is fed
+        Assert.Equal(["replicas"], await world.Grains.GetNodeRegistry().List());   // a placeholder shows that no node is driven
 
         await TellAsync("127.0.0.1");
         await UntilAtTipAsync(first);
@@ -72,7 +72,7 @@ public sealed class DnsNodeDiscoveryTests
     [Theory]
     [InlineData("10.0.0.21", "replicas-10.0.0.21", "https://key@10.0.0.21:8551/path#name=replicas.example")]
     [InlineData("fd00::21", "replicas-fd00--21", "https://key@[fd00::21]:8551/path#name=replicas.example")]
-    public void Node_has_the_address_in_its_name(string address, string name, string url)
+    public void Discovered_node_name_contains_its_address(string address, string name, string url)
     {
         NodeGroup group = new("replicas", new NodeSetup
         {
@@ -87,11 +87,11 @@ public sealed class DnsNodeDiscoveryTests
         Assert.All(["replicas-1", "replicas", "replicas-x", $"other-{address}"], n => Assert.Null(group.AddressOf(n)));
     }
 
-    /// <summary>Certificates and keys are for names.</summary>
+    /// <summary>Certificates and API keys are tied to host names.</summary>
     [Theory]
     [InlineData("https")]
     [InlineData("wss")]
-    public async Task Server_behind_tls_is_called_by_its_name_at_its_address(string scheme)
+    public async Task TLS_connection_to_a_pinned_address_uses_the_original_host_name(string scheme)
     {
         using RSA key = RSA.Create(2_048);
         using X509Certificate2 certificate = new CertificateRequest(
@@ -129,7 +129,7 @@ public sealed class DnsNodeDiscoveryTests
             }
             catch (Exception e) when (e is IOException or System.Security.Authentication.AuthenticationException)
             {
-                // A WebSocket does not trust the certificate.
+                // The WebSocket client does not trust the certificate.
             }
         }
 
@@ -137,7 +137,7 @@ public sealed class DnsNodeDiscoveryTests
         await call;
     }
 
-    /// <summary>A name whose answers the test gives, and a silo that asks for them.</summary>
+    /// <summary>A scripted DNS name, and a silo's node discovery that resolves it.</summary>
     private sealed class Name : IAsyncDisposable
     {
         private readonly FakeTime _time = new();
@@ -151,13 +151,13 @@ public sealed class DnsNodeDiscoveryTests
             _finder.StartAsync(Token);
         }
 
-        /// <summary>Gives one answer, and waits until all is done that follows from it.</summary>
+        /// <summary>Supplies one DNS response and waits until it has been processed.</summary>
         /// <param name="addresses">Null if the name cannot be resolved.</param>
         public async Task TellAsync(string[]? addresses)
         {
             await TestTime.UntilAsync(() => Task.FromResult(Volatile.Read(ref _asked)), static n => n > 0);
             int before = Volatile.Read(ref _asked);
-            _time.Advance(TimeSpan.FromSeconds(3));   // while it waits for the answer, so the next look follows at once
+            _time.Advance(TimeSpan.FromSeconds(3));   // advance during the lookup, so that the next one starts immediately
             _answers.Writer.TryWrite(addresses);
             await TestTime.UntilAsync(() => Task.FromResult(Volatile.Read(ref _asked)), n => n > before);
         }

@@ -7,7 +7,7 @@ using Xunit;
 
 namespace OpSync.Grains.Tests.Nodes;
 
-/// <summary>What is done with all nodes together.</summary>
+/// <summary>Routes for fleet-wide operations.</summary>
 public sealed class FleetGrainTests
 {
     private static readonly RollingRestartPost s_post = new() { Command = "first", Drain = 0, Settle = 0 };
@@ -15,7 +15,7 @@ public sealed class FleetGrainTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Order_outlives_the_service_and_the_command()
+    public async Task Rolling_restart_survives_a_restart_of_the_service_and_of_the_command()
     {
         await using World world = await World.StartAsync(
             new WorldOptions { Following = new FollowOptions { Depth = FollowOptions.All } });
@@ -23,7 +23,7 @@ public sealed class FleetGrainTests
         await using ScriptedEngine a = new(TestChain.Right.Spec), b = new(TestChain.Right.Spec);
         await FeedAsync(world, "a", a);
         await FeedAsync(world, "b", b);
-        foreach (string name in (string[])["a", "b"])   // one that is alone at the tip stays, and the other goes first
+        foreach (string name in (string[])["a", "b"])   // if only one node were at the tip, the other would be restarted first
         {
             await World.UntilAsync(
                 async () => (await world.Grains.GetNode(name).GetReport())!.State == NodeState.AtTip, $"{name} lags.");
@@ -69,7 +69,7 @@ public sealed class FleetGrainTests
     }
 
     [Fact]
-    public async Task Client_that_is_stuck_on_a_block_that_others_have_is_to_be_restarted()
+    public async Task Client_stuck_on_a_block_that_other_clients_have_requires_a_restart()
     {
         ShiftedTime time = new();
         await using World world = await World.StartAsync(
@@ -88,7 +88,7 @@ public sealed class FleetGrainTests
         await World.UntilAsync(() => turn.MustRestart("stuck"), "It is not to be restarted.");
         Assert.False(await turn.MustRestart("well"));
 
-        // The clock was ahead when that was written down. The client that starts is not told to end once more.
+        // The clock was ahead when the restart was recorded. The restarting client must not be flagged again.
         await world.KillAsync();
         time.SkipWall(TimeSpan.FromMinutes(-30));
         await world.StartSiloAsync();

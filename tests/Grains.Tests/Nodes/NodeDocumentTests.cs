@@ -5,7 +5,7 @@ using Xunit;
 
 namespace OpSync.Grains.Tests.Nodes;
 
-/// <summary>What silos of a former version make of a node that nobody may drive, and the other way round.</summary>
+/// <summary>Compatibility of the state of an undriven node with older silos, in both directions.</summary>
 public sealed class NodeDocumentTests
 {
     private static readonly DateTimeOffset s_now = new(2026, 12, 1, 0, 0, 0, TimeSpan.Zero);
@@ -14,7 +14,7 @@ public sealed class NodeDocumentTests
     [InlineData(true, false)]
     [InlineData(false, true)]
     [InlineData(false, false)]
-    public void Former_silo_takes_a_node_that_is_left_alone_for_paused(bool hasSupernode, bool isPausedWithAll)
+    public void Older_silo_reads_an_undriven_node_as_paused(bool hasSupernode, bool isPausedWithAll)
     {
         NodeDocument document = new()
         {
@@ -32,7 +32,7 @@ public sealed class NodeDocumentTests
     }
 
     [Fact]
-    public void Pause_that_a_former_version_wrote_is_the_node_s_own()
+    public void Pause_written_by_an_older_version_is_read_as_a_per_node_pause()
     {
         NodeDocument read = JsonSerializer.Deserialize(
             """{"ChainId":10,"IsPaused":true,"PausedAt":"2026-12-01T00:00:00+00:00","PausedFor":"why"}""",

@@ -18,15 +18,15 @@ using Xunit;
 
 namespace OpSync.Grains.Tests.Nodes;
 
-/// <summary>Execution clients that a silo feeds from its store.</summary>
+/// <summary>Execution clients that a silo drives from its store.</summary>
 public sealed class NodeGrainTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Theory]
     [InlineData("http")]
-    [InlineData("ws")]   // the form that the settings of op-node and base-consensus have
-    public async Task Client_hears_of_the_heads_of_the_trusted_source(string scheme)
+    [InlineData("ws")]   // the scheme used in op-node and base-consensus settings
+    public async Task Client_receives_the_heads_of_the_trusted_source(string scheme)
     {
         await using World world = await StartAsync(300);
         await using ScriptedEngine engine = new(TestChain.Right.Spec);
@@ -124,10 +124,12 @@ public sealed class NodeGrainTests
         Assert.Equal((1, stalledAt, "rollup", null), (failover.Count, failover.Block, failover.Driver, failover.FailbackAt));
     }
 
-    /// <summary>What was safe before an outage may be dead. A source that has just started answers, and does not know it
-    /// yet.</summary>
+    /// <summary>
+    /// A block that was safe before an outage may have been reorged out. A source that has just started responds without knowing
+    /// its heads yet.
+    /// </summary>
     [Fact]
-    public async Task Client_hears_of_no_safe_block_that_the_trusted_source_does_not_name_now()
+    public async Task Client_receives_no_safe_head_that_the_trusted_source_does_not_currently_report()
     {
         await using World world = await StartAsync(300);
         await TellAsync(world, 300, 200, 100);
@@ -138,9 +140,11 @@ public sealed class NodeGrainTests
         Assert.Equal([TestChain.Right.IdAt(100)], engine.Model.Named);
     }
 
-    /// <summary>L1 has left blocks that were safe. Neither before nor after the trusted source says so, the client hears of one
-    /// that is dead by its word.</summary>
-    /// <param name="keeps">Blocks that it has not pruned; null for all.</param>
+    /// <summary>
+    /// An L1 reorg removes blocks that were safe. The client is never sent a block that the trusted source currently considers
+    /// non-canonical.
+    /// </summary>
+    /// <param name="keeps">Number of recent blocks that the client retains; null for all.</param>
     [Theory]
     [InlineData(null)]
     [InlineData(30UL)]
@@ -161,7 +165,7 @@ public sealed class NodeGrainTests
             [TestChain.Right.IdAt(200), TestChain.Right.IdAt(250), TestChain.Fork.IdAt(305), TestChain.Right.IdAt(310)],
             engine.Model.Named.OrderBy(static b => b.Number));
 
-        // A source says the same until it knows more. One that is silent for a minute counts for nothing.
+        // Repeat the report, as a real source does. A source that has not responded for 1 minute is ignored.
         Task UntilSafeAsync(ulong tip, ulong safe, ulong finalized, TestChain chain) => World.UntilAsync(
             async () =>
             {
@@ -171,7 +175,7 @@ public sealed class NodeGrainTests
             () => $"{engine.Model.Head}, safe {engine.Model.Safe}, not {chain.IdAt(safe)}");
     }
 
-    /// <summary>It hears of its head once the chain has the block. By then it has run it.</summary>
+    /// <summary>The forkchoice update follows once the block is stored. By then the client has executed it.</summary>
     [Fact]
     public async Task Client_at_the_tip_gets_a_signed_block_once_and_before_it_is_stored()
     {
@@ -191,7 +195,7 @@ public sealed class NodeGrainTests
     }
 
     [Fact]
-    public async Task Client_that_got_a_block_early_follows_the_chain_to_another_one()
+    public async Task Client_that_got_a_block_early_follows_the_chain_to_a_competing_block()
     {
         await using World world = await StartAsync(299);
         await TellAsync(world, 299, 200, 100);
@@ -210,7 +214,7 @@ public sealed class NodeGrainTests
     [InlineData("safe", 200, 250)]
     [InlineData("finalized", 100, 150)]
     [InlineData("10m", 0, 20)]   // 300 blocks
-    public async Task Client_is_kept_behind_the_newest_block(string head, ulong first, ulong then)
+    public async Task Client_is_held_at_its_configured_lagging_head(string head, ulong first, ulong then)
     {
         await using World world = await StartAsync(300);
         await using ScriptedEngine engine = new(TestChain.Right.Spec);
@@ -221,10 +225,10 @@ public sealed class NodeGrainTests
         await World.UntilAsync(async () => HasAll(await node.GetReport()), () => $"{engine.Model.Head}");
         NodeReport report = (await node.GetReport())!;
         Assert.Equal((first, 0UL, 300 - first), (engine.Head, report.Missing, report.Behind));
-        Assert.Equal(report.HeadAt, TestChain.Right.Spec.TimeOf(first));   // readers hear how old that is
+        Assert.Equal(report.HeadAt, TestChain.Right.Spec.TimeOf(first));   // the report includes the head's timestamp
         Assert.Equal(0, report.LateSeconds);
 
-        // Nobody knows for a while what is safe: it stays where it is.
+        // While the safe head is unknown, the client stays where it is.
         await world.Grains.GetHeads(TestChain.Id)
             .ReportSourceHeads(new SourceUpdate(null, null, null, null, "It does not answer."));
         await node.Poke();
@@ -233,15 +237,15 @@ public sealed class NodeGrainTests
         await world.Store.AppendAsync(TestChain.Right.ItemsOf(301, 320, TrustRank.Signed), Token);
         await TellAsync(world, 320, 250, 150);
         await World.UntilAsync(() => Task.FromResult(engine.Head == then), () => $"{engine.Model.Head}");
-        await node.Pause(true);   // nobody calls the client while its book is read
+        await node.Pause(true);   // no call may reach the client while its history is read
         Assert.All(engine.Model.Named, b => Assert.InRange(b.Number, 0UL, then));
     }
 
-    /// <summary>What its own driver does with it shows, and so does its end.</summary>
+    /// <summary>The node's status reflects its own driver's progress, and its shutdown.</summary>
     [Theory]
     [InlineData(false, NodeState.Paused)]
-    [InlineData(true, NodeState.Standby)]   // its op-supernode bears no second driver, also while it stands still
-    public async Task Client_that_is_left_to_others_is_looked_at_and_told_nothing(bool hasSupernode, NodeState state)
+    [InlineData(true, NodeState.Standby)]   // an op-supernode must be the only driver, even while it is stalled
+    public async Task Client_with_another_driver_is_polled_but_not_driven(bool hasSupernode, NodeState state)
     {
         await using World world = await StartAsync(300);
         await TellAsync(world, 300, 200, 100);
@@ -269,11 +273,11 @@ public sealed class NodeGrainTests
         Assert.Equal((hasSupernode ? NodeState.Unreachable : state, told), (last!.State, engine.Orders));
     }
 
-    /// <summary>The client refuses tokens of another hour, and rests between two tries.</summary>
+    /// <summary>The client rejects JWTs that are off by an hour, and there is a backoff between attempts.</summary>
     [Theory]
     [InlineData(1)]
     [InlineData(-1)]
-    public async Task Client_gets_its_blocks_as_soon_as_a_wrong_clock_is_set_right(int hours)
+    public async Task Client_gets_its_blocks_as_soon_as_clock_skew_is_corrected(int hours)
     {
         ShiftedTime time = new();
         time.SkipWall(TimeSpan.FromHours(hours));
@@ -292,7 +296,7 @@ public sealed class NodeGrainTests
         await World.UntilAsync(async () => HasAll(await node.GetReport()), () => $"{engine.Model.Head}");
     }
 
-    /// <summary>Only OpSync feeds it. After each start it has no heads until a block comes.</summary>
+    /// <summary>OpSync is the node's only driver. After each start, the node has no heads until it receives a block.</summary>
     [Theory]
     [InlineData(OpNodeKind.Base)]
     [InlineData(OpNodeKind.OpNode)]
@@ -322,8 +326,8 @@ public sealed class NodeGrainTests
 
     [Theory]
     [InlineData("runtime-admin", true)]
-    [InlineData("metrics-only", false)]   // it hears of the upgrade, and does not follow it
-    public async Task Node_of_Base_tells_of_upgrades_that_L1_announces(string mode, bool isReady)
+    [InlineData("metrics-only", false)]   // it sees the hardfork but does not apply it
+    public async Task Base_node_reports_hardforks_announced_on_L1(string mode, bool isReady)
     {
         const ulong time = 1_900_000_000;
         await using World world = await StartAsync(10);
@@ -342,9 +346,9 @@ public sealed class NodeGrainTests
         Assert.Equal(isReady, (await node.GetReport())!.ForkTimes!.Contains(time));
     }
 
-    /// <summary>The Engine API of op-reth does not tell.</summary>
+    /// <summary>The Engine API of op-reth does not report them.</summary>
     [Fact]
-    public async Task Ordinary_rpc_of_a_client_tells_which_upgrades_it_knows()
+    public async Task Clients_regular_RPC_reports_which_hardforks_it_supports()
     {
         await using World world = await StartAsync(10);
         await using ScriptedEngine engine = new(TestChain.Right.Spec, kind: ClientKind.Reth);
@@ -368,7 +372,7 @@ public sealed class NodeGrainTests
 
     [Theory]
     [InlineData("http")]
-    public async Task Wrong_secret_is_told_as_that(string scheme)
+    public async Task Wrong_JWT_secret_is_reported(string scheme)
     {
         await using World world = await StartAsync(1);
         await using ScriptedEngine engine = new(TestChain.Right.Spec);
@@ -378,7 +382,7 @@ public sealed class NodeGrainTests
     }
 
     [Fact]
-    public async Task Client_that_calls_a_block_invalid_stops_alone_and_the_chain_hears_of_it()
+    public async Task Only_the_client_that_returns_INVALID_stops_and_the_head_grain_is_notified()
     {
         NodeReportRecorder claims = new();
         await using World world = await StartAsync(300, claims);
@@ -397,14 +401,14 @@ public sealed class NodeGrainTests
                 static c => (c.Client, c.Machine, c.Rejected!.Value)).Distinct().Single());
         Assert.Contains(all, static c => c is { Node: "good", Rejected: null, Executed: not null, IsWitness: false });
 
-        // It still shows that the block is right.
+        // A paused client still confirms that the block is valid.
         await node.Pause(true);
         await World.UntilAsync(
             () => Task.FromResult(claims.All.Any(static c => c is { Node: "good", Executed: not null, IsWitness: true })),
             "The chain hears nothing of a paused client.");
     }
 
-    /// <summary>The silo that starts first takes all nodes at first.</summary>
+    /// <summary>Initially, the silo that starts first hosts all nodes.</summary>
     [Fact]
     public async Task Nodes_are_spread_over_the_silos()
     {
@@ -429,7 +433,7 @@ public sealed class NodeGrainTests
     }
 
     [Fact]
-    public async Task Frozen_silo_that_wakes_beside_its_successor_tells_the_client_nothing()
+    public async Task Frozen_silo_that_resumes_after_being_replaced_sends_nothing_to_the_client()
     {
         int told = 0;
         ShiftedTime time = new();
@@ -461,9 +465,9 @@ public sealed class NodeGrainTests
             async () => HasAll(await node.GetReport()), "The node is not at the tip.");
     }
 
-    /// <summary>Whoever has a copy of the state has no way into the node.</summary>
+    /// <summary>A copy of the state must not grant access to the node.</summary>
     [Fact]
-    public async Task Secret_is_stored_sealed_and_needs_the_key_of_the_service()
+    public async Task Secret_is_stored_encrypted_and_requires_the_services_key()
     {
         await using World world = await World.StartAsync();
         NodeSetup setup = new()
@@ -499,7 +503,9 @@ public sealed class NodeGrainTests
         return world;
     }
 
-    /// <summary>Has the silo hear a signed block until a client has it, which may not wait for it yet.</summary>
+    /// <summary>
+    /// Delivers a signed block to the silo repeatedly until the client has it, because the driver may not be waiting for it yet.
+    /// </summary>
     private static Task HearAsync(World world, ScriptedEngine engine, StoredBlock block) => World.UntilAsync(
         () =>
         {
@@ -534,7 +540,7 @@ public sealed class NodeGrainTests
         return node;
     }
 
-    /// <summary>The chain of these tests is old, so a node that has all of it waits for more.</summary>
+    /// <summary>The test chain is old, so a fully synced node may be in the waiting state.</summary>
     private static bool HasAll(NodeReport? node) =>
         node is { State: NodeState.AtTip or NodeState.Waiting, Head: not null } && node.Head == node.Top;
 }

@@ -6,13 +6,13 @@ using Xunit;
 
 namespace OpSync.Grains.Tests.Nodes;
 
-/// <summary>The link of a silo makes the last check of <see cref="NodeStepExecutor"/>, against the real store.</summary>
+/// <summary>A silo's node link performs the final check of <see cref="NodeStepExecutor"/> against the real store.</summary>
 public sealed class NodeLinksTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Client_hears_of_no_final_block_for_which_the_store_does_not_vouch()
+    public async Task Client_is_not_sent_a_finalized_block_that_is_not_finalized_in_the_store()
     {
         TestChain right = TestChain.Right;
         await using World world = await World.StartAsync();

@@ -6,7 +6,7 @@ namespace OpSync.Grains.Tests.Nodes;
 public sealed class RequestCoalescerTests
 {
     [Fact]
-    public async Task Who_asks_while_an_answer_is_under_way_shares_the_next_one()
+    public async Task Callers_that_arrive_during_a_request_share_the_next_request()
     {
         List<TaskCompletionSource<int>> asked = [];
         using SemaphoreSlim begun = new(0);

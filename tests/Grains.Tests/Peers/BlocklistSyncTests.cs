@@ -17,11 +17,12 @@ using Xunit;
 namespace OpSync.Grains.Tests.Peers;
 
 /// <summary>
-/// Who is kept out of one silo is kept out of all. Besides those of the world, one more silo asks here, when it is told to.
+/// A ban or block on one silo applies to all silos. An extra silo outside the simulation refreshes its blocklist on demand.
 /// </summary>
 public sealed class BlocklistSyncTests : IAsyncLifetime
 {
-    private static readonly IPAddress s_seen = IPAddress.Parse("192.0.2.1");   // where the crowd says that banned peers came from
+    // The address that the scripted links report for banned peers.
+    private static readonly IPAddress s_seen = IPAddress.Parse("192.0.2.1");
     private static readonly IPAddress s_blocked = IPAddress.Parse("198.51.100.7"),
         s_beside = IPAddress.Parse("198.51.100.8"), s_elsewhere = IPAddress.Parse("203.0.113.1");
 
@@ -55,7 +56,7 @@ public sealed class BlocklistSyncTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Peer_banned_at_one_silo_is_kept_out_of_all_until_its_ban_ends()
+    public async Task Peer_banned_on_one_silo_is_banned_on_all_until_the_ban_expires()
     {
         await _world.AddAsync(ScriptedPeer.Honest(Peer.ToString()));
         for (ulong number = 1; number <= 3; number++)
@@ -74,7 +75,7 @@ public sealed class BlocklistSyncTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Peer_that_an_operator_blocked_is_kept_out_of_all_until_it_is_unblocked()
+    public async Task Peer_blocked_by_an_operator_is_blocked_on_all_silos_until_it_is_unblocked()
     {
         await _world.Peer(Peer.ToString()).Block(null);
         await UntilAsync(list => !list.IsAllowed(Peer, s_elsewhere), "The blocked peer is let in.");
@@ -88,7 +89,7 @@ public sealed class BlocklistSyncTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Address_and_subnet_that_an_operator_blocked_are_closed_everywhere_until_they_are_unblocked()
+    public async Task Address_and_subnet_blocked_by_an_operator_are_blocked_on_all_silos_until_unblocked()
     {
         Assert.Equal(BlockVerdict.Done, await Cluster.BlockNetwork("::ffff:198.51.100.7", null));
         await UntilAsync(
@@ -107,7 +108,7 @@ public sealed class BlocklistSyncTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Blocks_and_bans_are_in_force_after_a_restart_and_can_be_taken_back()
+    public async Task Blocks_and_bans_survive_a_restart_and_can_be_lifted()
     {
         await Cluster.BlockNetwork("198.51.100.7", null);
         await _world.Peer(Peer.ToString()).Block(_time.GetUtcNow() + TimeSpan.FromHours(2));
@@ -116,12 +117,12 @@ public sealed class BlocklistSyncTests : IAsyncLifetime
         await _world.KillAsync();
         await _world.StartSiloAsync();
 
-        // From their start on.
+        // They are enforced from startup.
         Assert.All(_world.Silos.Services, s => Assert.False(s.GetRequiredService<AccessList>().IsAllowed(Peer, s_elsewhere)));
         Assert.All(_world.Silos.Services, s => Assert.False(s.GetRequiredService<AccessList>().IsAllowed(null, s_blocked)));
         _silo.Dispose();
         _list = new AccessList(_time);
-        _silo = NewSilo(_world.Silos.LastingGrains);   // grains of a former life cannot be asked on every engine
+        _silo = NewSilo(_world.Silos.LastingGrains);   // grain references from a previous run are not usable on every runtime
         await _silo.RefreshAsync(Token);
         Assert.False(_list.IsAllowed(Peer, s_elsewhere) || _list.IsAllowed(null, s_blocked));
         await Cluster.UnblockNetwork("198.51.100.7");
@@ -130,7 +131,7 @@ public sealed class BlocklistSyncTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Silos_are_told_of_by_name_while_they_ask()
+    public async Task Silos_are_listed_by_name_while_they_keep_polling()
     {
         foreach (string name in (string[])["silo-b", "silo-a", "silo-c"])
             await Cluster.Read(0, new SiloPresence(name, $"peer of {name}", "", "", "", [], []));
@@ -147,7 +148,7 @@ public sealed class BlocklistSyncTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Silo_that_cannot_ask_keeps_what_it_knows()
+    public async Task Silo_that_cannot_refresh_keeps_its_blocklist()
     {
         await Cluster.BlockNetwork("198.51.100.7", null);
         await _silo.RefreshAsync(Token);
@@ -165,7 +166,7 @@ public sealed class BlocklistSyncTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Silo_whose_question_is_not_answered_gives_up_in_time()
+    public async Task Blocklist_refresh_without_a_response_times_out()
     {
         using Silo.Peers.BlocklistSync silent = NewSilo(OpSync.SiloKit.SilentGrains.Create());
         Task asked = silent.RefreshAsync(Token);
@@ -173,7 +174,7 @@ public sealed class BlocklistSyncTests : IAsyncLifetime
         await Assert.ThrowsAsync<TimeoutException>(() => asked);
     }
 
-    /// <summary>A silo that knows nothing yet.</summary>
+    /// <summary>Creates the access component of a newly started silo.</summary>
     private BlocklistSync NewSilo(IGrainFactory grains)
     {
         SwarmHolder holder = new();
@@ -185,7 +186,9 @@ public sealed class BlocklistSyncTests : IAsyncLifetime
         return new BlocklistSync(grains, exclusions, links, self, _time, NullLogger<BlocklistSync>.Instance);
     }
 
-    /// <summary>Waits until it is so in the silos of the world, which ask once a second, and in the one beside them.</summary>
+    /// <summary>
+    /// Waits until the condition holds on the simulation's silos, which poll once per second, and on the extra silo.
+    /// </summary>
     private Task UntilAsync(Func<AccessList, bool> isSo, string problem) => World.UntilAsync(
         async () =>
         {

@@ -9,14 +9,14 @@ using Xunit;
 
 namespace OpSync.Grains.Tests.Peers;
 
-/// <summary>What only several silos can show.</summary>
+/// <summary>Behavior that requires several silos.</summary>
 public sealed class ClusterTests
 {
     private const ulong First = 1, Last = 600;
 
     [Long]
     [Fact]
-    public async Task Range_goes_on_when_the_silo_that_had_it_is_killed()
+    public async Task Range_continues_when_its_silo_is_killed()
     {
         await using World world = await World.StartAsync(
             new WorldOptions { Silos = 3, Peers = new PeerPolicyOptions { Rate = 200, Burst = 60, LearnsRate = false } });
@@ -46,7 +46,7 @@ public sealed class ClusterTests
     }
 
     [Fact]
-    public async Task Chain_and_peers_are_found_again_when_their_silo_is_killed()
+    public async Task Chain_and_peer_grains_are_reactivated_when_their_silo_is_killed()
     {
         await using World world = await World.StartAsync(new WorldOptions { Silos = 3 });
         await world.AddAsync(ScriptedPeer.Honest("honest"));
@@ -61,7 +61,7 @@ public sealed class ClusterTests
     }
 
     [Fact]
-    public async Task Replies_that_come_twice_and_late_change_nothing()
+    public async Task Duplicate_and_late_responses_change_nothing()
     {
         Echo echo = new();
         await using World world = await World.StartAsync(
@@ -82,7 +82,7 @@ public sealed class ClusterTests
 
     private static async Task KillHolderAsync(World world, IAddressable grain)
     {
-        // What the first one killed had may have died with it.
+        // The grain may have died with a silo that was killed earlier.
         InProcessTestCluster cluster = world.Silos.Cluster;
         if (!cluster.TryGetGrainContext(grain.GetGrainId(), out IGrainContext? context) || cluster.GetActiveSilos().Count() == 1)
             return;
@@ -90,7 +90,7 @@ public sealed class ClusterTests
         await cluster.KillSiloAsync(cluster.GetSiloForAddress(context.Address.SiloAddress!)!);
     }
 
-    /// <summary>Says every reply to a range twice, the second time late and in any order.</summary>
+    /// <summary>Delivers every response to a range twice, the second time late and out of order.</summary>
     private sealed class Echo : IOutgoingGrainCallFilter
     {
         private static readonly AsyncLocal<bool> s_again = new();

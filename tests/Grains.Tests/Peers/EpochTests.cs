@@ -7,14 +7,14 @@ using Xunit;
 
 namespace OpSync.Grains.Tests.Peers;
 
-/// <summary>A frozen silo wakes up beside its successor: what its old activations still want is not done.</summary>
+/// <summary>A frozen silo resumes after being replaced. Its old activations are fenced off.</summary>
 public sealed class EpochTests
 {
-    /// <summary>Longer than the quickest failure detection takes.</summary>
+    /// <summary>Longer than the fastest failure detection.</summary>
     private static readonly TimeSpan s_freeze = TimeSpan.FromSeconds(6);
 
     [Fact]
-    public async Task Range_of_a_frozen_silo_asks_nothing_and_ends_once_another_has_taken_over()
+    public async Task Range_on_a_frozen_silo_sends_no_requests_and_ends_once_another_has_taken_over()
     {
         FakeTime timers = new();
         ShiftedTime time = new(timers);
@@ -35,7 +35,8 @@ public sealed class EpochTests
         time.Skip(s_freeze);
         peer.LetGo();
         Assert.Equal(RangeState.Complete, (await successor.EndAsync(range)).State);
-        await successor.Silos.DeactivateAsync(successor.Range(range));   // now that is written too, for the others to read
+        // Persists the result so that the old cluster can read it.
+        await successor.Silos.DeactivateAsync(successor.Range(range));
         await World.UntilAsync(
             async () =>
             {
@@ -49,7 +50,7 @@ public sealed class EpochTests
     }
 
     [Fact]
-    public void Links_obey_the_highest_epoch_they_heard_of()
+    public void Links_accept_only_the_highest_epoch_seen()
     {
         PeerEpochs epochs = new();
         PeerKey peer = new("peer"), other = new("other");
@@ -63,7 +64,7 @@ public sealed class EpochTests
     }
 
     [Fact]
-    public void Epochs_are_remembered_of_a_bounded_number_of_peers()
+    public void Epochs_are_tracked_for_a_bounded_number_of_peers()
     {
         PeerEpochs epochs = new();
         for (int i = 0; i <= PeerEpochs.PeersMax; i++) epochs.Observe(new PeerKey($"{i}"), 5);

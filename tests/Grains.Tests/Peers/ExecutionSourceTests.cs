@@ -26,8 +26,10 @@ using Xunit;
 
 namespace OpSync.Grains.Tests.Peers;
 
-/// <summary>Execution clients as sources that lie, fail or say nothing: the range is filled all the same, and only proven lies
-/// are charged.</summary>
+/// <summary>
+/// Execution clients that send invalid data, fail or do not respond. The range still completes, and only proven misbehavior is
+/// penalized.
+/// </summary>
 public sealed class ExecutionSourceTests : IAsyncLifetime
 {
     private const ulong Last = 600;
@@ -56,11 +58,11 @@ public sealed class ExecutionSourceTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Range_is_filled_whatever_some_clients_do_and_only_lies_are_charged()
+    public async Task Range_completes_despite_faulty_clients_and_only_invalid_responses_are_penalized()
     {
         await using ExecutionClient unlinked = Client(headers: async (query, answer, token) =>
         {
-            // Each second header is of another chain.
+            // Every second header is from another chain.
             for (int i = 0; i < query.Count && query.HeightAt(query.Start, i) is { } number; i++)
             {
                 using EthResponseBuilder one = new(1);
@@ -118,9 +120,9 @@ public sealed class ExecutionSourceTests : IAsyncLifetime
         }
     }
 
-    /// <summary>Ethereum's Amsterdam upgrade adds two fields to a header, for which no payload known here has a place.</summary>
+    /// <summary>Ethereum's Amsterdam hardfork adds two header fields that no known payload version can hold.</summary>
     [Fact]
-    public async Task Block_of_a_later_upgrade_is_told_as_such_and_charged_to_nobody()
+    public async Task Block_of_an_unknown_hardfork_is_reported_without_penalties()
     {
         using EthResponseBuilder last = new(1);
         await _truth.ReadHeadersAsync(new HeadersQuery(Last, null, 1), last, Token);
@@ -171,11 +173,14 @@ public sealed class ExecutionSourceTests : IAsyncLifetime
         return target[..writer.Written];
     }
 
-    /// <summary>With two chains, whoever was dialled heard of the first one: reth then bans an address for 12 hours.</summary>
+    /// <summary>
+    /// Regression test: with two chains, every dialed client was sent the first chain's Status, and reth then bans the address
+    /// for 12 hours.
+    /// </summary>
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task Client_of_the_second_chain_is_met_at_once_and_left_alone_afterwards(bool speaksFirst)
+    public async Task Client_of_the_second_chain_connects_on_the_first_dial_and_is_not_redialed(bool speaksFirst)
     {
         ChainSpec second = Copy(chainId: 77);
         await using ExecutionClient client = new(second, _truth, speaksFirst);
@@ -194,9 +199,9 @@ public sealed class ExecutionSourceTests : IAsyncLifetime
         Assert.Equal(0, client.Refused);
     }
 
-    /// <summary>The first address of its name leads nowhere, without a word.</summary>
+    /// <summary>The first address of the host name drops packets silently.</summary>
     [Fact]
-    public async Task Client_is_met_at_the_last_address_of_its_name_without_waiting_for_the_others()
+    public async Task Client_is_reached_at_its_last_resolved_address_without_waiting_for_the_others()
     {
         await using ExecutionClient client = Client();
         Assert.True(EnodeUrl.TryParse(client.Url, out EnodeUrl? url));
@@ -216,7 +221,7 @@ public sealed class ExecutionSourceTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Client_that_is_named_with_two_addresses_is_met_at_the_second()
+    public async Task Client_configured_with_two_addresses_is_reached_at_the_second()
     {
         await using ExecutionClient client = Client();
         using IHost host = Build();
@@ -229,7 +234,7 @@ public sealed class ExecutionSourceTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Clients_of_Base_are_found_in_their_own_network_and_find_us_there()
+    public async Task Base_clients_and_OpSync_discover_each_other_on_the_Base_network()
     {
         ChainSpec chain = Copy(TestChain.Id, isOfBase: true);
         await using ExecutionClient client = new(chain, _truth);

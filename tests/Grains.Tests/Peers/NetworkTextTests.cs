@@ -4,7 +4,7 @@ using Xunit;
 
 namespace OpSync.Grains.Tests.Peers;
 
-/// <summary>Addresses and subnets have one text each.</summary>
+/// <summary>Each address and subnet has one canonical string.</summary>
 public sealed class NetworkTextTests
 {
     [Theory]
@@ -18,7 +18,7 @@ public sealed class NetworkTextTests
     [InlineData("::ffff:198.51.100.7", "198.51.100.7")]
     [InlineData("::ffff:198.51.100.7/120", "198.51.100.0/24")]
     [InlineData("::ffff:198.51.100.7/95", "::fffe:0:0/95")]
-    public void Text_of_a_network_is_made_the_same(string text, string expected)
+    public void Network_string_is_normalized(string text, string expected)
     {
         Assert.True(NetworkText.TryParse(text, out IPNetwork network));
         Assert.Equal(expected, NetworkText.Write(network));
@@ -42,5 +42,5 @@ public sealed class NetworkTextTests
     [InlineData("[2001:db8::7]")]
     [InlineData("fe80::1%eth0")]
     [InlineData("example.org")]
-    public void Other_texts_are_no_network(string text) => Assert.False(NetworkText.TryParse(text, out _));
+    public void Invalid_network_strings_are_rejected(string text) => Assert.False(NetworkText.TryParse(text, out _));
 }

@@ -10,11 +10,11 @@ using Xunit;
 
 namespace OpSync.Grains.Tests.Peers;
 
-/// <summary>What the grain of a peer and the parts of its silo do together.</summary>
+/// <summary>Integration of a peer grain with its silo's components.</summary>
 public sealed class PeerGrainTests
 {
     [Fact]
-    public async Task Ban_is_in_force_after_a_restart_before_anybody_asks()
+    public async Task Ban_is_enforced_after_a_restart_before_the_peer_grain_is_called()
     {
         await using World world = await World.StartAsync();
         await world.AddAsync(ScriptedPeer.Honest("liar"), ScriptedPeer.Honest("friend"));
@@ -33,7 +33,7 @@ public sealed class PeerGrainTests
     }
 
     [Fact]
-    public async Task Ban_is_in_force_after_a_restart_while_what_all_silos_keep_out_cannot_be_read()
+    public async Task Ban_is_enforced_after_a_restart_while_the_cluster_blocklist_is_unreadable()
     {
         bool isUnreadable = false;
         await using World world = await World.StartAsync(
@@ -50,7 +50,7 @@ public sealed class PeerGrainTests
     }
 
     [Fact]
-    public async Task Answer_that_comes_late_is_used_and_not_asked_for_again()
+    public async Task Late_response_is_used_and_not_requested_again()
     {
         FakeTime time = new();
         await using World world = await World.StartAsync(
@@ -58,7 +58,7 @@ public sealed class PeerGrainTests
         ScriptedPeer peer = ScriptedPeer.Honest("peer").Held();
         await world.AddAsync(peer);
 
-        // An answer that took a little time, by which it is judged from then on.
+        // A fast first response, from which the peer's timeout is derived.
         await world.Peer("peer")
             .Report(new OutcomeBatch([new CompletedRequest(FetchOutcome.Good, 10, TimeSpan.FromMilliseconds(5))]));
         string range = await world.PostAsync(6, 8);
@@ -66,7 +66,7 @@ public sealed class PeerGrainTests
         await AdvanceUntilAsync(
             time, TimeSpan.FromMilliseconds(100), () => Task.FromResult(peer.Open == 0), "Nothing timed out.");
 
-        // In small steps from here on, so that its rest does not just run out.
+        // Advance in small steps from here on, so that the cooldown does not simply expire.
         TimeSpan step = TimeSpan.FromMilliseconds(1);
         await AdvanceUntilAsync(time, step, async () => (await world.Peer("peer").GetReport()).Timeouts == 3, "It is not told.");
         PeerReport report = await world.Peer("peer").GetReport();
@@ -84,12 +84,12 @@ public sealed class PeerGrainTests
             time, step, async () => (await world.Peer("peer").GetReport()).RestingUntil is null, "It rests on.");
         Assert.True(time.GetUtcNow() < rested, "Its rest had to run out.");
         report = await world.Peer("peer").GetReport();
-        Assert.Equal((4L, 3L), (report.Ok, report.Timeouts));   // late, and right
+        Assert.Equal((4L, 3L), (report.Ok, report.Timeouts));   // late but valid
         await world.BudgetReturnsAsync();
     }
 
     [Fact]
-    public async Task Peer_is_asked_at_the_rate_that_the_silo_has_now()
+    public async Task Peer_uses_the_silos_reloaded_rate_limit()
     {
         await using World world = await World.StartAsync();
         await world.AddAsync(ScriptedPeer.Honest("peer"));

@@ -12,7 +12,7 @@ using Xunit;
 
 namespace OpSync.Grains.Tests.Peers;
 
-/// <summary>Banned peers are kept out by their id and by where they came from, and nobody else is.</summary>
+/// <summary>Banned peers are rejected by ID and by address, without affecting other peers.</summary>
 public sealed class SwarmBlocklistTests
 {
     private static readonly IPAddress s_public = IPAddress.Parse("198.51.100.7");
@@ -29,7 +29,7 @@ public sealed class SwarmBlocklistTests
     }
 
     [Fact]
-    public void Peer_and_its_public_address_are_closed_until_the_end()
+    public void Peer_and_its_public_address_are_banned_until_expiry()
     {
         IReadOnlyList<IPAddress> closed = _exclusions.Exclude(
             _liar, _time.GetUtcNow() + TimeSpan.FromHours(1), [s_public.MapToIPv6()], s_nobody);
@@ -52,7 +52,7 @@ public sealed class SwarmBlocklistTests
     [InlineData("fd00::1")]
     [InlineData("fe80::1")]
     [InlineData("::ffff:10.0.0.1")]
-    public void Address_that_may_stand_for_many_stays_open(string address)
+    public void Private_or_shared_address_is_not_banned(string address)
     {
         Assert.Empty(_exclusions.Exclude(_liar, null, [IPAddress.Parse(address)], s_nobody));
         Assert.True(_access.IsAllowed(null, IPAddress.Parse(address)));
@@ -60,7 +60,7 @@ public sealed class SwarmBlocklistTests
     }
 
     [Fact]
-    public void Address_of_a_wanted_peer_stays_open_or_is_opened_again()
+    public void Address_of_a_wanted_peer_is_not_banned_or_is_unbanned()
     {
         Assert.Empty(_exclusions.Exclude(_liar, null, [s_public], s_public.Equals));
         Assert.True(_access.IsAllowed(_other, s_public));
@@ -73,7 +73,7 @@ public sealed class SwarmBlocklistTests
     }
 
     [Fact]
-    public void Address_of_two_liars_is_open_when_both_are_readmitted()
+    public void Address_of_two_banned_peers_is_unbanned_once_both_are_readmitted()
     {
         _exclusions.Exclude(_liar, _time.GetUtcNow() + TimeSpan.FromHours(2), [s_public], s_nobody);
         _exclusions.Exclude(_other, _time.GetUtcNow() + TimeSpan.FromHours(1), [s_public], s_nobody);
@@ -85,7 +85,7 @@ public sealed class SwarmBlocklistTests
     }
 
     [Fact]
-    public void What_the_operator_closed_stays_closed_when_bans_end_and_wanted_peers_come()
+    public void Operator_blocks_persist_when_bans_expire_and_wanted_peers_connect()
     {
         IPNetwork network = new(s_public, 32);
         _access.BlockPeer(_liar, null);
@@ -102,7 +102,7 @@ public sealed class SwarmBlocklistTests
     }
 
     [Fact]
-    public void Address_that_is_blocked_and_banned_is_closed_for_as_long_as_either_says()
+    public void Address_that_is_blocked_and_banned_is_rejected_until_both_end()
     {
         IPNetwork address = new(s_public, 32);
         _exclusions.Exclude(_liar, _time.GetUtcNow() + TimeSpan.FromHours(1), [s_public], s_nobody);
@@ -127,7 +127,7 @@ public sealed class SwarmBlocklistTests
     }
 
     [Fact]
-    public async Task Banned_peer_is_hung_up_on_and_cannot_come_back()
+    public async Task Banned_peer_is_disconnected_and_cannot_reconnect()
     {
         using PeerIdentity ours = PeerIdentity.Create(KeyType.Ed25519), theirs = PeerIdentity.Create(KeyType.Ed25519);
         AccessList access = new(TimeProvider.System);
@@ -149,7 +149,7 @@ public sealed class SwarmBlocklistTests
 
         await OpSync.SiloKit.World.UntilAsync(() => Task.FromResult(!swarm.IsConnected(theirs.Id)), "It is still connected.");
         await OpSync.SiloKit.World.UntilAsync(() => Task.FromResult(!liar.IsConnected(ours.Id)), "It does not notice.");
-        await DialAsync();   // the handshake may be over for the one who dials before the other hangs up
+        await DialAsync();   // the dialer may finish the handshake before the other side disconnects
         Assert.False(swarm.IsConnected(theirs.Id));
         Assert.Equal(["198.51.100.7"], links.Block(key, null, ["198.51.100.7", "127.0.0.1", "junk"]));
         Assert.False(access.IsAllowed(null, s_public));
@@ -168,7 +168,7 @@ public sealed class SwarmBlocklistTests
     [InlineData("2001:db8::/32", "2001:db8::/32")]
     [InlineData("nobody", null)]
     [InlineData("", null)]
-    public void Entry_of_a_list_is_an_address_or_a_network(string text, string? network)
+    public void Access_list_entry_is_parsed_as_an_address_subnet_or_peer(string text, string? network)
     {
         Assert.Equal(network is not null, AccessEntry.TryParse(text, out AccessEntry? entry));
         Assert.Equal(network, entry?.Network?.ToString());

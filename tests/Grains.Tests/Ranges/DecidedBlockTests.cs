@@ -6,13 +6,13 @@ using Xunit;
 
 namespace OpSync.Grains.Tests.Ranges;
 
-/// <summary>What is decided when it arrives goes straight to the store; what is not waits in quarantine.</summary>
+/// <summary>A block whose hash is already known on arrival goes directly to the store; other blocks wait in quarantine.</summary>
 public sealed class DecidedBlockTests
 {
     private const ulong First = 1, Last = 300;
 
     [Fact]
-    public async Task Blocks_whose_headers_are_linked_never_see_the_quarantine()
+    public async Task Blocks_with_linked_headers_skip_the_quarantine()
     {
         await using World world = await World.StartAsync();
         ScriptedPeer headers = ScriptedPeer.Lacking("headers", static _ => true);
@@ -46,7 +46,7 @@ public sealed class DecidedBlockTests
     }
 
     [Fact]
-    public async Task Wrong_block_of_a_known_height_is_not_stored_and_convicts_its_sender()
+    public async Task Wrong_block_at_a_known_height_is_not_stored_and_its_sender_is_penalized()
     {
         await using World world = await World.StartAsync();
         ScriptedPeer headers = ScriptedPeer.Lacking("headers", static _ => true);
@@ -55,16 +55,17 @@ public sealed class DecidedBlockTests
         string range = await world.PostAsync(First, Last, TrustRank.Finalized);
         await world.UntilAsync(range, r => r.HeadersLinked == (long)(Last - First));
 
-        await world.IntroduceAsync(ScriptedPeer.Following("liar", TestChain.Wrong));   // who rests as soon as he is asked
+        // Enters a cooldown after its first request.
+        await world.IntroduceAsync(ScriptedPeer.Following("liar", TestChain.Wrong));
 
         await World.UntilAsync(async () => (await world.Peer("liar").GetReport()).Rejected > 0, "The liar was not charged.");
         Assert.Equal((0, 0), (world.Service<VerifierStats>().Decided, world.Service<StoreWriterStats>().Blocks));
         await world.BudgetReturnsAsync();
     }
 
-    /// <summary>A full disk, or a kill, must not make a block count that is not durable.</summary>
+    /// <summary>A block must not count as stored before it is durable, even after a full disk or a kill.</summary>
     [Fact]
-    public async Task Decided_block_counts_only_when_it_is_durable()
+    public async Task Verified_block_counts_as_stored_only_when_it_is_durable()
     {
         await using World world = await World.StartAsync();
         ScriptedPeer peer = ScriptedPeer.Honest("honest");

@@ -7,15 +7,13 @@ using Xunit;
 
 namespace OpSync.Grains.Tests.Ranges;
 
-/// <summary>
-/// Calls come in any order, one-way calls get lost, activations end between turns: nothing of it may do lasting harm.
-/// </summary>
+/// <summary>Reordered calls, lost one-way calls and deactivation between turns must cause no lasting harm.</summary>
 public sealed class HostileTests
 {
     private const ulong First = 1, Last = 600;
 
     [Fact]
-    public async Task Range_completes_on_a_hostile_engine_and_leaves_nothing_behind()
+    public async Task Range_completes_under_injected_call_faults_and_leaks_no_memory()
     {
         int[] seeds = [.. Enumerable.Range(1, Rounds.Of(2, 20)).Select(n => n + Seeds.Shift)];
         await Parallel.ForEachAsync(
@@ -56,7 +54,7 @@ public sealed class HostileTests
             Assert.Equal((0, 0), (told.Malformed, told.Rejected));
         }
 
-        // What a quarantine holds for a range that forgot about it goes when the quarantine was idle for its time.
+        // Blocks orphaned in a quarantine are released after its idle timeout.
         await World.UntilAsync(
             async () =>
             {

@@ -5,7 +5,7 @@ using Xunit;
 
 namespace OpSync.Grains.Tests.Ranges;
 
-/// <summary>Which ranges a chain refuses, and with which words.</summary>
+/// <summary>Which ranges a chain rejects, and the error messages.</summary>
 public sealed class RangePostRulesTests
 {
     [Theory]
@@ -14,7 +14,7 @@ public sealed class RangePostRulesTests
     [InlineData(1, 9, 8, "The anchor's height 8 is below the last height 9.")]
     [InlineData(1, 9, 9 + 8_192, null)]
     [InlineData(1, 9, 9 + 8_193, "The anchor's height 8202 is more than 8192 above the last height 9.")]
-    public void Anchor_lies_at_the_last_height_or_a_little_above(ulong first, ulong last, ulong anchor, string? refusal) =>
+    public void Anchor_must_be_at_or_slightly_above_the_last_height(ulong first, ulong last, ulong anchor, string? refusal) =>
         Assert.Equal(refusal, RangePostRules.Check(Post(first, last, anchor)));
 
     [Theory]
@@ -22,7 +22,7 @@ public sealed class RangePostRulesTests
     [InlineData(5, 3, "The lower link's height 3 is not directly below the first height 5.")]
     [InlineData(0, 0, "The lower link's height 0 is not directly below the first height 0.")]
     [InlineData(0, ulong.MaxValue, "The lower link's height 18446744073709551615 is not directly below the first height 0.")]
-    public void Lower_link_lies_directly_below_the_range(ulong first, ulong link, string? refusal) =>
+    public void Lower_link_must_be_directly_below_the_range(ulong first, ulong link, string? refusal) =>
         Assert.Equal(refusal, CheckTarget(Post(first, 9, 9) with { LowerLink = new BlockId(link, default) }));
 
     [Theory]
@@ -30,20 +30,20 @@ public sealed class RangePostRulesTests
     [InlineData(TrustRank.Finalized, null)]
     [InlineData(TrustRank.None, "Invalid anchor rank 0.")]
     [InlineData((TrustRank)31, "Invalid anchor rank 31.")]
-    public void Anchor_has_a_rank(TrustRank rank, string? refusal) =>
+    public void Anchor_must_have_a_valid_rank(TrustRank rank, string? refusal) =>
         Assert.Equal(refusal, CheckTarget(Post(1, 9, 9) with { AnchorRank = rank }));
 
     [Theory]
     [InlineData((1UL << 62) - 1, null)]
     [InlineData(1UL << 62, "The range is too long.")]
-    public void Range_is_not_endless(ulong last, string? refusal) => Assert.Equal(refusal, CheckTarget(Post(0, last, last)));
+    public void Range_length_is_limited(ulong last, string? refusal) => Assert.Equal(refusal, CheckTarget(Post(0, last, last)));
 
     [Theory]
     [InlineData(255, 512, null, null)]
     [InlineData(256, 0, null, "256 ranges of this chain are already open; cancel one or wait.")]
     [InlineData(256, 511, "head", null)]
     [InlineData(0, 512, "head", "512 ranges of this chain are already open; cancel one or wait.")]
-    public void People_and_the_service_have_each_their_own_room(int ordered, int own, string? wish, string? refusal)
+    public void Operator_and_internal_ranges_have_separate_limits(int ordered, int own, string? wish, string? refusal)
     {
         IEnumerable<ChainDocument.OpenRange> open = Enumerable.Repeat(new ChainDocument.OpenRange(), ordered)
             .Concat(Enumerable.Repeat(new ChainDocument.OpenRange { Wish = "node" }, own));

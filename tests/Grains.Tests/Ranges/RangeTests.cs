@@ -9,13 +9,13 @@ using Xunit;
 
 namespace OpSync.Grains.Tests.Ranges;
 
-/// <summary>A range from its post to its end, with everything between that a silo has.</summary>
+/// <summary>The full life cycle of a range in a silo.</summary>
 public sealed class RangeTests
 {
     private const ulong First = 1, Last = 600;
 
     [Fact]
-    public async Task Range_completes_from_a_mixed_crowd_and_charges_exactly_the_liars()
+    public async Task Range_completes_from_mixed_peers_and_penalizes_exactly_the_malicious_ones()
     {
         await using World world = await World.StartAsync();
         ScriptedPeer[] innocent =
@@ -28,7 +28,7 @@ public sealed class RangeTests
             [ScriptedPeer.Malformed("malformed"), ScriptedPeer.Wrong("wrong"), ScriptedPeer.Following("fork", TestChain.Fork)];
         await world.AddAsync([.. innocent, .. liars]);
 
-        // All are loaded alike from the highest height down, so each liar has a first chance above the fork's split.
+        // All peers get equal load from the highest height down, so each malicious peer's first request is above the fork point.
         string range = await world.PostAsync(First, Last, TrustRank.Finalized);
         RangeReport report = await world.EndAsync(range);
 
@@ -55,7 +55,7 @@ public sealed class RangeTests
     }
 
     [Fact]
-    public async Task Range_bears_answers_that_come_before_it_waits_for_them()
+    public async Task Range_handles_peer_calls_that_fail_synchronously()
     {
         await using World world = await World.StartAsync(
             new WorldOptions { Services = services => services.AddSingleton<IOutgoingGrainCallFilter>(new NoPeers()) });
@@ -69,9 +69,11 @@ public sealed class RangeTests
         Assert.Contains("None of 3 peers is available for block 600 (Unreachable)", report.StallText, StringComparison.Ordinal);
     }
 
-    /// <summary>It finds the height out of range, by its own clock: the question was ours.</summary>
+    /// <summary>
+    /// The peer considers the height out of range by its own clock, so the request is at fault and not the peer.
+    /// </summary>
     [Fact]
-    public async Task Invalid_request_costs_a_peer_neither_score_nor_pace()
+    public async Task Invalid_request_response_lowers_neither_a_peers_score_nor_its_rate()
     {
         await using World world = await World.StartAsync();
         ScriptedPeer ahead = new("behind", (number, _) => Task.FromResult(new PeerAnswer(
@@ -90,7 +92,7 @@ public sealed class RangeTests
     }
 
     [Fact]
-    public async Task Lying_source_of_headers_is_named_and_the_honest_one_replaces_it()
+    public async Task Malicious_header_source_is_penalized_and_replaced_by_an_honest_one()
     {
         await using World world = await World.StartAsync();
         ScriptedPeer liar = ScriptedPeer.Lacking("liar", static _ => true), honest = ScriptedPeer.Honest("honest");
@@ -110,11 +112,11 @@ public sealed class RangeTests
         Assert.Equal((0, 0), (innocent.Malformed, innocent.Rejected));
     }
 
-    /// <summary>At whichever silos they are: what they fail with gets through to the chain.</summary>
+    /// <summary>The ranges' exceptions reach the chain grain from whichever silo hosts them.</summary>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Ranges_that_the_database_fails_stop_no_other_range_and_go_on_later(bool told)
+    public async Task Ranges_with_database_failures_block_no_other_range_and_resume_later(bool told)
     {
         Exception Away()
         {
@@ -137,7 +139,7 @@ public sealed class RangeTests
         foreach (string range in failing) Assert.Equal(RangeState.Complete, (await world.EndAsync(range)).State);
     }
 
-    /// <summary>Each call to a peer fails while it is made.</summary>
+    /// <summary>Makes every call to a peer grain throw synchronously.</summary>
     private sealed class NoPeers : IOutgoingGrainCallFilter
     {
         public Task Invoke(IOutgoingGrainCallContext context) =>

@@ -7,13 +7,13 @@ using Xunit;
 
 namespace OpSync.Grains.Tests.Ranges;
 
-/// <summary>What happens while the configuration says something wrong of the chain, and once it is corrected.</summary>
+/// <summary>Behavior while the rollup config is wrong, and after it is corrected.</summary>
 public sealed class RulesTests
 {
     private static readonly string[] s_peers = ["a", "b"];
 
     [Fact]
-    public async Task Missing_fork_charges_nobody_and_the_corrected_file_lets_the_range_end()
+    public async Task Missing_hardfork_causes_no_penalties_and_the_range_completes_with_the_fixed_config()
     {
         await using World world = await World.StartAsync(new WorldOptions { Rules = With(Fork.Holocene) });
         await world.AddAsync([.. s_peers.Select(ScriptedPeer.Honest)]);
@@ -36,9 +36,9 @@ public sealed class RulesTests
     }
 
     [Fact]
-    public async Task Wrong_block_time_is_told_with_the_one_that_would_fit()
+    public async Task Wrong_block_time_is_reported_with_the_matching_value()
     {
-        // Isthmus began at block 10, of which a block time of 1 s makes block 20.
+        // Isthmus activated at block 10, which a block time of 1 s maps to block 20.
         ulong?[] times = [0, 0, 0, 0, 0, 0, 0, 0, SampleChain.GenesisTime + (10 * SampleChain.BlockSeconds)];
         Assert.True(ForkSchedule.TryCreate(times, out ForkSchedule? forks, out _));
         await using World world = await World.StartAsync(new WorldOptions { Rules = With(forks, new BlockTime(0, 1_000)) });
@@ -51,7 +51,7 @@ public sealed class RulesTests
     }
 
     [Fact]
-    public async Task Liar_who_sends_another_fork_is_charged_once_the_true_blocks_are_stored()
+    public async Task Peer_that_sends_blocks_of_another_hardfork_is_penalized_once_the_real_ones_are_stored()
     {
         await using World world = await World.StartAsync();
         SampleChain older = new(

@@ -8,13 +8,13 @@ using Xunit;
 
 namespace OpSync.Grains.Tests.Ranges;
 
-/// <summary>A chain that is made complete up to one trusted block.</summary>
+/// <summary>Syncing a chain up to one trusted block.</summary>
 public sealed class SyncManagerGrainTests
 {
     private static readonly WorldOptions Followed = new() { Following = new FollowOptions() };
 
     [Fact]
-    public async Task Near_target_comes_by_hash_and_becomes_the_head_with_all_its_ancestors()
+    public async Task Near_target_is_fetched_by_hash_with_its_ancestors_and_becomes_the_head()
     {
         await using World world = await World.StartAsync(Followed with { Silos = 2 });
         await StoreAsync(world, 100);
@@ -26,17 +26,17 @@ public sealed class SyncManagerGrainTests
         Assert.Null(target.RangeId);
         Assert.Equal(Enumerable.Range(101, 10), world.Crowd.ByHash.Select(static b => (int)b.Number).Order());
         await world.AssertHoldsAsync(100, 110);
-        Assert.Equal(Enumerable.Range(100, 11), world.Store.Appended.Select(static n => (int)n));   // a crash leaves no hole
+        Assert.Equal(Enumerable.Range(100, 11), world.Store.Appended.Select(static n => (int)n));   // a crash leaves no gap
         Assert.Equal(HeadSource.Administrator, (await UntilHeadAsync(world, 110)).By);
 
-        // Now it is stored, so nobody is asked.
+        // The block is already stored, so no peer is queried.
         TargetReport again = await ReachAsync(world, Post(108));
         Assert.Equal((TargetState.Complete, 0), (again.State, again.Asked.Length));
         await world.BudgetReturnsAsync();
     }
 
     [Fact]
-    public async Task Blocks_that_wait_for_a_full_disk_are_not_fetched_again()
+    public async Task Blocks_waiting_on_a_full_disk_are_not_fetched_again()
     {
         FakeTime time = new();
         await using World world = await World.StartAsync(Followed with { Time = time });
@@ -59,7 +59,7 @@ public sealed class SyncManagerGrainTests
             async () =>
             {
                 time.Advance(TimeSpan.FromMilliseconds(250));
-                await Manager(world).List();   // so that each tick has its turn
+                await Manager(world).List();   // lets the grain process each tick
                 return await condition();
             },
             "It does not happen.");
@@ -85,7 +85,7 @@ public sealed class SyncManagerGrainTests
         return head!.Value;
     }
 
-    /// <summary>Stores one block, as a service has it that was there before.</summary>
+    /// <summary>Stores one block to simulate existing data.</summary>
     private static async Task StoreAsync(World world, ulong number)
     {
         var facts = TestChain.Right[number];

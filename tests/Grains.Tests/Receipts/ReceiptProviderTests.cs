@@ -16,7 +16,7 @@ using Xunit;
 
 namespace OpSync.Grains.Tests.Receipts;
 
-/// <summary>Receipts are fetched once, and then come from the store.</summary>
+/// <summary>Receipts are fetched once and then served from the store.</summary>
 public sealed class ReceiptProviderTests : IAsyncDisposable
 {
     private readonly string _path = Directory.CreateTempSubdirectory("opsync-receipts-").FullName;
@@ -40,7 +40,7 @@ public sealed class ReceiptProviderTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Clients_are_asked_once_however_many_want_a_block_and_also_after_a_restart()
+    public async Task Receipts_are_requested_once_across_concurrent_readers_and_restarts()
     {
         await StoreAsync(TestChain.Right, 1, 5);
         TaskCompletionSource answer = new();
@@ -58,11 +58,11 @@ public sealed class ReceiptProviderTests : IAsyncDisposable
         Assert.Equal([ListOf(3), ListOf(4), ListOf(5)], (await ReadAsync(next, 3, 4, 5)).Lists);
         Assert.Equal(3, _asked.Sum(static a => a.Length));
         Assert.Equal(TestChain.Right.HashAt(4), await next.LocateAsync(TestChain.Id, TransactionOf(4)));
-        Assert.Null(await next.LocateAsync(TestChain.Id, TransactionOf(2)));   // nobody has asked for it
+        Assert.Null(await next.LocateAsync(TestChain.Id, TransactionOf(2)));   // its receipts were never requested
     }
 
     [Fact]
-    public async Task What_nobody_gives_is_asked_for_again_and_nothing_is_kept_where_nothing_is_to_be()
+    public async Task Unavailable_receipts_are_retried_and_none_are_stored_when_retention_is_off()
     {
         await StoreAsync(TestChain.Right, 1, 5);
         using ReceiptProvider desk = Open(RetentionPolicy.Nothing);
@@ -77,7 +77,7 @@ public sealed class ReceiptProviderTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_block_that_nobody_has_keeps_no_other_from_being_fetched()
+    public async Task Block_with_unavailable_receipts_does_not_block_other_blocks()
     {
         await StoreAsync(TestChain.Right, 200, 310);
         using ReceiptProvider desk = Open(RetentionPolicy.Day);
@@ -90,7 +90,7 @@ public sealed class ReceiptProviderTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task New_blocks_are_followed_through_a_lack_and_a_reorganisation()
+    public async Task Receipts_of_new_blocks_are_followed_through_a_gap_and_a_reorg()
     {
         await StoreAsync(TestChain.Right, 290, 310);
         using ReceiptProvider desk = Open(RetentionPolicy.Day);
@@ -110,9 +110,9 @@ public sealed class ReceiptProviderTests : IAsyncDisposable
         Assert.Equal(Enumerable.Range(300, 13).Select(static n => (ulong)n), _asked[^1]);
     }
 
-    /// <summary>The time stands still: whoever waits never ends.</summary>
+    /// <summary>The clock is frozen, so any wait would hang the test.</summary>
     [Fact]
-    public async Task Where_nobody_can_be_asked_nobody_waits()
+    public async Task Receipt_search_without_sources_returns_immediately()
     {
         ReceiptDownloader search = new(
             [new ReceiptsBlockRef(TestChain.Right.IdAt(3), default)], isNew: true, bytesMax: 1,

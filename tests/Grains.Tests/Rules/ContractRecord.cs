@@ -8,19 +8,19 @@ using OpSync.Contracts.Ranges;
 namespace OpSync.Grains.Tests.Rules;
 
 /// <summary>
-/// What silos and gateways of different versions agree on: of each message the numbers and types of its members, of each grain
-/// interface its methods, of each enum its values. One fact a line: what it is about, and what is said of it.
+/// Describes the contract between silos and gateways of different versions: the member IDs and types of each message, the methods
+/// of each grain interface, and the values of each enum. Each line has a subject and its value.
 /// </summary>
 internal static class ContractRecord
 {
-    /// <summary>What separates the two parts of a line.</summary>
+    /// <summary>Separator between a line's subject and value.</summary>
     private const string Is = " = ";
 
-    /// <summary>Begins a line about what is gone and whose number or name must not come back.</summary>
+    /// <summary>Prefix of a line for a removed member whose ID or name must not be reused.</summary>
     private const string Retired = "retired ";
 
     /// <summary>
-    /// Shared values that took the place of messages and enums: each is sent as its predecessor was, and goes by that name here.
+    /// Shared types that replaced messages and enums. Each is serialized like its predecessor and is recorded under its name.
     /// </summary>
     private static readonly Dictionary<Type, string> Successors = new()
     {
@@ -49,7 +49,7 @@ internal static class ContractRecord
         [typeof(HealthState)] = "VerdictState",
     };
 
-    /// <summary>The facts of an application's types, sorted.</summary>
+    /// <summary>Returns the sorted contract lines of an application's types.</summary>
     public static string[] Of(IEnumerable<Type> types)
     {
         SortedSet<string> lines = new(StringComparer.Ordinal);
@@ -63,7 +63,7 @@ internal static class ContractRecord
         return [.. lines];
     }
 
-    /// <summary>What makes the present facts unfit for those who know the recorded ones.</summary>
+    /// <summary>Returns the breaking changes relative to the recorded contract.</summary>
     public static IEnumerable<string> Breaks(IEnumerable<string> recorded, IReadOnlyCollection<string> now)
     {
         Dictionary<string, string> present = now.ToDictionary(Subject);
@@ -79,7 +79,7 @@ internal static class ContractRecord
         }
     }
 
-    /// <summary>Facts that nobody recorded yet.</summary>
+    /// <summary>Returns the lines that are not recorded yet.</summary>
     public static string[] News(IReadOnlyCollection<string> recorded, IEnumerable<string> now) => [.. now.Except(recorded)];
 
     public static bool IsGrainInterface(Type type) =>

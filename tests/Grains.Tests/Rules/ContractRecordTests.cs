@@ -8,8 +8,8 @@ using Xunit;
 namespace OpSync.Grains.Tests.Rules;
 
 /// <summary>
-/// Messages may grow and never change: silos of two versions talk to each other while one is rolled out. What was once released
-/// is recorded beside this file; OPSYNC_WRITE_DOCS=1 adds what is new, and never takes anything away.
+/// Messages may be extended but never changed, because silos of two versions communicate during a rolling upgrade. The released
+/// contract is recorded next to this file. OPSYNC_WRITE_DOCS=1 adds new lines and never removes any.
 /// </summary>
 public sealed class ContractRecordTests
 {
@@ -23,10 +23,11 @@ public sealed class ContractRecordTests
     ];
 
     /// <summary>
-    /// Without a version a new caller reaches an old activation; without a type of its own a renamed class loses its state.
+    /// Without a version, a new caller can reach an old activation. Without an explicit grain type, a renamed class loses its
+    /// state.
     /// </summary>
     [Fact]
-    public void Every_grain_has_the_names_that_a_rolling_upgrade_needs()
+    public void Every_grain_has_the_attributes_that_a_rolling_upgrade_needs()
     {
         Type[] interfaces = [.. s_application.Where(ContractRecord.IsGrainInterface)];
         Type[] classes = [.. s_application.Where(
@@ -40,7 +41,7 @@ public sealed class ContractRecordTests
     }
 
     [Fact]
-    public async Task Contracts_only_grow()
+    public async Task Contracts_change_only_by_additions()
     {
         string[] now = ContractRecord.Of(s_application);
         string[] recorded = await File.ReadAllLinesAsync(s_path, TestContext.Current.CancellationToken);
@@ -53,9 +54,10 @@ public sealed class ContractRecordTests
             s_path, recorded.Concat(news).Order(StringComparer.Ordinal), TestContext.Current.CancellationToken);
     }
 
-    /// <summary>During a rolling upgrade, a call that an old silo does not have must lead to a new one. Orleans sees to that only
-    /// where the
-    /// interface has a higher version than the released one.</summary>
+    /// <summary>
+    /// During a rolling upgrade, a call that an old silo does not support must be routed to a new silo. Orleans does so only if
+    /// the interface has a higher version than the released one.
+    /// </summary>
     [Fact]
     public async Task Interface_with_a_new_call_has_a_higher_version()
     {
@@ -79,7 +81,7 @@ public sealed class ContractRecordTests
     [Theory]
     [InlineData("m 000 = Int32", "m 000 = Int32\nm 001 = String")]
     [InlineData("m 000 = Int32\nretired m 001 = String", "m 000 = Int32")]
-    public void Growth_and_retirement_are_allowed(string recorded, string now) =>
+    public void Additions_and_retirements_are_allowed(string recorded, string now) =>
         Assert.Empty(ContractRecord.Breaks(recorded.Split('\n'), now.Split('\n')));
 
     [Theory]
@@ -89,6 +91,6 @@ public sealed class ContractRecordTests
     [InlineData("retired m 001 = String", "m 001 = String")]
     [InlineData("retired m 001 = String", "m 001 = Int32")]
     [InlineData("IG call = (Int32) Task", "IG call = (Int64) Task")]
-    public void Change_and_reuse_are_found(string recorded, string now) =>
+    public void Changes_and_reuse_are_detected(string recorded, string now) =>
         Assert.Single(ContractRecord.Breaks(recorded.Split('\n'), now.Split('\n')));
 }

@@ -7,12 +7,12 @@ using Xunit;
 namespace OpSync.Grains.Tests.Rules;
 
 /// <summary>
-/// Messages and calls as an earlier version sent them, with a value in every member. Equal names and numbers are not all: Orleans
-/// writes a record in another way than a struct, and one does not read the other.
+/// Messages and calls as serialized by an earlier version, with every member set. Matching names and IDs are not sufficient:
+/// Orleans serializes records and structs differently, and the formats are incompatible.
 /// </summary>
 public sealed class MessageBytesTests
 {
-    /// <summary>Members of these were retired. What they said concerned nobody but the sender.</summary>
+    /// <summary>Messages with retired members, which only the sender used.</summary>
     private static readonly string[] s_shorter = ["opsync.IBlockGrain hold", "opsync.held-payload"];
 
     [Fact]
@@ -28,7 +28,7 @@ public sealed class MessageBytesTests
     }
 
     /// <summary>
-    /// What was read is written again. Members that are new make it longer; one that was lost makes it shorter.
+    /// Deserializes a message and serializes it again. New members make it longer; a lost member makes it shorter.
     /// </summary>
     private static IEnumerable<string> FindLoss(Serializer serializer, string line)
     {

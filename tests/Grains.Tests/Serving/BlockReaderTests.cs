@@ -25,7 +25,7 @@ public sealed class BlockReaderTests
     }
 
     [Fact]
-    public async Task Page_carries_the_blocks_as_they_came()
+    public async Task Page_contains_the_blocks_as_received()
     {
         await using World world = await FilledAsync(1, 20);
 
@@ -41,7 +41,7 @@ public sealed class BlockReaderTests
     }
 
     [Fact]
-    public async Task Readers_that_wait_do_not_keep_others_from_reading()
+    public async Task Waiting_readers_do_not_block_other_readers()
     {
         await using World world = await FilledAsync(1, 20);
         await FetchWithoutStoringAsync(world, 21, 21);
@@ -56,7 +56,7 @@ public sealed class BlockReaderTests
     }
 
     [Fact]
-    public async Task Blocks_of_a_caller_are_invisible_until_the_chain_confirms_them()
+    public async Task Blocks_trusted_only_by_a_caller_are_hidden_until_the_chain_confirms_them()
     {
         await using World world = await FilledAsync(41, 60, TrustRank.Caller);
         int asked = world.Crowd.Log.Length;
@@ -71,7 +71,7 @@ public sealed class BlockReaderTests
     }
 
     [Fact]
-    public async Task Islands_are_clipped_to_the_span()
+    public async Task Contiguous_runs_are_clipped_to_the_requested_range()
     {
         await using World world = await FilledAsync(1, 20);
         await world.EndAsync(await world.PostAsync(41, 60));
@@ -91,7 +91,8 @@ public sealed class BlockReaderTests
     }
 
     /// <summary>
-    /// Fetches blocks, all but what <see cref="TestStore.Release"/> then does: a read does not wait longer than its time.
+    /// Fetches blocks but holds their commit until <see cref="TestStore.Release"/>, so that they can be stored before a waiting
+    /// read times out.
     /// </summary>
     private static async Task FetchWithoutStoringAsync(World world, ulong first, ulong last)
     {

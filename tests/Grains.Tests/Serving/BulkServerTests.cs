@@ -59,7 +59,7 @@ public sealed class BulkServerTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Headers_come_from_a_height_down_as_far_as_asked()
+    public async Task Headers_are_served_in_descending_order_up_to_the_requested_count()
     {
         HeadersReply reply = await HeadersAsync(new HeadersRequest(600, TestChain.Right.HashAt(600), 50, int.MaxValue));
 
@@ -69,7 +69,7 @@ public sealed class BulkServerTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Headers_end_at_a_gap_and_at_a_limit_in_bytes_and_say_so()
+    public async Task Headers_end_at_a_gap_or_the_byte_limit_and_report_the_reason()
     {
         HeadersReply gap = await HeadersAsync(new HeadersRequest(510, null, 50, int.MaxValue));
         Assert.Equal((11, BulkEnd.NotFound), (gap.Hashes.Length, gap.End));
@@ -83,7 +83,7 @@ public sealed class BulkServerTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task What_is_not_held_or_has_another_hash_is_not_found_and_senseless_requests_are_invalid()
+    public async Task Missing_or_mismatching_header_is_not_found_and_malformed_requests_are_invalid()
     {
         Assert.Equal(BulkCode.NotFound, (await HeadersAsync(new HeadersRequest(450, null, 5, 9_999))).Code);
         Assert.Equal(
@@ -93,7 +93,7 @@ public sealed class BulkServerTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Headers_cost_a_part_of_a_block_and_end_where_the_tokens_end()
+    public async Task Headers_cost_a_fraction_of_a_block_and_end_at_the_rate_limit()
     {
         HeadersReply reply = await HeadersAsync(
             new HeadersRequest(400, null, 300, int.MaxValue),
@@ -115,7 +115,7 @@ public sealed class BulkServerTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Payloads_come_in_order_as_they_are_stored()
+    public async Task Payloads_are_served_in_order_as_stored()
     {
         PayloadsRequest request = new(100, 130, int.MaxValue);
         byte[] answer = await AskAsync(BulkProtocols.Payloads(s_chain), Write(request));
@@ -125,10 +125,10 @@ public sealed class BulkServerTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Payloads_end_at_a_gap_at_a_limit_and_where_the_tokens_end()
+    public async Task Payloads_end_at_a_gap_the_byte_limit_or_the_rate_limit()
     {
         PayloadsRequest gap = new(390, 420, int.MaxValue), capped = new(100, 300, 10_000), tiny = new(100, 300, 0);
-        ServeOptions poor = new() { PeerRate = 0.001, PeerBurst = 20 };   // nothing comes back while the test runs
+        ServeOptions poor = new() { PeerRate = 0.001, PeerBurst = 20 };   // no tokens are refilled during the test
         Assert.Equal(
             (BulkFault.None, BulkEnd.NotFound, 11),
             Parts(Check(await AskAsync(BulkProtocols.Payloads(s_chain), Write(gap)), gap)));
@@ -164,7 +164,7 @@ public sealed class BulkServerTests : IAsyncLifetime
     [InlineData(1 << 20)]
     [InlineData(100)]
     [InlineData(0)]
-    public async Task Span_is_read_block_by_block_and_its_end_says_what_becomes_of_the_rest(int accounted)
+    public async Task Span_is_read_block_by_block_and_its_end_reports_the_outcome_of_the_rest(int accounted)
     {
         await RestartAsync(new ServeOptions());
         SpanPart[] parts = await Span(s_chain, accounted).ToArrayAsync(Token);
@@ -182,7 +182,7 @@ public sealed class BulkServerTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Span_of_a_peer_that_does_not_speak_the_protocol_is_left_to_the_other_one()
+    public async Task Span_request_to_a_peer_without_the_bulk_protocol_falls_back_to_single_requests()
     {
         await RestartAsync(new ServeOptions());
         SpanPart end = await Span(s_chain + 1, accounted: 0).SingleAsync(Token);
@@ -190,7 +190,7 @@ public sealed class BulkServerTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Payloads_of_absent_heights_and_spans_upside_down_are_refused()
+    public async Task Payload_requests_for_absent_heights_or_inverted_spans_are_rejected()
     {
         Assert.Equal(
             BulkResponse.CreateError(BulkCode.NotFound),
@@ -201,7 +201,7 @@ public sealed class BulkServerTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Status_tells_what_is_held_and_granted()
+    public async Task Status_reports_the_stored_spans_and_rate_limits()
     {
         byte[] answer = await AskAsync(BulkProtocols.Status(s_chain), [0]);
 
@@ -211,7 +211,7 @@ public sealed class BulkServerTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Ancestors_come_from_a_hash_down_as_far_as_they_are_there()
+    public async Task Ancestors_are_served_from_a_hash_down_to_the_first_gap()
     {
         AncestorsReply whole = await AncestorsAsync(new AncestorsRequest(TestChain.Right.HashAt(400), 20, int.MaxValue));
         Assert.Equal((BulkCode.Success, BulkEnd.Complete), (whole.Code, whole.End));
@@ -230,7 +230,7 @@ public sealed class BulkServerTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Page_is_accounted_for_before_it_is_read_and_given_back_when_the_store_fails()
+    public async Task Page_memory_is_reserved_before_reading_and_released_when_the_store_fails()
     {
         List<long> whileReading = [];
         ServeProtocol protocol = null!;
@@ -263,7 +263,7 @@ public sealed class BulkServerTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Peer_that_has_not_told_its_protocols_yet_is_asked_for_a_block_by_its_hash()
+    public async Task Peer_that_has_not_announced_its_protocols_yet_is_queried_for_a_block_by_hash()
     {
         await RestartAsync(new ServeOptions());
         ServedChain chain = new(TestChain.Right.Spec, _directory.Blocks);
@@ -278,7 +278,7 @@ public sealed class BulkServerTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Newest_block_is_found_with_its_signature()
+    public async Task Latest_block_is_found_and_blocks_are_served_with_their_signatures()
     {
         await RestartAsync(new ServeOptions());
         ServedChain chain = new(TestChain.Right.Spec, _directory.Blocks);
@@ -298,7 +298,7 @@ public sealed class BulkServerTests : IAsyncLifetime
         Assert.Equal((FetchOutcome.NotFound, null), (none.Outcome, none.Value));
     }
 
-    /// <summary>Asks for blocks 395 to 410.</summary>
+    /// <summary>Requests blocks 395 to 410.</summary>
     private IAsyncEnumerable<SpanPart> Span(ulong chain, int accounted)
     {
         ReadReservation room = new(new ByteBudget(64 << 20), false, 0, new PeerLinkOptions(), TimeProvider.System)

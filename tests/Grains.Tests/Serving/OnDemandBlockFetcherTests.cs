@@ -20,7 +20,7 @@ using Xunit;
 
 namespace OpSync.Grains.Tests.Serving;
 
-/// <summary>A block that is asked of us and is not here is searched for at other peers, whatever fails at one of them.</summary>
+/// <summary>A requested block that is not stored is fetched from other peers, even if one of them fails.</summary>
 public sealed class OnDemandBlockFetcherTests
 {
     private const ulong Number = 7;
@@ -30,7 +30,7 @@ public sealed class OnDemandBlockFetcherTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task Second_peer_is_asked_if_a_call_fails_at_the_first(bool isQuestion)
+    public async Task Second_peer_is_queried_if_a_call_fails_for_the_first(bool isQuestion)
     {
         int calls = 0;
         byte[] wire = TestChain.Right.WireAt(Number);

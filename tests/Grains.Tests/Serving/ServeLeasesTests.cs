@@ -7,7 +7,7 @@ using Xunit;
 
 namespace OpSync.Grains.Tests.Serving;
 
-/// <summary>A peer with connections to several silos has one bucket; two lessees stand for two silos here.</summary>
+/// <summary>A peer that is connected to several silos has one token bucket. Two lease holders simulate two silos.</summary>
 public sealed class ServeLeasesTests : IAsyncLifetime
 {
     private readonly FakeTime _time = new();
@@ -28,23 +28,23 @@ public sealed class ServeLeasesTests : IAsyncLifetime
 
         Assert.Equal(16, await CountAtOnceAsync(_peer, a, b));
 
-        // What comes later is granted ahead of time, up to 8 s, whoever is asked.
+        // Later requests are admitted with a delay of up to 8 s, on either silo.
         Assert.Equal(64, await CountLaterAsync(a, b));
 
-        // Nobody else is touched by that.
+        // Other peers are unaffected.
         Assert.Equal(16, await CountAtOnceAsync(NewPeer(), b, a));
     }
 
     [Fact]
-    public async Task Silo_leases_ahead_for_a_busy_peer_and_no_more_than_a_second_of_its_rate()
+    public async Task Silo_leases_ahead_for_a_busy_peer_up_to_one_second_of_its_rate()
     {
         ServeLeases a = Silo(), b = Silo();
 
-        // 1, 2, 4 and 8 tokens at a time: the one left over of the fourth lease of 8 and 1 that nobody took.
+        // Leases grow to 1, 2, 4 and 8 tokens. One token remains in the fourth lease, and one was never leased.
         for (int i = 0; i < 14; i++) Assert.Equal(default, await a.TakeAsync(_peer, Token));
         Assert.Equal(1, (await b.TakeUpToAsync(_peer, 16, Token)).Taken);
 
-        // After its second the rest of a lease is nothing any more.
+        // The rest of a lease expires after 1 second.
         Assert.Equal(default, await a.TakeAsync(_peer, Token));
         _time.Advance(ServeLeases.LeaseTime);
         Assert.Equal(8, (await b.TakeUpToAsync(_peer, 16, Token)).Taken);
@@ -52,7 +52,7 @@ public sealed class ServeLeasesTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task What_was_taken_in_bulk_and_not_used_serves_the_next_request()
+    public async Task Unused_bulk_tokens_serve_the_next_request()
     {
         ServeLeases a = Silo();
         Assert.Equal((16, TimeSpan.Zero), await a.TakeUpToAsync(_peer, 20, Token));
@@ -64,7 +64,7 @@ public sealed class ServeLeasesTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Answer_that_does_not_come_is_waited_for_a_fifth_of_a_second()
+    public async Task Lease_request_without_a_response_times_out_after_200_ms()
     {
         ServeLeases silent = new(SilentGrains.Create(), _options, _time, NullLogger<ServeLeases>.Instance);
         Task<ServeAdmission> taken = silent.TakeAsync(_peer, Token).AsTask();
@@ -77,7 +77,7 @@ public sealed class ServeLeasesTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Small_local_bucket_stands_in_while_the_cluster_cannot_be_reached()
+    public async Task Small_local_bucket_is_used_while_the_cluster_is_unreachable()
     {
         ServeLeases a = Silo();
         await _world.KillAsync();
@@ -97,7 +97,7 @@ public sealed class ServeLeasesTests : IAsyncLifetime
 
     private ServeLeases Silo() => new(_world.Silos.LastingGrains, _options, _time, NullLogger<ServeLeases>.Instance);
 
-    /// <summary>Asks the silos in turn until a request would have to wait.</summary>
+    /// <summary>Takes tokens from the silos in rotation until a request would have to wait.</summary>
     private static async Task<int> CountAtOnceAsync(PeerId peer, params ServeLeases[] silos)
     {
         for (int count = 0; ; count++)
@@ -106,7 +106,7 @@ public sealed class ServeLeasesTests : IAsyncLifetime
         }
     }
 
-    /// <summary>Requests that may wait, until one is refused.</summary>
+    /// <summary>Counts the requests that are admitted with a delay until one is rejected.</summary>
     private async Task<int> CountLaterAsync(params ServeLeases[] silos)
     {
         for (int count = 0; ; count++)

@@ -14,7 +14,7 @@ using Xunit;
 
 namespace OpSync.Grains.Tests.Serving;
 
-/// <summary>What execution clients get out of a store: whole answers of one chain, and only blocks that are signed.</summary>
+/// <summary>Responses to execution clients contain blocks of a single branch, and only signed blocks.</summary>
 public sealed class StoredEthBlocksTests : IAsyncDisposable
 {
     private readonly string _path = Directory.CreateTempSubdirectory("opsync-eth-").FullName;
@@ -33,7 +33,7 @@ public sealed class StoredEthBlocksTests : IAsyncDisposable
         Directory.Delete(_path, recursive: true);
     }
 
-    /// <summary>Of blocks 1 to 40 every third one has no header beside it, as an older version left them.</summary>
+    /// <summary>Every third block from 1 to 40 has no stored header, as written by an older version.</summary>
     [Theory]
     [InlineData(5, 4, 0, false, new[] { 5, 6, 7, 8 })]
     [InlineData(5, 4, 0, true, new[] { 5, 4, 3, 2 })]
@@ -46,7 +46,7 @@ public sealed class StoredEthBlocksTests : IAsyncDisposable
     [InlineData(41, 3, 0, false, new int[0])]
     [InlineData(41, 3, 0, true, new int[0])]
     [InlineData(41, 3, 5, true, new int[0])]
-    public async Task Headers_are_those_of_the_query_up_to_an_end_of_the_chain(
+    public async Task Headers_match_the_query_up_to_either_end_of_the_chain(
         int start, int count, int skip, bool isDown, int[] expected)
     {
         StoredEthBlocks blocks = Open(TestChain.Right.Spec);
@@ -58,7 +58,7 @@ public sealed class StoredEthBlocksTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Refused_blocks_those_of_other_forks_and_those_of_a_caller_are_absent()
+    public async Task Rejected_non_canonical_and_caller_trusted_blocks_are_not_served()
     {
         StoredEthBlocks blocks = Open(TestChain.Right.Spec);
         await AddAsync(TestChain.Right, 1, 20);
@@ -86,7 +86,7 @@ public sealed class StoredEthBlocksTests : IAsyncDisposable
     [InlineData(0, true, 2)]
     [InlineData(1, false, 9)]
     [InlineData(3, true, 2)]
-    public async Task Answer_is_of_one_chain_if_it_is_reorganised_between_two_reads(int skip, bool isDown, int readsBefore)
+    public async Task Response_contains_one_branch_despite_a_reorg_between_two_reads(int skip, bool isDown, int readsBefore)
     {
         int reads = 0;
         StoredEthBlocks blocks = Open(TestChain.Right.Spec, inner => StubProxy.Over(
@@ -113,7 +113,7 @@ public sealed class StoredEthBlocksTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Held_blocks_follow_the_tip_gaps_forks_and_prunes()
+    public async Task Advertised_range_tracks_the_tip_gaps_reorgs_and_pruning()
     {
         StoredEthBlocks blocks = Open(TestChain.Right.Spec);
         await UntilHeldAsync(0, TestChain.Right.IdAt(0));
@@ -126,7 +126,7 @@ public sealed class StoredEthBlocksTests : IAsyncDisposable
         await UntilHeldAsync(303, TestChain.Right.IdAt(304));
         await AddAsync(TestChain.Right, 301, 302);
         await UntilHeldAsync(290, TestChain.Right.IdAt(304));
-        await AddAsync(TestChain.Right, 280, 289);   // older ones, as a range brings them
+        await AddAsync(TestChain.Right, 280, 289);   // older blocks from a backfill
         await UntilHeldAsync(280, TestChain.Right.IdAt(304));
 
         await AddAsync(TestChain.Fork, 300, 304);
@@ -149,7 +149,7 @@ public sealed class StoredEthBlocksTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Recorded_chain_over_all_forks_is_given_back_with_its_hashes()
+    public async Task Recorded_chain_across_all_hardforks_is_served_with_matching_hashes()
     {
         StoredEthBlocks blocks = Open(DevnetChain.Spec);
         List<BlockId> ids = DevnetBlocks.Ids;
@@ -160,7 +160,7 @@ public sealed class StoredEthBlocksTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Real_blocks_are_given_back_with_their_hashes()
+    public async Task Real_blocks_are_served_with_matching_hashes()
     {
         StoredEthBlocks blocks = Open(Networks.OpMainnet);
         RealBlock[] real = [.. Enumerable.Range(109279674, 6).Select(static n => RealBlock.Load($"op-mainnet-{n}"))];
@@ -169,7 +169,7 @@ public sealed class StoredEthBlocksTests : IAsyncDisposable
         await AssertWholeAsync(blocks, [.. real.Select(static b => new BlockId(b.Number, b.Hash))]);
     }
 
-    /// <summary>Headers have the hashes, and bodies the transactions that these headers name.</summary>
+    /// <summary>Asserts that the headers have the expected hashes and that the bodies match the headers.</summary>
     private static async Task AssertWholeAsync(StoredEthBlocks blocks, BlockId[] expected)
     {
         Hash32[] hashes = [.. expected.Select(static b => b.Hash)];

@@ -9,7 +9,7 @@ using Xunit;
 
 namespace OpSync.Grains.Tests.StateSync;
 
-/// <summary>A chain whose newest states are kept without an order.</summary>
+/// <summary>A chain whose latest states are synced and retained automatically.</summary>
 public sealed class StateFollowingTests
 {
     private const ulong Interval = StateFollower.Interval;
@@ -22,7 +22,7 @@ public sealed class StateFollowingTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Chain_that_moves_ends_with_its_newest_states_and_those_that_were_ordered()
+    public async Task Advancing_chain_retains_its_latest_states_and_explicitly_requested_ones()
     {
         await using World world = await StartAsync();
         await MoveOnAsync(world);
@@ -30,7 +30,7 @@ public sealed class StateFollowingTests
 
     [Long]
     [Fact]
-    public async Task Chain_in_a_database_does_the_same()
+    public async Task Advancing_chain_in_PostgreSQL_retains_its_latest_and_requested_states()
     {
         Skip.Unless(PostgresServer.Obstacle is null, PostgresServer.Obstacle ?? "");
         await using PostgresServer server = await PostgresServer.StartAsync();
@@ -39,7 +39,7 @@ public sealed class StateFollowingTests
     }
 
     [Fact]
-    public async Task State_that_nobody_has_yet_is_asked_for_again_and_an_order_goes_first()
+    public async Task Unavailable_state_is_retried_and_an_explicit_request_takes_priority()
     {
         await using World world = await StartAsync();
         BlockId order = await StateBlocks.AddAsync(world.Store, 5, _state.Root);
@@ -61,7 +61,7 @@ public sealed class StateFollowingTests
     }
 
     [Fact]
-    public async Task Fetch_of_which_nothing_comes_moves_on_to_a_newer_state()
+    public async Task Stalled_state_sync_moves_on_to_a_newer_state()
     {
         ShiftedTime time = new();
         await using World world = await StartAsync(time: time);
@@ -82,7 +82,7 @@ public sealed class StateFollowingTests
     }
 
     [Fact]
-    public async Task Turned_off_it_stops_and_turned_on_it_goes_on()
+    public async Task State_following_stops_when_disabled_and_resumes_when_enabled()
     {
         await using World world = await StartAsync();
         _crowd.Allow(_state.Items.Count / 2);
@@ -121,7 +121,7 @@ public sealed class StateFollowingTests
             async () => (report = await FindAsync(world, block))?.State == state, () => report?.ToString() ?? "There is none.");
     }
 
-    /// <summary>Has the chain move on, with a restart in between, and looks at what it keeps.</summary>
+    /// <summary>Advances the chain, with a restart in between, and checks which states are retained.</summary>
     private async Task MoveOnAsync(World world)
     {
         _crowd.Allow(int.MaxValue);
@@ -152,7 +152,7 @@ public sealed class StateFollowingTests
         Assert.Equal([false, true, true], await store.HasAsync([roots[3], roots[4], ordered], Token));
     }
 
-    /// <summary>The chain has a block with the newest state, which is safe.</summary>
+    /// <summary>Adds a block with the current state and marks it as safe.</summary>
     private async Task<BlockId> MoveAsync(World world, ulong number)
     {
         BlockId block = await StateBlocks.AddAsync(world.Store, number, _state.Root);

@@ -8,7 +8,7 @@ using Xunit;
 
 namespace OpSync.Grains.Tests.StateSync;
 
-/// <summary>States that are fetched, replaced by newer ones, given up and pruned.</summary>
+/// <summary>States that are synced, superseded by newer ones, canceled and pruned.</summary>
 public sealed class StateSyncGrainTests
 {
     private readonly TestState _state = new(seed: 8, accounts: 900, slotsMax: 12);
@@ -19,7 +19,7 @@ public sealed class StateSyncGrainTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Killed_fetch_goes_on_by_itself_and_fetches_only_what_is_missing()
+    public async Task Killed_state_sync_resumes_automatically_and_fetches_only_missing_items()
     {
         await using World world = await StartAsync();
         BlockId block = await StateBlocks.AddAsync(world.Store, 5, _state.Root);
@@ -43,7 +43,7 @@ public sealed class StateSyncGrainTests
     }
 
     [Fact]
-    public async Task Newer_state_takes_over_and_what_only_older_ones_need_is_pruned()
+    public async Task Newer_state_supersedes_the_older_one_and_pruning_keeps_shared_nodes()
     {
         await using World world = await StartAsync();
         Hash32 old = _state.Root;
@@ -62,7 +62,7 @@ public sealed class StateSyncGrainTests
             [(6UL, StateSyncState.Complete), (5UL, StateSyncState.Superseded)],
             (await States(world).List()).Select(r => (r.Block.Number, r.State)));
 
-        // The older one is fetched again, and is kept beside it until it is pruned.
+        // The older state is synced again and retained until it is pruned.
         await States(world).Post(first);
         await World.UntilAsync(
             async () => (await States(world).List()).All(r => r.State == StateSyncState.Complete), "The first is not here.");
@@ -75,7 +75,7 @@ public sealed class StateSyncGrainTests
     }
 
     [Fact]
-    public async Task Cancelled_fetch_leaves_nothing_behind()
+    public async Task Canceled_state_sync_leaves_no_data()
     {
         await using World world = await StartAsync();
         BlockId block = await StateBlocks.AddAsync(world.Store, 5, _state.Root);
@@ -95,13 +95,13 @@ public sealed class StateSyncGrainTests
     }
 
     [Fact]
-    public async Task Order_that_cannot_be_carried_out_is_refused_with_the_reason()
+    public async Task Unfulfillable_state_request_is_rejected_with_the_reason()
     {
         await using World world = await StartAsync();
         Assert.Contains("not stored here", (await States(world).Post(TestChain.Right.IdAt(9))).Refusal);
         Assert.Contains("No safe block", (await States(world).Post(null)).Refusal);
 
-        // Peers that have blocks only are no help, and the status says so.
+        // The status reports that the peers serve only blocks.
         _crowd.IsSpoken = false;
         await States(world).Post(await StateBlocks.AddAsync(world.Store, 5, _state.Root));
         await UntilAsync(world, r => r.Text.Contains("None of the 2 known sources serves state", StringComparison.Ordinal));

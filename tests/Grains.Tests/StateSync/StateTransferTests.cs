@@ -21,7 +21,7 @@ using Xunit;
 
 namespace OpSync.Grains.Tests.StateSync;
 
-/// <summary>A state of some 20,000 accounts and slots on its way from service to service over libp2p.</summary>
+/// <summary>Transfers a state of about 20,000 accounts and slots between services over libp2p.</summary>
 public sealed class StateTransferTests
 {
     private static readonly ServeOptions Quick = new()
@@ -32,7 +32,7 @@ public sealed class StateTransferTests
         TotalBurst = 10_000,
     };
 
-    /// <summary>Gives 32 nodes twice a second.</summary>
+    /// <summary>Serves 32 nodes twice per second.</summary>
     private static readonly ServeOptions Slow = new()
     {
         PeerRate = 2,
@@ -43,7 +43,7 @@ public sealed class StateTransferTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task State_arrives_whole_though_one_source_lies_and_one_is_slow()
+    public async Task State_sync_completes_with_one_malicious_and_one_slow_peer()
     {
         TestState state = new(seed: 3, accounts: 6_000, slotsMax: 15);
         await using StateHolder giving = await StateHolder.MakeAsync(state), taking = await StateHolder.MakeAsync();
@@ -97,14 +97,14 @@ public sealed class StateTransferTests
     }
 
     [Fact]
-    public async Task Peer_that_has_not_told_its_protocols_yet_is_asked()
+    public async Task Peer_that_has_not_announced_its_protocols_yet_is_queried()
     {
         TestState state = new(seed: 4, accounts: 50, slotsMax: 5);
         await using StateHolder giving = await StateHolder.MakeAsync(state);
         using PeerIdentity giver = PeerIdentity.Create(KeyType.Ed25519), taker = PeerIdentity.Create(KeyType.Ed25519);
         await using ServeNode node = await ServeAsync(giving.Chain, giver, Quick);
 
-        // Nobody hears what the peer says of itself.
+        // No observer receives the peer's identify message.
         await using Swarm client = new(new SwarmOptions(), taker, NullLogger.Instance, TimeProvider.System);
         Assert.True((await client.DialAsync(giver.Id, node.Addresses, Token)).IsConnected);
         GetStateItemsRequest question = new([new StateItemKey(state.Root, IsCode: false)]);

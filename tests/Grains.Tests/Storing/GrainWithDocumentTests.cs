@@ -10,7 +10,7 @@ using Xunit;
 
 namespace OpSync.Grains.Tests.Storing;
 
-/// <summary>When a grain may write its document. A world fails the test if Orleans logs a write that it did not allow.</summary>
+/// <summary>When a grain may write its document. The simulation fails the test if Orleans logs a disallowed write.</summary>
 public sealed class GrainWithDocumentTests
 {
     private readonly TaskCompletionSource _mayWrite = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -34,7 +34,7 @@ public sealed class GrainWithDocumentTests
     }
 
     [Fact]
-    public async Task Background_work_that_outlives_its_activation_writes_no_more()
+    public async Task Background_work_that_outlives_its_activation_cannot_write()
     {
         _mayWrite.SetResult();
         await using World world = await StartAsync();
@@ -56,7 +56,7 @@ public sealed class GrainWithDocumentTests
     }
 
     [Fact]
-    public async Task Replaced_activation_ends_with_its_next_write_and_the_following_one_has_what_the_other_wrote()
+    public async Task Superseded_activation_ends_on_its_next_write_and_the_next_one_reads_the_newer_state()
     {
         _mayWrite.SetResult();
         await using World old = await StartAsync();
@@ -95,7 +95,7 @@ public sealed class GrainWithDocumentTests
         },
     };
 
-    /// <summary>What the grain does in the background.</summary>
+    /// <summary>The grain's background work.</summary>
     internal sealed class Script
     {
         public Func<Func<string, Task>, Task> Work { get; set; } = static _ => Task.CompletedTask;
@@ -116,7 +116,7 @@ internal interface IWriterGrain : IGrainWithStringKey
     Task<string[]> Read();
 }
 
-/// <summary>Writes names, as the script says.</summary>
+/// <summary>A grain that writes names as directed by the script.</summary>
 [GrainType("writer")]
 internal sealed class WriterGrain(
     [PersistentState("writer", GrainStorageNames.OpSync)] IPersistentState<StateBlob> state,

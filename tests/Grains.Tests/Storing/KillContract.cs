@@ -7,24 +7,24 @@ using Xunit;
 
 namespace OpSync.Grains.Tests.Storing;
 
-/// <summary>The silo dies without a word; the next one has what was stored and nothing else.</summary>
+/// <summary>The silo is killed abruptly, and the next one has only what was persisted.</summary>
 public abstract class KillContract
 {
     private const ulong First = 1, Last = 600;
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
-    /// <summary>Starts a world over the database that the tests are about.</summary>
+    /// <summary>Starts a simulation on the storage backend under test.</summary>
     private protected abstract Task<World> StartAsync(WorldOptions options);
 
     [Fact]
-    public async Task Killed_silo_continues_by_itself_and_asks_for_nothing_durable_again()
+    public async Task Killed_silo_resumes_automatically_and_refetches_no_durable_block()
     {
         for (int round = 1; round <= Rounds.Of(2, 20); round++) await KillAndContinueAsync(round);
     }
 
     [Fact]
-    public async Task Ban_is_written_at_once_and_its_score_decays_while_the_process_is_down()
+    public async Task Ban_is_persisted_immediately_and_the_score_decays_while_the_process_is_down()
     {
         ShiftedTime time = new();
         await using World world = await StartAsync(new WorldOptions { Time = time });
@@ -42,7 +42,7 @@ public abstract class KillContract
         Assert.Equal(-60, after.Score, 0.1);
         Assert.Equal(RefusalReason.Banned, (await world.Peer("liar").Fetch(PeerMessages.Order(1))).Reason);
 
-        // Nobody dials who is banned.
+        // A banned peer is not dialed.
         Assert.Equal(dials, world.Crowd.Links.Count(l => l.What == "connect"));
 
         await world.KillAsync();
@@ -63,7 +63,7 @@ public abstract class KillContract
             ScriptedPeer.Honest("honest-1"), ScriptedPeer.Honest("honest-2"),
             ScriptedPeer.Slow("slow", TimeSpan.FromMilliseconds(5))
         ];
-        ResponseGate tap = new(300);   // enough for the first kill, which must not come after the end
+        ResponseGate tap = new(300);   // enough for the first kill, but too few to complete the range
         foreach (ScriptedPeer peer in peers) peer.Tap = tap;
         await world.AddAsync(peers);
         string range = await world.PostAsync(First, Last);
@@ -75,11 +75,11 @@ public abstract class KillContract
             await world.UntilAsync(range, r => world.Store.Durable.Count >= enough || r.State == RangeState.Complete);
             TestStore store = world.Store;
             await world.KillAsync();
-            HashSet<ulong> acknowledged = [.. store.Durable.Keys];   // now: a commit that is under way may return even later
+            HashSet<ulong> acknowledged = [.. store.Durable.Keys];   // snapshot here: an in-flight commit may return later
             int asked = world.Crowd.Log.Length;
             tap.Open((int)Last * 2);
 
-            // What the dead life's commits had returned for must be there, and more may be: a commit whose answer came too late.
+            // Every block that the killed run committed must be present. There may be more, from a commit that returned too late.
             HashSet<ulong> durable = [];
             await world.StartSiloAsync(async found =>
             {

@@ -2,7 +2,7 @@ using OpSync.SiloKit;
 
 namespace OpSync.Grains.Tests.Storing;
 
-/// <summary>Killed silos over a data directory.</summary>
+/// <summary>Kill tests on a data directory.</summary>
 public sealed class KillTests : KillContract
 {
     private protected override Task<World> StartAsync(WorldOptions options) => World.StartAsync(options);

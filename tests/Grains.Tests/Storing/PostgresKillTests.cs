@@ -5,7 +5,7 @@ using Xunit;
 
 namespace OpSync.Grains.Tests.Storing;
 
-/// <summary>Killed silos over PostgreSQL: scores, bans, open ranges and blocks are all there.</summary>
+/// <summary>Kill tests on PostgreSQL: scores, bans, open ranges and blocks all survive.</summary>
 [Long]
 public sealed class PostgresKillTests(PostgresKillTests.Server shared) : KillContract, IClassFixture<PostgresKillTests.Server>
 {
@@ -20,7 +20,7 @@ public sealed class PostgresKillTests(PostgresKillTests.Server shared) : KillCon
             });
     }
 
-    /// <summary>One server for all, which none of them harms; a database for each.</summary>
+    /// <summary>One server shared by all tests, with a database for each. No test disrupts the server.</summary>
     public sealed class Server : IAsyncLifetime
     {
         public PostgresServer? Postgres { get; private set; }

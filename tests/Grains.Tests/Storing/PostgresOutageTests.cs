@@ -6,7 +6,7 @@ using Xunit;
 
 namespace OpSync.Grains.Tests.Storing;
 
-/// <summary>PostgreSQL goes away under load and comes back: ranges go on by themselves, and nothing is lost.</summary>
+/// <summary>PostgreSQL becomes unavailable under load and recovers. Ranges resume automatically, and no data is lost.</summary>
 [Long]
 public sealed class PostgresOutageTests
 {
@@ -16,7 +16,7 @@ public sealed class PostgresOutageTests
     [InlineData("restart")]
     [InlineData("crash")]
     [InlineData("freeze")]
-    public async Task Range_completes_over_an_outage_of_the_database(string outage)
+    public async Task Range_completes_despite_a_database_outage(string outage)
     {
         Skip.Unless(PostgresServer.Obstacle is null, PostgresServer.Obstacle ?? "");
         await using PostgresServer server = await PostgresServer.StartAsync();
@@ -41,13 +41,13 @@ public sealed class PostgresOutageTests
             if (outage == "freeze")
             {
                 await server.FreezeAsync(on: true);
-                tap.Open(200);   // something must be there to store
+                tap.Open(200);   // so that there are blocks to store
                 await World.UntilAsync(() => SaysSoAsync(world, range), "Nobody says that the database does not answer.");
                 await server.FreezeAsync(on: false);
             }
             else
             {
-                tap.Open(200);   // these come meanwhile
+                tap.Open(200);   // these arrive during the outage
                 await server.StopAsync(crash: outage == "crash");
                 await server.StartAgainAsync();
             }
@@ -60,7 +60,10 @@ public sealed class PostgresOutageTests
         await world.BudgetReturnsAsync();
     }
 
-    /// <summary>The range says so, or, if its grain ended by a write that failed, whoever asks for it is told.</summary>
+    /// <summary>
+    /// Returns whether the outage is reported, either in the range's status or, if a failed write deactivated its grain, as an
+    /// exception.
+    /// </summary>
     private static async Task<bool> SaysSoAsync(World world, string range)
     {
         const string words = "is unreachable";

@@ -6,16 +6,16 @@ using Xunit;
 
 namespace OpSync.Grains.Tests.Storing;
 
-/// <summary>Chains that the release before left unfinished are woken by reminders here too.</summary>
+/// <summary>Chains with unfinished ranges from the previous release are still activated by reminders.</summary>
 public sealed class PostgresReminderTests
 {
     private static readonly string Reminder = $"chain/{TestChain.Id:X}|unfinished-ranges";
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
-    /// <summary>That release kept the reminder in a table that Orleans does not read.</summary>
+    /// <summary>That release stored the reminder in a table that Orleans does not read.</summary>
     [Fact]
-    public async Task Chain_with_a_reminder_of_the_release_before_registers_it_anew_at_its_first_start()
+    public async Task Reminder_from_the_previous_release_is_registered_again_on_first_start()
     {
         Skip.Unless(PostgresServer.Obstacle is null, PostgresServer.Obstacle ?? "");
         await using PostgresServer server = await PostgresServer.StartAsync();

@@ -5,14 +5,14 @@ using Xunit;
 
 namespace OpSync.Grains.Tests.Storing;
 
-/// <summary>Documents that nobody reads in a database.</summary>
+/// <summary>Documents that are encrypted in the database.</summary>
 public sealed class SecretBoxTests
 {
     private static readonly byte[] s_json = """{"Url":"http://user:password@node:8551","JwtSecret":"AQID"}"""u8.ToArray();
     private static readonly byte[] s_first = RandomNumberGenerator.GetBytes(32), s_second = RandomNumberGenerator.GetBytes(32);
 
     [Fact]
-    public void Sealed_document_opens_with_any_key_of_the_service_and_shows_nothing()
+    public void Encrypted_document_reveals_nothing_and_decrypts_with_any_of_the_services_keys()
     {
         byte[] stored = new SecretBox([s_first, s_second]).Encrypt("node/a", s_json);
         Assert.DoesNotContain("password", Encoding.UTF8.GetString(stored), StringComparison.Ordinal);
@@ -24,7 +24,7 @@ public sealed class SecretBoxTests
     }
 
     [Fact]
-    public void Document_of_a_former_version_is_read_and_without_keys_nothing_changes()
+    public void Unencrypted_document_of_an_older_version_is_read_and_nothing_is_encrypted_without_keys()
     {
         Assert.True(new SecretBox([s_first]).TryDecrypt("node/a", s_json, out byte[]? json));
         Assert.Equal(s_json, json);

@@ -10,7 +10,7 @@ using Xunit;
 
 namespace OpSync.Grains.Tests.Storing;
 
-/// <summary>What a chain's store gives up by itself, and on an order.</summary>
+/// <summary>Automatic and manual pruning of a chain's store.</summary>
 public sealed class StoreKeeperTests
 {
     private const ulong Last = 6_000;
@@ -18,7 +18,7 @@ public sealed class StoreKeeperTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Oldest_blocks_beyond_the_rule_are_deleted()
+    public async Task Oldest_blocks_beyond_the_retention_policy_are_pruned()
     {
         await using World world = await World.StartAsync(
             new WorldOptions { Keep = new RetentionPolicy(RetentionUnit.Blocks, 5_500) });
@@ -28,9 +28,9 @@ public sealed class StoreKeeperTests
         Assert.Equal(new BlockRange(501, Last), Assert.Single(await IslandsAsync(world.Store)).Range);
     }
 
-    /// <summary>Old blocks are often larger or smaller than new ones, so their number says little.</summary>
+    /// <summary>Old and new blocks often differ in size, so the block count is a poor estimate.</summary>
     [Fact]
-    public async Task Rule_in_bytes_leaves_as_many_as_it_says()
+    public async Task Size_based_retention_keeps_the_configured_number_of_bytes()
     {
         await using World world = await World.StartAsync(
             new WorldOptions { Keep = new RetentionPolicy(RetentionUnit.Bytes, 1_000_000) });
@@ -41,7 +41,7 @@ public sealed class StoreKeeperTests
     }
 
     [Fact]
-    public async Task Receipts_that_cannot_be_read_keep_no_block()
+    public async Task Unreadable_receipts_do_not_prevent_pruning()
     {
         await using World world = await World.StartAsync(
             new WorldOptions { Keep = new RetentionPolicy(RetentionUnit.Bytes, 1_000_000) });
@@ -51,9 +51,9 @@ public sealed class StoreKeeperTests
             async () => (await Keeper(world).Reconcile()).Bytes <= 1_000_000, () => "Too many blocks are kept.");
     }
 
-    /// <summary>A measure that does not fall when blocks are deleted, as the size of a table.</summary>
+    /// <summary>Simulates a size that does not shrink when blocks are deleted, such as that of a database table.</summary>
     [Fact]
-    public async Task Rule_that_comes_no_nearer_to_its_aim_stops()
+    public async Task Pruning_that_makes_no_progress_toward_its_target_stops()
     {
         await using World world = await World.StartAsync(
             new WorldOptions { Keep = new RetentionPolicy(RetentionUnit.Bytes, 1_000_000) });
@@ -64,15 +64,15 @@ public sealed class StoreKeeperTests
             () => "It did not delete three times.");
         for (int look = 0; look < 20; look++) Assert.Equal(5_700, (await Keeper(world).Reconcile()).Blocks);
 
-        // Another rule is not to blame for that.
+        // A new retention policy is not affected by the stop.
         Change(world, new RetentionPolicy(RetentionUnit.Blocks, 5_500));
         await World.UntilAsync(
             async () => (await Keeper(world).Reconcile()).Blocks == 5_500, () => "The new rule does not count.");
     }
 
-    /// <summary>Somebody has saved a wrong size, and mends it at once.</summary>
+    /// <summary>An operator saves a wrong size and corrects it immediately.</summary>
     [Fact]
-    public async Task Rule_that_is_taken_back_while_it_counts_deletes_nothing()
+    public async Task Retention_policy_that_is_replaced_during_its_evaluation_prunes_nothing()
     {
         await using World world = await World.StartAsync();
         await FillAsync(world.Store, static _ => 1_000);
@@ -119,11 +119,11 @@ public sealed class StoreKeeperTests
     }
 
     [Fact]
-    public async Task Order_to_delete_what_an_open_range_needs_wants_force()
+    public async Task Pruning_blocks_that_an_open_range_needs_requires_force()
     {
         await using World world = await World.StartAsync(new WorldOptions());
         await FillAsync(world.Store);
-        await world.PostAsync(300, 400, TrustRank.Finalized);   // another branch, and nobody is there to ask
+        await world.PostAsync(300, 400, TrustRank.Finalized);   // another branch, and no peers, so the range stays open
 
         PrunePostResult refused = await Keeper(world).Prune(350, force: false);
         Assert.Contains("open range 300 to 400", refused.NeededBy, StringComparison.Ordinal);
@@ -135,9 +135,9 @@ public sealed class StoreKeeperTests
         Assert.Equal(new PrunePostResult(0, null), await Keeper(world).Prune(350, force: false));
     }
 
-    /// <summary>A full disk stops the service, but a node that loses its next blocks stays behind.</summary>
+    /// <summary>A full disk stalls the service, but a node whose next blocks are pruned cannot catch up.</summary>
     [Fact]
-    public async Task Blocks_that_a_node_needs_stay_on_a_full_disk_and_the_trouble_names_it()
+    public async Task Blocks_that_a_node_needs_are_kept_on_a_full_disk_and_the_problem_names_the_node()
     {
         await using World world = await World.StartAsync(
             new WorldOptions { Keep = new RetentionPolicy(RetentionUnit.Blocks, 5_500) });
@@ -166,7 +166,7 @@ public sealed class StoreKeeperTests
     }
 
     [Fact]
-    public async Task Full_store_says_what_to_do()
+    public async Task Full_store_reports_its_problem_until_space_is_free()
     {
         await using World world = await World.StartAsync(new WorldOptions());
         world.Store.Full = "No room, free some.";

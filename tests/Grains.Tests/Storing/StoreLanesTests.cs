@@ -11,7 +11,7 @@ using Xunit;
 
 namespace OpSync.Grains.Tests.Storing;
 
-/// <summary>Two chains of one silo: what one store does is no affair of the other.</summary>
+/// <summary>The stores of two chains in one silo are isolated from each other.</summary>
 public sealed class StoreLanesTests : IAsyncLifetime
 {
     private const ulong OtherId = 4_711;
@@ -50,7 +50,7 @@ public sealed class StoreLanesTests : IAsyncLifetime
     [InlineData("full")]
     [InlineData("slow")]
     [InlineData("broken")]
-    public async Task Store_in_trouble_holds_up_no_other_chain(string trouble)
+    public async Task Failing_store_does_not_block_other_chains(string trouble)
     {
         if (trouble == "full") _broken.Full = "The disk is full.";
         else if (trouble == "slow") _broken.Hold();
@@ -62,11 +62,11 @@ public sealed class StoreLanesTests : IAsyncLifetime
         Assert.Empty(_broken.Durable);
     }
 
-    /// <summary>The sequencer goes on, however long the disk is full.</summary>
+    /// <summary>The sequencer keeps producing blocks while the disk is full.</summary>
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task New_blocks_that_wait_for_one_store_leave_memory_to_the_other_chain(bool isGossiped)
+    public async Task New_blocks_waiting_for_one_store_leave_memory_for_the_other_chain(bool isGossiped)
     {
         const int size = 1 << 20;
         _broken.Full = "The disk is full.";
@@ -92,12 +92,12 @@ public sealed class StoreLanesTests : IAsyncLifetime
     }
 
     [Fact]
-    public void New_blocks_that_wait_for_many_stores_leave_memory_to_the_last_chain()
+    public void New_blocks_waiting_for_many_stores_leave_memory_for_the_last_chain()
     {
         const int size = 1 << 16, chains = 12;
         ChainSpec own = TestChain.Right.Spec;
 
-        // It is not started, so no store takes anything.
+        // The writer is not started, so nothing is committed.
         using StoreWriter writer = new(
             new ChainRegistry([.. Enumerable.Range(1, chains).Select(id => new ServedChain(
                 new ChainSpec((ulong)id, own.Genesis, own.GenesisTime, own.L1Genesis, own.Forks, own.BlockTimes), _broken))]),
@@ -105,7 +105,8 @@ public sealed class StoreLanesTests : IAsyncLifetime
             TimeProvider.System, NullLogger<StoreWriter>.Instance);
         byte[] wire = new byte[size];
         for (int id = 1; id < chains; id++) Assert.InRange(Enumerable.Range(1, 200).Count(n => TryHandOver(id, n)), 1, 199);
-        Assert.InRange(_budget.Used, 0, (_budget.Capacity / 8) + (chains * size));   // each may pass its part by one block
+        // Each chain may exceed its share by one block.
+        Assert.InRange(_budget.Used, 0, (_budget.Capacity / 8) + (chains * size));
         Assert.True(TryHandOver(chains, 1));
 
         bool TryHandOver(int chainId, int number)
@@ -119,9 +120,9 @@ public sealed class StoreLanesTests : IAsyncLifetime
         }
     }
 
-    /// <summary>Its range fetches them again, and other blocks of the chain may be stored meanwhile.</summary>
+    /// <summary>Their range fetches them again, and other blocks of the chain can be stored in the meantime.</summary>
     [Fact]
-    public async Task Blocks_that_a_store_cannot_take_give_their_memory_back()
+    public async Task Blocks_that_cannot_be_stored_release_their_memory()
     {
         _broken.Broken = "The payload file is gone.";
         Enqueue(TestChain.Id, 1);

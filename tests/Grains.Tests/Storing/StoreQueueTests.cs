@@ -12,7 +12,7 @@ using Xunit;
 
 namespace OpSync.Grains.Tests.Storing;
 
-/// <summary>Single blocks in the queue of the store writer: who owns their bytes, and who waits for whom.</summary>
+/// <summary>Buffer ownership and ordering of single blocks in the store writer's queue.</summary>
 public sealed class StoreQueueTests : IAsyncDisposable
 {
     private readonly string _path = Directory.CreateTempSubdirectory("opsync-queue-").FullName;
@@ -43,7 +43,7 @@ public sealed class StoreQueueTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Block_that_somebody_waits_for_does_not_wait_for_more()
+    public async Task Awaited_block_is_committed_without_lingering_for_a_batch()
     {
         TimeSpan ever = TimeSpan.FromDays(1);
         await StartAsync(new StoreWriterOptions { Linger = ever, LingerMax = ever });
@@ -51,9 +51,9 @@ public sealed class StoreQueueTests : IAsyncDisposable
         Assert.Equal(TestChain.Right.IdAt(1), (await Done)?.Block);
     }
 
-    /// <summary>A disk that has no room for ranges takes the newest blocks for a while.</summary>
+    /// <summary>A disk that is too full for ranges still accepts new blocks for a while.</summary>
     [Fact]
-    public async Task Block_that_somebody_waits_for_does_not_queue_behind_others_that_the_store_refuses()
+    public async Task Awaited_block_does_not_queue_behind_blocks_that_the_store_rejects()
     {
         (_store.Full, _store.TakesWhenFull) = ("The disk is full.", 1);
         await StartAsync(null, JobOf(1), JobOf(2));
@@ -66,7 +66,7 @@ public sealed class StoreQueueTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Block_that_a_full_queue_refuses_stays_with_its_owner_and_is_taken_later()
+    public async Task Block_rejected_by_a_full_queue_stays_with_its_owner_and_is_accepted_later()
     {
         await StartAsync(new StoreWriterOptions { QueueMax = 1 });
         Buffer owner = new();
@@ -83,7 +83,7 @@ public sealed class StoreQueueTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Buffer_of_a_block_comes_back_once_its_bytes_are_durable_and_that_of_a_second_copy_at_once()
+    public async Task Buffer_is_released_once_its_block_is_durable_and_immediately_for_a_duplicate()
     {
         await StartAsync();
         Buffer first = new(), second = new();
@@ -98,7 +98,7 @@ public sealed class StoreQueueTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Block_that_the_store_refuses_gives_its_buffer_back_and_whoever_waits_hears_of_it()
+    public async Task Block_rejected_by_the_store_releases_its_buffer_and_notifies_its_waiter()
     {
         await StartAsync();
         Buffer buffer = new();
@@ -109,7 +109,7 @@ public sealed class StoreQueueTests : IAsyncDisposable
         await UntilAsync(() => buffer.IsBack && !IsQueued(7) && _budget.Used == 0);
     }
 
-    /// <summary>The second may be gossiped, while a range has fetched the block for a caller.</summary>
+    /// <summary>The second copy may arrive by gossip after a range has fetched the block for a caller.</summary>
     [Theory]
     [InlineData(false, false)]
     [InlineData(true, false)]
@@ -133,7 +133,7 @@ public sealed class StoreQueueTests : IAsyncDisposable
     private static Task UntilAsync(Func<bool> isSo) =>
         World.UntilAsync(() => Task.FromResult(isSo()), "The writer does not get there.");
 
-    /// <param name="group">What waits already.</param>
+    /// <param name="group">Jobs that are queued before the writer starts.</param>
     private Task StartAsync(StoreWriterOptions? options = null, params StoreJob[] group)
     {
         _writer = new StoreWriter(
@@ -144,7 +144,7 @@ public sealed class StoreQueueTests : IAsyncDisposable
         return _writer.StartAsync(Token);
     }
 
-    /// <summary>The writer begins to commit a block, and the store does not answer.</summary>
+    /// <summary>Starts a commit that blocks in the store.</summary>
     private Task HoldAsync(StoreJob job)
     {
         _store.Hold();

@@ -7,9 +7,7 @@ using Xunit;
 
 namespace OpSync.Grains.Tests.Storing;
 
-/// <summary>
-/// The way of a range's blocks to the disk: in groups, acknowledged when durable, waiting while the disk is full.
-/// </summary>
+/// <summary>A range's blocks are committed in groups, acknowledged once durable, and held while the disk is full.</summary>
 public sealed class StoreWriterTests
 {
     private const ulong First = 1, Last = 600;
@@ -78,7 +76,7 @@ public sealed class StoreWriterTests
     }
 
     [Fact]
-    public async Task Silo_killed_on_a_full_disk_fetches_again_what_was_never_durable()
+    public async Task Silo_killed_on_a_full_disk_refetches_only_non_durable_blocks()
     {
         await using World world = await World.StartAsync();
         await world.AddAsync(ScriptedPeer.Honest("honest"));
@@ -98,14 +96,14 @@ public sealed class StoreWriterTests
     }
 
     [Fact]
-    public async Task Range_whose_end_cannot_be_written_ends_a_little_later()
+    public async Task Range_whose_final_write_fails_completes_on_retry()
     {
         await using World world = await World.StartAsync();
         await world.AddAsync(ScriptedPeer.Honest("honest"));
         await world.EndAsync(await world.PostAsync(First, 50, TrustRank.Caller));
         int asked = world.Crowd.Log.Length;
 
-        // The blocks are there; all that is left is to raise their rank, which fails the first time.
+        // The blocks are already stored. Only their rank must be raised, which fails the first time.
         world.Store.FailRaiseOnce = true;
         string range = await world.PostAsync(First, 50);
 

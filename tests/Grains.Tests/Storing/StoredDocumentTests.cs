@@ -6,7 +6,7 @@ using Xunit;
 
 namespace OpSync.Grains.Tests.Storing;
 
-/// <summary>Documents as version 1 of the format has them: what was stored is read, and written again byte for byte.</summary>
+/// <summary>Documents in format version 1 round-trip byte for byte.</summary>
 public sealed class StoredDocumentTests
 {
     private const string HashA = "0x00000000000000000000000000000000000000000000000000000000000000aa";
@@ -34,20 +34,20 @@ public sealed class StoredDocumentTests
         ""","Highest":5},"Signer":"0xaa","SignerChangedAt":"2026-10-01T08:00:00+00:00"}""";
 
     [Fact]
-    public void Heads_document_is_kept()
+    public void Heads_document_round_trips()
     {
         IsKept(Heads, StateJson.Default.HeadDocument);
         HeadDocument document = JsonSerializer.Deserialize(Heads, StateJson.Default.HeadDocument)!;
         HeadDocument written = HeadDocument.Of(document.ToRecord(), document.ToView(), null);
         string json = JsonSerializer.Serialize(written, StateJson.Default.HeadDocument);
 
-        // A former version goes on with the members that it knows.
+        // An older version still finds the members that it knows.
         (written.Signer, written.SignerChangedAt) = (document.Signer, document.SignerChangedAt);
         written.Refused = document.Refused;
         (written.Evidence, written.Whole, written.WholeFrom) = (null, null, 0);
         Assert.Equal(Heads, JsonSerializer.Serialize(written, StateJson.Default.HeadDocument));
 
-        // This one finds all that it wrote.
+        // The current version reads back everything it wrote.
         HeadDocument read = JsonSerializer.Deserialize(json, StateJson.Default.HeadDocument)!;
         HeadDocument again = HeadDocument.Of(read.ToRecord(), read.ToView(), null);
         Assert.Equal(json, JsonSerializer.Serialize(again, StateJson.Default.HeadDocument));
@@ -55,27 +55,29 @@ public sealed class StoredDocumentTests
         Assert.Contains("\"WholeFrom\":1", json, StringComparison.Ordinal);
     }
 
-    /// <summary>Two clients called the first block of an upgrade invalid, and the fleet stood still. With this version, another
-    /// one that has executed it can acquit it.</summary>
+    /// <summary>
+    /// Two clients returned INVALID for the first block of a hardfork, and the fleet stalled. In the current version, another
+    /// client that has executed the block can clear the invalid mark.
+    /// </summary>
     [Fact]
-    public void Block_that_a_former_version_refused_can_be_acquitted_by_clients()
+    public void Invalid_mark_set_by_an_older_version_can_be_cleared_by_clients()
     {
         HeadDocument document = JsonSerializer.Deserialize(Heads, StateJson.Default.HeadDocument)!;
         ForkChoiceStore evidence = document.ToRecord().Inputs;
         Assert.Empty(evidence.Replaced);
         Assert.Equal(2, evidence.Clients.Values.Count(c => c.Invalid.Exists(i => i.Block == document.Refused!.Roots[0])));
 
-        document.Safe = document.Unsafe;   // then the source may have replaced it
+        document.Safe = document.Unsafe;   // with a safe head, the trusted source may have replaced the block
         evidence = document.ToRecord().Inputs;
         Assert.Equal(document.Refused!.Roots, evidence.Replaced);
         Assert.Empty(evidence.Clients);
     }
 
     [Fact]
-    public void Range_document_is_kept() => IsKept(Range, StateJson.Default.RangeDocument);
+    public void Range_document_round_trips() => IsKept(Range, StateJson.Default.RangeDocument);
 
     [Fact]
-    public void Chain_document_is_kept() => IsKept(Chain, StateJson.Default.ChainDocument);
+    public void Chain_document_round_trips() => IsKept(Chain, StateJson.Default.ChainDocument);
 
     private static void IsKept<T>(string stored, JsonTypeInfo<T> type) =>
         Assert.Equal(stored, JsonSerializer.Serialize(JsonSerializer.Deserialize(stored, type)!, type));

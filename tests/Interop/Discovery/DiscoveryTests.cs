@@ -9,13 +9,13 @@ using Xunit;
 
 namespace OpSync.Interop.Discovery;
 
-/// <summary>Discovery with ChainSafe's discv5 on the other side.</summary>
+/// <summary>Discovery against ChainSafe's discv5 implementation.</summary>
 public sealed class DiscoveryTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Js_node_gets_an_answer_to_each_request()
+    public async Task Js_node_gets_a_response_to_each_request()
     {
         await using JsPeer js = await JsPeer.StartAsync("secp256k1", "Discovery");
         using NodeKey key = NodeKey.Create();
@@ -29,14 +29,14 @@ public sealed class DiscoveryTests
         Assert.Equal([record], Records(await js.CallAsync(new { op = "nodes", record, distances = new[] { 0 } })));
         Assert.Equal(0, (int)(await js.CallAsync(new { op = "talk", record }))["length"]!);
 
-        // It has shown its record in the handshake.
+        // The JS node sent its record in the handshake.
         Assert.Equal(js.Address, (await ours.Found.ReadAsync(Token)).ToString());
     }
 
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task Our_nodes_find_each_other_by_a_js_node(bool byEnode)
+    public async Task Our_nodes_discover_each_other_through_a_js_node(bool byEnode)
     {
         await using JsPeer js = await JsPeer.StartAsync("secp256k1", "Discovery");
         Assert.True(NodeRecord.TryParse(js.Address, out NodeRecord? theirs));

@@ -24,12 +24,12 @@ internal sealed class Anvil : IAsyncDisposable
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
-    /// <summary>Starts it in OP Stack mode. Skips the calling test where it cannot be had.</summary>
-    /// <param name="arguments">More for its command line.</param>
+    /// <summary>Starts anvil in OP Stack mode. Skips the calling test if anvil is unavailable.</summary>
+    /// <param name="arguments">Additional command-line arguments.</param>
     public static Task<Anvil> StartAsync(params string[] arguments) => StartPlainAsync(["--optimism", .. arguments]);
 
-    /// <summary>Starts it as a node of Ethereum.</summary>
-    /// <param name="arguments">More for its command line.</param>
+    /// <summary>Starts anvil as an Ethereum node.</summary>
+    /// <param name="arguments">Additional command-line arguments.</param>
     public static async Task<Anvil> StartPlainAsync(params string[] arguments)
     {
         Assert.SkipUnless(
@@ -60,14 +60,14 @@ internal sealed class Anvil : IAsyncDisposable
         return answer["result"] ?? throw new InvalidOperationException(answer.ToJsonString());
     }
 
-    /// <summary>Has the chain leave its newest blocks for as many without a transaction.</summary>
+    /// <summary>Triggers a reorg that replaces the latest blocks with the same number of empty blocks.</summary>
     public async Task ReplaceAsync(int count)
     {
         JsonNode answer = await PostAsync("anvil_reorg", count, Array.Empty<object>());
         Assert.Null(answer["error"]);
     }
 
-    /// <summary>Runs a script beside it and gives the JSON of its last line.</summary>
+    /// <summary>Runs a script in anvil's package directory and returns its last output line as JSON.</summary>
     public async Task<JsonNode> RunScriptAsync(string script, params string[] arguments)
     {
         (int exitCode, string output) = await JsEnvironment.RunAsync("node", [script, .. arguments], _directory);
@@ -90,7 +90,7 @@ internal sealed class Anvil : IAsyncDisposable
         return (await response.Content.ReadFromJsonAsync<JsonNode>(Token))!;
     }
 
-    /// <summary>It prints its address once it listens.</summary>
+    /// <summary>Waits for anvil to print its listen address.</summary>
     private async Task WaitAsync()
     {
         TaskCompletionSource<string> found = new(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -12,14 +12,14 @@ using Xunit;
 
 namespace OpSync.Interop.Ethereum;
 
-/// <summary>Receipts and logs of anvil's blocks come out of our JSON-RPC as they come out of anvil.</summary>
+/// <summary>Our JSON-RPC returns the same receipts and logs as anvil for anvil's blocks.</summary>
 [Long]
 public sealed class AnvilReceiptTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Receipts_and_logs_are_those_of_the_node_field_by_field_and_for_three_libraries()
+    public async Task Receipts_and_logs_match_anvil_field_by_field_and_through_three_libraries()
     {
         await using Anvil anvil = await Anvil.StartAsync("--no-mining");
         EventContract contract = await EventContract.DeployAsync(anvil);
@@ -53,7 +53,7 @@ public sealed class AnvilReceiptTests
         Assert.Equal([12, 12, 12], read.AsObject().Select(static r => (int)r.Value!));
     }
 
-    /// <summary>Starts a host that has the blocks, and anvil as an endpoint.</summary>
+    /// <summary>Starts a host with the blocks stored and anvil as an endpoint.</summary>
     private static async Task<RpcHost> StoreAsync(Anvil anvil, int last)
     {
         ChainSpec chain = AnvilTests.Chain(await anvil.CallAsync("eth_getBlockByNumber", "0x0", false));
@@ -77,7 +77,7 @@ public sealed class AnvilReceiptTests
         return host;
     }
 
-    /// <summary>Fails unless both answer the same list or receipt.</summary>
+    /// <summary>Asserts that both return the same list or receipt.</summary>
     private static async Task<JsonArray> AssertSameAsync(Anvil anvil, RpcHost host, string method, object parameter)
     {
         JsonNode expected = await anvil.CallAsync(method, parameter);

@@ -15,17 +15,17 @@ using Xunit;
 
 namespace OpSync.Interop.Ethereum;
 
-/// <summary>A state that anvil has made is stored from its dump, and our JSON-RPC answers from it as anvil does.</summary>
+/// <summary>State imported from an anvil dump is served by our JSON-RPC exactly as anvil serves it.</summary>
 [Long]
 public sealed class AnvilStateTests
 {
-    /// <summary>Init code that stores 42 in slot 0 and 7 in slot 1, and leaves a byte of code.</summary>
+    /// <summary>Init code that stores 42 in slot 0 and 7 in slot 1, and deploys one byte of code.</summary>
     private const string InitCode = "0x602a6000556007600155600160005360016000f3";
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task State_of_anvil_gives_its_state_root_and_the_same_proofs()
+    public async Task Imported_anvil_state_has_the_same_state_root_and_proofs()
     {
         await using Anvil anvil = await StartAsync();
         (string contract, JsonNode block) = await MineAsync(anvil);
@@ -50,28 +50,27 @@ public sealed class AnvilStateTests
     }
 
     [Fact]
-    public async Task Account_is_proven_by_an_endpoint_where_no_state_is_stored()
+    public async Task Account_is_proven_through_an_endpoint_when_no_state_is_stored()
     {
         await using Anvil anvil = await StartAsync();
         (string contract, JsonNode block) = await MineAsync(anvil);
         string height = (string)block["number"]!;
         await using RpcHost host = await StoreAsync(anvil, block, new BlockEndpoint(anvil.Url, PeerPreference.Usual, []));
         string query = JsonSerializer.Serialize(new object[] { contract, height });
-        for (int tries = 0; tries < 2_400; tries++)   // until the endpoint was looked at
+        for (int tries = 0; tries < 2_400; tries++)   // until the endpoint has been probed
         {
             if ((await host.CallAsync(Anvil.ChainId, "eth_getBalance", query)).ContainsKey("result")) break;
             await Task.Delay(100, Token);
         }
 
         await AssertSameAsync(anvil, host, "eth_getProof", contract, (string[])[Key(0), Key(1), Key(2)], height);
-        await AssertSameAsync(anvil, host, "eth_getBalance", $"0x{new string('9', 40)}", height);   // nobody has it
+        await AssertSameAsync(anvil, host, "eth_getBalance", $"0x{new string('9', 40)}", height);   // does not exist
         await AssertSameAsync(anvil, host, "eth_getCode", contract, height);
         await AssertSameAsync(anvil, host, "eth_getStorageAt", contract, Key(0), "latest");
         await AssertSameAsync(anvil, host, "eth_getTransactionCount", contract, "latest");
     }
 
-    /// <summary>With the forks up to Cancun a block of Ethereum has the form of one of the OP Stack with those up to
-    /// Ecotone.</summary>
+    /// <summary>An Ethereum block at Cancun has the same format as an OP Stack block at Ecotone.</summary>
     private static Task<Anvil> StartAsync() => Anvil.StartPlainAsync("--hardfork", "cancun", "--no-mining");
 
     /// <summary>Mines a transfer and a contract into one block.</summary>
@@ -105,7 +104,7 @@ public sealed class AnvilStateTests
 
     private static string Key(int slot) => $"0x{slot:x64}";
 
-    /// <summary>Fails unless both answer the same.</summary>
+    /// <summary>Asserts that both return the same result.</summary>
     private static async Task AssertSameAsync(Anvil anvil, RpcHost host, string method, params object[] parameters)
     {
         JsonNode expected = await anvil.CallAsync(method, parameters);
@@ -113,7 +112,7 @@ public sealed class AnvilStateTests
         Assert.True(JsonNode.DeepEquals(expected, ours), $"{method}: {expected}\nis not\n{ours}");
     }
 
-    /// <summary>The RPC gives in hex what <c>--dump-state</c> writes into a file.</summary>
+    /// <summary>The RPC method returns as hex what <c>--dump-state</c> writes to a file.</summary>
     private static string Unpack(string hex)
     {
         using GZipStream packed = new(new MemoryStream(Convert.FromHexString(hex[2..])), CompressionMode.Decompress);

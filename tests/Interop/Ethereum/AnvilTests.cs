@@ -16,13 +16,14 @@ using Xunit;
 namespace OpSync.Interop.Ethereum;
 
 /// <summary>
-/// Blocks of a real execution client go in by admin_postUnsafePayload and come out of our JSON-RPC, for viem too.
+/// Blocks from a real execution client are posted with admin_postUnsafePayload and read back through our JSON-RPC, including by
+/// viem.
 /// </summary>
 [Long]
 public sealed class AnvilTests
 {
     [Fact]
-    public async Task Blocks_of_anvil_come_out_of_our_rpc_field_by_field_and_viem_reads_them()
+    public async Task Rpc_returns_anvil_blocks_field_by_field_and_viem_reads_them()
     {
         await using Anvil anvil = await Anvil.StartAsync();
         JsonNode mined = await anvil.RunScriptAsync("mine.mjs", anvil.Url.ToString(), $"{Anvil.ChainId}");
@@ -70,7 +71,7 @@ public sealed class AnvilTests
         Assert.Equal((int)after["stored"]!["number"]!, (int)after["blocks"]!);
     }
 
-    /// <summary>Waits for a state of the service's chain.</summary>
+    /// <summary>Waits until the status of the service's chain meets a condition.</summary>
     internal static async Task<JsonNode> UntilAsync(Service service, Func<JsonNode, bool> condition)
     {
         for (int tries = 0; ; tries++)
@@ -85,10 +86,10 @@ public sealed class AnvilTests
 
     private static void AssertSame(JsonObject expected, JsonObject ours)
     {
-        // The total difficulty lost its meaning; anvil still has it.
+        // Total difficulty is obsolete, but anvil still returns it.
         AssertSameFields(expected, ours, [], ["transactions", "totalDifficulty", "size"]);
 
-        // In the size it leaves out the empty list of withdrawals, which op-geth counts.
+        // Anvil's size omits the empty withdrawals list, which op-geth counts.
         Assert.Equal(Number(expected["size"]!) + 1, Number(ours["size"]!));
         JsonArray transactions = expected["transactions"]!.AsArray(), written = ours["transactions"]!.AsArray();
         Assert.Equal(transactions.Count, written.Count);
@@ -101,8 +102,8 @@ public sealed class AnvilTests
                 continue;
             }
 
-            // A deposit has no signature, of which anvil writes all digits, and no nonce of its own.
-            // The others are what op-geth adds.
+            // A deposit has no signature (anvil writes it with all digits) and no nonce of its own. The other fields are added by
+            // op-geth.
             AssertSameFields(transaction, written[i]!.AsObject(), ["gasPrice", "depositReceiptVersion"], ["nonce", "r", "s"]);
         }
     }
@@ -129,7 +130,7 @@ public sealed class AnvilTests
         return $"[{Encoding.UTF8.GetString(buffer.WrittenSpan)}]";
     }
 
-    /// <summary>Anvil has every fork from its start, and a block as soon as somebody asks for one.</summary>
+    /// <summary>Anvil has every hardfork active from genesis and mines blocks on demand.</summary>
     internal static ChainSpec Chain(JsonNode genesis, Fork fork = Fork.Karst) => new(
         Anvil.ChainId, new BlockId(0, Hash32.Parse((string)genesis["hash"]!)), Number(genesis["timestamp"]!), default,
         ForkSchedule.FromGenesis(fork), new BlockTime(0, 1_000));

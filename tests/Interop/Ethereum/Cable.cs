@@ -4,7 +4,7 @@ using System.Net.Sockets;
 
 namespace OpSync.Interop.Ethereum;
 
-/// <summary>The way to a node, which a test can cut: then its connections end, and no new one comes about.</summary>
+/// <summary>A TCP proxy to a node that a test can cut, which closes its connections and rejects new ones.</summary>
 internal sealed class Cable : IAsyncDisposable
 {
     private readonly TcpListener _listener = new(IPAddress.Loopback, 0);
@@ -56,7 +56,7 @@ internal sealed class Cable : IAsyncDisposable
         }
         catch (Exception e) when (e is IOException or SocketException or ObjectDisposedException or InvalidOperationException)
         {
-            // One side has gone.
+            // One side disconnected.
         }
         finally
         {

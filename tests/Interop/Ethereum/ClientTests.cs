@@ -21,7 +21,7 @@ public sealed class ClientTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Ethers_and_viem_read_a_chain_that_op_geth_made()
+    public async Task Ethers_and_viem_read_a_chain_built_by_op_geth()
     {
         PayloadResponseReader reader = new(DevnetChain.Spec);
         JsonNode read = await ReadAsync(DevnetChain.Spec, DevnetChain.Responses().Select(r =>
@@ -41,7 +41,9 @@ public sealed class ClientTests
         Assert.Equal((count, 59 * count, 1_000), ((int)read["deposits"]!, (int)read["signed"]!, (int)read["largestBatch"]!));
     }
 
-    /// <summary>Has a service take the blocks of a chain, from block 1 on, and the clients read them.</summary>
+    /// <summary>
+    /// Posts a chain's blocks to a service, starting at block 1, and reads them back with the client libraries.
+    /// </summary>
     private static async Task<JsonNode> ReadAsync(ChainSpec chain, IEnumerable<string> envelopes)
     {
         string directory = await JsEnvironment.RequireAsync("ethereum");

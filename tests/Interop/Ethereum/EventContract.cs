@@ -2,8 +2,9 @@ using System.Text.Json.Nodes;
 
 namespace OpSync.Interop.Ethereum;
 
-/// <summary>A contract on an anvil that mines on demand. It answers every call with the event Transfer(caller, first word, second
-/// word).</summary>
+/// <summary>
+/// A contract on an anvil that mines on demand. Every call emits Transfer(caller, first calldata word, second calldata word).
+/// </summary>
 internal sealed class EventContract
 {
     private const string InitCode = "0x603280600b6000396000f36020602060003760003533"
@@ -43,6 +44,6 @@ internal sealed class EventContract
         }
     }
 
-    /// <summary>A value as a topic or a parameter.</summary>
+    /// <summary>Pads a value to 32 bytes for use as a topic or parameter.</summary>
     public static string Word(string hex) => $"0x{hex[2..].PadLeft(64, '0')}";
 }

@@ -7,7 +7,7 @@ using Xunit;
 
 namespace OpSync.Interop.Ethereum;
 
-/// <summary>A contract, a service that follows its chain, and what can happen to them.</summary>
+/// <summary>A contract, a service that follows its chain, and methods to inject outages.</summary>
 internal sealed class Outages : IAsyncDisposable
 {
     private readonly TempDirectory _directory = new();
@@ -30,13 +30,13 @@ internal sealed class Outages : IAsyncDisposable
 
     public EventContract Contract { get; }
 
-    /// <summary>Where the service answers JSON-RPC. A restart does not change it.</summary>
+    /// <summary>The service's JSON-RPC URL, which is stable across restarts.</summary>
     public string Url => $"{_service!.Address.TrimEnd('/')}/rpc";
 
-    /// <summary>For files of the test.</summary>
+    /// <summary>Directory for the test's files.</summary>
     public TempDirectory Directory => _directory;
 
-    /// <param name="blocks">Blocks with events that the service has before anybody asks it.</param>
+    /// <param name="blocks">Number of blocks with events that the service stores before the first query.</param>
     public static async Task<Outages> StartAsync(int blocks = 0)
     {
         Anvil anvil = await Anvil.StartAsync("--no-mining");
@@ -51,7 +51,7 @@ internal sealed class Outages : IAsyncDisposable
         return started;
     }
 
-    /// <summary>The service does not reach its client while blocks with events are made, and some of them replaced.</summary>
+    /// <summary>Disconnects the service from its client while blocks with events are mined and some are reorged.</summary>
     public async Task LoseClientAsync(int blocks)
     {
         _cable.Cut();
@@ -61,7 +61,9 @@ internal sealed class Outages : IAsyncDisposable
         _cable.Mend();
     }
 
-    /// <summary>Waits until the service has stored the receipts of the newest block, and takes its client away.</summary>
+    /// <summary>
+    /// Waits until the service has stored the latest block's receipts, then disconnects its client permanently.
+    /// </summary>
     public async Task LoseClientForGoodAsync()
     {
         string hash = (string)(await Anvil.CallAsync("eth_getBlockByNumber", "latest", false))["transactions"]![0]!;
@@ -76,7 +78,7 @@ internal sealed class Outages : IAsyncDisposable
         _cable.Cut();
     }
 
-    /// <summary>The service ends as in a crash, and begins again when there are more blocks with events.</summary>
+    /// <summary>Kills the service, mines more blocks with events, and restarts it.</summary>
     public async Task RestartAsync(int blocks)
     {
         await _service!.DisposeAsync();

@@ -23,7 +23,7 @@ internal sealed class Ponder : IAsyncDisposable
         _process.BeginErrorReadLine();
     }
 
-    /// <summary>What it has written so far.</summary>
+    /// <summary>The process output so far.</summary>
     public string Log
     {
         get
@@ -32,9 +32,9 @@ internal sealed class Ponder : IAsyncDisposable
         }
     }
 
-    /// <summary>Starts it. Skips the calling test where it cannot be had.</summary>
-    /// <param name="rpc">The only node that it knows.</param>
-    /// <param name="contract">Address whose events it takes.</param>
+    /// <summary>Starts ponder. Skips the calling test if it is unavailable.</summary>
+    /// <param name="rpc">Its only RPC endpoint.</param>
+    /// <param name="contract">Address whose events it indexes.</param>
     /// <param name="tables">Directory for its tables.</param>
     public static async Task<Ponder> StartAsync(string rpc, string contract, string tables)
     {
@@ -59,7 +59,9 @@ internal sealed class Ponder : IAsyncDisposable
             new Uri($"http://127.0.0.1:{port}"));
     }
 
-    /// <summary>The hashes of the blocks and of the transactions with events that it has; null before it answers.</summary>
+    /// <summary>
+    /// Returns the hashes of the indexed blocks and event transactions, or null if ponder is not responding yet.
+    /// </summary>
     public async Task<JsonNode?> FindRowsAsync()
     {
         Assert.False(_process.HasExited, Log);

@@ -4,11 +4,11 @@ using Xunit;
 
 namespace OpSync.Interop.Ethereum;
 
-/// <summary>An indexer builds its tables with a service of ours and nothing else.</summary>
+/// <summary>An indexer builds its tables with our service as its only RPC endpoint.</summary>
 [Long]
 public sealed class PonderTests
 {
-    /// <summary>Ponder has the newest 30 blocks told one by one, and asks for the logs of what is below.</summary>
+    /// <summary>Ponder fetches the latest 30 blocks individually and uses log queries for older ones.</summary>
     private const int BlocksBefore = 50;
 
     private const int BlocksReplaced = 8;
@@ -16,7 +16,7 @@ public sealed class PonderTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Ponder_takes_blocks_and_events_from_the_first_one_to_the_tip_over_replaced_ones_and_outages()
+    public async Task Ponder_indexes_blocks_and_events_up_to_the_tip_across_reorgs_and_outages()
     {
         await using Outages service = await Outages.StartAsync(BlocksBefore);
         (Anvil anvil, EventContract contract) = (service.Anvil, service.Contract);
@@ -39,7 +39,7 @@ public sealed class PonderTests
         await UntilSameAsync(anvil, ponder);
     }
 
-    /// <summary>Waits until it has every block and event of the node, and nothing else.</summary>
+    /// <summary>Waits until ponder has exactly the node's blocks and events.</summary>
     private static async Task UntilSameAsync(Anvil anvil, Ponder ponder)
     {
         JsonArray blocks = [], transfers = [];

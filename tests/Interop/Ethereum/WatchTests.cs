@@ -5,19 +5,21 @@ using Xunit;
 
 namespace OpSync.Interop.Ethereum;
 
-/// <summary>Libraries that people use hear of new events from a service, and of those that are none any more.</summary>
+/// <summary>Common client libraries are notified by the service of new and removed events.</summary>
 [Long]
 public sealed class WatchTests
 {
-    /// <summary>Who opens a new filter where the old one is not found.</summary>
+    /// <summary>The library that creates a new filter when the old one is not found.</summary>
     private const string NewFilter = "viem over http";
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
-    /// <remarks>A restart ends connections and filters, as that of any node, and programs have to begin again. Only viem opens a
-    /// new filter by itself, where the error is the one that geth gives.</remarks>
+    /// <remarks>
+    /// As with any node, a restart drops connections and filters, and clients must resubscribe. Only viem recreates its filter
+    /// automatically, and only if the error matches geth's.
+    /// </remarks>
     [Fact]
-    public async Task Viem_ethers_and_web3_have_the_events_of_the_chain_after_replaced_blocks_and_outages()
+    public async Task Viem_ethers_and_web3_have_the_canonical_events_after_reorgs_and_outages()
     {
         await using Outages service = await Outages.StartAsync();
         await using JsPeer watcher = await StartAsync(service.Url, service.Contract, past: false);
@@ -28,7 +30,7 @@ public sealed class WatchTests
         await service.Contract.MineAsync(2);
         await UntilSameAsync(service.Anvil, watcher, first);
 
-        await service.LoseClientAsync(600);   // more than are told one by one
+        await service.LoseClientAsync(600);   // more than are announced individually
         await UntilSameAsync(service.Anvil, watcher, first);
 
         await service.RestartAsync(20);
@@ -40,7 +42,7 @@ public sealed class WatchTests
     }
 
     [Fact]
-    public async Task Receipts_are_fetched_before_anybody_asks_and_outlive_the_client_and_the_process()
+    public async Task Receipts_are_prefetched_and_survive_client_loss_and_a_restart()
     {
         await using Outages service = await Outages.StartAsync();
         await service.Contract.MineAsync(1);
@@ -53,8 +55,8 @@ public sealed class WatchTests
     private static Task<JsPeer> StartAsync(string url, EventContract contract, bool past) =>
         JsPeer.StartAsync(JsonSerializer.Serialize(new { url, address = contract.Address, past }), "ethereum", "watch.mjs");
 
-    /// <summary>Waits until libraries hear of new events: some begin a moment later than they say.</summary>
-    /// <returns>The height from which on each has all.</returns>
+    /// <summary>Waits until the libraries receive new events. Some start slightly after they report being ready.</summary>
+    /// <returns>The height from which every library has all events.</returns>
     private static async Task<int> MeetAsync(Anvil anvil, JsPeer watcher, EventContract contract, string library = "")
     {
         int before = await FindHeightAsync(anvil);
@@ -71,8 +73,8 @@ public sealed class WatchTests
     private static async Task<int> FindHeightAsync(Anvil anvil) =>
         Convert.ToInt32((string)(await anvil.CallAsync("eth_blockNumber"))!, 16);
 
-    /// <summary>What libraries hold to be true: transactions with an event, and the heights of their blocks.</summary>
-    /// <param name="library">The only one that matters, whatever has become of the others; empty if all do.</param>
+    /// <summary>Returns each library's current view: transactions with an event, and their block heights.</summary>
+    /// <param name="library">The only library to check, even if the others have failed. Empty to check all.</param>
     private static async Task<Dictionary<string, JsonObject>> ReadAsync(JsPeer watcher, string library)
     {
         JsonNode answer = await watcher.CallAsync(new { mayFail = library.Length > 0 });
@@ -80,7 +82,7 @@ public sealed class WatchTests
             .ToDictionary(static l => l.Key, static l => l.Value!.AsObject());
     }
 
-    /// <summary>Waits until each library has the events of the node from a height on, and nothing else.</summary>
+    /// <summary>Waits until each library has exactly the node's events from a given height.</summary>
     private static async Task UntilSameAsync(Anvil anvil, JsPeer watcher, int first, string library = "")
     {
         JsonNode logs = await anvil.CallAsync("eth_getLogs", new { fromBlock = $"0x{first:x}" });
@@ -91,7 +93,7 @@ public sealed class WatchTests
             string[] wrong = [.. (await ReadAsync(watcher, library)).SelectMany(l => Compare(l.Key, l.Value))];
             if (wrong is []) return;
             Assert.True(tries < 1_200, string.Join('\n', wrong));
-            await anvil.CallAsync("evm_mine");   // ethers asks for events when there is a new block
+            await anvil.CallAsync("evm_mine");   // ethers polls for events on each new block
             await Task.Delay(200, Token);
         }
 

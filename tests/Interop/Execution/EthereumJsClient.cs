@@ -14,17 +14,19 @@ using Xunit;
 
 namespace OpSync.Interop.Execution;
 
-/// <summary>An execution client with an Engine API, in a process of its own and without any peer.</summary>
-/// <remarks>All clients of one form and one test run have the same genesis and build the same blocks, so those of one can be fed
-/// to another. It has nobody to ask for blocks: what it called SYNCING or ACCEPTED stays so until it is sent again.</remarks>
+/// <summary>An execution client with an Engine API, running in its own process with no peers.</summary>
+/// <remarks>
+/// Within a test run, all clients with the same hardfork setting share a genesis and build the same blocks, so one's blocks can
+/// be fed to another. Without peers, a block it reported as SYNCING or ACCEPTED keeps that status until it is resent.
+/// </remarks>
 internal sealed class EthereumJsClient : IAsyncDisposable
 {
-    /// <summary>Chain id of its genesis.</summary>
+    /// <summary>Chain ID in its genesis.</summary>
     public const ulong ChainId = 901;
 
     private const int BlockSeconds = 2;
 
-    // Room for 300 blocks that are not of the future.
+    // Allows 300 blocks without future timestamps.
     private const int GenesisAge = 300 * BlockSeconds;
 
     private const int OutputMax = 50;
@@ -47,27 +49,29 @@ internal sealed class EthereumJsClient : IAsyncDisposable
         JwtSecret = Convert.FromHexString(settings.JwtSecret);
     }
 
-    /// <summary>Where it answers everybody.</summary>
+    /// <summary>The public JSON-RPC endpoint.</summary>
     public Uri Rpc { get; }
 
-    /// <summary>Where it takes blocks, for those who know the secret.</summary>
+    /// <summary>The authenticated Engine API endpoint.</summary>
     public Uri Engine { get; }
 
-    /// <summary>The key of the tokens for <see cref="Engine"/>.</summary>
+    /// <summary>The JWT secret for <see cref="Engine"/>.</summary>
     public byte[] JwtSecret { get; }
 
-    /// <summary>A file with <see cref="JwtSecret"/> in hex, as clients take it.</summary>
+    /// <summary>A file containing <see cref="JwtSecret"/> in hex, the format that clients expect.</summary>
     public string JwtFile => JwtFileIn(DataDirectory);
 
-    /// <summary>All that it keeps.</summary>
+    /// <summary>Directory with all of the client's data.</summary>
     public string DataDirectory { get; }
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
-    /// <summary>Starts it. Skips the calling test where it cannot be had.</summary>
-    /// <param name="isPrague">Whether its chain has the Prague fork from genesis on, and not just Cancun.</param>
-    /// <param name="dataDirectory">That of a client of the same form that was killed: this one goes on there, with the same
-    /// addresses and the same secret. Without it a new chain begins, in a directory that goes with the client.</param>
+    /// <summary>Starts the client. Skips the calling test if it is unavailable.</summary>
+    /// <param name="isPrague">Whether Prague, and not only Cancun, is active from genesis.</param>
+    /// <param name="dataDirectory">
+    /// Directory of a killed client with the same hardfork setting, to resume from with the same addresses and secret. If null, a
+    /// new chain starts in a directory that is deleted with the client.
+    /// </param>
     public static async Task<EthereumJsClient> StartAsync(bool isPrague, string? dataDirectory = null)
     {
         string packages = await JsEnvironment.RequireAsync("engine");
@@ -101,14 +105,16 @@ internal sealed class EthereumJsClient : IAsyncDisposable
         }
     }
 
-    /// <summary>Calls a method that everybody may call. Gives its result, which may be null.</summary>
+    /// <summary>Calls a public JSON-RPC method and returns its result, which may be null.</summary>
     public Task<JsonNode?> CallAsync(string method, params object[] parameters) => PostAsync(Rpc, null, method, parameters);
 
-    /// <summary>Calls a method of the Engine API with a fresh token. Gives its result.</summary>
+    /// <summary>Calls an Engine API method with a fresh token and returns its result.</summary>
     public Task<JsonNode?> EngineAsync(string method, params object[] parameters) =>
         PostAsync(Engine, new AuthenticationHeaderValue("Bearer", CreateToken()), method, parameters);
 
-    /// <summary>Has it build blocks on its latest one and follow them. Its safe and finalized block become genesis.</summary>
+    /// <summary>
+    /// Builds blocks on the latest block and makes them canonical. The safe and finalized blocks are reset to genesis.
+    /// </summary>
     public async Task BuildAsync(int count)
     {
         JsonNode latest = (await CallAsync("eth_getBlockByNumber", "latest", false))!;
@@ -137,7 +143,7 @@ internal sealed class EthereumJsClient : IAsyncDisposable
         await FollowAsync(head);
     }
 
-    /// <summary>Its chain as OpSync sees it: the forks of the OP Stack that have blocks of the same form.</summary>
+    /// <summary>Returns the client's chain spec for OpSync, using the OP Stack hardforks with the same block format.</summary>
     public async Task<ChainSpec> ReadChainAsync()
     {
         JsonNode genesis = (await CallAsync("eth_getBlockByNumber", "0x0", false))!;
@@ -150,14 +156,14 @@ internal sealed class EthereumJsClient : IAsyncDisposable
     public async Task WriteRollupAsync(string path) =>
         await File.WriteAllBytesAsync(path, RollupConfig.Write(await ReadChainAsync()), Token);
 
-    /// <summary>Ends it as a crash does. Its data stay until it is disposed of.</summary>
+    /// <summary>Kills the process to simulate a crash. Its data remains until disposal.</summary>
     public async Task KillAsync()
     {
         if (!_process.HasExited) _process.Kill();
         await _process.WaitForExitAsync(CancellationToken.None);
     }
 
-    /// <summary>Ends it, and deletes its data unless somebody else began them.</summary>
+    /// <summary>Kills the process and deletes its data directory if this instance created it.</summary>
     public async ValueTask DisposeAsync()
     {
         await KillAsync();
@@ -170,7 +176,7 @@ internal sealed class EthereumJsClient : IAsyncDisposable
 
     private static string JwtFileIn(string directory) => Path.Combine(directory, "jwt.hex");
 
-    /// <summary>Whoever uses a client finds it at the same place after a crash, so its ports are kept with its data.</summary>
+    /// <summary>Ports are stored with the data, so that a client has the same addresses after a crash.</summary>
     private static async Task<Settings> PrepareAsync(string directory, bool isPrague)
     {
         string file = Path.Combine(directory, "settings.json");
@@ -199,7 +205,7 @@ internal sealed class EthereumJsClient : IAsyncDisposable
     private static ulong Number(JsonNode? quantity) =>
         ulong.Parse(((string)quantity!).AsSpan(2), NumberStyles.HexNumber, CultureInfo.InvariantCulture);
 
-    /// <summary>Makes a block its head, and has it build the next one if it is told how.</summary>
+    /// <summary>Sets the head block and, if attributes are given, starts building the next block.</summary>
     private async Task<JsonNode> FollowAsync(string head, object? attributes = null)
     {
         object state = new { headBlockHash = head, safeBlockHash = ZeroHash, finalizedBlockHash = ZeroHash };
@@ -234,7 +240,7 @@ internal sealed class EthereumJsClient : IAsyncDisposable
         return answer.ContainsKey("error") ? throw new InvalidOperationException($"{method}: {text}") : answer["result"];
     }
 
-    /// <summary>It is ready once both of its servers answer.</summary>
+    /// <summary>The client is ready once both of its servers respond.</summary>
     private async Task WaitAsync()
     {
         _process.OutputDataReceived += (_, line) => Keep(line.Data);

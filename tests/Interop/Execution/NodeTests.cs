@@ -46,10 +46,11 @@ public sealed class NodeTests
             JsonNode endpoint = JsonNode.Parse(
                 await service.Http.GetStringAsync("/v1/peers", Token))!["items"]!.AsArray().Single()!;
 
-            // One download for all: ten would be 500. A busy machine makes the service ask for some blocks a second time.
+            // Blocks are downloaded once for all nodes (ten downloads would be 500). On a busy machine, some blocks are requested
+            // twice.
             Assert.InRange((int)endpoint["ok"]!, 50, 100);
 
-            // New blocks come, while the real client is killed and has lost some when it is back.
+            // New blocks arrive while the real client is killed. It restarts with some blocks lost.
             await builder.BuildAsync(10);
             await first.KillAsync();
             await builder.BuildAsync(10);
@@ -75,7 +76,7 @@ public sealed class NodeTests
             nodes = await service.Http.GetStringAsync("/v1/nodes", Token);
             JsonArray all = JsonNode.Parse(nodes)!["items"]!.AsArray();
 
-            // The chain stands still, so a node that has all of it waits for more.
+            // The chain is not advancing, so a fully synced node may be in the waiting state.
             if (all.Count == 10 && all.All(n =>
                 (string)n!["state"]! is "atTip" or "waiting" && (int?)n["head"]?["number"] == head)) return;
             await Task.Delay(100, Token);

@@ -6,12 +6,12 @@ using OpSync.PeerKit;
 
 namespace OpSync.Interop.Rlpx;
 
-/// <summary>An execution client of ethereumjs with the recorded chain: see <c>peer.mjs</c>.</summary>
+/// <summary>An ethereumjs execution client with the recorded chain. See <c>peer.mjs</c>.</summary>
 internal static class EthereumJs
 {
     /// <param name="chain">File with its blocks.</param>
-    /// <param name="serves">Whether it gives them.</param>
-    /// <param name="receipts">File with the receipts that it gives, by block, in the form of eth/69.</param>
+    /// <param name="serves">Whether it serves the blocks.</param>
+    /// <param name="receipts">File with the receipts to serve, by block, in eth/69 format.</param>
     public static Task<JsPeer> StartAsync(string chain, bool serves, string? receipts = null)
     {
         ServedBlockRange held = DevnetFile.Blocks.Served;
@@ -25,7 +25,7 @@ internal static class EthereumJs
         return JsPeer.StartAsync(JsonSerializer.Serialize(new { chain, status, serves, receipts }), "Rlpx");
     }
 
-    /// <summary>RLP has integers without leading zeros, and zero without a byte.</summary>
+    /// <summary>RLP encodes integers without leading zeros, and zero as an empty byte string.</summary>
     private static string Quantity(ulong value)
     {
         string digits = value == 0 ? "" : value.ToString("x", CultureInfo.InvariantCulture);

@@ -14,7 +14,7 @@ using Xunit;
 
 namespace OpSync.Interop.Rlpx;
 
-/// <summary>Blocks over RLPx with ethereumjs on the other side, in both roles.</summary>
+/// <summary>Block exchange over RLPx against ethereumjs, in both roles.</summary>
 public sealed class EthereumJsTests : IAsyncDisposable
 {
     private static readonly TimeSpan s_patience = TimeSpan.FromSeconds(60);
@@ -89,7 +89,7 @@ public sealed class EthereumJsTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Either_side_hears_why_the_other_one_goes()
+    public async Task Each_side_receives_the_others_disconnect_reason()
     {
         await using JsPeer first = await StartAsync(serves: false), second = await StartAsync(serves: false);
         EthPeer peer = await DialAsync(first);

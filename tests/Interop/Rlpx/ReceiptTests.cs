@@ -15,7 +15,7 @@ using Xunit;
 
 namespace OpSync.Interop.Rlpx;
 
-/// <summary>A service whose only client speaks devp2p alone answers with receipts all the same.</summary>
+/// <summary>A service serves receipts even if its only client supports only devp2p.</summary>
 public sealed class ReceiptTests : IDisposable
 {
     private readonly TempDirectory _temp = new();
@@ -25,7 +25,7 @@ public sealed class ReceiptTests : IDisposable
     public void Dispose() => _temp.Dispose();
 
     [Fact]
-    public async Task Receipts_and_blocks_are_those_of_the_recorded_node()
+    public async Task Receipts_and_blocks_match_the_recorded_node()
     {
         int[] numbers =
             [5, DevnetReceipts.Canyon - 1, DevnetReceipts.Canyon + 10, 260, DevnetReceipts.Isthmus + 10, DevnetBlocks.Last];
@@ -42,13 +42,13 @@ public sealed class ReceiptTests : IDisposable
             Assert.Null(ReceiptJson.Read(JsonSerializer.SerializeToElement(told), out Receipt[] read));
             Assert.Equal(ReceiptList.Write(DevnetReceipts.Of(number)!), ReceiptList.Write(read));
 
-            // With the nonces of its deposits a block has every field as op-geth gave it.
+            // With its deposit nonces, a block matches op-geth's response in every field.
             JsonNode block = (await host.ResultAsync(DevnetBlocks.ChainId, "eth_getBlockByNumber", $"[\"0x{number:x}\",true]"))!;
             Assert.True(JsonNode.DeepEquals(JsonNode.Parse(DevnetBlocks.Find($"0x{number:x}")!), block), block.ToJsonString());
         }
     }
 
-    /// <summary>Starts a host with the recorded chain, and waits until it can ask the client.</summary>
+    /// <summary>Starts a host with the recorded chain and waits until the client is a usable peer.</summary>
     private static async Task<RpcHost> StartAsync(JsPeer js)
     {
         RpcHost host = await RpcHost.StartAsync(new GatewaySettings { Chains = [RpcHost.Chain(DevnetChain.Spec)] });

@@ -5,7 +5,7 @@ using Xunit;
 
 namespace OpSync.K8s.Images;
 
-/// <summary>The compose file of a laptop: what it names is there, and it opens no more than it must.</summary>
+/// <summary>Checks that the references in the local compose file resolve, and that it exposes no more than necessary.</summary>
 public sealed class ComposeTests
 {
     private static readonly JsonObject Compose = Yaml.Read(
@@ -14,7 +14,7 @@ public sealed class ComposeTests
     private static JsonObject Services => Compose["services"]!.AsObject();
 
     [Fact]
-    public void Everything_that_is_named_is_there()
+    public void Every_referenced_service_volume_and_file_exists()
     {
         string[] waited = [.. Services.SelectMany(s => s.Value!["depends_on"] switch
         {
@@ -38,14 +38,14 @@ public sealed class ComposeTests
             Services.Where(s => s.Value!["build"] is not null),
             s => Assert.True(File.Exists(RepositoryRoot.Combine(s.Value!["build"]!["dockerfile"]!.ToString()))));
 
-        // One service builds the image of all that are ours.
+        // One service builds the image for all OpSync services.
         string image = Assert.Single(built);
         Assert.All(
             Services, s => Assert.Equal(s.Key == "postgres" ? "postgres:17.6-bookworm" : image, s.Value!["image"]!.ToString()));
     }
 
     [Fact]
-    public void Services_run_without_privilege_and_http_stays_on_this_machine()
+    public void Services_run_unprivileged_and_http_is_bound_to_loopback()
     {
         JsonObject[] ours = [.. Services.Where(s => s.Key != "postgres").Select(s => s.Value!.AsObject())];
 
@@ -60,9 +60,9 @@ public sealed class ComposeTests
         Assert.False(Services["postgres"]!.AsObject().ContainsKey("ports"));
     }
 
-    /// <summary>Peers are told the ports that a silo has inside. The next one is for Base's execution clients.</summary>
+    /// <summary>A silo advertises its container ports to peers. The next port up is for Base execution clients.</summary>
     [Fact]
-    public void Silos_have_the_same_ports_outside_for_peers_and_discovery()
+    public void Silos_publish_peer_and_discovery_ports_unchanged()
     {
         foreach ((string name, int port) in new[] { ("silo-1", 9223), ("silo-2", 9225) })
         {
@@ -75,7 +75,7 @@ public sealed class ComposeTests
     }
 
     [Fact]
-    public void Every_secret_comes_from_outside() => Assert.All(
+    public void Every_secret_comes_from_an_environment_variable() => Assert.All(
         Manifest.Within(Services).Where(o => o.ContainsKey("environment")).SelectMany(o => o["environment"]!.AsObject())
             .Where(v => v.Key is "POSTGRES_PASSWORD" or "OPSYNC_POSTGRES" || v.Key.EndsWith("_HASH", StringComparison.Ordinal)),
         v => Assert.Contains("${", v.Value!.ToString(), StringComparison.Ordinal));

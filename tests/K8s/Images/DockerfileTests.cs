@@ -6,7 +6,9 @@ using Xunit;
 
 namespace OpSync.K8s.Images;
 
-/// <summary>The image is built from what is in the repository, from named versions, and runs as nobody in particular.</summary>
+/// <summary>
+/// Checks that the image is built from the repository and explicit base versions, and runs as an unprivileged user.
+/// </summary>
 public sealed partial class DockerfileTests
 {
     private static readonly IReadOnlyList<Instruction> Image = Read("Dockerfile");
@@ -63,7 +65,7 @@ public sealed partial class DockerfileTests
     }
 
     [Fact]
-    public void Image_is_built_from_a_platform_that_gets_fixes()
+    public void Image_uses_base_tags_that_receive_patches()
     {
         Dictionary<string, string> arguments =
             Image.TakeWhile(i => i.Name == "ARG").Select(i => i.Text.Split('=')).ToDictionary(a => a[0], a => a[1]);
@@ -81,7 +83,7 @@ public sealed partial class DockerfileTests
     }
 
     [Fact]
-    public void Image_copies_what_is_there_and_not_ignored()
+    public void Image_copies_only_existing_files_that_are_not_ignored()
     {
         string[] kept =
         [
@@ -96,7 +98,7 @@ public sealed partial class DockerfileTests
         Assert.Equal(kept.Order(StringComparer.Ordinal), sources.Order(StringComparer.Ordinal));
         Assert.All(sources, s => Assert.True(Path.Exists(RepositoryRoot.Combine(s)), s));
 
-        // What is imported by the build of every project is among them, or else the image would be built by other rules.
+        // The files that every project imports must be copied, or the image would be built with different settings.
         Assert.All(
             Directory.GetFiles(RepositoryRoot.Directory, "Directory.*").Select(Path.GetFileName)
                 .Where(f => f is not ("Directory.Build.rsp" or "Directory.Solution.targets")),

@@ -5,7 +5,7 @@ using Xunit;
 
 namespace OpSync.K8s.Manifests;
 
-/// <summary>Alerts ask for metrics that exist, and each says what to do.</summary>
+/// <summary>Checks that alerts query existing metrics and describe the action to take.</summary>
 public sealed partial class AlertTests
 {
     private static readonly string Page = File.ReadAllText(RepositoryRoot.Combine("docs", "monitoring.md"));
@@ -19,14 +19,14 @@ public sealed partial class AlertTests
     private static JsonObject[] Rules => [.. Groups.SelectMany(static g => Manifest.Items(g["rules"]))];
 
     [Fact]
-    public void Each_alert_says_what_happened_and_what_to_do() => Assert.All(Rules, static r =>
+    public void Each_alert_has_a_summary_and_a_description() => Assert.All(Rules, static r =>
     {
         Assert.NotEmpty($"{r["annotations"]?["summary"]}");
         Assert.NotEmpty($"{r["annotations"]?["description"]}");
     });
 
     [Fact]
-    public void Alerts_ask_for_metrics_of_the_page()
+    public void Alerts_query_only_documented_metrics()
     {
         string[] metrics =
             [.. Rules.SelectMany(r => Metric().Matches(r["expr"]!.ToString())).Select(m => m.Groups[1].Value).Distinct()];
@@ -39,7 +39,7 @@ public sealed partial class AlertTests
             m));
     }
 
-    /// <summary>A metric of ours, without what a histogram adds to its name.</summary>
+    /// <summary>Matches an OpSync metric name without its histogram suffix.</summary>
     [GeneratedRegex(@"\b((?:opsync|http_server)_[a-z0-9_]+?)(?:_bucket|_count)?\b[\[{)\s]")]
     private static partial Regex Metric();
 }

@@ -6,10 +6,10 @@ using Xunit;
 
 namespace OpSync.K8s.Manifests;
 
-/// <summary>What every pod keeps to, and how long and how much it gets.</summary>
+/// <summary>Security settings, grace periods and resource limits of every pod.</summary>
 public sealed class HardeningTests
 {
-    /// <summary>A process ends within 10 s of SIGTERM (docs/manual.md); the rest is for a slow node.</summary>
+    /// <summary>A process exits within 10 s of SIGTERM (docs/manual.md); the margin is for a slow node.</summary>
     private const int StopSeconds = 10, SpareSeconds = 5;
 
     [Theory]
@@ -45,7 +45,7 @@ public sealed class HardeningTests
 
     [Theory]
     [MemberData(nameof(Overlay.Names), MemberType = typeof(Overlay))]
-    public void Every_service_is_probed_and_has_time_to_end(string overlay)
+    public void Every_service_has_probes_and_a_sufficient_termination_grace_period(string overlay)
     {
         Manifest[] services =
         [
@@ -68,7 +68,7 @@ public sealed class HardeningTests
 
     [Theory]
     [MemberData(nameof(Overlay.Clusters), MemberType = typeof(Overlay))]
-    public void A_process_has_room_for_what_it_may_hold(string overlay)
+    public void Memory_limits_cover_the_configured_memory_budgets(string overlay)
     {
         IReadOnlyList<Manifest> objects = Overlay.Render(overlay);
         JsonNode settings = JsonNode.Parse(objects.Single(o => o.Kind == "ConfigMap").Node["data"]!["opsync.json"]!.ToString())!;
@@ -79,7 +79,7 @@ public sealed class HardeningTests
         AssertRoom("StatefulSet opsync-silo", settings["memoryBudgetMib"]!.GetValue<long>() << 20);
         AssertRoom("Deployment opsync-gateway", gateway);
 
-        // .NET keeps its heap within three quarters of the limit; a process needs 200 MB beside what it accounts for.
+        // .NET caps its heap at 75% of the limit, and a process needs 200 MB beyond its budget.
         void AssertRoom(string workload, long accounted)
         {
             string limit = objects.Single(o => o.ToString() == workload)
@@ -90,7 +90,7 @@ public sealed class HardeningTests
 
     [Theory]
     [MemberData(nameof(Overlay.Clusters), MemberType = typeof(Overlay))]
-    public void Ports_of_the_engine_are_open_to_pods_of_the_cluster_only(string overlay)
+    public void Orleans_ports_are_open_only_to_OpSync_pods(string overlay)
     {
         IReadOnlyList<Manifest> objects = Overlay.Render(overlay);
         JsonObject[] rules =
@@ -112,7 +112,7 @@ public sealed class HardeningTests
     /// <summary>Silos of 0.1.0 declare a member dead if no pod has its name and the labels of their cluster.</summary>
     [Theory]
     [MemberData(nameof(Overlay.Clusters), MemberType = typeof(Overlay))]
-    public void Silos_of_the_first_version_find_the_pods_of_this_one(string overlay)
+    public void Silo_pods_have_the_cluster_labels_that_the_first_release_requires(string overlay)
     {
         IReadOnlyList<Manifest> objects = Overlay.Render(overlay);
         JsonNode settings = JsonNode.Parse(objects.Single(o => o.Kind == "ConfigMap").Node["data"]!["opsync.json"]!.ToString())!;

@@ -9,10 +9,10 @@ internal sealed record Manifest(JsonObject Node)
 
     public string Name => Node["metadata"]!["name"]!.ToString();
 
-    /// <summary>The specification of the pods it makes, or null.</summary>
+    /// <summary>The pod template's spec, or null.</summary>
     public JsonObject? Pod => Template?["spec"]?.AsObject();
 
-    /// <summary>The labels of the pods it makes.</summary>
+    /// <summary>The pod template's labels.</summary>
     public JsonObject PodLabels => Template?["metadata"]?["labels"]?.AsObject() ?? [];
 
     public IEnumerable<JsonObject> Containers => Items(Pod?["initContainers"]).Concat(Items(Pod?["containers"]));
@@ -21,7 +21,7 @@ internal sealed record Manifest(JsonObject Node)
 
     private JsonNode? Template => Kind is "StatefulSet" or "Deployment" or "Job" ? Node["spec"]?["template"] : null;
 
-    /// <summary>The objects of a list; none where there is no list.</summary>
+    /// <summary>Returns the objects in a list, or none if the list is null.</summary>
     public static IEnumerable<JsonObject> Items(JsonNode? list) => list?.AsArray().Cast<JsonObject>() ?? [];
 
     /// <summary>Every object inside a node, itself included.</summary>

@@ -2,7 +2,7 @@ using Xunit;
 
 namespace OpSync.K8s.Manifests;
 
-/// <summary>Monitoring is an option: without it a cluster needs no kinds but those of Kubernetes.</summary>
+/// <summary>Monitoring is optional: without it, a cluster needs only built-in Kubernetes kinds.</summary>
 public sealed class MonitoringTests
 {
     [Theory]
@@ -29,7 +29,7 @@ public sealed class MonitoringTests
     private static Dictionary<string, string> ByName(string overlay) =>
         Overlay.Render(overlay).ToDictionary(o => o.ToString(), o => o.Node.ToJsonString());
 
-    /// <summary>Groups of Kubernetes are plain words or end in <c>.k8s.io</c>; the core has none.</summary>
+    /// <summary>Built-in API groups have no dot or end in <c>.k8s.io</c>; the core group has no name.</summary>
     private static bool IsOfKubernetes(Manifest o)
     {
         string[] parts = o.Node["apiVersion"]!.ToString().Split('/');

@@ -5,12 +5,12 @@ using Xunit;
 
 namespace OpSync.K8s.Manifests;
 
-/// <summary>What a rendered object names is there.</summary>
+/// <summary>Checks that every reference in a rendered object resolves.</summary>
 public sealed partial class ReferenceTests
 {
     [Theory]
     [MemberData(nameof(Overlay.Names), MemberType = typeof(Overlay))]
-    public void Every_selector_finds_pods(string overlay)
+    public void Every_selector_matches_pods(string overlay)
     {
         IReadOnlyList<Manifest> objects = Overlay.Render(overlay);
         IReadOnlyList<(JsonObject Labels, JsonObject Spec)> pods = Selectors.Pods(objects);
@@ -35,7 +35,7 @@ public sealed partial class ReferenceTests
 
     [Theory]
     [MemberData(nameof(Overlay.Names), MemberType = typeof(Overlay))]
-    public void Every_port_that_is_named_is_a_port_of_the_pods(string overlay)
+    public void Every_referenced_port_exists_on_the_selected_pods(string overlay)
     {
         IReadOnlyList<Manifest> objects = Overlay.Render(overlay);
         IReadOnlyList<(JsonObject Labels, JsonObject Spec)> pods = Selectors.Pods(objects);
@@ -76,7 +76,7 @@ public sealed partial class ReferenceTests
 
     [Theory]
     [MemberData(nameof(Overlay.Names), MemberType = typeof(Overlay))]
-    public void Everything_that_is_referred_to_is_there_or_in_the_docs(string overlay)
+    public void Every_referenced_object_exists_or_is_documented(string overlay)
     {
         IReadOnlyList<Manifest> objects = Overlay.Render(overlay);
         string page = File.ReadAllText(
@@ -139,7 +139,7 @@ public sealed partial class ReferenceTests
     }
 
     [Fact]
-    public void Each_silo_of_production_can_be_reached_by_itself()
+    public void Each_production_silo_has_its_own_load_balancer()
     {
         IReadOnlyList<Manifest> objects = Overlay.Render("prod");
         Manifest[] doors = [.. objects.Where(o => o.Kind == "Service" && o.Node["spec"]!["type"]?.ToString() == "LoadBalancer")];

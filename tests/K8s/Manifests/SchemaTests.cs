@@ -5,15 +5,15 @@ using Xunit;
 
 namespace OpSync.K8s.Manifests;
 
-/// <summary>The rendered objects are what Kubernetes takes, to the last field.</summary>
+/// <summary>Validates every field of the rendered objects against the Kubernetes schemas.</summary>
 public sealed class SchemaTests
 {
     [Fact]
-    public async Task Rendered_objects_keep_to_the_schemas() =>
+    public async Task Rendered_objects_conform_to_the_schemas() =>
         Assert.Empty(await FaultsAsync(new[] { "dev", Overlay.Monitored, "standalone-ha" }.SelectMany(Overlay.Render)));
 
     [Fact]
-    public async Task Object_that_breaks_its_schema_is_found()
+    public async Task Schema_violations_are_detected()
     {
         (string Text, string Fault)[] cases =
         [

@@ -2,14 +2,14 @@ using System.Text.Json.Nodes;
 
 namespace OpSync.K8s.Manifests;
 
-/// <summary>Who selects whom in a rendering.</summary>
+/// <summary>Evaluates label selectors on rendered manifests.</summary>
 internal static class Selectors
 {
     public const string PodNameLabel = "statefulset.kubernetes.io/pod-name";
 
     /// <summary>
-    /// The pods that the workloads make: their labels and their specification. A StatefulSet makes one for each replica, and
-    /// labels it with its name.
+    /// Returns the labels and spec of the pods that the workloads create. A StatefulSet creates one pod per replica and labels it
+    /// with the pod name.
     /// </summary>
     public static IReadOnlyList<(JsonObject Labels, JsonObject Spec)> Pods(IReadOnlyList<Manifest> objects)
     {
@@ -28,7 +28,7 @@ internal static class Selectors
         return pods;
     }
 
-    /// <summary>Whether labels are what a selector asks for: a map, or matchLabels and matchExpressions with In.</summary>
+    /// <summary>Returns whether the labels match a selector: a map, or matchLabels and matchExpressions with In.</summary>
     public static bool Matches(JsonNode? selector, JsonObject labels)
     {
         JsonObject fields = selector?.AsObject() ?? throw new InvalidDataException("A selector is missing.");
@@ -40,7 +40,7 @@ internal static class Selectors
                 && e["values"]!.AsArray().Any(v => v!.ToString() == labels[e["key"]!.ToString()]?.ToString()));
     }
 
-    /// <summary>Whether a container of a pod has a port of that name, or number.</summary>
+    /// <summary>Returns whether a container of the pod has a port with that name.</summary>
     public static bool HasPort(JsonObject spec, JsonNode? port) =>
         Manifest.Items(spec["containers"]).SelectMany(c => Manifest.Items(c["ports"]))
             .Any(p => p["name"]!.ToString() == port!.ToString());

@@ -6,13 +6,13 @@ using YamlDotNet.RepresentationModel;
 
 namespace OpSync.K8s.Manifests;
 
-/// <summary>Reads YAML as JSON, which is how Kubernetes reads it. Refuses what YAML 1.1 and 1.2 read differently.</summary>
+/// <summary>Converts YAML to JSON, as Kubernetes does. Rejects input that YAML 1.1 and 1.2 interpret differently.</summary>
 internal static partial class Yaml
 {
-    /// <summary>The documents of a text.</summary>
-    /// <param name="text">YAML.</param>
-    /// <param name="source">Where it is from, for messages.</param>
-    /// <exception cref="InvalidDataException">It cannot be read, or can be read in two ways.</exception>
+    /// <summary>Parses all documents in a string.</summary>
+    /// <param name="text">The YAML.</param>
+    /// <param name="source">Its origin, for error messages.</param>
+    /// <exception cref="InvalidDataException">The input is invalid or ambiguous.</exception>
     public static IReadOnlyList<JsonNode> ReadAll(string text, string source)
     {
         YamlStream stream = [];
@@ -27,7 +27,7 @@ internal static partial class Yaml
         }
     }
 
-    /// <summary>The one document of a text.</summary>
+    /// <summary>Parses a string with exactly one document.</summary>
     public static JsonObject Read(string text, string source) => ReadAll(text, source) is [JsonObject only]
         ? only
         : throw new InvalidDataException($"{source}: one mapping was expected.");
@@ -53,7 +53,7 @@ internal static partial class Yaml
         return result;
     }
 
-    // A merge key stands first, so what follows it wins.
+    // A merge key must come first, so that later keys override it.
     private static void Merge(JsonObject result, YamlNode value)
     {
         if (result.Count > 0) throw new InvalidDataException($"line {value.Start.Line}: a merge key must come first.");
@@ -74,11 +74,13 @@ internal static partial class Yaml
             : JsonValue.Create(text);
     }
 
-    /// <summary>Switches, hexadecimals, times of day and numbers with underscores of YAML 1.1, which are texts in 1.2.</summary>
+    /// <summary>
+    /// YAML 1.1 booleans, hexadecimals, sexagesimals and numbers with underscores, which YAML 1.2 may read as strings.
+    /// </summary>
     [GeneratedRegex("^(y|Y|n|N|yes|Yes|YES|no|No|NO|on|On|ON|off|Off|OFF|True|TRUE|False|FALSE|Null|NULL|0[xob][0-9a-fA-F]+|[-+]?[0-9][0-9_]*(:[0-5]?[0-9])+|[0-9]+_[0-9_]+|[-+]?\\.(inf|nan))$")]
     private static partial Regex Ambiguous();
 
-    /// <summary>File modes: an octal number to Kubernetes.</summary>
+    /// <summary>File modes, which Kubernetes reads as octal numbers.</summary>
     [GeneratedRegex("^0[0-7]+$")]
     private static partial Regex Octal();
 

@@ -24,6 +24,6 @@ public sealed class YamlTests
     [InlineData("a: 1\na: 2")]
     [InlineData("a: [1")]
     [InlineData("a: 1\n---\nb: 2")]
-    public void Text_that_can_be_read_in_two_ways_is_refused(string text) =>
+    public void Ambiguous_or_invalid_yaml_is_rejected(string text) =>
         Assert.Throws<InvalidDataException>(() => Yaml.Read(text, "test"));
 }

@@ -4,11 +4,11 @@ using Xunit;
 
 namespace OpSync.K8s.Releases;
 
-/// <summary>The script that makes a release runs to its end, and the manual lists all that it makes.</summary>
+/// <summary>Checks that the release script completes and that the manual lists all its artifacts.</summary>
 public sealed class ReleaseTests
 {
     [Fact]
-    public async Task Release_has_what_the_manual_lists_and_can_be_checked_as_it_says()
+    public async Task Release_contains_the_documented_artifacts_and_verifies_as_documented()
     {
         Skip.UnlessLinux();
         Skip.UnlessTool("git");

@@ -6,7 +6,7 @@ using Xunit;
 
 namespace OpSync.K8s.Settings;
 
-/// <summary>Runs the program on the settings that a container would give it.</summary>
+/// <summary>Runs the program with the settings that it would get in a container.</summary>
 internal static partial class ConfigCheck
 {
     /// <summary>Directory of the settings in a container.</summary>
@@ -39,7 +39,7 @@ internal static partial class ConfigCheck
             ];
             (int exitCode, string output, string error) = await OpsyncAsync(
                 ["config", "check", "--role", arguments[0], .. mapped], variables, directory.FullName);
-            // Network policies, or the compose file's own network, keep others away from the silos' ports.
+            // The TLS warning is acceptable: network policies or the compose network protect the silo ports.
             Assert.All(
                 error.Split('\n', StringSplitOptions.RemoveEmptyEntries),
                 line => Assert.StartsWith("warning: cluster.tls.certificate: ", line, StringComparison.Ordinal));
@@ -52,14 +52,14 @@ internal static partial class ConfigCheck
         }
     }
 
-    /// <summary>The ports that the program says it listens on.</summary>
+    /// <summary>Returns the listen ports reported in the output.</summary>
     public static HashSet<long> Ports(string output) =>
     [
         .. Port().Matches(output).SelectMany(m => m.Groups["port"].Captures)
             .Select(c => long.Parse(c.ValueSpan, CultureInfo.InvariantCulture))
     ];
 
-    /// <summary>Runs <c>opsync</c> with nothing else of the test's environment that it would read.</summary>
+    /// <summary>Runs <c>opsync</c> without inheriting the test's OPSYNC_ environment variables.</summary>
     public static async Task<(int ExitCode, string Output, string Error)> OpsyncAsync(
         string[] arguments, IReadOnlyDictionary<string, string> variables, string directory)
     {

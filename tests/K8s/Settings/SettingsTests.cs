@@ -6,7 +6,7 @@ using Xunit;
 
 namespace OpSync.K8s.Settings;
 
-/// <summary>Every variable, flag, file and port that the manifests give to a container is one the program knows.</summary>
+/// <summary>Checks that the program recognizes every variable, flag, file and port that the manifests give a container.</summary>
 public sealed partial class SettingsTests
 {
     private const string Connection = "Host=db.example;Database=opsync;Username=opsync";
@@ -19,14 +19,14 @@ public sealed partial class SettingsTests
     [InlineData("prod", "Deployment opsync-gateway")]
     [InlineData("standalone", "StatefulSet opsync")]
     [InlineData("standalone-ha", "StatefulSet opsync")]
-    public async Task Container_is_given_what_its_role_reads(string overlay, string workload)
+    public async Task Container_settings_are_valid_for_its_role(string overlay, string workload)
     {
         IReadOnlyList<Manifest> objects = Overlay.Render(overlay);
         JsonObject container = Assert.Single(objects.Single(o => o.ToString() == workload).Containers);
         string settings = Assert.Single(
             Assert.Single(objects, o => o.Kind == "ConfigMap").Node["data"]!.AsObject()).Value!.ToString();
 
-        // Only files change in a pod that runs.
+        // Tokens must be mounted as files, because only files are updated in a running pod.
         Assert.DoesNotContain(Manifest.Within(container), n => n["secretKeyRef"]?["name"]?.ToString() == "opsync-tokens");
         Dictionary<string, string> files = objects.Single(o => o.ToString() == workload).Volumes.SelectMany(v =>
             from mount in Manifest.Items(container["volumeMounts"])
@@ -39,7 +39,7 @@ public sealed partial class SettingsTests
         HashSet<long> ports = [.. Manifest.Items(container["ports"]).Select(p => p["containerPort"]!.GetValue<long>())];
         if (workload == "StatefulSet opsync-silo")
         {
-            // Used with a chain of Base only: the port above that of libp2p, unless eth.basePort says otherwise.
+            // Used only for Base chains. Defaults to the libp2p port plus 1, unless eth.basePort is set.
             long PortOf(string name) => Manifest.Items(container["ports"])
                 .Single(p => p["name"]!.ToString() == name)["containerPort"]!.GetValue<long>();
             Assert.Equal(PortOf("libp2p") + 1, PortOf("discovery-base"));
@@ -56,7 +56,7 @@ public sealed partial class SettingsTests
     [Theory]
     [InlineData("silo-1")]
     [InlineData("gateway")]
-    public async Task Compose_gives_what_the_role_reads(string name)
+    public async Task Compose_settings_are_valid_for_each_role(string name)
     {
         JsonNode service = Yaml.Read(
             await File.ReadAllTextAsync(RepositoryRoot.Combine("deploy", "compose.yaml")), "compose.yaml")["services"]![name]!;
@@ -74,12 +74,12 @@ public sealed partial class SettingsTests
     }
 
     [Fact]
-    public async Task Migration_is_a_command_that_needs_the_database_only()
+    public async Task Migration_job_needs_only_the_database_setting()
     {
         JsonObject container = Assert.Single(Overlay.Render("prod").Single(o => o.Kind == "Job").Containers);
         Dictionary<string, string> variables = Variables(container);
 
-        // It gets as far as the connection string.
+        // The command runs until it validates the connection string.
         variables["OPSYNC_POSTGRES"] = "Database=opsync";
         (_, _, string error) = await ConfigCheck.OpsyncAsync(Arguments(container["args"]), variables, Path.GetTempPath());
 
@@ -89,7 +89,7 @@ public sealed partial class SettingsTests
 
     private static string[] Arguments(JsonNode? args) => [.. args!.AsArray().Select(a => a!.ToString())];
 
-    /// <summary>The environment as the first pod would have it.</summary>
+    /// <summary>Returns the environment of the first pod.</summary>
     private static Dictionary<string, string> Variables(JsonObject container)
     {
         Dictionary<string, string> variables = [];
@@ -110,7 +110,7 @@ public sealed partial class SettingsTests
     [GeneratedRegex(@"\$\(([A-Z_0-9]+)\)")]
     private static partial Regex Reference();
 
-    /// <summary>A variable of the shell that must be set.</summary>
+    /// <summary>Matches a required shell variable.</summary>
     [GeneratedRegex(@"\$\{[A-Z_]+:\?[^}]+\}")]
     private static partial Regex Required();
 }

@@ -28,7 +28,7 @@ public sealed class Ed25519Tests
         "fc51cd8e6218a1a38da47ed00230f0580816ed13ba3303ac5deb911548908025",
         "af82",
         "6291d657deec24024827e69c3abe01a30ce548a284743a445e3680d7db5ac3ac18ff9b538d16f290ae67f760984dc6594a7c15e9716ed28dc027beceea1ec40a")]
-    public void Rfc_vectors_hold(string seedHex, string keyHex, string messageHex, string signatureHex)
+    public void Rfc_vectors_are_reproduced(string seedHex, string keyHex, string messageHex, string signatureHex)
     {
         byte[] seed = Convert.FromHexString(seedHex), message = Convert.FromHexString(messageHex);
         byte[] key = new byte[32], signature = new byte[64];
@@ -41,7 +41,7 @@ public sealed class Ed25519Tests
     }
 
     [Fact]
-    public void Signature_with_a_changed_bit_is_refused()
+    public void Signature_with_a_changed_bit_is_rejected()
     {
         byte[] seed = Seeds.Create(3).NextBytes(32), key = new byte[32], signature = new byte[64];
         Ed25519.PublicKey(seed, key);
@@ -57,7 +57,7 @@ public sealed class Ed25519Tests
     }
 
     [Fact]
-    public void Signature_with_the_order_added_to_s_is_refused()
+    public void Signature_with_the_order_added_to_s_is_rejected()
     {
         byte[] seed = Seeds.Create(4).NextBytes(32), key = new byte[32], signature = new byte[64];
         Ed25519.PublicKey(seed, key);
@@ -70,7 +70,7 @@ public sealed class Ed25519Tests
     }
 
     [Fact]
-    public void Key_that_is_no_point_verifies_nothing()
+    public void Key_that_is_not_a_curve_point_fails_verification()
     {
         byte[] key = new byte[32];
         key[0] = 2;   // y = 2 has no x on the curve

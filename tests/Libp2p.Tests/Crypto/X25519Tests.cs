@@ -46,7 +46,7 @@ public sealed class X25519Tests
     }
 
     [Fact]
-    public void Public_key_of_bob_is_the_rfcs()
+    public void Bobs_public_key_matches_the_rfc()
     {
         byte[] publicKey = new byte[X25519.KeySize];
         X25519.PublicKey(Convert.FromHexString("5dab087e624a8a4b79e17f8b83800ee66f3bb1292618b6fd1c2f8b27ff88e0eb"), publicKey);
@@ -62,7 +62,7 @@ public sealed class X25519Tests
     [InlineData("5f9c95bca3508c24b1d0b1559c83ef5b04445cc4581c8e86d8224eddd09f1157")]
     [InlineData("edffffffffffffffffffffffffffffffffffffffffffffffffffffffffffff7f")]
     [InlineData("eeffffffffffffffffffffffffffffffffffffffffffffffffffffffffffff7f")]
-    public void Agreement_with_a_point_of_low_order_is_refused(string point)
+    public void Agreement_with_a_low_order_point_is_rejected(string point)
     {
         byte[] shared = new byte[32];
         byte[] scalar = Seeds.Create(2).NextBytes(32);

@@ -16,7 +16,7 @@ using GossipMember = OpSync.Libp2p.Protocols.Gossipsub.Gossipsub;
 
 namespace OpSync.Libp2p.Tests.Gossipsub;
 
-/// <summary>A swarm on loopback with gossipsub, whose heartbeats a test makes. What it accepts can be read.</summary>
+/// <summary>A loopback swarm with gossipsub whose heartbeats the test triggers. Accepted messages can be read.</summary>
 internal sealed class GossipNode : IGossipHandler, ISwarmObserver, IAsyncDisposable
 {
     public const string Topic = "/blocks";
@@ -51,14 +51,14 @@ internal sealed class GossipNode : IGossipHandler, ISwarmObserver, IAsyncDisposa
 
     public ConcurrentQueue<(PeerId Peer, GossipFault Fault)> Faults { get; } = [];
 
-    /// <summary>Judges messages; accepts them unless told otherwise.</summary>
+    /// <summary>Validates messages. Accepts all by default.</summary>
     public Func<GossipMessage, CancellationToken, ValueTask<GossipVerdict>> Judge { get; set; } =
         static (_, _) => ValueTask.FromResult(GossipVerdict.Accept);
 
-    /// <summary>Starts a node that listens.</summary>
-    /// <param name="topic">What it subscribes to.</param>
-    /// <param name="options">Limits. Times that a busy machine may pass are far longer, unless told otherwise.</param>
-    /// <param name="isRealTime">Heartbeats come by themselves.</param>
+    /// <summary>Starts a listening node.</summary>
+    /// <param name="topic">Topic to subscribe to.</param>
+    /// <param name="options">Limits. By default, timeouts that a busy machine could hit are much longer.</param>
+    /// <param name="isRealTime">Whether heartbeats run automatically.</param>
     public static async Task<GossipNode> StartAsync(
         string? topic = Topic, GossipsubOptions? options = null, bool isRealTime = false)
     {
@@ -69,7 +69,7 @@ internal sealed class GossipNode : IGossipHandler, ISwarmObserver, IAsyncDisposa
         return node;
     }
 
-    /// <summary>Connects and comes back when each knows the other's subscription.</summary>
+    /// <summary>Connects and waits until each side knows the other's subscription.</summary>
     public async Task ConnectAsync(GossipNode other)
     {
         await DialAsync(other);
@@ -88,7 +88,7 @@ internal sealed class GossipNode : IGossipHandler, ISwarmObserver, IAsyncDisposa
 
     public void Beat(int times = 1) => _time?.Advance(times * _options.HeartbeatInterval);
 
-    /// <summary>Grafts, and comes back when both sides have.</summary>
+    /// <summary>Grafts and waits until both sides are in each other's mesh.</summary>
     public async Task MeshAsync(GossipNode other)
     {
         Beat();
@@ -103,7 +103,7 @@ internal sealed class GossipNode : IGossipHandler, ISwarmObserver, IAsyncDisposa
 
     public async ValueTask<string> NextTextAsync() => Encoding.ASCII.GetString((await NextAsync()).Data);
 
-    /// <summary>Looks again and again: what other threads do has no time of its own here.</summary>
+    /// <summary>Polls a condition, because work on other threads is not driven by the test's clock.</summary>
     public static async Task UntilAsync(Func<bool> condition)
     {
         while (!condition())

@@ -9,7 +9,7 @@ using static OpSync.Libp2p.Tests.Gossipsub.RouterHarness;
 
 namespace OpSync.Libp2p.Tests.Gossipsub;
 
-/// <summary>The bytes of gossipsub.</summary>
+/// <summary>The gossipsub wire format.</summary>
 public sealed class GossipRpcTests
 {
     private static readonly GossipId s_short = new("ab"u8);
@@ -27,7 +27,7 @@ public sealed class GossipRpcTests
 
     [Theory]
     [MemberData(nameof(Golden))]
-    public void Command_has_the_bytes_of_the_specification_and_survives_a_round_trip(string name, string bytes)
+    public void Command_matches_the_spec_encoding_and_round_trips(string name, string bytes)
     {
         byte[] frame = Write(Command(name));
         Assert.Equal(bytes, Convert.ToHexStringLower(frame));
@@ -55,7 +55,7 @@ public sealed class GossipRpcTests
     }
 
     [Fact]
-    public void Message_has_the_bytes_of_the_specification_and_is_taken_over_as_it_came()
+    public void Message_matches_the_spec_encoding_and_is_adopted_unchanged()
     {
         GossipFrame message = GossipFrame.Create(s_short, "/t", "hello"u8);
         Assert.Equal("0d" + "120b" + "120568656c6c6f" + "22022f74", Convert.ToHexStringLower(message.Bytes.Span));
@@ -75,7 +75,7 @@ public sealed class GossipRpcTests
     [InlineData(120)]
     [InlineData(130)]
     [InlineData(20_000)]
-    public void Message_of_any_size_can_be_taken_over(int size)
+    public void Message_of_any_size_can_be_adopted_for_forwarding(int size)
     {
         byte[] data = Seeds.Create(size).NextBytes(size);
         GossipFrame message = GossipFrame.Create(s_short, "/t", data);
@@ -90,11 +90,11 @@ public sealed class GossipRpcTests
     [InlineData(3)]
     [InlineData(5)]
     [InlineData(6)]
-    public void Message_with_an_author_number_signature_or_key_is_signed_even_if_that_is_empty(int field) =>
+    public void Message_with_an_author_seqno_signature_or_key_counts_as_signed_even_if_empty(int field) =>
         Assert.True(Assert.Single(Read(Part(2, [.. Part(2, "x"u8), .. Part(4, "/t"u8), .. Part(field, [])])).Messages).IsSigned);
 
     [Fact]
-    public void Everything_in_one_frame_is_read_and_unknown_things_are_skipped()
+    public void All_parts_of_a_frame_are_read_and_unknown_fields_are_skipped()
     {
         GossipRpcWriter writer = new();
         foreach ((string name, _) in Golden.Select(static row => row.Data)) writer.Add(Command(name));
@@ -117,7 +117,7 @@ public sealed class GossipRpcTests
     }
 
     [Fact]
-    public void Items_that_cannot_be_ours_are_left_out()
+    public void Items_that_cannot_apply_to_us_are_skipped()
     {
         byte[] name = Encoding.ASCII.GetBytes(new string('t', GossipRpc.TopicSizeMax + 1));
         GossipRpc rpc = Read([
@@ -131,7 +131,7 @@ public sealed class GossipRpcTests
     }
 
     [Fact]
-    public void Frame_with_too_much_of_anything_is_refused()
+    public void Frame_exceeding_any_count_limit_is_rejected()
     {
         Check(GossipRpc.SubscriptionsMax, Part(1, Part(2, "/t"u8)), isControl: false);
         Check(GossipRpc.MessagesMax, Part(2, []), isControl: false);
@@ -155,7 +155,7 @@ public sealed class GossipRpcTests
     }
 
     [Fact]
-    public void Id_keeps_its_bytes_and_is_equal_by_them()
+    public void Id_preserves_its_bytes_and_compares_by_value()
     {
         Random random = Seeds.Create(5);
         for (int size = 0; size <= GossipId.SizeMax; size++)

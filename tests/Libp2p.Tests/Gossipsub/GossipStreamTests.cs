@@ -8,13 +8,13 @@ using Xunit;
 
 namespace OpSync.Libp2p.Tests.Gossipsub;
 
-/// <summary>Peers that do what members do not: begin anew, read nothing, send nonsense.</summary>
+/// <summary>Misbehaving peers that reopen streams, stop reading or send malformed frames.</summary>
 public sealed class GossipStreamTests
 {
     private static CancellationToken Ct => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Second_inbound_stream_takes_the_place_of_the_first_and_hears_the_topics_again()
+    public async Task Second_inbound_stream_replaces_the_first_and_subscriptions_are_resent()
     {
         await using GossipNode node = await GossipNode.StartAsync();
         await using ScriptedGossip peer = await ScriptedGossip.StartAsync(node);
@@ -29,14 +29,14 @@ public sealed class GossipStreamTests
         await second.WriteAsync(GossipFrame.Create(default, GossipNode.Topic, "hello"u8).Bytes, Ct);
         Assert.Equal("hello", await node.NextTextAsync());
 
-        // Each costs us the telling of all topics: in the end a new one is refused, and the old one stays.
+        // Each new stream makes us resend all subscriptions, so eventually one is rejected and the old one stays.
         List<Libp2pStream> more = [second];
         for (int i = 0; i < 10; i++) more.Add(await peer.OpenAsync(node));
         await ScriptedGossip.WhenResetAsync(more[^1]);
     }
 
     [Fact]
-    public async Task Peer_that_reads_nothing_costs_its_queue_and_leaves_the_mesh()
+    public async Task Peer_that_never_reads_uses_only_its_queue_and_leaves_the_mesh()
     {
         GossipsubOptions options = new()
         {
@@ -67,10 +67,10 @@ public sealed class GossipStreamTests
     [Theory]
     [InlineData("05" + "0a7f000000", GossipFault.MalformedRpc)]   // a part longer than its frame
     [InlineData("ffffffff7f", GossipFault.MalformedRpc)]          // gigabytes
-    [InlineData("8000", GossipFault.MalformedRpc)]                // a length in too many bytes
+    [InlineData("8000", GossipFault.MalformedRpc)]                // non-minimal length encoding
     [InlineData("0d" + "120b" + "0a00" + "120178" + "22062f626c6f", GossipFault.MalformedRpc)]
     [InlineData("11" + "120f" + "0a00" + "120178" + "2208" + "2f626c6f636b7300", GossipFault.SignedMessage)]
-    public async Task Nonsense_is_reported(string frame, GossipFault fault)
+    public async Task Malformed_frame_is_reported(string frame, GossipFault fault)
     {
         await using GossipNode node = await GossipNode.StartAsync();
         await using ScriptedGossip peer = await ScriptedGossip.StartAsync(node);
@@ -82,7 +82,7 @@ public sealed class GossipStreamTests
     }
 
     [Fact]
-    public async Task Frame_that_does_not_end_is_given_up()
+    public async Task Incomplete_frame_times_out()
     {
         GossipsubOptions options = new() { GossipReadTimeout = TimeSpan.FromSeconds(15) };
         await using GossipNode node = await GossipNode.StartAsync(options: options);
@@ -100,7 +100,7 @@ public sealed class GossipStreamTests
     }
 
     [Fact]
-    public async Task Messages_in_one_frame_and_in_another_form_are_all_taken()
+    public async Task Batched_and_differently_encoded_messages_are_all_accepted()
     {
         await using GossipNode node = await GossipNode.StartAsync(), other = await GossipNode.StartAsync();
         await node.ConnectAsync(other);
@@ -124,7 +124,7 @@ public sealed class GossipStreamTests
     }
 
     [Fact]
-    public async Task Validations_beyond_the_limit_are_dropped_and_taken_when_they_come_again()
+    public async Task Messages_over_the_validation_limit_are_dropped_and_accepted_when_resent()
     {
         GossipsubOptions options = new() { ValidationsPerPeerMax = 1 };
         await using GossipNode node = await GossipNode.StartAsync(options: options);

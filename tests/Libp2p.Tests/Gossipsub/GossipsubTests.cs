@@ -7,7 +7,7 @@ using Xunit;
 
 namespace OpSync.Libp2p.Tests.Gossipsub;
 
-/// <summary>Members over loopback.</summary>
+/// <summary>Gossipsub nodes over loopback.</summary>
 public sealed class GossipsubTests
 {
     [Fact]
@@ -33,7 +33,7 @@ public sealed class GossipsubTests
     }
 
     [Fact]
-    public async Task Who_only_speaks_gossip_is_idle_unless_it_is_in_a_mesh()
+    public async Task Gossip_only_connection_is_idle_unless_the_peer_is_in_a_mesh()
     {
         TimeSpan pause = TimeSpan.FromMilliseconds(100);
         await using GossipNode a = await GossipNode.StartAsync(), b = await GossipNode.StartAsync(topic: null);
@@ -72,7 +72,7 @@ public sealed class GossipsubTests
     }
 
     [Fact]
-    public async Task Late_subscriber_gets_what_comes_then_until_it_leaves()
+    public async Task Late_subscriber_receives_new_messages_until_it_unsubscribes()
     {
         await using GossipNode a = await GossipNode.StartAsync(), b = await GossipNode.StartAsync(topic: null);
         await a.DialAsync(b);
@@ -90,7 +90,7 @@ public sealed class GossipsubTests
     }
 
     [Fact]
-    public async Task Peer_that_comes_back_is_in_the_mesh_again()
+    public async Task Reconnected_peer_rejoins_the_mesh()
     {
         await using GossipNode a = await GossipNode.StartAsync(), b = await GossipNode.StartAsync();
         for (int i = 0; i < 3; i++)
@@ -106,7 +106,7 @@ public sealed class GossipsubTests
     }
 
     [Fact]
-    public async Task Message_that_is_not_accepted_goes_no_further()
+    public async Task Message_that_is_not_accepted_is_not_forwarded()
     {
         await using GossipNode a = await GossipNode.StartAsync(), b = await GossipNode.StartAsync();
         await using GossipNode c = await GossipNode.StartAsync();
@@ -129,7 +129,9 @@ public sealed class GossipsubTests
         Assert.Empty(b.Faults);
     }
 
-    /// <summary>Prints the figure. Run it alone: <c>--logger "console;verbosity=detailed"</c> shows what a test says.</summary>
+    /// <summary>
+    /// Prints the measurement. Run it alone with <c>--logger "console;verbosity=detailed"</c> to see the output.
+    /// </summary>
     [Fact]
     public async Task Time_from_the_last_byte_to_the_queues_is_measured()
     {

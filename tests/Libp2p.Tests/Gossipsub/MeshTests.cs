@@ -4,11 +4,11 @@ using static OpSync.Libp2p.Tests.Gossipsub.RouterHarness;
 
 namespace OpSync.Libp2p.Tests.Gossipsub;
 
-/// <summary>Who comes into a mesh, who leaves it, and when.</summary>
+/// <summary>When peers join and leave a mesh.</summary>
 public sealed class MeshTests
 {
     [Fact]
-    public void New_topic_grafts_as_many_peers_as_a_mesh_has_and_tells_all()
+    public void New_topic_grafts_a_full_mesh_and_announces_the_subscription_to_all_peers()
     {
         RouterHarness harness = new();
         harness.Connect(Enumerable.Range(1, 20));
@@ -37,7 +37,7 @@ public sealed class MeshTests
     }
 
     [Fact]
-    public void Crowded_mesh_is_thinned_and_keeps_the_quickest_and_those_we_dialled()
+    public void Oversized_mesh_is_pruned_keeping_the_fastest_and_outbound_peers()
     {
         RouterHarness harness = new();
         harness.Router.Subscribe(Topic, harness.Now);
@@ -56,7 +56,7 @@ public sealed class MeshTests
     }
 
     [Fact]
-    public void Full_mesh_takes_only_peers_that_we_dialled()
+    public void Full_mesh_accepts_grafts_only_from_outbound_peers()
     {
         RouterHarness harness = new();
         harness.Router.Subscribe(Topic, harness.Now);
@@ -68,7 +68,7 @@ public sealed class MeshTests
     }
 
     [Fact]
-    public void Mesh_of_strangers_gets_peers_that_we_dialled()
+    public void Mesh_of_inbound_peers_gets_outbound_peers_added()
     {
         RouterHarness harness = new();
         harness.Router.Subscribe(Topic, harness.Now);
@@ -93,7 +93,7 @@ public sealed class MeshTests
     }
 
     [Fact]
-    public void Backoff_outlives_a_new_connection()
+    public void Backoff_survives_a_reconnect()
     {
         RouterHarness harness = new();
         harness.Router.Subscribe(Topic, harness.Now);
@@ -109,19 +109,19 @@ public sealed class MeshTests
     }
 
     [Fact]
-    public void Graft_during_a_backoff_is_refused_charged_and_in_the_end_reported()
+    public void Graft_during_backoff_is_rejected_penalized_and_eventually_reported()
     {
         RouterHarness harness = new();
         harness.Router.Subscribe(Topic, harness.Now);
         harness.Connect([1]);
         harness.Beat();
         harness.Router.Expel(Peer(1), harness.Now);
-        for (int i = 0; i < 3; i++)   // each counts twice so soon after the prune; six are free
+        for (int i = 0; i < 3; i++)   // each counts twice this soon after the prune; six are tolerated
             Assert.IsType<GossipCommand.Prune>(Assert.Single(harness.Graft(1)));
         Assert.Equal(0, harness.Router.ScoreOf(Peer(1), harness.Now));
         Assert.Contains(new GossipCommand.Report(Peer(1), GossipFault.GraftFlood), harness.Graft(1));
         Assert.True(harness.Router.ScoreOf(Peer(1), harness.Now) < harness.Options.Scoring.GraylistThreshold);
-        Assert.Empty(harness.Graft(1));   // not listened to any more
+        Assert.Empty(harness.Graft(1));   // the peer is now ignored
 
         harness.Beat(2 * 60 * 3);
         Assert.Equal(0, harness.Router.ScoreOf(Peer(1), harness.Now));
@@ -129,7 +129,7 @@ public sealed class MeshTests
     }
 
     [Fact]
-    public void Topic_that_is_left_prunes_for_a_short_time()
+    public void Unsubscribing_prunes_with_a_short_backoff()
     {
         RouterHarness harness = new();
         harness.Connect([1, 2]);
@@ -139,7 +139,7 @@ public sealed class MeshTests
         Assert.All(commands.OfType<GossipCommand.Prune>(), static p => Assert.Equal(TimeSpan.FromSeconds(10), p.Backoff));
         Assert.All(commands.OfType<GossipCommand.Subscription>(), static s => Assert.False(s.IsOn));
         Assert.Null(harness.Router.Find(Topic));
-        Assert.Empty(harness.Graft(1));   // no answer for a topic that is not ours
+        Assert.Empty(harness.Graft(1));   // no response for a topic that we do not subscribe to
 
         harness.Router.Subscribe(Topic, harness.Now);
         harness.Beat(21);
@@ -149,7 +149,7 @@ public sealed class MeshTests
     }
 
     [Fact]
-    public void Peer_whose_stream_begins_anew_hears_the_topics_and_is_grafted_again()
+    public void Peer_whose_stream_restarts_is_resent_subscriptions_and_grafted_again()
     {
         RouterHarness harness = new();
         harness.Router.Subscribe(Topic, harness.Now);
@@ -158,13 +158,13 @@ public sealed class MeshTests
         Assert.Equal([1], ToldBy<GossipCommand.Subscription>(harness.Router.Restart(Peer(1), isInbound: false)));
         Assert.Equal([1], ToldBy<GossipCommand.Graft>(harness.Beat()));
         Assert.Equal([1], ToldBy<GossipCommand.Subscription>(harness.Router.Restart(Peer(1), isInbound: true)));
-        Assert.Empty(ToldBy<GossipCommand.Graft>(harness.Beat()));   // what it subscribed to is void
+        Assert.Empty(ToldBy<GossipCommand.Graft>(harness.Beat()));   // its subscriptions were cleared
         harness.Hear(1, static rpc => rpc.Subscriptions.Add((Topic, true)));
         Assert.Equal([1], ToldBy<GossipCommand.Graft>(harness.Beat()));
     }
 
     [Fact]
-    public void Mesh_that_brings_nothing_takes_in_peers_that_do()
+    public void Underperforming_mesh_grafts_better_peers_opportunistically()
     {
         RouterHarness harness = new(new GossipsubOptions { OpportunityBeats = 4 });
         harness.Router.Subscribe(Topic, harness.Now);

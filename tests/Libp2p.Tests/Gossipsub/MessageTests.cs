@@ -4,7 +4,7 @@ using static OpSync.Libp2p.Tests.Gossipsub.RouterHarness;
 
 namespace OpSync.Libp2p.Tests.Gossipsub;
 
-/// <summary>Who gets a message, who hears of it, and who pays for a bad one.</summary>
+/// <summary>Which peers receive a message or its announcement, and which are penalized for an invalid one.</summary>
 public sealed class MessageTests
 {
     /// <summary>Eight peers in the mesh, and others outside.</summary>
@@ -41,14 +41,14 @@ public sealed class MessageTests
     }
 
     [Fact]
-    public void Ignored_and_rejected_messages_go_nowhere_and_only_the_rejected_are_charged()
+    public void Ignored_and_rejected_messages_are_not_forwarded_and_only_rejected_are_penalized()
     {
         RouterHarness harness = Meshed(scoring: new GossipScoring { InvalidFree = 1 });
         for (int i = 0; i < 10; i++) Assert.Empty(harness.Pass(1, Message(i), GossipVerdict.Ignore));
         Assert.Equal(0, harness.Router.ScoreOf(Peer(1), harness.Now));
 
         Assert.Empty(harness.Pass(1, Message(10), GossipVerdict.Reject));
-        Assert.Equal(0, harness.Router.ScoreOf(Peer(1), harness.Now));   // some are free
+        Assert.Equal(0, harness.Router.ScoreOf(Peer(1), harness.Now));   // a few are tolerated
         harness.Pass(1, Message(11), GossipVerdict.Reject);
         Assert.Equal(-10, harness.Router.ScoreOf(Peer(1), harness.Now));
         Assert.Equal([1], ToldBy<GossipCommand.Prune>(harness.Beat()));
@@ -59,7 +59,7 @@ public sealed class MessageTests
     }
 
     [Fact]
-    public void Everybody_who_sends_a_rejected_message_is_charged()
+    public void Every_sender_of_a_rejected_message_is_penalized()
     {
         RouterHarness harness = Meshed(scoring: new GossipScoring { InvalidFree = 1 });
         for (int i = 0; i < 2; i++)
@@ -90,7 +90,7 @@ public sealed class MessageTests
     [Theory]
     [InlineData(20, 6)]
     [InlineData(40, 10)]
-    public void Of_many_peers_outside_the_mesh_a_quarter_hears_but_at_least_six(int others, int told)
+    public void Announcements_go_to_a_quarter_of_non_mesh_peers_but_at_least_six(int others, int told)
     {
         RouterHarness harness = Meshed(others);
         harness.Pass(1, Message(1));
@@ -98,7 +98,7 @@ public sealed class MessageTests
     }
 
     [Fact]
-    public void Message_is_sent_on_request_three_times_and_for_twelve_beats()
+    public void Message_is_served_on_request_up_to_three_times_and_for_twelve_heartbeats()
     {
         RouterHarness harness = Meshed(others: 2);
         harness.Pass(1, Message(1));
@@ -113,7 +113,7 @@ public sealed class MessageTests
     }
 
     [Fact]
-    public void Announced_messages_are_asked_for_unless_they_were_seen()
+    public void Announced_messages_are_requested_unless_already_seen()
     {
         RouterHarness harness = Meshed(others: 1);
         harness.Pass(1, Message(1));
@@ -123,7 +123,7 @@ public sealed class MessageTests
     }
 
     [Fact]
-    public void Announcements_have_limits_that_end_with_the_beat()
+    public void Announcement_limits_reset_at_each_heartbeat()
     {
         RouterHarness harness = Meshed(others: 2);
         for (int i = 0; i < 10; i++) Assert.Single(Announce(harness, 9, 100 + i));
@@ -137,14 +137,14 @@ public sealed class MessageTests
     }
 
     [Fact]
-    public void Broken_promises_are_charged_and_kept_ones_are_not()
+    public void Broken_promises_are_penalized_and_kept_ones_are_not()
     {
         RouterHarness harness = Meshed(others: 2);
         for (int i = 0; i < 8; i++)
         {
             Announce(harness, 9, 100 + i);
             Announce(harness, 10, 200 + i);
-            harness.Pass(1, Message(200 + i));   // from anybody
+            harness.Pass(1, Message(200 + i));   // from any peer
         }
         Assert.Equal(8, harness.Router.PromiseCount);
         harness.Beat(5);
@@ -156,7 +156,7 @@ public sealed class MessageTests
     }
 
     [Fact]
-    public void Large_message_is_declined_before_it_is_judged_by_telling_the_others_of_the_mesh()
+    public void Large_message_triggers_idontwant_to_the_mesh_before_validation()
     {
         RouterHarness harness = Meshed();
         harness.Arrive(1, Message(1, size: 1_023), out IReadOnlyList<GossipCommand> commands);
@@ -172,7 +172,7 @@ public sealed class MessageTests
     }
 
     [Fact]
-    public void Message_is_not_sent_to_whom_does_not_want_it_for_three_beats()
+    public void Idontwant_suppresses_a_message_for_three_heartbeats()
     {
         RouterHarness harness = Meshed();
         harness.Hear(2, static rpc => rpc.IDontWants.AddRange([IdOf(1), IdOf(2)]));
@@ -183,7 +183,7 @@ public sealed class MessageTests
     }
 
     [Fact]
-    public void Peer_without_a_mesh_gets_everything_and_is_never_grafted()
+    public void Floodsub_peer_receives_every_message_and_is_never_grafted()
     {
         RouterHarness harness = Meshed();
         harness.Connect([20], version: GossipVersion.Floodsub);
@@ -197,7 +197,7 @@ public sealed class MessageTests
     {
         RouterHarness harness = new();
         harness.Router.Subscribe(Topic, harness.Now);
-        harness.Connect(Enumerable.Range(1, 12));   // no beat yet: the mesh is empty
+        harness.Connect(Enumerable.Range(1, 12));   // no heartbeat yet, so the mesh is empty
         Assert.True(harness.Router.Publish(Message(1), harness.Now, out IReadOnlyList<GossipCommand> commands));
         Assert.Equal(8, ReceiversOf(commands).Distinct().Count());
         Assert.False(harness.Router.Publish(Message(1), harness.Now, out commands));
@@ -206,7 +206,7 @@ public sealed class MessageTests
     }
 
     [Fact]
-    public void Receivers_of_a_topic_that_we_only_publish_to_stay_for_a_while_and_become_its_mesh()
+    public void Fanout_peers_are_kept_for_a_while_and_become_the_mesh_on_subscribe()
     {
         RouterHarness harness = new();
         harness.Connect(Enumerable.Range(1, 20));
@@ -232,7 +232,7 @@ public sealed class MessageTests
     }
 
     [Fact]
-    public void Message_without_room_is_new_when_it_comes_again()
+    public void Message_dropped_for_lack_of_capacity_is_new_when_resent()
     {
         RouterHarness harness = Meshed();
         GossipFrame message = Message(1, size: 5_000);

@@ -3,7 +3,7 @@ using Xunit;
 
 namespace OpSync.Libp2p.Tests.Gossipsub;
 
-/// <summary>What waits for a peer that is slow.</summary>
+/// <summary>The outbound queue for a slow peer.</summary>
 public sealed class OutboundQueueTests
 {
     private static readonly GossipsubOptions s_options = new()
@@ -28,7 +28,7 @@ public sealed class OutboundQueueTests
     }
 
     [Fact]
-    public void Oldest_messages_make_room_by_number_and_by_size()
+    public void Oldest_messages_are_evicted_by_count_and_by_size()
     {
         for (int size = 1; size <= 5; size++) Assert.True(Add(size, OutboundLane.Bulk));
         Assert.Equal([3, 4, 5], Take());
@@ -39,7 +39,7 @@ public sealed class OutboundQueueTests
     }
 
     [Fact]
-    public void Urgent_frame_without_room_is_told_and_a_prompt_one_is_dropped()
+    public void Overflow_is_reported_for_an_urgent_frame_and_drops_a_prompt_one()
     {
         for (int size = 1; size <= 4; size++) Assert.True(Add(size, OutboundLane.Prompt));
         Assert.Equal(2, _queue.Count);

@@ -5,7 +5,7 @@ using Xunit;
 
 namespace OpSync.Libp2p.Tests.Gossipsub;
 
-/// <summary>A router, its clock, and peers that are numbers.</summary>
+/// <summary>A router with its clock, and peers identified by number.</summary>
 internal sealed class RouterHarness(GossipsubOptions? options = null, int seed = 1)
 {
     public const string Topic = "/blocks";
@@ -52,7 +52,7 @@ internal sealed class RouterHarness(GossipsubOptions? options = null, int seed =
         }
     }
 
-    /// <summary>Has a peer say something.</summary>
+    /// <summary>Delivers an RPC from a peer.</summary>
     public IReadOnlyList<GossipCommand> Hear(int peer, Action<GossipRpc> say)
     {
         GossipRpc rpc = new();
@@ -62,7 +62,7 @@ internal sealed class RouterHarness(GossipsubOptions? options = null, int seed =
 
     public IReadOnlyList<GossipCommand> Graft(int peer) => Hear(peer, static rpc => rpc.Grafts.Add(Topic));
 
-    /// <summary>Moves the clock by one heartbeat at a time; gives the commands of the last.</summary>
+    /// <summary>Advances the clock one heartbeat at a time and returns the last heartbeat's commands.</summary>
     public IReadOnlyList<GossipCommand> Beat(int times = 1)
     {
         IReadOnlyList<GossipCommand> commands = [];
@@ -77,7 +77,7 @@ internal sealed class RouterHarness(GossipsubOptions? options = null, int seed =
     public GossipArrival Arrive(int peer, GossipFrame message, out IReadOnlyList<GossipCommand> commands) =>
         Router.OnMessage(Peer(peer), message.Topic, message.Id, message.Data.Length, hasCapacity: true, Now, out commands);
 
-    /// <summary>A message comes and is judged. Gives who gets it.</summary>
+    /// <summary>Delivers and validates a message. Returns the peers it is forwarded to.</summary>
     public int[] Pass(int from, GossipFrame message, GossipVerdict verdict = GossipVerdict.Accept)
     {
         Assert.Equal(GossipArrival.New, Arrive(from, message, out _));

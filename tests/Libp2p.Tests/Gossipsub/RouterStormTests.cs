@@ -5,7 +5,7 @@ using static OpSync.Libp2p.Tests.Gossipsub.RouterHarness;
 
 namespace OpSync.Libp2p.Tests.Gossipsub;
 
-/// <summary>Whatever peers do, and in whatever order: the bounds hold.</summary>
+/// <summary>The router's bounds hold for any peer behavior in any order.</summary>
 public sealed class RouterStormTests
 {
     private const int Peers = 60;
@@ -60,7 +60,7 @@ public sealed class RouterStormTests
         };
     }
 
-    /// <summary>A router and all that can happen to it.</summary>
+    /// <summary>A router and a generator of random events for it.</summary>
     private sealed class Storm(Random random, int seed)
     {
         private readonly RouterHarness _harness = new(s_options, seed);
@@ -137,7 +137,7 @@ public sealed class RouterStormTests
                 Assert.All(topic.Subscribers, static p => Assert.InRange(p.Topics.Count, 1, s_options.SubscriptionsMax));
                 if (_isBeat && topic.IsSubscribed)
                 {
-                    // Peers grafted for a reason of their own may be too many until the next beat.
+                    // Peers grafted by special rules may exceed the limit until the next heartbeat.
                     Assert.InRange(topic.Mesh.Count, 0, s_options.MeshSizeMax + s_options.MeshOutboundMin + 2);
                     Assert.All(topic.Mesh, p => Assert.True(p.Score(_harness.Now) >= 0));
                 }

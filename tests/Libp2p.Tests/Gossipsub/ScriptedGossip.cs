@@ -10,7 +10,7 @@ using Xunit;
 
 namespace OpSync.Libp2p.Tests.Gossipsub;
 
-/// <summary>A peer that sends the frames a test asks for, and hears what it is sent, or reads none of it.</summary>
+/// <summary>A peer that sends scripted frames and either reads everything it is sent or nothing.</summary>
 internal sealed class ScriptedGossip : IAsyncDisposable
 {
     public const string Protocol = "/meshsub/1.2.0";
@@ -50,7 +50,7 @@ internal sealed class ScriptedGossip : IAsyncDisposable
         return stream.WriteAsync(writer.Take(), Ct);
     }
 
-    /// <summary>The next frame with something that a test looks for.</summary>
+    /// <summary>Returns the next frame that matches a predicate.</summary>
     public async Task<GossipRpc> HearAsync(Func<GossipRpc, bool> isIt)
     {
         GossipRpc rpc;
@@ -59,13 +59,13 @@ internal sealed class ScriptedGossip : IAsyncDisposable
         return rpc;
     }
 
-    /// <summary>Comes back when the other side has reset a stream.</summary>
+    /// <summary>Waits until the other side resets a stream.</summary>
     public static Task WhenResetAsync(Libp2pStream stream) => Assert.ThrowsAnyAsync<IOException>(
         async () => await stream.ReadExactlyAsync(new byte[1], Ct));
 
     public async ValueTask DisposeAsync()
     {
-        _node.Swarm.Disconnect(_other, "test");   // else the swarm waits for the stream that is read
+        _node.Swarm.Disconnect(_other, "test");   // otherwise the swarm waits for the stream being read
         await _node.DisposeAsync();
     }
 

@@ -7,7 +7,7 @@ using static OpSync.Libp2p.Tests.Gossipsub.RouterHarness;
 
 namespace OpSync.Libp2p.Tests.Gossipsub;
 
-/// <summary>Many routers in one process. What they tell each other goes through the bytes of the wire.</summary>
+/// <summary>Many routers in one process, exchanging messages in the wire format.</summary>
 public sealed class SimulationTests
 {
     private const int Nodes = 30;
@@ -15,12 +15,15 @@ public sealed class SimulationTests
 
     private sealed record Parcel(int From, int To, GossipRpc? Rpc, GossipFrame? Message);
 
-    /// <summary>With 29 links announcements make up for losses in the mesh. With 6 all are in the mesh, and hear none.</summary>
+    /// <summary>
+    /// With 29 links, announcements compensate for losses in the mesh. With 6, all peers are in the mesh and receive no
+    /// announcements.
+    /// </summary>
     [Theory]
     [InlineData(1, Nodes - 1, 0.3)]
     [InlineData(2, 6, 0.05)]
     [InlineData(3, 6, 0)]
-    public void Every_message_reaches_everybody_though_links_drop_messages(int number, int links, double loss)
+    public void Every_message_reaches_every_node_despite_lossy_links(int number, int links, double loss)
     {
         Random random = Seeds.Create(number);
         RouterHarness[] nodes = [.. Enumerable.Range(0, Nodes).Select(i => new RouterHarness(seed: number * 1_000 + i))];
@@ -74,7 +77,7 @@ public sealed class SimulationTests
 
         void Deliver()
         {
-            // Subscriptions, grafts and prunes are never lost and stay in order; the others overtake each other.
+            // Subscriptions, grafts and prunes are never lost and stay in order. Other messages may be reordered.
             int at = random.Next(2) == 0 ? 0 : random.Next(underWay.Count);
             Parcel parcel = underWay[at];
             bool mayBeLost = parcel.Rpc is not { } told || told.Subscriptions.Count + told.Grafts.Count + told.Prunes.Count == 0;

@@ -31,13 +31,13 @@ public sealed class PeerIdTests
     [InlineData("1")]
     [InlineData("Qm")]
     [InlineData("QmYyQSo1c1Ym7orWxLYvCrM2EmxFTANf8wXmmE7DWjhx5")]            // a digit short
-    [InlineData("QmYyQSo1c1Ym7orWxLYvCrM2EmxFTANf8wXmmE7DWjhx50")]           // 0 is no digit
+    [InlineData("QmYyQSo1c1Ym7orWxLYvCrM2EmxFTANf8wXmmE7DWjhx50")]           // 0 is not a base58 digit
     [InlineData("ZmYyQSo1c1Ym7orWxLYvCrM2EmxFTANf8wXmmE7DWjhx5N")]           // another prefix
     [InlineData("bafzbeie5745rpv2m6tjyuugywy4d5ewrqgqqhfnf445he3omzpjbx5xqx")]
     [InlineData("bafybeie5745rpv2m6tjyuugywy4d5ewrqgqqhfnf445he3omzpjbx5xqxe")]   // codec dag-pb
     [InlineData("BAFZBEIE5745RPV2M6TJYUUGYWY4D5EWRQGQQHFNF445HE3OMZPJBX5XQXE")]
     [InlineData("111111111111111111111111111111111111111111111111111111111111111111111111111111111111111111111111111111111111111111111111111111111")]
-    public void Text_that_is_no_peer_id_is_refused(string? text)
+    public void Invalid_peer_id_string_is_rejected(string? text)
     {
         Assert.False(PeerId.TryParse(text, out PeerId? id));
         Assert.Null(id);
@@ -51,11 +51,11 @@ public sealed class PeerIdTests
     [InlineData("00010102")]                                                         // bytes beyond the length
     [InlineData("1103" + "010203")]                                                  // SHA-1
     [InlineData("121f" + "00000000000000000000000000000000000000000000000000000000000000")]
-    public void Bytes_that_are_no_peer_id_are_refused(string hex) =>
+    public void Invalid_peer_id_bytes_are_rejected(string hex) =>
         Assert.False(PeerId.TryFromBytes(Convert.FromHexString(hex), out _));
 
     [Fact]
-    public void Embedded_key_longer_than_42_bytes_is_refused()
+    public void Embedded_key_longer_than_42_bytes_is_rejected()
     {
         byte[] bytes = new byte[2 + 43];
         bytes[1] = 43;
@@ -76,7 +76,7 @@ public sealed class PeerIdTests
     }
 
     [Fact]
-    public void Order_is_that_of_the_bytes()
+    public void Peer_ids_are_ordered_by_their_bytes()
     {
         Assert.True(PeerId.TryFromBytes([0, 1, 1], out PeerId? low));
         Assert.True(PeerId.TryFromBytes([0, 1, 2], out PeerId? high));

@@ -45,7 +45,7 @@ public sealed class PeerIdentityTests : IDisposable
     [Theory]
     [InlineData(KeyType.Ed25519)]
     [InlineData(KeyType.Secp256k1)]
-    public void Saved_identity_loads_again_and_belongs_to_its_owner_alone(KeyType type)
+    public void Saved_identity_reloads_and_has_owner_only_permissions(KeyType type)
     {
         string path = Path.Combine(_folder, "key");
         using PeerIdentity identity = PeerIdentity.Create(type);
@@ -81,7 +81,7 @@ public sealed class PeerIdentityTests : IDisposable
     [InlineData("CAESIAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA", KeyFileFault.Malformed)]   // Ed25519 without its public half
     [InlineData("CAASAQE=", KeyFileFault.UnsupportedType)]                                         // RSA
     [InlineData("CAMSAQE=", KeyFileFault.UnsupportedType)]                                         // ECDSA
-    public void Key_file_that_holds_no_identity_is_refused_with_its_reason(string text, KeyFileFault expected)
+    public void Invalid_key_file_is_rejected_with_a_reason(string text, KeyFileFault expected)
     {
         Assert.False(PeerIdentity.TryLoad(Write(text), out PeerIdentity? identity, out KeyFileFault fault));
         Assert.Null(identity);
@@ -89,7 +89,7 @@ public sealed class PeerIdentityTests : IDisposable
     }
 
     [Fact]
-    public void Missing_and_unreadable_files_are_told_apart()
+    public void Missing_and_unreadable_files_are_distinguished()
     {
         Assert.False(PeerIdentity.TryLoad(Path.Combine(_folder, "none"), out _, out KeyFileFault fault));
         Assert.Equal(KeyFileFault.NotFound, fault);
@@ -102,7 +102,7 @@ public sealed class PeerIdentityTests : IDisposable
     [Theory]
     [InlineData(96, 0)]
     [InlineData(64, 32)]   // the public half changed
-    [InlineData(96, 64)]   // its old second copy changed
+    [InlineData(96, 64)]   // the legacy second copy changed
     public void Ed25519_private_key_must_agree_with_its_public_copies(int length, int changedAt)
     {
         byte[] seedAndKey = Convert.FromHexString(

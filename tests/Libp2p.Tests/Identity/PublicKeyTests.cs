@@ -51,7 +51,7 @@ public sealed class PublicKeyTests
     [InlineData(Secp256k1Key)]
     [InlineData(EcdsaKey)]
     [InlineData(RsaKey)]
-    public void Every_truncation_and_extension_is_refused(string hex)
+    public void Every_truncation_and_extension_is_rejected(string hex)
     {
         byte[] message = Convert.FromHexString(hex);
         for (int size = 0; size < message.Length; size++) Assert.False(PublicKey.TryRead(message.AsSpan(0, size), out _));
@@ -60,24 +60,24 @@ public sealed class PublicKeyTests
     }
 
     [Fact]
-    public void Fields_in_another_order_are_refused()
+    public void Reordered_fields_are_rejected()
     {
         byte[] message = Convert.FromHexString(Ed25519Key);
         Assert.False(PublicKey.TryRead([.. message.AsSpan(2), .. message.AsSpan(0, 2)], out _));
     }
 
     [Theory]
-    [InlineData("088100" + "12201ed1e8fae2c4a144b8be8fd4b47bf3d3b34b871c3cacf6010f0e42d474fce27e")] // a longer form of 1
-    [InlineData("0804" + "12201ed1e8fae2c4a144b8be8fd4b47bf3d3b34b871c3cacf6010f0e42d474fce27e")]   // no such kind
+    [InlineData("088100" + "12201ed1e8fae2c4a144b8be8fd4b47bf3d3b34b871c3cacf6010f0e42d474fce27e")] // non-minimal encoding of 1
+    [InlineData("0804" + "12201ed1e8fae2c4a144b8be8fd4b47bf3d3b34b871c3cacf6010f0e42d474fce27e")]   // unknown key type
     [InlineData("0801" + "121f1ed1e8fae2c4a144b8be8fd4b47bf3d3b34b871c3cacf6010f0e42d474fce2")]     // a byte short
     [InlineData("0802" + "122102" + "0000000000000000000000000000000000000000000000000000000000000005")]
     [InlineData("0800" + "1203010203")]
     [InlineData("0803" + "1203010203")]
-    public void Message_without_a_key_of_its_kind_is_refused(string hex) =>
+    public void Message_without_a_valid_key_of_its_type_is_rejected(string hex) =>
         Assert.False(PublicKey.TryRead(Convert.FromHexString(hex), out _));
 
     [Fact]
-    public void Message_above_the_size_limit_is_refused()
+    public void Message_above_the_size_limit_is_rejected()
     {
         using RSA rsa = RSA.Create(2_048);
         Assert.True(PublicKey.TryRead(Message(KeyType.Rsa, rsa.ExportSubjectPublicKeyInfo()), out _));
@@ -85,7 +85,7 @@ public sealed class PublicKeyTests
     }
 
     [Fact]
-    public void Rsa_key_below_the_smallest_size_is_refused()
+    public void Rsa_key_below_the_minimum_size_is_rejected()
     {
         using RSA rsa = RSA.Create(1_024);
         Assert.False(PublicKey.TryRead(Message(KeyType.Rsa, rsa.ExportSubjectPublicKeyInfo()), out _));
@@ -126,7 +126,7 @@ public sealed class PublicKeyTests
     }
 
     [Fact]
-    public void Curve_that_is_not_a_named_nist_one_is_refused()
+    public void Curve_other_than_a_named_nist_curve_is_rejected()
     {
         using ECDsa ecdsa = ECDsa.Create(ECCurve.CreateFromFriendlyName("secp256k1"));
         byte[] info = ecdsa.ExportSubjectPublicKeyInfo();
@@ -137,7 +137,7 @@ public sealed class PublicKeyTests
     }
 
     [Fact]
-    public void Mutated_keys_end_in_a_verdict()
+    public void Mutated_keys_never_throw()
     {
         Random random = Seeds.Create(11);
         int refused = 0;
@@ -162,7 +162,7 @@ public sealed class PublicKeyTests
     [InlineData(512, "02")]
     [InlineData(512, "7fffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffff")]
     [InlineData(256, "7fffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffff")]
-    public void Rsa_key_with_an_odd_exponent_or_modulus_verifies_nothing(int size, string exponent)
+    public void Rsa_key_with_an_unusual_exponent_or_modulus_fails_verification(int size, string exponent)
     {
         Random random = Seeds.Create(13);
         for (int i = 0; i < 8; i++)

@@ -54,7 +54,7 @@ public sealed class MultiaddrTests
     }
 
     [Fact]
-    public void Final_dot_of_a_name_is_left_out_of_bytes_too()
+    public void Trailing_dot_of_a_name_is_removed_when_parsing_bytes()
     {
         Assert.True(Multiaddr.TryRead(Convert.FromHexString("3606612e6f72672e060001"), out Multiaddr? address));
         Assert.Equal("/dns4/a.org/tcp/1", address.ToString());
@@ -99,14 +99,14 @@ public sealed class MultiaddrTests
     [InlineData("/dns/a b/tcp/1")]
     [InlineData("/dns/bücher.example/tcp/1")]
     [InlineData("/dns/aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa/tcp/1")]
-    public void Text_that_cannot_be_dialled_is_refused(string? text)
+    public void Undialable_address_string_is_rejected(string? text)
     {
         Assert.False(Multiaddr.TryParse(text, out Multiaddr? address));
         Assert.Null(address);
     }
 
     [Fact]
-    public void Text_above_the_limit_is_refused()
+    public void Address_string_above_the_limit_is_rejected()
     {
         string name = string.Join('.', Enumerable.Repeat("abcdefghi", 25));   // 249 characters
         Assert.True(Multiaddr.TryParse($"/dns/{name}.com/tcp/1/p2p/{Peer}", out Multiaddr? longest));
@@ -126,12 +126,12 @@ public sealed class MultiaddrTests
     [InlineData("35" + "01ff" + "060050")]                   // a name outside ASCII
     [InlineData("35" + "ff" + "01")]                         // a length beyond the bytes
     [InlineData("35" + "ffffffffffffffffff01")]
-    [InlineData("8400" + "7f000001")]                        // a code in a longer form
-    public void Bytes_that_cannot_be_dialled_are_refused(string hex) =>
+    [InlineData("8400" + "7f000001")]                        // non-minimal protocol code
+    public void Undialable_address_bytes_are_rejected(string hex) =>
         Assert.False(Multiaddr.TryRead(Convert.FromHexString(hex), out _));
 
     [Fact]
-    public void Every_truncation_is_refused_or_ends_between_parts()
+    public void Every_truncation_is_rejected_or_ends_between_components()
     {
         byte[] bytes = Convert.FromHexString("047f000001" + "062406" + PeerHex);
         for (int size = 0; size < bytes.Length; size++)
@@ -146,7 +146,7 @@ public sealed class MultiaddrTests
         Assert.Equal(text, Multiaddr.FromEndPoint(new IPEndPoint(IPAddress.Parse(ip), 5)).ToString());
 
     [Fact]
-    public void Peer_id_comes_and_goes()
+    public void Peer_id_can_be_added_and_removed()
     {
         Assert.True(PeerId.TryParse(Peer, out PeerId? peer));
         Assert.True(Multiaddr.TryParse("/dns4/a/tcp/1", out Multiaddr? address));

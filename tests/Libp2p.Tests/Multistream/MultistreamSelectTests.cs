@@ -47,7 +47,7 @@ public sealed class MultistreamSelectTests
     }
 
     [Fact]
-    public async Task Dialer_out_of_proposals_is_refused()
+    public async Task Dialer_that_runs_out_of_proposals_is_rejected()
     {
         InMemoryDuplex pair = new();
         await pair.Right.WriteAsync(Bytes(Header + Line("na") + Line("na")), Token);
@@ -60,7 +60,7 @@ public sealed class MultistreamSelectTests
     [InlineData(Header + "\u0005/a/2\n")]
     [InlineData(Header + "\u0006/a/11\n")]
     [InlineData(Header + "\u0003no\n")]
-    public async Task Dialer_hearing_something_else_ends_with_malformed(string answer)
+    public async Task Dialer_reports_an_unexpected_response_as_malformed(string answer)
     {
         InMemoryDuplex pair = new();
         await pair.Right.WriteAsync(Encoding.Latin1.GetBytes(answer), Token);
@@ -81,7 +81,7 @@ public sealed class MultistreamSelectTests
     }
 
     [Fact]
-    public async Task Broken_stream_is_a_verdict_on_both_sides()
+    public async Task Broken_stream_returns_a_result_on_both_sides_without_throwing()
     {
         InMemoryDuplex pair = new();
         pair.Right.Abort();
@@ -161,11 +161,11 @@ public sealed class MultistreamSelectTests
     [InlineData("\u0013/multistream/2.0.0\n", MultistreamVerdict.Malformed)]
     [InlineData(Header + "\u0005/a/1 ", MultistreamVerdict.Malformed)]           // no line feed
     [InlineData(Header + "\u0000", MultistreamVerdict.Malformed)]
-    [InlineData(Header + "\u0085\u0000/a/1\n", MultistreamVerdict.Malformed)]    // a length in a longer form
+    [InlineData(Header + "\u0085\u0000/a/1\n", MultistreamVerdict.Malformed)]    // non-minimal length encoding
     [InlineData(Header + "\u0081\u0008", MultistreamVerdict.LineTooLong)]        // 1,025
     [InlineData(Header + "\u00ff\u00ff\u00ff\u00ff\u000f", MultistreamVerdict.LineTooLong)]
     [InlineData("GET / HTTP/1.1\r\nHost: example.com and some more bytes to fill the line\r\n\r\n", MultistreamVerdict.Malformed)]
-    public async Task Listener_hearing_something_else_ends_with_a_verdict(string text, MultistreamVerdict expected)
+    public async Task Listener_reports_unexpected_input_without_throwing(string text, MultistreamVerdict expected)
     {
         InMemoryDuplex pair = new();
         await pair.Left.WriteAsync(Encoding.Latin1.GetBytes(text), Token);
@@ -197,7 +197,7 @@ public sealed class MultistreamSelectTests
     }
 
     [Fact]
-    public async Task Stream_closed_by_its_owner_is_a_verdict()
+    public async Task Disposed_stream_is_reported_as_closed()
     {
         MemoryStream closed = new();
         closed.Dispose();
@@ -206,7 +206,7 @@ public sealed class MultistreamSelectTests
     }
 
     [Fact]
-    public async Task Cancellation_of_a_silent_peer_passes_through()
+    public async Task Cancellation_while_the_peer_is_silent_is_propagated()
     {
         using CancellationTokenSource source = new();
         InMemoryDuplex pair = new();
@@ -219,7 +219,7 @@ public sealed class MultistreamSelectTests
     }
 
     [Fact]
-    public async Task Proposals_that_cannot_be_made_are_bugs_and_throw()
+    public async Task Invalid_proposal_lists_throw()
     {
         InMemoryDuplex pair = new();
         await Assert.ThrowsAsync<ArgumentException>(() => MultistreamSelect.DialAsync(pair.Left, [], Token).AsTask());

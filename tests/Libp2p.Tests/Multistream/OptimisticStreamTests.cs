@@ -49,7 +49,7 @@ public sealed class OptimisticStreamTests
     [InlineData("\u0013/multistream/1.0.0\n\u0003na\n", MultistreamVerdict.Refused)]
     [InlineData("\u0013/multistream/1.0.0\n\u0005/b/1\n", MultistreamVerdict.Malformed)]
     [InlineData("\u0013/multi", MultistreamVerdict.Closed)]
-    public async Task First_read_of_a_refused_stream_throws_with_the_verdict(string reply, MultistreamVerdict verdict)
+    public async Task First_read_of_a_rejected_stream_throws_with_the_negotiation_result(string reply, MultistreamVerdict verdict)
     {
         InMemoryDuplex pair = new();
         await pair.Right.WriteAsync(Encoding.Latin1.GetBytes(reply), Token);
@@ -62,7 +62,7 @@ public sealed class OptimisticStreamTests
     }
 
     [Fact]
-    public async Task Read_before_any_write_is_a_bug_and_throws()
+    public async Task Read_before_any_write_throws()
     {
         OptimisticStream stream = new(new RecordingStream(new InMemoryDuplex().Left), "/a/1");
         await Assert.ThrowsAsync<InvalidOperationException>(() => stream.ReadAsync(new byte[8], Token).AsTask());

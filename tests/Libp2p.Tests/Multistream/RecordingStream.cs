@@ -3,7 +3,7 @@ using OpSync.Libp2p.Streams;
 
 namespace OpSync.Libp2p.Tests.Multistream;
 
-/// <summary>Passes everything on and remembers each write, and whether the writing side was closed.</summary>
+/// <summary>A pass-through stream that records each write and whether the write side was closed.</summary>
 internal sealed class RecordingStream(Stream inner) : Libp2pStream
 {
     public List<string> Writes { get; } = [];

@@ -30,7 +30,7 @@ public sealed class NoiseUpgradeTests : IDisposable
     [InlineData(KeyType.Ed25519, KeyType.Secp256k1)]
     [InlineData(KeyType.Secp256k1, KeyType.Ed25519)]
     [InlineData(KeyType.Secp256k1, KeyType.Secp256k1)]
-    public async Task Both_sides_prove_their_identity_and_talk(KeyType dialerType, KeyType listenerType)
+    public async Task Both_sides_authenticate_and_exchange_data(KeyType dialerType, KeyType listenerType)
     {
         using PeerIdentity dialer = PeerIdentity.Create(dialerType), listener = PeerIdentity.Create(listenerType);
         InMemoryDuplex pair = new(readSizeMax: 7);
@@ -48,7 +48,7 @@ public sealed class NoiseUpgradeTests : IDisposable
     }
 
     [Fact]
-    public async Task Dialer_that_expects_nobody_in_particular_learns_who_answered()
+    public async Task Dialer_without_an_expected_peer_learns_the_remote_id()
     {
         (NoiseResult dialled, _) = await RunAsync(null, [], []);
         Assert.True(dialled.IsOk);
@@ -56,7 +56,7 @@ public sealed class NoiseUpgradeTests : IDisposable
     }
 
     [Fact]
-    public async Task Dialer_meeting_another_peer_does_not_tell_its_own_name()
+    public async Task Dialer_reaching_the_wrong_peer_does_not_reveal_its_identity()
     {
         InMemoryDuplex pair = new();
         Task<NoiseResult> listening = NoiseUpgrade.ListenAsync(pair.Right, _bob, [Yamux], Token).AsTask();
@@ -71,7 +71,7 @@ public sealed class NoiseUpgradeTests : IDisposable
 
     [Theory]
     [InlineData(new[] { Yamux }, new[] { Mplex, Yamux }, Yamux)]
-    [InlineData(new[] { Mplex, Yamux }, new[] { Yamux, Mplex }, Mplex)]   // the initiator's order counts
+    [InlineData(new[] { Mplex, Yamux }, new[] { Yamux, Mplex }, Mplex)]   // the initiator's order takes precedence
     [InlineData(new string[0], new[] { Yamux }, null)]
     [InlineData(new[] { Yamux }, new string[0], null)]
     [InlineData(new string[0], new string[0], null)]
@@ -93,7 +93,7 @@ public sealed class NoiseUpgradeTests : IDisposable
     [InlineData(0)]
     [InlineData(1)]
     [InlineData(2)]
-    public async Task Message_cut_anywhere_ends_in_a_verdict_on_both_sides(int message)
+    public async Task Message_truncated_anywhere_returns_a_result_on_both_sides(int message)
     {
         int size = (await MessagesAsync())[message].Length;
         for (int cut = 0; cut < size; cut++)
@@ -102,7 +102,7 @@ public sealed class NoiseUpgradeTests : IDisposable
             NoiseResult receiver = message == 1 ? dialled : listened;
             Assert.Equal(cut == 0 ? NoiseVerdict.TransportFailed : NoiseVerdict.Truncated, receiver.Verdict);
             Assert.Null(receiver.Remote);
-            // The dialer is done once its last message is on the way; elsewhere nobody gets a channel.
+            // The dialer is done once its last message is sent. For earlier messages, neither side gets a channel.
             if (message < 2) Assert.False(dialled.IsOk || listened.IsOk);
         }
     }
@@ -111,7 +111,7 @@ public sealed class NoiseUpgradeTests : IDisposable
     [InlineData(0)]
     [InlineData(1)]
     [InlineData(2)]
-    public async Task Message_with_any_byte_changed_ends_in_a_verdict(int message)
+    public async Task Message_with_any_byte_changed_fails_the_handshake(int message)
     {
         Random random = Seeds.Create(30 + message);
         int size = (await MessagesAsync())[message].Length;
@@ -143,7 +143,7 @@ public sealed class NoiseUpgradeTests : IDisposable
     [Theory]
     [InlineData(4_096, NoiseVerdict.MessageTooLong)]
     [InlineData(4_097, NoiseVerdict.Truncated)]
-    public async Task Announced_size_above_the_limit_is_refused_unread(int limit, NoiseVerdict expected)
+    public async Task Declared_size_above_the_limit_is_rejected_without_reading(int limit, NoiseVerdict expected)
     {
         NoiseOptions options = new() { HandshakeMessageSizeMax = limit };
         byte[] start = [0x10, 0x01, 1];   // 4,097 announced, one sent
@@ -159,9 +159,9 @@ public sealed class NoiseUpgradeTests : IDisposable
     }
 
     [Fact]
-    public async Task Static_key_the_identity_did_not_sign_is_refused()
+    public async Task Static_key_not_signed_by_the_identity_is_rejected()
     {
-        // Bob's genuine payload, replayed by somebody with a static key of his own.
+        // Bob's genuine payload, replayed by an attacker with a different static key.
         NoiseStaticKey genuine = NoiseStaticKey.For(_bob);
         byte[] payload = NoisePayload.Write(_bob, genuine.Signature, [Yamux]);
         Assert.Equal(NoiseVerdict.BadSignature, (await DialScriptedAsync(_ => payload)).Verdict);
@@ -169,7 +169,7 @@ public sealed class NoiseUpgradeTests : IDisposable
     }
 
     [Fact]
-    public async Task Signature_of_another_identity_is_refused()
+    public async Task Signature_of_another_identity_is_rejected()
     {
         byte[] Payload(byte[] staticKey) => NoisePayload.Write(_bob, _alice.Sign(NoiseStaticKey.SignedText(staticKey)), [Yamux]);
         Assert.Equal(NoiseVerdict.BadSignature, (await DialScriptedAsync(Payload)).Verdict);
@@ -177,7 +177,7 @@ public sealed class NoiseUpgradeTests : IDisposable
     }
 
     [Fact]
-    public async Task Signature_without_the_prefix_is_refused() =>
+    public async Task Signature_without_the_prefix_is_rejected() =>
         Assert.Equal(
             NoiseVerdict.BadSignature, (await DialScriptedAsync(key => NoisePayload.Write(_bob, _bob.Sign(key), []))).Verdict);
 
@@ -186,14 +186,14 @@ public sealed class NoiseUpgradeTests : IDisposable
     [InlineData("ff")]
     [InlineData("0a00")]
     [InlineData("12020102")]
-    public async Task Payload_without_an_identity_is_refused(string hex)
+    public async Task Payload_without_an_identity_is_rejected(string hex)
     {
         Assert.Equal(NoiseVerdict.BadPayload, (await DialScriptedAsync(_ => Convert.FromHexString(hex))).Verdict);
         Assert.Equal(NoiseVerdict.BadPayload, (await ListenScriptedAsync(_ => Convert.FromHexString(hex))).Verdict);
     }
 
     [Fact]
-    public async Task Identity_key_that_cannot_be_verified_is_refused_as_such()
+    public async Task Unverifiable_identity_key_is_rejected_with_its_own_result()
     {
         NoiseResult result = await DialScriptedAsync(_ => Payload(w =>
         {
@@ -222,7 +222,7 @@ public sealed class NoiseUpgradeTests : IDisposable
     }
 
     [Fact]
-    public async Task Unknown_fields_and_extensions_are_ignored_and_a_flood_of_muxers_is_cut()
+    public async Task Unknown_fields_and_extensions_are_ignored_and_the_muxer_list_is_capped()
     {
         NoiseResult result = await DialScriptedAsync(key => Payload(w =>
         {
@@ -242,7 +242,7 @@ public sealed class NoiseUpgradeTests : IDisposable
     }
 
     [Fact]
-    public async Task Extensions_that_do_not_parse_are_refused()
+    public async Task Malformed_extensions_are_rejected()
     {
         NoiseResult result = await DialScriptedAsync(key => Payload(w =>
         {
@@ -254,7 +254,7 @@ public sealed class NoiseUpgradeTests : IDisposable
     }
 
     [Fact]
-    public async Task Broken_transport_is_a_verdict()
+    public async Task Broken_transport_is_reported_as_transport_failed()
     {
         InMemoryDuplex pair = new();
         pair.Right.Abort();
@@ -263,7 +263,7 @@ public sealed class NoiseUpgradeTests : IDisposable
     }
 
     [Fact]
-    public async Task Transport_closed_by_its_owner_is_a_verdict()
+    public async Task Disposed_transport_is_reported_as_transport_failed()
     {
         MemoryStream closed = new();
         closed.Dispose();
@@ -272,7 +272,7 @@ public sealed class NoiseUpgradeTests : IDisposable
     }
 
     [Fact]
-    public async Task Cancellation_of_a_silent_peer_passes_through()
+    public async Task Cancellation_while_the_peer_is_silent_is_propagated()
     {
         using CancellationTokenSource source = new();
         Task<NoiseResult> dialling = NoiseUpgrade.DialAsync(new InMemoryDuplex().Left, _alice, null, [], source.Token).AsTask();
@@ -299,9 +299,7 @@ public sealed class NoiseUpgradeTests : IDisposable
         return (dialled, await listening);
     }
 
-    /// <summary>
-    /// A handshake through somebody in the middle, who changes one of the messages and cuts its direction after it.
-    /// </summary>
+    /// <summary>Runs a handshake through a man in the middle that modifies one message and then closes that direction.</summary>
     private async Task<(NoiseResult Dialled, NoiseResult Listened)> TamperAsync(int tampered, Func<byte[], byte[]> change)
     {
         InMemoryDuplex front = new(), back = new();
@@ -312,7 +310,7 @@ public sealed class NoiseUpgradeTests : IDisposable
         {
             (DuplexEnd source, DuplexEnd target) = message == 1 ? (back.Left, front.Right) : (front.Right, back.Left);
             byte[]? bytes = await ReadMessageAsync(source);
-            if (bytes is null) break;   // its sender gave up: so must the other, when this end closes below
+            if (bytes is null) break;   // the sender aborted; closing this end below makes the other side abort too
             await target.WriteAsync(message == tampered ? change(bytes) : bytes, Token);
             if (message == tampered) target.CloseWrite();
             if (message == 1 && tampered == 0) break;

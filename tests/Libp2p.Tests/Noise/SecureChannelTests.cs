@@ -19,13 +19,13 @@ public sealed class SecureChannelTests
     [InlineData(3, 65_536, 1_500)]
     [InlineData(4, 17, 17)]
     [InlineData(5, 200_000, 65_537)]
-    public async Task Writes_of_every_size_arrive_whole_however_they_are_cut(int seed, int capacity, int readSizeMax)
+    public async Task Writes_of_every_size_arrive_intact_regardless_of_fragmentation(int seed, int capacity, int readSizeMax)
     {
         Random random = Seeds.Create(40 + seed);
         InMemoryDuplex pair = new(capacity, readSizeMax);
         await using SecureChannel left = Left(pair.Left), right = Right(pair.Right);
         byte[] sent = random.NextBytes(600_000);
-        int bound = readSizeMax < 100 ? 30_000 : sent.Length;   // tiny reads take long enough for a part of it
+        int bound = readSizeMax < 100 ? 30_000 : sent.Length;   // tiny reads are slow, so only a part is checked
 
         Task writing = WriteAllAsync();
         byte[] received = new byte[bound];
@@ -124,7 +124,7 @@ public sealed class SecureChannelTests
     }
 
     [Fact]
-    public async Task End_inside_a_frame_is_truncation_and_between_frames_the_end()
+    public async Task Eof_inside_a_frame_is_truncation_and_between_frames_is_a_clean_end()
     {
         byte[] frames = await SealAsync([10, 20]);
         for (int size = 0; size <= frames.Length; size++)
@@ -163,7 +163,7 @@ public sealed class SecureChannelTests
     }
 
     [Fact]
-    public async Task Empty_frames_are_passed_over_and_do_not_look_like_the_end()
+    public async Task Empty_frames_are_skipped_and_not_treated_as_eof()
     {
         using CipherState sender = new(s_forth);
         byte[] bytes = new byte[18 + 18 + 19];
@@ -181,7 +181,7 @@ public sealed class SecureChannelTests
     }
 
     [Fact]
-    public async Task Counter_at_its_end_closes_both_directions()
+    public async Task Nonce_exhaustion_closes_both_directions()
     {
         InMemoryDuplex pair = new();
         await using SecureChannel left = new(pair.Left, new(s_forth, CipherState.CounterEnd - 1), new(s_back));
@@ -216,7 +216,7 @@ public sealed class SecureChannelTests
     }
 
     [Fact]
-    public async Task Cancelled_read_loses_nothing()
+    public async Task Canceled_read_loses_no_data()
     {
         InMemoryDuplex pair = new();
         await using SecureChannel right = Right(pair.Right);
@@ -233,7 +233,7 @@ public sealed class SecureChannelTests
     }
 
     [Fact]
-    public async Task Cancelled_write_ends_writing()
+    public async Task Canceled_write_closes_the_write_side()
     {
         InMemoryDuplex pair = new(capacity: 10);
         await using SecureChannel left = Left(pair.Left);
@@ -247,7 +247,7 @@ public sealed class SecureChannelTests
     }
 
     [Fact]
-    public async Task Abort_wakes_a_waiting_reader_and_refuses_writes()
+    public async Task Abort_wakes_a_waiting_reader_and_rejects_writes()
     {
         InMemoryDuplex pair = new();
         SecureChannel left = Left(pair.Left);
@@ -262,7 +262,7 @@ public sealed class SecureChannelTests
     }
 
     [Fact]
-    public async Task Frames_received_before_an_abort_are_not_opened_after_it()
+    public async Task Frames_received_before_an_abort_are_not_decrypted_after_it()
     {
         InMemoryDuplex pair = new();
         SecureChannel right = Right(pair.Right);

@@ -54,7 +54,7 @@ public sealed class XxHandshakeTests
         (CipherState fromResponder, CipherState toResponder) = responder.Split();
         for (int i = XxHandshake.Messages; i < s_messages.Length; i++)
         {
-            // The fourth message is the responder's: the vector goes on taking turns.
+            // The fourth message is the responder's, because the vector keeps alternating.
             (CipherState send, CipherState receive) = i % 2 == 0 ? (fromInitiator, toResponder) : (fromResponder, toInitiator);
             byte[] payload = Hex(s_messages[i].Payload), sealedBytes = new byte[payload.Length + CipherState.TagSize];
             Assert.True(send.TryEncrypt(payload, sealedBytes));
@@ -66,7 +66,7 @@ public sealed class XxHandshakeTests
     }
 
     [Fact]
-    public void Message_out_of_turn_is_a_bug_and_throws()
+    public void Out_of_turn_message_throws()
     {
         using DhKeyPair key = DhKeyPair.Create();
         using XxHandshake initiator = new(true, key, DhKeyPair.Create());
@@ -86,7 +86,7 @@ public sealed class XxHandshakeTests
     }
 
     [Fact]
-    public void Cipher_at_the_end_of_its_counter_refuses()
+    public void Cipher_fails_when_its_nonce_is_exhausted()
     {
         byte[] key = new byte[32], frame = new byte[32];
         using CipherState sender = new(key, CipherState.CounterEnd - 1), receiver = new(key, CipherState.CounterEnd - 1);

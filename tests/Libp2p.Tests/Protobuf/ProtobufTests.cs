@@ -35,7 +35,7 @@ public sealed class ProtobufTests
     [InlineData("12" + "ffffffffffffffffff01")] // a length of 2^64 - 1
     [InlineData("08" + "ffffffffffffffffff02")] // a number beyond 64 bits
     [InlineData("8080808010" + "00")]           // field 2^29
-    public void Reader_of_a_broken_message_says_so(string hex)
+    public void Reader_flags_a_malformed_message(string hex)
     {
         ProtobufReader reader = new(Convert.FromHexString(hex));
         while (reader.Next()) Assert.Fail("There is no whole field to find.");
@@ -44,7 +44,7 @@ public sealed class ProtobufTests
     }
 
     [Fact]
-    public void Reader_takes_a_number_in_a_longer_form()
+    public void Reader_accepts_a_non_minimal_varint()
     {
         ProtobufReader reader = new([0x08, 0x81, 0x00]);
         Assert.True(reader.Next());
@@ -62,7 +62,7 @@ public sealed class ProtobufTests
     }
 
     [Fact]
-    public void What_is_written_reads_back()
+    public void Written_fields_round_trip()
     {
         ArrayBufferWriter<byte> buffer = new();
         ProtobufWriter writer = new(buffer);

@@ -25,7 +25,7 @@ public sealed class ExchangeTests
     private static CancellationToken Ct => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Answers_arrive_whole_one_after_the_other_and_many_at_a_time()
+    public async Task Responses_arrive_intact_sequentially_and_concurrently()
     {
         (Node client, Node server) = await PairAsync();
         await using Node _ = client, __ = server;
@@ -33,7 +33,7 @@ public sealed class ExchangeTests
         for (int i = 0; i < 1_000; i++)
             await CheckAsync(i, 30_000);
 
-        // Of the 64 streams that a connection may have, some of the round before are not quite over.
+        // A connection allows 64 streams, and some from the previous round may still be closing.
         for (int round = 0; round < 10; round++)
             await Task.WhenAll(Enumerable.Range(0, 48).Select(i => CheckAsync(i, 30_000)));
         await CheckAsync(5, 0);
@@ -51,7 +51,7 @@ public sealed class ExchangeTests
     }
 
     [Fact]
-    public async Task Protocol_nobody_serves_is_unsupported_and_no_connection_is_named()
+    public async Task Unsupported_protocol_and_missing_connection_have_distinct_outcomes()
     {
         (Node client, Node server) = await PairAsync();
         await using Node _ = client, __ = server;
@@ -63,13 +63,13 @@ public sealed class ExchangeTests
     }
 
     [Fact]
-    public async Task Protocol_no_longer_spoken_is_negotiated_anew()
+    public async Task Protocol_no_longer_supported_is_renegotiated()
     {
         (Node client, Node server) = await PairAsync();
         await using Node _ = client, __ = server;
         server.Swarm.Handle("/block/0", ServeAsync);
         await client.IdentifiedAsync(server.Id);
-        // as if it had been so once
+        // as if the peer had supported it earlier
         client.Swarm.Find(server.Id, client.Swarm.Connections[0].Id)!.SetSupported(s_echo[0], isSupported: true);
         for (int i = 0; i < 2; i++)
         {
@@ -80,7 +80,7 @@ public sealed class ExchangeTests
     }
 
     [Fact]
-    public async Task Server_that_never_answers_costs_the_read_time_and_no_more()
+    public async Task Unresponsive_server_costs_only_the_read_timeout()
     {
         FakeTime time = new();
         (Node client, Node server) = await PairAsync(time);
@@ -122,7 +122,7 @@ public sealed class ExchangeTests
     }
 
     [Fact]
-    public async Task Cancelled_request_resets_its_stream()
+    public async Task Canceled_request_resets_its_stream()
     {
         (Node client, Node server) = await PairAsync();
         await using Node _ = client, __ = server;
@@ -206,13 +206,13 @@ public sealed class ExchangeTests
     }
 
     [Fact]
-    public async Task Budget_is_asked_for_growth_and_its_wait_is_not_the_peers_time()
+    public async Task Buffer_growth_is_reserved_and_waiting_for_it_does_not_count_toward_the_timeout()
     {
         FakeTime time = new();
         (Node client, Node server) = await PairAsync(time);
         await using Node _ = client, __ = server;
         server.Swarm.Handle("/block/0", ServeAsync);
-        // five waits, each shorter than the time to read, all together longer
+        // five waits, each shorter than the read timeout but longer in total
         SlowBudget budget = new(time, TimeSpan.FromSeconds(12));
         ExchangeResult result = await AskAsync(
             client, server, 1, 150_000,
@@ -225,7 +225,7 @@ public sealed class ExchangeTests
     }
 
     [Fact]
-    public async Task Asker_that_half_closes_late_still_gets_the_whole_answer()
+    public async Task Requester_that_half_closes_late_still_gets_the_whole_response()
     {
         (Node client, Node server) = await PairAsync();
         await using Node _ = client, __ = server;
@@ -241,7 +241,7 @@ public sealed class ExchangeTests
     }
 
     [Fact]
-    public async Task Handlers_under_way_finish_when_the_server_stops()
+    public async Task Running_handlers_finish_when_the_server_stops()
     {
         (Node client, Node server) = await PairAsync();
         await using Node _ = client;
@@ -267,7 +267,7 @@ public sealed class ExchangeTests
     {
         Node server = await Node.StartAsync(keyType: KeyType.Secp256k1);
 
-        // A clock that jumps leaves the connection no time to answer: its own limits are not what these tests are about.
+        // A jumping clock leaves the connection no time to respond, and its own timeouts are not under test here.
         TimeSpan hour = TimeSpan.FromHours(1);
         SwarmOptions? patient = clientTime is null
             ? null

@@ -17,7 +17,7 @@ public sealed class IdentifyTests
     private static CancellationToken Ct => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Both_sides_learn_who_is_there_after_connecting()
+    public async Task Both_sides_identify_each_other_after_connecting()
     {
         await using Node a = await Node.StartAsync(Patient.Swarm with { AgentVersion = "test/1" }, KeyType.Secp256k1);
         await using Node b = await Node.StartAsync();
@@ -33,11 +33,11 @@ public sealed class IdentifyTests
 
         IdentifyInfo back = await a.IdentifiedAsync(b.Id);
         Assert.Equal($"opsync/{typeof(IdentifyTests).Assembly.GetName().Version!.ToString(3)}", back.AgentVersion);
-        Assert.Equal(a.Address.WithoutPeerId(), back.ObservedAddress);   // dialled, so seen as it was dialled
+        Assert.Equal(a.Address.WithoutPeerId(), back.ObservedAddress);   // the observed address is the dialed one
     }
 
     [Fact]
-    public async Task Peer_that_asks_again_and_again_is_reset()
+    public async Task Peer_that_sends_too_many_identify_requests_is_reset()
     {
         await using Node a = await Node.StartAsync(), b = await Node.StartAsync();
         await b.ConnectAsync(a);
@@ -68,7 +68,7 @@ public sealed class IdentifyTests
     }
 
     [Fact]
-    public async Task Own_addresses_are_looked_up_again_only_after_a_while_and_when_a_listener_is_new()
+    public async Task Own_addresses_are_cached_until_they_expire_or_a_listener_is_added()
     {
         FakeTime time = new();
         using PeerIdentity identity = PeerIdentity.Create(KeyType.Ed25519);
@@ -85,7 +85,7 @@ public sealed class IdentifyTests
     }
 
     [Fact]
-    public async Task Push_changes_what_it_names_and_too_many_are_reset()
+    public async Task Push_updates_only_its_fields_and_excessive_pushes_are_reset()
     {
         await using Node a = await Node.StartAsync(), b = await Node.StartAsync();
         await b.ConnectAsync(a);
@@ -152,7 +152,7 @@ public sealed class IdentifyTests
     [InlineData(0)]
     [InlineData(64)]
     [InlineData(10_000)]
-    public void Message_for_any_number_of_chains_has_parts_that_others_take(int chains)
+    public void Message_for_any_number_of_chains_is_split_into_parts_that_peers_accept(int chains)
     {
         using var identity = PeerIdentity.Create(KeyType.Secp256k1);
         IdentifyInfo info = Example() with
@@ -191,7 +191,7 @@ public sealed class IdentifyTests
     }
 
     [Fact]
-    public void Foreign_key_and_oversize_are_refused_and_lists_are_cut()
+    public void Wrong_key_and_oversized_message_are_rejected_and_lists_are_capped()
     {
         using var identity = PeerIdentity.Create(KeyType.Ed25519);
         using var other = PeerIdentity.Create(KeyType.Ed25519);

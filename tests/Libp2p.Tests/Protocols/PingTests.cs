@@ -23,7 +23,7 @@ public sealed class PingTests
     }
 
     [Fact]
-    public async Task Ping_of_a_peer_that_echoes_wrongly_or_not_is_nothing()
+    public async Task Ping_fails_if_the_echo_is_wrong_or_missing()
     {
         await using Node a = await Node.StartAsync(), b = await Node.StartAsync();
         b.Swarm.Handle(PingProtocol.ProtocolId, static async (request, ct) => await request.Stream.WriteAsync(new byte[32], ct));
@@ -34,7 +34,7 @@ public sealed class PingTests
     }
 
     [Fact]
-    public async Task Ping_stream_that_asks_too_much_is_reset()
+    public async Task Stream_with_too_many_pings_is_reset()
     {
         await using Node a = await Node.StartAsync(), b = await Node.StartAsync();
         await a.ConnectAsync(b);
@@ -54,7 +54,7 @@ public sealed class PingTests
     }
 
     [Fact]
-    public async Task Two_inbound_ping_streams_of_a_peer_live_beside_each_other_and_a_third_is_reset()
+    public async Task Peer_may_have_two_inbound_ping_streams_and_a_third_is_reset()
     {
         await using Node a = await Node.StartAsync(), b = await Node.StartAsync();
         await a.ConnectAsync(b);

@@ -17,7 +17,7 @@ public sealed class AccessListTests
     private readonly PeerId _other = NewPeer();
 
     [Fact]
-    public void Everybody_is_allowed_without_rules()
+    public void Empty_list_allows_all_peers()
     {
         AccessList list = new(_time);
         Assert.True(list.IsAllowed(_peer, s_here));
@@ -26,21 +26,21 @@ public sealed class AccessListTests
     }
 
     [Fact]
-    public void Blocked_peer_is_out_wherever_it_is_until_it_is_unblocked()
+    public void Blocked_peer_is_denied_at_any_address_until_unblocked()
     {
         AccessList list = new(_time);
         Assert.True(list.BlockPeer(_peer, null));
         Assert.False(list.IsAllowed(_peer, s_here));
         Assert.False(list.IsAllowed(_peer, s_elsewhere));
         Assert.True(list.IsAllowed(_other, s_here));
-        Assert.True(list.IsAllowed(null, s_here));   // asked again once the peer is known
+        Assert.True(list.IsAllowed(null, s_here));   // checked again once the peer ID is known
 
         list.UnblockPeer(_peer);
         Assert.True(list.IsAllowed(_peer, s_here));
     }
 
     [Fact]
-    public void Rule_is_found_by_exactly_what_it_is_about_and_while_it_holds()
+    public void Rule_is_found_only_by_its_exact_subject_and_until_it_expires()
     {
         AccessList list = new(_time);
         list.BlockPeer(_peer, _time.GetUtcNow() + TimeSpan.FromMinutes(1));
@@ -80,7 +80,7 @@ public sealed class AccessListTests
     }
 
     [Fact]
-    public void Rule_ends_at_its_time()
+    public void Rule_expires_at_its_end_time()
     {
         AccessList list = new(_time);
         DateTimeOffset until = _time.GetUtcNow() + TimeSpan.FromHours(1);
@@ -96,7 +96,7 @@ public sealed class AccessListTests
     }
 
     [Fact]
-    public void Allowed_beats_blocked_of_the_same_kind_and_a_peer_beats_its_network()
+    public void Allow_overrides_block_of_the_same_kind_and_peer_rules_override_network_rules()
     {
         AccessList list = new(_time);
         list.BlockNetwork(IPNetwork.Parse("10.0.0.0/8"), null);
@@ -105,13 +105,13 @@ public sealed class AccessListTests
         Assert.False(list.IsAllowed(null, IPAddress.Parse("10.2.0.1")));
 
         list.BlockPeer(_peer, null);
-        Assert.False(list.IsAllowed(_peer, s_here));   // one liar in an allowed network
+        Assert.False(list.IsAllowed(_peer, s_here));   // a blocked peer in an allowed network
         list.AllowPeer(_peer);
-        Assert.True(list.IsAllowed(_peer, IPAddress.Parse("10.2.0.1")));   // one friend in a blocked one
+        Assert.True(list.IsAllowed(_peer, IPAddress.Parse("10.2.0.1")));   // an allowed peer in a blocked network
     }
 
     [Fact]
-    public void Allow_only_lets_in_what_a_rule_allows_and_lets_strangers_say_who_they_are_where_a_peer_is_allowed()
+    public void Allow_only_mode_admits_listed_entries_and_permits_handshakes_if_a_peer_is_listed()
     {
         AccessList list = new(_time) { AllowOnly = true };
         Assert.False(list.IsAllowed(null, s_here));
@@ -126,14 +126,14 @@ public sealed class AccessListTests
     }
 
     [Fact]
-    public void Full_list_drops_ended_rules_then_the_one_that_ends_first_and_never_a_lasting_one()
+    public void Full_list_evicts_expired_rules_then_the_earliest_expiring_but_never_permanent()
     {
         AccessList list = new(_time, rulesMax: 3);
         DateTimeOffset now = _time.GetUtcNow();
         list.BlockPeer(_peer, null);
         list.BlockNetwork(IPNetwork.Parse("10.0.0.0/8"), now + TimeSpan.FromMinutes(1));
         list.BlockNetwork(IPNetwork.Parse("11.0.0.0/8"), now + TimeSpan.FromMinutes(2));
-        Assert.False(list.BlockPeer(_other, now + TimeSpan.FromSeconds(1)));   // would be the first to go itself
+        Assert.False(list.BlockPeer(_other, now + TimeSpan.FromSeconds(1)));   // it would itself be evicted first
         Assert.True(list.BlockPeer(_other, null));
         Assert.True(list.IsAllowed(null, s_here));
 
@@ -141,11 +141,11 @@ public sealed class AccessListTests
         Assert.True(list.AllowNetwork(IPNetwork.Parse("12.0.0.0/8")));
         Assert.False(list.BlockNetwork(IPNetwork.Parse("13.0.0.0/8"), now + TimeSpan.FromDays(1)));
         Assert.Equal(3, list.List().Length);
-        Assert.True(list.BlockPeer(_peer, now + TimeSpan.FromDays(1)));   // a known rule is replaced, whatever the room
+        Assert.True(list.BlockPeer(_peer, now + TimeSpan.FromDays(1)));   // an existing rule is replaced even if the list is full
     }
 
     [Fact]
-    public void Full_list_is_told_once_a_minute_however_many_rules_give_way()
+    public void Full_list_is_logged_once_a_minute_regardless_of_evictions()
     {
         Lines log = new();
         AccessList list = new(_time, rulesMax: 2, log);
@@ -160,7 +160,7 @@ public sealed class AccessListTests
     }
 
     [Fact]
-    public void Rules_are_listed_with_their_ends()
+    public void Rules_are_listed_with_their_expiry()
     {
         AccessList list = new(_time);
         DateTimeOffset until = _time.GetUtcNow() + TimeSpan.FromHours(1);

@@ -8,7 +8,7 @@ using Xunit;
 
 namespace OpSync.Libp2p.Tests.Swarms;
 
-/// <summary>Who is let in, who has to give way, and who never has to.</summary>
+/// <summary>Connection admission, eviction and protection from eviction.</summary>
 public sealed class ConnectionTableTests : IAsyncDisposable
 {
     private readonly YamuxHarness _harness = new();
@@ -51,7 +51,7 @@ public sealed class ConnectionTableTests : IAsyncDisposable
     }
 
     [Fact]
-    public void Half_open_crowd_cannot_keep_the_door_beyond_the_grace()
+    public void Half_open_connections_cannot_hold_handshake_slots_beyond_the_grace_period()
     {
         ConnectionTable table = Table(new SwarmOptions { HandshakesMax = 2 });
         Handshake oldest = Admit(table, "10.0.0.1").Handshake!;
@@ -68,7 +68,7 @@ public sealed class ConnectionTableTests : IAsyncDisposable
     }
 
     [Fact]
-    public void Handshakes_are_limited_by_rate_for_a_subnet_and_in_all()
+    public void Handshakes_are_rate_limited_per_subnet_and_globally()
     {
         ConnectionTable table = Table(new SwarmOptions
         {
@@ -91,29 +91,29 @@ public sealed class ConnectionTableTests : IAsyncDisposable
     }
 
     [Fact]
-    public void Newcomer_takes_the_place_of_an_idle_one_from_the_largest_crowd_and_never_of_a_protected_or_used_one()
+    public void New_peer_evicts_an_idle_one_from_the_largest_subnet_never_a_protected_or_active()
     {
         ConnectionTable table = Table(new SwarmOptions { InboundConnectionsMax = 4 });
         Connection friend = Connect(table, "10.0.0.1")!, used = Connect(table, "10.0.0.2")!;
         Connection crowd = Connect(table, "10.0.0.3")!, lone = Connect(table, "10.0.1.1")!;
         table.Protect(friend.Info.Peer, true);
         used.CountUse(1);
-        // none has been idle for a moment: refused unread
+        // none has been idle long enough, so rejected without a handshake
         Assert.Equal("InboundConnectionsMax", Admit(table, "10.0.2.1").Refusal);
 
         _harness.Time.Advance(new SwarmOptions().CrowdGrace);
         Assert.NotNull(Connect(table, "10.0.2.1", crowd));
-        Assert.Equal("InboundConnectionsMax", Admit(table, "10.0.3.1").Refusal);   // no crowd is larger than its own, and idle
+        Assert.Equal("InboundConnectionsMax", Admit(table, "10.0.3.1").Refusal);   // no larger subnet has an idle connection
         _harness.Time.Advance(new SwarmOptions().IdleGrace);
         Assert.NotNull(Connect(table, "10.0.3.1", lone));
 
-        table.Remove(used);   // a place that is free is taken before anybody has to go
+        table.Remove(used);   // a free slot is used before evicting
         Assert.NotNull(Connect(table, "10.0.2.4", null));
         Assert.Equal(4, table.Measure().Single(static u => u.Limit == "InboundConnectionsMax").Used);
     }
 
     [Fact]
-    public void Stream_that_lasts_as_long_as_its_connection_keeps_no_place()
+    public void Long_lived_stream_does_not_protect_a_connection_from_eviction()
     {
         ConnectionTable table = Table(new SwarmOptions { InboundConnectionsMax = 2 });
         Connection gossips = Connect(table, "10.0.0.1")!, answers = Connect(table, "10.0.1.1")!;
@@ -126,7 +126,7 @@ public sealed class ConnectionTableTests : IAsyncDisposable
     }
 
     [Fact]
-    public void Crowd_that_is_never_idle_cannot_keep_a_small_one_out()
+    public void Large_subnet_that_is_never_idle_cannot_exclude_a_small_one()
     {
         ConnectionTable table = Table(new SwarmOptions { InboundConnectionsMax = 64 });
         Connection[] crowd = [.. Enumerable.Range(1, 8).Select(i => Connect(table, $"10.0.0.{i % 4}")!)];
@@ -140,11 +140,11 @@ public sealed class ConnectionTableTests : IAsyncDisposable
         Assert.Equal("InboundConnectionsMax", Admit(table, "10.0.2.2").Refusal);   // seven are not four times as many as two
         Assert.Equal("InboundConnectionsMax", Admit(table, "10.0.0.99").Refusal);
         foreach (int i in Enumerable.Range(1, 3)) Connect(table, $"10.0.{2 + i}.1", crowd[i])!.CountUse(1);
-        Assert.Equal("InboundConnectionsMax", Admit(table, "10.0.6.1").Refusal);   // four are no large part of all
+        Assert.Equal("InboundConnectionsMax", Admit(table, "10.0.6.1").Refusal);   // four are a small share of the total
     }
 
     [Fact]
-    public void Crowd_that_comes_again_and_again_puts_out_its_own_and_never_who_came_alone()
+    public void Subnet_that_keeps_reconnecting_evicts_its_own_connections_and_not_a_lone_peer()
     {
         ConnectionTable table = Table(new SwarmOptions { InboundConnectionsMax = 4 });
         Connection lone = Connect(table, "10.0.1.1")!;
@@ -162,7 +162,7 @@ public sealed class ConnectionTableTests : IAsyncDisposable
     }
 
     [Fact]
-    public void Peer_that_dials_again_and_again_takes_one_place_even_while_its_former_connections_are_closing()
+    public void Redialing_peer_uses_one_slot_even_while_its_old_connections_are_closing()
     {
         ConnectionTable table = Table(new SwarmOptions { ConnectionsPerPeerMax = 1 });
         using PeerIdentity identity = PeerIdentity.Create(KeyType.Ed25519);
@@ -181,7 +181,7 @@ public sealed class ConnectionTableTests : IAsyncDisposable
         IPAddress[] greedy = [.. Enumerable.Range(0, 200).Select(static i => new IPAddress([10, 0, (byte)i, 1]))];
         int first = Take(greedy[0]);
         Assert.InRange(first, 128, 256);
-        Assert.InRange(Take(new IPAddress([10, 0, 0, 2])), 16, first);   // a neighbour of a greedy host
+        Assert.InRange(Take(new IPAddress([10, 0, 0, 2])), 16, first);   // a neighbor of a greedy host
         int[] taken = [first, .. greedy[1..].Select(Take)];
         Assert.All(taken, static n => Assert.InRange(n, 1, 256));
         Assert.True(shares.TryTake(IPAddress.Parse("192.0.2.1"), 1));
@@ -206,7 +206,7 @@ public sealed class ConnectionTableTests : IAsyncDisposable
         return table.Admit(socket, IPAddress.Parse(address));
     }
 
-    /// <summary>Lets a peer in and finishes its handshake; null when there is no place.</summary>
+    /// <summary>Admits a peer and completes its handshake. Returns null if there is no slot.</summary>
     private Connection? Connect(ConnectionTable table, string address, Connection? expectedToGo = null)
     {
         Handshake handshake = Admit(table, address).Handshake!;

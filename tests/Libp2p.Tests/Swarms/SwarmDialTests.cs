@@ -57,7 +57,7 @@ public sealed class SwarmDialTests
     }
 
     [Fact]
-    public async Task Dial_of_another_id_than_answers_is_a_wrong_peer()
+    public async Task Dial_answered_by_another_id_is_reported_as_wrong_peer()
     {
         await using Node a = await Node.StartAsync(), b = await Node.StartAsync(), c = await Node.StartAsync();
         DialResult result = await a.Swarm.DialAsync(c.Id, [b.Address.WithoutPeerId()], Ct);
@@ -67,7 +67,7 @@ public sealed class SwarmDialTests
     }
 
     [Fact]
-    public async Task Dial_failures_are_named()
+    public async Task Dial_failures_have_specific_outcomes()
     {
         await using Node a = await Node.StartAsync();
         Assert.Equal(DialOutcome.SelfDial, (await a.DialAsync(a)).Outcome);
@@ -81,7 +81,7 @@ public sealed class SwarmDialTests
     }
 
     [Fact]
-    public async Task Dial_of_a_server_that_speaks_something_else_fails_in_security()
+    public async Task Dial_of_a_non_libp2p_server_fails_in_the_security_upgrade()
     {
         await using Node a = await Node.StartAsync();
         using TcpAcceptor web = new(new IPEndPoint(IPAddress.Loopback, 0), 1);
@@ -107,13 +107,13 @@ public sealed class SwarmDialTests
 
         Task<DialResult> either = a.Swarm.DialAsync(b.Id, [nobody, b.Address], Ct).AsTask();
         using Socket second = await silent.AcceptAsync(Ct);
-        await second.ReceiveAsync(new byte[1], Ct);   // its time runs from the handshake on
+        await second.ReceiveAsync(new byte[1], Ct);   // its timeout starts with the handshake
         time.Advance(options.DialTimeout / 2);
         Assert.True((await either.WaitAsync(TestTime.Max, Ct)).IsConnected);
     }
 
     [Fact]
-    public async Task Dial_goes_on_beside_an_address_that_leads_nowhere()
+    public async Task Dial_tries_the_next_address_while_one_is_unresponsive()
     {
         FakeTime time = new();
         await using Node a = await Node.StartAsync(new SwarmOptions(), time: time);
@@ -122,7 +122,7 @@ public sealed class SwarmDialTests
         int armed = time.TimersArmed;
         Task<DialResult> dial = a.Swarm.DialAsync(
             b.Id, [Multiaddr.FromEndPoint(new IPEndPoint(IPAddress.Loopback, deaf.Port)), b.Address], Ct).AsTask();
-        await time.WhenArmedAsync(armed + 3, Ct);   // the time of the dial, that of its lookups, and the pause
+        await time.WhenArmedAsync(armed + 3, Ct);   // the dial timeout, the lookup timeout and the delay between attempts
         time.Advance(TcpRace.AttemptDelay);
         Assert.True((await dial.WaitAsync(TestTime.Max, Ct)).IsConnected);
     }
@@ -137,7 +137,7 @@ public sealed class SwarmDialTests
     }
 
     [Fact]
-    public async Task Dials_of_one_peer_at_a_time_are_joined()
+    public async Task Concurrent_dials_of_one_peer_are_coalesced()
     {
         await using Node a = await Node.StartAsync(), b = await Node.StartAsync();
         DialResult[] results = await Task.WhenAll(Enumerable.Range(0, 20).Select(_ => a.DialAsync(b).AsTask()));
@@ -146,13 +146,14 @@ public sealed class SwarmDialTests
     }
 
     [Fact]
-    public async Task Blocked_peers_and_networks_are_kept_out_in_both_directions()
+    public async Task Blocked_peers_and_networks_are_denied_in_both_directions()
     {
         await using Node a = await Node.StartAsync(), b = await Node.StartAsync();
         a.Swarm.Access.BlockPeer(b.Id, null);
         Assert.Equal(DialOutcome.Forbidden, (await a.DialAsync(b)).Outcome);
 
-        // The other way the dialler sees a connection that ends at once: its id is known after the handshake only.
+        // In the other direction, the dialer sees a connection that closes immediately, because its ID is only known after the
+        // handshake.
         if ((await b.DialAsync(a)).IsConnected)
             await b.GoneAsync(a.Id);
         Assert.Empty(a.Swarm.Connections);
@@ -184,7 +185,7 @@ public sealed class SwarmDialTests
     }
 
     [Fact]
-    public async Task Half_open_connections_of_one_address_are_limited_and_the_cheapest_refusal_comes_first()
+    public async Task Half_open_connections_per_address_are_limited_and_the_cheapest_check_runs_first()
     {
         await using Node a = await Node.StartAsync(Patient.Swarm with { HandshakesPerAddressMax = 3 });
         List<Socket> sockets = [];
@@ -195,7 +196,7 @@ public sealed class SwarmDialTests
 
         sockets[0].Dispose();
         Socket? again;
-        while ((again = await LetInAsync()) is null)   // the place is free once the swarm has seen the end
+        while ((again = await LetInAsync()) is null)   // the slot is free once the swarm has seen the close
             await Task.Yield();
         sockets.Add(again);
         sockets.ForEach(static s => s.Dispose());
@@ -212,7 +213,7 @@ public sealed class SwarmDialTests
             }
             catch (SocketException)
             {
-                // Reset before or after the system told of the connection.
+                // Reset before or after the OS reported the connection.
             }
             socket?.Dispose();
             return null;
@@ -220,7 +221,7 @@ public sealed class SwarmDialTests
     }
 
     [Fact]
-    public async Task Inbound_connection_that_says_nothing_is_closed_at_the_upgrade_timeout()
+    public async Task Silent_inbound_connection_is_closed_at_the_upgrade_timeout()
     {
         FakeTime time = new();
         SwarmOptions options = new();
@@ -233,7 +234,7 @@ public sealed class SwarmDialTests
     }
 
     [Fact]
-    public void Limits_leave_room_for_each_other()
+    public void Default_limits_are_consistent()
     {
         SwarmOptions swarm = new();
         Assert.True(swarm.BufferedBytesTotalMax >= swarm.Muxer.BufferedBytesMax);
@@ -247,7 +248,7 @@ public sealed class SwarmDialTests
     }
 
     [Fact]
-    public async Task Connections_are_limited_by_address_and_in_all()
+    public async Task Connections_are_limited_per_address_and_in_total()
     {
         await using Node byAddress = await Node.StartAsync(Patient.Swarm with { ConnectionsPerAddressMax = 1 });
         await using Node inAll = await Node.StartAsync(Patient.Swarm with { ConnectionsMax = 1 });
@@ -264,12 +265,12 @@ public sealed class SwarmDialTests
     }
 
     [Fact]
-    public async Task Newer_connection_of_a_peer_takes_the_place_of_its_oldest()
+    public async Task New_connection_of_a_peer_replaces_its_oldest()
     {
         await using Node a = await Node.StartAsync(Patient.Swarm with { ConnectionsPerPeerMax = 1 });
         using var identity = PeerIdentity.Create(KeyType.Ed25519);
         await using YamuxSession first = await UpgradeAsync(a, identity, inlineMuxer: true);
-        await using (Libp2pStream stream = first.TryOpen()!)   // an answer shows that the connection is in
+        await using (Libp2pStream stream = first.TryOpen()!)   // a response proves that the connection is registered
             Assert.True((await MultistreamSelect.DialAsync(stream, [PingProtocol.ProtocolId], Ct)).IsSelected);
         await using YamuxSession second = await UpgradeAsync(a, identity, inlineMuxer: true);
         YamuxEnd end = await first.Completion;
@@ -294,7 +295,7 @@ public sealed class SwarmDialTests
     }
 
     [Fact]
-    public async Task Disconnect_tells_both_sides_why()
+    public async Task Disconnect_reports_a_reason_on_both_sides()
     {
         await using Node a = await Node.StartAsync(), b = await Node.StartAsync();
         await a.ConnectAsync(b);

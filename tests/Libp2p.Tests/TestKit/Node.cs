@@ -11,7 +11,7 @@ using Xunit;
 
 namespace OpSync.Libp2p.Tests.TestKit;
 
-/// <summary>A swarm on loopback with an identity of its own, and what its observer heard.</summary>
+/// <summary>A loopback swarm with its own identity, and the events that its observer received.</summary>
 internal sealed class Node : ISwarmObserver, IAsyncDisposable
 {
     private readonly PeerIdentity _identity;
@@ -54,7 +54,7 @@ internal sealed class Node : ISwarmObserver, IAsyncDisposable
         Assert.True(result.IsConnected, $"{result.Outcome}: {result.Detail}");
     }
 
-    /// <summary>What the peer told of itself first.</summary>
+    /// <summary>The peer's first identify message.</summary>
     public Task<IdentifyInfo> IdentifiedAsync(PeerId peer) => Entry(_identified, peer).Task;
 
     /// <summary>Why the first connection to the peer ended.</summary>
@@ -71,13 +71,13 @@ internal sealed class Node : ISwarmObserver, IAsyncDisposable
             _news.Writer.TryWrite(info);
     }
 
-    /// <summary>What was told after the first time.</summary>
+    /// <summary>The next identify update after the first.</summary>
     public ValueTask<IdentifyInfo> NewsAsync() => _news.Reader.ReadAsync(TestContext.Current.CancellationToken);
 
     public async ValueTask DisposeAsync()
     {
         Task disposed = Swarm.DisposeAsync().AsTask();
-        while (Swarm.Time is FakeTime time && !disposed.IsCompleted)   // nobody else moves its deadlines
+        while (Swarm.Time is FakeTime time && !disposed.IsCompleted)   // nothing else advances its clock
         {
             time.Advance(TimeSpan.FromSeconds(1));
             await Task.Yield();

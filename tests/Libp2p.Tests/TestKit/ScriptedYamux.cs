@@ -57,7 +57,8 @@ internal sealed class ScriptedYamux(MemoryChannel channel)
     }
 
     /// <summary>
-    /// A ping and its answer: all frames sent before have been handled then. Pings above the rate are not answered.
+    /// Sends a ping and waits for the response, after which all earlier frames have been handled. Pings above the rate limit get
+    /// no response.
     /// </summary>
     public async Task<List<YamuxHeader>> SyncAsync(uint value = 77)
     {

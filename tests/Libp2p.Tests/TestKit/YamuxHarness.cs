@@ -19,14 +19,14 @@ internal sealed class YamuxHarness : IAsyncDisposable
         return session;
     }
 
-    /// <summary>Two sessions with each other; the first is the dialler.</summary>
+    /// <summary>Creates two connected sessions. The first is the dialer.</summary>
     public (YamuxSession Dialer, YamuxSession Listener) Pair(YamuxOptions? options = null)
     {
         (MemoryChannel a, MemoryChannel b) = MemoryChannel.Pair();
         return (Start(a, isDialer: true, options), Start(b, isDialer: false, options));
     }
 
-    /// <summary>A session and a scripted peer. The session is the listener unless told otherwise.</summary>
+    /// <summary>Creates a session and a scripted peer. The session is the listener by default.</summary>
     public (YamuxSession Session, ScriptedYamux Peer, MemoryChannel Wire) Scripted(
         YamuxOptions? options = null, bool isDialer = false, int writesMax = 4096)
     {

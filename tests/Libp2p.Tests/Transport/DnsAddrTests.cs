@@ -13,7 +13,7 @@ using Xunit;
 
 namespace OpSync.Libp2p.Tests.Transport;
 
-/// <summary>Names whose TXT records list the addresses of peers. No name server but the one made here is asked.</summary>
+/// <summary>Names whose TXT records list peer addresses. Only the test's own name server is queried.</summary>
 public sealed class DnsAddrTests
 {
     private const string A = "QmYyQSo1c1Ym7orWxLYvCrM2EmxFTANf8wXmmE7DWjhx5N",
@@ -22,7 +22,7 @@ public sealed class DnsAddrTests
     private static CancellationToken Ct => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Listed_addresses_of_the_peer_take_the_place_of_the_name()
+    public async Task Name_is_replaced_by_the_peers_listed_addresses()
     {
         Records records = new()
         {
@@ -43,7 +43,7 @@ public sealed class DnsAddrTests
     }
 
     [Fact]
-    public async Task Names_that_lead_in_circles_and_long_lists_have_an_end()
+    public async Task Cyclic_names_and_long_lists_are_bounded()
     {
         Records records = new()
         {
@@ -57,7 +57,7 @@ public sealed class DnsAddrTests
     }
 
     [Fact]
-    public async Task Peer_is_dialled_by_its_name()
+    public async Task Peer_is_dialed_by_its_name()
     {
         await using Node node = await Node.StartAsync();
         Records records = new() { ["_dnsaddr.node.org"] = [$"dnsaddr={node.Address.WithPeerId(node.Id)}"] };
@@ -70,7 +70,7 @@ public sealed class DnsAddrTests
     }
 
     [Fact]
-    public async Task Name_server_is_asked_for_texts()
+    public async Task Name_server_is_queried_for_txt_records()
     {
         using UdpClient server = new(new IPEndPoint(IPAddress.Loopback, 0));
         DnsTxtLookup lookup = new((IPEndPoint)server.Client.LocalEndPoint!);
@@ -84,9 +84,7 @@ public sealed class DnsAddrTests
         await answering;
     }
 
-    /// <summary>
-    /// Answers one question with one TXT record of these strings, or says that there is no such name (RFC 1035, section 4).
-    /// </summary>
+    /// <summary>Answers one query with a TXT record of these strings, or with NXDOMAIN (RFC 1035, section 4).</summary>
     private static async Task AnswerAsync(UdpClient server, params string[] strings)
     {
         const int headerSize = 12, answerCountAt = 6, extraCountAt = 10;

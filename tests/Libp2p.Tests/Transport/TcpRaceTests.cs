@@ -16,7 +16,7 @@ public sealed class TcpRaceTests : IDisposable
     public void Dispose() => _server.Dispose();
 
     [Fact]
-    public async Task More_addresses_that_lead_nowhere_than_are_tried_at_once_keep_nobody_from_the_last()
+    public async Task More_unresponsive_addresses_than_parallel_attempts_do_not_block_the_last_one()
     {
         BlackholePort[] deaf = [.. Enumerable.Range(0, 6).Select(static _ => new BlackholePort("127.0.0.1", 0))];
         TcpRace race = new([.. deaf.Select(static d => new IPEndPoint(IPAddress.Loopback, d.Port)), _server.EndPoint], _time);
@@ -28,18 +28,18 @@ public sealed class TcpRaceTests : IDisposable
         }
 
         Assert.Equal(_server.EndPoint, await AddressOfAsync(connecting));
-        Assert.Equal(3, race.Left);   // three have given way
+        Assert.Equal(3, race.Left);   // three attempts were abandoned
         foreach (BlackholePort port in deaf) port.Dispose();
     }
 
     [Fact]
-    public async Task Name_service_that_is_silent_holds_up_no_address_that_is_known()
+    public async Task Unresponsive_dns_does_not_delay_known_addresses()
     {
         TaskCompletionSource<IReadOnlyList<IPEndPoint>> silent = new();
         TcpRace race = new([silent.Task, Task.FromResult<IReadOnlyList<IPEndPoint>>([_server.EndPoint])], 8, _time);
         Assert.Equal(_server.EndPoint, await AddressOfAsync(race.ConnectAsync(Ct)));
 
-        // That connection was of no use, and the answer comes.
+        // That connection was unusable, and then the DNS response arrives.
         using TcpAcceptor other = new(new IPEndPoint(IPAddress.Loopback, 0), 4);
         Task<TcpWinner?> again = race.ConnectAsync(Ct);
         silent.SetResult([_server.EndPoint, other.EndPoint]);

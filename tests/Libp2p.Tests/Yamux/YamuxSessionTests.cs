@@ -108,7 +108,7 @@ public sealed class YamuxSessionTests
     }
 
     [Fact]
-    public async Task Bytes_of_a_frame_that_have_not_come_are_not_granted_anew()
+    public async Task Window_is_not_regranted_for_frame_bytes_not_yet_received()
     {
         await using YamuxHarness harness = new();
         (YamuxSession session, ScriptedYamux peer, _) = harness.Scripted();
@@ -208,7 +208,7 @@ public sealed class YamuxSessionTests
     }
 
     [Fact]
-    public async Task Flooding_slower_than_the_allowance_is_forgiven()
+    public async Task Flooding_below_the_allowed_rate_is_tolerated()
     {
         await using YamuxHarness harness = new();
         (YamuxSession session, ScriptedYamux peer, _) = harness.Scripted(
@@ -224,7 +224,7 @@ public sealed class YamuxSessionTests
     }
 
     [Fact]
-    public async Task Streams_beyond_the_backlog_are_refused_and_a_flood_of_them_ends_the_session()
+    public async Task Streams_beyond_the_backlog_are_rejected_and_a_flood_of_them_ends_the_session()
     {
         await using YamuxHarness harness = new();
         (YamuxSession session, ScriptedYamux peer, _) = harness.Scripted(
@@ -263,7 +263,7 @@ public sealed class YamuxSessionTests
     }
 
     [Fact]
-    public async Task Streams_of_our_own_are_limited()
+    public async Task Outbound_streams_are_limited()
     {
         await using YamuxHarness harness = new();
         (YamuxSession session, _, _) = harness.Scripted(new YamuxOptions { OutboundStreamsMax = 2 }, isDialer: true);
@@ -310,7 +310,7 @@ public sealed class YamuxSessionTests
     }
 
     [Fact]
-    public async Task Stream_reset_before_its_first_write_is_never_mentioned()
+    public async Task Stream_reset_before_its_first_write_sends_no_frames()
     {
         await using YamuxHarness harness = new();
         (YamuxSession session, ScriptedYamux peer, _) = harness.Scripted(isDialer: true);
@@ -357,7 +357,7 @@ public sealed class YamuxSessionTests
     [InlineData(0x1005, "closed by the peer: too many connections")]
     [InlineData(0x1007, "closed by the peer: this node is blocked")]
     [InlineData(0x1234, "closed by the peer: code 0x1234")]
-    public async Task Code_of_a_go_away_is_told_in_words(uint code, string expected)
+    public async Task Go_away_code_is_described_in_the_disconnect_reason(uint code, string expected)
     {
         await using YamuxHarness harness = new();
         (YamuxSession session, ScriptedYamux peer, _) = harness.Scripted(isDialer: true);
@@ -373,7 +373,7 @@ public sealed class YamuxSessionTests
     }
 
     [Fact]
-    public async Task Close_says_go_away_and_closes_the_channel()
+    public async Task Close_sends_go_away_and_closes_the_channel()
     {
         await using YamuxHarness harness = new();
         (YamuxSession session, ScriptedYamux peer, _) = harness.Scripted(isDialer: true);

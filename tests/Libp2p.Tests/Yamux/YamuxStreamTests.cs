@@ -7,13 +7,13 @@ using Xunit;
 
 namespace OpSync.Libp2p.Tests.Yamux;
 
-/// <summary>Streams between two sessions of our own.</summary>
+/// <summary>Streams between two of our sessions.</summary>
 public sealed class YamuxStreamTests
 {
     private static CancellationToken Ct => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Request_and_answer_end_with_nothing_open()
+    public async Task Request_and_response_leave_no_open_streams()
     {
         await using YamuxHarness harness = new();
         (YamuxSession dialer, YamuxSession listener) = harness.Pair();
@@ -94,7 +94,8 @@ public sealed class YamuxStreamTests
         Task write = writer.WriteAsync(new byte[1_000_000], Ct).AsTask();
         await using Libp2pStream reader = (await listener.AcceptAsync(Ct))!;
 
-        // A second stream is served although the first is stuck: when its byte is here, so is all the first may send.
+        // A second stream is served although the first is blocked. Once its byte arrives, so has everything that the first may
+        // send.
         await using Libp2pStream other = dialer.TryOpen()!;
         await other.WriteAsync(new byte[] { 9 }, Ct);
         await using Libp2pStream otherEnd = (await listener.AcceptAsync(Ct))!;
@@ -142,7 +143,7 @@ public sealed class YamuxStreamTests
     }
 
     [Fact]
-    public async Task Cancelled_read_and_write_leave_the_stream_usable_for_reset()
+    public async Task Canceled_read_and_write_leave_the_stream_usable_for_reset()
     {
         await using YamuxHarness harness = new();
         (YamuxSession dialer, YamuxSession listener) = harness.Pair();
@@ -155,7 +156,7 @@ public sealed class YamuxStreamTests
         await Assert.ThrowsAnyAsync<OperationCanceledException>(async () => await write);
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => near.ReadAsync(new byte[1], cancel.Token).AsTask());
 
-        // A cancelled read loses nothing: the next one gets the bytes.
+        // A canceled read loses nothing: the next one gets the bytes.
         await using Libp2pStream far = (await listener.AcceptAsync(Ct))!;
         await far.WriteAsync(new byte[] { 5 }, Ct);
         byte[] got = new byte[4];

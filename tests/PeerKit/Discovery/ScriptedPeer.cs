@@ -21,8 +21,7 @@ internal sealed record Heard(PacketFlag Flag, byte[] Nonce, byte[] Head, byte[] 
     }
 }
 
-/// <summary>The other side of a node under test: does just what a test says, with one pair of keys for all of its
-/// addresses.</summary>
+/// <summary>The scripted counterpart of a node under test. Uses one key pair for all of its addresses.</summary>
 internal sealed class ScriptedPeer : IDisposable
 {
     private readonly NodeKey _key;
@@ -47,7 +46,7 @@ internal sealed class ScriptedPeer : IDisposable
 
     public NodeRecord Record { get; }
 
-    /// <summary>Writes a packet: under the keys there are, as a handshake for a challenge, or as random bytes.</summary>
+    /// <summary>Writes a packet: encrypted with the current keys, as a handshake for a challenge, or as random bytes.</summary>
     public byte[] Write(ReadOnlySpan<byte> message, Heard? challenge = null) => Write(message, challenge, out _);
 
     /// <inheritdoc cref="Write(ReadOnlySpan{byte}, Heard)"/>

@@ -6,7 +6,7 @@ using Xunit;
 
 namespace OpSync.PeerKit.Rlpx;
 
-/// <summary>The other side of a connection, message by message: it does what a test says, and nothing by itself.</summary>
+/// <summary>The remote side of a connection, scripted message by message. It sends nothing on its own.</summary>
 internal sealed class ScriptedPeer : IDisposable
 {
     private readonly Stream _transport;
@@ -30,7 +30,7 @@ internal sealed class ScriptedPeer : IDisposable
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
-    /// <summary>Runs the handshake as the side that dials.</summary>
+    /// <summary>Runs the handshake as the initiator.</summary>
     public static async Task<ScriptedPeer> DialAsync(Stream transport, NodePublicKey remote, NodeKey? key = null)
     {
         key ??= NodeKey.Create();
@@ -43,7 +43,7 @@ internal sealed class ScriptedPeer : IDisposable
         return new ScriptedPeer(transport, codec, key);
     }
 
-    /// <summary>Runs the handshake as the side that is dialled.</summary>
+    /// <summary>Runs the handshake as the recipient.</summary>
     public static async Task<ScriptedPeer> AcceptAsync(Stream transport, NodeKey key)
     {
         using NodeKey oneTimeKey = NodeKey.Create();
@@ -53,7 +53,7 @@ internal sealed class ScriptedPeer : IDisposable
         return new ScriptedPeer(transport, codec, key);
     }
 
-    /// <summary>Introduces itself and reads the other side's Hello.</summary>
+    /// <summary>Sends Hello and reads the other side's Hello.</summary>
     public async Task<HelloMessage> GreetAsync(params Capability[] capabilities)
     {
         HelloMessage? hello = await TryGreetAsync(capabilities);
@@ -61,7 +61,7 @@ internal sealed class ScriptedPeer : IDisposable
         return hello;
     }
 
-    /// <summary>The same; null if the other side says something else.</summary>
+    /// <summary>Sends Hello and reads the other side's Hello. Returns null if another message arrives.</summary>
     public async Task<HelloMessage?> TryGreetAsync(params Capability[] capabilities)
     {
         await SendHelloAsync(capabilities);
@@ -81,10 +81,10 @@ internal sealed class ScriptedPeer : IDisposable
     public Task SendAsync(int id, string hex, bool? isCompressed = null) =>
         SendAsync(id, Convert.FromHexString(hex), isCompressed);
 
-    /// <summary>Sends bytes that are no frame.</summary>
+    /// <summary>Sends raw, unframed bytes.</summary>
     public async Task SendRawAsync(byte[] bytes) => await _transport.WriteAsync(bytes, Token);
 
-    /// <summary>The next message; id -1 when the other side has hung up.</summary>
+    /// <summary>Reads the next message. The ID is -1 if the other side has closed the connection.</summary>
     public async Task<(int Id, byte[] Payload)> ReadAsync()
     {
         Memory<byte> data = await _reader.ReadAsync(Token);
@@ -103,7 +103,7 @@ internal sealed class ScriptedPeer : IDisposable
         return ((int)id, payload);
     }
 
-    /// <summary>Reads up to a Disconnect, and then that the other side is gone.</summary>
+    /// <summary>Reads up to a Disconnect, then verifies that the connection is closed.</summary>
     public async Task<DisconnectReason> ReadReasonAsync()
     {
         (int id, byte[] payload) message;

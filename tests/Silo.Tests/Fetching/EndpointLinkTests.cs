@@ -12,7 +12,7 @@ using Xunit;
 
 namespace OpSync.Silo.Tests.Fetching;
 
-/// <summary>What the grain of an endpoint hears, and when the endpoint is asked again.</summary>
+/// <summary>The link states reported to an endpoint's grain, and when the endpoint is retried.</summary>
 public sealed class EndpointLinkTests : IAsyncDisposable
 {
     private readonly FakeTime _time = new();
@@ -20,7 +20,7 @@ public sealed class EndpointLinkTests : IAsyncDisposable
     private readonly RpcEndpoint _endpoint;
     private readonly JsonRpcClient _rpc;
     private readonly EndpointLink _link;
-    private volatile object? _refusal;   // a status and the seconds to wait
+    private volatile object? _refusal;   // an HTTP status and a Retry-After value in seconds
 
     public EndpointLinkTests()
     {
@@ -53,7 +53,7 @@ public sealed class EndpointLinkTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Endpoint_that_wants_to_rest_is_left_alone_at_once_and_exactly_as_long()
+    public async Task Throttling_endpoint_gets_an_immediate_cooldown_of_exactly_its_Retry_After()
     {
         _link.Connect([]);
         await WhenToldAsync(isConnected: true);
@@ -72,7 +72,7 @@ public sealed class EndpointLinkTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Endpoint_that_is_down_is_looked_at_after_pauses_however_many_calls_fail()
+    public async Task Unavailable_endpoint_is_probed_with_backoff_regardless_of_failed_calls()
     {
         _link.Connect([]);
         await WhenToldAsync(isConnected: true);
@@ -87,7 +87,7 @@ public sealed class EndpointLinkTests : IAsyncDisposable
         Assert.Equal(before + 5 + 1, _endpoint.Requests);
     }
 
-    /// <summary>The link's loop has a timer all the time, so the pause is the second one.</summary>
+    /// <summary>The link's loop always has one timer, so the backoff timer is the second.</summary>
     private Task WhenPausedAsync() => _time.WhenArmedAsync(2, Token);
 
     private async Task AskAsync()

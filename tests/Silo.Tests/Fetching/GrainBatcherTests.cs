@@ -5,14 +5,14 @@ using Xunit;
 
 namespace OpSync.Silo.Tests.Fetching;
 
-/// <summary>Reports that cannot be delivered are dropped in the open, and stop nothing.</summary>
+/// <summary>Undeliverable reports are dropped with a warning and block nothing.</summary>
 public sealed class GrainBatcherTests : ILogger
 {
     private readonly FakeTime _time = new();
     private readonly List<string> _warnings = [];
 
     [Fact]
-    public async Task Batch_that_fails_again_and_again_is_counted_and_the_next_one_goes_out()
+    public async Task Repeatedly_failing_batch_is_counted_as_dropped_and_the_next_one_is_sent()
     {
         List<int> arrived = [];
         GrainBatcher<string, int> batcher = new(
@@ -28,7 +28,7 @@ public sealed class GrainBatcherTests : ILogger
     }
 
     [Fact]
-    public async Task Full_lane_drops_what_comes_on_top_and_tells_once_a_minute()
+    public async Task Full_queue_drops_new_items_and_warns_once_a_minute()
     {
         TaskCompletionSource gate = new(TaskCreationOptions.RunContinuationsAsynchronously);
         List<int> arrived = [];
@@ -45,7 +45,7 @@ public sealed class GrainBatcherTests : ILogger
         Assert.Single(_warnings);
 
         _time.Advance(TimeSpan.FromMinutes(1));
-        const int Again = GrainBatcher<string, int>.BatchMax + 1;   // one batch may have left the lane meanwhile
+        const int Again = GrainBatcher<string, int>.BatchMax + 1;   // one batch may have left the queue in the meantime
         for (int i = 0; i < Again; i++) batcher.Post("grain", 0);
         Assert.Equal(2, _warnings.Count);
 

@@ -12,7 +12,7 @@ using Xunit;
 
 namespace OpSync.Silo.Tests.Fetching;
 
-/// <summary>Limits are explained where they stand: docs/monitoring.md leaves the rest to them.</summary>
+/// <summary>Every limit has XML documentation, because docs/monitoring.md relies on it for details.</summary>
 public sealed class LimitsTests
 {
     private static readonly Type[] s_options =
@@ -23,7 +23,7 @@ public sealed class LimitsTests
     ];
 
     [Fact]
-    public void Every_number_and_time_of_the_options_has_a_description()
+    public void Every_numeric_and_duration_option_has_a_description()
     {
         (string Name, string Text)[] limits = [.. s_options.SelectMany(Describe)];
         Assert.True(limits.Length > 60, $"only {limits.Length} limits were found");

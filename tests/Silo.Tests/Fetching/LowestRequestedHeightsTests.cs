@@ -3,13 +3,13 @@ using Xunit;
 
 namespace OpSync.Silo.Tests.Fetching;
 
-/// <summary>What a silo that stops still asks for.</summary>
+/// <summary>Which heights a stopping silo still requests.</summary>
 public sealed class LowestRequestedHeightsTests
 {
     private static readonly RangeKey s_range = new(10, "a", 1), s_next = new(10, "a", 2);
 
     [Fact]
-    public void Height_above_the_lowest_that_was_asked_for_is_wanted_still()
+    public void Height_above_the_lowest_requested_one_is_still_wanted()
     {
         LowestRequestedHeights asked = new();
         foreach (ulong number in (ulong[])[90, 70, 80]) asked.Add(s_range, number);
@@ -23,7 +23,7 @@ public sealed class LowestRequestedHeightsTests
     }
 
     [Fact]
-    public void Ranges_remembered_are_bounded()
+    public void Number_of_tracked_ranges_is_bounded()
     {
         LowestRequestedHeights asked = new();
         for (int i = 0; i <= LowestRequestedHeights.RangesMax; i++) asked.Add(new RangeKey(10, $"{i}", 1), 5);

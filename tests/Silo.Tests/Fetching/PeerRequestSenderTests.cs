@@ -15,7 +15,7 @@ using Xunit;
 
 namespace OpSync.Silo.Tests.Fetching;
 
-/// <summary>Questions end with what they are for, and give back the bytes they took.</summary>
+/// <summary>Requests end when their range is canceled or they time out, and release their reserved memory.</summary>
 public sealed class PeerRequestSenderTests : IDisposable
 {
     private static readonly RangeKey s_range = new(TestChain.Id, "range", 2);
@@ -44,7 +44,7 @@ public sealed class PeerRequestSenderTests : IDisposable
     public void Dispose() => _links.Stop();
 
     [Fact]
-    public async Task Cancelled_range_ends_its_questions_and_leaves_those_of_others()
+    public async Task Canceled_range_ends_its_own_requests_and_not_those_of_other_ranges()
     {
         _links.Connect(_peer, [], epoch: 1);
         Task<PeerResponse> cancelled = AskAsync(s_range), other = AskAsync(s_range with { RangeId = "other" });
@@ -59,12 +59,12 @@ public sealed class PeerRequestSenderTests : IDisposable
     }
 
     [Fact]
-    public async Task Question_ends_when_its_time_is_up()
+    public async Task Request_ends_on_timeout()
     {
         _links.Connect(_peer, [], epoch: 1);
         Task<PeerResponse> asked = AskAsync(null);
         _time.Advance(TimeSpan.FromSeconds(10));
-        Assert.Equal(FetchOutcome.OurFault, (await asked).Outcome);   // there was no room for its answer
+        Assert.Equal(FetchOutcome.OurFault, (await asked).Outcome);   // no memory was available for its response
         Assert.Equal(ByteBudget.Reserve, _full.Used);
 
         _full.Return(ByteBudget.Reserve, urgent: false);
@@ -73,11 +73,11 @@ public sealed class PeerRequestSenderTests : IDisposable
     }
 
     [Fact]
-    public async Task Source_without_a_link_is_not_asked() =>
+    public async Task Data_source_without_a_link_is_not_queried() =>
         Assert.Equal(FetchOutcome.NotAsked, (await AskAsync(s_range)).Outcome);
 
     [Fact]
-    public async Task Activation_that_was_replaced_gets_no_answer()
+    public async Task Request_from_a_superseded_activation_is_rejected()
     {
         _links.Connect(_peer, [], epoch: 2);
         Task<PeerResponse> asked = AskAsync(s_range, epoch: 2);

@@ -12,7 +12,7 @@ using Xunit;
 
 namespace OpSync.Silo.Tests.Fetching;
 
-/// <summary>How answers are checked, and whose fault they are.</summary>
+/// <summary>Response verification and fault attribution.</summary>
 public sealed class PeerRequestTests
 {
     private static readonly byte[] s_one = [1], s_two = [2], s_large = new byte[600];
@@ -20,7 +20,7 @@ public sealed class PeerRequestTests
     private static readonly GetStateItemsRequest s_state = new([Key(s_one, false), Key(s_two, true), Key(s_large, true)]);
 
     [Fact]
-    public void Pieces_of_a_state_may_come_in_any_order_and_with_gaps()
+    public void State_items_may_arrive_in_any_order_and_with_gaps()
     {
         PeerResponse answer = FetchOutcomes.From(s_state.Check([s_large, null, s_one]));
         StateItemsResponse found = Assert.IsType<StateItemsResponse>(answer.Value);
@@ -29,7 +29,7 @@ public sealed class PeerRequestTests
     }
 
     [Fact]
-    public void Bytes_that_nobody_asked_for_prove_a_fault_and_what_came_before_them_counts()
+    public void Unrequested_item_is_a_hash_mismatch_and_earlier_items_are_kept()
     {
         PeerResponse answer = FetchOutcomes.From(s_state.Check([s_one, [3], s_two]), isOwnForm: false);
         Assert.Equal(FetchOutcome.HashMismatch, answer.Outcome);
@@ -38,7 +38,7 @@ public sealed class PeerRequestTests
     }
 
     [Fact]
-    public void Block_of_another_fork_is_no_lie_and_one_that_cannot_be_read_is_none_either()
+    public void Block_of_another_branch_or_an_unreadable_block_is_not_misbehavior()
     {
         byte[] wire = TestChain.Right.WireAt(7);
         Assert.Equal(FetchOutcome.Good, Judge(new GetBlockRequest(7, TestChain.Right.HashAt(7)), wire));
@@ -48,7 +48,7 @@ public sealed class PeerRequestTests
     }
 
     [Fact]
-    public void Headers_that_do_not_hang_on_their_hash_prove_a_lie_only_where_the_source_wrote_them()
+    public void Headers_that_do_not_match_their_hash_are_misbehavior_only_if_the_source_encoded_them()
     {
         byte[] bytes = new byte[HeadersWriter.SizeMax(1)];
         HeadersWriter writer = new(bytes);
@@ -62,9 +62,11 @@ public sealed class PeerRequestTests
         Assert.Equal(FetchOutcome.NotFound, FetchOutcomes.From(found, isOwnForm: false).Outcome);
     }
 
-    /// <summary>Clients answer in different ways for blocks that they lack (op-geth, reth): none of that is a lie.</summary>
+    /// <summary>
+    /// Clients (op-geth, reth) respond differently for blocks that they do not have. None of these responses is misbehavior.
+    /// </summary>
     [Fact]
-    public void Receipts_are_told_apart_by_the_roots_of_their_blocks()
+    public void Receipts_are_matched_to_blocks_by_their_receipts_roots()
     {
         int[] numbers = [DevnetReceipts.Canyon - 1, DevnetReceipts.Canyon + 1, DevnetBlocks.Last];
         byte[][] lists = [.. numbers.Select(static n => ReceiptList.Write(DevnetReceipts.Of(n)!))];
@@ -75,12 +77,12 @@ public sealed class PeerRequestTests
             [.. DevnetReceipts.Of(numbers[2])!.Select(static r => r with { DepositVersion = null })]);
 
         AssertFound(FetchOutcome.Good, "012", lists);
-        AssertFound(FetchOutcome.Good, "02", lists[0], lists[2]);          // one is left out
+        AssertFound(FetchOutcome.Good, "02", lists[0], lists[2]);          // one is omitted
         AssertFound(FetchOutcome.Good, "02", lists[0], empty, lists[2]);   // or empty
         AssertFound(FetchOutcome.NotFound, "");
         AssertFound(FetchOutcome.NotFound, "", empty);
-        AssertFound(FetchOutcome.Failed, "0", lists[0], cheaper);          // it may have a field that is not known here
-        AssertFound(FetchOutcome.Failed, "0", lists[0], plain);            // it leaves a field out, as some services do
+        AssertFound(FetchOutcome.Failed, "0", lists[0], cheaper);          // it may have a field that OpSync does not know
+        AssertFound(FetchOutcome.Failed, "0", lists[0], plain);            // it omits a field, as some providers do
         AssertFound(FetchOutcome.Failed, "0", lists[0], [0xc1, 0x05]);
 
         void AssertFound(FetchOutcome outcome, string places, params byte[][] answer)

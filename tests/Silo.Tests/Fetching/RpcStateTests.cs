@@ -15,7 +15,7 @@ using Xunit;
 
 namespace OpSync.Silo.Tests.Fetching;
 
-/// <summary>Nodes and code out of the database of an execution client.</summary>
+/// <summary>Trie nodes and code read from an execution client's database.</summary>
 public sealed class RpcStateTests : HttpMessageHandler, IReadBudget
 {
     private readonly TestState _state = new(seed: 4, accounts: 40, slotsMax: 5);
@@ -27,7 +27,7 @@ public sealed class RpcStateTests : HttpMessageHandler, IReadBudget
     public ValueTask ExtendAsync(int moreBytes, CancellationToken cancellationToken) => ValueTask.CompletedTask;
 
     [Fact]
-    public async Task Nodes_and_code_are_read_by_their_keys_and_absent_ones_are_lacking()
+    public async Task Nodes_and_code_are_read_by_key_and_absent_ones_are_reported_as_missing()
     {
         StateItemKey[] keys = [.. _state.Items.Keys.Take(20), new StateItemKey(new Hash32(new byte[32]), IsCode: false)];
         Assert.Contains(keys, k => k.IsCode);
@@ -38,14 +38,15 @@ public sealed class RpcStateTests : HttpMessageHandler, IReadBudget
     }
 
     [Fact]
-    public async Task What_else_an_endpoint_answers_is_no_node()
+    public async Task Errors_and_invalid_responses_yield_no_nodes()
     {
         StateItemKey[] keys = [.. _state.Items.Keys.Take(2)];
         _answer = _ => Error("the method debug_dbGet does not exist/is not available", -32601);
         Assert.Equal((FetchOutcome.Unsupported, 0, 0), Parts(await AskAsync(new GetStateItemsRequest(keys))));
         _answer = _ => Error("Method not found");
         Assert.Equal((FetchOutcome.Unsupported, 0, 0), Parts(await AskAsync(new GetStateItemsRequest([keys[0]]))));
-        _answer = _ => Error("invalid type: sequence, expected a string", -32602);   // anvil has another method by that name
+        // Anvil has a different method with this name.
+        _answer = _ => Error("invalid type: sequence, expected a string", -32602);
         Assert.Equal((FetchOutcome.Unsupported, 0, 0), Parts(await AskAsync(new GetStateItemsRequest(keys))));
         _answer = _ => Result([1, 2, 3]);
         Assert.Equal(FetchOutcome.HashMismatch, (await AskAsync(new GetStateItemsRequest(keys))).Outcome);
@@ -61,7 +62,7 @@ public sealed class RpcStateTests : HttpMessageHandler, IReadBudget
     [InlineData("""{"accountProof":["0x01"],"storageProof":[1]}""", null)]
     [InlineData("""{"accountProof":["0x01"],"storageProof":[{"proof":"0x"}]}""", null)]
     [InlineData("""{"accountProof":["0x01"],"storageProof":[{"proof":["0x02","0x03"]}]}""", "010203")]
-    public async Task Nodes_of_a_proof_are_read_and_anything_else_is_none(string proof, string? nodes)
+    public async Task Proof_nodes_are_parsed_and_a_malformed_proof_is_rejected(string proof, string? nodes)
     {
         _proof = proof;
         PeerResponse answer = await AskAsync(new GetProofRequest(new ProofQuery(default, new byte[20], [[7]])));

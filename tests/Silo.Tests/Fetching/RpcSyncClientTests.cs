@@ -13,7 +13,7 @@ using Xunit;
 
 namespace OpSync.Silo.Tests.Fetching;
 
-/// <summary>What an endpoint's answers mean, and how fast and in what portions it is asked after them.</summary>
+/// <summary>Classification of an endpoint's responses, and how they affect the request rate and batch size.</summary>
 public sealed class RpcSyncClientTests : IReadBudget, IDisposable
 {
     private readonly JsonRpcClient _rpc = new(TimeProvider.System);
@@ -44,7 +44,7 @@ public sealed class RpcSyncClientTests : IReadBudget, IDisposable
     [InlineData(-32603, "method handler crashed", nameof(CallFault.Failed))]
     [InlineData(-32005, "query timeout exceeded", nameof(CallFault.Failed))]
     [InlineData(-32603, "internal error", nameof(CallFault.Failed))]
-    public void Errors_of_providers_are_understood(int code, string message, string expected)
+    public void Provider_errors_are_classified(int code, string message, string expected)
     {
         using JsonDocument error = JsonDocument.Parse(JsonSerializer.Serialize(new { code, message }));
         Assert.Equal(expected, CallFaults.Classify(error.RootElement).ToString());
@@ -58,11 +58,11 @@ public sealed class RpcSyncClientTests : IReadBudget, IDisposable
     [InlineData(HttpStatusCode.Forbidden, "daily quota reached", false, nameof(CallFault.Limited))]
     [InlineData(HttpStatusCode.RequestEntityTooLarge, "", false, nameof(CallFault.TooMany))]
     [InlineData(HttpStatusCode.BadGateway, "<html>", false, nameof(CallFault.Failed))]
-    public void Refusals_over_http_are_understood(HttpStatusCode status, string words, bool hasRetryAfter, string expected) =>
+    public void HTTP_errors_are_classified(HttpStatusCode status, string words, bool hasRetryAfter, string expected) =>
         Assert.Equal(expected, CallFaults.Classify(status, words, hasRetryAfter).ToString());
 
     [Fact]
-    public async Task Batches_shrink_until_the_endpoint_takes_them_and_grow_again_later()
+    public async Task Batches_shrink_until_the_endpoint_accepts_them_and_grow_again_later()
     {
         await using RpcEndpoint endpoint = new(DevnetBlocks.ChainId, DevnetBlocks.Find) { BatchMax = 5 };
         RpcSyncClient client = Ask(endpoint);
@@ -82,11 +82,11 @@ public sealed class RpcSyncClientTests : IReadBudget, IDisposable
 
         int before = client.BatchMax;
         for (int i = 0; i < 100; i++) (await client.GetAsync(1, 1, isFull: false, this, Token)).Dispose();
-        Assert.Equal(before * 2, client.BatchMax);   // it may have been a bad moment
+        Assert.Equal(before * 2, client.BatchMax);   // the rejection may have been transient
     }
 
     [Fact]
-    public async Task Endpoint_that_says_when_to_come_back_is_left_alone_until_then()
+    public async Task Endpoint_is_not_called_again_before_its_Retry_After_delay()
     {
         await using RpcEndpoint endpoint = new(
             DevnetBlocks.ChainId, DevnetBlocks.Find)
@@ -102,7 +102,7 @@ public sealed class RpcSyncClientTests : IReadBudget, IDisposable
     }
 
     [Fact]
-    public async Task Packed_answer_that_nobody_asked_for_and_ids_as_text_are_read()
+    public async Task Unrequested_compression_and_string_ids_are_accepted()
     {
         await using RpcEndpoint endpoint = new(DevnetBlocks.ChainId, DevnetBlocks.Find) { Packs = true, IdsAsText = true };
         using RpcBlocks blocks = await Ask(endpoint).GetAsync(7, 3, isFull: true, this, Token);
@@ -115,7 +115,7 @@ public sealed class RpcSyncClientTests : IReadBudget, IDisposable
     }
 
     [Fact]
-    public async Task Refusals_within_a_batch_leave_the_other_answers_as_they_are()
+    public async Task Throttled_calls_in_a_batch_do_not_affect_the_other_responses()
     {
         await using RpcEndpoint endpoint = new(DevnetBlocks.ChainId, DevnetBlocks.Find)
         {
@@ -131,7 +131,7 @@ public sealed class RpcSyncClientTests : IReadBudget, IDisposable
     }
 
     [Fact]
-    public async Task Key_goes_to_its_server_alone_and_no_redirect_is_followed()
+    public async Task API_key_is_sent_only_to_its_server_and_redirects_are_not_followed()
     {
         await using RpcEndpoint target = new(DevnetBlocks.ChainId, DevnetBlocks.Find);
         await using RpcEndpoint old = new(DevnetBlocks.ChainId, DevnetBlocks.Find) { MovedTo = new Uri(target.Url, "secret") };
@@ -147,7 +147,7 @@ public sealed class RpcSyncClientTests : IReadBudget, IDisposable
     }
 
     [Fact]
-    public async Task Key_that_was_replaced_goes_with_the_next_call()
+    public async Task Replaced_API_key_is_used_for_the_next_call()
     {
         await using RpcEndpoint endpoint = new(DevnetBlocks.ChainId, DevnetBlocks.Find);
         ReloadableOptions<ServerHeaders> keys = new ServerHeaders([(endpoint.Url, "X-Api-Key", "k1")]);
@@ -160,7 +160,7 @@ public sealed class RpcSyncClientTests : IReadBudget, IDisposable
     }
 
     [Fact]
-    public async Task Headers_are_those_of_another_OpSync_and_one_of_another_fork_is_not_found()
+    public async Task Headers_are_fetched_as_from_an_OpSync_peer_and_another_branch_is_not_found()
     {
         await using RpcEndpoint endpoint = new(DevnetBlocks.ChainId, DevnetBlocks.Find);
         RpcSyncClient client = Ask(endpoint);
@@ -177,7 +177,7 @@ public sealed class RpcSyncClientTests : IReadBudget, IDisposable
     [Theory]
     [InlineData(true, 5)]
     [InlineData(false, 1)]
-    public async Task Blocks_by_hash_come_in_one_call_if_their_height_is_known(bool isKnown, int expected)
+    public async Task Blocks_by_hash_are_fetched_in_one_call_if_their_height_is_known(bool isKnown, int expected)
     {
         await using RpcEndpoint endpoint = new(DevnetBlocks.ChainId, DevnetBlocks.Find);
         BlockId top = new(DevnetBlocks.Last, Hash32.Parse(DevnetBlocks.Anchor.Split(':')[1]));

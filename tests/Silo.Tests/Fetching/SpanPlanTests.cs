@@ -3,17 +3,17 @@ using Xunit;
 
 namespace OpSync.Silo.Tests.Fetching;
 
-/// <summary>Which heights of a grant travel as one request.</summary>
+/// <summary>Which heights of a grant are grouped into one request.</summary>
 public sealed class SpanPlanTests
 {
     private static readonly PeerLinkOptions s_options = new() { SpanBlocksMax = 4, SpanBytesMax = 1_000 };
 
     [Fact]
-    public void Runs_of_consecutive_heights_are_found_in_any_order_and_come_from_the_top_down() =>
+    public void Consecutive_heights_are_grouped_regardless_of_order_and_returned_highest_first() =>
         Assert.Equal(["90-91", "80", "70-72"], Cut([71, 90, 80, 72, 91, 70]));
 
     [Fact]
-    public void Run_ends_at_the_bounds_in_blocks_and_in_bytes()
+    public void Run_is_split_at_the_block_and_byte_limits()
     {
         Assert.Equal(["7-10", "3-6", "1-2"], Cut([10, 9, 8, 7, 6, 5, 4, 3, 2, 1]));
         Assert.Equal(["9-10", "7-8"], Cut([10, 9, 8, 7], size: 500));
@@ -21,7 +21,7 @@ public sealed class SpanPlanTests
     }
 
     [Fact]
-    public void Height_of_the_cursor_goes_first_and_by_itself() =>
+    public void Cursor_height_is_requested_first_and_alone() =>
         Assert.Equal(["10", "11-12", "8-9"], Cut([12, 11, 10, 9, 8], urgent: 10));
 
     [Fact]

@@ -15,7 +15,7 @@ using Xunit;
 
 namespace OpSync.Silo.Tests.Heads;
 
-/// <summary>What a silo does with gossiped blocks: a row for each rule of op-node's validation.</summary>
+/// <summary>A silo's handling of gossiped blocks, with a case for each rule of op-node's validation.</summary>
 public sealed class ChainGossipTests : IDisposable
 {
     private static readonly SampleChain Chain = new(
@@ -43,7 +43,7 @@ public sealed class ChainGossipTests : IDisposable
     }
 
     [Fact]
-    public void Good_block_is_taken_once_stored_with_its_signature_and_told()
+    public void Valid_block_is_accepted_once_stored_with_its_signature_and_reported()
     {
         Assert.Equal(GossipRule.None, Judge(_sequencer.ToMessage(Blocks[10])));
         Assert.Equal(GossipRule.Seen, Judge(_sequencer.ToMessage(Blocks[10]), peer: 1));
@@ -63,7 +63,7 @@ public sealed class ChainGossipTests : IDisposable
     }
 
     [Fact]
-    public void Each_rule_has_its_verdict_and_only_proof_is_blamed()
+    public void Each_rule_has_its_verdict_and_only_proven_misbehavior_is_penalized()
     {
         byte[] good = _sequencer.ToMessage(Blocks[10]);
         (GossipRule Rule, byte[] Data, bool IsRejected, bool IsBlamed)[] table =
@@ -83,7 +83,7 @@ public sealed class ChainGossipTests : IDisposable
             if (rule == GossipRule.TooOld) _time.SkipWall(-TimeSpan.FromSeconds(50));
         }
 
-        // The known signer goes on to sign: so the other signature was a lie, which the peer answers for once.
+        // The known signer keeps signing, so the other signature was invalid and the peer is penalized once.
         _blamed.Clear();
         Judge(_stranger.ToMessage(Blocks[11]));
         At(Blocks[15]);
@@ -92,7 +92,7 @@ public sealed class ChainGossipTests : IDisposable
     }
 
     [Fact]
-    public void Peers_that_knew_a_new_signer_before_us_are_not_blamed()
+    public void Peers_that_learned_of_a_new_signer_first_are_not_penalized()
     {
         Assert.Equal(GossipRule.None, Judge(_sequencer.ToMessage(Blocks[10])));
         Assert.Equal(GossipRule.WrongSigner, Judge(_stranger.ToMessage(Blocks[11])));
@@ -104,7 +104,7 @@ public sealed class ChainGossipTests : IDisposable
     }
 
     [Fact]
-    public void Signature_that_several_peers_bring_instead_of_the_known_one_is_told_and_nobody_is_blamed()
+    public void Unknown_signer_relayed_by_several_peers_is_reported_without_penalties()
     {
         for (int i = 0; i < 3; i++) Assert.Equal(GossipRule.WrongSigner, Judge(_stranger.ToMessage(Blocks[10]), i));
         Assert.Equal(_stranger.Address.ToString(), _gossip.DrainReceived(3, "silo").UnknownSigner);
@@ -112,7 +112,7 @@ public sealed class ChainGossipTests : IDisposable
     }
 
     [Fact]
-    public void Block_without_room_is_told_all_the_same()
+    public void Block_is_reported_even_when_the_store_queue_is_full()
     {
         _store.IsFull = true;
         Assert.Equal(GossipRule.None, Judge(_sequencer.ToMessage(Blocks[10])));
@@ -121,7 +121,7 @@ public sealed class ChainGossipTests : IDisposable
     }
 
     [Fact]
-    public async Task While_signed_blocks_are_refused_only_what_hangs_on_a_readable_block_is_stored_and_relayed()
+    public async Task While_signed_blocks_are_distrusted_only_descendants_of_canonical_blocks_are_accepted()
     {
         string folder = Directory.CreateTempSubdirectory("opsync-").FullName;
         await using DataDirectory directory = DataDirectory.OpenWriter(
@@ -158,7 +158,7 @@ public sealed class ChainGossipTests : IDisposable
     }
 
     [Fact]
-    public void Clock_that_is_behind_is_told_when_every_new_block_seems_early()
+    public void Clock_skew_is_reported_when_every_new_block_seems_early()
     {
         _time.SkipWall(TimeSpan.FromSeconds(-20));
         for (int n = 10; n < 13; n++) Assert.Equal(GossipRule.TooEarly, Judge(_sequencer.ToMessage(Blocks[n])));
@@ -169,7 +169,7 @@ public sealed class ChainGossipTests : IDisposable
     }
 
     [Fact]
-    public void Seventh_block_of_one_height_is_refused()
+    public void Seventh_block_at_one_height_is_rejected()
     {
         SeenBlocks seen = new();
         for (ulong fork = 0; fork < SeenBlocks.OfHeightMax; fork++) Assert.Equal(
@@ -177,7 +177,7 @@ public sealed class ChainGossipTests : IDisposable
         Assert.Equal(GossipRule.TooManyOfHeight, seen.Validate(TestChainId(5, 99)));
         Assert.Equal(GossipRule.None, seen.Validate(TestChainId(6, 0)));
         for (ulong n = 100; n < 100 + SeenBlocks.HeightsMin; n++) seen.Validate(TestChainId(n, 0));
-        Assert.Equal(GossipRule.None, seen.Validate(TestChainId(5, 99)));   // forgotten
+        Assert.Equal(GossipRule.None, seen.Validate(TestChainId(5, 99)));   // the height was evicted
     }
 
     public void Dispose()
@@ -191,7 +191,7 @@ public sealed class ChainGossipTests : IDisposable
         new(number, new OpSync.Codec.Primitives.Hash32(
             [.. BitConverter.GetBytes(number), .. BitConverter.GetBytes(fork), .. new byte[16]]));
 
-    /// <summary>The clock shows the time of a block.</summary>
+    /// <summary>Sets the clock to a block's timestamp.</summary>
     private void At(SampleBlock block) =>
         _time.SkipWall(DateTimeOffset.FromUnixTimeSeconds((long)block.Facts.Timestamp) - _time.GetUtcNow());
 

@@ -10,7 +10,7 @@ using Xunit;
 
 namespace OpSync.Silo.Tests.Hosting;
 
-/// <summary>An orchestrator takes a silo that is not ready for reads away from all its chains.</summary>
+/// <summary>An orchestrator removes a silo that is not ready for reads from service for all its chains.</summary>
 public sealed class SiloHealthTests : IDisposable
 {
     private readonly string _path = Directory.CreateTempSubdirectory("opsync-health-").FullName;
@@ -20,7 +20,7 @@ public sealed class SiloHealthTests : IDisposable
     public void Dispose() => Directory.Delete(_path, recursive: true);
 
     [Fact]
-    public async Task Silo_is_ready_for_reads_while_the_store_of_any_chain_answers()
+    public async Task Silo_is_ready_for_reads_while_the_store_of_any_chain_responds()
     {
         using PeerIdentity identity = PeerIdentity.Create(KeyType.Secp256k1);
         ChainSpec own = TestChain.Right.Spec;

@@ -10,13 +10,13 @@ using Xunit;
 
 namespace OpSync.Silo.Tests.Http;
 
-/// <summary>How a name becomes a connection, and what is said where none comes about.</summary>
+/// <summary>Name resolution and connection setup, and the errors when they fail.</summary>
 public sealed class OutboundHttpHandlerTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Address_that_leads_nowhere_does_not_keep_us_from_the_next_one()
+    public async Task Unresponsive_address_falls_back_to_the_next_one()
     {
         using NamedServer server = new("127.0.0.1", 0, "there");
         using BlackholePort deaf = new("127.0.0.2", server.Port);
@@ -25,7 +25,7 @@ public sealed class OutboundHttpHandlerTests
     }
 
     [Fact]
-    public async Task Name_that_moves_is_followed_though_the_old_machine_answers_on()
+    public async Task DNS_change_is_followed_even_while_the_old_host_still_responds()
     {
         FakeTime time = new();
         string[] addresses = ["127.0.0.1"];
@@ -36,10 +36,10 @@ public sealed class OutboundHttpHandlerTests
         addresses = ["127.0.0.2"];
         time.Advance(TimeSpan.FromSeconds(3));
 
-        // The first call after that has the name looked up, and does not wait for it.
+        // The next call triggers a DNS lookup without waiting for it.
         await TestTime.UntilAsync(() => AskAsync(rpc, $"http://client.example:{old.Port}"), static a => a.Result == "new");
 
-        // While nobody can tell where it is, the connection that there is stays.
+        // While resolution fails, the existing connection is kept.
         addresses = [];
         time.Advance(TimeSpan.FromSeconds(3));
         for (int i = 0; i < 3; i++)
@@ -53,7 +53,7 @@ public sealed class OutboundHttpHandlerTests
     [Theory]
     [InlineData("http")]
     [InlineData("ws")]
-    public async Task Connection_that_does_not_come_about_is_no_late_answer(string scheme)
+    public async Task Connect_timeout_is_reported_as_unreachable_instead_of_as_a_slow_response(string scheme)
     {
         FakeTime time = new();
         using BlackholePort deaf = new("127.0.0.1", 0);
@@ -64,7 +64,7 @@ public sealed class OutboundHttpHandlerTests
     }
 
     [Fact]
-    public async Task Silent_name_service_is_named()
+    public async Task Unresponsive_DNS_server_is_reported()
     {
         FakeTime time = new();
         using JsonRpcClient rpc = new(
@@ -74,9 +74,9 @@ public sealed class OutboundHttpHandlerTests
         Assert.Contains("the DNS server did not respond", problem.Text, StringComparison.Ordinal);
     }
 
-    /// <summary>As with a dead name server before one that answers.</summary>
+    /// <summary>Simulates a dead DNS server that is listed before a working one.</summary>
     [Fact]
-    public async Task Answer_of_the_name_service_that_comes_late_serves_the_next_call()
+    public async Task Late_DNS_response_is_used_for_the_next_call()
     {
         FakeTime time = new();
         TaskCompletionSource<IPAddress[]> answer = new();
@@ -93,7 +93,7 @@ public sealed class OutboundHttpHandlerTests
     [InlineData(1, 60, "the server certificate is not valid before ")]
     [InlineData(-1, 300, "signed by an untrusted authority")]
     [InlineData(-60, -1, "the server certificate expired on ", "wss")]
-    public async Task Fault_of_a_certificate_is_said_as_such(int begins, int ends, string expected, string scheme = "https")
+    public async Task Certificate_error_is_reported_with_its_cause(int begins, int ends, string expected, string scheme = "https")
     {
         DateTimeOffset now = TimeProvider.System.GetUtcNow();
         using X509Certificate2 certificate = NamedServer.Certificate(now.AddDays(begins), now.AddDays(ends));
@@ -107,10 +107,10 @@ public sealed class OutboundHttpHandlerTests
     [Theory]
     [InlineData(-300, 29, true)]
     [InlineData(-300, 40, false)]
-    [InlineData(-60, 29, false)]   // one of 90 days is renewed by a program about then
+    [InlineData(-60, 29, false)]   // a 90-day certificate is renewed automatically at about this time
     [InlineData(-80, 10, true)]
     [InlineData(-300, -1, true)]
-    public async Task Certificate_that_runs_out_is_remembered(int begins, int ends, bool isTold)
+    public async Task Expiring_certificate_is_recorded(int begins, int ends, bool isTold)
     {
         DateTimeOffset now = TimeProvider.System.GetUtcNow();
         CertificateExpiryTracker book = new(TimeProvider.System);
@@ -122,9 +122,9 @@ public sealed class OutboundHttpHandlerTests
         Assert.Equal(isTold ? ["client.example"] : [], book.Expiring.Select(static e => e.Whose));
     }
 
-    /// <summary>As with replicas behind one name, of which one was forgotten.</summary>
+    /// <summary>Simulates replicas behind one host name, one of which was not renewed.</summary>
     [Fact]
-    public void Certificate_that_runs_out_is_not_hidden_by_a_newer_one_of_the_same_name_while_it_is_seen()
+    public void Expiring_certificate_is_not_masked_by_a_newer_one_of_the_same_host_while_still_seen()
     {
         FakeTime time = new(TimeProvider.System.GetUtcNow());
         CertificateExpiryTracker book = new(time);
@@ -156,11 +156,11 @@ public sealed class OutboundHttpHandlerTests
         return (problem is null ? result.GetString() : null, problem);
     }
 
-    /// <summary>Lets time pass until a call has failed.</summary>
+    /// <summary>Advances the clock until the call fails.</summary>
     private static async Task<CallProblem> FailAsync(JsonRpcClient rpc, FakeTime time, string url)
     {
         Task<(string?, CallProblem? Problem)> call = AskAsync(rpc, url);
-        await time.WhenArmedAsync(2, Token);   // the time for the answer, and that for the connection
+        await time.WhenArmedAsync(2, Token);   // the response timeout and the connect timeout
         time.Advance(AddressRace.ConnectTimeout);
         return (await call).Problem!;
     }

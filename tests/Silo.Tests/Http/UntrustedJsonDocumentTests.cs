@@ -15,7 +15,7 @@ using Xunit;
 
 namespace OpSync.Silo.Tests.Http;
 
-/// <summary>Whatever an endpoint answers is a verdict about that answer, and costs no more than it is paid for.</summary>
+/// <summary>Any endpoint response yields a result instead of an exception, and uses no more memory than it reserves.</summary>
 public sealed class UntrustedJsonDocumentTests : HttpMessageHandler, IReadBudget
 {
     private string _answer = "";
@@ -28,21 +28,21 @@ public sealed class UntrustedJsonDocumentTests : HttpMessageHandler, IReadBudget
     [InlineData(@"""\udc4b\ud83d\ud83d\udc4b\ud83d""", "\uFFFD\uFFFD\U0001F44B\uFFFD")]
     [InlineData(@"""\\ud83d\\\udc4b\""""", "\\ud83d\\\uFFFD\"")]
     [InlineData("\uFEFF\"b\"", "b")]
-    public async Task Half_characters_are_replaced(string json, string expected)
+    public async Task Lone_surrogates_are_replaced(string json, string expected)
     {
         using UntrustedJsonDocument read = await ReadAsync(Encoding.UTF8.GetBytes(json), 1_000);
         Assert.Equal(expected, read.Root.GetString());
     }
 
     [Fact]
-    public async Task Bytes_that_are_no_text_are_replaced()
+    public async Task Invalid_UTF8_bytes_are_replaced()
     {
         using UntrustedJsonDocument read = await ReadAsync([(byte)'"', 0xF0, 0x9F, 0x91, .. "\u00e4"u8, 0xFF, (byte)'"'], 1_000);
         Assert.Equal("???\u00e4?", read.Root.GetString());
     }
 
     [Fact]
-    public async Task Answer_is_paid_for_with_what_a_document_makes_of_it()
+    public async Task Response_reserves_memory_for_its_parsed_document()
     {
         byte[] zeros = Encoding.ASCII.GetBytes($"[{string.Join(',', Enumerable.Repeat(0, 100_000))}]");
         await Assert.ThrowsAsync<UntrustedJsonDocument.TooLargeException>(() => ReadAsync(zeros, 1_000_000));
@@ -53,9 +53,9 @@ public sealed class UntrustedJsonDocumentTests : HttpMessageHandler, IReadBudget
         await Assert.ThrowsAsync<UntrustedJsonDocument.TooLargeException>(() => ReadAsync(zeros, zeros.Length - 1));
     }
 
-    /// <summary>Each value of each good answer, in turn, is replaced by values of all kinds.</summary>
+    /// <summary>Replaces each value of each valid response with values of every type.</summary>
     [Fact]
-    public async Task No_odd_value_in_an_answer_throws()
+    public async Task No_unexpected_value_in_a_response_throws()
     {
         string hash = $"\"0x{new string('1', 64)}\"";
         string l1 = $$"""{"hash":{{hash}},"number":7,"parentHash":{{hash}},"timestamp":7}""";
@@ -76,7 +76,7 @@ public sealed class UntrustedJsonDocumentTests : HttpMessageHandler, IReadBudget
     }
 
     [Fact]
-    public async Task No_odd_value_in_a_block_or_proof_throws()
+    public async Task No_unexpected_value_in_a_block_or_proof_throws()
     {
         using JsonRpcClient rpc = new(TimeProvider.System, handler: this);
         BlockEndpoint endpoint = new(new Uri("http://source.example"), PeerPreference.Usual, []);

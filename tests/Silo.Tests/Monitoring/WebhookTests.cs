@@ -10,7 +10,7 @@ using Xunit;
 
 namespace OpSync.Silo.Tests.Monitoring;
 
-/// <summary>Incidents that are posted to others.</summary>
+/// <summary>Posting incidents to webhooks.</summary>
 public sealed class WebhookTests
 {
     private static readonly DateTimeOffset s_began = new(2026, 12, 1, 8, 0, 0, TimeSpan.Zero);
@@ -20,17 +20,17 @@ public sealed class WebhookTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Receiver_that_fails_is_slow_and_comes_back_hears_all_in_order_and_no_other_waits_for_it()
+    public async Task Failing_slow_receiver_gets_all_alerts_in_order_on_recovery_and_delays_no_other()
     {
         FakeTime time = new();
         LogLines<WebhookNotifier> log = new();
         using Receivers receivers = new(static (host, n) => (host, n) switch
         {
             ("bad.example", 1) => 500,
-            ("bad.example", 2) => null,   // it takes the request, and never answers
+            ("bad.example", 2) => null,   // accepts the request and never responds
             ("bad.example", 3) => 0,
             ("bad.example", 4) => 429,
-            ("bad.example", >= 6 and <= 9) => 400,   // in every form
+            ("bad.example", >= 6 and <= 9) => 400,   // for every message format
             _ => 200,
         });
         using WebhookNotifier webhooks = new(
@@ -159,7 +159,7 @@ public sealed class WebhookTests
     }
 
     [Fact]
-    public async Task Nodes_with_one_cause_come_in_one_note()
+    public async Task Node_incidents_with_one_cause_are_sent_as_one_alert()
     {
         using Receivers receivers = new(static (_, _) => 200);
         using WebhookNotifier webhooks = new(
@@ -177,12 +177,11 @@ public sealed class WebhookTests
         await webhooks.StopAsync(Token);
     }
 
-    /// <summary>Google Chat refuses a message with fields that it does not know, and Discord has another name for the
-    /// text.</summary>
+    /// <summary>Google Chat rejects messages with unknown fields, and Discord uses a different name for the text field.</summary>
     [Theory]
     [InlineData("text", "opsync, critical: node-1: It says &lt;!channel&gt; &amp; fails. Start it.")]
     [InlineData("content", "opsync, critical: node-1: It says <!channel> & fails. Start it.")]
-    public async Task Chat_that_knows_no_other_field_gets_the_text_alone(string field, string expected)
+    public async Task Chat_service_that_rejects_extra_fields_receives_only_the_text(string field, string expected)
     {
         using Receivers receivers = new(static (_, _) => 200) { Fields = [field, "allowed_mentions"] };
         using WebhookNotifier webhooks = new(
@@ -228,9 +227,9 @@ public sealed class WebhookTests
             firing => firing == expected, static firing => firing);
     }
 
-    /// <summary>A late sign of life would say that all works now.</summary>
+    /// <summary>A delayed heartbeat would wrongly signal that the service is working now.</summary>
     [Fact]
-    public async Task Signs_of_life_are_plain_calls_and_of_those_that_do_not_get_through_only_the_newest_counts()
+    public async Task Heartbeats_are_plain_requests_and_only_the_latest_undelivered_one_is_retried()
     {
         FakeTime time = new();
         LogLines<WebhookNotifier> log = new();
@@ -255,7 +254,7 @@ public sealed class WebhookTests
         Assert.DoesNotContain("SECRET", string.Join('\n', log.All), StringComparison.Ordinal);
     }
 
-    /// <summary>Lets time pass as fast as somebody waits for it.</summary>
+    /// <summary>Advances the fake clock from timer to timer until the condition holds.</summary>
     private static async Task AdvanceUntilAsync(FakeTime time, Func<bool> isSo)
     {
         while (!isSo())
@@ -277,18 +276,20 @@ public sealed class WebhookTests
         Began = s_began,
     };
 
-    /// <summary>Receivers that answer as a script says, by host and by the number of the request: with a status, with 0 for a
-    /// connection that breaks, or never.</summary>
+    /// <summary>
+    /// Scripted webhook receivers. By host and request number, the script returns a status code, 0 for a broken connection, or
+    /// null for no response.
+    /// </summary>
     private sealed class Receivers(Func<string, int, int?> script) : HttpMessageHandler
     {
         private readonly ConcurrentDictionary<string, int> _asked = new();
         private readonly ConcurrentQueue<(string Host, JsonNode Body)> _taken = [];
         private int _calls;
 
-        /// <summary>Fields that a message may have; the first of them it must have. Null for any.</summary>
+        /// <summary>Allowed message fields, the first of which is required. Null allows any field.</summary>
         public string[]? Fields { get; init; }
 
-        /// <summary>Calls without a body that were taken.</summary>
+        /// <summary>Number of accepted requests without a body.</summary>
         public int Calls => _calls;
 
         public int Asked(string host) => _asked.GetValueOrDefault(host);

@@ -15,7 +15,7 @@ using Xunit;
 
 namespace OpSync.Silo.Tests.Nodes;
 
-/// <summary>Which heads L1 supports, found with blocks of the store.</summary>
+/// <summary>Finds the heads that are consistent with L1, using stored blocks.</summary>
 public sealed class L2HeadFinderRunnerTests : IDisposable
 {
     private const ulong Blocks = 10_000;
@@ -63,7 +63,7 @@ public sealed class L2HeadFinderRunnerTests : IDisposable
         NodeHeads found = Assert.IsType<NodeStepResult.Found>(reply).Heads;
         Assert.Equal((newest, chain.Spec.Genesis, chain.Spec.Genesis), (found.Unsafe, found.Safe, found.Finalized));
         Assert.Equal(0, client.Requests);
-        Assert.InRange(l1.Requests, 1, (origins.Count / 32) + 1);   // many blocks of L1 in a call
+        Assert.InRange(l1.Requests, 1, (origins.Count / 32) + 1);   // L1 blocks are fetched in batches
     }
 
     private static byte[]? FindOrigin(SortedDictionary<ulong, Hash32> origins, string which)

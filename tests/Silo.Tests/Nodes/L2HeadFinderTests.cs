@@ -8,10 +8,10 @@ using Xunit;
 
 namespace OpSync.Silo.Tests.Nodes;
 
-/// <summary>The heads that L1 supports, among those of an execution client.</summary>
+/// <summary>Finds the heads of an execution client that are consistent with L1.</summary>
 public sealed class L2HeadFinderTests
 {
-    /// <summary>Blocks of one L1 origin.</summary>
+    /// <summary>Number of L2 blocks per L1 origin.</summary>
     private const ulong PerOrigin = 3;
 
     private const ulong Window = 10;
@@ -20,7 +20,7 @@ public sealed class L2HeadFinderTests
 
     [Theory]
     [MemberData(nameof(Recorded))]
-    public async Task Finds_what_op_node_found(string name)
+    public async Task Found_heads_match_those_of_op_node(string name)
     {
         string file = RepositoryRoot.Combine("tests", "Vectors", "devnet", "heads", name + ".json");
         using JsonDocument json = JsonDocument.Parse(File.ReadAllText(file));
@@ -44,18 +44,18 @@ public sealed class L2HeadFinderTests
     }
 
     [Fact]
-    public async Task Chain_that_l1_supports_keeps_its_head()
+    public async Task Chain_consistent_with_L1_keeps_its_head()
     {
         World world = new(300);
         NodeHeads found = Heads(await world.FindAsync(300, 280, 3));
         Assert.Equal(300UL, found.Unsafe.Number);
 
-        // More than a window below the head's origin, at the last block of an origin.
+        // The safe head is the last block of an origin that is more than a sequencing window below the head's origin.
         Assert.Equal(((300 / PerOrigin) - Window - 1) * PerOrigin - 1, found.Safe!.Value.Number);
     }
 
     [Fact]
-    public async Task Blocks_of_a_lost_fork_of_l1_are_given_up()
+    public async Task Blocks_with_reorged_L1_origins_are_dropped()
     {
         World world = new(300);
         world.ReorganiseL1(95);
@@ -64,7 +64,7 @@ public sealed class L2HeadFinderTests
     }
 
     [Fact]
-    public async Task L1_that_lags_behind_is_no_reason_to_give_blocks_up()
+    public async Task Lagging_L1_endpoint_does_not_cause_blocks_to_be_dropped()
     {
         World world = new(300);
         world.CutL1(90);
@@ -72,10 +72,11 @@ public sealed class L2HeadFinderTests
     }
 
     [Theory]
-    [InlineData(300, 0, 0, 300)]     // nothing safe, and far above genesis: it has synced by itself
-    [InlineData(50, 60, 3, 50)]      // its newest block is below its safe one
-    [InlineData(50, 50, 60, 50)]     // or below its finalized one
-    public async Task Client_that_synced_by_itself_is_believed(ulong newest, ulong safe, ulong finalized, ulong expected)
+    [InlineData(300, 0, 0, 300)]     // no safe head and far above genesis: it used execution-layer sync
+    [InlineData(50, 60, 3, 50)]      // its latest block is below its safe block
+    [InlineData(50, 50, 60, 50)]     // or below its finalized block
+    public async Task Head_of_a_client_that_used_execution_layer_sync_is_trusted(
+        ulong newest, ulong safe, ulong finalized, ulong expected)
     {
         World world = new(500);
         NodeHeads found = Heads(await world.FindAsync(newest, safe, finalized, window: 5));
@@ -93,7 +94,7 @@ public sealed class L2HeadFinderTests
     [InlineData("skipped origin")]
     [InlineData("parent of an origin")]
     [InlineData("no origin")]
-    public async Task Chain_that_cannot_be_is_named(string fault)
+    public async Task Inconsistent_chain_is_reported_with_the_reason(string fault)
     {
         World world = new(300);
         NodeStepResult found = await (fault switch
@@ -116,7 +117,7 @@ public sealed class L2HeadFinderTests
     }
 
     [Fact]
-    public async Task Skipped_checks_go_straight_to_the_safe_head()
+    public async Task Skipping_checks_jumps_directly_to_the_safe_head()
     {
         World world = new(30_000);
         await world.FindAsync(30_000, 3_000, 3, skips: true);
@@ -157,7 +158,7 @@ public sealed class L2HeadFinderTests
 
     private static Hash32 HashOf(JsonElement block, string name) => Hash32.Parse(block.GetProperty(name).GetString()!);
 
-    /// <summary>A made-up chain: three blocks for each one of L1.</summary>
+    /// <summary>A synthetic chain with three L2 blocks per L1 block.</summary>
     private sealed class World
     {
         private readonly Dictionary<ulong, L2BlockRef> _l2 = [];

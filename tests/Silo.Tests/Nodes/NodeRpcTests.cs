@@ -10,7 +10,7 @@ using Xunit;
 
 namespace OpSync.Silo.Tests.Nodes;
 
-/// <summary>How long the answer of a node is waited for, and what its refusals mean.</summary>
+/// <summary>Timeouts for node calls, and classification of node errors.</summary>
 public sealed class NodeRpcTests
 {
     private static readonly NodeAddress Node = new(901, NodeKind.Engine, new Uri("http://node.example:8551"), null);
@@ -18,9 +18,9 @@ public sealed class NodeRpcTests
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
-    /// <summary>To give up 1,500 blocks took a client 298 s, and who asked it again after 10 s made it worse.</summary>
+    /// <summary>A client took 298 s to rewind 1,500 blocks, and retrying after 10 s made it worse.</summary>
     [Fact]
-    public async Task Forkchoice_that_takes_minutes_is_waited_for_and_not_repeated()
+    public async Task Forkchoice_update_that_takes_minutes_is_awaited_and_not_repeated()
     {
         FakeTime time = new();
         TaskCompletionSource<string> work = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -30,7 +30,7 @@ public sealed class NodeRpcTests
             "engine_forkchoiceUpdatedV3", "[]", JsonValueKind.Object);
         while (time.Elapsed < TimeSpan.FromMinutes(5))
         {
-            await time.WhenArmedAsync(2, Token);   // the end of its time, and the next question
+            await time.WhenArmedAsync(2, Token);   // the call's timeout and the next liveness probe
             time.Advance(TimeSpan.FromSeconds(5));
         }
 
@@ -40,7 +40,7 @@ public sealed class NodeRpcTests
     }
 
     [Fact]
-    public async Task Client_that_answers_to_nothing_is_given_up_within_half_a_minute()
+    public async Task Call_to_an_unresponsive_client_times_out_within_30_seconds()
     {
         FakeTime time = new();
         using JsonRpcClient client = new(time, null, new Answers(static _ => new TaskCompletionSource<string>().Task));
@@ -63,7 +63,7 @@ public sealed class NodeRpcTests
     [InlineData(413, "", NodeStatusCode.TooLarge, "413")]
     [InlineData(200, "{\"error\":{\"code\":-38006,\"message\":\"Too deep reorg\"}}", NodeStatusCode.TooDeep, "Too deep reorg")]
     [InlineData(200, "{\"error\":{\"code\":-38002,\"message\":\"x\"}}", NodeStatusCode.BadHeads, "x")]
-    public async Task Refusals_are_understood(int status, string body, NodeStatusCode expected, string words)
+    public async Task Node_errors_are_classified(int status, string body, NodeStatusCode expected, string words)
     {
         using JsonRpcClient client = new(
             TimeProvider.System, null, new Answers(static _ => Task.FromResult(""), (HttpStatusCode)status, body));
@@ -75,9 +75,9 @@ public sealed class NodeRpcTests
     [Theory]
     [InlineData("\"result\":\"reth/v1.10.2-8e3b5e6/x86_64-unknown-linux-gnu\"", "reth")]
     [InlineData("\"result\":\"Geth/v1.101602.3-stable/linux-amd64/go1.24\"", "Geth")]
-    [InlineData("\"error\":{\"code\":-32601,\"message\":\"Method not found\"}", "reth")]   // at the port of its Engine API
+    [InlineData("\"error\":{\"code\":-32601,\"message\":\"Method not found\"}", "reth")]   // on its Engine API port
     [InlineData("\"result\":\"\\ud800\"", "reth")]
-    public async Task Client_says_which_program_it_runs(string version, string expected)
+    public async Task Client_implementation_is_detected(string version, string expected)
     {
         Answers answers = new(method => Task.FromResult(method switch
         {
@@ -90,7 +90,7 @@ public sealed class NodeRpcTests
     }
 
     [Fact]
-    public async Task Execution_client_in_the_place_of_an_op_node_is_told_as_that()
+    public async Task Execution_client_configured_as_an_op_node_is_reported()
     {
         Answers answers = new(static method => Task.FromResult(
             method == "eth_chainId" ? "\"result\":\"0x385\"" : "\"error\":{\"code\":-32601,\"message\":\"no such method\"}"));
@@ -99,14 +99,14 @@ public sealed class NodeRpcTests
         Assert.Contains("execution client", fault!.Text, StringComparison.Ordinal);
     }
 
-    /// <summary>kona-node and base-consensus write the name of a chain that has one.</summary>
+    /// <summary>kona-node and base-consensus report a named chain by its name instead of its ID.</summary>
     [Theory]
     [InlineData("901", "0x01", null)]
     [InlineData("\"base\"", "GENESIS", null)]
     [InlineData("\"base\"", "0x01", NodeStatusCode.ChainMismatch)]
     [InlineData("10", "GENESIS", NodeStatusCode.ChainMismatch)]
-    [InlineData("{}", "\\ud800", NodeStatusCode.ChainMismatch)]   // half a character
-    public async Task Chain_of_an_op_node_is_known_by_its_number_or_its_first_block(
+    [InlineData("{}", "\\ud800", NodeStatusCode.ChainMismatch)]   // a lone surrogate
+    public async Task Chain_of_an_op_node_is_identified_by_its_id_or_its_genesis_block(
         string id, string hash, NodeStatusCode? expected)
     {
         string first = hash.Replace("GENESIS", TestChain.Right.Spec.Genesis.Hash.ToString(), StringComparison.Ordinal);
@@ -126,7 +126,10 @@ public sealed class NodeRpcTests
         return (program.Client, fault);
     }
 
-    /// <summary>Only "none" is "none". Pruned heights, failures and methods that a proxy does not pass on say nothing.</summary>
+    /// <summary>
+    /// Only an explicit "no such block" means that the node lacks it. Pruned history, failures and methods that a proxy blocks
+    /// are inconclusive.
+    /// </summary>
     [Theory]
     [InlineData(NodeKind.Engine, null, "", NodeStatusCode.Lacking)]
     [InlineData(NodeKind.Engine, 4444, "pruned history unavailable", NodeStatusCode.Failed)]
@@ -134,7 +137,8 @@ public sealed class NodeRpcTests
     [InlineData(NodeKind.OpNode, -32000, "could not get payload: not found", NodeStatusCode.Lacking)]
     [InlineData(NodeKind.OpNode, -32000, "historical state is not available", NodeStatusCode.Failed)]
     [InlineData(NodeKind.OpNode, -32601, "Method not found", NodeStatusCode.NoMethod)]
-    public async Task Answer_that_is_missing_is_no_answer(NodeKind kind, int? code, string words, NodeStatusCode expected)
+    public async Task Failed_block_lookup_is_not_treated_as_a_missing_block(
+        NodeKind kind, int? code, string words, NodeStatusCode expected)
     {
         string answer = code is null ? "\"result\":null" : $"\"error\":{{\"code\":{code},\"message\":\"{words}\"}}";
         using JsonRpcClient client = new(TimeProvider.System, handler: new Answers(_ => Task.FromResult(answer)));
@@ -159,10 +163,10 @@ public sealed class NodeRpcTests
         Assert.Equal(isKnown, (await engine.GetHeadsAsync("")).Heads!.AreTagsKnown);
     }
 
-    /// <summary>In execution-layer mode op-node names each block that it hears of.</summary>
-    /// <param name="has">The newest block of its execution client; null if a proxy does not let us ask.</param>
-    /// <param name="lowest">That client has pruned what is below.</param>
-    /// <param name="isNameLost">True if the question for its program got no answer.</param>
+    /// <summary>In execution-layer sync mode, op-node reports every block that it receives as its head.</summary>
+    /// <param name="has">Latest block of its execution client; null if a proxy blocks the query.</param>
+    /// <param name="lowest">The client has pruned the blocks below this height.</param>
+    /// <param name="isNameLost">True if the client version request got no response.</param>
     [Theory]
     [InlineData(100UL)]
     [InlineData(98UL)]
@@ -171,7 +175,7 @@ public sealed class NodeRpcTests
     [InlineData(null)]
     [InlineData(63UL, 60UL)]
     [InlineData(63UL, 0UL, true)]
-    public async Task Op_node_is_asked_what_its_client_has_of_the_block_that_it_names(
+    public async Task Op_node_is_queried_for_how_far_its_client_has_executed(
         ulong? has, ulong lowest = 0, bool isNameLost = false)
     {
         await using ScriptedOpNode node = new(TestChain.Right.Spec) { IsBehindProxy = has is null, Lowest = lowest };
@@ -193,14 +197,14 @@ public sealed class NodeRpcTests
             (heads!.Reported, heads.Unsafe, heads.ReportsExecuted));
     }
 
-    /// <summary>L1 has each upgrade since the first one, and whatever time somebody wrote there.</summary>
-    /// <param name="own">The time that its own list has for the coming one.</param>
+    /// <summary>L1 lists every hardfork since the first, with arbitrary activation times.</summary>
+    /// <param name="own">Activation time of the upcoming hardfork in the node's own config.</param>
     [Theory]
     [InlineData("runtime-admin", true, false, 1, true)]
     [InlineData("runtime-admin", true, true, 1, false)]
     [InlineData("runtime-admin", false, false, 1_900_000_000, false)]   // it will halt there
     [InlineData("metrics-only", true, false, 1_900_000_000, true)]
-    public async Task Node_of_Base_is_ready_only_for_an_upgrade_that_it_supports(
+    public async Task Base_node_is_ready_only_for_a_hardfork_that_it_supports(
         string mode, bool isSupported, bool isMalformed, int own, bool isReady)
     {
         const ulong coming = 1_900_000_000;
@@ -225,16 +229,16 @@ public sealed class NodeRpcTests
     [InlineData("""{"currentBlock":"0x20","highestBlock":"0x20","txIndexRemainingBlocks":"0x5"}""", false)]
     [InlineData("""{"currentBlock":"0x20","highestBlock":"0x0","txIndexRemainingBlocks":"0x5"}""", false)]
     [InlineData("""{"currentBlock":"0x20","highestBlock":"0x20","stages":[{"name":"Headers","block":"0x0"}]}""", true)]
-    public void Client_that_only_indexes_does_not_sync(string syncing, bool isSyncing)
+    public void Client_that_is_only_indexing_is_not_considered_syncing(string syncing, bool isSyncing)
     {
         using JsonDocument json = JsonDocument.Parse(syncing);
         Assert.Equal(isSyncing, EngineCalls.ProgressOf(json.RootElement) is not null);
     }
 
-    /// <summary>A node whose answers a test writes.</summary>
-    /// <param name="answer">The part of the answer with the result or the error, by method.</param>
-    /// <param name="status">Status of each answer.</param>
-    /// <param name="body">The whole body, in place of an answer.</param>
+    /// <summary>A node with scripted responses.</summary>
+    /// <param name="answer">Returns the result or error member of the response for a method.</param>
+    /// <param name="status">HTTP status of every response.</param>
+    /// <param name="body">Overrides the entire response body.</param>
     private sealed class Answers(
         Func<string, Task<string>> answer, HttpStatusCode status = HttpStatusCode.OK, string? body = null) : HttpMessageHandler
     {

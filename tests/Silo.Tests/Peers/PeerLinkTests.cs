@@ -8,13 +8,13 @@ using Xunit;
 
 namespace OpSync.Silo.Tests.Peers;
 
-/// <summary>Whose requests a link ends: those of a range up to a generation, and no others.</summary>
+/// <summary>A link cancels the requests of a range up to a given generation, and no others.</summary>
 public sealed class PeerLinkTests
 {
     private readonly PeerLink _link = Create();
 
     [Fact]
-    public void Newer_generation_ends_the_requests_of_the_older()
+    public void Newer_generation_cancels_the_requests_of_the_older()
     {
         CancellationToken old = _link.TokenOf(Range(1));
         CancellationToken other = _link.TokenOf(new RangeKey(TestRange.ChainId, "other", 1));
@@ -27,7 +27,7 @@ public sealed class PeerLinkTests
     }
 
     [Fact]
-    public void Older_generation_gets_nothing_and_leaves_the_newer_alone()
+    public void Older_generation_gets_a_canceled_token_and_does_not_affect_the_newer()
     {
         CancellationToken fresh = _link.TokenOf(Range(2));
 
@@ -38,7 +38,7 @@ public sealed class PeerLinkTests
     }
 
     [Fact]
-    public void Cancel_reaches_its_own_generation_and_older_ones_only()
+    public void Cancel_affects_only_its_own_and_older_generations()
     {
         CancellationToken fresh = _link.TokenOf(Range(2));
         _link.Cancel(Range(1));
@@ -50,7 +50,7 @@ public sealed class PeerLinkTests
     }
 
     [Fact]
-    public void Stop_ends_the_requests_of_all_ranges()
+    public void Stop_cancels_the_requests_of_all_ranges()
     {
         CancellationToken[] tokens = [_link.TokenOf(Range(1)), _link.TokenOf(new RangeKey(TestRange.ChainId, "other", 1))];
 
@@ -61,7 +61,7 @@ public sealed class PeerLinkTests
     }
 
     [Fact]
-    public void Range_that_asked_longest_ago_gives_way_to_one_too_many()
+    public void Least_recently_used_range_is_evicted_at_the_limit()
     {
         CancellationToken[] tokens = [.. Enumerable.Range(0, PeerLink.RangesMax).Select(i => _link.TokenOf(Named(i)))];
         Assert.Equal(tokens[0], _link.TokenOf(Named(0)));
@@ -75,7 +75,7 @@ public sealed class PeerLinkTests
     }
 
     [Fact]
-    public void Stop_may_come_twice_and_nothing_begins_after_it()
+    public void Stop_is_idempotent_and_nothing_starts_after_it()
     {
         _link.Stop();
         _link.Stop();
@@ -84,7 +84,7 @@ public sealed class PeerLinkTests
     }
 
     [Fact]
-    public void New_addresses_are_tried_before_those_known()
+    public void New_addresses_are_tried_before_known_ones()
     {
         _link.Connect(["/ip4/192.0.2.1/tcp/1", "/ip4/192.0.2.2/tcp/1"]);
         _link.Connect(["/ip4/192.0.2.1/tcp/1", "/ip4/192.0.2.2/tcp/1", "/dns4/example.org/tcp/1", "/ip4/192.0.2.3/tcp/1"]);
@@ -94,7 +94,7 @@ public sealed class PeerLinkTests
     }
 
     [Fact]
-    public void Only_a_few_requests_may_go_on_after_their_time()
+    public void Number_of_requests_that_continue_after_their_timeout_is_limited()
     {
         int max = new PeerLinkOptions().LateMax;
         Assert.Equal(max, Enumerable.Range(0, max + 3).Count(_ => _link.TryBeginLate()));

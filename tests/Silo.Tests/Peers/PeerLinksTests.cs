@@ -17,7 +17,7 @@ using Xunit;
 namespace OpSync.Silo.Tests.Peers;
 
 /// <summary>
-/// What strangers say of themselves is remembered as long as they are connected: any of them may become a peer that is asked.
+/// Identify data of unknown peers is kept while they are connected, because any of them may become a data source.
 /// </summary>
 public sealed class PeerLinksTests : IAsyncLifetime, ISwarmObserver
 {
@@ -59,9 +59,9 @@ public sealed class PeerLinksTests : IAsyncLifetime, ISwarmObserver
         _stranger.Dispose();
     }
 
-    /// <summary>Whoever it names cannot be removed, and everybody else can.</summary>
+    /// <summary>Configured peers cannot be removed; all others can.</summary>
     [Fact]
-    public void Peer_is_gone_unless_the_configuration_names_it()
+    public void Peer_counts_as_gone_unless_it_is_configured()
     {
         ServedChain chain = new(TestChain.Right.Spec, null!) { Peers = ["named"] };
         PeerLinks links = new(
@@ -72,7 +72,7 @@ public sealed class PeerLinksTests : IAsyncLifetime, ISwarmObserver
     }
 
     [Fact]
-    public async Task News_that_come_after_the_end_of_their_connection_take_nobodys_place()
+    public async Task Identify_messages_that_arrive_after_a_disconnect_occupy_no_slots()
     {
         IdentifyInfo info = new() { AgentVersion = "gone" };
         for (int i = 0; i < PeerLinks.IdentifyCacheMax; i++) _links.Identified(Stranger(i), info);
@@ -83,7 +83,7 @@ public sealed class PeerLinksTests : IAsyncLifetime, ISwarmObserver
     }
 
     [Fact]
-    public async Task Stranger_of_whose_two_connections_one_ends_is_known_all_the_same()
+    public async Task Unknown_peer_stays_identified_when_one_of_its_two_connections_ends()
     {
         await using Swarm first = await DialAsync();
         await UntilAsync("identified");
@@ -136,7 +136,7 @@ public sealed class PeerLinksTests : IAsyncLifetime, ISwarmObserver
         return patience;
     }
 
-    /// <summary>Makes the stranger a peer that is asked: its grain hears what it speaks.</summary>
+    /// <summary>Makes the unknown peer a data source and asserts that its grain receives its identify data.</summary>
     private async Task AssertIsKnownAsync()
     {
         _links.Connect(new PeerKey(_stranger.Id.ToString()), [], epoch: 1);

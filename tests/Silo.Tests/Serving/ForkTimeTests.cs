@@ -9,13 +9,13 @@ using Xunit;
 
 namespace OpSync.Silo.Tests.Serving;
 
-/// <summary>A chain gets the time of a fork while its silo runs.</summary>
+/// <summary>A hardfork time is added to a chain while its silo runs.</summary>
 public sealed class ForkTimeTests
 {
     private const ulong Time = 4_000_000_000;
 
     [Fact]
-    public async Task Blocks_have_the_new_layout_from_then_on_and_execution_clients_hear_of_it()
+    public async Task Added_hardfork_time_changes_the_payload_version_and_the_announced_fork_id()
     {
         ChainSpec spec = Chain(0, 0, 0, 0);
         IBlockStore store = StubProxy.Of<IBlockStore>(static (_, _) => throw new IOException("It holds nothing."));

@@ -6,13 +6,13 @@ using Xunit;
 
 namespace OpSync.Silo.Tests.Serving;
 
-/// <summary>No answer is in memory before it is paid for.</summary>
+/// <summary>Memory for a response is reserved before it is allocated.</summary>
 public sealed class ResponseBufferLeaseTests
 {
     private static readonly IPAddress s_asker = IPAddress.Parse("192.0.2.1"), s_other = IPAddress.Parse("198.51.100.1");
 
     [Fact]
-    public void Buffers_are_paid_for_before_they_are_made_and_until_the_answer_has_left()
+    public void Buffers_are_reserved_before_allocation_and_until_the_response_is_sent()
     {
         FairShareQuota shares = new(1_000);
         using ResponseBufferLease first = new(shares, s_asker);
@@ -30,7 +30,7 @@ public sealed class ResponseBufferLeaseTests
     }
 
     [Fact]
-    public void What_is_reserved_is_used_up_first()
+    public void Existing_reservation_is_used_first()
     {
         FairShareQuota shares = new(10_000);
         using ResponseBufferLease room = new(shares, s_asker);

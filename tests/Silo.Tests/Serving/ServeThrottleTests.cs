@@ -7,7 +7,7 @@ using Xunit;
 
 namespace OpSync.Silo.Tests.Serving;
 
-/// <summary>What each asker is granted, and that none of them can take it from another.</summary>
+/// <summary>Per-peer rate limits, and isolation between peers.</summary>
 public sealed class ServeThrottleTests
 {
     private static readonly IPAddress s_here = IPAddress.Loopback;
@@ -16,7 +16,7 @@ public sealed class ServeThrottleTests
     private readonly PeerId[] _peers = [.. Enumerable.Range(0, 4).Select(_ => NewPeer())];
 
     [Fact]
-    public void Peer_is_granted_its_burst_at_once_and_its_rate_afterwards()
+    public void Peer_gets_its_burst_immediately_and_its_rate_afterwards()
     {
         ServeThrottle throttle = new(new ServeOptions { PeerRate = 4, PeerBurst = 3 }, _time);
 
@@ -27,7 +27,7 @@ public sealed class ServeThrottleTests
     }
 
     [Fact]
-    public void Other_rate_counts_at_once_also_for_a_peer_that_is_known()
+    public void Changed_rate_takes_effect_immediately_for_known_peers()
     {
         ReloadableOptions<ServeOptions> options = new ServeOptions { PeerRate = 1, PeerBurst = 1 };
         ServeThrottle throttle = new(options, _time);
@@ -38,7 +38,7 @@ public sealed class ServeThrottleTests
     }
 
     [Fact]
-    public void Throttling_of_one_peer_does_not_touch_another()
+    public void Throttling_one_peer_does_not_affect_another()
     {
         ServeThrottle throttle = new(new ServeOptions { PeerRate = 1, PeerBurst = 2 }, _time);
         Assert.Equal([0, 0, 1_000, 2_000, 3_000], Ask(throttle, _peers[0], 5));
@@ -47,7 +47,7 @@ public sealed class ServeThrottleTests
     }
 
     [Fact]
-    public void Request_that_would_wait_too_long_is_refused_and_costs_nothing()
+    public void Request_that_would_wait_too_long_is_rejected_and_consumes_no_token()
     {
         ServeThrottle throttle = new(new ServeOptions { PeerRate = 1, PeerBurst = 1 }, _time);
         Assert.Equal([0, 1_000, 2_000, 3_000, 4_000, 5_000, 6_000, 7_000, 8_000], Ask(throttle, _peers[0], 9));
@@ -79,7 +79,7 @@ public sealed class ServeThrottleTests
     }
 
     [Fact]
-    public void Refusal_for_the_common_bucket_leaves_the_peers_own_untouched()
+    public void Rejection_by_the_shared_bucket_consumes_none_of_the_peers_tokens()
     {
         ServeThrottle throttle = new(
             new ServeOptions
@@ -106,7 +106,7 @@ public sealed class ServeThrottleTests
         Assert.Equal([0, 1_000, 2_000], Ask(throttle, _peers[0], 3));
 
         Assert.NotNull(throttle.Admit(_peers[0], s_here).Refusal);
-        // who need not wait is no burden
+        // requests that need not wait do not count
         Assert.Equal(new ServeAdmission(null, TimeSpan.Zero), throttle.Admit(_peers[1], s_here));
         throttle.WaitEnded(s_here);
 
@@ -114,11 +114,11 @@ public sealed class ServeThrottleTests
     }
 
     [Fact]
-    public void Peer_idle_longest_is_forgotten_first()
+    public void Least_recently_active_peer_is_evicted_first()
     {
         ServeThrottle throttle = new(new ServeOptions { PeerRate = 0.1, PeerBurst = 1, PeersMax = 3 }, _time);
         for (int i = 0; i < 3; i++) Assert.Equal([0], Ask(throttle, _peers[i], 1));
-        Assert.NotNull(throttle.Admit(_peers[0], s_here).Refusal);   // refused, and yet it shows that the peer is there
+        Assert.NotNull(throttle.Admit(_peers[0], s_here).Refusal);   // a rejected request still counts as activity
 
         Assert.Equal([0], Ask(throttle, _peers[3], 1));
 
@@ -143,7 +143,7 @@ public sealed class ServeThrottleTests
     }
 
     [Fact]
-    public void Newcomer_waits_little_however_many_greedy_ones_fill_the_common_bucket()
+    public void New_peer_waits_only_briefly_when_greedy_peers_exhaust_the_shared_bucket()
     {
         ServeOptions options = new() { TotalRate = 100, TotalBurst = 1 };
         ServeThrottle throttle = new(options, _time);

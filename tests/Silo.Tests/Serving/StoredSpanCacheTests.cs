@@ -8,7 +8,7 @@ using Xunit;
 
 namespace OpSync.Silo.Tests.Serving;
 
-/// <summary>What a store holds is looked up once for all who ask.</summary>
+/// <summary>One lookup of a store's contiguous runs is shared by all callers.</summary>
 public sealed class StoredSpanCacheTests
 {
     private static readonly BlockRun s_island = new(new BlockRange(5, 9), TestChain.Right.HashAt(9), TestChain.Right.HashAt(4));
@@ -20,7 +20,7 @@ public sealed class StoredSpanCacheTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Asker_who_leaves_ends_his_wait_and_not_the_walk()
+    public async Task Canceled_caller_ends_its_wait_but_not_the_shared_lookup()
     {
         StoredSpanCache held = Create();
         TaskCompletionSource<IReadOnlyList<BlockRun>> walk = Walk();
@@ -36,7 +36,7 @@ public sealed class StoredSpanCacheTests
     }
 
     [Fact]
-    public async Task Walk_is_good_for_its_age_and_one_that_failed_for_nothing()
+    public async Task Lookup_is_cached_until_it_expires_and_a_failed_one_is_not_cached()
     {
         StoredSpanCache held = Create();
         Walk().SetException(new IOException("The disk had a bad moment."));

@@ -38,7 +38,7 @@ public sealed class StateServerTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Nodes_and_code_come_by_their_hashes_and_what_is_not_held_is_said()
+    public async Task Nodes_and_code_are_served_by_hash_and_missing_items_are_marked()
     {
         StateItemKey unknown = new(Keccak256.Hash([1]), IsCode: false);
         StateItemKey code = Keys(isCode: true)[0];
@@ -52,7 +52,7 @@ public sealed class StateServerTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Answer_ends_at_a_limit_in_bytes_and_where_the_tokens_end()
+    public async Task Response_is_truncated_at_the_byte_limit_and_at_the_rate_limit()
     {
         StateItemKey[] nodes = [.. Keys(isCode: false).Take(300)];
         StateItemsReply one = await AskAsync(new StateItemsRequest(nodes, 0), new ServeOptions());
@@ -61,7 +61,7 @@ public sealed class StateServerTests : IAsyncLifetime
         Assert.Equal(BulkEnd.Capped, some.End);
         Assert.InRange(some.Items.Sum(i => i!.Length), 5_000 - 532, 5_000);
 
-        // Nothing comes back while the test runs.
+        // The rate is so low that no tokens are refilled during the test.
         ServeOptions poor = new() { PeerRate = 0.001, PeerBurst = 2, Bulk = new BulkOptions { NodesPerBlock = 64 } };
         StateItemsReply paid = await AskAsync(new StateItemsRequest(nodes, int.MaxValue), poor);
         Assert.Equal((128, BulkEnd.RateLimited), (paid.Items.Count, paid.End));
@@ -69,14 +69,14 @@ public sealed class StateServerTests : IAsyncLifetime
         StateItemsReply refused = await AskAsync(new StateItemsRequest(nodes, int.MaxValue));
         Assert.Equal(BulkCode.RateLimited, refused.Code);
 
-        // Code is longer, and costs more.
+        // Code is larger and costs more tokens.
         StateItemKey[] codes = [.. Enumerable.Repeat(Keys(isCode: true)[0], 5)];
         StateItemsReply dear = await AskAsync(new StateItemsRequest(codes, int.MaxValue), poor);
         Assert.Equal((4, BulkEnd.RateLimited), (dear.Items.Count, dear.End));
     }
 
     [Fact]
-    public async Task Server_without_a_state_says_so_and_makes_none()
+    public async Task Server_without_a_state_returns_not_found_and_creates_no_trie_store()
     {
         await using StateHolder empty = await StateHolder.MakeAsync();
         StateItemsReply reply = await AskAsync(new StateItemsRequest([Keys(isCode: false)[0]], 1), new ServeOptions(), empty);
@@ -86,7 +86,7 @@ public sealed class StateServerTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Request_that_breaks_a_rule_is_refused()
+    public async Task Invalid_request_is_rejected()
     {
         StateItemsReply reply = await AskAsync(new StateItemsRequest([], 1), new ServeOptions());
         Assert.Equal(BulkCode.InvalidRequest, reply.Code);

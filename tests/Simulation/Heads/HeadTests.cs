@@ -23,7 +23,7 @@ public sealed class HeadTests
     private HeadsReport Report => _world.Wait(Heads.GetReport());
 
     [Fact]
-    public void Gap_below_a_signed_block_closes_by_itself_also_after_a_kill()
+    public void Gap_below_a_signed_block_is_backfilled_even_after_a_kill()
     {
         _world.Add(Honest("half") with { HoldsFrom = 300 });
         Hear(100);
@@ -39,7 +39,7 @@ public sealed class HeadTests
     }
 
     [Fact]
-    public void Fork_that_the_sequencer_goes_on_with_replaces_the_other()
+    public void Branch_that_the_sequencer_extends_becomes_canonical()
     {
         FillUpTo(350);
         _world.Record("honest").Plan = Forked("honest");
@@ -48,12 +48,12 @@ public sealed class HeadTests
 
         Reorg change = Assert.Single(Until(static r => r.Stored == Id(360, Other)).Reorganisations);
         Assert.Equal((300UL, Id(350), Id(change.Taken.Number, Other)), (change.First, change.Left, change.Taken));
-        Assert.InRange(change.Taken.Number, 351UL, 360UL);   // with those that waited for their parents
+        Assert.InRange(change.Taken.Number, 351UL, 360UL);   // includes blocks that were waiting for their parents
         _world.Holds(250, 360, Signed, Other);
     }
 
     [Fact]
-    public void Block_that_an_operator_named_stays_whatever_the_sequencer_signs()
+    public void Operator_anchor_stays_canonical_when_the_sequencer_signs_another_branch()
     {
         FillUpTo(350);
         _world.Anchor(340, Configured);
@@ -65,10 +65,11 @@ public sealed class HeadTests
         _world.Holds(250, 340, Configured);
     }
 
-    /// <summary>The source names another block of a height, long after it was signed, and the sequencer goes on
-    /// regardless.</summary>
+    /// <summary>
+    /// The source reports a different block long after that height was signed, and the sequencer keeps extending its own branch.
+    /// </summary>
     [Fact]
-    public void Branch_that_the_source_contradicts_is_refused_and_stays_so_over_a_restart()
+    public void Branch_that_conflicts_with_the_source_stays_rejected_across_a_restart()
     {
         FillUpTo(400);
         _world.Add(Forked());
@@ -87,7 +88,7 @@ public sealed class HeadTests
     }
 
     [Fact]
-    public void Branch_that_is_refused_while_the_store_is_away_is_hidden_once_it_is_back()
+    public void Branch_rejected_during_a_store_outage_becomes_non_canonical_after_recovery()
     {
         FillUpTo(300);
         int tries = 0;
@@ -106,9 +107,9 @@ public sealed class HeadTests
         Assert.True(tries > 3);
     }
 
-    /// <summary>The sequencer has another key, and peers go on passing its blocks on.</summary>
+    /// <summary>The sequencer has changed its key, and peers keep relaying its blocks.</summary>
     [Fact]
-    public void Word_of_the_source_makes_blocks_final_once_signatures_have_ceased_for_hours()
+    public void Source_alone_finalizes_blocks_after_hours_without_signatures()
     {
         FillUpTo(300);
         _world.Wait(Heads.OfferSource(s_source));
@@ -123,7 +124,7 @@ public sealed class HeadTests
     }
 
     [Fact]
-    public void Heads_of_the_trusted_source_are_anchors_of_which_only_the_latest_stay()
+    public void Trusted_source_heads_become_anchors_and_only_the_latest_are_kept()
     {
         _world = Follow(new FollowOptions());
         Assert.Equal((FollowState.Off, true), (Report.State, Report.Text.Contains("no trusted input", StringComparison.Ordinal)));
@@ -141,7 +142,7 @@ public sealed class HeadTests
     }
 
     [Fact]
-    public void Two_sources_that_disagree_are_named_together_and_a_third_decides()
+    public void Two_conflicting_sources_are_both_reported_and_a_third_breaks_the_tie()
     {
         _world = Follow(new FollowOptions());
         GatewaySourceConfig[] offers =
@@ -161,7 +162,7 @@ public sealed class HeadTests
     }
 
     [Fact]
-    public void Note_names_a_wrong_clock_and_a_source_that_does_not_answer()
+    public void Status_reports_clock_skew_and_an_unresponsive_source()
     {
         Hear(100);
         _world.Wait(Heads.OfferSource(s_source));
@@ -174,9 +175,9 @@ public sealed class HeadTests
         Assert.DoesNotContain("add peers", Report.Text, StringComparison.Ordinal);
     }
 
-    /// <summary>Without a signer, peers cannot help, and the chain does not stand still.</summary>
+    /// <summary>Without a signer, peers cannot help, and the chain itself is not stalled.</summary>
     [Fact]
-    public void Note_names_the_source_from_which_alone_new_blocks_come()
+    public void Status_names_the_unreachable_source_when_it_is_the_only_block_provider()
     {
         _world = Follow(new FollowOptions());
         _world.Store().Import(100, 100, Signed);
@@ -192,7 +193,7 @@ public sealed class HeadTests
     }
 
     [Fact]
-    public void Signer_read_from_L1_replaces_the_one_of_the_network_and_the_former_counts_on()
+    public void Signer_from_L1_replaces_the_network_signer_and_the_previous_one_stays_valid()
     {
         string next = $"{new Address(Enumerable.Repeat((byte)2, Address.Size).ToArray())}";
         _world = Follow(new FollowOptions { Signer = s_signer, IsNetworkSigner = true, L1 = new Uri(s_source.Url) });
@@ -219,7 +220,7 @@ public sealed class HeadTests
         Until(r => r.Stored == Id(number));
     }
 
-    /// <summary>Gossip brings a signed block: it is stored, and its head grain is told.</summary>
+    /// <summary>Simulates a signed block from gossip: stores it and notifies the head grain.</summary>
     private void Hear(ulong number, ulong fork = 0)
     {
         AppendResult result = _world.Store().Append(new AppendItem(SimChain.ToStored(Chain.Block(number, fork)), Signed));

@@ -3,7 +3,9 @@ using OpSync.Grains.Nodes;
 
 namespace OpSync.Simulation.Nodes;
 
-/// <summary>Short words for what operators decide about nodes. Nobody feeds these: their chain has no head here.</summary>
+/// <summary>
+/// Helpers for operator commands on nodes. The nodes receive no blocks, because their chain has no head in these tests.
+/// </summary>
 internal static class Fleet
 {
     public static byte[] Secret { get; } = [.. Enumerable.Range(1, 32).Select(static i => (byte)i)];
@@ -40,7 +42,7 @@ internal static class Fleet
     }
 }
 
-/// <summary>The way from one service of a pair to the other.</summary>
+/// <summary>The link from one instance of an HA pair to the other.</summary>
 internal sealed class PairLine : IPairLink
 {
     public World? To { get; set; }

@@ -4,7 +4,7 @@ using static OpSync.Simulation.Service;
 
 namespace OpSync.Simulation.Nodes;
 
-/// <summary>Two services for one fleet.</summary>
+/// <summary>Tests a high-availability pair.</summary>
 public sealed class PairTests
 {
     private readonly PairLine _there = new(), _back = new();
@@ -15,10 +15,10 @@ public sealed class PairTests
         _back.To = _one = new World(Plan with { Pair = _there });
         _there.To = _other = new World(Plan with { Pair = _back }, beside: _one);
 
-        // Each would draw its name by chance, and the names say which one is the first.
+        // Instance IDs are normally random and determine which instance is first, so fix them.
         _one.Disk.Put(SimSilo.IdOf(_one.Grains.GetPair()), 1, """{"Id":"1","Decisions":[]}"""u8.ToArray());
         _other.Disk.Put(SimSilo.IdOf(_other.Grains.GetPair()), 1, """{"Id":"2","Decisions":[]}"""u8.ToArray());
-        // as the watch does
+        // as the health monitor does
         foreach (World world in Both) world.Wait(world.Grains.GetPair().ExchangeStatus("All is well.", []));
     }
 
@@ -30,7 +30,7 @@ public sealed class PairTests
     }
 
     [Fact]
-    public void What_one_service_is_told_holds_at_both_also_after_the_link_was_cut()
+    public void Operator_commands_replicate_to_both_instances_even_after_a_partition()
     {
         _one.AddNode("a");
         AreAtBoth(false, null);
@@ -38,7 +38,7 @@ public sealed class PairTests
         _other.Pause("a", true);
         AreAtBoth(true, null);
 
-        // While nobody hears of it, one of them takes the pause back, and gets another node.
+        // During the partition, one instance resumes the node and adds another.
         IsCut = true;
         _one.Pause("a", false);
         _one.AddNode("b");
@@ -59,12 +59,14 @@ public sealed class PairTests
         AreAtBoth(false, null);
     }
 
-    /// <summary>A configured node keeps its pause if it is taken out of one configuration for a while. One that a command removed
-    /// is gone with its pause.</summary>
+    /// <summary>
+    /// A configured node stays paused if it is temporarily removed from one configuration. Removing a node by command also
+    /// removes its pause.
+    /// </summary>
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void Node_that_comes_back_decides_nothing(bool isConfigured)
+    public void Re_adding_a_node_does_not_count_as_a_pause_decision(bool isConfigured)
     {
         _one.AddNode("a", isConfigured);
         if (isConfigured) _other.AddNode("a", isConfigured);
@@ -81,7 +83,7 @@ public sealed class PairTests
     [Theory]
     [InlineData(0)]
     [InlineData(1)]
-    public void Node_that_one_service_restarts_in_turn_is_known_as_that_to_the_other(int which)
+    public void Rolling_restart_on_one_instance_is_visible_to_the_other(int which)
     {
         (World one, World other) = (Both[which], Both[1 - which]);
         one.AddNode("a");
@@ -101,7 +103,7 @@ public sealed class PairTests
     [Theory]
     [InlineData(0)]
     [InlineData(600)]
-    public void Of_two_turns_that_begin_together_one_gives_way(int drain)
+    public void One_of_two_simultaneous_rolling_restarts_yields(int drain)
     {
         IsCut = true;
         foreach (World world in Both)
@@ -123,9 +125,11 @@ public sealed class PairTests
         Assert.Single(turns.SelectMany(static t => t.Nodes), static n => n.IsOut);
     }
 
-    /// <summary>Else, after a crash, it would count as a decision of this service, later than all of the other one.</summary>
+    /// <summary>
+    /// Otherwise, after a crash, it would count as a local decision that is newer than all of the other instance's.
+    /// </summary>
     [Fact]
-    public void What_cannot_be_written_down_is_not_done()
+    public void Replicated_decision_is_not_applied_if_it_cannot_be_persisted()
     {
         IsCut = true;
         _one.AddNode("a");
@@ -141,14 +145,14 @@ public sealed class PairTests
     }
 
     [Fact]
-    public void Without_the_setting_nobody_is_heard()
+    public void Pair_messages_are_ignored_when_no_pair_is_configured()
     {
         World alone = Start();
         Assert.Null(alone.Wait(alone.Grains.GetPair().Exchange(new PairSyncMessage { Run = "1" })));
         Assert.Null(alone.Wait(alone.Grains.GetPair().ExchangeStatus("", [])));
     }
 
-    /// <summary>After a while, both say of the nodes a and b whether they are paused, or that there is none.</summary>
+    /// <summary>Waits, then asserts on both instances whether nodes a and b are paused (null: the node does not exist).</summary>
     private void AreAtBoth(bool? a, bool? b)
     {
         _one.Pass(10);

@@ -3,7 +3,7 @@ using static OpSync.Simulation.Service;
 
 namespace OpSync.Simulation.Nodes;
 
-/// <summary>Pauses of one node and of all, and who ends them.</summary>
+/// <summary>Tests pausing and resuming one node and the whole fleet.</summary>
 public sealed class PauseTests
 {
     private readonly World _world = Start();
@@ -12,9 +12,9 @@ public sealed class PauseTests
 
     private INodeGrain Node => _world.Grains.GetNode("a");
 
-    /// <summary>The node is paused in one way, and then all are, for ten minutes.</summary>
-    /// <param name="own">Minutes of its own pause; -1 for one without an end, null for none.</param>
-    /// <param name="set">Hours by which the clock was set just before.</param>
+    /// <summary>Pauses the node individually, then pauses the fleet for 10 minutes.</summary>
+    /// <param name="own">Minutes of the individual pause; -1 for indefinite, null for none.</param>
+    /// <param name="set">Hours by which the clock is adjusted beforehand.</param>
     [Theory]
     [InlineData(null, 0, false)]
     [InlineData(null, 8, false)]
@@ -22,7 +22,7 @@ public sealed class PauseTests
     [InlineData(5, 0, false)]
     [InlineData(60, 0, true)]
     [InlineData(-1, 0, true)]
-    public void Pause_of_all_ends_in_time_and_leaves_a_nodes_own_pause_alone(int? own, int set, bool stays)
+    public void Fleet_pause_expires_on_time_and_preserves_an_individual_pause(int? own, int set, bool stays)
     {
         _world.Time.Set = TimeSpan.FromHours(set);
         if (own < 0) _world.Pause("a", true);
@@ -36,7 +36,7 @@ public sealed class PauseTests
     }
 
     [Fact]
-    public void Pause_of_all_takes_in_who_comes_later_and_its_end_leaves_alone_who_was_paused_by_name()
+    public void Fleet_pause_covers_new_nodes_and_resuming_preserves_individual_pauses()
     {
         _world.Wait(Node.PauseUntil(DateTimeOffset.MaxValue, "Its disk is moved."));
         _world.Wait(_world.Turn.PauseAll(DateTimeOffset.MaxValue, "The network is rebuilt."));
@@ -50,7 +50,7 @@ public sealed class PauseTests
     }
 
     [Fact]
-    public void Pause_ends_by_itself_unless_somebody_wants_it_without_an_end()
+    public void Pause_expires_unless_it_is_indefinite()
     {
         DateTimeOffset end = new(2024, 10, 4, 0, 2, 0, TimeSpan.Zero);
         NodeReport paused = _world.Wait(Node.PauseUntil(end, "The disks are moved."))!;
@@ -109,11 +109,11 @@ public sealed class PauseTests
     }
 
     [Fact]
-    public void Killed_command_leaves_no_node_out()
+    public void Killed_rolling_restart_command_leaves_no_node_drained()
     {
         RollingRestartPost post = new() { Command = "first", Drain = 0, Settle = 0 };
         RollingRestartReport begun = _world.Wait(_world.Turn.BeginRollingRestart(post));
-        Assert.Equal((true, false), (begun.Restarts("a"), begun.IsOut("a")));   // readers have no other
+        Assert.Equal((true, false), (begun.Restarts("a"), begun.IsOut("a")));   // not drained: it is the only node serving reads
 
         _world.Pass(70);
 

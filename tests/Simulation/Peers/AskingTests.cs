@@ -6,19 +6,21 @@ using static OpSync.Simulation.Service;
 
 namespace OpSync.Simulation.Peers;
 
-/// <summary>What the grain of a peer takes of an order, and what the chain hears of the peer. The arithmetic of rates and shares
-/// is tested with <c>PeerPolicy</c>.</summary>
+/// <summary>
+/// Tests which requests the peer grain accepts and what it reports to the chain. Rate and share calculations are tested with
+/// <c>PeerPolicy</c>.
+/// </summary>
 public sealed class AskingTests
 {
     [Theory]
     [InlineData("", 3, RefusalReason.None, "", true)]
     [InlineData("few tokens", 2, RefusalReason.RateLimited, "", true)]
     [InlineData("few at a time", 1, RefusalReason.InFlightFull, "", true)]
-    [InlineData("slept", 3, RefusalReason.None, "", true)]   // nobody has taken over meanwhile
+    [InlineData("slept", 3, RefusalReason.None, "", true)]   // no other activation took over meanwhile
     [InlineData("away", 0, RefusalReason.NotConnected, "cannot be reached", false)]
     [InlineData("other chain", 0, RefusalReason.Unsupported, "does not serve the chain", false)]
     [InlineData("blocked", 0, RefusalReason.Banned, "banned", false)]
-    public void Order_is_taken_as_far_as_the_peer_may_be_asked(
+    public void Fetch_requests_are_accepted_up_to_the_peer_limits(
         string how, int taken, RefusalReason reason, string problem, bool isUsable)
     {
         PeerPolicyOptions options = how == "few tokens" ? new() { Burst = 2 }
@@ -39,7 +41,7 @@ public sealed class AskingTests
     }
 
     [Fact]
-    public void Urgent_range_gets_what_there_is_before_a_long_one()
+    public void Urgent_range_gets_available_capacity_before_a_long_range()
     {
         PeerPolicyOptions options = new() { Rate = 4, Burst = 1, LearnsRate = false, InFlightStart = 16 };
         World world = new(Plan with { Peers = [Honest("peer")], PeerOptions = options });
@@ -52,7 +54,7 @@ public sealed class AskingTests
     }
 
     [Fact]
-    public void Outcomes_are_counted_by_kind_and_a_batch_that_is_sent_again_counts_once()
+    public void Outcomes_are_counted_by_kind_and_a_resent_batch_counts_once()
     {
         World world = Start(Honest("peer"));
         FetchOutcome[] outcomes =
@@ -70,18 +72,18 @@ public sealed class AskingTests
         Assert.Equal(
             (2L, 1L, 1L, 1L, 1L, 0L, 0L),
             (report.Ok, report.NotFound, report.RateLimited, report.Timeouts, report.Failed, report.Malformed, report.Rejected));
-        Assert.Equal(-1, report.Score, 0.1);   // two good answers, two errors
+        Assert.Equal(-1, report.Score, 0.1);   // two valid responses, two errors
         world.Wait(world.Grains.GetPeer("peer").Report(new OutcomeBatch(ends, sender, 6)));
         Assert.Equal(4, world.Peer("peer").Ok);
     }
 
-    /// <summary>The chain has heard that it is usable, in the notice 1,000,002.</summary>
+    /// <summary>Notification 1,000,002 has reported the peer as usable.</summary>
     [Theory]
     [InlineData(1_000_003, true)]
-    [InlineData(1_000_001, false)]   // it was overtaken
+    [InlineData(1_000_001, false)]   // arrived out of order
     [InlineData(1, true)]   // the clock of its silo was set back
-    [InlineData(0, true)]   // its sender gives no numbers
-    public void Notice_is_believed_unless_a_later_one_came_before_it(long sequence, bool isBelieved)
+    [InlineData(0, true)]   // the sender uses no sequence numbers
+    public void Peer_notification_is_applied_unless_a_newer_one_arrived_first(long sequence, bool isBelieved)
     {
         World world = Start();
         world.Wait(world.ChainGrain.PeerChanged(new PeerAvailabilityUpdate("peer", true, 16, Sequence: 1_000_002)));
@@ -90,7 +92,7 @@ public sealed class AskingTests
     }
 
     [Fact]
-    public void Chain_hears_at_once_what_a_peer_says_it_serves()
+    public void Chain_is_notified_immediately_when_a_peer_changes_its_supported_chains()
     {
         World world = Start(Honest("peer"));
         foreach (ulong[] chains in (ulong[][])[[11], [11, Scenario.ChainId]])
@@ -102,12 +104,12 @@ public sealed class AskingTests
         }
     }
 
-    /// <summary>Without a call, none of these grains would ever come back.</summary>
+    /// <summary>None of these grains would be reactivated without a call.</summary>
     [Theory]
     [InlineData(false, false)]
     [InlineData(false, true)]
-    [InlineData(true, false)]   // nobody asks a peer that was away
-    public void Peer_whose_grain_is_gone_is_asked_again(bool wasAway, bool isChainGone)
+    [InlineData(true, false)]   // a disconnected peer gets no requests
+    public void Peer_is_used_again_after_its_grain_is_deactivated(bool wasAway, bool isChainGone)
     {
         World world = Start(Honest("peer"));
         if (wasAway) world.Disturb(DisturbanceKind.Disconnect, "peer");
@@ -120,11 +122,11 @@ public sealed class AskingTests
     }
 
     [Fact]
-    public void Peer_that_was_added_is_asked_after_a_kill_that_follows_the_answer()
+    public void Added_peer_survives_a_kill_right_after_the_acknowledgment()
     {
         World world = Start();
         world.Add(Honest("peer")).IsKnown = true;
-        world.Restart();   // before the service has heard of its address
+        world.Restart();   // before the service learns the peer's address
         world.Wait(world.ChainGrain.AddPeer("peer", ["somewhere"], configured: false));
 
         world.Restart();
@@ -133,7 +135,7 @@ public sealed class AskingTests
     }
 
     [Fact]
-    public void Peer_that_its_chain_could_not_write_down_at_first_is_asked_after_a_kill()
+    public void Peer_survives_a_kill_after_its_chain_initially_failed_to_persist_it()
     {
         World world = Start();
         world.Add(Honest("peer")).IsKnown = true;
@@ -150,7 +152,7 @@ public sealed class AskingTests
     }
 
     [Fact]
-    public void Word_of_a_link_that_another_activation_commands_is_not_taken()
+    public void Link_update_from_another_activation_epoch_is_ignored()
     {
         World world = Start(Honest("peer"));
         LinkState away = new(false, "far away", false, [], "");
@@ -159,7 +161,7 @@ public sealed class AskingTests
     }
 
     [Fact]
-    public void Grain_that_has_slept_asks_nothing_once_another_has_written()
+    public void Suspended_grain_sends_no_requests_after_another_activation_has_written()
     {
         World world = Start(Honest("peer"));
         Assert.Equal(1, Fetch(world, 1).Accepted);

@@ -6,7 +6,7 @@ using static OpSync.Simulation.Service;
 
 namespace OpSync.Simulation.Peers;
 
-/// <summary>What convicts a peer, and that what was decided about it holds, whatever becomes of the process.</summary>
+/// <summary>Tests what gets a peer penalized or banned, and that those decisions survive restarts.</summary>
 public sealed class BanTests
 {
     private World _world = Start(Forked("peer"));
@@ -17,16 +17,17 @@ public sealed class BanTests
 
     private LinkModel Link => _world.Links[new PeerKey("peer")];
 
-    /// <summary>The blocks 320 to 350 are stored, and final up to 345.</summary>
+    /// <summary>Blocks 320 to 350 are stored, and finalized up to 345.</summary>
     [Theory]
     [InlineData(Finalized, 900UL, Other, 1)]
     [InlineData(Signed, 330UL, Other, 1)]
     [InlineData(Configured, 345UL, Other, 1)]
     [InlineData(Safe, 330UL, Other, 1)]
-    [InlineData(Safe, 346UL, Other, 0)]   // the chain may have replaced it
+    [InlineData(Safe, 346UL, Other, 0)]   // the block may have been reorged out
     [InlineData(Safe, 330UL, 0UL, 0)]   // the range was wrong
-    [InlineData(Safe, 310UL, Other, 0)]   // what the chain has there is not known yet
-    public void Only_a_final_block_convicts_who_sent_another_one(TrustRank anchor, ulong number, ulong sent, long lies)
+    [InlineData(Safe, 310UL, Other, 0)]   // the canonical block is not known yet
+    public void Peer_is_penalized_only_for_conflicting_with_a_finalized_block(
+        TrustRank anchor, ulong number, ulong sent, long lies)
     {
         _world.Store().Import(320, 345, Finalized);
         _world.Store().Import(346, 350, Safe);
@@ -45,7 +46,8 @@ public sealed class BanTests
     [InlineData(false, false, 3, true)]
     [InlineData(true, false, 4, false)]
     [InlineData(false, true, 4, false)]
-    public void Third_lie_bans_who_is_not_the_operators(bool isConfigured, bool isProtected, int lies, bool isBanned)
+    public void Third_invalid_response_bans_a_peer_unless_it_is_configured_or_protected(
+        bool isConfigured, bool isProtected, int lies, bool isBanned)
     {
         _world = Start(Forked("peer") with { Configured = isConfigured });
         Assert.Equal(isProtected, _world.Wait(Grain.Protect(isProtected)).Protected);
@@ -64,14 +66,14 @@ public sealed class BanTests
     [Theory]
     [InlineData("banned", 60)]
     [InlineData("blocked", 30)]
-    public void Peer_is_kept_out_over_a_restart_and_dialled_again_when_that_ends(string state, int minutes)
+    public void Ban_or_block_survives_a_restart_and_the_peer_is_redialed_on_expiry(string state, int minutes)
     {
         if (state == "banned") Lie(3);
         else _world.Wait(Grain.Block(_world.Now.AddMinutes(minutes)));
         _world.Pass(1);
 
         Restart();
-        Assert.True(Link.IsKeptOut);   // before anybody has asked
+        Assert.True(Link.IsKeptOut);   // before any call to the grain
         _world.Wait(_world.ChainGrain.AddPeer("peer", ["elsewhere"], configured: false));
         _world.Pass((minutes * 60) - 5);
         Assert.Equal((state, false), (Report.State, Link.IsUp));
@@ -81,14 +83,16 @@ public sealed class BanTests
         Assert.Empty(_world.ChainReport.BannedPeerIds);
     }
 
-    /// <summary>The block is for some seconds. The process is frozen for some, and then the operator ends the block.</summary>
+    /// <summary>
+    /// The peer is blocked for some seconds, the process is suspended for some seconds, and then the operator unblocks the peer.
+    /// </summary>
     [Theory]
     [InlineData(5, 0, false)]
     [InlineData(5, 10, false)]
     [InlineData(5, 10, true)]
     [InlineData(60, 10, false)]
     [InlineData(60, 10, true)]
-    public void Peer_whose_block_ends_is_dialled(int seconds, int slept, bool failsToWrite)
+    public void Peer_is_dialed_when_its_block_ends(int seconds, int slept, bool failsToWrite)
     {
         _world.Wait(Grain.Block(_world.Now.AddSeconds(seconds)));
         if (failsToWrite) _world.Disk.Unwritable.Add("peer");
@@ -103,11 +107,11 @@ public sealed class BanTests
     }
 
     [Fact]
-    public void Block_without_an_end_holds_for_a_stranger_too()
+    public void Indefinite_block_also_applies_to_an_unknown_peer()
     {
         _world = Start();
         _world.Add(Honest("peer")).IsKnown = true;
-        _world.Restart();   // before the service has heard of its address
+        _world.Restart();   // before the service learns the peer's address
 
         PeerReport report = _world.Wait(Grain.Block(null));
         _world.Pass(1);
@@ -118,7 +122,7 @@ public sealed class BanTests
     }
 
     [Fact]
-    public void Ban_is_written_at_once_and_its_score_decays_while_the_process_is_down()
+    public void Ban_is_persisted_immediately_and_the_score_decays_while_the_process_is_down()
     {
         Lie(3);
         _world.Restart();
@@ -132,7 +136,7 @@ public sealed class BanTests
     [Theory]
     [InlineData(0, 0)]
     [InlineData(6, 1)]
-    public void Score_is_written_within_five_seconds(int seconds, long kept)
+    public void Score_is_persisted_within_five_seconds(int seconds, long kept)
     {
         _world.Wait(
             Grain.Report(new OutcomeBatch([new CompletedRequest(FetchOutcome.Good, 1_000, TimeSpan.FromMilliseconds(5))])));
@@ -144,7 +148,7 @@ public sealed class BanTests
     [Theory]
     [InlineData("banned", false)]
     [InlineData("blocked", true)]
-    public void Corrected_rules_end_a_ban_and_not_an_operators_block(string state, bool stays)
+    public void Corrected_chain_rules_lift_a_ban_but_not_an_operator_block(string state, bool stays)
     {
         _world = new World(Plan with { Peers = [Forked("peer")], ForkMissingFrom = 5 });
         if (state == "banned") Lie(3);
@@ -160,7 +164,7 @@ public sealed class BanTests
     }
 
     [Fact]
-    public void State_written_before_rules_were_noted_opens_with_its_ban_which_the_next_change_of_the_rules_ends()
+    public void Legacy_state_without_chain_rules_keeps_its_ban_until_the_next_rules_change()
     {
         _world = new World(Plan with { Peers = [Forked("peer")], ForkMissingFrom = 5 });
         _world.Time.Set = new DateTimeOffset(2026, 1, 1, 1, 0, 0, TimeSpan.Zero) - _world.Now;
@@ -181,11 +185,11 @@ public sealed class BanTests
         Assert.Null(Report.BannedUntil);
     }
 
-    /// <summary>Its rest would have lasted ten minutes.</summary>
+    /// <summary>Otherwise the cooldown would last 10 minutes.</summary>
     [Theory]
     [InlineData(false, "is in cooldown until .*: it sent block 3[01][0-9] with the wrong hash")]
     [InlineData(true, "is banned until .*: it sent block [1-9] with the wrong hash")]
-    public void Unblocked_peer_is_asked_at_once_by_a_range_that_waits(bool isBanned, string reason)
+    public void Unblocked_peer_is_used_immediately_by_a_waiting_range(bool isBanned, string reason)
     {
         _world = Start(Forked("peer") with { Manner = PeerBehavior.HalfFork });
         string range = _world.Post(Wish(318, 320, Finalized));

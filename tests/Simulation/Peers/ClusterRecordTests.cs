@@ -4,8 +4,9 @@ using static OpSync.Simulation.Service;
 
 namespace OpSync.Simulation.Peers;
 
-/// <summary>Whom all silos keep out. However many peers are banned, that record is written at a bounded pace; what operators
-/// decide does not wait.</summary>
+/// <summary>
+/// Tests the cluster-wide ban list. Writes for automatic bans are rate limited; operator decisions are persisted immediately.
+/// </summary>
 public sealed class ClusterRecordTests
 {
     private readonly World _world = new(Plan with { Access = new BlocklistOptions { BlockedNetworksMax = 3 } });
@@ -14,21 +15,21 @@ public sealed class ClusterRecordTests
 
     private string[] Subjects => [.. _world.Wait(Cluster.List()).Entries.Select(static e => e.Subject)];
 
-    /// <summary>How often it was written, and how many are kept out.</summary>
+    /// <summary>Number of writes and number of list entries.</summary>
     private (int Writes, int Bans) Counts
     {
         get
         {
-            int bans = Subjects.Length;   // with that, everything sent before has arrived
+            int bans = Subjects.Length;   // this call also flushes all earlier messages
             return (_world.Disk.Writes.GetValueOrDefault("cluster"), bans);
         }
     }
 
     [Fact]
-    public void Storm_of_bans_is_written_once_in_a_period()
+    public void Burst_of_bans_is_persisted_once_per_period()
     {
         for (int peer = 0; peer < 500; peer++) Ban(peer);
-        Assert.Equal((1, 1), Counts);   // the first at once
+        Assert.Equal((1, 1), Counts);   // the first ban is written immediately
 
         _world.RunOn(BlocklistOptions.BanWritePeriod * 1.1);
         Assert.Equal((2, 500), Counts);
@@ -39,27 +40,27 @@ public sealed class ClusterRecordTests
     }
 
     [Fact]
-    public void Storm_fills_no_memory_while_it_waits()
+    public void Pending_bans_use_bounded_memory()
     {
         for (int peer = 0; peer < 1_026; peer++) Ban(peer);
         Assert.Equal((2, 1_024), Counts);   // the list is full, too
     }
 
     [Fact]
-    public void Decision_of_an_operator_is_written_at_once_with_what_waits()
+    public void Operator_decision_is_persisted_immediately_along_with_pending_bans()
     {
         Ban(1);
         Ban(2);
         Ban(3, byOperator: true);
         Assert.Equal((2, 3), Counts);
 
-        Ban(3, byOperator: true);   // said again
+        Ban(3, byOperator: true);   // repeated
         Ban(4);
         Readmit(3);
         Assert.Equal((3, 3), Counts);
 
         Ban(5);
-        Readmit(1);   // it was banned for longer
+        Readmit(1);   // before its ban expires
         Assert.Equal((4, 3), Counts);
 
         Ban(6);
@@ -68,7 +69,7 @@ public sealed class ClusterRecordTests
     }
 
     [Fact]
-    public void Ban_that_waits_is_written_when_the_grain_goes()
+    public void Pending_ban_is_persisted_on_deactivation()
     {
         Ban(1);
         Ban(2);
@@ -78,7 +79,7 @@ public sealed class ClusterRecordTests
     }
 
     [Fact]
-    public void Bans_that_ended_by_themselves_are_taken_out_at_the_same_pace()
+    public void Expired_bans_are_removed_with_the_same_write_rate_limit()
     {
         for (int peer = 0; peer < 100; peer++) Ban(peer);
         _world.RunOn(BlocklistOptions.BanWritePeriod * 1.1);
@@ -89,7 +90,7 @@ public sealed class ClusterRecordTests
     }
 
     [Fact]
-    public void List_that_is_full_says_so_and_takes_more_when_a_block_has_ended()
+    public void Full_blocklist_rejects_entries_until_one_expires()
     {
         Assert.All((string[])["198.51.100.1", "198.51.100.2", "2001:db8::/32"], n => Assert.Equal(BlockVerdict.Done, Block(n)));
         Assert.Equal(BlockVerdict.Full, Block("198.51.100.3"));

@@ -5,7 +5,7 @@ using static OpSync.Simulation.Service;
 
 namespace OpSync.Simulation.Ranges;
 
-/// <summary>What anchors do to stored blocks, and what becomes of ranges whose anchors do not hold.</summary>
+/// <summary>Tests how anchors affect stored blocks, and how ranges with invalid anchors end.</summary>
 public sealed class AnchorTests
 {
     /// <summary>The chain has a configured anchor at that height.</summary>
@@ -16,7 +16,7 @@ public sealed class AnchorTests
     [InlineData(Signed, false, true)]
     [InlineData(Configured, false, true)]
     [InlineData(Safe, true, false)]
-    public void Anchor_replaces_another_only_with_a_higher_rank_of_the_chain(TrustRank rank, bool isTaken, bool namesOther)
+    public void Anchor_replaces_another_only_with_a_higher_chain_rank(TrustRank rank, bool isTaken, bool namesOther)
     {
         World world = Start();
         world.Anchor(400, Configured, Other);
@@ -30,7 +30,7 @@ public sealed class AnchorTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void Blocks_stored_on_a_callers_word_take_the_rank_of_an_anchor_that_confirms_them(bool isAnchorFirst)
+    public void Caller_ranked_blocks_take_the_rank_of_an_anchor_that_confirms_them(bool isAnchorFirst)
     {
         World world = Start(Honest());
         if (isAnchorFirst) world.Anchor(40, Safe);
@@ -46,11 +46,11 @@ public sealed class AnchorTests
         Assert.Equal(Caller, world.Store().At(41)?.Rank);
     }
 
-    /// <summary>L1 has gone back. The source names its block before the chain goes over to it, by whatever way.</summary>
+    /// <summary>After an L1 reorg, the source reports its block before that block becomes canonical by any path.</summary>
     [Theory]
     [InlineData(false)]
-    [InlineData(true)]   // between the walk for its rank and the look whether it has it
-    public void Head_of_the_source_gives_its_rank_to_a_block_that_comes_later(bool isMeanwhile)
+    [InlineData(true)]   // between the rank update and the check of its result
+    public void Source_head_passes_its_rank_to_a_block_that_becomes_canonical_later(bool isMeanwhile)
     {
         World world = Start();
         SimStore store = world.Store();
@@ -75,7 +75,7 @@ public sealed class AnchorTests
     [InlineData(1, Configured)]
     [InlineData(3, Configured)]
     [InlineData(2, Caller)]
-    public void Anchor_that_peers_contradict_ends_the_range_with_both_hashes_and_charges_nobody(int peers, TrustRank rank)
+    public void Anchor_that_peers_contradict_fails_the_range_with_both_hashes_and_no_penalty(int peers, TrustRank rank)
     {
         World world = Start([.. Enumerable.Range(1, peers).Select(static n => Honest($"honest-{n}"))]);
 
@@ -94,7 +94,7 @@ public sealed class AnchorTests
     [Theory]
     [InlineData(0UL, RangeState.Complete)]
     [InlineData(Other, RangeState.DoesNotAttach)]
-    public void Lower_link_decides_the_end_which_is_told_after_a_restart_too(ulong fork, RangeState end)
+    public void Lower_link_determines_the_final_state_which_survives_a_restart(ulong fork, RangeState end)
     {
         World world = Start(Honest());
 
@@ -105,7 +105,7 @@ public sealed class AnchorTests
             fork == 0 ? [] : [(399UL, Id(399).Hash, Id(399, fork).Hash)],
             report.Contradictions.Select(static c => (c.Number, c.Expected, c.Found)));
         Assert.Equal(fork != 0, report.StallText.Contains($"{Id(399, fork).Hash}", StringComparison.Ordinal));
-        world.Holds(400, 500);   // what the anchor has proven stays
+        world.Holds(400, 500);   // blocks verified by the anchor are kept
         world.NobodySuffers();
         world.Restart();
         RangeReport later = world.Range(report.RangeId);
@@ -114,9 +114,9 @@ public sealed class AnchorTests
         Assert.Equal((end, report.Bytes, 4), (later.State, later.Bytes, later.Priority));
     }
 
-    /// <summary>To follow another chain than one caller's is no lie.</summary>
+    /// <summary>Following a different chain than one caller is not misbehavior.</summary>
     [Fact]
-    public void Under_a_callers_anchor_no_peer_is_charged()
+    public void No_peer_is_penalized_under_a_caller_anchor()
     {
         World world = Start(Honest(), Forked());
         world.Completes(world.Post(Wish(290, 400, Caller)));
@@ -126,12 +126,12 @@ public sealed class AnchorTests
 
     [Theory]
     [InlineData(Signed, Configured, null)]
-    [InlineData(Configured, Configured, null)]   // the later word of an operator counts
+    [InlineData(Configured, Configured, null)]   // the operator's later anchor wins
     [InlineData(Configured, Safe, null)]
     [InlineData(Safe, Configured, "trusted source reported the conflicting blocks as safe")]
     [InlineData(Finalized, Configured, "resync into a new data directory")]
     [InlineData(Signed, Caller, "post the range with an anchor as an administrator")]
-    public void Range_replaces_stored_blocks_unless_a_higher_rank_stands(TrustRank stands, TrustRank rank, string? advice)
+    public void Range_replaces_stored_blocks_unless_they_have_a_higher_rank(TrustRank stands, TrustRank rank, string? advice)
     {
         World world = Start(Forked());
         world.Store().Import(290, 360, stands);
@@ -148,7 +148,7 @@ public sealed class AnchorTests
     }
 
     [Fact]
-    public void Range_up_to_the_head_goes_on_below_the_new_head_and_its_only_peer_is_not_blamed()
+    public void Range_to_the_head_continues_after_a_reorg_without_penalizing_its_only_peer()
     {
         World world = StartBelowHead(Honest("sequencer"));
         string range = world.Post(new RangePost(280, RangePost.ToHead, null, None, null, 0));
@@ -163,11 +163,11 @@ public sealed class AnchorTests
         world.Until(() => world.Budget.Used == 0);
     }
 
-    /// <summary>A node would wait for ever for what was ordered for it.</summary>
+    /// <summary>Otherwise a node would wait forever for the range requested for it.</summary>
     [Theory]
     [InlineData(Configured, null)]
     [InlineData(Signed, "node/a")]
-    public void Range_below_an_anchor_that_somebody_named_ends_with_the_reason(TrustRank rank, string? wish)
+    public void Range_whose_explicit_anchor_is_reorged_out_fails_with_the_reason(TrustRank rank, string? wish)
     {
         World world = StartBelowHead();
         string range = world.Post(Wish(280, 600, rank) with { Purpose = wish });
@@ -183,7 +183,7 @@ public sealed class AnchorTests
         world.Until(() => !world.ChainReport.OpenRangeIds.Any());
     }
 
-    /// <summary>The signed block 600 is stored, and all from 300 on can be replaced.</summary>
+    /// <summary>Signed block 600 is stored, and blocks from 300 on can be reorged.</summary>
     private static World StartBelowHead(params PeerPlan[] peers)
     {
         World world = new(Plan with { Chains = [Chain.LeavingFrom(300)], Peers = peers });

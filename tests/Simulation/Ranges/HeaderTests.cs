@@ -3,7 +3,7 @@ using static OpSync.Simulation.Service;
 
 namespace OpSync.Simulation.Ranges;
 
-/// <summary>Ranges with peers that give headers.</summary>
+/// <summary>Tests ranges with peers that serve headers.</summary>
 public sealed class HeaderTests
 {
     private const ulong First = 300, Last = 999;
@@ -11,7 +11,7 @@ public sealed class HeaderTests
     private static readonly PeerPlan s_headers = Honest("headers") with { HeadersMax = 1_024, Lacks = static _ => true };
 
     [Fact]
-    public void Everything_below_a_height_that_nobody_gives_is_stored_all_the_same()
+    public void Blocks_below_an_unavailable_height_are_still_stored()
     {
         World world = Start(s_headers with { Lacks = static n => n == Last - 10 });
         string range = world.Post(Wish(First, Last));
@@ -24,9 +24,11 @@ public sealed class HeaderTests
         world.Completes(range);
     }
 
-    /// <summary>The anchor's own height is decided by its hash, every other one by the headers: the first lies suffice.</summary>
+    /// <summary>
+    /// The anchor hash verifies its own height and headers verify all others, so the first invalid bodies are enough.
+    /// </summary>
     [Fact]
-    public void Liar_is_charged_for_its_first_body_wherever_it_is()
+    public void Malicious_peer_is_penalized_for_its_first_invalid_body_at_any_height()
     {
         World world = Start(s_headers);
         string range = world.Post(Wish(First, Last, TrustRank.Finalized));
@@ -45,7 +47,7 @@ public sealed class HeaderTests
     [InlineData(PeerBehavior.Honest, 1)]
     [InlineData(PeerBehavior.Fork, 1_024)]
     [InlineData(PeerBehavior.Silent, 1_024)]
-    public void Source_that_gives_hardly_any_headers_is_not_asked_in_a_loop_and_another_takes_its_place(
+    public void Source_that_serves_few_headers_is_not_polled_in_a_loop_and_is_replaced(
         PeerBehavior manner, int most)
     {
         World world = Start(s_headers with { Name = "poor", Manner = manner, HeadersMax = most });
@@ -59,7 +61,7 @@ public sealed class HeaderTests
     }
 
     [Fact]
-    public void Killed_silo_goes_on_with_headers_and_the_blocks_that_lie_scattered()
+    public void Killed_silo_resumes_with_headers_and_non_contiguous_stored_blocks()
     {
         World world = Start(s_headers with { Lacks = static n => n % 50 == 0 });
         string range = world.Post(Wish(First, Last));

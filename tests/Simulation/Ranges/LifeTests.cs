@@ -4,13 +4,13 @@ using static OpSync.Simulation.Service;
 
 namespace OpSync.Simulation.Ranges;
 
-/// <summary>A range from its post to its end, whatever becomes of its activation and its process.</summary>
+/// <summary>Tests the lifecycle of a range across deactivations and process restarts.</summary>
 public sealed class LifeTests
 {
     [Theory]
     [InlineData(RangeState.Running)]
     [InlineData(RangeState.Paused)]
-    public void Range_is_as_it_was_after_a_kill_that_follows_the_answer(RangeState state)
+    public void Range_state_survives_a_kill_right_after_the_acknowledgment(RangeState state)
     {
         World world = Start();
         string range = world.Post(Wish(1, 50));
@@ -27,7 +27,7 @@ public sealed class LifeTests
         world.Completes(range);
     }
 
-    /// <summary>The process died after the chain had written the range down, and before the range had.</summary>
+    /// <summary>The process died after the chain grain persisted the range, but before the range grain did.</summary>
     [Fact]
     public void Range_that_has_not_begun_yet_can_be_paused()
     {
@@ -46,7 +46,7 @@ public sealed class LifeTests
     }
 
     [Fact]
-    public void Range_that_runs_after_a_failed_resume_is_not_paused_again_by_a_kill()
+    public void Range_running_after_a_failed_resume_is_not_paused_again_by_a_kill()
     {
         World world = Start();
         string range = world.Post(Wish(1, 50));
@@ -63,7 +63,7 @@ public sealed class LifeTests
     }
 
     [Fact]
-    public void Cancelled_range_leaves_nothing_in_quarantine()
+    public void Canceled_range_leaves_nothing_in_quarantine()
     {
         World world = Start(Honest() with { HoldsTo = 299 });
         string range = world.Post(Wish(1, 300));
@@ -77,7 +77,7 @@ public sealed class LifeTests
     }
 
     [Fact]
-    public void Sleeping_range_can_be_cancelled()
+    public void Deactivated_range_can_be_canceled()
     {
         World world = Start();
         string range = world.Post(Wish(1, 300));
@@ -90,7 +90,7 @@ public sealed class LifeTests
     }
 
     [Fact]
-    public void Deadline_ends_the_range_and_its_reason_outlives_the_silo()
+    public void Deadline_ends_the_range_and_the_reason_survives_a_restart()
     {
         World world = Start(Honest() with { Lacks = static n => n == 105 });
         string range = world.Post(Wish(100, 109) with { Deadline = world.Now.AddMinutes(1) });
@@ -108,7 +108,7 @@ public sealed class LifeTests
     }
 
     [Fact]
-    public void Message_that_comes_late_again_or_of_an_unknown_range_changes_nothing()
+    public void Late_duplicate_or_unknown_range_message_changes_nothing()
     {
         World world = Start(Honest());
         string ended = world.Post(Wish(1, 20)), open = world.Post(Wish(5_000, 50_000));
@@ -123,7 +123,7 @@ public sealed class LifeTests
     }
 
     [Fact]
-    public void Chain_is_heard_after_its_grain_came_up_where_the_clock_is_behind()
+    public void Chain_updates_are_accepted_after_reactivation_on_a_silo_with_a_slow_clock()
     {
         World world = Start();
         string range = world.Post(Wish(1, 20));
@@ -133,9 +133,9 @@ public sealed class LifeTests
         world.Completes(range);
     }
 
-    /// <summary>Nobody calls them: the reminder does.</summary>
+    /// <summary>Only the reminder reactivates the grains.</summary>
     [Fact]
-    public void Range_goes_on_after_all_activations_have_ended()
+    public void Range_resumes_after_all_grains_are_deactivated()
     {
         World world = Start(Honest());
         world.Post(Wish(1, 3_000));
@@ -144,7 +144,7 @@ public sealed class LifeTests
     }
 
     [Fact]
-    public void Silos_that_joined_are_known_to_each_other_and_to_those_that_come_later()
+    public void Joined_silos_are_persisted_and_returned_to_silos_that_join_later()
     {
         World world = Start();
         foreach (string silo in (string[])["a", "b", "a"]) world.Wait(world.ChainGrain.JoinSilo(silo));
@@ -153,7 +153,7 @@ public sealed class LifeTests
     }
 
     [Fact]
-    public void Cursor_that_a_silent_peer_holds_is_given_by_another_and_the_silent_one_is_not_blamed()
+    public void Cursor_block_held_up_by_a_silent_peer_is_fetched_elsewhere_without_a_penalty()
     {
         World world = Start(Scenario.Bad("silent", PeerBehavior.Silent), Honest());
 
@@ -166,7 +166,7 @@ public sealed class LifeTests
     }
 
     [Fact]
-    public void File_of_another_chain_is_the_suspect_when_no_peer_serves_the_chain()
+    public void Stall_message_suggests_a_wrong_rollup_config_when_no_peer_serves_the_chain()
     {
         World world = Start(Honest("a") with { Chains = [11] }, Honest("b") with { Chains = [11] });
         RangeReport report = world.Until(world.Post(Wish(1, 20)), static r => r.IsStalled);

@@ -5,10 +5,10 @@ using static OpSync.Simulation.Service;
 
 namespace OpSync.Simulation.Ranges;
 
-/// <summary>What a chain makes of a posted range: a refusal, a range that is open already, or a new one.</summary>
+/// <summary>Tests the outcomes of posting a range: rejected, matched to an open range, or created.</summary>
 public sealed class PostTests
 {
-    /// <summary>One for each place where the grain refuses. The limits of each are in <c>RangePostRulesTests</c>.</summary>
+    /// <summary>One case per rejection path in the grain. Boundary values are in <c>RangePostRulesTests</c>.</summary>
     public static TheoryData<RangePost, string> Refused => new()
     {
         { Wish(9, 8), "The first height 9 is above the last 8." },
@@ -24,7 +24,7 @@ public sealed class PostTests
 
     [Theory]
     [MemberData(nameof(Refused), DisableDiscoveryEnumeration = true)]
-    public void Refused_range_names_the_reason_and_leaves_no_trace(RangePost post, string reason)
+    public void Rejected_range_reports_the_reason_and_is_not_persisted(RangePost post, string reason)
     {
         World world = Start();
         RangePostResult posted = world.Offer(post);
@@ -36,16 +36,16 @@ public sealed class PostTests
     }
 
     [Fact]
-    public void Range_of_a_chain_without_a_store_is_refused()
+    public void Range_for_a_chain_without_a_store_is_rejected()
     {
         World world = Start();
         RangePostResult posted = world.Wait(world.Grains.GetChain(11).PostRange(Wish(1, 9)));
         Assert.Equal((null, "Chain 11 is not followed here; add it to the configuration."), (posted.RangeId, posted.Refusal));
     }
 
-    /// <summary>Somebody who is believed has seen the block, so it is the clock that is wrong.</summary>
+    /// <summary>A trusted source has seen the block, so the clock must be wrong.</summary>
     [Fact]
-    public void Heights_below_an_anchor_can_exist_whatever_the_clock_says()
+    public void Heights_below_an_anchor_are_accepted_regardless_of_the_clock()
     {
         World world = Start();
         world.Anchor(20_000_100, Safe);
@@ -57,7 +57,8 @@ public sealed class PostTests
     [InlineData(Configured, Configured, true)]
     [InlineData(Safe, Configured, true)]
     [InlineData(Signed, Caller, true)]
-    public void Anchor_of_the_chain_refuses_another_block_unless_that_counts_more(TrustRank own, TrustRank given, bool isRefused)
+    public void Range_that_conflicts_with_a_chain_anchor_is_rejected_unless_it_ranks_higher(
+        TrustRank own, TrustRank given, bool isRefused)
     {
         World world = Start();
         world.Anchor(400, own);
@@ -67,17 +68,18 @@ public sealed class PostTests
 
     [Theory]
     [InlineData(Configured, Configured, "", true)]
-    [InlineData(Configured, Caller, "", true)]   // its blocks are visible to everybody
+    [InlineData(Configured, Caller, "", true)]   // its blocks are visible to all callers
     [InlineData(Caller, Configured, "", false)]
     [InlineData(Configured, Finalized, "", false)]
     [InlineData(Configured, Configured, "peer", true)]
     [InlineData(Configured, Configured, "priority", true)]
-    [InlineData(Configured, Configured, "deadline", false)]   // one caller's could end what the other still wants
+    // One caller's deadline could end a range that the other still needs.
+    [InlineData(Configured, Configured, "deadline", false)]
     [InlineData(Configured, Configured, "first", false)]
     [InlineData(Configured, Configured, "anchor", false)]
     [InlineData(Configured, Configured, "link", false)]
     [InlineData(Configured, Configured, "wish", false)]
-    public void Open_range_serves_a_second_post_if_it_does_all_that_is_asked(
+    public void Open_range_is_reused_if_it_satisfies_the_second_request(
         TrustRank open, TrustRank second, string other, bool isSame)
     {
         World world = Start();
@@ -99,12 +101,12 @@ public sealed class PostTests
 
     /// <summary>The chain has the anchors 100 (configured) and 200 (safe), and the signed blocks 20,000 to 20,010.</summary>
     [Theory]
-    [InlineData(90UL, null, 200UL, Safe)]   // the highest rank, and the way down from it comes along
-    [InlineData(90UL, 100UL, 100UL, Configured)]   // a caller names what is an anchor of the chain, too
+    [InlineData(90UL, null, 200UL, Safe)]   // the highest rank wins, and the blocks in between are fetched too
+    [InlineData(90UL, 100UL, 100UL, Configured)]   // the caller's anchor is also a chain anchor
     [InlineData(90UL, 95UL, 95UL, Caller)]
     [InlineData(19_990UL, null, 20_010UL, Signed)]   // a stored block is as good as an anchor
     [InlineData(RangePost.ToHead, null, 20_010UL, Signed)]
-    public void Range_is_filled_below_the_best_anchor_that_the_chain_has(ulong last, ulong? named, ulong top, TrustRank rank)
+    public void Range_is_filled_from_the_best_anchor_of_the_chain(ulong last, ulong? named, ulong top, TrustRank rank)
     {
         World world = Start(Honest());
         world.Store().Import(20_000, 20_010, Signed);
@@ -121,7 +123,7 @@ public sealed class PostTests
     }
 
     [Fact]
-    public void Open_range_posted_again_takes_the_priority_and_the_peer_that_are_named_and_keeps_them_over_a_restart()
+    public void Reposting_an_open_range_updates_and_persists_its_priority_and_preferred_peer()
     {
         World world = Start();
         string id = world.Post(Wish(100, 102) with { Priority = 3, PreferredPeer = "other" });
@@ -133,7 +135,7 @@ public sealed class PostTests
         world.Restart();
         world.Until(id, static r => r.Priority == 9);
 
-        world.Wait(world.ChainGrain.PauseRange(id, true));   // until all are there
+        world.Wait(world.ChainGrain.PauseRange(id, true));   // until all peers are connected
         foreach (string name in (string[])["a", "mine", "other"]) world.Add(Honest(name));
         world.Pass(1);
         world.Wait(world.ChainGrain.PauseRange(id, false));
@@ -143,19 +145,19 @@ public sealed class PostTests
     }
 
     [Fact]
-    public void One_range_too_many_is_refused_until_another_ends()
+    public void Range_over_the_limit_is_rejected_until_another_ends()
     {
         World world = Start();
         string[] open = [.. Enumerable.Range(1, 256).Select(n => world.Post(Wish((ulong)n, (ulong)n)))];
 
         Assert.Equal("256 ranges of this chain are already open; cancel one or wait.", world.Offer(Wish(300, 300)).Refusal);
-        world.Post(Wish(300, 300, Signed) with { Purpose = "head/Chain" });   // the service has room of its own
+        world.Post(Wish(300, 300, Signed) with { Purpose = "head/Chain" });   // internal ranges have a separate limit
         world.Wait(world.ChainGrain.CancelRange(open[^1]));
         world.Post(Wish(300, 300));
     }
 
     [Fact]
-    public void Wish_of_the_service_has_one_range_which_people_do_not_see_among_theirs()
+    public void Internal_request_has_one_range_that_is_not_listed_among_user_ranges()
     {
         World world = Start();
         string ordered = world.Post(Wish(1, 40)), former = Want(40, "head/Chain"), other = Want(40, "node/a");
@@ -167,7 +169,7 @@ public sealed class PostTests
         Assert.Equal([other, now], world.ChainReport.InternalRangeIds!);
         Assert.Equal(RangeState.Cancelled, world.Range(former).State);
 
-        // Once it has ended, nothing of it is kept.
+        // An internal range is deleted once it ends.
         world.Add(Honest());
         world.Completes(now, ordered);
         world.Until(() => !world.ChainReport.OpenRangeIds.Any());
@@ -180,7 +182,7 @@ public sealed class PostTests
     }
 
     [Fact]
-    public void Range_whose_post_cannot_be_written_down_does_not_run()
+    public void Range_that_cannot_be_persisted_does_not_run()
     {
         World world = Start(Honest());
         world.Disk.Unwritable.Add("chain");
@@ -190,12 +192,14 @@ public sealed class PostTests
         Assert.Equal((0, 0), (world.ChainReport.RangeIds.Length, world.Requests));
     }
 
-    /// <summary>A chain forgets a range that says it has ended. Nobody would start that one again to end it for good.</summary>
+    /// <summary>
+    /// The chain drops a range that reports it has ended, so nothing would reactivate the range to persist its final state.
+    /// </summary>
     [Theory]
     [InlineData(RangeState.Complete)]
     [InlineData(RangeState.DeadlinePassed)]
     [InlineData(RangeState.Cancelled)]
-    public void Range_says_that_it_has_ended_only_once_that_is_written(RangeState end)
+    public void Range_reports_its_final_state_only_after_persisting_it(RangeState end)
     {
         World world = end == RangeState.Complete ? Start(Honest()) : Start();
         DateTimeOffset? deadline = end == RangeState.DeadlinePassed ? world.Now.AddSeconds(1) : null;
@@ -218,7 +222,7 @@ public sealed class PostTests
     }
 
     [Fact]
-    public void Range_that_is_cancelled_while_it_raises_ranks_stays_cancelled()
+    public void Range_canceled_while_raising_ranks_stays_canceled()
     {
         World world = Start(Honest());
         world.Store().Import(1, 40, Signed);

@@ -7,7 +7,9 @@ using static OpSync.Simulation.Service;
 
 namespace OpSync.Simulation.Ranges;
 
-/// <summary>The grain of a height: what it holds, what it hands to the store, and that its bytes always come back.</summary>
+/// <summary>
+/// Tests the per-height grain: what it quarantines, what it passes to the store, and that it always releases its memory.
+/// </summary>
 public sealed class QuarantineTests
 {
     private const ulong Number = 400;
@@ -22,15 +24,15 @@ public sealed class QuarantineTests
     [InlineData(new ulong[] { 0 }, HoldVerdict.HeldBefore, 1)]
     [InlineData(new ulong[] { 1, 2, 3 }, HoldVerdict.KeptHere, 4)]
     [InlineData(new ulong[] { 0, 1, 2, 3 }, HoldVerdict.HeldBefore, 4)]
-    [InlineData(new ulong[] { 0, 1, 2, 3, 4 }, HoldVerdict.KeptHere, 4)]   // the fifth took the place of the oldest
-    public void Height_holds_the_last_four_blocks_each_once(ulong[] before, HoldVerdict verdict, long held)
+    [InlineData(new ulong[] { 0, 1, 2, 3, 4 }, HoldVerdict.KeptHere, 4)]   // the fifth evicted the oldest
+    public void Height_keeps_the_last_four_distinct_blocks(ulong[] before, HoldVerdict verdict, long held)
     {
         foreach (ulong fork in before) Assert.Equal(HoldVerdict.KeptHere, Hold(fork));
         Assert.Equal((verdict, held), (Hold(0), Held));
     }
 
     [Fact]
-    public void Promoted_block_is_stored_and_its_rivals_are_dropped()
+    public void Promoted_block_is_stored_and_other_candidates_are_dropped()
     {
         foreach (ulong fork in (ulong[])[1, 0, 2]) Hold(fork);
 
@@ -44,7 +46,7 @@ public sealed class QuarantineTests
     }
 
     [Fact]
-    public void Full_writer_answers_busy_and_nothing_is_lost()
+    public void Full_writer_returns_busy_and_nothing_is_lost()
     {
         FillWriter();
         Hold(0);
@@ -57,7 +59,7 @@ public sealed class QuarantineTests
     }
 
     [Fact]
-    public void Block_that_two_ranges_promote_waits_for_the_store_once()
+    public void Block_promoted_by_two_ranges_is_queued_once()
     {
         for (int range = 0; range < 2; range++)
         {
@@ -67,7 +69,7 @@ public sealed class QuarantineTests
     }
 
     [Fact]
-    public void Rejected_candidate_gives_its_bytes_back_and_leaves_the_others()
+    public void Rejected_candidate_releases_its_memory_and_the_others_remain()
     {
         foreach (ulong fork in (ulong[])[0, 1, 2]) Hold(fork);
         Assert.Equal([2, 2, 1, 0], ((ulong[])[1, 1, 0, 2]).Select(fork =>
@@ -78,7 +80,7 @@ public sealed class QuarantineTests
     }
 
     [Fact]
-    public void Quarantine_that_nobody_asks_for_gives_everything_back()
+    public void Idle_quarantine_releases_all_memory()
     {
         foreach (ulong fork in (ulong[])[0, 1, 2]) Hold(fork);
         _world.Pass(6 * 60);
@@ -88,7 +90,7 @@ public sealed class QuarantineTests
     [Theory]
     [InlineData(BlockSize, HoldVerdict.KeptElsewhere, PromoteVerdict.Queued)]
     [InlineData(BlockSize - 1, HoldVerdict.Refused, PromoteVerdict.Missing)]
-    public void Payload_of_another_silo_needs_room_here_too(int room, HoldVerdict verdict, PromoteVerdict then)
+    public void Payload_from_another_silo_needs_local_memory_budget(int room, HoldVerdict verdict, PromoteVerdict then)
     {
         long taken = _world.Budget.Capacity - ByteBudget.Reserve - room;
         Assert.True(_world.Budget.TryTake(taken, urgent: false));
@@ -97,11 +99,11 @@ public sealed class QuarantineTests
         Assert.Equal(taken, _world.Budget.Used);
     }
 
-    /// <summary>The sender gives up waiting for the answer, before the call comes or after.</summary>
+    /// <summary>The sender stops waiting for the response, either before or after the call arrives.</summary>
     [Theory]
     [InlineData(true, HoldVerdict.Refused, 0)]
     [InlineData(false, HoldVerdict.KeptHere, 1)]
-    public void Bytes_of_a_payload_have_one_owner(bool givesUpBefore, HoldVerdict verdict, long held)
+    public void Payload_memory_lease_has_exactly_one_owner(bool givesUpBefore, HoldVerdict verdict, long held)
     {
         BudgetLease paid = BudgetLease.TryTake(_world.Budget, BlockSize, urgent: false)!;
         if (givesUpBefore) paid.Dispose();
@@ -110,7 +112,7 @@ public sealed class QuarantineTests
     }
 
     [Fact]
-    public void Block_that_comes_after_the_end_of_its_range_and_of_its_process_leaves_the_quarantine()
+    public void Block_delivered_after_its_range_ended_and_a_restart_is_released_from_quarantine()
     {
         string range = _world.Post(Wish(390, 410));
         _world.Wait(_world.ChainGrain.CancelRange(range));
@@ -124,8 +126,10 @@ public sealed class QuarantineTests
         _world.Until(() => Held == 0);
     }
 
-    /// <summary>A block comes from outside, and the chain has one of the same height, below or above it.</summary>
-    /// <param name="rankAfter">Its rank in the store afterwards.</param>
+    /// <summary>
+    /// An external block is posted while the chain has a block at the same height, or directly below or above it.
+    /// </summary>
+    /// <param name="rankAfter">The posted block's rank in the store afterwards.</param>
     [Theory]
     [InlineData(null, None, 0UL, Configured, BlockPostOutcome.Queued, Configured)]
     [InlineData(null, None, 0UL, None, BlockPostOutcome.Quarantined, null)]
@@ -136,7 +140,7 @@ public sealed class QuarantineTests
     [InlineData(Number + 1, Safe, Other, Configured, BlockPostOutcome.Contradicted, null)]
     [InlineData(Number - 1, Safe, 0UL, None, BlockPostOutcome.Quarantined, null)]   // and not upwards
     [InlineData(Number - 1, Configured, Other, Configured, BlockPostOutcome.Contradicted, null)]
-    public void Who_vouches_for_a_posted_block_decides(
+    public void Outcome_of_a_posted_block_depends_on_its_rank_and_stored_neighbors(
         ulong? stored, TrustRank itsRank, ulong fork, TrustRank rank, BlockPostOutcome verdict, TrustRank? rankAfter)
     {
         if (stored is { } number) _world.Store().Import(number, number, itsRank);
@@ -150,9 +154,11 @@ public sealed class QuarantineTests
         Assert.Equal(verdict == BlockPostOutcome.Quarantined ? 1 : 0, Held);
     }
 
-    /// <summary>Whoever asked for it has it by then. Op-nodes that ask for old blocks would fill the memory with them.</summary>
+    /// <summary>
+    /// The requester already has the block by then. Keeping it would let op-nodes that request old blocks fill the memory.
+    /// </summary>
     [Fact]
-    public void Block_that_only_passes_is_stored_where_somebody_vouches_for_it_and_kept_nowhere_else()
+    public void Pass_through_block_is_stored_if_trusted_and_never_quarantined()
     {
         Assert.Equal((BlockPostOutcome.NoRoom, 0), (Post(0, None, isPassing: true).Outcome, Held));
         _world.Store().Import(Number + 1, Number + 1, Signed);
@@ -160,7 +166,7 @@ public sealed class QuarantineTests
     }
 
     [Fact]
-    public void Posted_block_takes_no_place_of_another_and_keeps_no_bytes_without_room()
+    public void Posted_block_evicts_nothing_and_holds_no_memory_when_there_is_no_room()
     {
         foreach (ulong fork in (ulong[])[1, 2, 3, 4, 4]) Assert.Equal(BlockPostOutcome.Quarantined, Post(fork, None).Outcome);
         Assert.Equal((BlockPostOutcome.NoRoom, 4), (Post(0, None).Outcome, Held));
@@ -171,7 +177,9 @@ public sealed class QuarantineTests
     private static HeldPayload Payload(ulong fork) =>
         new(Id(Number, fork).Hash, Chain.Parent(Number, fork), 0, new byte[BlockSize]);
 
-    /// <summary>Hands a payload over as the verifier does: its bytes are paid, and given back unless they pass over.</summary>
+    /// <summary>
+    /// Submits a payload as the verifier does: its bytes are reserved, and released unless ownership is transferred.
+    /// </summary>
     private HoldVerdict Hold(ulong fork)
     {
         using BudgetLease paid = BudgetLease.TryTake(_world.Budget, BlockSize, urgent: false)!;

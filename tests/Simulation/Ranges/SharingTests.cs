@@ -4,12 +4,12 @@ using static OpSync.Simulation.Service;
 
 namespace OpSync.Simulation.Ranges;
 
-/// <summary>Ranges that want the same heights fetch them once, and none waits for one that does not go on.</summary>
+/// <summary>Checks that overlapping ranges fetch each height once and never wait for a stalled range.</summary>
 public sealed class SharingTests
 {
     public static TheoryData<RangePost[]> Overlapping => new(
         [Wish(1, 400), Wish(200, 600), Wish(100, 500)],
-        [Wish(1, 600), Wish(100, 600, Caller)],   // one anchor, whoever named it
+        [Wish(1, 600), Wish(100, 600, Caller)],   // the same anchor, from different origins
         (RangePost[])[Wish(100, 600, Caller), Wish(1, 600)]);
 
     [Theory]
@@ -26,10 +26,12 @@ public sealed class SharingTests
         world.IsClean();
     }
 
-    /// <summary>The third waits for the second from 200 on, and has the rest already: one run of blocks in the store, of which it
-    /// sees two parts at two times.</summary>
+    /// <summary>
+    /// The last range waits for the other from height 200 up, and the rest is already stored. It sees the one stored run as two
+    /// parts at different times.
+    /// </summary>
     [Fact]
-    public void Stored_blocks_below_the_part_of_another_range_are_not_fetched_again()
+    public void Stored_blocks_below_the_share_of_another_range_are_not_refetched()
     {
         World world = Start(Honest());
         world.Store().Import(1, 400, Configured);
@@ -38,7 +40,7 @@ public sealed class SharingTests
     }
 
     [Fact]
-    public void Callers_range_that_loses_its_heights_in_the_middle_of_its_work_completes_all_the_same()
+    public void Caller_range_completes_when_another_range_takes_over_its_heights_midway()
     {
         World world = Start(Honest("lacking") with { Lacks = static n => n == 300 });
         string caller = world.Post(Wish(1, 400, Caller));
@@ -53,7 +55,7 @@ public sealed class SharingTests
     }
 
     [Fact]
-    public void Range_with_an_anchor_of_its_own_does_not_wait_for_one_that_stands_still_above_it()
+    public void Range_with_its_own_anchor_does_not_wait_for_a_range_stalled_above_it()
     {
         World world = Start(Honest("behind") with { HoldsTo = 300 });
         string owner = world.Post(Wish(1, 400));
@@ -65,9 +67,9 @@ public sealed class SharingTests
         world.Holds(1, 400);
     }
 
-    /// <summary>One after the other, each would hold it up for the 20 s that an anchor may take to be confirmed.</summary>
+    /// <summary>Handled sequentially, each would delay the range by the 20 s allowed for confirming an anchor.</summary>
     [Fact]
-    public void Range_is_filled_beside_40_over_its_heights_whose_anchors_nobody_knows()
+    public void Range_completes_alongside_40_overlapping_ranges_with_unknown_anchors()
     {
         World world = Start(Honest());
         for (ulong fork = 10; fork < 50; fork++) world.Post(Wish(1, 300, Configured, fork));
@@ -76,7 +78,7 @@ public sealed class SharingTests
     }
 
     [Fact]
-    public void Range_that_waits_for_a_branch_that_is_gone_does_not_hold_up_the_chains_own()
+    public void Range_waiting_for_an_abandoned_branch_does_not_block_an_internal_range()
     {
         World world = Start(Forked("sequencer"));
         world.Store().Import(311, 320, Signed);
@@ -91,7 +93,7 @@ public sealed class SharingTests
     [Theory]
     [InlineData(RangeState.Paused)]
     [InlineData(RangeState.Cancelled)]
-    public void Range_takes_over_from_one_that_gives_up(RangeState state)
+    public void Range_takes_over_from_a_paused_or_canceled_range(RangeState state)
     {
         World world = Start(Honest());
         string owner = world.Post(Wish(1, 300)), waiting = world.Post(Wish(100, 300));
@@ -107,7 +109,7 @@ public sealed class SharingTests
     }
 
     [Fact]
-    public void Nobody_waits_for_a_paused_range_that_could_not_be_resumed()
+    public void No_range_waits_for_a_paused_range_that_failed_to_resume()
     {
         World world = Start(Honest());
         string paused = world.Post(Wish(1, 300));
@@ -122,7 +124,7 @@ public sealed class SharingTests
     }
 
     [Fact]
-    public void Urgent_range_lends_its_priority_to_the_one_it_waits_for()
+    public void Range_inherits_the_priority_of_an_urgent_range_that_waits_for_it()
     {
         World world = Start();
         string backfill = world.Post(Wish(1, 500)), urgent = world.Post(Wish(400, 450) with { Priority = 7 });
@@ -132,7 +134,7 @@ public sealed class SharingTests
     }
 
     [Fact]
-    public void Ranges_that_the_store_fails_stop_no_other_range_and_go_on_later()
+    public void Ranges_hit_by_store_errors_do_not_block_others_and_resume_later()
     {
         World world = Start();
         string[] failing = [world.Post(Wish(1, 10)), world.Post(Wish(11, 20))];

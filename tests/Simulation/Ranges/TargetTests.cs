@@ -6,7 +6,7 @@ using static OpSync.Simulation.Service;
 
 namespace OpSync.Simulation.Ranges;
 
-/// <summary>A chain that is made complete up to one trusted block. Block 400 is stored.</summary>
+/// <summary>Tests syncing a chain up to one trusted block. Block 400 is stored.</summary>
 public sealed class TargetTests
 {
     private readonly World _world = new(Plan with { Following = new FollowOptions() });
@@ -18,7 +18,7 @@ public sealed class TargetTests
     private Head? Head => _world.Wait(_world.Grains.GetHeads(Scenario.ChainId).GetReport()).Unsafe;
 
     [Fact]
-    public void Near_target_comes_by_hash_and_becomes_the_head_with_all_its_ancestors()
+    public void Near_target_is_fetched_by_hash_with_its_ancestors_and_becomes_the_head()
     {
         Add(Giving("a"), Giving("b"));
 
@@ -26,10 +26,10 @@ public sealed class TargetTests
 
         Assert.Equal((TargetState.Complete, 410UL, null, 0), (target.State, target.Number, target.RangeId, _world.Requests));
         Assert.Equal(["b"], target.Asked);
-        Assert.Equal(Enumerable.Range(400, 11), _world.Store().Appended.Select(static n => (int)n));   // a crash leaves no hole
+        Assert.Equal(Enumerable.Range(400, 11), _world.Store().Appended.Select(static n => (int)n));   // a crash leaves no gap
         Assert.Equal((Id(410), HeadSource.Administrator), (Head?.Id, Head?.By));
 
-        // Now it is stored, so nobody is asked.
+        // The block is already stored, so no peer is queried.
         TargetReport again = Reach(To(408));
         Assert.Equal((TargetState.Complete, 0), (again.State, again.Asked.Length));
         _world.IsClean();
@@ -46,7 +46,7 @@ public sealed class TargetTests
     }
 
     [Fact]
-    public void Target_that_nobody_has_is_asked_of_one_after_the_other_and_leaves_the_head_where_it_is()
+    public void Unavailable_target_is_requested_from_each_peer_in_sequence_and_the_head_is_unchanged()
     {
         Reach(To(400));
         string[] sources = ["a", "b", "c", "d", "e", "f"];
@@ -60,23 +60,23 @@ public sealed class TargetTests
     }
 
     [Fact]
-    public void Killed_service_goes_on_with_what_was_written_down()
+    public void Killed_service_resumes_persisted_targets()
     {
         Add(Giving("silent") with { Manner = PeerBehavior.Silent });
         Post(To(430));
         Post(To(900));
         _world.Restart();
         Add(Giving("honest"));
-        _world.Until(() => _world.Store().Appended.Count == 501);   // nobody calls it: its reminder does
+        _world.Until(() => _world.Store().Appended.Count == 501);   // only the reminder reactivates the grain
         UntilAllAreComplete();
         _world.Holds(400, 900);
     }
 
     [Theory]
     [InlineData(700UL, null, false, 401UL)]   // far above what is stored
-    [InlineData(410UL, 350UL, false, 350UL)]   // more is wanted than what is missing
-    [InlineData(410UL, null, true, 401UL)]   // gossip has left it above a gap
-    public void Many_blocks_and_gaps_are_left_to_a_range(ulong number, ulong? first, bool isStored, ulong lowest)
+    [InlineData(410UL, 350UL, false, 350UL)]   // more than the missing blocks is requested
+    [InlineData(410UL, null, true, 401UL)]   // gossip stored it above a gap
+    public void Long_distances_and_gaps_are_delegated_to_a_range(ulong number, ulong? first, bool isStored, ulong lowest)
     {
         if (isStored) _world.Store().Import(number, number, Configured);
         Add(Giving("a"));
@@ -88,7 +88,7 @@ public sealed class TargetTests
     }
 
     [Fact]
-    public void Block_with_nothing_below_it_stands_alone()
+    public void Target_with_no_stored_block_below_it_is_stored_alone()
     {
         Add(Giving("a"));
         Assert.Equal(TargetState.Complete, Reach(To(110)).State);
@@ -96,7 +96,7 @@ public sealed class TargetTests
     }
 
     [Fact]
-    public void Fork_that_peers_have_left_comes_by_hash_down_to_the_block_that_both_have()
+    public void Abandoned_branch_is_fetched_by_hash_down_to_the_common_ancestor()
     {
         _world.Store().Forget();
         _world.Store().Import(290, 320, Signed);
@@ -106,12 +106,12 @@ public sealed class TargetTests
 
         Assert.Equal((TargetState.Complete, null), (target.State, target.RangeId));
         Assert.Equal(["forked"], target.Asked);
-        Assert.InRange(_world.Record("forked").Questions.Count, 2, 7);   // 23 blocks of which nobody knew that they are so many
+        Assert.InRange(_world.Record("forked").Questions.Count, 2, 7);   // 23 blocks, a count not known in advance
         _world.Holds(290, 322, Signed, Other);
     }
 
     [Fact]
-    public void Silent_source_is_asked_again()
+    public void Unresponsive_source_is_retried()
     {
         Add(Giving("silent") with { Manner = PeerBehavior.Silent });
         Post(To(405) with { Number = null });

@@ -3,8 +3,8 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.SimulationKit.Following;
 
-/// <summary>Every block that anybody ever made on one chain.</summary>
-/// <param name="chain">Its rules.</param>
+/// <summary>All blocks ever produced on one chain, on any branch.</summary>
+/// <param name="chain">The chain's rules.</param>
 public sealed class BlockTree(ChainSpec chain)
 {
     private readonly SimChain _hashes = new(chain.ChainId, static _ => 0);
@@ -15,8 +15,8 @@ public sealed class BlockTree(ChainSpec chain)
 
     public L2BlockRef? Find(Hash32 hash) => _blocks.TryGetValue(hash, out L2BlockRef block) ? block : null;
 
-    /// <summary>Makes one more block.</summary>
-    /// <param name="parent">The block below it. Nobody has to know it.</param>
+    /// <summary>Creates a child block.</summary>
+    /// <param name="parent">The parent, which does not have to be in the tree.</param>
     public L2BlockRef Extend(BlockId parent)
     {
         BlockId id = new(parent.Number + 1, _hashes.Hash(parent.Number + 1, ++_made));

@@ -2,7 +2,7 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.SimulationKit.Following;
 
-/// <summary>Blocks in few words, for a trace.</summary>
+/// <summary>Formats blocks compactly for traces.</summary>
 internal static class EventText
 {
     internal static string Of(BlockId? block) => block is { } b ? $"{b.Number}:{Of(b.Hash)}" : "-";

@@ -4,7 +4,7 @@ using OpSync.Sync.Heads;
 
 namespace OpSync.SimulationKit.Following;
 
-/// <summary>What must hold for one service at every step. Knows nothing of how decisions are made.</summary>
+/// <summary>Invariants for one service, checked at every step and independent of the fork choice logic.</summary>
 public sealed class FollowChecks(GossipWorld world, FollowNode node)
 {
     private readonly HashSet<Hash32> _vouched = [];
@@ -12,14 +12,16 @@ public sealed class FollowChecks(GossipWorld world, FollowNode node)
     private readonly HashSet<BlockId> _final = [];
     private BlockId? _whole;
 
-    /// <summary>L1 names another signer than the service knew. After a crash it may learn the same again.</summary>
+    /// <summary>Records that the service read a new signer from L1. After a crash it may read the same one again.</summary>
     public void OnSignerRead(Address signer)
     {
         if (_signers.Count > 0 && _signers[^1].Signer == signer) _signers.RemoveAt(_signers.Count - 1);
         _signers.Add((signer, node.Now));
     }
 
-    /// <summary>A gossiped block was taken: its signer has to be the present one, or the one before for three hours.</summary>
+    /// <summary>
+    /// Checks that an accepted gossip block is from the current signer, or from the previous one within 3 hours.
+    /// </summary>
     public void OnAccepted(SignedBlock message)
     {
         bool counts = _signers[^1].Signer == message.Signer
@@ -37,18 +39,18 @@ public sealed class FollowChecks(GossipWorld world, FollowNode node)
         }
     }
 
-    /// <summary>An operator names a block.</summary>
+    /// <summary>Records a block that an operator specified as trusted.</summary>
     public void OnOrdered(BlockId block) => Vouch(block.Hash);
 
-    /// <summary>A block is what readers get at its height.</summary>
+    /// <summary>Checks that a block that became canonical is trusted.</summary>
     public void OnPointed(BlockId block) =>
         Unless(_vouched.Contains(block.Hash), $"made {block.Hash} canonical at {block.Number}, for which nobody vouches");
 
-    /// <summary>Somebody is told that a block is final.</summary>
+    /// <summary>Records a block that was reported as finalized.</summary>
     public void OnFinal(BlockId block) => _final.Add(block);
 
-    /// <summary>An event was dealt with.</summary>
-    /// <param name="isDone">True if all that was wanted lately could be carried out.</param>
+    /// <summary>Checks the invariants after an event.</summary>
+    /// <param name="isDone">True if no recent operation has failed.</param>
     public void OnStepped(bool isDone)
     {
         LegacyFollowState record = node.Record;
@@ -66,8 +68,9 @@ public sealed class FollowChecks(GossipWorld world, FollowNode node)
         _whole = whole;
     }
 
-    /// <summary>Two gaps for which one range has to do: one wish is one range, and no block of the chain is fetched by
-    /// two.</summary>
+    /// <summary>
+    /// Finds two open gaps that should be one range: they serve the same request, or overlap on the canonical chain.
+    /// </summary>
     /// <returns>Null if there are none.</returns>
     public static (Gap, Gap)? FindTwice(IEnumerable<Gap> filling)
     {
@@ -85,14 +88,16 @@ public sealed class FollowChecks(GossipWorld world, FollowNode node)
         return null;
     }
 
-    /// <summary>The sequencer is silent. Whatever was ever called final has to be on its chain.</summary>
+    /// <summary>Checks, once the sequencer has stopped, that every block ever reported as finalized is on its chain.</summary>
     public void OnEnd(L2BlockRef tip)
     {
         foreach (BlockId final in _final)
             Unless(world.Tree.Ancestor(tip, final.Number).Id == final, $"has called block {final} final, which is dead");
     }
 
-    /// <summary>What nodes get hangs on the safe head, and nobody can read a block that is refused.</summary>
+    /// <summary>
+    /// Checks that the head sent to nodes descends from the safe head, and that no rejected block is canonical.
+    /// </summary>
     private void CheckRefused(LegacyFollowState record)
     {
         if (record is { ContiguousHead: { } solid, Safe: { } safe } && solid.Number >= safe.Id.Number
@@ -104,7 +109,7 @@ public sealed class FollowChecks(GossipWorld world, FollowNode node)
 
         foreach (BlockId root in record.Refused)
         {
-            if (root.Number <= record.Safe?.Id.Number) continue;   // the source may have gone back to it
+            if (root.Number <= record.Safe?.Id.Number) continue;   // the source may have returned to it
             bool isRead = node.Store.Find(root.Number) is { Rank: >= TrustRank.Signed } entry && entry.Hash == root.Hash;
             Unless(!isRead, $"refuses {root}, and shows it all the same");
         }

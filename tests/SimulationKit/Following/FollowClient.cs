@@ -6,8 +6,10 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.SimulationKit.Following;
 
-/// <summary>An op-reth behind a service. It is fed with what the service's look has published, and what it executes or refuses
-/// goes into the evidence. It dies now and then, and may not know the upgrade of its world.</summary>
+/// <summary>
+/// An op-reth driven by a service. It receives the heads published by the reconcile pass, and its executed and rejected blocks
+/// become fork choice inputs. It crashes occasionally and may not support the simulation's hardfork.
+/// </summary>
 public sealed class FollowClient : IFedChain, IFeedWorld
 {
     private readonly GossipWorld _world;
@@ -68,7 +70,7 @@ public sealed class FollowClient : IFedChain, IFeedWorld
         }
     }
 
-    /// <summary>It dies, loses its newest blocks, and comes back after a time.</summary>
+    /// <summary>Kills the client, which loses its latest blocks and restarts after the given time.</summary>
     public void Kill(TimeSpan time)
     {
         Trace.Add(Agenda.Now, "killed", _name, 0, time);
@@ -77,14 +79,14 @@ public sealed class FollowClient : IFedChain, IFeedWorld
         Agenda.AfterAnyway(time, () => Feed.Calls.IsUp = true);
     }
 
-    /// <summary>It gets a version that knows the upgrade.</summary>
+    /// <summary>Upgrades the client to a version that supports the hardfork.</summary>
     public void Upgrade()
     {
         (Model.OutdatedFrom, Feed.Calls.Program) = (null, new NodeSoftwareInfo(Model.Name, "new"));
         Kill(TimeSpan.FromSeconds(_world.Random.Next(1, 20)));
     }
 
-    /// <summary>A range gets what it needs from below the stored blocks.</summary>
+    /// <summary>Simulates a range that backfills the blocks that the client needs below the stored ones.</summary>
     private void Fetch(NodeStep.Fetch wanted)
     {
         if (Stored is not { } top || _world.Fetch(_node, top.Hash) is not { } anchor) return;

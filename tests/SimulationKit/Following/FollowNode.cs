@@ -6,8 +6,8 @@ using OpSync.Sync.Heads.ForkChoice;
 namespace OpSync.SimulationKit.Following;
 
 /// <summary>
-/// One service that follows the chain: a <see cref="HeadReconciler"/> with small stand-ins for the silo's gossip, the store
-/// and the ranges of the chain. The store goes away, the process dies and others write before any call of a look.
+/// One service that follows the chain: a <see cref="HeadReconciler"/> with small fakes for gossip, the store and ranges. Store
+/// outages, crashes and concurrent writes can occur before any call in a reconcile pass.
 /// </summary>
 public sealed class FollowNode
 {
@@ -26,7 +26,7 @@ public sealed class FollowNode
     private HeadReconciler _look = null!;
     private (DateTimeOffset Wall, TimeSpan At) _begun;
     private TimeSpan _awayUntil, _failedAt = TimeSpan.MinValue / 2;
-    private bool _hasLooked;   // false if the last look has failed, or others wrote during it: what it knows is old
+    private bool _hasLooked;   // false if the last pass failed or raced with another writer, so its view is stale
     private BlockId? _solid;
     private Hash32 _taken;   // the gossiped block that was stored last
     private int _life;
@@ -54,7 +54,7 @@ public sealed class FollowNode
 
     public StoredChain Store { get; }
 
-    /// <summary>What it knows and tells.</summary>
+    /// <summary>The status that the service reports.</summary>
     public LegacyFollowState Record { get; private set; } = new();
 
     /// <summary>True if none of its blocks is known to be right.</summary>
@@ -62,24 +62,24 @@ public sealed class FollowNode
 
     public bool IsUp { get; private set; }
 
-    /// <summary>Part of the network in which it is: only those of the same part hear each other.</summary>
+    /// <summary>The node's network partition. Only nodes in the same partition can communicate.</summary>
     public int Side { get; set; }
 
-    /// <summary>How wrong its clock is.</summary>
+    /// <summary>Clock skew.</summary>
     public TimeSpan Skew { get; set; }
 
     public DateTimeOffset Now => _world.Agenda.Wall + Skew;
 
-    /// <summary>How it says that it stands.</summary>
+    /// <summary>The sync state that the service reports.</summary>
     public FollowState State => FollowStatus.Evaluate(
         _world.Chain, LegacyHeadProjection.ToSnapshot(_look, Record), _tracker,
         isGossiping: true, isSourceResponding: _plan.SourceLag is not null,
         Now).State;
 
-    /// <summary>A clock that only goes forward, as the head grain has it.</summary>
+    /// <summary>A monotonic clock, as in the head grain.</summary>
     private Instant Steady => (Instant)_begun.Wall + (_world.Agenda.Now - _begun.At);
 
-    /// <summary>Begins a life with what was written.</summary>
+    /// <summary>Starts the process from its persisted state.</summary>
     public void Start()
     {
         if (IsUp) return;
@@ -103,7 +103,7 @@ public sealed class FollowNode
         foreach (FollowClient client in Clients) client.Feed.Start();
     }
 
-    /// <summary>Ends the process, wherever it is. What was stored and written remains.</summary>
+    /// <summary>Kills the process. Stored blocks and persisted state remain.</summary>
     public void Kill()
     {
         IsUp = false;
@@ -111,7 +111,7 @@ public sealed class FollowNode
         foreach (FollowClient client in Clients) client.Feed.Stop();
     }
 
-    /// <summary>A gossiped block came.</summary>
+    /// <summary>Receives a gossiped block.</summary>
     public void Hear(SignedBlock message)
     {
         if (!IsUp || Judge(message) != GossipRule.None) return;
@@ -120,13 +120,13 @@ public sealed class FollowNode
         L2BlockRef block = message.Block;
         if (_world.Roll(_world.Plan.Outages))
         {
-            After(_world.Short(), () => Take(block));   // the store takes nothing
+            After(_world.Short(), () => Take(block));   // store outage: the block is not stored
             return;
         }
 
         After(_world.Short(), () =>
         {
-            // While anything is refused, silos store only what hangs on a block that readers have, or on the last one stored.
+            // While any branch is rejected, silos store only children of a canonical block or of the last stored block.
             bool isLinked = block.ParentHash == _taken
                 || (Store.Find(block.Id.Number - 1) is { Rank: >= TrustRank.Signed } below && below.Hash == block.ParentHash);
             if (isLinked || !_look.RequiresAncestryCheck)
@@ -139,10 +139,10 @@ public sealed class FollowNode
         });
     }
 
-    /// <summary>An execution client says where it stands.</summary>
+    /// <summary>Receives an execution client's status report.</summary>
     public void Take(ClientHeadStatus word) => _look.OnClientStatus(word, Steady);
 
-    /// <summary>Arranges something within this life.</summary>
+    /// <summary>Schedules an action that is dropped if the process is killed first.</summary>
     public void After(TimeSpan delay, Action act)
     {
         int life = _life;
@@ -179,7 +179,7 @@ public sealed class FollowNode
         return default;
     }
 
-    /// <summary>Happens before each call.</summary>
+    /// <summary>Injects faults before each store call.</summary>
     private void Disturb()
     {
         Checks.OnTold(_look.Record.Inputs.Quorum);
@@ -222,7 +222,7 @@ public sealed class FollowNode
         if (_hasLooked && !Store.HasChangedSince(Record.ChangesSeen)) Check();
     }
 
-    /// <summary>Something was dealt with: looks whether all is right.</summary>
+    /// <summary>Checks the invariants after an event.</summary>
     private void Check()
     {
         _reader.Hear(Record, Store);
@@ -265,7 +265,7 @@ public sealed class FollowNode
         After(TimeSpan.FromSeconds(_world.IsCalm ? 2 : 12), AskSources);
     }
 
-    /// <summary>Somebody else writes to the store.</summary>
+    /// <summary>Simulates another process writing to the store.</summary>
     private void Meddle()
     {
         if (_world.IsCalm) return;

@@ -1,64 +1,69 @@
 namespace OpSync.SimulationKit.Following;
 
-/// <summary>One world in which several services follow a chain. Everything in it follows from its seed.</summary>
+/// <summary>Parameters of a simulation in which several services follow a chain, all derived from the seed.</summary>
 public sealed record FollowPlan
 {
     public required int Seed { get; init; }
 
-    /// <summary>Depth of each service, and with it how many there are.</summary>
+    /// <summary>The settings of each service.</summary>
     public required IReadOnlyList<FollowerPlan> Followers { get; init; }
 
     public required TimeSpan BlockTime { get; init; }
 
-    /// <summary>Blocks that are there before anybody follows.</summary>
+    /// <summary>Number of blocks that exist before the services start.</summary>
     public required int BlocksBefore { get; init; }
 
-    /// <summary>Blocks until the network is whole and, a few blocks later, the sequencer falls silent.</summary>
+    /// <summary>Number of blocks until faults stop. The sequencer stops a few blocks later.</summary>
     public required int Blocks { get; init; }
 
     /// <summary>Share of messages that are lost.</summary>
     public required double Loss { get; init; }
 
-    /// <summary>Share of messages that come twice.</summary>
+    /// <summary>Share of messages that are duplicated.</summary>
     public required double Doubled { get; init; }
 
     /// <summary>Share of messages that take up to half a minute.</summary>
     public required double Late { get; init; }
 
-    /// <summary>Share of blocks before which the sequencer leaves some of its own.</summary>
+    /// <summary>Probability of a sequencer reorg before each block.</summary>
     public required double Reorganised { get; init; }
 
-    /// <summary>Blocks that it leaves at most.</summary>
+    /// <summary>Maximum reorg depth.</summary>
     public required int ReorganisedMax { get; init; }
 
-    /// <summary>True if a sequencer goes on with what it should have left: a message from another chain was invalid, and it has
-    /// not heard yet.</summary>
+    /// <summary>
+    /// True if a sequencer keeps extending a branch that interop has replaced, because it has not yet learned that a cross-chain
+    /// message was invalid.
+    /// </summary>
     public required bool HasGhosts { get; init; }
 
-    /// <summary>True if execution clients call blocks invalid: those that the sequencer leaves, and now and then a good
-    /// one.</summary>
+    /// <summary>
+    /// True if execution clients return INVALID for the blocks that the sequencer reorgs out, and occasionally for a valid one.
+    /// </summary>
     public required bool HasInvalid { get; init; }
 
-    /// <summary>True if trusted sources fail: they are silent, stop, begin anew, or are on a branch that nobody signs.</summary>
+    /// <summary>True if trusted sources fail: they stop responding, stall, restart, or follow an unsigned branch.</summary>
     public required bool HasWrongSources { get; init; }
 
-    /// <summary>Share of commands that a service cannot carry out, since its store or another silo is away.</summary>
+    /// <summary>Share of operations that fail because the store or another silo is unavailable.</summary>
     public required double Outages { get; init; }
 
-    /// <summary>Partitions, restarts and wrong clocks: one in so many block times.</summary>
+    /// <summary>Mean number of blocks between partitions, restarts and clock skews.</summary>
     public required int DisturbedEvery { get; init; }
 
-    /// <summary>The signer changes after so many blocks.</summary>
+    /// <summary>Number of blocks after which the signer changes.</summary>
     public int? RotatedAfter { get; init; }
 
-    /// <summary>The first block of an upgrade, which half of the clients do not know; null for none.</summary>
+    /// <summary>First block of a hardfork that half of the clients do not support; null for none.</summary>
     public ulong? UpgradeAt { get; init; }
 
-    /// <summary>True if strangers, and signers whose time is over, send blocks of their own.</summary>
+    /// <summary>True if unknown and expired signers send forged blocks.</summary>
     public required bool HasLiars { get; init; }
 
-    /// <summary>True if others write to the store too: an earlier process, perhaps of a former version, imports, operators with
-    /// anchors, and pruning.</summary>
+    /// <summary>
+    /// True if the store has other writers: an earlier process (possibly an older version), imports, operator anchors and
+    /// pruning.
+    /// </summary>
     public required bool HasOthers { get; init; }
 
     public static FollowPlan FromSeed(int seed)
@@ -68,10 +73,10 @@ public sealed record FollowPlan
         double Share(double max) => isRough && random.Next(3) != 0 ? max * random.NextDouble() : 0;
         int before = random.Next(1, 300), blocks = random.Next(100, 400);
 
-        // At a minute each, the time of a former signer runs out within the world. Such a world costs as much as ten others.
+        // With 60 s blocks, the previous signer's grace period expires during the run. Such a run costs as much as 10 others.
         TimeSpan blockTime = TimeSpan.FromSeconds(random.Next(40) switch { 0 => 60, < 10 => 0.2, < 20 => 1, _ => 2 });
 
-        // The new signer has to sign the last blocks: who was down at the change knows no other.
+        // The new signer must sign the last blocks, because a service that was down during the change knows no other signer.
         int rotated = random.Next(blocks);
         bool isHeard = (blocks - rotated) * blockTime > GossipWorld.SignerDelay + TimeSpan.FromSeconds(10);
         return new FollowPlan
@@ -99,12 +104,12 @@ public sealed record FollowPlan
     }
 }
 
-/// <summary>One service of a world.</summary>
+/// <summary>One service in a simulation.</summary>
 /// <param name="Depth">Blocks to keep below the first head.</param>
-/// <param name="SourceLag">Blocks that its trusted source is behind; null without one.</param>
-/// <param name="SafeLag">Blocks from the source's newest block down to its safe one.</param>
-/// <param name="Sources">Trusted sources that it has, if any.</param>
-/// <param name="Clients">Execution clients that it feeds.</param>
+/// <param name="SourceLag">Lag of its trusted source in blocks; null without one.</param>
+/// <param name="SafeLag">Distance from the source's latest block to its safe block.</param>
+/// <param name="Sources">Number of trusted sources, if it has any.</param>
+/// <param name="Clients">Number of execution clients that it drives.</param>
 public sealed record FollowerPlan(ulong Depth, int? SourceLag, int SafeLag, int Sources, int Clients)
 {
     public static FollowerPlan Next(Random random) => new(

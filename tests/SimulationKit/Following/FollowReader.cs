@@ -3,16 +3,17 @@ using OpSync.Sync.Heads;
 
 namespace OpSync.SimulationKit.Following;
 
-/// <summary>Somebody who hears of new heads, as subscribers to <c>newHeads</c> and streams do, and keeps a copy of the chain from
-/// that alone.</summary>
+/// <summary>
+/// A subscriber that reconstructs the chain from head notifications alone, like a <c>newHeads</c> or stream client.
+/// </summary>
 internal sealed class FollowReader
 {
     private readonly List<BlockId> _copy = [];
     private BlockId? _told;
     private long _seen;
 
-    /// <summary>The chain says how it stands.</summary>
-    /// <exception cref="SimulationException">The copy is not what the store has.</exception>
+    /// <summary>Applies a status update from the chain.</summary>
+    /// <exception cref="SimulationException">The reconstructed chain differs from the store.</exception>
     public void Hear(LegacyFollowState record, StoredChain store)
     {
         if (record.ContiguousHead is not { } stored) return;
@@ -22,7 +23,8 @@ internal sealed class FollowReader
         if (next > stored.Number && stored == _told) return;
         for (ulong n = next; n <= stored.Number; n++)
         {
-            if (store.Find(n) is not { Rank: >= TrustRank.Signed }) return;   // it has changed again: the next word is on its way
+            // The chain changed again; another update will follow.
+            if (store.Find(n) is not { Rank: >= TrustRank.Signed }) return;
         }
 
         _copy.RemoveAll(b => b.Number >= next || b.Number < from);

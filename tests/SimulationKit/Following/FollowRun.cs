@@ -1,15 +1,15 @@
 namespace OpSync.SimulationKit.Following;
 
-/// <summary>Runs worlds of followers by seed, and says what went wrong in words that lead back to it.</summary>
+/// <summary>Runs follower simulations by seed and reports failures with instructions to reproduce them.</summary>
 public static class FollowRun
 {
-    /// <summary>One world.</summary>
-    /// <returns>Null if all went well.</returns>
+    /// <summary>Runs the simulation for a seed.</summary>
+    /// <returns>Null on success.</returns>
     public static string? Fault(int seed) => Fault(FollowPlan.FromSeed(seed));
 
-    /// <summary>One world.</summary>
-    /// <param name="plan">Which.</param>
-    /// <param name="eventsKept">Last events that a fault shows.</param>
+    /// <summary>Runs the simulation for a plan.</summary>
+    /// <param name="plan">The plan.</param>
+    /// <param name="eventsKept">Number of recent events to include in a failure report.</param>
     public static string? Fault(FollowPlan plan, int eventsKept = Trace.Usual)
     {
         GossipWorld? world = null;
@@ -21,7 +21,7 @@ public static class FollowRun
         }
         catch (Exception e)
         {
-            // Whatever a core threw is a finding, and must not lose its seed.
+            // Any exception from production code is a failure and must be reported with its seed.
             return $"""
                 Seed {plan.Seed}: {(e is SimulationException ? e.Message : e.ToString())}
                 Again: {SeedRun.SeedVariable}={plan.Seed} dotnet test -c Release tests/Simulation --filter Followers

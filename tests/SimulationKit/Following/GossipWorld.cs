@@ -4,36 +4,39 @@ using OpSync.Sync.Heads;
 
 namespace OpSync.SimulationKit.Following;
 
-/// <summary>A block as it is gossiped, and whose signature it bears.</summary>
+/// <summary>A gossiped block and its signer.</summary>
 public sealed record SignedBlock(L2BlockRef Block, Address Signer);
 
-/// <summary>A sequencer, perhaps a second one after it, liars, and services that follow the chain through a poor network. One
-/// seed decides the whole run.</summary>
+/// <summary>
+/// Simulates a sequencer, an optional successor, malicious peers, and services that follow the chain over an unreliable network.
+/// The seed determines the whole run.
+/// </summary>
 public sealed class GossipWorld
 {
-    /// <summary>Blocks that are made after the network is whole: somebody who heard none of them could not know what it
-    /// lacks.</summary>
+    /// <summary>
+    /// Number of blocks produced after faults stop. A service needs at least one of them to detect what it is missing.
+    /// </summary>
     private const int LastBlocks = 3;
 
-    /// <summary>Messages that liars may repeat.</summary>
+    /// <summary>Number of messages kept for malicious peers to replay.</summary>
     private const int HeardMax = 64;
 
-    /// <summary>Time in which everybody has to be whole once the sequencer is silent.</summary>
+    /// <summary>Time within which every service must be fully synced after the sequencer stops.</summary>
     private static readonly TimeSpan SettleMax = TimeSpan.FromMinutes(20);
 
-    /// <summary>A sequencer begins to sign once everybody had time to read on L1 that its signature counts.</summary>
+    /// <summary>Delay before a new sequencer key is used, so that every service can read it from L1 first.</summary>
     public static readonly TimeSpan SignerDelay = TimeSpan.FromSeconds(90);
 
     private static readonly Address s_stranger = Named(0xee);
 
-    private readonly List<L2BlockRef> _tips = [];   // the sequencer's newest block after each step
+    private readonly List<L2BlockRef> _tips = [];   // the sequencer's head after each step
     private readonly List<SignedBlock> _heard = [];
     private L2BlockRef _tip;
-    private L2BlockRef? _ghost;   // newest block of a branch that the sequencer should have left
+    private L2BlockRef? _ghost;   // head of a replaced branch that the sequencer still extends
     private int _ghostBlocks;
-    private L2BlockRef? _lost;   // newest block of those who missed an upgrade
-    private ulong _lostFrom;   // the last block that they had in common with the sequencer
-    private ulong _final;   // the highest finalized block that a source told
+    private L2BlockRef? _lost;   // head of the nodes that missed a hardfork
+    private ulong _lostFrom;   // their common ancestor with the sequencer
+    private ulong _final;   // the highest finalized block reported by a source
     private DateTimeOffset _rotatedAt = DateTimeOffset.MaxValue;
     private ulong _lastAt = ulong.MaxValue;
 
@@ -71,29 +74,29 @@ public sealed class GossipWorld
 
     public IReadOnlyList<FollowNode> Nodes { get; }
 
-    /// <summary>Blocks that hold deposits alone: they took the place of others.</summary>
+    /// <summary>Deposit-only replacement blocks.</summary>
     public HashSet<Hash32> Replacements { get; } = [];
 
     public OtherWriters Others { get; }
 
-    /// <summary>The sequencer's newest block.</summary>
+    /// <summary>The sequencer's latest block.</summary>
     public L2BlockRef Tip => _tip;
 
-    /// <summary>Whose signatures count, as L1 says now.</summary>
+    /// <summary>The current signer according to L1.</summary>
     public Address Signer { get; private set; } = Named(1);
 
-    /// <summary>True once nothing is lost any more and everybody hears everybody.</summary>
+    /// <summary>True once message loss and partitions have ended.</summary>
     public bool IsCalm { get; private set; }
 
-    /// <summary>Runs to the end.</summary>
-    /// <exception cref="SimulationException">A rule was broken, or somebody is not whole in the end.</exception>
+    /// <summary>Runs to completion.</summary>
+    /// <exception cref="SimulationException">An invariant was violated, or a service is not fully synced at the end.</exception>
     public void Run()
     {
         while (_tip.Id.Number < _lastAt) Agenda.TryStep(TimeSpan.MaxValue);
         TimeSpan limit = Agenda.Now + SettleMax + (10 * Plan.BlockTime);
         while (Nodes.Any(n => FindLack(n) is not null))
         {
-            TimeSpan next = Agenda.Now + TimeSpan.FromSeconds(1);   // to look costs more than a step
+            TimeSpan next = Agenda.Now + TimeSpan.FromSeconds(1);   // checking costs more than a step
             while (Agenda.Now < next && Agenda.TryStep(limit)) { }
             if (Agenda.Now >= next) continue;
             IEnumerable<string> lacks = Nodes.Where(n => FindLack(n) is not null).Select(n => $"{n.Name} {FindLack(n)}");
@@ -105,12 +108,12 @@ public sealed class GossipWorld
 
     public bool Roll(double share) => !IsCalm && share > 0 && Random.NextDouble() < share;
 
-    /// <summary>The time of a call, or of a commit.</summary>
+    /// <summary>Returns a random duration for a call or a commit.</summary>
     public TimeSpan Short() => TimeSpan.FromMilliseconds(Random.Next(1, 60));
 
-    /// <summary>Passes a message on to all others.</summary>
-    /// <param name="message">What.</param>
-    /// <param name="from">Who, or null for the sequencer, which is always on side 0.</param>
+    /// <summary>Relays a message to all other nodes in the sender's partition.</summary>
+    /// <param name="message">The message.</param>
+    /// <param name="from">The sender, or null for the sequencer, which is always in partition 0.</param>
     public void Gossip(SignedBlock message, FollowNode? from)
     {
         foreach (FollowNode node in Nodes)
@@ -125,36 +128,39 @@ public sealed class GossipWorld
         }
     }
 
-    /// <summary>A block that somebody who can be reached has: the sequencer has all of its own.</summary>
+    /// <summary>Returns a block if a reachable node has it. The sequencer has all of its own blocks.</summary>
     public L2BlockRef? Fetch(FollowNode node, Hash32 hash)
     {
         bool isHad = node.Side == 0 || Nodes.Any(n => n != node && n.IsUp && n.Side == node.Side && n.Store.Has(hash));
         return isHad ? Tree.Find(hash) : null;
     }
 
-    /// <summary>What a trusted source says now, and its newest block; null if there is none.</summary>
-    /// <param name="isElsewhere">True for one that missed an upgrade.</param>
+    /// <summary>Returns a trusted source's latest block and current report, or null if there is none.</summary>
+    /// <param name="isElsewhere">True for a source that missed a hardfork.</param>
     public (L2BlockRef Head, QuorumHeads Told)? SeenBySource(FollowerPlan plan, bool isElsewhere)
     {
         if (plan.SourceLag is not { } lag || _tips.Count == 0) return null;
-        int behind = IsCalm ? 0 : Roll(0.05) ? lag * 5 : lag;   // sometimes another one answers, which has just begun
+        int behind = IsCalm ? 0 : Roll(0.05) ? lag * 5 : lag;   // sometimes a different, freshly started node responds
         L2BlockRef head = _tips[Math.Max(0, _tips.Count - 1 - behind)];
         if (isElsewhere) head = Tree.Ancestor(ExtendLost(), head.Id.Number);
         L2BlockRef At(int below) => Tree.Ancestor(head, head.Id.Number - Math.Min(head.Id.Number - 1, (ulong)below));
 
-        // No sequencer may leave what is final. Once it is silent, L1 has all of its blocks before long.
+        // The sequencer never reorgs finalized blocks. Once it stops, all of its blocks soon reach L1.
         bool isSilent = _tip.Id.Number == _lastAt;
         L2BlockRef safe = At(isSilent ? 0 : plan.SafeLag), finalized = At(Math.Max(plan.SafeLag, Plan.ReorganisedMax + 1));
         if (!isElsewhere) _final = Math.Max(_final, finalized.Id.Number);
 
-        // Below the upgrade all derive the same blocks from L1. So L1 has not finalized one there that the sequencer has left.
+        // Below the hardfork, all nodes derive the same blocks from L1, so a block there that the sequencer reorged out cannot be
+        // finalized.
         ulong shared = Math.Min(finalized.Id.Number, _lostFrom);
         bool isFinal = !isElsewhere || (shared <= _tip.Id.Number && Tree.Ancestor(_tip, shared) == Tree.Ancestor(head, shared));
         return (head, new QuorumHeads(
             Roll(0.1) ? null : head, Roll(0.1) ? null : safe, Roll(0.1) || !isFinal ? null : finalized));
     }
 
-    /// <summary>The branch of those who missed an upgrade: it is as long as the sequencer's, which never signs it.</summary>
+    /// <summary>
+    /// Extends the branch of the nodes that missed a hardfork to the sequencer's height. The sequencer never signs it.
+    /// </summary>
     private L2BlockRef ExtendLost()
     {
         if (_lost is null) _lostFrom = Math.Max(_final, _tip.Id.Number - Math.Min(_tip.Id.Number, (ulong)Random.Next(60)));
@@ -188,7 +194,7 @@ public sealed class GossipWorld
             _tip = Tree.Ancestor(_tip, _tip.Id.Number - left);
         }
 
-        // It makes up for what it left, and for the time in which it stood still.
+        // The sequencer catches up after reorgs and stalls.
         ulong due = Chain.ExpectedNumberAt((ulong)Agenda.Wall.ToUnixTimeSeconds()) ?? 0;
         Address signer = Agenda.Wall - _rotatedAt > SignerDelay ? Signer : Named(1);
         while (_tip.Id.Number < Math.Min(due, _lastAt))
@@ -207,7 +213,7 @@ public sealed class GossipWorld
         }
 
         if (Plan.HasInvalid && Roll(0.01))
-            CallInvalid(Tree.Ancestor(_tip, _tip.Id.Number - 3).Id, "reth", "reth");   // clients with one fault
+            CallInvalid(Tree.Ancestor(_tip, _tip.Id.Number - 3).Id, "reth", "reth");   // clients with the same bug
         _tips.Add(_tip);
         if (made >= Plan.Blocks && !IsCalm) Calm();
         if (!IsCalm && Random.Next(Plan.DisturbedEvery) == 0) Disturb();
@@ -215,7 +221,7 @@ public sealed class GossipWorld
         if (_tip.Id.Number < _lastAt) Agenda.AfterAnyway(Plan.BlockTime * pause, Produce);
     }
 
-    /// <summary>Execution clients that silos of the last release feed call a block invalid: they say so once.</summary>
+    /// <summary>Reports a block as invalid once per client, as silos of the previous release do.</summary>
     private void CallInvalid(BlockId block, params string[] clients)
     {
         foreach (FollowNode node in Nodes)
@@ -238,7 +244,7 @@ public sealed class GossipWorld
             (node.Side, node.Skew) = (0, TimeSpan.Zero);
             node.Start();
 
-            // Where no client knows the upgrade, one gets it. The others stay as they are, and must hold up nobody.
+            // If no client supports the hardfork, upgrade one. The others stay outdated and must not block progress.
             if (node.Clients is [var first, ..] && node.Clients.All(static c => c.Model.OutdatedFrom is not null))
                 first.Upgrade();
         }
@@ -279,11 +285,11 @@ public sealed class GossipWorld
         }
     }
 
-    /// <summary>Somebody signs a block that is not the sequencer's, of any height, or repeats what others said.</summary>
+    /// <summary>Sends a forged block at any height, or replays an earlier message.</summary>
     private void Lie()
     {
-        // The key of a signer that was replaced is stolen: its signature counts for a while, whatever it signs. In the end it
-        // must not count any more, and whoever was down at the change learns of it up to an hour later.
+        // The replaced signer's key is stolen, and anything it signs is accepted during the grace period. By the end it must be
+        // rejected, allowing for a service that was down during the change and learns of it up to an hour later.
         bool isStolen = Signer != Named(1)
             && (!IsCalm || Agenda.Wall - _rotatedAt > SignerRotation.Grace + TimeSpan.FromMinutes(75));
         L2BlockRef parent = Tree.Ancestor(_tip, _tip.Id.Number - (ulong)Random.Next((int)Math.Min(5, _tip.Id.Number)));

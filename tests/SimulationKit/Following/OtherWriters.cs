@@ -3,8 +3,10 @@ using OpSync.Sync.Heads;
 
 namespace OpSync.SimulationKit.Following;
 
-/// <summary>Everybody who writes to the store of a service beside its follower: the process before it, operators who import files
-/// or name anchors, and the rule that deletes old blocks.</summary>
+/// <summary>
+/// Simulates the other writers to a service's store: the previous process, operators who import files or set anchors, and
+/// pruning.
+/// </summary>
 public sealed class OtherWriters(GossipWorld world)
 {
     /// <summary>Longest run that is written at a time.</summary>
@@ -12,8 +14,8 @@ public sealed class OtherWriters(GossipWorld world)
 
     public TimeSpan Pause() => world.Plan.BlockTime * world.Random.Next(5, 80);
 
-    /// <summary>What an earlier process has left: the newest blocks of its time, which L1 may have taken back since.</summary>
-    /// <param name="isOld">True if it was of a version that looked at no neighbours.</param>
+    /// <summary>Writes the blocks left by an earlier process, which an L1 reorg may have invalidated since.</summary>
+    /// <param name="isOld">True for a version that did not check parent and child links.</param>
     public void Leave(FollowNode node, bool isOld)
     {
         L2BlockRef tip = world.Tip;
@@ -33,7 +35,7 @@ public sealed class OtherWriters(GossipWorld world)
         node.Store.IsCareless = false;
     }
 
-    /// <summary>Does something to the store of a service that runs.</summary>
+    /// <summary>Performs a random write to a running service's store.</summary>
     public void Act(FollowNode node)
     {
         L2BlockRef tip = world.Tip;
@@ -45,7 +47,7 @@ public sealed class OtherWriters(GossipWorld world)
                 node.Store.Prune(from);
                 break;
             case 1 when node.Record.Refused.Count == 0:
-                // An operator who has not heard yet that the chain has left this branch.
+                // An operator who does not know yet that this branch was reorged out.
                 ulong left = Math.Min(top.Id.Number - 1, (ulong)world.Random.Next(20));
                 L2BlockRef dead = world.Tree.Ancestor(top, top.Id.Number - left);
                 for (int n = world.Random.Next(10); n > 0; n--) dead = world.Tree.Extend(dead.Id);

@@ -2,10 +2,10 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.SimulationKit.Following;
 
-/// <summary>The canonical rows of a chain by height. Worlds look at them all the time, and nearly all heights are low.</summary>
+/// <summary>The canonical rows of a chain by height, optimized for frequent reads at low heights.</summary>
 internal sealed class RowTable
 {
-    /// <summary>A stolen key may sign blocks of any height. Those above this are few.</summary>
+    /// <summary>Heights from here on are stored sparsely. A stolen key can sign any height, but such blocks are rare.</summary>
     private const ulong DenseMax = 1 << 16;
 
     private readonly List<CanonicalRow?> _rows = [];
@@ -27,7 +27,7 @@ internal sealed class RowTable
         }
     }
 
-    /// <summary>Those of some heights, ascending. The low ones may change meanwhile.</summary>
+    /// <summary>Enumerates the rows in a range in ascending order. Dense rows may be modified during enumeration.</summary>
     public IEnumerable<(ulong Number, CanonicalRow Row)> In(BlockRange heights)
     {
         for (ulong n = heights.First; n < (ulong)_rows.Count && n <= heights.Last; n++)

@@ -6,10 +6,9 @@ using OpSync.Sync.Heads.ForkChoice;
 
 namespace OpSync.SimulationKit.Following;
 
-/// <summary>The ranges of a simulated service: they outlive its process, and fetch from the top down whatever anybody
-/// gives.</summary>
-/// <param name="fetch">A block, if anybody gives it.</param>
-/// <param name="call">Done before each call; fails if nobody can be reached.</param>
+/// <summary>The ranges of a simulated service. They survive restarts and fetch available blocks from the top down.</summary>
+/// <param name="fetch">Returns a block if any peer serves it.</param>
+/// <param name="call">Runs before each call, and throws during an outage.</param>
 public sealed class SimHeadRanges(StoredChain rows, Func<Hash32, L2BlockRef?> fetch, Action call) : IBackfillRanges
 {
     private const int PageMax = 40;
@@ -44,7 +43,7 @@ public sealed class SimHeadRanges(StoredChain rows, Func<Hash32, L2BlockRef?> fe
         return default;
     }
 
-    /// <summary>Fetches some blocks of each.</summary>
+    /// <summary>Fetches up to one page of blocks for each range.</summary>
     public void Advance()
     {
         foreach ((string id, Open range) in _open.ToArray())

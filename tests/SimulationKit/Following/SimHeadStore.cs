@@ -4,15 +4,15 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.SimulationKit.Following;
 
-/// <summary>The product's <see cref="HeadStore"/> over a simulated store, which may go away before any call.</summary>
+/// <summary>The production <see cref="HeadStore"/> over a simulated store that can fail before any call.</summary>
 public sealed class SimHeadStore : HeadStore, IHeadStore
 {
     private readonly StoredChain _rows;
     private readonly BlockTree _tree;
     private readonly IReadOnlySet<Hash32> _replacements;
-    private readonly Dictionary<TrustRank, Anchor> _anchors = [];   // as the chain grain keeps them: blocks may come later
+    private readonly Dictionary<TrustRank, Anchor> _anchors = [];   // kept as in the chain grain, because blocks may arrive later
 
-    /// <param name="replacements">Blocks that hold deposits alone.</param>
+    /// <param name="replacements">Deposit-only replacement blocks.</param>
     public SimHeadStore(StoredChain rows, BlockTree tree, IReadOnlySet<Hash32> replacements)
         : this(new TreeStore(rows, tree), rows, tree, replacements)
     {
@@ -35,15 +35,15 @@ public sealed class SimHeadStore : HeadStore, IHeadStore
 
     public bool IsAway { get; set; }
 
-    /// <summary>Calls until the process dies; null if it lives.</summary>
+    /// <summary>Number of calls until the process dies; null for no limit.</summary>
     public int? CallsLeft { get; set; }
 
-    /// <summary>Done before each call: others write, too.</summary>
+    /// <summary>Runs before each call, to simulate other writers.</summary>
     public Action Meddle { get; set; } = static () => { };
 
     public long Calls { get; private set; }
 
-    /// <summary>Counts a call, and fails if the store is away.</summary>
+    /// <summary>Counts a call, and throws if the store is unavailable.</summary>
     public void Call()
     {
         Calls++;
@@ -52,7 +52,7 @@ public sealed class SimHeadStore : HeadStore, IHeadStore
         Meddle();
     }
 
-    /// <summary>These blocks have no bytes that could be read.</summary>
+    /// <summary>Looks the block up in the tree, because simulated blocks have no payload to parse.</summary>
     ValueTask<KnownBlock?> IHeadStore.FindAsync(BlockId block)
     {
         Call();

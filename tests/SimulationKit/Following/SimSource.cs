@@ -3,8 +3,8 @@ using OpSync.Sync.Heads;
 
 namespace OpSync.SimulationKit.Following;
 
-/// <summary>A trusted source of one service. Until the network is whole, it may fail in any way.</summary>
-/// <param name="plan">Of the service.</param>
+/// <summary>A trusted source of one service, which can fail in any way until faults stop.</summary>
+/// <param name="plan">The service's settings.</param>
 public sealed class SimSource(GossipWorld world, FollowerPlan plan, string name)
 {
     private enum Mood
@@ -12,13 +12,13 @@ public sealed class SimSource(GossipWorld world, FollowerPlan plan, string name)
         Well,
         Silent,
 
-        /// <summary>It answers, and says the same all the time.</summary>
+        /// <summary>Responds, but always with the same heads.</summary>
         Stopped,
 
-        /// <summary>It missed an upgrade, and derives other blocks.</summary>
+        /// <summary>Missed a hardfork and derives different blocks.</summary>
         Elsewhere,
 
-        /// <summary>It names a block of long ago as final.</summary>
+        /// <summary>Reports a very old block as finalized.</summary>
         Restarting,
     }
 
@@ -28,8 +28,8 @@ public sealed class SimSource(GossipWorld world, FollowerPlan plan, string name)
 
     public string Name => name;
 
-    /// <summary>What it answers.</summary>
-    /// <param name="ask">A height at which its block is wanted, or null.</param>
+    /// <summary>Returns the source's response.</summary>
+    /// <param name="ask">A height whose block is requested, or null.</param>
     public SourceHeads? Say(ulong? ask)
     {
         if (world.IsCalm) _mood = Mood.Well;

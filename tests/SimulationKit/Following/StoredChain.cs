@@ -5,11 +5,11 @@ using OpSync.Sync.Storing;
 namespace OpSync.SimulationKit.Following;
 
 /// <summary>
-/// The block store of one chain in small: blocks by hash, and the canonical one of each height with its rank. It follows
-/// the rules of the real ones (<see cref="CanonicalAppendRules"/>, <see cref="CanonicalSwitch"/>, <see cref="RankPropagation"/>),
-/// and after each change it looks whether what readers have is one chain.
+/// A minimal block store for one chain: blocks by hash, and the canonical block and rank per height. It follows the rules of the
+/// real stores (<see cref="CanonicalAppendRules"/>, <see cref="CanonicalSwitch"/>, <see cref="RankPropagation"/>) and checks
+/// after each change that adjacent canonical blocks link.
 /// </summary>
-/// <param name="pointed">Told whenever a block becomes the canonical one of its height.</param>
+/// <param name="pointed">Called whenever a block becomes canonical.</param>
 public sealed class StoredChain(Action<BlockId>? pointed = null)
 {
     private readonly RowTable _rows = new();
@@ -17,22 +17,23 @@ public sealed class StoredChain(Action<BlockId>? pointed = null)
     private readonly List<StoredReorg> _changes = [];
     private readonly Dictionary<TrustRank, (long Version, List<BlockRun> Runs)> _runs = [];
     private readonly Dictionary<(Anchor, ulong), long> _raised = [];
-    private long _version;   // of the rows: worlds look at them far more often than they change
+    private long _version;   // cache key: rows are read far more often than they change
 
-    /// <summary>Appends as stores of former versions did: a higher rank replaces a block at once, and nobody looks at its
-    /// neighbours.</summary>
+    /// <summary>
+    /// True to append like older store versions: a higher rank replaces a block immediately, without link checks.
+    /// </summary>
     public bool IsCareless { get; set; }
 
-    /// <summary>Where neighbours do not link that a former version has left. Whoever opens the store has to mend them.</summary>
+    /// <summary>Heights of broken links left by an older version, which the process that opens the store must repair.</summary>
     public HashSet<ulong> OldBreaks { get; } = [];
 
     public bool Has(Hash32 hash) => _parents.ContainsKey(hash);
 
     /// <summary>Stores a block.</summary>
-    /// <returns>True if readers have it now.</returns>
+    /// <returns>True if the block is canonical afterwards.</returns>
     public bool Append(BlockId block, Hash32 parent, TrustRank rank) => Place(block, parent, rank).Conflict is null;
 
-    /// <summary>Stores a block, and says where it went.</summary>
+    /// <summary>Stores a block and returns its placement.</summary>
     public Placement Place(BlockId block, Hash32 parent, TrustRank rank)
     {
         _parents[block.Hash] = parent;
@@ -68,7 +69,7 @@ public sealed class StoredChain(Action<BlockId>? pointed = null)
         return true;
     }
 
-    /// <summary>Makes a stored block and its ancestors canonical, as the order says.</summary>
+    /// <summary>Makes a stored block and its ancestors canonical, as requested.</summary>
     public SetCanonicalResult Switch(SetCanonicalRequest order)
     {
         ReorgPlanner walk = new(order, int.MaxValue);
@@ -90,16 +91,16 @@ public sealed class StoredChain(Action<BlockId>? pointed = null)
         return new SetCanonicalResult(order.Target, SetCanonicalOutcome.Missing, walk.Changes[^1]);
     }
 
-    /// <summary>True if readers have lost blocks since a change.</summary>
+    /// <summary>Returns true if blocks were reorged out after the given change.</summary>
     public bool HasChangedSince(long sequence) => _changes is [.., var last] && last.Sequence > sequence;
 
-    /// <summary>What readers have lost since a change.</summary>
+    /// <summary>Returns the reorgs after the given change.</summary>
     public StoredReorg[] ChangesAfter(long sequence) => [.. _changes.Where(c => c.Sequence > sequence)];
 
-    /// <summary>The canonical entry of a height, refused ones too.</summary>
+    /// <summary>Returns the canonical entry at a height, even if it is rejected.</summary>
     public CanonicalEntry? Find(ulong number) => Row(number) is { } row ? new CanonicalEntry(number, row.Hash, row.Rank) : null;
 
-    /// <summary>Takes rank away, as the real stores do.</summary>
+    /// <summary>Lowers ranks, as the real stores do.</summary>
     public void Lower(BlockRange range, TrustRank most)
     {
         List<(BlockId Block, CanonicalRow Row)> lowered =
@@ -130,7 +131,7 @@ public sealed class StoredChain(Action<BlockId>? pointed = null)
         _raised[(anchor, first)] = _version;
     }
 
-    /// <summary>Loses what was stored at some heights: the disk was damaged.</summary>
+    /// <summary>Drops the blocks at some heights, simulating disk corruption.</summary>
     public void Lose(BlockRange heights)
     {
         foreach ((ulong number, CanonicalRow row) in _rows.In(heights))
@@ -142,7 +143,7 @@ public sealed class StoredChain(Action<BlockId>? pointed = null)
         _version++;
     }
 
-    /// <summary>Deletes what lies below a height.</summary>
+    /// <summary>Deletes the rows below a height.</summary>
     public void Prune(ulong end)
     {
         if (end > 0) foreach ((ulong number, _) in _rows.In(new BlockRange(0, end - 1))) _rows[number] = null;
@@ -163,8 +164,8 @@ public sealed class StoredChain(Action<BlockId>? pointed = null)
         return islands;
     }
 
-    /// <summary>Says where the canonical chain from a height to a head does not hang together.</summary>
-    /// <returns>Null if it does.</returns>
+    /// <summary>Describes the first break in the canonical chain from a head down to a height.</summary>
+    /// <returns>Null if the chain is contiguous.</returns>
     public string? FindBreak(ulong from, BlockId head)
     {
         for (BlockId at = head; ; at = new BlockId(at.Number - 1, _parents[at.Hash]))
@@ -175,7 +176,7 @@ public sealed class StoredChain(Action<BlockId>? pointed = null)
         }
     }
 
-    /// <summary>Those of the whole chain.</summary>
+    /// <summary>Returns the contiguous runs of the whole chain.</summary>
     private List<BlockRun> Runs(TrustRank rankMin)
     {
         if (_runs.TryGetValue(rankMin, out var known) && known.Version == _version) return known.Runs;
@@ -212,7 +213,7 @@ public sealed class StoredChain(Action<BlockId>? pointed = null)
         if (change is { } c) _changes.Add(c with { Sequence = _changes.Count + 1 });
     }
 
-    /// <summary>The rule of the house.</summary>
+    /// <summary>Checks the store invariant: adjacent canonical blocks must link.</summary>
     private void Check(ulong first, ulong? last = null)
     {
         for (ulong n = Math.Max(1, first); n <= (last ?? first + 1); n++)

@@ -2,15 +2,15 @@ using OpSync.Sync.Nodes;
 
 namespace OpSync.SimulationKit.Nodes;
 
-/// <summary>Feeds an execution client by the product's <see cref="EngineDriver"/>.</summary>
+/// <summary>Drives an execution client with the production <see cref="EngineDriver"/>.</summary>
 public sealed class ClientFeed : SimFeed
 {
     private readonly NodeSyncMode _mode;
 
-    /// <param name="chain">The chain as the service knows it.</param>
+    /// <param name="chain">The service's view of the chain.</param>
     /// <param name="model">The client.</param>
-    /// <param name="plan">How it behaves.</param>
-    /// <param name="world">Time, chance and the rules of the world.</param>
+    /// <param name="plan">The client's behavior.</param>
+    /// <param name="world">The simulation's clock, randomness and invariants.</param>
     /// <param name="name">The client's name.</param>
     public ClientFeed(IFedChain chain, ClientModel model, ClientPlan plan, IFeedWorld world, string name)
         : base(chain, world, name, plan.Delay)
@@ -25,7 +25,7 @@ public sealed class ClientFeed : SimFeed
 
     public override SimEngineCalls Calls { get; }
 
-    /// <summary>What the service knows of the chain and of itself.</summary>
+    /// <summary>Base options for the driver.</summary>
     public EngineDriverOptions Options { get; init; } = new();
 
     protected override NodeDriver MakeQueue() =>

@@ -3,7 +3,7 @@ using OpSync.Sync.Nodes;
 
 namespace OpSync.SimulationKit.Nodes;
 
-/// <summary>Which program an execution client is.</summary>
+/// <summary>An execution client implementation.</summary>
 public enum ClientKind
 {
     Geth,
@@ -25,18 +25,20 @@ public enum ClientKind
 /// </remarks>
 public sealed class ClientModel
 {
-    /// <summary>Blocks away from its head for which op-geth has the state.</summary>
+    /// <summary>Distance from its head within which op-geth has state.</summary>
     public const ulong StatesMax = 128;
 
-    /// <summary>op-reth fetches a head in stages if it is farther than this.</summary>
+    /// <summary>op-reth uses staged sync for a head farther away than this.</summary>
     private const int StagedMin = 32;
 
     private const int BufferedMax = 64, InvalidMax = 256, InvalidHitsMax = 128;
 
-    /// <summary>Blocks that a stage gets by each look of its driver.</summary>
+    /// <summary>Number of blocks that staged sync imports per driver poll.</summary>
     private const int StageLength = 100;
 
-    /// <summary>Whoever begins anew sends a refused block at once, and then every 10 s.</summary>
+    /// <summary>
+    /// Allowed quick resends of a rejected block. A restarted driver resends it immediately and then every 10 s.
+    /// </summary>
     private const int SoonTimesMax = 5;
 
     private static readonly TimeSpan SoonMax = TimeSpan.FromSeconds(8);
@@ -64,53 +66,54 @@ public sealed class ClientModel
 
     public BlockId? Finalized { get; private set; }
 
-    /// <summary>The name that it gives itself.</summary>
+    /// <summary>The client name that it reports.</summary>
     public string Name => _kind == ClientKind.Reth ? "reth" : _kind.ToString();
 
-    /// <summary>Changes while it fetches blocks in stages; null if it does not say that it is syncing.</summary>
+    /// <summary>Staged sync progress; null if the client does not report syncing.</summary>
     public string? Progress => IsStaged || _isWaking ? $"{_staged.Count}" : null;
 
-    /// <summary>True while it is in a stage that shows no progress.</summary>
+    /// <summary>True while the client is in a stage that reports no progress.</summary>
     public bool IsAtWork { get; set; }
 
-    /// <summary>Blocks that it calls invalid.</summary>
+    /// <summary>Blocks for which it returns INVALID.</summary>
     public HashSet<Hash32> Bad { get; } = [];
 
-    /// <summary>It does not know the upgrade that begins at this height, and calls its blocks invalid; null if it knows
-    /// all.</summary>
+    /// <summary>
+    /// First height of a hardfork that the client does not support, from which it rejects all blocks. Null if it is up to date.
+    /// </summary>
     public ulong? OutdatedFrom { get; set; }
 
-    /// <summary>It has pruned what is so far below its head: asked for such a block, it fails. Null if it keeps all.</summary>
+    /// <summary>Number of blocks retained below the head. Requests for older blocks fail. Null if it keeps all.</summary>
     public ulong? Keeps { get; set; }
 
-    /// <summary>Tells how soon a block comes again.</summary>
+    /// <summary>Clock for measuring how soon a block is resent.</summary>
     public Func<DateTimeOffset> Clock { get; set; } = TimeProvider.System.GetUtcNow;
 
-    /// <summary>What the driver did wrong; empty is right.</summary>
+    /// <summary>Protocol violations by the driver; expected to be empty.</summary>
     public List<string> Mistakes { get; } = [];
 
-    /// <summary>Gives blocks that peers of its own have, or null: then it never gets any from them.</summary>
+    /// <summary>Returns blocks available from the client's own peers. Null if it has no peers.</summary>
     public Func<Hash32, (BlockId Id, Hash32 Parent)?>? Peers { get; set; }
 
-    /// <summary>Every block that it heard of as safe or finalized.</summary>
+    /// <summary>Every block that it was sent as safe or finalized.</summary>
     public HashSet<BlockId> Named { get; } = [];
 
-    /// <summary>Payloads taken.</summary>
+    /// <summary>Number of payloads executed.</summary>
     public int Payloads { get; private set; }
 
-    /// <summary>Of these, the ones that were on another branch than its head.</summary>
+    /// <summary>Number of executed payloads that were on a side chain.</summary>
     public int SidePayloads { get; private set; }
 
-    /// <summary>Blocks that it gave up for others with its last forkchoice.</summary>
+    /// <summary>Reorg depth of the last forkchoice update.</summary>
     public ulong Replaced { get; private set; }
 
     /// <summary>The canonical block of a height, or null.</summary>
     public BlockId? At(ulong number) => Ancestor(Head, number) is { } block && block.Number == number ? block : null;
 
-    /// <summary>False if it gives an error in place of its block of a height.</summary>
+    /// <summary>Returns false if a request for this height fails because the block is pruned.</summary>
     public bool Tells(ulong number) => number == Genesis.Number || number + (Keeps ?? Head.Number) >= Head.Number;
 
-    /// <summary>Its parent, if it has the block.</summary>
+    /// <summary>Returns a block and its parent hash, if the client has it.</summary>
     public (BlockId Id, Hash32 Parent)? Find(Hash32 hash) => _blocks.TryGetValue(hash, out var block) ? block : null;
 
     /// <summary><c>engine_newPayload</c>.</summary>
@@ -176,13 +179,13 @@ public sealed class ClientModel
         if (Finalized?.Number > number) Finalized = null;
     }
 
-    /// <summary>It was killed, and lost its newest blocks and what it remembered.</summary>
-    /// <param name="lost">How many.</param>
-    /// <param name="isDazed">Whether it takes nothing above its newest block until that one comes again, as the EthereumJS
-    /// client.</param>
-    /// <param name="isFrozen">Whether it still has the blocks that it lost, calls all valid and moves no more, as
-    /// op-geth.</param>
-    /// <param name="isWaking">Whether it calls itself syncing until it has a new head, as op-reth after some starts.</param>
+    /// <summary>Simulates a kill, in which the client loses its latest blocks and its caches.</summary>
+    /// <param name="lost">Number of blocks lost.</param>
+    /// <param name="isDazed">
+    /// Whether it accepts no child of its head until the head is resent, like the EthereumJS client.
+    /// </param>
+    /// <param name="isFrozen">Whether it still stores the lost blocks and returns VALID without advancing, like op-geth.</param>
+    /// <param name="isWaking">Whether it reports syncing until it has a new head, like op-reth after some restarts.</param>
     public void Restart(int lost, bool isDazed = false, bool isFrozen = false, bool isWaking = false)
     {
         _isWaking = isWaking;
@@ -200,7 +203,7 @@ public sealed class ClientModel
         _dazed = isDazed && Head != Genesis ? Head.Hash : null;
     }
 
-    /// <summary>Time passes. It matters only while it fetches blocks in stages.</summary>
+    /// <summary>Advances staged sync by one step, if it is running.</summary>
     public void Work()
     {
         for (int i = 0; i < StageLength && !IsAtWork && _staged.TryDequeue(out (BlockId Id, Hash32 Parent) next); i++)
@@ -233,7 +236,7 @@ public sealed class ClientModel
         return true;
     }
 
-    /// <summary>To ask again now and then is right: it may have been upgraded.</summary>
+    /// <summary>Records a rejection. Occasional retries are allowed, because the client may have been upgraded.</summary>
     private void Refuse(Hash32 hash)
     {
         (DateTimeOffset at, int soon) = _refusals.GetValueOrDefault(hash);
@@ -263,7 +266,7 @@ public sealed class ClientModel
         }
     }
 
-    /// <summary>Asks its peers for a head that it does not have.</summary>
+    /// <summary>Fetches an unknown head from the client's peers.</summary>
     private bool Fetch(Hash32 hash)
     {
         if (Peers is null) return false;

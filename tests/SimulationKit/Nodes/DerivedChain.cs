@@ -3,12 +3,14 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.SimulationKit.Nodes;
 
-/// <summary>A chain that is derived from L1, and what one service knows of it: later, in pieces, and of a branch that is over for
-/// longer than that branch lives.</summary>
+/// <summary>
+/// A chain derived from L1, and one service's view of it. The view lags, arrives in pieces, and stays on a branch for some time
+/// after it was reorged out.
+/// </summary>
 /// <remarks>
 /// <code>
-/// truth   =====F=====S=======|==========x     F: finalized  S: safe  |: what a reorganisation leaves  x: the newest block
-/// rows    =====F===S=========|---------x      ranks follow the source's word; a new branch takes the rows' place page by page
+/// truth   =====F=====S=======|==========x     F: finalized  S: safe  |: fork point of a reorg  x: latest block
+/// rows    =====F===S=========|---------x      ranks follow the source; a new branch replaces the rows page by page
 /// </code>
 /// </remarks>
 public sealed class DerivedChain : IFedChain
@@ -16,20 +18,21 @@ public sealed class DerivedChain : IFedChain
     private readonly Random _random;
     private readonly int _safeLag;
     private readonly SimChain _hashes = new(1, static _ => 0);
-    private readonly Dictionary<Hash32, BlockId> _parents = [];   // of every block that was ever made
+    private readonly Dictionary<Hash32, BlockId> _parents = [];   // of every block ever produced
     private readonly HashSet<Hash32> _stored = [];
     private readonly List<BlockId> _truth;
-    private readonly List<CanonicalEntry> _rows = [];             // by height; of rank None where there is none
+    private readonly List<CanonicalEntry> _rows = [];             // by height; rank None if there is no canonical block
     private ulong _made;
     private int _safe, _finalized, _solid;
-    private int _same = -1;                                       // up to here the rows are as they should be
-    private int? _pointing;                                       // rows up to here have gone over to the new branch
+    private int _same = -1;                                       // rows match the true chain up to here
+    private int? _pointing;                                       // rows up to here have switched to the new branch
 
-    /// <summary>Makes a chain that is stored.</summary>
-    /// <param name="random">Decides everything.</param>
-    /// <param name="length">Blocks that it has.</param>
-    /// <param name="safeLag">Blocks from the newest one down to the safe one, and from there to the finalized one, at
-    /// most.</param>
+    /// <summary>Creates a fully stored chain.</summary>
+    /// <param name="random">Source of all randomness.</param>
+    /// <param name="length">Number of blocks.</param>
+    /// <param name="safeLag">
+    /// Maximum distance from the latest to the safe block, and from the safe to the finalized block.
+    /// </param>
     public DerivedChain(Random random, int length, int safeLag)
     {
         (_random, _safeLag) = (random, safeLag);
@@ -43,13 +46,13 @@ public sealed class DerivedChain : IFedChain
 
     public BlockId Genesis { get; }
 
-    /// <summary>The newest block that there is.</summary>
+    /// <summary>The true latest block.</summary>
     public BlockId Tip => _truth[^1];
 
-    /// <summary>The safe head, as it is.</summary>
+    /// <summary>The true safe head.</summary>
     public BlockId TrueSafe => _truth[_safe];
 
-    /// <summary>The finalized head, as it is.</summary>
+    /// <summary>The true finalized head.</summary>
     public BlockId TrueFinalized => _truth[_finalized];
 
     public BlockId? Stored => _solid == 0 ? null : new BlockId((ulong)_solid, _rows[_solid].Hash);
@@ -58,7 +61,6 @@ public sealed class DerivedChain : IFedChain
 
     public BlockId? Finalized { get; private set; }
 
-    /// <summary>Makes blocks.</summary>
     public void Produce(int count)
     {
         for (; count > 0; count--)
@@ -70,17 +72,17 @@ public sealed class DerivedChain : IFedChain
         }
     }
 
-    /// <summary>L1 has more of the chain.</summary>
+    /// <summary>Advances the safe and finalized heads as L1 progresses.</summary>
     public void Derive()
     {
         _finalized = Math.Max(_finalized, _safe - _random.Next(_safeLag));
         _safe = Math.Max(_safe, _truth.Count - 1 - _random.Next(_safeLag));
     }
 
-    /// <summary>The chain gives up its newest blocks, down to any one above the finalized block.</summary>
-    /// <param name="depth">So many, if nothing of them is final.</param>
-    /// <param name="isSafeLeft">True if L1 goes back too, and takes safe blocks with it.</param>
-    /// <returns>The blocks that it has left.</returns>
+    /// <summary>Reorgs out the latest blocks, never including a finalized one.</summary>
+    /// <param name="depth">Maximum reorg depth.</param>
+    /// <param name="isSafeLeft">True if L1 reorgs too, so that safe blocks can be removed.</param>
+    /// <returns>The removed blocks.</returns>
     public BlockId[] Leave(int depth, bool isSafeLeft)
     {
         int last = Math.Max(_truth.Count - 1 - depth, isSafeLeft ? _finalized : _safe);
@@ -90,8 +92,8 @@ public sealed class DerivedChain : IFedChain
         return left;
     }
 
-    /// <summary>The chain goes back to blocks that it had left.</summary>
-    /// <returns>The blocks that it leaves for them; null if it cannot: a safe one stands in their place.</returns>
+    /// <summary>Reorgs back to blocks that were removed earlier.</summary>
+    /// <returns>The blocks that they replace, or null if that is impossible, for example because one of those is safe.</returns>
     public BlockId[]? TryReturn(BlockId[] left)
     {
         int first = left.Length == 0 ? 0 : (int)left[0].Number;
@@ -102,14 +104,14 @@ public sealed class DerivedChain : IFedChain
         return others;
     }
 
-    /// <summary>The trusted source answers.</summary>
+    /// <summary>Polls the trusted source successfully.</summary>
     public void AskSource() => (Safe, Finalized) = (TrueSafe, TrueFinalized);
 
-    /// <summary>It does not answer any more, or never did in this life of the service.</summary>
+    /// <summary>Clears the source's heads, as when it stops responding or has not responded since the service started.</summary>
     public void Silence() => (Safe, Finalized) = (null, null);
 
-    /// <summary>The store goes some way towards the truth.</summary>
-    /// <returns>True if anything changed that nodes hear of.</returns>
+    /// <summary>Advances the store toward the true chain.</summary>
+    /// <returns>True if the head for nodes changed.</returns>
     public bool Follow()
     {
         (BlockId? stored, int page) = (Stored, _random.Next(1, 400));
@@ -117,7 +119,7 @@ public sealed class DerivedChain : IFedChain
         int shared = _same;
         if (_pointing is null && shared < _solid && shared >= 0)
         {
-            // A branch that is refused loses its rank at once. One that a longer one replaces does so from below.
+            // A rejected branch loses its rank immediately. A branch replaced by a longer one is overwritten from the bottom up.
             if (_random.Next(2) == 0)
             {
                 Refuse(shared);
@@ -127,7 +129,7 @@ public sealed class DerivedChain : IFedChain
             _pointing = shared;
         }
 
-        // Where others stood, the commits of a store may take their time.
+        // Commits that replace existing blocks may be slow.
         if (_pointing is not null && _random.Next(40) != 0) return false;
         int last = Math.Min(_truth.Count - 1, Math.Max(shared, 0) + page);
         for (int n = Math.Max(shared + 1, 0); n <= last; n++)
@@ -155,21 +157,21 @@ public sealed class DerivedChain : IFedChain
     public Hash32? ParentOf(Hash32 hash) =>
         _stored.Contains(hash) && _parents.TryGetValue(hash, out BlockId parent) ? parent.Hash : null;
 
-    /// <summary>True if a block is another one's ancestor, or that block.</summary>
+    /// <summary>Returns true if a block is the given head or one of its ancestors.</summary>
     public bool IsBelow(BlockId block, BlockId head)
     {
         while (head.Number > block.Number) head = _parents[head.Hash];
         return head == block;
     }
 
-    /// <summary>Any block that was ever made, with its parent.</summary>
+    /// <summary>Returns any block ever produced, with its parent hash.</summary>
     public (BlockId Id, Hash32 Parent) Block(BlockId block) => (block, _parents[block.Hash].Hash);
 
-    /// <summary>The same by its hash; null for the first one.</summary>
+    /// <summary>Returns a block and its parent hash by hash; null for genesis or an unknown hash.</summary>
     public (BlockId Id, Hash32 Parent)? Find(Hash32 hash) =>
         _parents.TryGetValue(hash, out BlockId parent) ? (new BlockId(parent.Number + 1, hash), parent.Hash) : null;
 
-    /// <summary>Makes blocks that never were on the chain.</summary>
+    /// <summary>Creates a branch that was never canonical.</summary>
     public BlockId[] Branch(BlockId below, int length)
     {
         BlockId[] branch = new BlockId[length];
@@ -183,7 +185,7 @@ public sealed class DerivedChain : IFedChain
         return branch;
     }
 
-    /// <summary>Blocks from a height of the chain as it is, as far as it goes.</summary>
+    /// <summary>Returns the true chain from a height to the tip.</summary>
     public IEnumerable<BlockId> Truth(ulong first) => _truth.Skip((int)first);
 
     private void Cut(int last)
@@ -198,7 +200,7 @@ public sealed class DerivedChain : IFedChain
         (_solid, _same) = (Math.Min(_solid, above), Math.Min(_same, above));
     }
 
-    /// <summary>Ranks go down from the block that has them, as far as these have less.</summary>
+    /// <summary>Raises the rank of a head and its ancestors until a block already has that rank.</summary>
     private void Raise(BlockId? head, TrustRank rank)
     {
         if (head is not { } named || !Has(named)) return;

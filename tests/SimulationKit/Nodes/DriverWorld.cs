@@ -3,20 +3,24 @@ using OpSync.Sync.Nodes;
 
 namespace OpSync.SimulationKit.Nodes;
 
-/// <summary>One execution client and several who may drive it: OpSyncs that know nothing of each other, and perhaps an op-node of
-/// its own. All of them die and come back. One seed decides the whole run.</summary>
+/// <summary>
+/// Simulates one execution client with several potential drivers: independent OpSync instances and possibly its own op-node. The
+/// drivers crash and restart. The seed determines the whole run.
+/// </summary>
 public sealed class DriverWorld
 {
-    /// <summary>Time after which an OpSync leaves the client to an op-node that is back.</summary>
+    /// <summary>Time within which OpSync must release the client to an op-node that has returned.</summary>
     private static readonly TimeSpan GiveBackMax = TimeSpan.FromSeconds(10);
 
     /// <summary>The same if there may be no evidence of the op-node.</summary>
     private static readonly TimeSpan UnconfiguredGiveBackMax = TimeSpan.FromMinutes(10.25);
 
-    /// <summary>Whoever dies, the client is behind for so long at most.</summary>
+    /// <summary>Maximum client lag when any driver dies.</summary>
     private static readonly TimeSpan LagMax = TimeSpan.FromSeconds(10);
 
-    /// <summary>They find each other by trials, which may fall together a few times.</summary>
+    /// <summary>
+    /// Maximum time for which two instances may both drive. They detect each other with checks that can collide a few times.
+    /// </summary>
     private static readonly TimeSpan s_togetherMax = TimeSpan.FromMinutes(2);
 
     private static readonly TimeSpan s_length = TimeSpan.FromMinutes(40), s_quiet = TimeSpan.FromMinutes(11);
@@ -28,10 +32,10 @@ public sealed class DriverWorld
     private readonly Dictionary<ulong, TimeSpan> _madeAt = [];
     private readonly bool _hasOpNode;
     private readonly bool _isOpNodeConfigured;   // its status is known; otherwise only a routine probe is sure to find it
-    private TimeSpan _opNodeAt, _freeAt;   // since when the op-node is up, and the client has somebody
+    private TimeSpan _opNodeAt, _freeAt;   // since when the op-node is up, and since when the client has a driver
     private bool _isOpNodeUp;
-    private (Seat Seat, TimeSpan At)? _chose;   // who told the client heads last
-    private TimeSpan _aloneAt;                  // when one OpSync did so by itself for a while
+    private (Seat Seat, TimeSpan At)? _chose;   // the sender of the last forkchoice update
+    private TimeSpan _aloneAt;                  // when one instance had last been the only driver for a while
     private TimeSpan _sameAt;
 
     public DriverWorld(int seed)
@@ -42,7 +46,7 @@ public sealed class DriverWorld
         Client = new ClientModel(_chain.Genesis, ClientKind.Reth);
         _isOpNodeUp = _hasOpNode = _random.Next(2) == 0;
         _isOpNodeConfigured = seed % 2 == 0;
-        if (_hasOpNode) DriveByOpNode();   // the client has its blocks from there
+        if (_hasOpNode) DriveByOpNode();   // the client gets its initial blocks from the op-node
         for (int i = _random.Next(_hasOpNode ? 1 : 2, 4); i > 0; i--) _services.Add(new Seat(this, $"opsync {i}"));
         _freeAt = Agenda.Now;
         Agenda.AfterAnyway(_blockTime, Produce);
@@ -55,8 +59,8 @@ public sealed class DriverWorld
 
     public ClientModel Client { get; }
 
-    /// <summary>Runs one world.</summary>
-    /// <returns>What went wrong, with the way back to it; null if nothing.</returns>
+    /// <summary>Runs one simulation.</summary>
+    /// <returns>The failure and how to reproduce it, or null on success.</returns>
     public static string? Fault(int seed)
     {
         DriverWorld world = new(seed);
@@ -71,8 +75,10 @@ public sealed class DriverWorld
         }
     }
 
-    /// <summary>Runs to the end.</summary>
-    /// <exception cref="SimulationException">The client was left alone, or somebody else was disturbed.</exception>
+    /// <summary>Runs to completion.</summary>
+    /// <exception cref="SimulationException">
+    /// The client was left without a driver, or drivers interfered with each other.
+    /// </exception>
     public void Run()
     {
         while (Agenda.TryStep(s_length))
@@ -114,7 +120,7 @@ public sealed class DriverWorld
         if (lag > LagMax) throw new SimulationException($"The client has stood at {Client.Head} for {lag}");
     }
 
-    /// <summary>Two OpSyncs may begin in one moment, but then one of them steps aside.</summary>
+    /// <summary>Checks that if two instances start driving simultaneously, one goes to standby.</summary>
     private void NoteDriver(Seat seat)
     {
         TimeSpan now = Agenda.Now;
@@ -136,8 +142,9 @@ public sealed class DriverWorld
         }
     }
 
-    /// <summary>Somebody is away for a while. Who comes and goes all the time is left alone for longer each time, so there is a
-    /// rest between.</summary>
+    /// <summary>
+    /// Stops a driver for a while. OpSync backs off longer each time a driver flaps, so outages are spaced apart.
+    /// </summary>
     private void Disturb()
     {
         TimeSpan away = TimeSpan.FromSeconds(_random.Next(1, 90));

@@ -35,7 +35,7 @@ public sealed partial class FedClient
 
     public override string ToString() => _name;
 
-    /// <summary>It dies, and loses its newest blocks.</summary>
+    /// <summary>Kills the client, which loses its latest blocks.</summary>
     public void Kill()
     {
         Feed.Calls.Die();
@@ -43,7 +43,7 @@ public sealed partial class FedClient
         Model.Restart(lost, isFrozen: _plan.Kind == ClientKind.Geth && lost > 0 && _world.Random.Next(3) == 0);
     }
 
-    /// <summary>Somebody else brings it to a block of the chain as it is, and names its heads.</summary>
+    /// <summary>Simulates another driver that advances the client on the true chain and sets its heads.</summary>
     public void Drive()
     {
         if (!Feed.Calls.IsUp || Model.Progress is not null) return;
@@ -59,7 +59,7 @@ public sealed partial class FedClient
         }
     }
 
-    /// <summary>A person does what the status says.</summary>
+    /// <summary>Simulates an operator following the advice in the status.</summary>
     public void Repair()
     {
         string text = Feed.Queue.Status.Text;
@@ -72,7 +72,7 @@ public sealed partial class FedClient
         _world.Trace.Add(_world.Agenda.Now, $"{this} is repaired: {text}");
     }
 
-    /// <summary>A person corrects what made it call good blocks invalid, and resumes it.</summary>
+    /// <summary>Simulates an operator who fixes the cause of false INVALID responses and resumes the client.</summary>
     public void Correct()
     {
         if (Model.Bad.Count == 0 && Feed.Memory.Refused is null) return;
@@ -82,8 +82,10 @@ public sealed partial class FedClient
         Feed.Resume();
     }
 
-    /// <summary>What it was never given by anybody else, it cannot be ahead of us with, nor be driven by others for. And one that
-    /// is handed its blocks never begins to fetch them in stages, which may take hours.</summary>
+    /// <summary>
+    /// Checks that a client that got all its blocks from this service is never reported as ahead or externally driven, and that a
+    /// client in consensus-layer mode never starts a staged sync, which can take hours.
+    /// </summary>
     private void Check()
     {
         if (_hasStrangeBlocks) return;
@@ -103,7 +105,7 @@ public sealed partial class FedClient
         }
     }
 
-    /// <summary>It was fed a branch that is over, and told that it is final.</summary>
+    /// <summary>Puts the client on a non-canonical branch that it considers finalized.</summary>
     private void Die()
     {
         _hasStrangeBlocks = true;

@@ -12,28 +12,28 @@ internal abstract class FleetMember(FleetWorld world, string name)
 
     protected FleetWorld World => world;
 
-    /// <summary>What it has executed.</summary>
+    /// <summary>The node's last executed block.</summary>
     protected abstract BlockId Head { get; }
 
-    /// <summary>Something happens to it.</summary>
-    /// <returns>What.</returns>
+    /// <summary>Applies a random event to the node.</summary>
+    /// <returns>A description of the event.</returns>
     public abstract string Disturb();
 
-    /// <summary>It hears of the newest block from others.</summary>
+    /// <summary>Delivers the latest block to the node by gossip.</summary>
     public virtual void Gossip((BlockId Id, Hash32 Parent) block)
     {
     }
 
-    /// <summary>L1 does not support some blocks any more, or does so again.</summary>
+    /// <summary>Marks blocks as no longer supported by L1, or as supported again.</summary>
     public virtual void Bury(BlockId[] blocks, bool isDead)
     {
     }
 
-    /// <summary>True if it does not know an upgrade that has begun.</summary>
+    /// <summary>Returns true if the node does not support an active hardfork.</summary>
     public virtual bool IsOutdated(DerivedChain chain) => false;
 
-    /// <summary>Why it is not where it should be; null if it is.</summary>
-    /// <param name="late">Blocks that it may lack.</param>
+    /// <summary>Returns why the node is not in its expected state, or null if it is.</summary>
+    /// <param name="late">Allowed lag in blocks.</param>
     public virtual string? FindLack(DerivedChain chain, ulong late)
     {
         if (Head.Number + late < chain.Tip.Number || !chain.IsBelow(Head, chain.Tip))
@@ -41,7 +41,7 @@ internal abstract class FleetMember(FleetWorld world, string name)
         return Feed.Queue.Status.State is NodeState.AtTip or NodeState.Syncing ? null : "does not say that it is at the tip";
     }
 
-    /// <summary>It is away, and comes back.</summary>
+    /// <summary>Stops the node, applies a change, and brings it back after a delay.</summary>
     protected void Leave(Action act)
     {
         Feed.Calls.Die();
@@ -57,7 +57,7 @@ internal sealed class FleetClient : FleetMember
     private readonly ClientFeed _feed;
     private readonly bool _isReth;
 
-    /// <param name="upgradeAt">First block of an upgrade that some of them do not know.</param>
+    /// <param name="upgradeAt">First block of a hardfork that some clients do not support.</param>
     public FleetClient(FleetWorld world, string name, ulong upgradeAt) : base(world, name)
     {
         ClientPlan plan = ClientPlan.Next(world.Random);
@@ -109,7 +109,7 @@ internal sealed class FleetClient : FleetMember
         if (_model.Mistakes is [{ } mistake, ..]) return mistake;
         if (!IsOutdated(chain)) return base.FindLack(chain, late);
         ulong upgrade = _model.OutdatedFrom!.Value;
-        if (upgrade + late > chain.Tip.Number) return null;   // it begins just now
+        if (upgrade + late > chain.Tip.Number) return null;   // the hardfork has only just activated
         if (Head.Number + 1 != upgrade || !chain.IsBelow(Head, chain.Tip))
             return $"has the head {Head}, not that before {upgrade}";
         bool isNamed = Feed.Queue.Facts.Refused is not null && Feed.Queue.Status is { State: NodeState.Stopped } status
@@ -140,11 +140,11 @@ internal sealed class FleetOpNode : FleetMember
 
     public override void Gossip((BlockId Id, Hash32 Parent) block)
     {
-        // A dead block that only it has heard looks like a new one, until the chain is as high again.
+        // A non-canonical block that only this node received appears new until the chain reaches that height again.
         if (Head.Number >= block.Id.Number && World.Chain.ParentOf(Head.Hash) is null) World.Note(TimeSpan.Zero);
         if (!Feed.Calls.IsUp || World.Random.Next(4) == 0) return;
 
-        // If gossip comes first after a reset, the service has to wait and reset again. The world allows for that three times.
+        // If gossip arrives first after a reset, the service must wait and reset again. The simulation allows this 3 times.
         if (_model.IsLeavingSync && _model.Head == Head && ++_racesWon <= 3) World.Note(TimeSpan.Zero);
         _model.Take(block.Id, block.Parent);
     }
@@ -161,7 +161,7 @@ internal sealed class FleetOpNode : FleetMember
         int lost = World.Random.Next(30);
         Leave(() =>
         {
-            _model.Work();   // a real one executes what it got, whether or not anybody looks
+            _model.Work();   // a real op-node executes queued payloads without being polled
             _model.Lose(lost);
             _model.Restart();
             _model.IsLeavingSync = isLeaving;

@@ -3,15 +3,16 @@ using OpSync.Sync.Nodes;
 
 namespace OpSync.SimulationKit.Nodes;
 
-/// <summary>A service keeps a fleet at the tip whose nodes have bad days: they restart, rebuild indices, are killed and lose
-/// blocks, prune, are forgotten at an upgrade and upgraded later, while the chain replaces blocks and comes back to them. One
-/// seed decides the whole run.</summary>
+/// <summary>
+/// Simulates a service that keeps a fleet at the tip while nodes restart, rebuild indices, lose blocks in kills, prune, and miss
+/// a hardfork until they are upgraded. Meanwhile the chain reorgs back and forth. The seed determines the whole run.
+/// </summary>
 public sealed class FleetWorld : IFeedWorld
 {
-    /// <summary>So long after the last event, everybody is at the tip.</summary>
+    /// <summary>Time after the last event within which every node must be at the tip.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
-    /// <summary>Who lacks no more than the blocks of this time is at the tip: the newest ones are on their way.</summary>
+    /// <summary>Lag within which a node counts as at the tip, because the latest blocks are still in flight.</summary>
     private static readonly TimeSpan Late = TimeSpan.FromSeconds(4);
 
     private readonly List<FleetMember> _members = [];
@@ -28,7 +29,7 @@ public sealed class FleetWorld : IFeedWorld
         _upgradeAt = Chain.Tip.Number + (ulong)Random.Next(1, 60);
         for (int i = Random.Next(2, 6); i > 0; i--)
         {
-            // op-nodes do not follow the chain that makes five blocks a second.
+            // op-node is not used on the chain with 200 ms blocks.
             bool isOpNode = Random.Next(4) == 0 && _blockTime > TimeSpan.FromSeconds(0.5);
             _members.Add(isOpNode ? new FleetOpNode(this, $"op-node {i}") : new FleetClient(this, $"client {i}", _upgradeAt));
         }
@@ -53,11 +54,11 @@ public sealed class FleetWorld : IFeedWorld
 
     public DerivedChain Chain { get; }
 
-    /// <summary>Nodes that had to be upgraded in the end, and were named for it.</summary>
+    /// <summary>Number of nodes that still need an upgrade at the end, and are reported as such.</summary>
     public int Outdated => _members.Count(m => m.IsOutdated(Chain));
 
-    /// <summary>Runs one world.</summary>
-    /// <returns>What went wrong, with the way back to it; null if nothing.</returns>
+    /// <summary>Runs one simulation.</summary>
+    /// <returns>The failure and how to reproduce it, or null on success.</returns>
     public static string? Fault(int seed, FleetWorld world)
     {
         try
@@ -71,8 +72,8 @@ public sealed class FleetWorld : IFeedWorld
         }
     }
 
-    /// <summary>Runs to the end.</summary>
-    /// <exception cref="SimulationException">Somebody is not at the tip, and it is not said that he must be upgraded.</exception>
+    /// <summary>Runs to completion.</summary>
+    /// <exception cref="SimulationException">A node is neither at the tip nor reported as needing an upgrade.</exception>
     public void Run()
     {
         while (Agenda.TryStep(_calmAt + Patience))
@@ -88,7 +89,7 @@ public sealed class FleetWorld : IFeedWorld
 
     public TimeSpan Short() => TimeSpan.FromMilliseconds(Random.Next(1, 50));
 
-    /// <summary>Something goes on for this time, and counts as an event until then.</summary>
+    /// <summary>Marks an event as ongoing for the given time, which delays the final check.</summary>
     public void Note(TimeSpan time)
     {
         if (Agenda.Now + time > _calmAt) _calmAt = Agenda.Now + time;
@@ -155,7 +156,7 @@ public sealed class FleetWorld : IFeedWorld
         }
     }
 
-    /// <summary>Something happens later, and is an event too.</summary>
+    /// <summary>Schedules an action that also counts as an event.</summary>
     public void Act(TimeSpan time, Action act)
     {
         Note(time);

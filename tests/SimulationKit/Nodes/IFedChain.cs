@@ -4,16 +4,16 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.SimulationKit.Nodes;
 
-/// <summary>A chain as one service knows it when it feeds nodes: its store, and the last word of its trusted source.</summary>
+/// <summary>A service's view of a chain for driving nodes: its store and the latest report from its trusted source.</summary>
 public interface IFedChain : INodeStore
 {
-    /// <summary>The highest stored block up to which the chain is whole.</summary>
+    /// <summary>The highest stored block up to which the chain is contiguous.</summary>
     BlockId? Stored { get; }
 
-    /// <summary>The safe head of the trusted source; null while it does not answer.</summary>
+    /// <summary>The trusted source's safe head; null while it is not responding.</summary>
     BlockId? Safe { get; }
 
-    /// <summary>Its finalized head, likewise.</summary>
+    /// <summary>The trusted source's finalized head; null while it is not responding.</summary>
     BlockId? Finalized { get; }
 
     /// <summary>The canonical entry of a height.</summary>

@@ -3,18 +3,18 @@ using OpSync.Sync.Nodes;
 
 namespace OpSync.SimulationKit.Nodes;
 
-/// <summary>The world around a <see cref="ClientFeed"/>.</summary>
+/// <summary>The simulation that hosts a <see cref="ClientFeed"/>.</summary>
 public interface IFeedWorld
 {
     EventScheduler Agenda { get; }
 
     Trace Trace { get; }
 
-    /// <summary>A time that anything takes.</summary>
+    /// <summary>Returns a short random latency.</summary>
     TimeSpan Short();
 
-    /// <summary>A client is about to hear of heads.</summary>
-    /// <param name="heads">They.</param>
-    /// <param name="said">The safe head that the trusted source had named last when they were decided.</param>
+    /// <summary>Called before a forkchoice update is sent to a client.</summary>
+    /// <param name="heads">The heads being sent.</param>
+    /// <param name="said">The trusted source's latest safe head at the time the heads were chosen.</param>
     void OnChoose(NodeStep.Choose heads, BlockId? said);
 }

@@ -1,28 +1,27 @@
 namespace OpSync.SimulationKit.Nodes;
 
-/// <summary>One world in which a service feeds execution clients. Everything in it follows from its seed.</summary>
+/// <summary>Parameters of a simulation in which a service drives execution clients, all derived from the seed.</summary>
 public sealed record NodePlan
 {
     public required int Seed { get; init; }
 
-    /// <summary>The clients.</summary>
     public required IReadOnlyList<ClientPlan> Clients { get; init; }
 
     public required TimeSpan BlockTime { get; init; }
 
-    /// <summary>Blocks that are there before.</summary>
+    /// <summary>Number of blocks that exist at the start.</summary>
     public required int BlocksBefore { get; init; }
 
-    /// <summary>Blocks until nothing disturbs them any more.</summary>
+    /// <summary>Number of blocks until faults stop.</summary>
     public required int Blocks { get; init; }
 
-    /// <summary>Blocks from the newest one down to the safe one, at most.</summary>
+    /// <summary>Maximum distance from the latest block to the safe block.</summary>
     public required int SafeLag { get; init; }
 
-    /// <summary>A disturbance comes after so many blocks on average.</summary>
+    /// <summary>Mean number of blocks between faults.</summary>
     public required int DisturbedEvery { get; init; }
 
-    /// <summary>Blocks that the chain leaves at once, at most.</summary>
+    /// <summary>Maximum reorg depth.</summary>
     public required int ReplacedMax { get; init; }
 
     public static NodePlan FromSeed(int seed)
@@ -44,18 +43,20 @@ public sealed record NodePlan
     }
 }
 
-/// <summary>One execution client of a world.</summary>
-/// <param name="Kind">Its program.</param>
-/// <param name="Has">Share of the blocks that it has in the beginning.</param>
-/// <param name="IsDeadFinal">True if it has a branch that the chain has left, and was told that this is final.</param>
-/// <param name="Delay">Time of a call.</param>
-/// <param name="HasPeers">True if it can fetch blocks from peers of its own.</param>
-/// <param name="Mode">Who fetches them.</param>
+/// <summary>One execution client in a simulation.</summary>
+/// <param name="Kind">The client implementation.</param>
+/// <param name="Has">Share of the blocks that it has initially.</param>
+/// <param name="IsDeadFinal">True if it has finalized a branch that was reorged out.</param>
+/// <param name="Delay">Call latency.</param>
+/// <param name="HasPeers">True if it can fetch blocks from its own peers.</param>
+/// <param name="Mode">The sync mode.</param>
 public sealed record ClientPlan(
     ClientKind Kind, double Has, bool IsDeadFinal, TimeSpan Delay, bool HasPeers, NodeSyncMode Mode)
 {
-    /// <summary>True to tell it its own head as safe where it lacks the right block, as OpSync once did: a test shows by it that
-    /// such a mistake is noticed.</summary>
+    /// <summary>
+    /// True to inject a bug that sends the client's own head as safe when it lacks the real safe block. A test uses this to
+    /// verify that the checks detect it.
+    /// </summary>
     public bool IsClamped { get; init; }
 
     public static ClientPlan Next(Random random) => new(

@@ -1,15 +1,15 @@
 namespace OpSync.SimulationKit.Nodes;
 
-/// <summary>Runs worlds of nodes by seed, and says what went wrong in words that lead back to it.</summary>
+/// <summary>Runs node simulations by seed and reports failures with instructions to reproduce them.</summary>
 public static class NodeRun
 {
-    /// <summary>One world.</summary>
-    /// <returns>Null if all went well.</returns>
+    /// <summary>Runs the simulation for a seed.</summary>
+    /// <returns>Null on success.</returns>
     public static string? Fault(int seed) => Fault(NodePlan.FromSeed(seed));
 
-    /// <summary>One world.</summary>
-    /// <param name="plan">Which.</param>
-    /// <param name="eventsKept">Last events that a fault shows.</param>
+    /// <summary>Runs the simulation for a plan.</summary>
+    /// <param name="plan">The plan.</param>
+    /// <param name="eventsKept">Number of recent events to include in a failure report.</param>
     public static string? Fault(NodePlan plan, int eventsKept = Trace.Usual)
     {
         NodeWorld? world = null;

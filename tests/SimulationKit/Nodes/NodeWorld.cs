@@ -3,16 +3,18 @@ using OpSync.Sync.Nodes;
 
 namespace OpSync.SimulationKit.Nodes;
 
-/// <summary>A service feeds execution clients with a chain whose blocks L1 takes back, whose branches are replaced, and whose
-/// sequencer signs wrong blocks, while everybody restarts at any moment. One seed decides the whole run.</summary>
+/// <summary>
+/// Simulates a service that drives execution clients through L1 reorgs, sequencer reorgs and invalid signed blocks, while any
+/// process can restart at any time. The seed determines the whole run.
+/// </summary>
 public sealed class NodeWorld : IFeedWorld
 {
-    /// <summary>Time in which every client has to be at the tip once nothing disturbs it any more.</summary>
+    /// <summary>Time within which every client must reach the tip after faults stop.</summary>
     private static readonly TimeSpan SettleMax = TimeSpan.FromMinutes(45);
 
     private static readonly TimeSpan SourcePeriod = TimeSpan.FromSeconds(2);
 
-    /// <summary>A client that was killed is not back sooner.</summary>
+    /// <summary>Minimum downtime of a killed client.</summary>
     private static readonly TimeSpan s_restartMin = TimeSpan.FromSeconds(1);
 
     private readonly TimeSpan _start;
@@ -41,11 +43,11 @@ public sealed class NodeWorld : IFeedWorld
 
     public IReadOnlyList<FedClient> Clients { get; }
 
-    /// <summary>True once nothing disturbs anybody any more.</summary>
+    /// <summary>True once faults have stopped.</summary>
     public bool IsCalm { get; private set; }
 
-    /// <summary>Runs to the end.</summary>
-    /// <exception cref="SimulationException">A rule was broken, or a client is not at the tip in the end.</exception>
+    /// <summary>Runs to completion.</summary>
+    /// <exception cref="SimulationException">An invariant was violated, or a client is not at the tip at the end.</exception>
     public void Run()
     {
         while (!IsCalm && Agenda.TryStep(TimeSpan.MaxValue)) { }
@@ -61,7 +63,7 @@ public sealed class NodeWorld : IFeedWorld
         }
     }
 
-    /// <summary>Nothing dead is among the heads of which a client hears, and they are of one branch.</summary>
+    /// <summary>Checks that all heads sent to a client are canonical and on one branch.</summary>
     public void OnChoose(NodeStep.Choose heads, BlockId? said)
     {
         if (heads.Finalized is { } final && !Chain.IsBelow(final, Chain.TrueFinalized))
@@ -92,10 +94,10 @@ public sealed class NodeWorld : IFeedWorld
 
     private void Produce()
     {
-        // It makes up for what it left, faster than real time.
+        // After a reorg, the sequencer catches up faster than real time.
         int due = Plan.BlocksBefore + (int)((Agenda.Now - _start) / Plan.BlockTime);
         if (!IsCalm && due > Plan.BlocksBefore + Plan.Blocks) Calm();
-        if (IsCalm && due > Plan.BlocksBefore + Plan.Blocks + 100) return;   // the sequencer falls silent
+        if (IsCalm && due > Plan.BlocksBefore + Plan.Blocks + 100) return;   // the sequencer stops
         Chain.Produce(Math.Clamp(due - (int)Chain.Tip.Number, 0, 10));
         if (Random.Next(10) == 0) Chain.Derive();
         if (!IsCalm && Random.Next(Plan.DisturbedEvery) == 0) Disturb();

@@ -2,16 +2,16 @@ using OpSync.Sync.Nodes;
 
 namespace OpSync.SimulationKit.Nodes;
 
-/// <summary>Feeds an op-node by the product's <see cref="OpNodeDriver"/>.</summary>
-/// <param name="chain">The chain as the service knows it.</param>
+/// <summary>Drives an op-node with the production <see cref="OpNodeDriver"/>.</summary>
+/// <param name="chain">The service's view of the chain.</param>
 /// <param name="model">The op-node.</param>
-/// <param name="world">Time, chance and the rules of the world.</param>
-/// <param name="name">Its name.</param>
-/// <param name="delay">Time of a call.</param>
+/// <param name="world">The simulation's clock, randomness and invariants.</param>
+/// <param name="name">The node's name.</param>
+/// <param name="delay">Call latency.</param>
 public sealed class OpNodeFeed(IFedChain chain, OpNodeModel model, IFeedWorld world, string name, TimeSpan delay)
     : SimFeed(chain, world, name, delay)
 {
-    /// <summary>After a reset it reads L1.</summary>
+    /// <summary>Time that the node spends reading L1 after a reset.</summary>
     private static readonly TimeSpan s_reset = TimeSpan.FromSeconds(5);
 
     public override SimCalls Calls { get; } = new SimOpNodeCalls(model, () => Reset(model, world.Agenda));
@@ -20,7 +20,7 @@ public sealed class OpNodeFeed(IFedChain chain, OpNodeModel model, IFeedWorld wo
 
     private static TimeSpan Reset(OpNodeModel model, EventScheduler agenda)
     {
-        agenda.AfterAnyway(s_reset, () => model.Reset());   // what it hears meanwhile does not count
+        agenda.AfterAnyway(s_reset, () => model.Reset());   // payloads queued meanwhile are discarded
         return s_reset;
     }
 }

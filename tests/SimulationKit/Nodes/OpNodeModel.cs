@@ -2,21 +2,23 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.SimulationKit.Nodes;
 
-/// <summary>Which program an op-node is.</summary>
+/// <summary>A consensus client implementation.</summary>
 public enum OpNodeKind
 {
-    /// <summary>op-node: it names what its execution client has, and takes nothing that does not build on that.</summary>
+    /// <summary>op-node: reports its execution client's head, and accepts only blocks that extend it.</summary>
     OpNode,
 
-    /// <summary>base-consensus, and kona-node: it has no heads after a start until a block comes, and names that one whether or
-    /// not its client has the one before.</summary>
+    /// <summary>
+    /// base-consensus and kona-node: report no heads after startup until a block arrives, then report that block even if the
+    /// execution client lacks its parent.
+    /// </summary>
     Base,
 
-    /// <summary>The same since the summer of 2026: it takes nothing at or below the head that it names.</summary>
+    /// <summary>The same clients since summer 2026, which also ignore blocks at or below the reported head.</summary>
     NewBase,
 }
 
-/// <summary>An op-node with its execution client, as far as somebody sees it who hands blocks over.</summary>
+/// <summary>Models an op-node and its execution client as seen by a driver that submits payloads.</summary>
 public sealed class OpNodeModel
 {
     private readonly OpNodeKind _kind;
@@ -30,37 +32,39 @@ public sealed class OpNodeModel
         Restart();
     }
 
-    /// <summary>True while it runs with <c>--syncmode=execution-layer</c> and its client has executed nothing that it got: it
-    /// names each newer block at once, takes none below that, and leaves the missing ones to peers that its client does not
-    /// have.</summary>
+    /// <summary>
+    /// True while the node runs with <c>--syncmode=execution-layer</c> and its client has executed no received block. It then
+    /// reports each newer block as its head immediately, ignores lower ones, and leaves missing blocks to EL peers, which its
+    /// client does not have.
+    /// </summary>
     public bool IsLeavingSync { get; set; }
 
     /// <summary>The safe block of the source that a light op-node follows; null for a full node. While its client is below that
     /// block, it reports the block as its head and ignores payloads and resets.</summary>
     public BlockId? FollowedSafe { get; set; }
 
-    /// <summary>The newest block of its execution client.</summary>
+    /// <summary>The execution client's latest block.</summary>
     public BlockId Executed { get; private set; }
 
-    /// <summary>The head that it names; null if it knows none.</summary>
+    /// <summary>The reported head; null if there is none.</summary>
     public BlockId? Head { get; private set; }
 
-    /// <summary>Whether it names a safe block.</summary>
+    /// <summary>Whether the node reports a safe block.</summary>
     public bool HasSafe { get; private set; }
 
-    /// <summary>The name by which OpSync knows it.</summary>
+    /// <summary>The client name as OpSync detects it.</summary>
     public string Name => _kind == OpNodeKind.OpNode ? "op-node" : "";
 
     /// <summary>Blocks that L1 does not support any more.</summary>
     public HashSet<Hash32> Dead { get; } = [];
 
-    /// <summary>Times that it was reset.</summary>
+    /// <summary>Number of resets.</summary>
     public int Resets { get; private set; }
 
-    /// <summary>Most blocks that waited for their turn.</summary>
+    /// <summary>Peak number of queued payloads.</summary>
     public int WaitingMax { get; private set; }
 
-    /// <summary>Its client's block of a height, or null.</summary>
+    /// <summary>Returns the execution client's block at a height, or null.</summary>
     public BlockId? At(ulong number)
     {
         (BlockId Id, Hash32 Parent) block = _blocks[Executed.Hash];
@@ -68,17 +72,17 @@ public sealed class OpNodeModel
         return block.Id.Number == number ? block.Id : null;
     }
 
-    /// <summary>It begins anew. Its client keeps what it has.</summary>
+    /// <summary>Restarts the node. Its execution client keeps its blocks.</summary>
     public void Restart()
     {
         _waiting.Clear();
         (Head, HasSafe) = _kind == OpNodeKind.OpNode ? (Executed, true) : ((BlockId?)null, false);
     }
 
-    /// <summary>Its client lost its newest blocks.</summary>
+    /// <summary>Drops the execution client's latest blocks.</summary>
     public void Lose(int count) => Executed = At(Executed.Number - Math.Min(Executed.Number, (ulong)count))!.Value;
 
-    /// <summary><c>admin_postUnsafePayload</c>, and what comes of it.</summary>
+    /// <summary>Handles <c>admin_postUnsafePayload</c>.</summary>
     public void Take(BlockId id, Hash32 parent)
     {
         if (FollowedSafe?.Number > Executed.Number) return;
@@ -107,7 +111,7 @@ public sealed class OpNodeModel
         (Executed, HasSafe) = (id, true);
     }
 
-    /// <summary>op-node looks at what waits.</summary>
+    /// <summary>Processes op-node's payload queue.</summary>
     public void Work()
     {
         while (_waiting.Remove(Executed.Number + 1, out (BlockId Id, Hash32 Parent) next))

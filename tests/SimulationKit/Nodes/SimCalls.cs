@@ -14,10 +14,10 @@ public abstract class SimCalls : INodeCalls
     /// <summary>True while the node can be reached.</summary>
     public bool IsUp { get; set; } = true;
 
-    /// <summary>Lets the time of a call pass, and the time that the node works at it.</summary>
+    /// <summary>Waits for the call latency plus the given processing time.</summary>
     public Func<TimeSpan, Task> Pass { get; set; } = static _ => Task.CompletedTask;
 
-    /// <summary>The node dies. A call that is under way gets no answer, even if the node is back by then.</summary>
+    /// <summary>Kills the node. In-flight calls get no response, even if the node is back by then.</summary>
     public void Die() => (IsUp, _deaths) = (false, _deaths + 1);
 
     public Task<(NodeHeads? Heads, NodeRpcResponse? Trouble)> GetHeadsAsync() =>
@@ -33,13 +33,13 @@ public abstract class SimCalls : INodeCalls
 
     public Task<NodeStepResult> DoAsync(NodeStep step) => CallAsync(() => Do(step), new NodeStepResult.Failed(s_unreachable));
 
-    /// <summary>Null if it knows no heads.</summary>
+    /// <summary>Returns the node's heads, or null if it has none.</summary>
     protected abstract NodeHeads? Look();
 
-    /// <summary>False if it fails when it is asked for a block.</summary>
+    /// <summary>Returns false if a request for this block fails.</summary>
     protected abstract bool Tells(ulong? number);
 
-    /// <param name="number">Null for its newest block.</param>
+    /// <param name="number">Null for the latest block.</param>
     protected abstract BlockId? At(ulong? number);
 
     protected abstract (NodeRpcResponse Answer, TimeSpan Work) Take(StoredBlock block);
@@ -58,19 +58,21 @@ public abstract class SimCalls : INodeCalls
 /// <summary>The Engine API of a <see cref="ClientModel"/>.</summary>
 public sealed class SimEngineCalls(ClientModel model) : SimCalls
 {
-    /// <summary>On a branch that is not that of its head, a client takes so much longer for a block.</summary>
+    /// <summary>Extra execution time for a side-chain block.</summary>
     private static readonly TimeSpan s_sideBlock = TimeSpan.FromMilliseconds(300);
 
-    /// <summary>To give up a block for another one takes a client this long.</summary>
+    /// <summary>Time that a client needs per reorged block.</summary>
     private static readonly TimeSpan s_replacing = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>What the client says of its program; null for nothing.</summary>
+    /// <summary>The reported client version; null if there is none.</summary>
     public NodeSoftwareInfo? Program { get; set; }
 
-    /// <summary>Where it answers. Two clients of one program have a say together only from two machines.</summary>
+    /// <summary>
+    /// The client's address. Two clients of one implementation can invalidate a block only from different machines.
+    /// </summary>
     public ResolvedNodeEndpoint? Server { get; init; }
 
-    /// <summary>Sees the heads of which the client is about to hear.</summary>
+    /// <summary>Called with the heads before each forkchoice update.</summary>
     public Action<NodeStep.Choose> Hears { get; init; } = static _ => { };
 
     /// <summary>True if queries for the safe and finalized blocks fail.</summary>
@@ -103,10 +105,10 @@ public sealed class SimEngineCalls(ClientModel model) : SimCalls
 }
 
 /// <summary>The RPC of an <see cref="OpNodeModel"/>.</summary>
-/// <param name="reset">Resets it, and gives the time for which it reads L1 then.</param>
+/// <param name="reset">Resets the node and returns the time that it then spends reading L1.</param>
 public sealed class SimOpNodeCalls(OpNodeModel model, Func<TimeSpan> reset) : SimCalls
 {
-    /// <summary>True if it does not say which blocks its execution client has. op-node still names the newest one.</summary>
+    /// <summary>True if the node does not report its execution client's blocks. op-node still reports the latest one.</summary>
     public bool IsSilent { get; init; }
 
     protected override NodeHeads? Look()
@@ -126,7 +128,7 @@ public sealed class SimOpNodeCalls(OpNodeModel model, Func<TimeSpan> reset) : Si
         return (new NodeRpcResponse(NodeStatusCode.Valid), default);
     }
 
-    /// <summary>The other programs have no such method.</summary>
+    /// <summary>Resets op-node. The other implementations have no reset method.</summary>
     protected override (NodeStepResult Reply, TimeSpan Work) Do(NodeStep step) =>
         (new NodeStepResult.WasReset(), model.Name.Length > 0 ? reset() : default);
 }

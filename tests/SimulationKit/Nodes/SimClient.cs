@@ -3,13 +3,13 @@ using OpSync.Sync.Nodes;
 
 namespace OpSync.SimulationKit.Nodes;
 
-/// <summary>A client of a fleet as it is seen from outside: it runs or not, and lacks some blocks.</summary>
+/// <summary>A black-box model of a fleet client: whether it is running, and how far behind it is.</summary>
 internal sealed class SimClient
 {
     private const double BlocksPerSecond = 0.5;
 
-    private readonly double _pace;          // blocks a second while it catches up
-    private readonly TimeSpan _lives;       // mean time until it dies by itself
+    private readonly double _pace;          // blocks per second while catching up
+    private readonly TimeSpan _lives;       // mean time between failures
     private readonly int _phase;
     private double _behind;
     private DateTimeOffset _toldAt;
@@ -26,21 +26,21 @@ internal sealed class SimClient
 
     public string Name { get; }
 
-    /// <summary>What OpSync knows of it.</summary>
+    /// <summary>The status that OpSync last observed.</summary>
     public FleetNode Told { get; private set; }
 
-    /// <summary>When it was at the tip last.</summary>
+    /// <summary>When the client was last at the tip.</summary>
     public DateTimeOffset TipAt { get; private set; }
 
     public DateTimeOffset ScriptEnd { get; private set; }
 
-    /// <summary>Scripts that ended well.</summary>
+    /// <summary>Number of restart scripts that succeeded.</summary>
     public int Upgrades { get; private set; }
 
-    /// <summary>Answers in a row by which its probe restarts it.</summary>
+    /// <summary>Number of consecutive liveness probe failures.</summary>
     public int Failures { get; set; }
 
-    /// <summary>True if it needs a person.</summary>
+    /// <summary>True if the client needs manual repair.</summary>
     public bool IsBroken { get; private set; }
 
     public bool IsHung => _hungAt is not null;
@@ -48,11 +48,11 @@ internal sealed class SimClient
     /// <summary>True if it is not at the tip.</summary>
     public bool IsAway(DateTimeOffset now) => now - TipAt > TimeSpan.FromSeconds(10);
 
-    /// <summary>Its probe asks every 10 s while it runs, and leaves it alone for a minute after each start.</summary>
+    /// <summary>Returns whether a probe is due. Probes run every 10 s, starting a minute after each start.</summary>
     public bool MustProbe(DateTimeOffset now) =>
         !IsBroken && now - _upAt >= TimeSpan.FromMinutes(1) && now.ToUnixTimeSeconds() / 2 % 5 == _phase;
 
-    /// <summary>Time goes by.</summary>
+    /// <summary>Advances time.</summary>
     public void Pass(TimeSpan time, DateTimeOffset now, Random random)
     {
         bool isUp = !IsBroken && now >= _upAt;
@@ -83,11 +83,11 @@ internal sealed class SimClient
     public void BeginScript(DateTimeOffset now, Random random)
     {
         ScriptEnd = now + TimeSpan.FromSeconds(random.Next(0, 120));
-        if (random.Next(5) > 0) _upAt = ScriptEnd + TimeSpan.FromDays(1);   // else it only orders the restart
+        if (random.Next(5) > 0) _upAt = ScriptEnd + TimeSpan.FromDays(1);   // otherwise the script only triggers the restart
     }
 
-    /// <summary>Ends its script, or has it die with the command.</summary>
-    /// <returns>Its exit code.</returns>
+    /// <summary>Ends the restart script, normally or because the command was killed.</summary>
+    /// <returns>The exit code.</returns>
     public int EndScript(DateTimeOffset now, Random random)
     {
         Restart(now, random);

@@ -5,13 +5,13 @@ using OpSync.Sync.Nodes;
 namespace OpSync.SimulationKit.Nodes;
 
 /// <summary>
-/// The product's <see cref="NodeRunner"/> and <see cref="NodeStepExecutor"/> for one node, in virtual time. Any chain can stand
-/// behind them.
+/// Runs the production <see cref="NodeRunner"/> and <see cref="NodeStepExecutor"/> for one node in virtual time, on any chain
+/// model.
 /// </summary>
-/// <param name="chain">The chain as the service knows it.</param>
-/// <param name="world">Time, chance and the rules of the world.</param>
+/// <param name="chain">The service's view of the chain.</param>
+/// <param name="world">The simulation's clock, randomness and invariants.</param>
 /// <param name="name">The node's name.</param>
-/// <param name="delay">Time of a call.</param>
+/// <param name="delay">Call latency.</param>
 public abstract class SimFeed(IFedChain chain, IFeedWorld world, string name, TimeSpan delay) : INodeRunnerHost
 {
     private readonly NodeStepExecutor _steps = new(chain);
@@ -24,7 +24,7 @@ public abstract class SimFeed(IFedChain chain, IFeedWorld world, string name, Ti
 
     public abstract SimCalls Calls { get; }
 
-    /// <summary>All that outlives the service.</summary>
+    /// <summary>The state that survives a service restart.</summary>
     public PersistedNodeState Memory { get; private set; }
 
     /// <summary>Called after each step.</summary>
@@ -33,15 +33,15 @@ public abstract class SimFeed(IFedChain chain, IFeedWorld world, string name, Ti
     /// <summary>Called when the node needs blocks that are not stored.</summary>
     public Action<NodeStep.Fetch> Ordered { get; init; } = static _ => { };
 
-    /// <summary>Called with what the chain hears of the node.</summary>
+    /// <summary>Called with each node status reported to the chain.</summary>
     public Action<ClientHeadStatus> Said { get; init; } = static _ => { };
 
     public Instant Now => world.Agenda.Steady;
 
-    /// <summary>The safe head that the trusted source had named when the last step was decided.</summary>
+    /// <summary>The trusted source's safe head at the time the last step was chosen.</summary>
     protected BlockId? NamedSafe { get; private set; }
 
-    /// <summary>The service begins to feed the node.</summary>
+    /// <summary>Starts driving the node.</summary>
     public void Start()
     {
         Calls.Pass = work => PassAsync(delay + work);
@@ -55,17 +55,17 @@ public abstract class SimFeed(IFedChain chain, IFeedWorld world, string name, Ti
         }
     }
 
-    /// <summary>A person resumes the node.</summary>
+    /// <summary>Resumes the node, as an operator would.</summary>
     public void Resume()
     {
         (Memory, _resumedAt) = (Memory with { Refused = null }, world.Agenda.Wall);
         Start();
     }
 
-    /// <summary>The service dies: what it waits for never comes.</summary>
+    /// <summary>Kills the service. Its pending wait never completes.</summary>
     public void Stop() => _awaited = null;
 
-    /// <summary>The chain has news.</summary>
+    /// <summary>Notifies the driver of a chain update.</summary>
     public void Hear()
     {
         if (_isListening) Continue(_awaited);
@@ -83,7 +83,7 @@ public abstract class SimFeed(IFedChain chain, IFeedWorld world, string name, Ti
 
     async Task<NodeStepResult> INodeRunnerHost.DoAsync(NodeStep step, CancellationToken cancellationToken)
     {
-        await PassAsync(world.Short());   // the chain may change before the node hears of anything
+        await PassAsync(world.Short());   // the chain may change before the call is sent
         if (step is NodeStep.Fetch fetch) Ordered(fetch);
         NodeStepResult reply = step is NodeStep.Fetch
             ? new NodeStepResult.Ordered("They are being fetched.") : await _steps.DoAsync(step, Calls);
@@ -113,7 +113,7 @@ public abstract class SimFeed(IFedChain chain, IFeedWorld world, string name, Ti
         return over.Task;
     }
 
-    /// <summary>The runner goes on here, on the agenda's thread, until it waits again.</summary>
+    /// <summary>Resumes the runner on the scheduler's thread until it waits again.</summary>
     private void Continue(TaskCompletionSource? over)
     {
         if (over is null || over != _awaited) return;

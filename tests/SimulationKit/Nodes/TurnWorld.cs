@@ -2,31 +2,33 @@ using OpSync.Sync.Nodes;
 
 namespace OpSync.SimulationKit.Nodes;
 
-/// <summary>A fleet that is restarted in turn. Some clients are slow, some die, some hang until they are restarted. Scripts fail,
-/// commands are killed, OpSync is restarted, answers are lost. An operator comes back now and then, mends what is broken and
-/// calls the command again. One seed decides the whole run.</summary>
+/// <summary>
+/// Simulates a rolling restart. Clients are slow, crash, or hang until restarted. Scripts fail, commands are killed, OpSync
+/// restarts, and responses are lost. An operator periodically repairs broken clients and reruns the command. The seed determines
+/// the whole run.
+/// </summary>
 public sealed class TurnWorld
 {
     private static readonly TimeSpan s_length = TimeSpan.FromDays(3), s_step = TimeSpan.FromSeconds(2);
 
-    /// <summary>So old may be what OpSync knows of a client.</summary>
+    /// <summary>Maximum age of the client status that OpSync has.</summary>
     private static readonly TimeSpan ReportAgeMax = TimeSpan.FromSeconds(6);
 
     private readonly Random _random;
     private readonly SimClient[] _clients;
     private readonly RollingRestartOptions _rules;
     private readonly int _least;
-    private readonly Dictionary<string, int?> _scripts = [];   // those of the command that lives
+    private readonly Dictionary<string, int?> _scripts = [];   // of the running command
     private RollingRestartState? _stored;
     private IReadOnlyDictionary<string, Instant> _storedRestarts = new Dictionary<string, Instant>();
-    private RollingRestartController? _turn;      // null while OpSync is away
+    private RollingRestartController? _turn;      // null while OpSync is down
     private StuckClientRestartPolicy? _stuck;
     private string? _holder;       // null while no command runs
     private int _calls;
-    private string? _restarted;    // the last one that its probe restarted
+    private string? _restarted;    // the last client restarted by its probe
     private DateTimeOffset _restartedAt;
 
-    /// <param name="lives">Mean time until a client dies by itself; null to have the seed choose.</param>
+    /// <param name="lives">Mean time between client failures; null to derive it from the seed.</param>
     public TurnWorld(int seed, TimeSpan? lives = null)
     {
         _random = new Random(seed);
@@ -44,14 +46,14 @@ public sealed class TurnWorld
 
     public Trace Trace { get; } = new(60);
 
-    /// <summary>Clients that a probe had restarted.</summary>
+    /// <summary>Number of restarts triggered by probes.</summary>
     public int Restarts { get; private set; }
 
-    /// <summary>True to take nodes out without a look at the others: the checks have to notice.</summary>
+    /// <summary>True to drain nodes without checking the others, which the invariant checks must detect.</summary>
     public bool IsCareless { get; init; }
 
-    /// <summary>Runs one world.</summary>
-    /// <returns>What went wrong, with the way back to it; null if nothing.</returns>
+    /// <summary>Runs one simulation.</summary>
+    /// <returns>The failure and how to reproduce it, or null on success.</returns>
     public static string? Fault(int seed) => Fault(seed, new TurnWorld(seed));
 
     /// <inheritdoc cref="Fault(int)"/>
@@ -68,8 +70,8 @@ public sealed class TurnWorld
         }
     }
 
-    /// <summary>Runs until every client had its turn.</summary>
-    /// <exception cref="SimulationException">Too few were at the tip by the turn's doing, or it never ends.</exception>
+    /// <summary>Runs until every client has been restarted.</summary>
+    /// <exception cref="SimulationException">The rolling restart left too few clients at the tip, or never ends.</exception>
     public void Run()
     {
         while (_stored?.Nodes.All(static n => n.Stage == RollingRestartStage.Done) != true)
@@ -83,7 +85,7 @@ public sealed class TurnWorld
 
     private DateTimeOffset Now => Agenda.Wall;
 
-    /// <summary>In a large fleet most are well: otherwise there is never enough of it at the tip.</summary>
+    /// <summary>Large fleets get mostly reliable clients, because otherwise too few would ever be at the tip.</summary>
     private TimeSpan LivesIn(int count) =>
         count > 10 && _random.Next(10) > 0 ? TimeSpan.FromDays(30) : TimeSpan.FromHours(_random.Next(2, 48));
 
@@ -112,7 +114,7 @@ public sealed class TurnWorld
         Agenda.AfterAnyway(s_step, Step);
     }
 
-    /// <summary>What the command asks all the time: who is to be restarted now.</summary>
+    /// <summary>Performs the command's periodic poll for the nodes to restart next.</summary>
     private void Ask(string holder)
     {
         if (!_turn!.OnHeartbeat(holder, _scripts, Agenda.Steady))
@@ -126,7 +128,7 @@ public sealed class TurnWorld
         _turn.Reconcile(fleet, _stuck!.Current(fleet, Agenda.Steady) is not null, Agenda.Steady);
         Store();
         foreach (string name in _turn.Out.Except(before)) Check(name, "is taken out");
-        if (_random.Next(50) == 0) return;   // the answer is lost
+        if (_random.Next(50) == 0) return;   // the response is lost
         foreach (string known in _scripts.Keys.Where(k => StageOf(k) != RollingRestartStage.Away).ToArray())
             _scripts.Remove(known);
         foreach (RollingRestartNode node in _turn.State!.Nodes.Where(
@@ -145,7 +147,10 @@ public sealed class TurnWorld
 
     private RollingRestartStage StageOf(string name) => _turn!.State!.Nodes.First(n => n.Name == name).Stage;
 
-    /// <summary>Enough others are at the tip. Who left it since OpSync heard of it last did so by itself.</summary>
+    /// <summary>
+    /// Checks that enough other clients are at the tip. A client that fell behind after its last status report does not count
+    /// against the rolling restart.
+    /// </summary>
     private void Check(string name, string what)
     {
         Trace.Add(Agenda.Now, what, name);
@@ -154,7 +159,7 @@ public sealed class TurnWorld
         if (there < _least) throw new SimulationException($"{name} {what} while {there} others are at the tip, of {_least}");
     }
 
-    /// <summary>Each client's probe asks every 10 s, and restarts the client after three answers that say so.</summary>
+    /// <summary>Runs each client's liveness probe every 10 s, and restarts the client after 3 consecutive failures.</summary>
     private void Probe()
     {
         foreach (SimClient client in _clients.Where(c => c.MustProbe(Now)))
@@ -182,7 +187,7 @@ public sealed class TurnWorld
 
     private SimClient Find(string name) => Array.Find(_clients, c => c.Name == name)!;
 
-    /// <summary>The operator mends what has stopped, and calls the command.</summary>
+    /// <summary>Simulates the operator, who repairs broken clients and runs the command.</summary>
     private void CallCommand()
     {
         if (_holder is null && _turn is not null)

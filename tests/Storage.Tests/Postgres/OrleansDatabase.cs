@@ -34,9 +34,7 @@ internal sealed class OrleansDatabase : IAsyncDisposable
         return new OrleansDatabase(options, source, queries);
     }
 
-    /// <summary>
-    /// All rows of a query, each by the names of its columns; the providers do not mind their case, and nor does this.
-    /// </summary>
+    /// <summary>Returns all rows of a query, keyed by column name. Names are case-insensitive, as in the providers.</summary>
     public async Task<IReadOnlyList<Dictionary<string, object?>>> QueryAsync(
         string key, params (string Name, object? Value)[] parameters)
     {
@@ -58,7 +56,7 @@ internal sealed class OrleansDatabase : IAsyncDisposable
         return rows;
     }
 
-    /// <summary>The one value of the one row.</summary>
+    /// <summary>Returns the single value of the single row.</summary>
     public async Task<object?> ValueAsync(string key, params (string Name, object? Value)[] parameters) =>
         Assert.Single(Assert.Single(await QueryAsync(key, parameters))).Value;
 

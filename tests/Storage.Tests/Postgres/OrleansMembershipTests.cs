@@ -3,7 +3,7 @@ using Xunit;
 
 namespace OpSync.Storage.Tests.Postgres;
 
-/// <summary>The membership queries keep what Orleans' clustering provider expects of them.</summary>
+/// <summary>The membership queries meet the expectations of Orleans' clustering provider.</summary>
 public sealed class OrleansMembershipTests : IAsyncLifetime
 {
     private const int Joining = 2, Active = 3, Dead = 6;
@@ -24,7 +24,7 @@ public sealed class OrleansMembershipTests : IAsyncLifetime
     public ValueTask DisposeAsync() => _database is null ? ValueTask.CompletedTask : _database.DisposeAsync();
 
     [Fact]
-    public void Every_key_of_the_contract_has_its_text() => Assert.Equal(
+    public void Every_query_key_of_the_contract_is_defined() => Assert.Equal(
         [
             "CleanupDefunctSiloEntriesKey", "ClearStorageKey", "DeleteMembershipTableEntriesKey", "DeleteReminderRowKey",
             "DeleteReminderRowsKey", "DeleteStorageKey", "GatewaysQueryKey", "InsertMembershipKey", "InsertMembershipVersionKey",
@@ -35,7 +35,7 @@ public sealed class OrleansMembershipTests : IAsyncLifetime
         _database.Keys.Order(StringComparer.Ordinal));
 
     [Fact]
-    public async Task Version_is_made_once_however_many_ask()
+    public async Task Version_row_is_created_once_under_concurrent_calls()
     {
         object?[] made = await Task.WhenAll(Enumerable.Range(0, 8).Select(_ => MakeVersionAsync("d")));
         Assert.Equal(1, made.Sum(v => (int)v!));
@@ -54,8 +54,8 @@ public sealed class OrleansMembershipTests : IAsyncLifetime
         await MakeVersionAsync("d");
         Assert.Equal(1, await InsertAsync(1, version: 0, proxyPort: 30_000));
         Assert.Equal(0, await InsertAsync(2, version: 0));   // a stale version
-        Assert.Equal(0, await InsertAsync(1, version: 1));   // a silo that is there
-        Assert.Equal(0, await InsertAsync(3, version: 7));   // a version that never was
+        Assert.Equal(0, await InsertAsync(1, version: 1));   // an existing silo
+        Assert.Equal(0, await InsertAsync(3, version: 7));   // a version that never existed
         Dictionary<string, object?> row = Assert.Single(await ReadAllAsync("d"));
         Assert.Equal(1, row["Version"]);
         Assert.Equal(
@@ -75,7 +75,7 @@ public sealed class OrleansMembershipTests : IAsyncLifetime
         await InsertAsync(1, version: 0);
         Assert.Equal(1, await UpdateAsync(1, Active, version: 1, suspects: "10.0.0.2:1@1,2026-10-01"));
         Assert.Equal(0, await UpdateAsync(1, Dead, version: 1));   // stale
-        Assert.Equal(0, await UpdateAsync(9, Dead, version: 2));   // nobody
+        Assert.Equal(0, await UpdateAsync(9, Dead, version: 2));   // unknown silo
         Dictionary<string, object?> row = Assert.Single(await ReadAllAsync("d"));
         Assert.Equal((Active, "10.0.0.2:1@1,2026-10-01", 2), (row["Status"], row["SuspectTimes"], row["Version"]));
         Assert.Equal(1, await UpdateAsync(1, Dead, version: 2));
@@ -125,7 +125,7 @@ public sealed class OrleansMembershipTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Reading_one_silo_gives_the_version_even_if_it_is_not_there()
+    public async Task Reading_one_silo_returns_the_version_even_if_the_silo_is_absent()
     {
         await MakeVersionAsync("d");
         await InsertAsync(1, version: 0);

@@ -2,7 +2,7 @@ using Xunit;
 
 namespace OpSync.Storage.Tests.Postgres;
 
-/// <summary>The queries for reminders keep what Orleans' providers expect of them.</summary>
+/// <summary>The reminder queries meet the expectations of Orleans' providers.</summary>
 public sealed class OrleansReminderTests : IAsyncLifetime
 {
     private static readonly DateTime Start = new(2026, 10, 1, 12, 0, 0, DateTimeKind.Utc);
@@ -14,7 +14,7 @@ public sealed class OrleansReminderTests : IAsyncLifetime
     public ValueTask DisposeAsync() => _database is null ? ValueTask.CompletedTask : _database.DisposeAsync();
 
     [Fact]
-    public async Task Reminder_is_inserted_with_version_0_and_then_counted_up()
+    public async Task Reminder_is_inserted_with_version_0_and_then_incremented()
     {
         Assert.Equal(0, await UpsertAsync("chain/10", "poke", 5, 600_000_000));
         Assert.Equal(1, await UpsertAsync("chain/10", "poke", 6, 1_200_000_000));
@@ -35,7 +35,7 @@ public sealed class OrleansReminderTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Reminders_of_a_part_of_the_ring_are_above_its_begin_and_up_to_its_end()
+    public async Task Ring_range_excludes_its_start_and_includes_its_end()
     {
         foreach (int hash in (int[])[int.MinValue, -5, 0, 5, int.MaxValue]) await UpsertAsync($"g{hash}", "r", hash, 600_000_000);
         Assert.Equal(["g0", "g5"], await RingAsync("ReadRangeRows1Key", -5, 5));

@@ -7,8 +7,10 @@ using Xunit;
 
 namespace OpSync.Storage.Tests.Postgres;
 
-/// <summary>A primary that dies and its standby that takes over, as managed servers do it: the name leads to the old primary
-/// for a while, which is a standby by then, and to the new one later.</summary>
+/// <summary>
+/// Failover as on managed servers: the primary dies and its standby takes over. The host name resolves for a while to the old
+/// primary, by then a standby, and later to the new one.
+/// </summary>
 [Long]
 public sealed class PostgresFailoverTests : IAsyncLifetime
 {
@@ -34,7 +36,7 @@ public sealed class PostgresFailoverTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Writes_go_on_and_the_store_tells_the_truth_while_the_name_leads_to_a_standby()
+    public async Task Writes_resume_and_status_is_accurate_while_the_name_resolves_to_a_standby()
     {
         _name.LeadTo(_servers[0]);
         PostgresOptions options = await SharedPostgres.NewSchemaAsync(_servers[0].ConnectionString);
@@ -61,7 +63,7 @@ public sealed class PostgresFailoverTests : IAsyncLifetime
         Assert.True(room.IsReadOnly);
         Assert.Contains("does not accept writes", room.Problem, StringComparison.Ordinal);
 
-        // What is there is served.
+        // Stored blocks are still served.
         Assert.Single(await store.ReadAsync(new BlockRange(1, 1), TrustRank.Caller, 1, 1 << 20, Token));
 
         _name.LeadTo(_servers[1]);
@@ -73,7 +75,7 @@ public sealed class PostgresFailoverTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Several_hosts_are_asked_for_the_primary()
+    public async Task Primary_is_found_among_several_hosts()
     {
         PostgresOptions options = await SharedPostgres.NewSchemaAsync(_servers[0].ConnectionString);
         await FollowedAsync();
@@ -90,9 +92,9 @@ public sealed class PostgresFailoverTests : IAsyncLifetime
         await AppendAsync(store, 1);
     }
 
-    /// <summary>A machine without power answers nothing, not even that it takes no connection.</summary>
+    /// <summary>A powered-off machine does not respond at all, not even with a connection refusal.</summary>
     [Fact]
-    public async Task Silent_host_before_the_primary_holds_up_no_call_for_long()
+    public async Task Unresponsive_host_listed_before_the_primary_delays_no_call_for_long()
     {
         PostgresOptions options = await SharedPostgres.NewSchemaAsync(_servers[0].ConnectionString);
         string hosts = $"{_servers[1].Directory},{_servers[0].Directory}";
@@ -105,7 +107,7 @@ public sealed class PostgresFailoverTests : IAsyncLifetime
         long began = TimeProvider.System.GetTimestamp();
         for (ulong group = 0; TimeProvider.System.GetElapsedTime(began) < TimeSpan.FromSeconds(5); group++)
         {
-            database.Source.Clear();   // each call meets the silent one if it can
+            database.Source.Clear();   // makes each call try the unresponsive host if it can
             await AppendAsync(store, group).WaitAsync(TimeSpan.FromSeconds(12), Token);
         }
     }

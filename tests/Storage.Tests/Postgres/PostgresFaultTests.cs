@@ -10,8 +10,8 @@ using Xunit;
 namespace OpSync.Storage.Tests.Postgres;
 
 /// <summary>
-/// Connections that break, a server that restarts, freezes or runs out of disk: what was acknowledged is there, and writing
-/// goes on.
+/// After broken connections or a server that restarts, freezes or runs out of disk, acknowledged data is intact and writes
+/// resume.
 /// </summary>
 public sealed class PostgresFaultTests : IAsyncLifetime
 {
@@ -58,7 +58,7 @@ public sealed class PostgresFaultTests : IAsyncLifetime
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Server_restarted_or_crashed_amid_appends_loses_nothing_and_they_go_on(bool crash)
+    public async Task Server_restart_or_crash_during_appends_loses_nothing_and_appends_resume(bool crash)
     {
         Task appending = AppendAsync(0, 80);
         for (int restart = 0; restart < 2; restart++)
@@ -74,7 +74,7 @@ public sealed class PostgresFaultTests : IAsyncLifetime
 
     [Long]
     [Fact]
-    public async Task Frozen_server_is_given_up_in_time_and_used_again_once_it_thaws()
+    public async Task Frozen_server_times_out_and_is_used_again_after_it_resumes()
     {
         await AppendAsync(0, 4);
         await _database.DisposeAsync();
@@ -92,7 +92,7 @@ public sealed class PostgresFaultTests : IAsyncLifetime
             await _server.FreezeAsync(on: false);
         }
 
-        // The first commands may meet what is left of the frozen ones.
+        // The first commands may be blocked by remnants of the frozen ones.
         for (int attempt = 1, groups = 4; groups < 8; attempt++)
         {
             try
@@ -112,7 +112,7 @@ public sealed class PostgresFaultTests : IAsyncLifetime
 
     [Long]
     [Fact]
-    public async Task Full_disk_stores_nothing_of_the_group_and_appends_go_on_once_there_is_room()
+    public async Task Full_disk_stores_nothing_of_the_group_and_appends_resume_when_space_is_freed()
     {
         string disk = Directory.CreateDirectory(Path.Combine(_server!.Directory, "disk")).FullName;
         Skip.Unless(Environment.UserName == "root", "Needs root, to mount a small file system.");
@@ -130,7 +130,7 @@ public sealed class PostgresFaultTests : IAsyncLifetime
             }
             await _database.DisposeAsync();
             NpgsqlConnection.ClearAllPools();
-            await OpenAsync();   // new pages lie on the small disk
+            await OpenAsync();   // new pages are created on the small disk
 
             int groups = 0;
             StoreFullException? full = null;
@@ -187,7 +187,7 @@ public sealed class PostgresFaultTests : IAsyncLifetime
 
     [Long]
     [Fact]
-    public async Task State_that_cannot_be_reached_names_the_server()
+    public async Task Unreachable_state_store_error_names_the_server()
     {
         await _database.DisposeAsync();
         _options = _options with { RetryTime = TimeSpan.Zero };
@@ -202,7 +202,7 @@ public sealed class PostgresFaultTests : IAsyncLifetime
 
     [Long]
     [Fact]
-    public async Task Sole_use_is_taken_again_after_a_restart_and_lost_to_one_who_was_quicker()
+    public async Task Exclusive_lock_is_reacquired_after_a_restart_unless_another_process_is_first()
     {
         await using PostgresDatabase other = await PostgresDatabase.OpenAsync(_options, null, Token);
         FakeTime time = new();
@@ -225,7 +225,7 @@ public sealed class PostgresFaultTests : IAsyncLifetime
         _store = await _database.OpenBlocksAsync(TestChain.Identity, Token);
     }
 
-    /// <summary>Appends groups one after the other; what is acknowledged is noted by the tests as a number of groups.</summary>
+    /// <summary>Appends groups sequentially. The tests track acknowledged writes as a group count.</summary>
     private async Task AppendAsync(int first, int end, int wireMax = 3_000)
     {
         for (int group = first; group < end; group++)
@@ -252,7 +252,7 @@ public sealed class PostgresFaultTests : IAsyncLifetime
         Assert.All(blocks, b => Assert.True(TestChain.Same(_chain.Block(b.Number, wireMax), b)));
     }
 
-    /// <summary>Ends every session of the store until it is told to stop.</summary>
+    /// <summary>Terminates the store's sessions until canceled.</summary>
     private async Task CutAsync(CancellationToken stop)
     {
         await using NpgsqlDataSource source = NpgsqlDataSource.Create(
@@ -260,13 +260,13 @@ public sealed class PostgresFaultTests : IAsyncLifetime
         long cutHere = 0, stored = 0;
         while (!stop.IsCancellationRequested)
         {
-            // Three for each batch: on a fast machine none would ever come through.
+            // Limited to three per batch, or on a fast machine no batch would ever succeed.
             await using NpgsqlCommand count = source.CreateCommand("SELECT count(*) FROM opsync_canonical");
             long now = (long)(await count.ExecuteScalarAsync(Token))!;
             if (now != stored) (stored, cutHere) = (now, 0);
             if (cutHere >= 3) continue;
 
-            // Only those amid a transaction: the batch is on its way, or waits for its commit.
+            // Only sessions inside a transaction, where the batch is being sent or awaits its commit.
             await using NpgsqlCommand command = source.CreateCommand(
                 "SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity WHERE application_name = 'opsync' "
                 + "AND xact_start IS NOT NULL AND random() < 0.3");

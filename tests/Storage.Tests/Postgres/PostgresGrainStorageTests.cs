@@ -30,9 +30,9 @@ public sealed class PostgresGrainStorageTests : GrainStorageContract
         await SharedPostgres.DropAsync(_options!);
     }
 
-    /// <summary>The provider speaks of versions as integers, the table has a larger kind.</summary>
+    /// <summary>The provider treats versions as 32-bit integers, but the table's column is wider.</summary>
     [Fact]
-    public async Task Versions_go_on_above_the_largest_integer_and_conflicts_are_still_seen()
+    public async Task Versions_continue_past_int_max_and_conflicts_are_still_detected()
     {
         await ExecuteAsync($"SELECT setval('opsync_state_version', {int.MaxValue - 3L})");
         GrainState<Persisted> state = New(0, []);
@@ -56,7 +56,7 @@ public sealed class PostgresGrainStorageTests : GrainStorageContract
     }
 
     [Fact]
-    public async Task Rows_of_the_release_before_open_and_are_written_on()
+    public async Task Rows_from_the_previous_release_can_be_read_and_updated()
     {
         await _database!.DisposeAsync();
         await ExecuteAsync("DROP SCHEMA " + new NpgsqlConnectionStringBuilder(_options!.ConnectionString).SearchPath

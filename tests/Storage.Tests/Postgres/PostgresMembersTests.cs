@@ -4,7 +4,7 @@ using Xunit;
 
 namespace OpSync.Storage.Tests.Postgres;
 
-/// <summary>Who may join the silos that live in a cluster.</summary>
+/// <summary>Which silos may join a cluster with live members.</summary>
 public sealed class PostgresMembersTests : IAsyncLifetime
 {
     private const int Active = 3, Dead = 6;
@@ -23,9 +23,9 @@ public sealed class PostgresMembersTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData(3)]   // as the release before left it, not migrated yet
+    [InlineData(3)]   // as left by the previous release, not yet migrated
     [InlineData(4)]
-    public async Task Living_silo_of_the_release_before_keeps_this_version_out_and_is_named(int schema)
+    public async Task Live_silo_of_the_previous_release_blocks_joining_and_is_named(int schema)
     {
         await MigrateAsync(schema);
         await AddAsync("silo-1", Active, ageSeconds: 30);
@@ -39,7 +39,7 @@ public sealed class PostgresMembersTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Silos_that_left_or_are_long_silent_keep_nobody_out()
+    public async Task Departed_or_long_silent_silos_do_not_block_joining()
     {
         await PostgresMembers.CheckAsync(_options, "c", "self", Token);   // there is no schema yet
         await MigrateAsync(PostgresMigration.All.Count);
@@ -55,7 +55,7 @@ public sealed class PostgresMembersTests : IAsyncLifetime
     [InlineData(false, true, false, false, "cluster.fastFailover")]
     [InlineData(false, false, false, true, "cluster.fastFailover")]
     [InlineData(false, true, false, null, null)]   // a gateway
-    public async Task Silo_with_other_settings_than_the_living_ones_is_told_which(
+    public async Task Silo_whose_settings_differ_from_live_silos_is_rejected_naming_the_setting(
         bool hasTls, bool isFast, bool joinsWithTls, bool? joinsFast, string? setting)
     {
         await using (PostgresDatabase database = await PostgresDatabase.OpenAsync(
@@ -65,7 +65,7 @@ public sealed class PostgresMembersTests : IAsyncLifetime
         }
 
         PostgresOptions next = _options with { Manner = new MemberSettings(joinsWithTls, joinsFast) };
-        await PostgresMembers.CheckAsync(next, "c", "silo-1", Token);   // its own former life
+        await PostgresMembers.CheckAsync(next, "c", "silo-1", Token);   // its own previous incarnation
         Task check = PostgresMembers.CheckAsync(next, "c", "silo-2", Token);
         if (setting is null) await check;
         else Assert.Matches($"silo-1.*{setting}|{setting}.*silo-1",
@@ -109,7 +109,7 @@ public sealed class PostgresMembersTests : IAsyncLifetime
         PostgresDatabase.QueryAsync(
             _options, c => PostgresSchema.MigrateAsync(c, [.. PostgresMigration.All.Take(schema)], Token), Token);
 
-    /// <summary>A silo as the release before wrote it.</summary>
+    /// <summary>Adds a silo row as the previous release wrote it.</summary>
     private async Task AddAsync(string name, int status, int ageSeconds)
     {
         await using NpgsqlDataSource source = NpgsqlDataSource.Create(_options.ConnectionString);

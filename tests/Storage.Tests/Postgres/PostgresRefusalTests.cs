@@ -4,11 +4,11 @@ using Xunit;
 
 namespace OpSync.Storage.Tests.Postgres;
 
-/// <summary>What is said of a server that refuses, where its own words, here of PgBouncer 1.18, help nobody.</summary>
+/// <summary>Error messages for server rejections whose own text, here from PgBouncer 1.18, is unhelpful.</summary>
 public sealed class PostgresRefusalTests
 {
     [Fact]
-    public void PgBouncer_that_takes_no_search_path_is_told_how_to_name_the_schema()
+    public void PgBouncer_search_path_rejection_explains_how_to_set_the_schema()
     {
         PostgresException refusal = new("unsupported startup parameter: search_path", "FATAL", "FATAL", "08P01");
         Assert.Contains("ALTER ROLE", PostgresFaults.Translate(refusal, "PostgreSQL at db").Message, StringComparison.Ordinal);

@@ -8,7 +8,7 @@ using Xunit;
 
 namespace OpSync.Storage.Tests.Postgres;
 
-/// <summary>What is remembered of a chain is what a walk over its rows finds, whoever writes beside whom.</summary>
+/// <summary>A chain's cached runs match a scan of its rows under any mix of concurrent writers.</summary>
 public sealed class PostgresRunsTests : IAsyncLifetime
 {
     private const ulong Heights = 90;   // six pages
@@ -29,7 +29,7 @@ public sealed class PostgresRunsTests : IAsyncLifetime
     public async ValueTask InitializeAsync()
     {
         _options = await SharedPostgres.NewSchemaAsync() with { PageLength = 16 };
-        // Some blocks were stored by a version that knew nothing of runs.
+        // Some blocks were stored by a version that predates cached runs.
         PostgresMigration[] former = [.. PostgresMigration.All.TakeWhile(m => m.Name != "0007-runs")];
         await PostgresDatabase.QueryAsync(_options, async connection =>
         {
@@ -56,7 +56,7 @@ public sealed class PostgresRunsTests : IAsyncLifetime
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
-    public async Task Looks_agree_with_a_walk_when_two_versions_write_and_others_store_runs(int seed)
+    public async Task Queries_match_a_row_scan_while_two_versions_write_and_others_store_runs(int seed)
     {
         await using NpgsqlConnection connection = await _database.Source.OpenConnectionAsync(Token);
         ReleasedWriter released = new(connection, _pages, _chain);
@@ -74,7 +74,7 @@ public sealed class PostgresRunsTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Chain_of_an_older_schema_is_taken_up_piece_by_piece()
+    public async Task Runs_for_an_older_schemas_chain_are_built_incrementally()
     {
         await using NpgsqlConnection connection = await _database.Source.OpenConnectionAsync(Token);
         await AssertWalkAsync(Seeds.Create(1));
@@ -94,16 +94,17 @@ public sealed class PostgresRunsTests : IAsyncLifetime
         await AssertFoundByHashAsync(connection);
     }
 
-    /// <summary>Tables do not shrink when rows go, and an older version measured these.</summary>
+    /// <summary>Tables do not shrink when rows are deleted, and an older version measured table size.</summary>
     [Fact]
-    public async Task Size_is_that_of_the_blocks_that_are_left()
+    public async Task Size_reflects_the_remaining_blocks()
     {
         await using NpgsqlConnection connection = await _database.Source.OpenConnectionAsync(Token);
         await _store.PruneBelowAsync(ulong.MaxValue, Token);
         await _store.AppendAsync(Chains[0].Items(0, 1_999), Token);
         await AssertSizeAsync();
         Assert.True(await _runs.StoreAsync(connection, Everything));
-        await ExecuteAsync(connection, "UPDATE opsync_pages SET bytes = pg_total_relation_size('opsync_blocks')");   // so it did
+        // As the older version did.
+        await ExecuteAsync(connection, "UPDATE opsync_pages SET bytes = pg_total_relation_size('opsync_blocks')");
         await _store.PruneBelowAsync(1_005, Token);   // in the middle of a page
         await AssertSizeAsync();
 
@@ -112,7 +113,7 @@ public sealed class PostgresRunsTests : IAsyncLifetime
         await _store.PruneBelowAsync(cut, Token);
         await AssertSizeAsync();
         long left = (await _store.GetUsageAsync(Token)).Bytes;
-        Assert.InRange(left, wanted - 3_000, wanted);   // a block less at most
+        Assert.InRange(left, wanted - 3_000, wanted);   // at most one block less
         Assert.Equal(0ul, await _store.FindCutAsync(wanted, Token));
 
         async Task AssertSizeAsync()
@@ -123,9 +124,9 @@ public sealed class PostgresRunsTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Server_that_takes_no_changes_is_read()
+    public async Task Read_only_server_can_be_queried()
     {
-        // More than a look reads where it can store.
+        // More blocks than one query scans when it can store its results.
         await _store.AppendAsync(Chains[0].Items(100, 600, TrustRank.Safe), Token);
         PostgresOptions options = _options! with
         {
@@ -188,7 +189,7 @@ public sealed class PostgresRunsTests : IAsyncLifetime
         else await released.AppendAsync(Items(random));
     }
 
-    /// <summary>Looks and stores as several silos do, each at another part.</summary>
+    /// <summary>Queries and stores runs as several silos would, each for a different range.</summary>
     private async Task StoreAsync(Random random)
     {
         BlockRange[] parts = [Span(random, 60), Span(random, 60), Everything];
@@ -222,7 +223,7 @@ public sealed class PostgresRunsTests : IAsyncLifetime
             Assert.Equal(stored.Contains(hash) ? hash : null, (await _store.GetAsync(hash, Token))?.Hash);
     }
 
-    /// <summary>The islands, row by row.</summary>
+    /// <summary>Computes the contiguous runs row by row.</summary>
     private async Task<List<BlockRun>> WalkAsync(NpgsqlConnection connection, BlockRange range, TrustRank rankMin)
     {
         await using NpgsqlCommand select = connection.Command("""

@@ -53,7 +53,7 @@ public sealed class PostgresSchemaTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Newer_schema_is_refused_and_left_alone()
+    public async Task Newer_schema_is_rejected_and_unchanged()
     {
         await PostgresDatabase.MigrateAsync(_options, Token);
         await ExecuteAsync(
@@ -68,7 +68,7 @@ public sealed class PostgresSchemaTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Applied_migration_with_another_checksum_is_refused()
+    public async Task Applied_migration_with_another_checksum_is_rejected()
     {
         await PostgresDatabase.MigrateAsync(_options, Token);
         await ExecuteAsync("UPDATE opsync_migrations SET checksum = '\\x00' WHERE number = 2");
@@ -87,7 +87,7 @@ public sealed class PostgresSchemaTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Start_without_leave_to_migrate_refuses_and_changes_nothing()
+    public async Task Start_with_migration_disabled_fails_and_changes_nothing()
     {
         DatabaseRefusedException refused = await Assert.ThrowsAsync<DatabaseRefusedException>(
             () => PostgresDatabase.OpenAsync(_options with { MigrateAtStart = false }, null, Token));
@@ -100,7 +100,7 @@ public sealed class PostgresSchemaTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Chain_of_another_genesis_is_refused()
+    public async Task Chain_with_another_genesis_is_rejected()
     {
         await using PostgresDatabase database = await PostgresDatabase.OpenAsync(_options, null, Token);
         await database.OpenBlocksAsync(TestChain.Identity, Token);
@@ -116,7 +116,7 @@ public sealed class PostgresSchemaTests : IAsyncLifetime
     [InlineData("")]
     [InlineData("Database=x")]
     [InlineData("Host=h;Password=hunter2;Nonsense=1")]
-    public void Connection_string_that_cannot_be_used_is_refused_without_repeating_it(string text)
+    public void Invalid_connection_string_is_rejected_without_echoing_it(string text)
     {
         DatabaseRefusedException refused = Assert.Throws<DatabaseRefusedException>(
             () => new PostgresOptions { ConnectionString = text }.CheckConnectionString());
@@ -125,7 +125,7 @@ public sealed class PostgresSchemaTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Limits_of_the_connection_string_go_before_those_of_the_options()
+    public async Task Connection_string_limits_override_the_options()
     {
         await using (PostgresDatabase database = await PostgresDatabase.OpenAsync(_options, null, Token))
         {
@@ -155,7 +155,7 @@ public sealed class PostgresSchemaTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Second_process_is_kept_out_until_the_first_has_gone()
+    public async Task Second_process_waits_until_the_first_releases_the_lock()
     {
         await using PostgresDatabase mine = await PostgresDatabase.OpenAsync(_options, null, Token),
             theirs = await PostgresDatabase.OpenAsync(_options, null, Token);
@@ -169,7 +169,7 @@ public sealed class PostgresSchemaTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Silos_share_a_schema_and_keep_a_service_of_one_process_out()
+    public async Task Silos_share_a_schema_and_exclude_a_single_process_service()
     {
         await using PostgresDatabase one = await PostgresDatabase.OpenAsync(_options, null, Token),
             other = await PostgresDatabase.OpenAsync(_options, null, Token),

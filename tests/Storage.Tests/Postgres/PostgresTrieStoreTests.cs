@@ -57,7 +57,7 @@ public sealed class PostgresTrieStoreTests : TrieStoreContract
     }
 
     [Fact]
-    public async Task Processes_that_append_side_by_side_store_every_item_once()
+    public async Task Concurrent_processes_store_every_item_once()
     {
         TrieItem[] items = [.. Enumerable.Range(0, 500).Select(i => TestTrie.Node(i))];
         await using PostgresDatabase second = await PostgresDatabase.OpenAsync(_options!, null, Token);
@@ -68,7 +68,7 @@ public sealed class PostgresTrieStoreTests : TrieStoreContract
     }
 
     [Fact]
-    public async Task Database_of_the_schema_before_tries_opens_whole_and_gets_them()
+    public async Task Database_from_before_tries_opens_intact_and_is_migrated()
     {
         PostgresOptions options = await SharedPostgres.NewSchemaAsync();
         try

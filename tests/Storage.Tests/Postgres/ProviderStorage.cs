@@ -8,7 +8,7 @@ using Orleans.Storage;
 
 namespace OpSync.Storage.Tests.Postgres;
 
-/// <summary>Grain storage over PostgreSQL as a silo has it, started without one.</summary>
+/// <summary>A silo's PostgreSQL grain storage, started without a silo.</summary>
 internal static class ProviderStorage
 {
     private const string Name = "test";

@@ -4,7 +4,7 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Storage.Tests.Postgres;
 
-/// <summary>Writes as a silo of version 0.1.0 does, in that version's statements: it may run beside a newer schema.</summary>
+/// <summary>Writes with the SQL statements of a version 0.1.0 silo, which may run against a newer schema.</summary>
 internal sealed class ReleasedWriter(NpgsqlConnection connection, PostgresPartitions pages, long chain)
 {
     public async Task AppendAsync(IReadOnlyList<AppendItem> items)
@@ -69,7 +69,7 @@ internal sealed class ReleasedWriter(NpgsqlConnection connection, PostgresPartit
             SELECT chain_id, number, timestamp, hash, parent, signature, wire FROM opsync_incoming
             ON CONFLICT DO NOTHING RETURNING number, hash
             """);
-        // That version picks the heights that change hands itself; here the last condition does.
+        // That version selects the heights to replace in code. Here the last condition does it.
         await connection.ExecuteAsync("""
             UPDATE opsync_canonical c SET rank = n.rank, length = n.length, hash = n.hash, parent = n.parent
             FROM unnest($2, $3, $4, $5, $6) AS n (number, rank, length, hash, parent)

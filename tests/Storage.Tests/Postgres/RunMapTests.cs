@@ -6,7 +6,7 @@ using Xunit;
 
 namespace OpSync.Storage.Tests.Postgres;
 
-/// <summary>Runs that are brought up to date piece by piece say the same as a walk over all rows.</summary>
+/// <summary>Incrementally updated runs match a scan of all rows.</summary>
 public sealed class RunMapTests
 {
     private const int Heights = 40;
@@ -23,7 +23,7 @@ public sealed class RunMapTests
     [InlineData(2)]
     [InlineData(3)]
     [InlineData(4)]
-    public void Runs_agree_with_a_walk_whatever_changes_and_whichever_part_is_looked_at(int seed)
+    public void Runs_match_a_row_scan_for_any_changes_and_any_queried_range(int seed)
     {
         Random random = Seeds.Create(seed);
         List<StoredRun> stored = [];
@@ -34,7 +34,7 @@ public sealed class RunMapTests
             BlockRange part = Span(random, Heights);
             if (random.Next(4) == 0)
             {
-                // Some heights of a part are brought up to date, and the rest keeps its notes.
+                // Some heights in the range are updated, and the rest stay marked as changed.
                 ChangedSpans changes = new(notes.Where(n => n.Overlaps(part)).Order(), part, gapMax: 2);
                 RunMap runs = new(stored);
                 Renew(runs, changes.Take((ulong)random.Next(1, Heights), random.Next(1, 3)));

@@ -7,7 +7,7 @@ using Xunit;
 
 namespace OpSync.Storage.Tests.Postgres;
 
-/// <summary>One server for all tests that do not harm it, started by the first; a schema of its own for each.</summary>
+/// <summary>One server for all non-destructive tests, started by the first. Each test gets its own schema.</summary>
 public sealed class SharedPostgres : IAsyncDisposable
 {
     private static readonly SemaphoreSlim Gate = new(1);
@@ -52,7 +52,7 @@ public sealed class SharedPostgres : IAsyncDisposable
         };
     }
 
-    /// <summary>Takes the schema away with everything in it.</summary>
+    /// <summary>Drops the schema and everything in it.</summary>
     public static async Task DropAsync(PostgresOptions options)
     {
         await using NpgsqlConnection connection = new(

@@ -36,9 +36,9 @@ public sealed class TwoSilosTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Same_blocks_from_all_are_stored_once_whichever_way_they_come()
+    public async Task Same_blocks_from_all_writers_are_stored_once_in_any_order()
     {
-        const int top = 1_500, group = 60;   // three pages, which they race to make too
+        const int top = 1_500, group = 60;   // three pages, which the writers also race to create
         IReadOnlyList<AppendResult>[] results = [.. (await Task.WhenAll(_stores.Select(async (store, i) =>
         {
             List<IReadOnlyList<AppendResult>> own = [];
@@ -64,9 +64,9 @@ public sealed class TwoSilosTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Of_conflicting_blocks_at_one_height_one_is_canonical_and_all_hear_of_the_same()
+    public async Task One_of_several_conflicting_blocks_is_canonical_and_all_writers_see_the_same_one()
     {
-        for (ulong number = 1; number <= 80; number += 2)   // neighbours would have a say
+        for (ulong number = 1; number <= 80; number += 2)   // adjacent blocks would affect the result
         {
             AppendResult[] results = await Task.WhenAll(_stores.Select(async (store, i) =>
                 (await store.AppendAsync([new TestChain(i + 1).Item(number)], Token))[0]));
@@ -77,9 +77,9 @@ public sealed class TwoSilosTests : IAsyncLifetime
         }
     }
 
-    /// <summary>The second waits for the first, and sees what it wrote.</summary>
+    /// <summary>The second writer waits for the first and sees its writes.</summary>
     [Fact]
-    public async Task Neighbours_of_two_branches_that_come_at_one_moment_are_not_both_given_out()
+    public async Task Adjacent_blocks_of_two_branches_appended_concurrently_are_not_both_served()
     {
         for (ulong number = 1; number <= 240; number += 4)
         {
@@ -92,9 +92,9 @@ public sealed class TwoSilosTests : IAsyncLifetime
         }
     }
 
-    /// <summary>A silo may freeze in the middle of a commit, and all others wait for it.</summary>
+    /// <summary>A silo may freeze during a commit, which blocks all others.</summary>
     [Fact]
-    public async Task Writer_that_has_the_chain_may_be_silent_for_a_few_seconds_only()
+    public async Task Writer_holding_the_chain_lock_may_be_idle_for_only_a_few_seconds()
     {
         const string show = "SHOW idle_in_transaction_session_timeout";
         await using NpgsqlConnection connection = await _databases[0].Source.OpenConnectionAsync(Token);
@@ -110,7 +110,7 @@ public sealed class TwoSilosTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Rank_never_falls_and_a_finalized_height_never_changes_hands()
+    public async Task Rank_never_decreases_and_a_finalized_block_is_never_replaced()
     {
         TrustRank[] ranks = [TrustRank.Caller, TrustRank.Signed, TrustRank.Configured, TrustRank.Safe, TrustRank.Finalized];
         const ulong heights = 12;
@@ -143,7 +143,7 @@ public sealed class TwoSilosTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Raising_ranks_beside_appends_waits_for_nobody_for_ever()
+    public async Task Raising_ranks_concurrently_with_appends_does_not_deadlock()
     {
         await _stores[0].AppendAsync(_chain.Items(0, 199, TrustRank.Caller), Token);
         Task raising = Task.Run(async () =>
@@ -159,7 +159,7 @@ public sealed class TwoSilosTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Page_dropped_by_another_is_made_anew()
+    public async Task Page_dropped_by_another_process_is_recreated()
     {
         await Task.WhenAll(_stores.Select(s => s.AppendAsync(_chain.Items(0, 9), Token).AsTask()));   // all know the page now
         await _stores[0].AppendAsync(_chain.Items(700, 709), Token);
@@ -171,7 +171,7 @@ public sealed class TwoSilosTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Pruning_beside_appends_leaves_no_height_without_its_block()
+    public async Task Pruning_concurrently_with_appends_leaves_no_height_without_its_block()
     {
         Task[] writers = [.. _stores.Skip(1).Select((store, i) => Task.Run(async () =>
         {

@@ -8,7 +8,7 @@ public sealed class ByteBudgetTests
     private readonly ByteBudget _budget = new(32 * MiB);
 
     [Fact]
-    public void Reserve_is_left_for_what_is_urgent()
+    public void Reserve_is_available_only_to_urgent_requests()
     {
         Assert.True(_budget.TryTake(22 * MiB, urgent: false));
         Assert.False(_budget.TryTake(1, urgent: false));
@@ -20,7 +20,7 @@ public sealed class ByteBudgetTests
     }
 
     [Fact(Timeout = 60_000)]
-    public async Task Waiters_come_in_order_urgent_ones_first_and_nothing_overtakes_them()
+    public async Task Waiters_are_served_in_order_with_urgent_ones_first_and_no_barging()
     {
         CancellationToken none = TestContext.Current.CancellationToken;
         Assert.True(_budget.TryTake(32 * MiB, urgent: true));
@@ -42,7 +42,7 @@ public sealed class ByteBudgetTests
     }
 
     [Fact(Timeout = 60_000)]
-    public async Task Cancelled_waiter_makes_way_for_the_next()
+    public async Task Canceled_waiter_unblocks_the_next()
     {
         Assert.True(_budget.TryTake(20 * MiB, urgent: false));
         using CancellationTokenSource cancel = new();
@@ -56,7 +56,7 @@ public sealed class ByteBudgetTests
     }
 
     [Fact]
-    public void What_never_fits_and_what_was_never_taken_are_bugs_of_the_caller()
+    public void Oversized_requests_and_unmatched_releases_throw()
     {
         Assert.Throws<ArgumentOutOfRangeException>(
             () => { _ = _budget.TakeAsync(23 * MiB, urgent: false, priority: 0, CancellationToken.None); });
@@ -65,7 +65,7 @@ public sealed class ByteBudgetTests
     }
 
     [Fact(Timeout = 60_000)]
-    public async Task Many_takers_at_once_never_pass_the_capacity_and_all_get_through()
+    public async Task Concurrent_reservations_never_exceed_the_capacity_and_all_complete()
     {
         await Task.WhenAll(Enumerable.Range(0, 16).Select(worker => Task.Run(async () =>
         {
@@ -84,7 +84,7 @@ public sealed class ByteBudgetTests
     }
 
     [Fact(Timeout = 60_000)]
-    public async Task Waiters_of_greater_priority_come_first_and_equals_in_order()
+    public async Task Waiters_are_served_by_priority_then_in_order()
     {
         CancellationToken none = TestContext.Current.CancellationToken;
         Assert.True(_budget.TryTake(_budget.Capacity - ByteBudget.Reserve, urgent: false));

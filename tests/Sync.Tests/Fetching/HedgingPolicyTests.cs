@@ -10,7 +10,7 @@ public sealed class HedgingPolicyTests
     private readonly Random _random = new(1);
 
     [Fact]
-    public void Request_is_late_when_nearly_all_answers_are_there()
+    public void Hedge_delay_covers_nearly_all_response_times()
     {
         Assert.Equal(s_most, _rule.HedgeDelay(weight: 1));
         for (int i = 0; i < 10_000; i++) _rule.AddSample(TimeSpan.FromMilliseconds(200 + (_random.NextDouble() * 100)));
@@ -20,7 +20,7 @@ public sealed class HedgingPolicyTests
     }
 
     [Fact]
-    public void Where_one_answer_in_ten_is_slow_two_median_answers_are_enough()
+    public void Hedge_delay_is_twice_the_median_when_one_response_in_ten_is_slow()
     {
         for (int i = 0; i < 10_000; i++) _rule.AddSample(TimeSpan.FromMilliseconds(_random.Next(10) == 0 ? 2_000 : 100));
         Assert.InRange(_rule.HedgeDelay(weight: 1).TotalMilliseconds, 180, 220);
@@ -30,7 +30,7 @@ public sealed class HedgingPolicyTests
     }
 
     [Fact]
-    public void Times_are_forgotten_and_none_is_too_short_or_too_long()
+    public void Old_samples_decay_and_the_hedge_delay_is_clamped()
     {
         for (int i = 0; i < 1_000; i++) _rule.AddSample(TimeSpan.Zero);
         Assert.Equal(s_least, _rule.HedgeDelay(weight: 1));
@@ -41,7 +41,7 @@ public sealed class HedgingPolicyTests
     }
 
     [Fact]
-    public void Copies_are_a_share_of_first_requests_and_some_more_while_nothing_else_can_be_sent()
+    public void Hedged_requests_are_limited_to_a_share_of_requests_plus_an_idle_allowance()
     {
         Assert.True(_rule.Allows(1, isIdle: false));
         _rule.Count(1, isHedge: true);

@@ -11,7 +11,7 @@ public sealed class HeightOrderTests
     [InlineData(97, -1)]
     [InlineData(0, -1)]
     [InlineData(ulong.MaxValue, -1)]
-    public void Offset_and_height_lead_to_each_other(ulong height, long offset)
+    public void Offset_and_height_round_trip(ulong height, long offset)
     {
         HeightOrder order = new(100, 3);
         Assert.Equal(offset, order.OffsetOf(height));

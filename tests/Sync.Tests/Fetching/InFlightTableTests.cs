@@ -7,7 +7,7 @@ public sealed class InFlightTableTests
     private static readonly PeerKey s_peer = new("a");
 
     [Fact]
-    public void Requests_are_found_by_id_and_peer_and_listed_in_the_order_in_which_they_were_made()
+    public void Requests_are_found_by_id_and_peer_and_listed_in_insertion_order()
     {
         InFlightTable flights = new(3);
         for (ulong id = 1; id <= 3; id++) flights.Add(Request(id));

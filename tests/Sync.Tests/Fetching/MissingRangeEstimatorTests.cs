@@ -7,11 +7,11 @@ public sealed class MissingRangeEstimatorTests
     private static readonly BlockRange All = new(1, 20_000);
 
     [Fact]
-    public void End_of_what_a_peer_holds_is_found_in_few_questions()
+    public void Boundary_of_a_peer_history_is_found_in_few_requests()
     {
         foreach (ulong end in (ulong[])[1, 2, 300, 7_000, 14_999, 19_990])
         {
-            // From the top down, as a range goes: it holds what is above, or what is below.
+            // Top-down, like a range sync. The peer has either the blocks above the boundary or those below it.
             Assert.InRange(Ask(height => height >= end), 0, 60);
             Assert.InRange(Ask(height => height < end), 0, 60);
         }
@@ -36,7 +36,7 @@ public sealed class MissingRangeEstimatorTests
     }
 
     [Fact]
-    public void Small_holes_are_no_run_and_a_block_from_the_middle_of_one_ends_it()
+    public void Small_gaps_do_not_form_a_missing_run_and_a_block_inside_one_clears_it()
     {
         MissingRangeEstimator guess = default;
         for (ulong height = 1_000; height > 900; height--)

@@ -2,7 +2,7 @@ using OpSync.Sync.Fetching;
 
 namespace OpSync.Sync.Tests.Fetching;
 
-/// <summary>The scheduler alone: no blocks and no anchor.</summary>
+/// <summary>Tests the scheduler in isolation, without blocks or an anchor.</summary>
 public sealed class RequestSchedulerTests
 {
     private static readonly RequestOptions s_noCopies = new() { HedgeShareMax = 0 };
@@ -12,21 +12,21 @@ public sealed class RequestSchedulerTests
     private TimeSpan _now = TimeSpan.FromSeconds(100);
 
     [Fact]
-    public void Heights_are_asked_for_in_the_order_in_which_they_are_needed()
+    public void Heights_are_requested_in_the_order_they_are_needed()
     {
         RequestScheduler requests = Create(new HeightOrder(1_000, 5), "a");
         Assert.Equal([1_000UL, 999, 998, 997, 996], Asked(requests).Select(a => a.Item.Number));
     }
 
     [Fact]
-    public void Height_of_the_cursor_alone_is_urgent()
+    public void Only_the_cursor_height_is_urgent()
     {
         RequestScheduler requests = Create(new HeightOrder(10, 3), "a");
         Assert.Equal([true, false, false], Asked(requests).Select(a => a.Item.Urgent));
     }
 
     [Fact]
-    public void Height_is_asked_of_each_peer_once_and_then_waits_for_the_next_round()
+    public void Height_is_requested_from_each_peer_once_and_then_waits_for_the_next_round()
     {
         RequestScheduler requests = Create(new HeightOrder(10, 1), "a", "b");
         (PeerKey first, BlockRequest item) = Assert.Single(Asked(requests));
@@ -42,10 +42,12 @@ public sealed class RequestSchedulerTests
         Assert.Single(Asked(requests));
     }
 
-    /// <summary>A peer that lacked 20,000 heights was asked for them 200 times a second, and other ranges got half of
-    /// it.</summary>
+    /// <summary>
+    /// Guards against a peer that is missing 20,000 heights being queried 200 times a second, which leaves other ranges half its
+    /// capacity.
+    /// </summary>
     [Fact]
-    public void Many_heights_that_everybody_lacks_are_asked_for_a_few_at_a_time_until_one_is_there()
+    public void Heights_missing_from_all_peers_are_probed_a_few_at_a_time_until_one_is_available()
     {
         const int heights = 2_000;
         RequestScheduler requests = Create(new HeightOrder(heights, heights), "a");
@@ -75,7 +77,7 @@ public sealed class RequestSchedulerTests
     }
 
     [Fact]
-    public void Height_that_has_its_block_is_not_asked_for_and_its_requests_are_given_up()
+    public void Received_height_is_not_requested_again_and_its_requests_are_canceled()
     {
         RequestScheduler requests = Create(new HeightOrder(10, 2), "a");
         (PeerKey peer, BlockRequest item) = Asked(requests)[1];
@@ -89,7 +91,7 @@ public sealed class RequestSchedulerTests
     }
 
     [Fact]
-    public void Slow_request_for_the_cursor_is_copied_to_another_peer()
+    public void Slow_request_for_the_cursor_is_hedged_to_another_peer()
     {
         RequestScheduler requests = Create(new HeightOrder(10, 1), new RequestOptions(), "a", "b");
         (PeerKey first, _) = Assert.Single(Asked(requests));
@@ -101,7 +103,7 @@ public sealed class RequestSchedulerTests
     }
 
     [Fact]
-    public void Peer_that_is_to_be_first_is_asked_until_it_is_full_and_then_the_others_help()
+    public void First_choice_peer_is_filled_to_capacity_before_others_are_used()
     {
         RequestScheduler requests = Create(new HeightOrder(100, 40), "a", "b");
         AvailablePeer[] usual = [new(new PeerKey("a"), 10), new(new PeerKey("b"), 10)];
@@ -113,7 +115,7 @@ public sealed class RequestSchedulerTests
     }
 
     [Fact]
-    public void Peer_that_is_to_be_last_is_asked_only_for_what_no_other_gives()
+    public void Last_resort_peer_is_queried_only_for_blocks_that_no_other_serves()
     {
         RequestScheduler requests = Create(new HeightOrder(10, 2), "a");
         requests.SetPeers(
@@ -125,7 +127,7 @@ public sealed class RequestSchedulerTests
     }
 
     [Fact]
-    public void Lack_of_our_own_memory_stops_all_requests_for_a_moment_and_blames_nobody()
+    public void Local_memory_shortage_briefly_pauses_all_requests_without_blaming_a_peer()
     {
         RequestScheduler requests = Create(new HeightOrder(10, 1), "a");
         (PeerKey peer, BlockRequest item) = Assert.Single(Asked(requests));
@@ -136,7 +138,7 @@ public sealed class RequestSchedulerTests
     }
 
     [Fact]
-    public void Height_that_we_fail_to_take_in_is_asked_for_less_and_less_often()
+    public void Height_that_fails_locally_is_retried_with_backoff()
     {
         RequestScheduler requests = Create(new HeightOrder(10, 2), "a", "b");
         List<TimeSpan> askedAt = [];
@@ -149,7 +151,7 @@ public sealed class RequestSchedulerTests
                 if (item.Number == 10) Fail(requests, peer, item, FetchOutcome.OurFault);
             }
 
-            // Somebody new comes all the time, who cannot help either.
+            // New peers keep joining, but they cannot help either.
             requests.SetPeers([.. new[] { "a", "b", $"{_now}" }.Select(static p => new AvailablePeer(new PeerKey(p), 10))]);
             _now += TimeSpan.FromMilliseconds(50);
         }
@@ -184,7 +186,7 @@ public sealed class RequestSchedulerTests
         requests.OnFailure(flight, outcome, _now);
     }
 
-    /// <summary>One step: what is asked for now.</summary>
+    /// <summary>Runs one step and returns the requests it sends.</summary>
     private List<(PeerKey Peer, BlockRequest Item)> Asked(RequestScheduler requests)
     {
         _asks.Clear();

@@ -8,7 +8,7 @@ public sealed class ResponseTimeModelTests
     private const int Large = 600_000;
 
     [Fact]
-    public void Answers_of_mixed_sizes_tell_latency_and_line_apart()
+    public void Mixed_response_sizes_separate_latency_from_bandwidth()
     {
         ResponseTimeModel model = default;
         for (int i = 0; i < 100; i++)
@@ -24,9 +24,9 @@ public sealed class ResponseTimeModelTests
     }
 
     [Fact]
-    public void Peer_asked_for_small_blocks_compares_with_one_asked_for_large_ones()
+    public void Peers_measured_with_different_block_sizes_are_comparable()
     {
-        // The one has half the latency; the other was asked for large blocks on a line as fast.
+        // One peer has half the latency; the other served large blocks at the same bandwidth.
         ResponseTimeModel near = default, far = default;
         for (int i = 0; i < 20; i++)
         {
@@ -39,7 +39,7 @@ public sealed class ResponseTimeModelTests
     }
 
     [Fact]
-    public void One_slow_answer_changes_little_and_many_change_all()
+    public void One_slow_response_barely_moves_the_estimate_but_many_replace_it()
     {
         ResponseTimeModel model = default;
         for (int i = 0; i < 20; i++) model.AddSample(Small, TimeSpan.FromMilliseconds(100));
@@ -50,7 +50,7 @@ public sealed class ResponseTimeModelTests
     }
 
     [Fact]
-    public void First_large_answer_tells_of_a_slow_line_at_once()
+    public void First_large_response_reveals_low_bandwidth_immediately()
     {
         ResponseTimeModel model = default;
         model.AddSample(Small, TimeSpan.FromMilliseconds(100));
@@ -60,7 +60,7 @@ public sealed class ResponseTimeModelTests
     }
 
     [Fact]
-    public void Peer_that_answered_at_once_may_turn_slow()
+    public void Estimate_adapts_when_an_instant_peer_becomes_slow()
     {
         ResponseTimeModel model = default;
         for (int i = 0; i < 20; i++) model.AddSample(Small, TimeSpan.Zero);

@@ -7,7 +7,7 @@ public sealed class SourceRetryPolicyTests
     private static readonly SourceRetryOptions s_rules = new(TimeSpan.FromSeconds(1));
 
     [Fact]
-    public void Each_further_source_has_twice_the_time_up_to_a_limit()
+    public void Timeout_doubles_for_each_further_source_up_to_a_limit()
     {
         SourceRetryPolicy inquiry = new(s_rules with { DoublingsMax = 2, RetryRoundsMax = 1 });
         Assert.Equal([1, 2, 4, 4], Ask(inquiry, 4, FetchOutcome.Timeout));
@@ -16,7 +16,7 @@ public sealed class SourceRetryPolicyTests
     }
 
     [Fact]
-    public void Who_was_not_asked_counts_for_nobody()
+    public void Skipped_source_counts_toward_neither_the_source_limit_nor_the_timeout()
     {
         SourceRetryPolicy inquiry = new(s_rules with { SourcesMax = 2, DoublingsMax = 4 });
         Assert.Equal([1, 1, 1], Ask(inquiry, 3, FetchOutcome.NotAsked));
@@ -29,7 +29,7 @@ public sealed class SourceRetryPolicyTests
     [InlineData(FetchOutcome.RateLimited, true)]
     [InlineData(FetchOutcome.NotAsked, true)]
     [InlineData(FetchOutcome.OurFault, true)]
-    public void All_are_asked_again_while_somebody_may_have_it_later(FetchOutcome outcome, bool isAgain)
+    public void Sources_are_retried_only_after_transient_outcomes(FetchOutcome outcome, bool isAgain)
     {
         SourceRetryPolicy inquiry = new(s_rules with { RetryRoundsMax = 2 });
         List<double> pauses = [];
@@ -44,7 +44,7 @@ public sealed class SourceRetryPolicyTests
     }
 
     [Fact]
-    public void Nobody_is_asked_after_the_time_and_no_pause_passes_it()
+    public void No_request_or_backoff_extends_past_the_deadline()
     {
         SourceRetryPolicy inquiry = new(s_rules with { RetryRoundsMax = 9, TimeMax = TimeSpan.FromSeconds(10) });
         Assert.Equal(0.5, inquiry.Next(TimeSpan.FromSeconds(9.5))?.TotalSeconds);
@@ -54,7 +54,7 @@ public sealed class SourceRetryPolicyTests
         Assert.Null(inquiry.EndRound(TimeSpan.FromSeconds(10)));
     }
 
-    /// <summary>Asks up to so many sources, and gives the seconds that each has.</summary>
+    /// <summary>Queries up to the given number of sources and returns each timeout in seconds.</summary>
     private static double[] Ask(SourceRetryPolicy inquiry, int count, FetchOutcome outcome)
     {
         List<double> limits = [];

@@ -9,7 +9,7 @@ public sealed class WindowBudgetTests
     private readonly WindowBudget _budget = new(Max, sizeFirst: 1_000);
 
     [Fact]
-    public void Bytes_asked_for_held_and_linked_count_alike()
+    public void Requested_held_and_linked_bytes_all_count_toward_the_limit()
     {
         (_budget.Requested, _budget.Held, _budget.Linked) = (Max / 4, Max / 4, Max / 4);
         Assert.True(_budget.HasCapacityFor((int)(Max / 4)));
@@ -17,7 +17,7 @@ public sealed class WindowBudgetTests
     }
 
     [Fact]
-    public void Block_of_the_cursor_may_pass_the_limit()
+    public void Cursor_block_may_exceed_the_limit()
     {
         _budget.Held = Max;
         Assert.False(_budget.Fits(1, requests: 0));
@@ -35,7 +35,7 @@ public sealed class WindowBudgetTests
     }
 
     [Fact]
-    public void Burst_of_large_blocks_shows_within_a_few()
+    public void Size_estimate_adapts_to_a_burst_within_a_few_blocks()
     {
         for (int i = 0; i < 8; i++) _budget.RecordSize(100_000);
         Assert.InRange(_budget.SizeExpected, 85_000, 100_000);

@@ -11,11 +11,11 @@ public sealed class WindowSharesTests
         _shares.UpdateClaim(new RangeKey(10, id, 1), priority, new WindowShare(mib * MiB, blocks), TimeSpan.FromSeconds(at));
 
     [Fact]
-    public void Range_alone_gets_what_it_wants() => Assert.Equal(new WindowShare(64 * MiB, 4_096), Claim("a"));
+    public void Single_range_gets_its_full_request() => Assert.Equal(new WindowShare(64 * MiB, 4_096), Claim("a"));
 
-    /// <summary>If its store takes nothing, it holds for ever what it has asked for.</summary>
+    /// <summary>If its store stalls, a chain holds the memory for its requests indefinitely.</summary>
     [Fact]
-    public void Chain_alone_leaves_memory_to_the_others()
+    public void Only_active_chain_leaves_memory_for_the_others()
     {
         WindowShares shares = new(100 * MiB, 10_000, chains: 2);
         Assert.Equal(75 * MiB, Claim(10).Bytes);
@@ -26,8 +26,10 @@ public sealed class WindowSharesTests
             shares.UpdateClaim(new RangeKey(chain, "a", 1), 0, new WindowShare(100 * MiB, 100), TimeSpan.Zero);
     }
 
-    /// <summary>A range keeps what it has fetched. If its store hangs, a short range of another chain must not let it fill the
-    /// memory.</summary>
+    /// <summary>
+    /// A range keeps what it has fetched. If its store hangs, a short range on another chain must not allow it to use all the
+    /// memory.
+    /// </summary>
     [Theory]
     [InlineData(0, 1)]
     [InlineData(1, 100)]
@@ -43,7 +45,7 @@ public sealed class WindowSharesTests
     }
 
     [Fact]
-    public void Chain_has_memory_beside_one_that_is_more_urgent_and_wants_everything()
+    public void Chain_gets_memory_even_when_a_more_urgent_chain_requests_all_of_it()
     {
         WindowShares shares = new(80 * MiB, 10_000, chains: 2);
         WindowShare all = new(80 * MiB, 100);
@@ -51,7 +53,7 @@ public sealed class WindowSharesTests
         Assert.Equal(10 * MiB, shares.UpdateClaim(new RangeKey(20, "a", 1), 0, all, TimeSpan.Zero).Bytes);
     }
 
-    /// <summary>One after the other fetches all that it may, and its store takes nothing.</summary>
+    /// <summary>One chain after another fetches up to its limit while its store is stalled.</summary>
     [Theory]
     [InlineData(3)]
     [InlineData(4)]
@@ -68,7 +70,7 @@ public sealed class WindowSharesTests
             }
         }
 
-        Assert.InRange(held[1], 50 * MiB, 75 * MiB);   // alone, a chain has most of it, however many there are
+        Assert.InRange(held[1], 50 * MiB, 75 * MiB);   // a single active chain gets most of the memory, for any chain count
         Assert.InRange(held.Sum(), 0, 75 * MiB);
         Assert.InRange(Claim(0), 25 * MiB / (chains - 1), 25 * MiB);
 
@@ -77,7 +79,7 @@ public sealed class WindowSharesTests
     }
 
     [Fact]
-    public void Chains_whose_stores_take_blocks_share_all_of_the_memory()
+    public void Chains_with_working_stores_share_all_of_the_memory()
     {
         WindowShares shares = new(90 * MiB, 10_000, chains: 3);
         long[] given = [];
@@ -89,7 +91,7 @@ public sealed class WindowSharesTests
     }
 
     [Fact]
-    public void Equals_share_equally_and_what_one_does_not_need_goes_to_the_others()
+    public void Equal_priorities_share_equally_and_unused_memory_is_redistributed()
     {
         Claim("a");
         Claim("b");
@@ -110,7 +112,7 @@ public sealed class WindowSharesTests
     }
 
     [Fact]
-    public void Range_that_leaves_or_falls_silent_takes_nothing_any_more()
+    public void Range_that_leaves_or_goes_inactive_loses_its_share()
     {
         Claim("a");
         Claim("b");
@@ -122,7 +124,7 @@ public sealed class WindowSharesTests
     }
 
     [Fact]
-    public void Shares_of_any_ranges_together_never_exceed_the_whole()
+    public void Sum_of_shares_never_exceeds_the_total()
     {
         Random random = new(1);
         for (int round = 0; round < 200; round++)

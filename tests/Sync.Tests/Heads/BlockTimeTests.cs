@@ -5,7 +5,7 @@ using OpSync.Sync.Tests.Ranges;
 
 namespace OpSync.Sync.Tests.Heads;
 
-/// <summary>What a limit means in time must not depend on how fast the blocks of a chain come.</summary>
+/// <summary>Checks that time-based limits do not depend on the chain's block time.</summary>
 public sealed class BlockTimeTests
 {
     private const ulong Genesis = 1_800_000_000;
@@ -14,7 +14,7 @@ public sealed class BlockTimeTests
     [InlineData(200, 10_000)]
     [InlineData(2_000, 11_999)]
     [InlineData(12_000, 71_999)]   // five blocks late, and the sixth is not due
-    public void Chain_is_live_for_as_long_behind_its_newest_block(int blockTime, int age)
+    public void Chain_is_live_until_its_latest_block_exceeds_the_age_threshold(int blockTime, int age)
     {
         ChainSpec chain = Chain(blockTime);
         BlockId head = new(7, TestChain.Hash(7));
@@ -32,12 +32,12 @@ public sealed class BlockTimeTests
         }
     }
 
-    /// <summary>The gossip rule of time lets blocks of 65 s pass: none of these may be taken twice.</summary>
+    /// <summary>The gossip timestamp rule admits a 65 s window of blocks, and none of them may be accepted twice.</summary>
     [Theory]
     [InlineData(2_000)]
     [InlineData(200)]
     [InlineData(10)]
-    public void Each_height_that_can_still_come_is_remembered(int blockTime)
+    public void Seen_cache_covers_every_height_in_the_gossip_time_window(int blockTime)
     {
         SeenBlocks seen = SeenBlocks.Of(Chain(blockTime));
         ulong count = (ulong)(65_000 / blockTime);

@@ -8,11 +8,11 @@ public sealed class CatchUpDetectorTests
     private static readonly TimeSpan Floor = TimeSpan.FromSeconds(30);
 
     [Fact]
-    public void Nothing_that_ever_came_is_never_caught_up() =>
+    public void Tracker_without_any_block_is_never_caught_up() =>
         Assert.False(new CatchUpDetector(Floor).IsCaughtUp(Start + TimeSpan.FromDays(9)));
 
     [Fact]
-    public void Fewer_than_three_gaps_wait_for_the_floor()
+    public void Tracker_with_fewer_than_three_intervals_waits_for_the_minimum_time()
     {
         CatchUpDetector tracker = After(blocks: 3, behind: TimeSpan.FromHours(1), pace: 0.01);
         Assert.False(tracker.IsCaughtUp(Last(3, 0.01) + Floor - TimeSpan.FromSeconds(1)));
@@ -20,17 +20,17 @@ public sealed class CatchUpDetectorTests
     }
 
     [Fact]
-    public void Blocks_faster_than_they_are_made_are_not_the_end() =>
+    public void Blocks_arriving_faster_than_the_block_time_mean_not_caught_up() =>
         Assert.False(
             After(blocks: 20, behind: TimeSpan.FromMinutes(1), pace: 0.1).IsCaughtUp(Last(20, 0.1) + TimeSpan.FromSeconds(0.1)));
 
     [Fact]
-    public void Blocks_at_the_pace_at_which_they_are_made_are_the_end() =>
+    public void Blocks_arriving_at_the_block_time_mean_caught_up() =>
         Assert.True(
             After(blocks: 20, behind: TimeSpan.FromSeconds(1), pace: 2).IsCaughtUp(Last(20, 2) + TimeSpan.FromSeconds(2)));
 
     [Fact]
-    public void Silence_that_is_allowed_grows_with_the_age()
+    public void Required_idle_time_grows_with_the_age_of_the_last_block()
     {
         CatchUpDetector tracker = After(blocks: 20, behind: TimeSpan.FromHours(10), pace: 0.01);
         Assert.False(tracker.IsCaughtUp(Last(20, 0.01) + TimeSpan.FromMinutes(5)));
@@ -38,20 +38,21 @@ public sealed class CatchUpDetectorTests
     }
 
     [Fact]
-    public void Without_a_floor_it_is_caught_up_at_once() =>
+    public void Tracker_without_a_minimum_time_is_caught_up_immediately() =>
         Assert.True(After(2, TimeSpan.FromHours(1), 1, floor: TimeSpan.Zero).IsCaughtUp(Last(2, 1)));
 
     [Fact]
-    public void Peer_that_gives_blocks_at_the_chains_pace_does_not_keep_us_for_ever()
+    public void Peer_that_trickles_blocks_at_the_block_time_cannot_delay_catching_up_forever()
     {
-        // A block every 2 s is never more than 2 s of silence. Blocks and their times count, not what the peer claims to have.
+        // With a block every 2 s, the idle time never exceeds 2 s. Only blocks and their timestamps count, not what the peer
+        // claims to have.
         CatchUpDetector tracker = After(blocks: 200, behind: TimeSpan.FromSeconds(100), pace: 2);
         Assert.True(tracker.IsCaughtUp(Last(200, 2) + TimeSpan.FromSeconds(20)));
     }
 
-    /// <summary>100 blocks of it are made in 20 s, so that it would soon be far behind.</summary>
+    /// <summary>The fast chain produces 100 blocks in 20 s, so it would soon appear far behind.</summary>
     [Fact]
-    public void Fast_chain_that_stands_still_is_caught_up_as_soon_as_a_slow_one()
+    public void Stalled_fast_chain_is_caught_up_no_later_than_a_slow_one()
     {
         TimeSpan slow = Silence(2_000), fast = Silence(200);
         Assert.InRange(fast, TimeSpan.Zero, slow);
@@ -68,7 +69,9 @@ public sealed class CatchUpDetectorTests
         }
     }
 
-    /// <summary>Blocks that were made every 2 s come at another pace, the last one so far behind our clock.</summary>
+    /// <summary>
+    /// Returns a tracker that received 2-second blocks at the given interval, the last one the given time behind the local clock.
+    /// </summary>
     private static CatchUpDetector After(int blocks, TimeSpan behind, double pace, TimeSpan? floor = null)
     {
         CatchUpDetector tracker = new(floor ?? Floor);

@@ -3,15 +3,17 @@ using OpSync.Sync.Heads;
 
 namespace OpSync.Sync.Tests.Heads;
 
-/// <summary>What follows a chain gets the time of day, and somebody sets the clock.</summary>
+/// <summary>Tests chain-following timers that use wall-clock time while the clock is adjusted.</summary>
 public sealed class ClockTests
 {
-    /// <summary>Steps in which a pause passes.</summary>
+    /// <summary>Number of steps per interval.</summary>
     private const int Steps = 20;
 
     private static readonly DateTimeOffset s_start = new(2026, 12, 1, 0, 0, 0, TimeSpan.Zero);
 
-    /// <summary>How long each pause is, and what begins it: that gives whether it is over at a time.</summary>
+    /// <summary>
+    /// Each interval's length and a function that starts it and returns a predicate for whether it has elapsed.
+    /// </summary>
     private static readonly Dictionary<string, (TimeSpan Length, Func<Func<DateTimeOffset, bool>> Begin)> s_pauses = new()
     {
         ["until the former signer counts no more"] = (SignerRotation.Grace, ChangeSigner),
@@ -22,7 +24,7 @@ public sealed class ClockTests
 
     [Theory]
     [MemberData(nameof(Pauses))]
-    public void Pause_lasts_no_longer_than_once_more_when_the_clock_is_set(string pause)
+    public void Interval_at_most_restarts_once_when_the_clock_is_adjusted(string pause)
     {
         (TimeSpan length, Func<Func<DateTimeOffset, bool>> begin) = s_pauses[pause];
         foreach (TimeSpan set in (TimeSpan[])[default, TimeSpan.FromHours(-1), TimeSpan.FromHours(1), TimeSpan.FromDays(-60)])

@@ -4,11 +4,11 @@ using OpSync.Sync.Heads;
 
 namespace OpSync.Sync.Tests.Heads;
 
-/// <summary>What becomes of the blocks that are heard and told, on a chain that is followed.</summary>
+/// <summary>Tests how a followed chain handles gossiped blocks and source reports.</summary>
 public sealed class FollowTests
 {
     [Fact]
-    public void Blocks_that_come_in_turn_need_no_look_and_no_peer()
+    public void Consecutive_blocks_need_no_backfill()
     {
         FollowWorld world = new();
         for (ulong n = 100; n <= 130; n++) At(world, n, () => world.Hear(world.Block(n)));
@@ -19,7 +19,7 @@ public sealed class FollowTests
     }
 
     [Fact]
-    public void Missed_blocks_are_asked_for_once_with_the_hash_that_the_next_one_names()
+    public void Missed_blocks_are_requested_once_anchored_at_the_parent_hash_of_the_next()
     {
         FollowWorld world = new();
         At(world, 100, () => world.Hear(world.Block(100)));
@@ -33,7 +33,7 @@ public sealed class FollowTests
     }
 
     [Fact]
-    public void Offline_for_an_hour_and_back_is_behind_then_caught_up_or_live()
+    public void Chain_is_behind_after_an_hour_offline_and_live_again_after_the_backfill()
     {
         FollowWorld world = new();
         At(world, 100, () => world.Hear(world.Block(100)));
@@ -51,7 +51,7 @@ public sealed class FollowTests
     }
 
     [Fact]
-    public void Chain_that_stands_still_is_caught_up_after_a_while()
+    public void Stalled_chain_is_reported_as_caught_up_after_a_while()
     {
         FollowWorld world = new();
         for (ulong n = 100; n <= 120; n++) At(world, n, () => world.Hear(world.Block(n)));
@@ -61,7 +61,7 @@ public sealed class FollowTests
     }
 
     [Fact]
-    public void Depth_says_how_far_back_the_chain_goes()
+    public void Depth_sets_the_lowest_backfilled_height()
     {
         FollowWorld all = new(FollowOptions.All), some = new(depth: 30);
         foreach (FollowWorld world in (FollowWorld[])[all, some]) At(world, 100, () => world.Hear(world.Block(100)));
@@ -69,7 +69,7 @@ public sealed class FollowTests
         all.FillAll();
         all.AssertWhole(1, all.Block(100).Id);
 
-        // More is wanted after a restart: what is there is not asked for again.
+        // The depth is increased across a restart. Stored blocks are not requested again.
         some.FillAll();
         some.Restart(FollowOptions.All);
         At(some, 101, () => some.Hear(some.Block(101)));
@@ -80,7 +80,7 @@ public sealed class FollowTests
     }
 
     [Fact]
-    public void Two_blocks_of_one_height_are_decided_by_the_next_one()
+    public void Child_block_decides_between_two_blocks_at_one_height()
     {
         FollowWorld world = new();
         for (ulong n = 100; n <= 110; n++) At(world, n, () => world.Hear(world.Block(n)));
@@ -98,7 +98,7 @@ public sealed class FollowTests
     [Theory]
     [InlineData(3UL)]
     [InlineData(700UL)]
-    public void Fork_whose_blocks_were_not_heard_is_fetched_down_to_where_it_leaves(ulong depth)
+    public void Branch_missed_by_gossip_is_fetched_down_to_the_common_ancestor(ulong depth)
     {
         FollowWorld world = new();
         for (ulong n = 1_000; n <= 2_000; n++) At(world, n, () => world.Hear(world.Block(n)));
@@ -118,7 +118,7 @@ public sealed class FollowTests
         Assert.Equal((120UL, 110UL, 102UL), Heads(world));
         Assert.Equal((TrustRank.Safe, TrustRank.Finalized), (world.RankAt(110), world.RankAt(102)));
 
-        // A source that has just started is behind: finalized never goes back.
+        // A source that has just started is behind, but the finalized head never moves back.
         world.Tell(world.Block(90), null, world.Block(80));
         Assert.Equal((120UL, 110UL, 102UL), Heads(world));
         world.Tell(null, null, world.Block(102, fork: 3));
@@ -126,7 +126,7 @@ public sealed class FollowTests
     }
 
     [Fact]
-    public void Safe_block_of_another_fork_wins_over_signatures()
+    public void Safe_block_on_another_branch_overrides_signed_blocks()
     {
         FollowWorld world = new();
         for (ulong n = 100; n <= 120; n++) At(world, n, () => world.Hear(world.Block(n)));
@@ -135,14 +135,14 @@ public sealed class FollowTests
         world.AssertWhole(100, world.Block(115, 1, 113).Id);
         Assert.Equal(world.Block(115, 1, 113).Id, world.Record.Safe?.Id);
 
-        // The sequencer goes on from there.
+        // The sequencer continues on that branch.
         At(world, 121, () => world.Hear(world.Block(121, fork: 1, splitAt: 113)));
         world.FillAll();
         world.AssertWhole(100, world.Block(121, 1, 113).Id);
     }
 
     [Fact]
-    public void Safe_head_that_came_over_a_gap_takes_the_fork_below_the_gap_with_it()
+    public void Safe_head_above_a_gap_also_reorgs_the_blocks_below_the_gap()
     {
         FollowWorld world = Forked(out L2BlockRef safe);
         world.FillAll();
@@ -151,7 +151,7 @@ public sealed class FollowTests
     }
 
     [Fact]
-    public void Safe_head_whose_fork_is_still_fetched_is_not_forgotten_by_a_restart()
+    public void Safe_head_whose_branch_is_still_being_fetched_survives_a_restart()
     {
         FollowWorld world = Forked(out L2BlockRef safe);
         world.Restart();
@@ -160,7 +160,7 @@ public sealed class FollowTests
     }
 
     [Fact]
-    public void Late_news_of_a_block_that_has_given_way_since_does_not_count()
+    public void Late_notification_of_a_superseded_block_is_ignored()
     {
         FollowWorld world = new();
         for (ulong n = 100; n <= 109; n++) At(world, n, () => world.Hear(world.Block(n)));
@@ -174,7 +174,7 @@ public sealed class FollowTests
     }
 
     [Fact]
-    public void Block_too_high_for_its_time_is_no_head_whoever_signed_it()
+    public void Signed_block_too_high_for_its_timestamp_does_not_become_the_head()
     {
         FollowWorld world = new();
         At(world, 100, () => world.Hear(world.Block(100)));
@@ -191,13 +191,13 @@ public sealed class FollowTests
             FollowStatus.Evaluate(chain, world.Facts, world.Tracker, false, false, world.Now.AddMinutes(5)).Text;
     }
 
-    /// <summary>An earlier process fetched the blocks of a branch that L1 has taken back since.</summary>
+    /// <summary>An earlier process fetched a branch that an L1 reorg has since invalidated.</summary>
     [Theory]
     [InlineData(TrustRank.Signed, 0)]
     [InlineData(TrustRank.Configured, 0)]
     [InlineData(TrustRank.Configured, 10)]
     [InlineData(TrustRank.Signed, ulong.MaxValue)]
-    public void Blocks_that_were_stored_before_the_chain_was_followed_belong_to_it(TrustRank rank, ulong depth)
+    public void Blocks_stored_before_following_started_are_reorged_like_any_other(TrustRank rank, ulong depth)
     {
         FollowWorld world = new(depth);
         for (ulong n = 40; n > 0; n--) world.Append(world.Block(n), rank);
@@ -209,7 +209,7 @@ public sealed class FollowTests
     }
 
     [Fact]
-    public void Blocks_that_nobody_has_are_told_and_the_tip_goes_on()
+    public void Unavailable_blocks_are_reported_and_the_tip_keeps_advancing()
     {
         FollowWorld world = new();
         for (ulong n = 40; n > 0; n--) world.Append(world.Block(n), TrustRank.Signed);
@@ -222,7 +222,7 @@ public sealed class FollowTests
 
     [Theory]
     [MemberData(nameof(Seeds))]
-    public void Whatever_is_lost_repeated_or_reordered_the_signed_chain_is_whole_in_the_end(int seed)
+    public void Signed_chain_ends_up_contiguous_despite_loss_duplication_and_reordering(int seed)
     {
         Random random = new(seed);
         FollowWorld world = new(depth: seed % 3 == 0 ? FollowOptions.All : 0);
@@ -256,7 +256,10 @@ public sealed class FollowTests
         Assert.Equal(tip.Id, world.Record.ContiguousHead);
     }
 
-    /// <summary>The source's safe head is on another fork than what is stored and safe so far, and above it.</summary>
+    /// <summary>
+    /// Creates a simulation in which the source's safe head is above the stored blocks and on a different branch from the
+    /// previous safe head.
+    /// </summary>
     private static FollowWorld Forked(out L2BlockRef safe)
     {
         FollowWorld world = new();
@@ -269,7 +272,7 @@ public sealed class FollowTests
 
     public static TheoryData<int> Seeds => [.. Enumerable.Range(1, 60)];
 
-    /// <summary>Each fork splits off fork 0, so that the chains before a split stay simple.</summary>
+    /// <summary>Every branch forks from branch 0, which keeps the history before a fork point simple.</summary>
     private static L2BlockRef Member(FollowWorld world, ulong number, ulong fork, ulong splitAt) =>
         world.Block(number, fork, splitAt);
 

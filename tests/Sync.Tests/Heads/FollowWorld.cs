@@ -7,8 +7,10 @@ using OpSync.Sync.Tests.Ranges;
 
 namespace OpSync.Sync.Tests.Heads;
 
-/// <summary>A service that follows a chain, with a store in memory. It looks after each event, and ranges are filled when the
-/// test says so.</summary>
+/// <summary>
+/// A service that follows a chain with an in-memory store. It reconciles after each event, and the test controls when ranges are
+/// filled.
+/// </summary>
 internal sealed class FollowWorld
 {
     private readonly StoredChain _rows = new();
@@ -21,7 +23,7 @@ internal sealed class FollowWorld
     private PersistedHeadState _written = new();
     private HeadReconciler _look;
 
-    /// <param name="isSigned">True if somebody is known to sign the chain's blocks.</param>
+    /// <param name="isSigned">True if the chain has a known signer.</param>
     public FollowWorld(ulong depth = 0, bool isSigned = true)
     {
         _isSigned = isSigned;
@@ -38,7 +40,7 @@ internal sealed class FollowWorld
 
     public DateTimeOffset Now { get; set; } = DateTimeOffset.FromUnixTimeSeconds(1_700_000_000);
 
-    /// <summary>How it stands, as people are told.</summary>
+    /// <summary>The status as shown to users.</summary>
     public LegacyFollowState Record => LegacyHeadProjection.ToLegacyState(_look);
 
     public ChainHeads Heads => _look.Heads;
@@ -46,7 +48,7 @@ internal sealed class FollowWorld
     /// <summary>Ranges that are open.</summary>
     public IReadOnlyCollection<Gap> Open => [.. _look.Record.Backfills.Values];
 
-    /// <summary>Gaps that were ever asked for.</summary>
+    /// <summary>All gaps requested so far.</summary>
     public List<Gap> Asked { get; } = [];
 
     public CatchUpDetector Tracker { get; } = new(TimeSpan.FromSeconds(30));
@@ -57,10 +59,10 @@ internal sealed class FollowWorld
 
     public bool IsOnline { get; set; } = true;
 
-    /// <summary>Height at which the sources are asked for their block.</summary>
+    /// <summary>Height at which the sources are queried for their block.</summary>
     public ulong? Ask => Heads.ForkChoice?.QueryHeight;
 
-    /// <summary>A block of a chain that splits from fork 0 at some height.</summary>
+    /// <summary>Returns a block of a branch that diverges from branch 0 at the given height.</summary>
     public L2BlockRef Block(ulong number, ulong fork = 0, ulong splitAt = 0)
     {
         ulong first = number;
@@ -87,17 +89,17 @@ internal sealed class FollowWorld
     /// <summary>Lets the sequencer's next block become overdue.</summary>
     public void StopSigning() => Now += TimeSpan.FromSeconds(12);
 
-    /// <summary>Does something at the time of a block.</summary>
+    /// <summary>Runs an action at a block's timestamp.</summary>
     public void At(ulong number, Action act)
     {
         Now = Spec.TimeOf(number);
         act();
     }
 
-    /// <summary>The rank that stands at a height.</summary>
+    /// <summary>Returns the rank of the block stored at a height.</summary>
     public TrustRank? RankAt(ulong number) => _rows.Find(number)?.Rank;
 
-    /// <summary>Gossip brings a signed block.</summary>
+    /// <summary>Delivers a signed block by gossip.</summary>
     public void Hear(L2BlockRef block, bool isStored = true)
     {
         if (isStored) Append(block, TrustRank.Signed);
@@ -105,14 +107,14 @@ internal sealed class FollowWorld
         Tick();
     }
 
-    /// <summary>The trusted sources tell their heads.</summary>
+    /// <summary>Delivers the heads reported by the trusted sources.</summary>
     public void Tell(L2BlockRef? head, L2BlockRef? safe, L2BlockRef? finalized, L2BlockRef? at = null)
     {
         _look.Report(new SourceHeads(head, safe, finalized, at) { IsSupernode = true }, (Instant)Now);
         Tick();
     }
 
-    /// <summary>An execution client says how it stands.</summary>
+    /// <summary>Delivers an execution client's status report.</summary>
     public void Say(
         string node, string client, BlockId? refused, BlockId? executed = null, string run = "", string machine = "",
         bool isWitness = false)
@@ -124,12 +126,12 @@ internal sealed class FollowWorld
 
     public void Tick()
     {
-        for (int i = 0; i < 2; i++) Wait(_look.TickAsync((Instant)Now));   // what is final is written first
+        for (int i = 0; i < 2; i++) Wait(_look.TickAsync((Instant)Now));   // the first pass persists the finalized head
         Asked.AddRange(Open.Except(Asked));
         if (Heads.ContiguousHead is { } whole) Tracker.OnBlock(Spec.TimeOf(whole.Number), 1, Now);
     }
 
-    /// <summary>Fills every open gap, and goes on until nothing is open.</summary>
+    /// <summary>Fills gaps until none is open.</summary>
     public void FillAll()
     {
         for (int round = 0; round < 200 && (round < 20 || Open.Count > 0); round++)
@@ -151,11 +153,10 @@ internal sealed class FollowWorld
         }
     }
 
-    /// <summary>Each open range gets some blocks, from the top down.</summary>
+    /// <summary>Delivers some blocks to each open range, from the top down.</summary>
     public void Fetch() => _ranges.Advance();
 
-    /// <summary>The canonical chain from a height to the head, from the top down; throws where it does not hang
-    /// together.</summary>
+    /// <summary>Walks the canonical chain from the head down to a height, and throws if it is not contiguous.</summary>
     public void AssertWhole(ulong from, BlockId head)
     {
         if (_rows.FindBreak(from, head) is { } fault) throw new InvalidOperationException(fault);
@@ -163,7 +164,7 @@ internal sealed class FollowWorld
 
     public void Append(L2BlockRef block, TrustRank rank) => _rows.Append(block.Id, block.ParentHash, rank);
 
-    /// <summary>The process ends, and another one goes on with what was persisted.</summary>
+    /// <summary>Restarts the process from its persisted state.</summary>
     public void Restart(ulong depth = 0, bool followsSources = false) => _look = Begin(depth, followsSources);
 
     private HeadReconciler Begin(ulong depth, bool followsSources = false) => new(
@@ -181,6 +182,6 @@ internal sealed class FollowWorld
         },
         _written, (Instant)Now);
 
-    /// <summary>The store in memory answers at once.</summary>
+    /// <summary>The in-memory store completes synchronously.</summary>
     private static void Wait(ValueTask task) => task.AsTask().GetAwaiter().GetResult();
 }

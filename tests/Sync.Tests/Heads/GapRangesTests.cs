@@ -3,12 +3,12 @@ using OpSync.SimulationKit.Following;
 
 namespace OpSync.Sync.Tests.Heads;
 
-/// <summary>One wish of the service is one range, whatever heads come and go meanwhile.</summary>
+/// <summary>Checks that each backfill uses one range, however the heads change meanwhile.</summary>
 public sealed class GapRangesTests
 {
-    /// <summary>The source has other blocks from 401 on, as one that missed an upgrade, and no peer gives them.</summary>
+    /// <summary>The source diverges at 401, as if it had missed a hardfork, and no peer serves its blocks.</summary>
     [Fact]
-    public void Source_and_sequencer_that_disagree_for_a_minute_leave_nothing_behind()
+    public void Minute_long_conflict_between_source_and_sequencer_leaves_no_open_ranges()
     {
         FollowWorld world = new();
         for (ulong n = 100; n <= 400; n++) At(world, n, () => world.Hear(world.Block(n)));
@@ -21,7 +21,7 @@ public sealed class GapRangesTests
             AssertOrderly(world);
         }
 
-        // The source is right again, and so is everything else.
+        // The source recovers, and so does the rest of the state.
         for (ulong n = 431; n <= 440; n++)
         {
             At(world, n, () => world.Hear(world.Block(n)));
@@ -35,9 +35,9 @@ public sealed class GapRangesTests
         Assert.Equal(0UL, world.Heads.Missing);
     }
 
-    /// <summary>Without gossip each word of the source is a few blocks more.</summary>
+    /// <summary>Without gossip, each source report advances the head by a few blocks.</summary>
     [Fact]
-    public void Head_that_moves_on_while_blocks_are_fetched_does_not_bring_a_range_each_time()
+    public void Head_that_advances_during_a_backfill_does_not_create_a_range_each_time()
     {
         FollowWorld world = new();
         At(world, 100, () => Tell(world, 100, fork: 0));
@@ -62,7 +62,7 @@ public sealed class GapRangesTests
         world.Tell(Of(head), Of(head - 2), null);
     }
 
-    /// <summary>No height is fetched twice for one wish, and none is counted twice as missing.</summary>
+    /// <summary>Asserts that no height is in two open ranges or counted twice as missing.</summary>
     private static void AssertOrderly(FollowWorld world)
     {
         Assert.Null(FollowChecks.FindTwice(world.Open));

@@ -3,7 +3,7 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Sync.Tests.Heads;
 
-/// <summary>Signed blocks that the trusted source, or execution clients, have wrong.</summary>
+/// <summary>Tests signed blocks that the trusted source or execution clients reject.</summary>
 public sealed class RefusedBranchTests
 {
     [Fact]
@@ -17,7 +17,7 @@ public sealed class RefusedBranchTests
         Assert.Equal(world.Block(102).Id, world.Record.Safe?.Id);
         Assert.Equal((TrustRank.Safe, TrustRank.Signed), (world.RankAt(102), world.RankAt(103)));
 
-        // The sequencer builds on what L1 has now, and its signature is enough.
+        // The sequencer builds on the new L1 chain, and its signature is sufficient.
         L2BlockRef tip = world.Block(126, fork: 1, splitAt: 105);
         world.At(126, () => world.Hear(tip));
         world.FillAll();
@@ -26,7 +26,7 @@ public sealed class RefusedBranchTests
     }
 
     [Fact]
-    public void Safe_head_falls_to_the_finalized_one_at_most()
+    public void Safe_head_never_moves_below_the_finalized_head()
     {
         FollowWorld world = Signed(100, 110);
         world.Tell(null, world.Block(108), world.Block(104));
@@ -36,10 +36,11 @@ public sealed class RefusedBranchTests
             (world.Record.Safe?.Id, world.Record.Finalized?.Id));
     }
 
-    /// <summary>Interop: a block is replaced 1,500 blocks later, and the sequencer goes on with the old branch for a
-    /// while.</summary>
+    /// <summary>
+    /// Interop: a block is replaced 1,500 blocks later, and the sequencer keeps extending the old branch for a while.
+    /// </summary>
     [Fact]
-    public void Replaced_branch_is_refused_whatever_is_signed_on_it_until_finality_has_passed_it()
+    public void Replaced_branch_is_rejected_despite_new_signatures_until_finality_passes_it()
     {
         FollowWorld world = Signed(1_000, 2_600);
         world.Tell(null, world.Block(1_050), world.Block(1_040));
@@ -56,12 +57,12 @@ public sealed class RefusedBranchTests
         Assert.Equal(safe.Id, world.Record.Unsafe?.Id);
 
         for (ulong n = 2_601; n < 2_604; n++) world.At(n, () => world.Hear(world.Block(n)));
-        world.At(2_605, () => world.Hear(world.Block(2_605)));   // after one that was not heard
+        world.At(2_605, () => world.Hear(world.Block(2_605)));   // after a missed block
         world.FillAll();
         Assert.Equal((safe.Id, safe.Id), (world.Record.ContiguousHead, world.Record.Unsafe?.Id));
         for (ulong n = 2_600; n <= 2_605; n++) Assert.True(world.RankAt(n) < TrustRank.Signed, $"Block {n} can be read.");
 
-        // The new branch: over a gap from the source, then block by block by gossip.
+        // The new branch arrives from the source across a gap, then block by block by gossip.
         L2BlockRef tip = world.Block(2_640, fork: 1, splitAt: 1_101);
         world.Tell(tip, safe, null);
         world.FillAll();
@@ -75,7 +76,7 @@ public sealed class RefusedBranchTests
     }
 
     [Fact]
-    public void Refused_branch_stays_refused_over_a_restart()
+    public void Rejected_branch_stays_rejected_across_a_restart()
     {
         FollowWorld world = Signed(100, 200);
         L2BlockRef safe = world.Block(150, fork: 1, splitAt: 141);
@@ -89,7 +90,7 @@ public sealed class RefusedBranchTests
     }
 
     [Fact]
-    public void Source_that_goes_back_to_the_refused_branch_is_followed()
+    public void Source_that_returns_to_the_rejected_branch_is_followed()
     {
         FollowWorld world = Signed(100, 200);
         world.Tell(null, world.Block(150, fork: 1, splitAt: 141), null);
@@ -104,7 +105,7 @@ public sealed class RefusedBranchTests
     }
 
     [Fact]
-    public void Block_that_clients_of_two_kinds_call_invalid_gives_way_to_another_signed_one_of_its_height()
+    public void Block_rejected_by_two_client_implementations_is_replaced_by_a_signed_sibling()
     {
         FollowWorld world = Signed(100, 110);
         BlockId bad = world.Block(108).Id;
@@ -112,10 +113,10 @@ public sealed class RefusedBranchTests
         world.Say("reth", "reth", bad);
         Assert.Equal(world.Block(110).Id, world.Record.ContiguousHead);
         world.Say("Geth", "Geth", bad);
-        world.At(113, () => world.Tick());   // time for others to execute it
+        world.At(113, () => world.Tick());   // grace period for other clients to execute it
         Assert.Equal(world.Block(107).Id, world.Record.ContiguousHead);
         Assert.Equal((TrustRank.Signed, TrustRank.None), (world.RankAt(107), world.RankAt(108)));
-        world.At(114, () => world.Hear(world.Block(111)));   // still on the wrong one
+        world.At(114, () => world.Hear(world.Block(111)));   // still on the invalid branch
         Assert.Equal(world.Block(107).Id, world.Record.ContiguousHead);
         for (ulong n = 108; n <= 112; n++) world.At(115, () => world.Hear(world.Block(n, fork: 1, splitAt: 108)));
         Assert.Equal(world.Block(112, 1, 108).Id, world.Record.ContiguousHead);
@@ -123,13 +124,16 @@ public sealed class RefusedBranchTests
         Assert.Empty(world.Asked);
     }
 
-    /// <summary>Nearly all clients are of one kind. Twins on one machine have one fault, and a source whose client took the block
-    /// shows that it is right.</summary>
+    /// <summary>
+    /// Most clients run the same implementation. Clients on one machine can share a fault, and a source whose client accepted the
+    /// block proves that it is valid.
+    /// </summary>
     [Theory]
     [InlineData("10.0.0.8", 107UL, 107UL)]
     [InlineData("10.0.0.7", 107UL, 110UL)]
     [InlineData("10.0.0.8", 109UL, 110UL)]
-    public void Clients_of_one_kind_convict_a_block_from_two_machines(string second, ulong sourceHead, ulong expected)
+    public void Clients_of_one_implementation_invalidate_a_block_only_from_two_machines(
+        string second, ulong sourceHead, ulong expected)
     {
         FollowWorld world = Signed(100, 110);
         BlockId bad = world.Block(108).Id;
@@ -141,11 +145,11 @@ public sealed class RefusedBranchTests
         Assert.Equal(world.Block(expected).Id, world.Record.ContiguousHead);
     }
 
-    /// <summary>Two forgotten clients must not stop all others at an upgrade.</summary>
+    /// <summary>Two outdated clients must not stop all the others at a hardfork.</summary>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void Block_that_another_client_has_executed_is_right_whoever_calls_it_invalid(bool isLate)
+    public void Block_executed_by_one_client_is_valid_even_if_others_reject_it(bool isLate)
     {
         FollowWorld world = Signed(100, 110);
         BlockId first = world.Block(108).Id;
@@ -162,12 +166,12 @@ public sealed class RefusedBranchTests
         world.AssertWhole(100, world.Block(119).Id);
     }
 
-    /// <summary>The chain stood still for two hours. A supernode's client rightly stays below an invalid block for
-    /// ever.</summary>
+    /// <summary>The chain was stalled for 2 hours. A supernode's client correctly stays below an invalid block forever.</summary>
     [Theory]
     [InlineData(false, 110UL)]
     [InlineData(true, 107UL)]
-    public void Client_below_a_block_has_its_say_unless_it_is_never_offered_the_block(bool isWitness, ulong expected)
+    public void Client_below_a_rejected_block_delays_invalidation_unless_it_is_never_sent_the_block(
+        bool isWitness, ulong expected)
     {
         FollowWorld world = Signed(100, 107);
         world.Say("c", "Geth", null, executed: world.Block(107).Id, isWitness: isWitness);
@@ -182,7 +186,7 @@ public sealed class RefusedBranchTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void Client_that_refuses_what_it_once_executed_or_is_paused_below_it_does_not_vouch_for_it(bool isPaused)
+    public void Earlier_execution_does_not_count_if_the_client_rejects_the_block_or_is_paused_below_it(bool isPaused)
     {
         FollowWorld world = Signed(100, 110);
         BlockId bad = world.Block(108).Id;
@@ -194,9 +198,9 @@ public sealed class RefusedBranchTests
         Assert.Equal(world.Block(107).Id, world.Record.ContiguousHead);
     }
 
-    /// <summary>Only a client that stands there can show that the block is right.</summary>
+    /// <summary>Only a client whose head is that parent can prove the block valid.</summary>
     [Fact]
-    public void Parent_of_an_invalid_block_is_taken_before_another_block_of_its_height()
+    public void Parent_of_an_invalid_block_is_preferred_over_another_block_at_its_height()
     {
         FollowWorld world = Signed(100, 107);
         L2BlockRef parent = world.Block(107, fork: 1, splitAt: 107), bad = world.Block(108, fork: 1, splitAt: 107);
@@ -208,7 +212,7 @@ public sealed class RefusedBranchTests
     }
 
     [Fact]
-    public void Client_vouches_for_a_block_below_the_highest_one_that_it_ever_had()
+    public void Client_confirms_a_block_below_its_highest_previous_head()
     {
         FollowWorld world = Signed(100, 110);
         world.Say("c", "Geth", null, executed: world.Block(150, fork: 1, splitAt: 105).Id);
@@ -222,7 +226,7 @@ public sealed class RefusedBranchTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void Block_that_nobody_calls_invalid_any_more_comes_back_with_what_hangs_on_it(bool isRestarted)
+    public void Block_that_is_no_longer_rejected_is_restored_with_its_descendants(bool isRestarted)
     {
         FollowWorld world = Signed(100, 110);
         BlockId first = world.Block(108).Id;
@@ -234,7 +238,7 @@ public sealed class RefusedBranchTests
         }
 
         Assert.Equal(world.Block(107).Id, world.Record.ContiguousHead);
-        world.Say("a", "reth", null);   // the chain has left the block: that is no other opinion of it
+        world.Say("a", "reth", null);   // the block was reorged out, so this is not a retraction
         world.At(201, () => world.Tick());
         Assert.Equal(world.Block(107).Id, world.Record.ContiguousHead);
         if (isRestarted) world.Restart();
@@ -246,7 +250,7 @@ public sealed class RefusedBranchTests
     }
 
     [Fact]
-    public void Block_that_the_source_has_as_safe_is_right_whatever_clients_say()
+    public void Block_that_the_source_reports_as_safe_is_valid_even_if_clients_reject_it()
     {
         FollowWorld world = Signed(100, 110);
         world.Tell(null, world.Block(108), null);
@@ -258,7 +262,7 @@ public sealed class RefusedBranchTests
     }
 
     [Fact]
-    public void Source_that_contradicts_what_it_called_final_is_doubted_and_named()
+    public void Source_that_contradicts_its_own_finalized_block_is_distrusted_and_reported()
     {
         FollowWorld world = Signed(100, 120);
         world.Tell(null, world.Block(110), world.Block(105));

@@ -4,7 +4,7 @@ using OpSync.Sync.Heads;
 
 namespace OpSync.Sync.Tests.Heads;
 
-/// <summary>A trusted source that missed an upgrade, beside a sequencer that goes on.</summary>
+/// <summary>Tests a trusted source that missed a hardfork while the sequencer continues.</summary>
 public sealed class SourceDisputeTests
 {
     private const ulong SplitAt = 141;
@@ -16,17 +16,17 @@ public sealed class SourceDisputeTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void Newest_blocks_follow_the_sequencer_and_safe_ones_stay_until_the_source_is_mended(bool isServed)
+    public void Unsafe_head_follows_the_sequencer_and_the_safe_head_holds_until_the_source_is_fixed(bool isServed)
     {
         Begin();
         for (ulong n = 201; n <= 209; n++)
         {
             Tell(n, isLost: true);
-            if (isServed) _world.FillAll();   // peers have the blocks of the wrong branch, too
+            if (isServed) _world.FillAll();   // peers also serve the wrong branch
             Hear(n);
         }
 
-        // Eight blocks later the sequencer has still signed nothing else.
+        // Eight blocks later, the sequencer is still on its own branch.
         Settle();
         Assert.Equal((Good(209).Id, Good(209).Id), (Record.Unsafe?.Id, Record.ContiguousHead));
         _world.AssertWhole(100, Good(209).Id);
@@ -34,7 +34,7 @@ public sealed class SourceDisputeTests
         Assert.True(Record.Finalized?.Id.Number < 130);
         Assert.InRange(Record.Dispute!.First, SplitAt, 160UL);
 
-        // The source is asked until it is known from where on they differ.
+        // The source is queried until the fork point is known.
         for (ulong n = 210; n <= 330; n++)
         {
             Hear(n);
@@ -43,7 +43,7 @@ public sealed class SourceDisputeTests
         }
 
         Assert.Equal((SplitAt, Good(SplitAt - 1).Id), (Record.Dispute!.First, Record.Safe?.Id));
-        Assert.Equal(Record.Safe?.Id, Record.Finalized?.Id);   // what lies below a dead final block is final
+        Assert.Equal(Record.Safe?.Id, Record.Finalized?.Id);   // shared ancestors of the source's finalized block are finalized
 
         Tell(331, isLost: false);
         Settle();
@@ -53,9 +53,9 @@ public sealed class SourceDisputeTests
         _world.AssertWhole(100, Good(330).Id);
     }
 
-    /// <summary>The machine's clock is set, or the machine sleeps.</summary>
+    /// <summary>The machine's clock jumps, or the machine is suspended.</summary>
     [Fact]
-    public void Time_alone_makes_no_dispute()
+    public void Elapsed_time_alone_starts_no_dispute()
     {
         Begin();
         Tell(201, isLost: true);
@@ -67,7 +67,7 @@ public sealed class SourceDisputeTests
     }
 
     [Fact]
-    public void Dispute_outlives_the_process()
+    public void Dispute_survives_a_restart()
     {
         Begin();
         for (ulong n = 201; n <= 210; n++)
@@ -86,9 +86,9 @@ public sealed class SourceDisputeTests
         Assert.InRange(Record.Safe!.Value.Id.Number, 130UL, SplitAt - 1);
     }
 
-    /// <summary>The peers are gone, or the sequencer has another key.</summary>
+    /// <summary>The peers are gone, or the sequencer has changed its key.</summary>
     [Fact]
-    public void Silence_ends_no_dispute()
+    public void Absence_of_signed_blocks_does_not_end_a_dispute()
     {
         Dispute();
         for (ulong n = 6_000; n < 6_003; n++)   // three hours later
@@ -102,9 +102,9 @@ public sealed class SourceDisputeTests
         Assert.Equal(Good(230).Id, Record.ContiguousHead);
     }
 
-    /// <summary>op-node begins below its safe block after a restart, and derives the same fork again.</summary>
+    /// <summary>After a restart, op-node starts below its safe block and derives the same branch again.</summary>
     [Fact]
-    public void Source_that_steps_back_below_its_fork_is_in_dispute_as_soon_as_it_is_there_again()
+    public void Source_that_rewinds_below_its_fork_point_is_disputed_as_soon_as_it_diverges_again()
     {
         Dispute();
         Hear(231);
@@ -115,7 +115,7 @@ public sealed class SourceDisputeTests
     }
 
     [Fact]
-    public void Fork_does_not_become_final_where_the_source_steps_back_while_nobody_signs()
+    public void Disputed_branch_is_not_finalized_when_the_source_rewinds_while_no_blocks_are_signed()
     {
         Dispute();
         _world.At(6_000, () => _world.Tell(Lost(6_000), Good(135), Good(110)));   // three hours later
@@ -133,7 +133,7 @@ public sealed class SourceDisputeTests
     }
 
     [Fact]
-    public void Source_that_is_mended_while_nobody_signs_ends_the_dispute()
+    public void Fixed_source_ends_the_dispute_while_no_blocks_are_signed()
     {
         Dispute();
         for (ulong n = 6_000; n < 6_020; n++)
@@ -146,7 +146,7 @@ public sealed class SourceDisputeTests
     }
 
     [Fact]
-    public void One_answer_of_a_mended_node_makes_no_fork_final_that_another_one_behind_the_address_is_on()
+    public void One_response_from_a_fixed_node_does_not_finalize_the_branch_of_its_load_balanced_peer()
     {
         Dispute();
         for (ulong n = 6_000; n < 6_003; n++) Tell(n, isLost: true);
@@ -162,7 +162,7 @@ public sealed class SourceDisputeTests
     }
 
     [Fact]
-    public void Fork_is_found_also_when_the_source_is_past_a_silent_sequencer()
+    public void Fork_point_is_found_when_the_source_is_ahead_of_a_silent_sequencer()
     {
         Begin();
         _world.Tell(null, Lost(190), Good(110));
@@ -172,16 +172,16 @@ public sealed class SourceDisputeTests
     }
 
     [Fact]
-    public void Block_of_a_source_that_calls_nothing_safe_ends_no_dispute()
+    public void Block_from_a_source_without_a_safe_head_does_not_end_a_dispute()
     {
         Dispute();
         _world.At(6_000, () => _world.Tell(null, Lost(5_950), Lost(5_910)));
-        _world.Tell(null, null, null, Good(SplitAt));   // it is syncing anew
+        _world.Tell(null, null, null, Good(SplitAt));   // the source is resyncing
         Assert.Equal(Good(SplitAt - 1).Id, Record.Safe?.Id);
     }
 
     [Fact]
-    public void Disputed_block_that_clients_call_invalid_ends_the_dispute()
+    public void Dispute_ends_when_clients_reject_the_disputed_block()
     {
         Dispute();
         foreach (string client in (string[])["reth", "geth"]) _world.Say(client, client, Good(SplitAt).Id);
@@ -195,7 +195,7 @@ public sealed class SourceDisputeTests
     }
 
     [Fact]
-    public void Sequencer_that_goes_over_to_the_branch_of_the_source_ends_the_dispute()
+    public void Dispute_ends_when_the_sequencer_switches_to_the_source_branch()
     {
         Begin();
         for (ulong n = 201; n <= 210; n++)
@@ -213,13 +213,13 @@ public sealed class SourceDisputeTests
     }
 
     [Fact]
-    public void Final_block_that_the_sequencer_never_signed_is_final_for_nobody()
+    public void Finalized_block_that_the_sequencer_never_signed_is_not_accepted()
     {
         Begin();
         _world.Tell(Lost(200), Lost(180), Lost(170));
         Assert.Equal(Good(110).Id, Record.Finalized?.Id);
 
-        // Nor is it for a service that starts now, with the source and one signed block.
+        // The same holds for a service that has just started, with only the source and one signed block.
         FollowWorld young = new();
         young.Hear(young.Block(200));
         L2BlockRef LostAt(ulong number) => young.Block(number, fork: 1, splitAt: SplitAt);
@@ -230,9 +230,9 @@ public sealed class SourceDisputeTests
         Assert.Equal(young.Block(170).Id, young.Record.Finalized?.Id);
     }
 
-    /// <summary>It has synced anew, from a wrong L1, and its blocks come from the top down.</summary>
+    /// <summary>The source has resynced from a wrong L1, and its blocks are fetched from the top down.</summary>
     [Fact]
-    public void Only_source_on_a_branch_that_parts_far_below_what_is_final_makes_nothing_final()
+    public void Only_source_that_diverges_far_below_the_finalized_head_finalizes_nothing()
     {
         FollowWorld world = new(depth: FollowOptions.All, isSigned: false);
         L2BlockRef LostAt(ulong number) => world.Block(number, fork: 1, splitAt: 500);
@@ -324,7 +324,7 @@ public sealed class SourceDisputeTests
         _world.Tell(null, Good(130), Good(110));
     }
 
-    /// <summary>The sequencer goes on up to block 230 without the source.</summary>
+    /// <summary>Lets the sequencer continue to block 230 while the source diverges.</summary>
     private void Dispute()
     {
         Begin();
@@ -339,7 +339,7 @@ public sealed class SourceDisputeTests
 
     private void Hear(ulong number) => _world.At(number, () => _world.Hear(Good(number)));
 
-    /// <summary>The source tells its heads, and its block at the height that is asked for.</summary>
+    /// <summary>Delivers the source's heads and its block at the requested height.</summary>
     private void Tell(ulong tip, bool isLost)
     {
         L2BlockRef At(ulong n) => isLost ? Lost(n) : Good(n);
@@ -347,6 +347,6 @@ public sealed class SourceDisputeTests
         _world.At(tip, () => _world.Tell(null, At(tip - 50), At(tip - 90), at));
     }
 
-    /// <summary>Ranges are filled, and time goes by.</summary>
+    /// <summary>Fills the ranges and advances time.</summary>
     private void Settle() => _world.FillAll();
 }

@@ -8,10 +8,10 @@ using OpSync.Sync.Tests.Ranges;
 
 namespace OpSync.Sync.Tests.Heads;
 
-/// <summary>What several trusted sources say together, whatever becomes of some of them.</summary>
+/// <summary>Tests the quorum of trusted sources when some of them fail.</summary>
 public sealed class SourceQuorumTests
 {
-    /// <summary>The other branch has its own blocks from here on.</summary>
+    /// <summary>First height at which the other branch differs.</summary>
     private const ulong SplitAt = 1_000;
 
     private static readonly TimeSpan Period = TimeSpan.FromSeconds(4);
@@ -24,7 +24,7 @@ public sealed class SourceQuorumTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void Block_below_the_safe_one_is_passed_on_if_most_sources_name_it(bool isOneOther)
+    public void Block_below_the_safe_head_is_accepted_if_a_majority_reports_it(bool isOneOther)
     {
         World world = new(new Random(1), 2);
         L2BlockRef safe = Block(2_000, isOther: false), asked = Block(1_500, isOther: false);
@@ -34,13 +34,13 @@ public sealed class SourceQuorumTests
     }
 
     [Fact]
-    public void Most_sources_are_believed_whatever_becomes_of_the_others()
+    public void Majority_of_sources_wins_regardless_of_how_the_others_fail()
     {
         Assert.Empty(SeedRun.Play(usual: 50, static seed =>
         {
             Random random = new(seed);
             int count = random.Next(3, 8), bad = random.Next((count + 1) / 2);
-            int names = random.Next(1, 4);   // of each bad one
+            int names = random.Next(1, 4);   // aliases per faulty source
             World world = new(random, count + (bad * (names - 1)), i => i < bad * names ? i / names : i);
             for (int i = 0; i < bad * names; i++)
                 world.Sources[i].Manner = i % names == 0 ? (Manner)random.Next(1, 7) : world.Sources[i - 1].Manner;
@@ -54,7 +54,7 @@ public sealed class SourceQuorumTests
     }
 
     [Fact]
-    public void Two_that_disagree_make_nothing_safe_or_final_and_both_are_named()
+    public void Two_conflicting_sources_advance_neither_safe_nor_finalized_and_both_are_reported()
     {
         World world = new(new Random(1), 2);
         Assert.True(world.Run(rounds: 20) <= 40);
@@ -63,14 +63,14 @@ public sealed class SourceQuorumTests
         Assert.Equal(["0", "1"], world.Votes.Split!.Sides.SelectMany(static s => s).Order());
         Assert.All(world.Told, static b => Assert.True(b.Id.Number < SplitAt));
 
-        // Mended, it costs nothing more.
+        // Once fixed, the source causes no further lag.
         world.Sources[1].Manner = Manner.Good;
         Assert.True(world.Run(rounds: 10) <= 40);
         Assert.Null(world.Votes.Split);
     }
 
     [Fact]
-    public void Sequencer_decides_between_two()
+    public void Sequencer_breaks_a_tie_between_two_sources()
     {
         World world = new(new Random(1), 3) { IsSigned = true };
         world.Sources[0].Manner = Manner.Silent;
@@ -86,7 +86,7 @@ public sealed class SourceQuorumTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void Two_names_of_one_that_goes_astray_do_not_outvote_another(bool isSigned)
+    public void Two_aliases_of_a_diverged_source_do_not_outvote_another_source(bool isSigned)
     {
         World world = new(new Random(1), 3, static i => i / 2) { IsSigned = isSigned };
         Assert.True(world.Run(rounds: 20) <= 40);
@@ -99,7 +99,7 @@ public sealed class SourceQuorumTests
     }
 
     [Fact]
-    public void Names_of_one_source_stand_in_for_each_other()
+    public void Aliases_of_one_source_substitute_for_each_other()
     {
         World world = new(new Random(1), 3, static i => i / 2) { IsSigned = true };
         world.Sources[0].Manner = Manner.Silent;
@@ -113,7 +113,7 @@ public sealed class SourceQuorumTests
     [InlineData(Manner.Stopped, SourceHealth.Stopped)]
     [InlineData(Manner.WithoutL1, SourceHealth.Stopped)]
     [InlineData(Manner.Late, SourceHealth.Lagging)]
-    internal void One_of_two_that_brings_nothing_is_named_and_soon_costs_nothing(Manner manner, SourceHealth standing)
+    internal void Unproductive_one_of_two_sources_is_reported_and_soon_causes_no_lag(Manner manner, SourceHealth standing)
     {
         World world = new(new Random(1), 2);
         world.Run(rounds: 10);
@@ -180,10 +180,10 @@ public sealed class SourceQuorumTests
         Late,
         Elsewhere,
 
-        /// <summary>It begins anew, and names blocks of long ago.</summary>
+        /// <summary>Restarts and reports very old blocks.</summary>
         Restarting,
 
-        /// <summary>It has lost its L1 endpoint: new blocks come from its peers, and none becomes safe.</summary>
+        /// <summary>Has lost its L1 endpoint: new blocks arrive from its peers, but none becomes safe.</summary>
         WithoutL1,
     }
 
@@ -194,13 +194,13 @@ public sealed class SourceQuorumTests
         public Manner Manner { get; set; }
     }
 
-    /// <summary>Sources that derive a chain, each a little later or earlier, and the silo that asks them.</summary>
+    /// <summary>Sources that derive a chain with slightly different lags, and the silo that polls them.</summary>
     private sealed class World
     {
         private readonly Random _random;
         private readonly AncestryIndex _ancestry = new();
 
-        /// <param name="voiceOf">Whose voice each of them has; null if each has its own.</param>
+        /// <param name="voiceOf">Maps each source to the vote it shares; null if each has its own.</param>
         public World(Random random, int count, Func<int, int>? voiceOf = null)
         {
             _random = random;
@@ -226,11 +226,11 @@ public sealed class SourceQuorumTests
 
         public bool IsSigned { get; init; }
 
-        /// <summary>Every block that was called safe or final.</summary>
+        /// <summary>Every block reported as safe or finalized.</summary>
         public List<L2BlockRef> Told { get; } = [];
 
-        /// <summary>Asks all of them some times.</summary>
-        /// <returns>Blocks by which the safe head that they agreed on is late.</returns>
+        /// <summary>Polls all sources for a number of rounds.</summary>
+        /// <returns>The lag of the agreed safe head, in blocks.</returns>
         public ulong Run(int rounds)
         {
             ulong safe = 0;

@@ -4,17 +4,19 @@ using OpSync.TestKit;
 
 namespace OpSync.Sync.Tests.Nodes;
 
-/// <summary>What real clients did on a bad day: each comes on by itself.</summary>
+/// <summary>Failures observed in real clients. Each client must recover automatically.</summary>
 public sealed class BadDayTests
 {
     private static readonly Instant s_start = (Instant)DateTimeOffset.UnixEpoch;
 
-    /// <summary>op-reth rebuilds indices at its start. Then it calls itself syncing until it has a new head, and gets none if
-    /// everybody waits for the end of that.</summary>
+    /// <summary>
+    /// op-reth rebuilds indices at startup and then reports syncing until it gets a new head. Waiting for the sync to end would
+    /// deadlock.
+    /// </summary>
     [Theory]
     [InlineData(NodeSyncMode.ConsensusLayer)]
     [InlineData(NodeSyncMode.ExecutionLayer)]
-    public void Client_that_calls_itself_syncing_until_it_has_a_new_head_gets_one(NodeSyncMode mode)
+    public void Client_that_reports_syncing_until_it_has_a_new_head_is_sent_one(NodeSyncMode mode)
     {
         EngineWorld world = new(new EngineDriverOptions { Mode = mode }, ClientKind.Reth) { Top = 300 };
         world.RunUntilTip();
@@ -28,25 +30,27 @@ public sealed class BadDayTests
     }
 
     [Fact]
-    public void New_client_in_execution_layer_mode_without_peers_is_handed_the_blocks()
+    public void New_client_in_execution_layer_mode_without_peers_is_sent_the_payloads()
     {
         EngineWorld world = new(new EngineDriverOptions { Mode = NodeSyncMode.ExecutionLayer }, ClientKind.Reth);
         world.Engine.Restart(lost: 0, isWaking: true);
         Assert.InRange(world.RunUntil(() => world.IsAtTip), TimeSpan.Zero, TimeSpan.FromSeconds(30));
     }
 
-    /// <summary>Its first blocks are not stored here. Whether it listens, the word for its own head shows.</summary>
+    /// <summary>
+    /// The client's first blocks are not stored locally. Its response for its own head shows whether it accepts updates.
+    /// </summary>
     [Fact]
-    public void Blocks_that_are_missing_here_are_fetched_for_a_client_that_only_says_that_it_is_syncing()
+    public void Missing_blocks_are_backfilled_for_a_client_that_only_reports_syncing()
     {
         EngineWorld world = new(new EngineDriverOptions { Mode = NodeSyncMode.ExecutionLayer }, ClientKind.Reth) { Lowest = 200 };
         world.Engine.Restart(lost: 0, isWaking: true);
         Assert.InRange(world.RunUntil(() => world.IsAtTip), TimeSpan.Zero, TimeSpan.FromSeconds(45));
     }
 
-    /// <summary>Not even its own head is stored here.</summary>
+    /// <summary>Not even the client's head is stored locally.</summary>
     [Fact]
-    public void Client_without_peers_whose_head_is_not_stored_here_gets_what_is_missing()
+    public void Client_without_peers_whose_head_is_not_stored_gets_the_missing_blocks()
     {
         EngineWorld world = new(new EngineDriverOptions { Mode = NodeSyncMode.ExecutionLayer }, ClientKind.Reth) { Top = 100 };
         world.RunUntilTip();
@@ -55,14 +59,14 @@ public sealed class BadDayTests
         Assert.InRange(world.RunUntil(() => world.IsAtTip), TimeSpan.Zero, TimeSpan.FromMinutes(2));
     }
 
-    /// <summary>Its times of forks were corrected, and its version is the same.</summary>
+    /// <summary>The client's hardfork times were corrected without a version change.</summary>
     [Fact]
-    public void Client_that_comes_back_takes_back_what_it_called_invalid()
+    public void Reconnected_client_has_its_invalid_mark_cleared()
     {
         OpSync.Codec.Primitives.BlockId[] chain = [.. DevnetBlocks.Ids];
         EngineDriver queue = new(new EngineDriverOptions { Refused = chain[300] }, s_start);
         queue.On(new NodeStepResult.Looked(new NodeHeads(chain[299]), HeadRelation.Canonical), s_start);
-        Assert.Equal((chain[300], 1), (queue.Refused, queue.Reconnects));   // it may have come back before this feed began
+        Assert.Equal((chain[300], 1), (queue.Refused, queue.Reconnects));   // it may have restarted before this driver started
         queue.On(new NodeStepResult.Failed(new NodeRpcResponse(NodeStatusCode.Unreachable)), s_start);
         queue.On(new NodeStepResult.Looked(new NodeHeads(chain[299]), HeadRelation.Canonical), s_start);
         Assert.Equal((null, 2), (queue.Report.Refused, queue.Reconnects));
@@ -70,9 +74,9 @@ public sealed class BadDayTests
             new NodeStep.Resend(chain[300]), queue.Next(new NodeSyncTarget(chain[299]), s_start + TimeSpan.FromSeconds(1)));
     }
 
-    /// <summary>A refused block is offered to nobody. An old word that is said again would keep it so for ever.</summary>
+    /// <summary>A rejected block is sent to no client, so repeating a stale rejection would block it forever.</summary>
     [Fact]
-    public void Chain_hears_only_what_the_client_that_runs_now_has_said()
+    public void Chain_receives_only_reports_from_the_currently_running_client()
     {
         OpSync.Codec.Primitives.BlockId[] chain = [.. DevnetBlocks.Ids];
         Instant now = s_start;
@@ -95,9 +99,9 @@ public sealed class BadDayTests
             now);
     }
 
-    /// <summary>A far head would begin a staged sync, which in newer versions of reth only a restart ends.</summary>
+    /// <summary>A distant head would start a staged sync, which only a restart ends in newer reth versions.</summary>
     [Fact]
-    public void Client_that_is_to_be_handed_its_blocks_never_hears_of_a_far_head()
+    public void Client_in_consensus_layer_mode_is_never_sent_a_distant_head()
     {
         EngineWorld world = new(kind: ClientKind.Reth) { Top = 300 };
         world.Engine.Restart(lost: 0, isWaking: true);
@@ -107,14 +111,14 @@ public sealed class BadDayTests
         Assert.All(world.Steps.OfType<NodeStep.Push>(), static p => Assert.Equal(1UL, p.First));
     }
 
-    /// <summary>Asked for a pruned block it fails, and that is no "none".</summary>
-    /// <param name="keeps">Blocks that it keeps.</param>
-    /// <param name="safeLag">Blocks from its newest one down to the safe one; null without a trusted source.</param>
+    /// <summary>A request for a pruned block returns an error, which must not be treated as "not found".</summary>
+    /// <param name="keeps">Number of blocks that the client retains.</param>
+    /// <param name="safeLag">Distance from its head to the safe block; null without a trusted source.</param>
     [Theory]
     [InlineData(100, null)]
     [InlineData(10, null)]
     [InlineData(10, 20)]
-    public void Client_that_prunes_follows_replaced_blocks(int keeps, int? safeLag)
+    public void Pruning_client_follows_a_reorg(int keeps, int? safeLag)
     {
         EngineWorld world = new(kind: ClientKind.Reth) { Top = 400, SafeLag = (ulong?)safeLag };
         world.Engine.Keeps = (ulong)keeps;
@@ -125,11 +129,11 @@ public sealed class BadDayTests
         Assert.InRange(world.RunUntil(() => world.IsAtTip), TimeSpan.Zero, TimeSpan.FromSeconds(12));
     }
 
-    /// <summary>It was forgotten at an upgrade. Nobody has to tell OpSync that it is a new one now.</summary>
+    /// <summary>The client missed a hardfork. OpSync must detect the upgrade without operator action.</summary>
     [Theory]
     [InlineData(ClientKind.Geth)]
     [InlineData(ClientKind.Reth)]
-    public void Client_that_was_forgotten_at_an_upgrade_is_named_and_goes_on_once_it_is_upgraded(ClientKind kind)
+    public void Client_that_missed_a_hardfork_is_reported_and_resumes_once_upgraded(ClientKind kind)
     {
         EngineWorld world = new(kind: kind) { Top = 300 };
         world.Engine.OutdatedFrom = 250;
@@ -145,14 +149,15 @@ public sealed class BadDayTests
         world.RunUntilTip();
     }
 
-    /// <summary>op-reth calls an ancestor of its head valid and stays where it is. Whoever takes it back then throws good blocks
-    /// away.</summary>
+    /// <summary>
+    /// op-reth returns VALID for an ancestor of its head without moving. Rewinding it would discard valid blocks.
+    /// </summary>
     [Fact]
-    public void Client_is_not_to_be_taken_back_because_the_chain_came_back_to_its_blocks()
+    public void No_rewind_is_advised_when_the_chain_returns_to_the_client_blocks()
     {
         EngineWorld world = new(kind: ClientKind.Reth) { Top = 365 };
         world.RunUntilTip();
-        world.Reorganise(461);   // what it has stays stored
+        world.Reorganise(461);   // the client's blocks stay stored
         for (int times = 0; times < 100; times++)
         {
             world.Top = times % 2 == 0 ? 361UL : 365;
@@ -163,10 +168,12 @@ public sealed class BadDayTests
         world.RunUntilTip();
     }
 
-    /// <summary>With <c>--syncmode=execution-layer</c> op-node names each block that it hears of, and leaves the ones before to
-    /// peers that its client does not have.</summary>
+    /// <summary>
+    /// With <c>--syncmode=execution-layer</c>, op-node reports each gossiped block as its head and leaves the earlier blocks to
+    /// EL peers, which its client does not have.
+    /// </summary>
     [Fact]
-    public void Op_node_that_names_what_its_client_lacks_is_not_at_the_tip_and_gets_there()
+    public void Op_node_whose_head_is_ahead_of_its_client_is_not_at_the_tip_and_is_synced_to_it()
     {
         OpNodeWorld world = new(OpNodeKind.OpNode, has: 430);
         world.Node.IsLeavingSync = true;
@@ -179,12 +186,14 @@ public sealed class BadDayTests
         Assert.Equal(world.At(460), world.Node.Executed);
     }
 
-    /// <summary>Outdated clients may have stopped the chain below its first stored block. It goes on only once the service sees
-    /// that one of them is upgraded.</summary>
+    /// <summary>
+    /// Outdated clients may have stopped the chain below its first stored block. It resumes only when the service sees that one
+    /// of them has been upgraded.
+    /// </summary>
     [Theory]
     [InlineData(NodeKind.Engine)]
     [InlineData(NodeKind.OpNode)]
-    public void Node_is_looked_at_while_there_is_no_block_for_it(NodeKind kind)
+    public void Node_is_polled_while_there_is_no_block_for_it(NodeKind kind)
     {
         Instant now = (Instant)DateTimeOffset.UnixEpoch, end = now + TimeSpan.FromMinutes(1);
         NodeDriver feed = kind == NodeKind.Engine ? new EngineDriver(new EngineDriverOptions(), now) : new OpNodeDriver(now);

@@ -3,12 +3,12 @@ using OpSync.TestKit;
 
 namespace OpSync.Sync.Tests.Nodes;
 
-/// <summary>Pauses are measured by a clock that goes on while the machine sleeps.</summary>
+/// <summary>Checks that intervals use a clock that keeps running while the machine is suspended.</summary>
 public sealed class BootTimeTests
 {
-    /// <summary>The system's own count has the sleeps in it, and two digits after the point.</summary>
+    /// <summary>The system uptime includes suspended time and has 2 decimal places.</summary>
     [Fact]
-    public void Timestamps_count_from_the_start_of_the_machine_with_its_sleeps()
+    public void Timestamps_count_from_boot_including_suspended_time()
     {
         Skip.UnlessLinux();
         TimeProvider time = BootTime.Of(TimeProvider.System);
@@ -19,7 +19,7 @@ public sealed class BootTimeTests
     }
 
     [Fact]
-    public void Other_clocks_stay_as_they_are()
+    public void Other_time_providers_are_returned_unchanged()
     {
         SteadyTimeProvider other = new(TimeProvider.System);
         Assert.Same(other, BootTime.Of(other));

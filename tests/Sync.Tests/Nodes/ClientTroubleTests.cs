@@ -3,14 +3,14 @@ using OpSync.Sync.Nodes;
 
 namespace OpSync.Sync.Tests.Nodes;
 
-/// <summary>Trouble of execution clients: what OpSync mends, and what it says of the rest.</summary>
+/// <summary>Tests execution client problems: which ones OpSync fixes, and how it reports the rest.</summary>
 public sealed class ClientTroubleTests
 {
-    /// <summary>The word of the client stops the client alone, and no longer than the chain has the block.</summary>
+    /// <summary>An INVALID response stops only that client, and only while the block is canonical.</summary>
     [Theory]
     [InlineData(ClientKind.Geth)]
     [InlineData(ClientKind.Reth)]
-    public void Invalid_block_stops_it_until_the_chain_has_another_one(ClientKind kind)
+    public void Invalid_block_stops_the_client_until_it_is_reorged_out(ClientKind kind)
     {
         EngineWorld world = new(kind: kind) { Top = 200 };
         world.Engine.Bad.Add(world.Chain[200].Hash);
@@ -20,16 +20,16 @@ public sealed class ClientTroubleTests
         Assert.Contains(world.Chain[200].Hash.ToString(), world.Queue.Status.Text, StringComparison.Ordinal);
         Assert.Equal((world.Chain[200], kind == ClientKind.Reth ? "reth" : "Geth"), (world.Queue.Refused, world.Queue.Client));
 
-        // The news of another block there is enough: nothing waits for a time.
+        // The notification of a replacement block is enough; no timer is involved.
         world.Reorganise(200);
         Assert.InRange(world.RunUntil(() => world.IsAtTip), TimeSpan.Zero, TimeSpan.FromMilliseconds(20));
         Assert.Null(world.Queue.Refused);
         world.RunUntilTip();
     }
 
-    /// <summary>op-reth goes on with a sibling of an invalid block once it hears of a head below.</summary>
+    /// <summary>op-reth accepts a sibling of an invalid block after a forkchoice update to a lower head.</summary>
     [Fact]
-    public void Client_hears_of_the_head_below_an_invalid_block()
+    public void Client_is_sent_a_forkchoice_update_for_the_parent_of_an_invalid_block()
     {
         EngineWorld world = new(kind: ClientKind.Reth) { Top = 199 };
         world.RunUntilTip();
@@ -40,14 +40,14 @@ public sealed class ClientTroubleTests
         Assert.Equal([199UL], world.Choices.Select(static c => c.Head.Number));
     }
 
-    /// <summary>Told of a head that it has lost, it would go to its peers.</summary>
+    /// <summary>A forkchoice update for a head that the client has lost would start EL sync.</summary>
     [Fact]
-    public void Client_that_refuses_a_block_right_after_a_restart_hears_of_no_head_that_it_has_lost()
+    public void Client_that_rejects_a_block_right_after_a_restart_is_not_sent_a_head_it_has_lost()
     {
         EngineWorld world = new(kind: ClientKind.Reth) { Top = 400, HasPeers = true };
         world.RunUntilTip();
         world.Steps.Clear();
-        world.RunUntil(() => world.Steps is [NodeStep.Look]);   // the next one is far
+        world.RunUntil(() => world.Steps is [NodeStep.Look]);   // the next poll is far off
         world.Engine.Restart(lost: 70);
         world.Engine.Bad.Add(world.At(401).Hash);
         world.Top = 401;
@@ -56,7 +56,7 @@ public sealed class ClientTroubleTests
     }
 
     [Fact]
-    public void Client_on_a_replaced_branch_is_not_called_ahead_when_the_chain_goes_back()
+    public void Client_on_a_reorged_branch_is_not_reported_as_ahead_when_the_chain_rewinds()
     {
         EngineWorld world = new(kind: ClientKind.Reth) { Top = 400, SafeLag = null };
         world.RunUntilTip();
@@ -68,13 +68,13 @@ public sealed class ClientTroubleTests
         Assert.NotEqual(NodeState.Ahead, world.Queue.Status.State);
     }
 
-    /// <summary>An older version has left two branches side by side.</summary>
+    /// <summary>The store has adjacent blocks from two branches, as older versions can leave them.</summary>
     [Fact]
-    public void Break_among_the_stored_blocks_is_fetched_anew() => new EngineWorld { BrokenAt = 200 }.RunUntilTip();
+    public void Discontinuity_in_the_stored_blocks_is_refetched() => new EngineWorld { BrokenAt = 200 }.RunUntilTip();
 
-    /// <summary>op-geth after some kills: every new block is valid, and its head stays where it is.</summary>
+    /// <summary>Seen in op-geth after some kills: it returns VALID for every new block, but its head does not advance.</summary>
     [Fact]
-    public void Client_whose_head_does_not_move_is_named_within_half_a_minute()
+    public void Client_with_a_stalled_head_is_reported_within_30_seconds()
     {
         EngineWorld world = new() { Top = 400 };
         world.RunUntilTip();
@@ -90,7 +90,7 @@ public sealed class ClientTroubleTests
 
     /// <summary>op-geth has no state so far below its head.</summary>
     [Fact]
-    public void Way_back_of_a_client_that_cannot_give_up_so_many_blocks_is_told()
+    public void Rewind_command_is_suggested_when_a_client_cannot_reorg_that_deep()
     {
         EngineWorld world = new();
         world.RunUntilTip();
@@ -102,7 +102,7 @@ public sealed class ClientTroubleTests
     }
 
     [Fact]
-    public void Client_that_calls_a_replacement_too_deep_is_told_how_to_go_back()
+    public void Unwind_command_is_suggested_when_a_client_rejects_a_reorg_as_too_deep()
     {
         EngineWorld world = new(kind: ClientKind.Reth);
         world.RunUntilTip();
@@ -112,16 +112,16 @@ public sealed class ClientTroubleTests
         Assert.Contains("`op-reth stage unwind to-block 299`", world.Queue.Status.Text, StringComparison.Ordinal);
     }
 
-    /// <summary>What it does by itself takes as long as it takes, and it goes on hearing of new heads.</summary>
+    /// <summary>EL sync has no timeout, and the client keeps receiving new heads.</summary>
     [Fact]
-    public void Client_that_reports_stages_is_at_work_and_not_stuck()
+    public void Client_that_reports_sync_stages_is_syncing_and_not_stuck()
     {
         EngineWorld world = new(new EngineDriverOptions { Mode = NodeSyncMode.ExecutionLayer }, ClientKind.Reth)
         {
             HasPeers = true,
             Top = 400,
         };
-        world.Engine.IsAtWork = true;   // in its first stage, which shows nothing
+        world.Engine.IsAtWork = true;   // in its first stage, which reports no progress
         world.RunFor(TimeSpan.FromMinutes(14));
         Assert.Equal(NodeState.Syncing, world.Queue.Status.State);
         Assert.DoesNotContain("minutes", world.Queue.Status.Text, StringComparison.Ordinal);
@@ -135,9 +135,9 @@ public sealed class ClientTroubleTests
         Assert.Equal(0, world.Engine.Payloads);
     }
 
-    /// <summary>Somebody named a far head to a client that is to be handed the blocks.</summary>
+    /// <summary>Another driver sent a distant head to a client in consensus-layer mode.</summary>
     [Fact]
-    public void Client_in_stages_that_nobody_here_began_is_waited_for()
+    public void Staged_sync_started_by_another_driver_is_allowed_to_finish()
     {
         EngineWorld world = new(kind: ClientKind.Reth) { HasPeers = true };
         world.Engine.Choose(world.Chain[460], null, null);
@@ -147,12 +147,12 @@ public sealed class ClientTroubleTests
     }
 
     [Fact]
-    public void Client_in_execution_layer_mode_may_fetch_by_itself_again_when_it_is_far_behind()
+    public void Client_in_execution_layer_mode_returns_to_EL_sync_when_far_behind()
     {
         EngineWorld world = new(
             new EngineDriverOptions { Mode = NodeSyncMode.ExecutionLayer, SelfSyncMin = 100 }, ClientKind.Reth)
         { Top = 200 };
-        world.RunUntilTip();   // without peers it was stuck, and got them
+        world.RunUntilTip();   // without peers it stalled and was sent the payloads
         int payloads = world.Engine.Payloads;
         Assert.Equal(200, payloads);
         world.RunFor(TimeSpan.FromHours(1));

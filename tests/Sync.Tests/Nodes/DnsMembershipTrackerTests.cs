@@ -2,7 +2,7 @@ using OpSync.Sync.Nodes;
 
 namespace OpSync.Sync.Tests.Nodes;
 
-/// <summary>Nodes that come and go with the addresses of a name.</summary>
+/// <summary>Tests DNS discovery of nodes.</summary>
 public sealed class DnsMembershipTrackerTests
 {
     private static readonly TimeSpan s_pause = TimeSpan.FromSeconds(3);
@@ -12,37 +12,37 @@ public sealed class DnsMembershipTrackerTests
     private TimeSpan _now;
 
     [Fact]
-    public void Node_is_set_up_once_and_again_if_another_silo_has_forgotten_it()
+    public void Node_is_added_once_and_again_if_another_silo_removed_it()
     {
-        _nodes.Add(Node(1));   // from before this process
+        _nodes.Add(Node(1));   // added before this process started
         Assert.Equal([Node(1), Node(2)], _watch.Compare(_nodes, Set(1, 2), Set(), _now).Add);
-        Assert.Equal([Node(1), Node(2)], Step(Set(1, 2), Set()).Add);   // it could not be done
+        Assert.Equal([Node(1), Node(2)], Step(Set(1, 2), Set()).Add);   // the first attempt did not complete
         Assert.Empty(Step(Set(1, 2), Set()).Add);
         _nodes.Remove(Node(2));
         Assert.Equal([Node(2)], Step(Set(1, 2), Set()).Add);
     }
 
-    /// <summary>The remarks of the class have the table.</summary>
+    /// <summary>The expected times are listed in the remarks of the class under test.</summary>
     [Theory]
     [InlineData(true, true, false, 6)]
     [InlineData(true, false, false, 600)]
-    [InlineData(true, true, true, 597)]   // ten minutes after it came back
+    [InlineData(true, true, true, 597)]   // 10 minutes after it reappeared
     [InlineData(false, true, false, 600)]
     [InlineData(false, false, false, null)]
-    public void Node_is_forgotten_after_a_while(bool hasAnswer, bool isSilent, bool cameBack, int? seconds)
+    public void Node_missing_from_DNS_is_removed_after_a_grace_period(bool hasAnswer, bool isSilent, bool cameBack, int? seconds)
     {
         Step(Set(1, 2), Set());
         if (cameBack) Step(Set(1), Set());
         Step(Set(1, 2), Set());
-        TimeSpan start = _now;   // the first look without it
+        TimeSpan start = _now;   // the first lookup without it
         while (_nodes.Count == 2 && _now < TimeSpan.FromHours(2)) Step(hasAnswer ? Set(1) : null, isSilent ? Set(2) : Set());
         Assert.Equal(seconds, _nodes.Count == 2 ? null : (int)(_now - s_pause - start).TotalSeconds);
         Assert.Contains(Node(1), _nodes);
     }
 
-    /// <summary>Some servers give a few of many addresses, other ones each time.</summary>
+    /// <summary>Some DNS servers return a different subset of the addresses each time.</summary>
     [Fact]
-    public void Nodes_of_a_name_that_gives_its_addresses_in_turn_stay()
+    public void Nodes_are_kept_when_DNS_returns_rotating_subsets()
     {
         Random random = new(7);
         int[] all = [.. Enumerable.Range(1, 40)];

@@ -5,14 +5,14 @@ using OpSync.TestKit;
 
 namespace OpSync.Sync.Tests.Nodes;
 
-/// <summary>An execution client that somebody else drives too: its own op-node, an op-supernode, or another OpSync.</summary>
+/// <summary>Tests an execution client that has another driver: its own op-node, an op-supernode, or another OpSync.</summary>
 public sealed class DriverTests
 {
     private static readonly TimeSpan s_blockTime = TimeSpan.FromSeconds(2);
 
-    /// <summary>OpSync is added beside what runs.</summary>
+    /// <summary>OpSync is added to a running setup.</summary>
     [Fact]
-    public void Client_with_a_driver_is_told_nothing_at_a_start()
+    public void Client_with_another_driver_is_sent_nothing_at_startup()
     {
         EngineWorld world = Start();
         for (int n = 0; n < 30; n++) Produce(world, isDriven: true);
@@ -32,7 +32,7 @@ public sealed class DriverTests
     }
 
     [Fact]
-    public void Client_whose_driver_dies_is_taken_over_and_given_back()
+    public void Client_whose_driver_dies_is_taken_over_and_released_when_it_returns()
     {
         EngineWorld world = Start();
         for (int n = 0; n < 10; n++) Produce(world, isDriven: true);
@@ -116,9 +116,9 @@ public sealed class DriverTests
         Assert.InRange(delayed, 0, 1);
     }
 
-    /// <summary>He is always a little ahead.</summary>
+    /// <summary>The other driver is always slightly ahead.</summary>
     [Fact]
-    public void Driver_that_comes_later_is_noticed()
+    public void Driver_that_starts_later_is_detected()
     {
         EngineWorld world = new(kind: ClientKind.Reth) { Top = 300 };
         world.RunUntilTip();
@@ -133,9 +133,9 @@ public sealed class DriverTests
         Assert.InRange(world.Choices.Count(static c => c.Head.Number > 300), 0, 10);
     }
 
-    /// <summary>The chain then stands still.</summary>
+    /// <summary>The chain then stalls.</summary>
     [Fact]
-    public void Trial_ends_if_the_chain_leaves_the_block_that_was_held_back()
+    public void Driver_check_ends_if_the_withheld_block_is_reorged_out()
     {
         EngineWorld world = Start();
         world.RunUntilTip();
@@ -148,11 +148,11 @@ public sealed class DriverTests
         Assert.Equal((world.At(300), world.At(290)), (world.Engine.Head, world.Engine.Safe));
     }
 
-    /// <summary>Of an OpSync that was alone, a restart costs its clients two seconds.</summary>
+    /// <summary>Restarting an OpSync that was the only driver delays its clients by 2 seconds.</summary>
     [Theory]
     [InlineData(true, 4)]
     [InlineData(false, 8)]
-    public void Client_without_a_driver_is_taken_over_at_a_start(bool isAlone, int seconds)
+    public void Client_without_a_driver_is_taken_over_at_startup(bool isAlone, int seconds)
     {
         EngineWorld world = Start(isAlone);
         Assert.InRange(Until(world, isDriven: false, () => world.Engine.Head.Number == world.Top), 1, seconds);
@@ -165,7 +165,7 @@ public sealed class DriverTests
         return world;
     }
 
-    /// <summary>The chain makes a block, and a driver is done with it after 300 ms.</summary>
+    /// <summary>Produces a block, which the other driver finishes applying after 300 ms.</summary>
     private static void Produce(EngineWorld world, bool isDriven)
     {
         world.Top++;
@@ -174,7 +174,7 @@ public sealed class DriverTests
         world.RunFor(s_blockTime - TimeSpan.FromMilliseconds(300));
     }
 
-    /// <summary>Seconds until something holds.</summary>
+    /// <summary>Produces blocks until a condition holds, and returns the elapsed seconds.</summary>
     private static double Until(EngineWorld world, bool isDriven, Func<bool> holds)
     {
         Instant began = world.Now;
@@ -183,9 +183,9 @@ public sealed class DriverTests
         return (world.Now - began).TotalSeconds;
     }
 
-    /// <summary>No other driver may help it, however long it takes.</summary>
+    /// <summary>An op-supernode must be its client's only driver, however long it stalls.</summary>
     [Fact]
-    public void Client_of_a_supernode_is_never_told_anything()
+    public void Supernode_client_is_only_polled_and_never_driven()
     {
         Instant now = (Instant)new DateTimeOffset(2026, 12, 1, 0, 0, 0, TimeSpan.Zero);
         PassiveNodeDriver looker = new(NodeKind.Engine, null, now);

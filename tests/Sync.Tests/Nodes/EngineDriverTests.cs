@@ -4,7 +4,7 @@ using OpSync.TestKit;
 
 namespace OpSync.Sync.Tests.Nodes;
 
-/// <summary>Execution clients that answer as op-geth and op-reth do are brought to the tip of a real chain.</summary>
+/// <summary>Syncs simulated op-geth and op-reth clients to the tip of a real chain.</summary>
 public sealed class EngineDriverTests
 {
     [Fact]
@@ -19,17 +19,17 @@ public sealed class EngineDriverTests
     }
 
     [Fact]
-    public void Client_on_another_fork_goes_over_from_where_both_part()
+    public void Client_on_another_branch_is_reorged_from_the_common_ancestor()
     {
         EngineWorld world = new();
         world.GiveFork(from: 300, to: 350);
         world.RunUntilTip();
-        Assert.Equal(460 - 299, world.Engine.Payloads - 350);   // no block of before the fork comes twice
+        Assert.Equal(460 - 299, world.Engine.Payloads - 350);   // no block before the fork point is sent twice
     }
 
-    /// <summary>On another branch than that of its head a client takes many times longer for a block.</summary>
+    /// <summary>A client executes side-chain blocks many times more slowly than blocks on its canonical chain.</summary>
     [Fact]
-    public void Client_gets_one_block_of_another_branch_and_the_others_when_it_has_gone_over()
+    public void Client_is_sent_one_block_of_a_new_branch_and_the_rest_after_it_has_reorged()
     {
         EngineWorld world = new(kind: ClientKind.Reth);
         world.GiveFork(from: 100, to: 450);
@@ -38,7 +38,7 @@ public sealed class EngineDriverTests
     }
 
     [Fact]
-    public void Client_that_syncs_by_itself_gets_the_newest_block_only()
+    public void Client_in_EL_sync_is_sent_only_the_latest_head()
     {
         EngineWorld world = new(new EngineDriverOptions { Mode = NodeSyncMode.ExecutionLayer }) { HasPeers = true };
         world.RunUntilTip();
@@ -46,7 +46,7 @@ public sealed class EngineDriverTests
     }
 
     [Fact]
-    public void Chain_that_has_no_blocks_yet_is_no_reason_to_give_a_client_up()
+    public void Empty_chain_does_not_cause_a_fallback_from_EL_sync()
     {
         EngineWorld world = new(new EngineDriverOptions { Mode = NodeSyncMode.ExecutionLayer })
         {
@@ -60,7 +60,7 @@ public sealed class EngineDriverTests
     }
 
     [Fact]
-    public void Blocks_that_are_missing_here_are_fetched_down_to_where_both_forks_part()
+    public void Missing_blocks_are_backfilled_down_to_the_common_ancestor()
     {
         EngineWorld world = new() { Lowest = 351 };
         world.GiveFork(from: 300, to: 350);
@@ -69,7 +69,7 @@ public sealed class EngineDriverTests
     }
 
     [Fact]
-    public void Client_that_gets_nothing_from_peers_is_handed_the_blocks()
+    public void Client_that_gets_nothing_from_peers_is_sent_the_payloads()
     {
         EngineWorld world = new(new EngineDriverOptions { Mode = NodeSyncMode.ExecutionLayer });
         world.RunUntilTip();
@@ -77,7 +77,7 @@ public sealed class EngineDriverTests
     }
 
     [Fact]
-    public void Client_with_newer_blocks_is_left_alone()
+    public void Client_that_is_ahead_is_not_rewound()
     {
         EngineWorld world = new();
         world.RunUntilTip();
@@ -86,12 +86,13 @@ public sealed class EngineDriverTests
         Assert.Equal((NodeState.Ahead, 460UL), (world.Queue.Status.State, world.Engine.Head.Number));
     }
 
-    /// <summary>op-reth lets the forkchoice of an ancestor change nothing, so its head is of the old branch until the next
-    /// block.</summary>
+    /// <summary>
+    /// op-reth ignores a forkchoice update to an ancestor, so its head stays on the old branch until the next block.
+    /// </summary>
     [Theory]
     [InlineData(ClientKind.Geth)]
     [InlineData(ClientKind.Reth)]
-    public void Client_whose_blocks_the_chain_has_left_is_not_ahead(ClientKind kind)
+    public void Client_whose_blocks_were_reorged_out_is_not_ahead(ClientKind kind)
     {
         EngineWorld world = new(kind: kind);
         world.RunUntilTip();
@@ -112,19 +113,19 @@ public sealed class EngineDriverTests
     [InlineData(NodeStatusCode.HardforkMismatch, NodeState.Refusing, "fork times")]
     [InlineData(NodeStatusCode.Failed, NodeState.Refusing, "disk")]
     [InlineData(NodeStatusCode.Syncing, NodeState.Refusing, "--syncmode=full")]
-    public void Client_that_takes_nothing_is_explained_and_tried_again(NodeStatusCode status, NodeState state, string word)
+    public void Client_that_fails_every_call_gets_a_diagnosis_and_is_retried(NodeStatusCode status, NodeState state, string word)
     {
         EngineWorld world = new() { Fault = () => status };
         int steps = world.RunFor(TimeSpan.FromMinutes(10));
         Assert.Equal(state, world.Queue.Status.State);
         Assert.Contains(word, world.Queue.Status.Text, StringComparison.Ordinal);
-        Assert.InRange(steps, 10, 250);   // again and again, but no faster than every half minute in the end
+        Assert.InRange(steps, 10, 250);   // retries back off to one every 30 s
         world.Fault = static () => null;
         world.RunUntilTip();
     }
 
     [Fact]
-    public void Client_at_whose_port_nobody_listens_is_tried_every_second()
+    public void Unreachable_client_is_retried_every_second()
     {
         EngineWorld world = new() { Fault = static () => NodeStatusCode.Unreachable };
         Assert.InRange(world.RunFor(TimeSpan.FromMinutes(10)), 550, 601);
@@ -134,7 +135,7 @@ public sealed class EngineDriverTests
     }
 
     [Fact]
-    public void Client_that_has_not_run_its_newest_block_gets_it_again()
+    public void Client_that_has_not_executed_its_latest_block_is_sent_it_again()
     {
         EngineWorld world = new() { Top = 400 };
         world.RunUntilTip();
@@ -143,9 +144,9 @@ public sealed class EngineDriverTests
         world.RunUntilTip();
     }
 
-    /// <summary>A forkchoice for a block that it has lost would send op-reth to its peers, and into hours of stages.</summary>
+    /// <summary>A forkchoice update for a lost block would send op-reth into hours of staged sync.</summary>
     [Fact]
-    public void Client_that_was_killed_is_asked_for_its_newest_block_before_it_hears_of_another_one()
+    public void Killed_client_is_queried_for_its_head_before_the_next_forkchoice_update()
     {
         EngineWorld world = new(kind: ClientKind.Reth) { Top = 400, HasPeers = true };
         world.RunUntilTip();
@@ -157,9 +158,12 @@ public sealed class EngineDriverTests
         Assert.Equal([362UL, 394, 401], world.Choices.Select(static c => c.Head.Number).Distinct());
     }
 
-    /// <summary>Base makes five a second. News wake it, and what came while it worked is told at once.</summary>
+    /// <summary>
+    /// Base produces 5 blocks a second. A notification wakes the driver, and blocks that arrived while it was busy are sent
+    /// together.
+    /// </summary>
     [Fact]
-    public void Blocks_that_came_meanwhile_are_told_with_one_forkchoice()
+    public void Blocks_that_arrived_meanwhile_share_one_forkchoice_update()
     {
         EngineWorld world = new() { Top = 400, SafeLag = null };
         world.RunUntilTip();
@@ -172,7 +176,7 @@ public sealed class EngineDriverTests
     }
 
     [Fact]
-    public void Client_that_was_restarted_while_the_chain_stands_still_hears_of_its_safe_block_again()
+    public void Client_restarted_while_the_chain_is_stalled_is_sent_its_safe_head_again()
     {
         EngineWorld world = new(kind: ClientKind.Reth);
         world.RunUntilTip();
@@ -181,10 +185,12 @@ public sealed class EngineDriverTests
         Assert.InRange(world.RunUntil(() => world.Engine.Safe == world.At(440)), TimeSpan.Zero, TimeSpan.FromSeconds(11));
     }
 
-    /// <summary>Restarts, lost blocks, reorganisations, errors of every kind, in both modes: the heads are in order at each step,
-    /// no invalid block comes twice, and it ends at the tip or says why not.</summary>
+    /// <summary>
+    /// Injects restarts, lost blocks, reorgs and all error kinds in both modes. The heads stay ordered at each step, no invalid
+    /// block is sent twice, and the client reaches the tip or the status explains why not.
+    /// </summary>
     [Fact]
-    public void Bad_days_end_at_the_tip_or_with_a_cause()
+    public void Random_failures_end_at_the_tip_or_with_a_reported_cause()
     {
         int stopped = 0;
         for (int seed = 0; seed < 1_000; seed++)

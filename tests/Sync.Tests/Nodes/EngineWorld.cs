@@ -4,7 +4,7 @@ using OpSync.Sync.Nodes;
 
 namespace OpSync.Sync.Tests.Nodes;
 
-/// <summary>An <see cref="EngineDriver"/>, a client and the stored chain, step by step.</summary>
+/// <summary>Steps an <see cref="EngineDriver"/> against a simulated client and a stored chain.</summary>
 internal sealed class EngineWorld : ListStore
 {
     private static readonly Instant Start = (Instant)new DateTimeOffset(2026, 12, 1, 0, 0, 0, TimeSpan.Zero);
@@ -25,8 +25,7 @@ internal sealed class EngineWorld : ListStore
     /// <summary>True while nothing is stored.</summary>
     public bool IsEmpty { get; set; }
 
-    /// <summary>Blocks from the newest one down to the safe one, and twice that to the finalized one; null without a
-    /// source.</summary>
+    /// <summary>Distance from the head to the safe block; the finalized block is twice as far. Null without a source.</summary>
     public ulong? SafeLag { get; set; } = 20;
 
     /// <summary>A safe head that is stored above a gap; it replaces the one at <see cref="SafeLag"/>.</summary>
@@ -36,13 +35,13 @@ internal sealed class EngineWorld : ListStore
 
     public bool HasPeers { set => Engine.Peers = value ? FindOnChain : null; }
 
-    /// <summary>What L1 supports; null for all that the client has.</summary>
+    /// <summary>The heads that L1 supports; null to accept the client's heads.</summary>
     public NodeHeads? Supported { get; set; }
 
-    /// <summary>Gives another answer than the client's, or null.</summary>
+    /// <summary>Returns a status that overrides the client's response, or null.</summary>
     public Func<NodeStatusCode?> Fault { get; set; } = static () => null;
 
-    /// <summary>All that the client heard of, in order.</summary>
+    /// <summary>All steps executed against the client, in order.</summary>
     public List<NodeStep> Steps { get; } = [];
 
     public IEnumerable<NodeStep.Choose> Choices => Steps.OfType<NodeStep.Choose>();
@@ -60,12 +59,12 @@ internal sealed class EngineWorld : ListStore
         Assert.Empty(Engine.Mistakes);
     }
 
-    /// <summary>Lets time pass.</summary>
-    /// <returns>Calls of the client.</returns>
+    /// <summary>Advances time.</summary>
+    /// <returns>The number of calls to the client.</returns>
     public int RunFor(TimeSpan time) => RunUntil(Now + time, static () => false);
 
-    /// <summary>Lets time pass until something holds.</summary>
-    /// <returns>The time that it took.</returns>
+    /// <summary>Advances time until a condition holds.</summary>
+    /// <returns>The elapsed time.</returns>
     public TimeSpan RunUntil(Func<bool> holds)
     {
         Instant began = Now;
@@ -74,7 +73,7 @@ internal sealed class EngineWorld : ListStore
         return Now - began;
     }
 
-    /// <summary>The client already has blocks of another fork, and perhaps took one for final.</summary>
+    /// <summary>Preloads the client with another branch, optionally with a finalized block on it.</summary>
     public void GiveFork(int from, int to, int? finalized = null)
     {
         BlockId[] right = [.. Chain];
@@ -99,7 +98,7 @@ internal sealed class EngineWorld : ListStore
             Now += TimeSpan.FromMilliseconds(1);
             if (step is NodeStep.Wait wait)
             {
-                // whoever changes something then wakes it
+                // a later change wakes the driver
                 if (!holds()) Now += wait.Timeout < end - Now ? wait.Timeout : end - Now;
                 continue;
             }
@@ -125,7 +124,7 @@ internal sealed class EngineWorld : ListStore
             NodeRpcResponse wrong = new(fault, "its own words");
             if (fault is > NodeStatusCode.Valid and <= NodeStatusCode.BadHeads)
             {
-                // These are answers to blocks and heads, not to questions.
+                // These statuses apply to payloads and forkchoice updates, not to queries.
                 if (step is NodeStep.Push push && fault is not (NodeStatusCode.BadHeads or NodeStatusCode.Invalid))
                     return new NodeStepResult.Pushed(null, 0, PushStopReason.Refused, wrong, Chain[(int)push.First]);
                 if (step is NodeStep.Choose && fault != NodeStatusCode.Invalid) return new NodeStepResult.Chosen(wrong);

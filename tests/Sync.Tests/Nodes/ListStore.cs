@@ -5,7 +5,7 @@ using OpSync.TestKit;
 
 namespace OpSync.Sync.Tests.Nodes;
 
-/// <summary>A stored chain that a test changes by hand.</summary>
+/// <summary>A stored chain that tests modify directly.</summary>
 internal class ListStore : INodeStore
 {
     private readonly HashSet<Hash32> _left = [];
@@ -17,10 +17,10 @@ internal class ListStore : INodeStore
     /// <summary>The lowest block that is stored.</summary>
     public ulong Lowest { get; set; }
 
-    /// <summary>The highest one.</summary>
+    /// <summary>The highest stored block.</summary>
     public ulong Top { get; set; } = 460;
 
-    /// <summary>The block of this height does not hang on the one below; null if all do.</summary>
+    /// <summary>Height of a block whose parent hash does not match the block below; null if the chain is contiguous.</summary>
     public ulong? BrokenAt { get; set; }
 
     /// <summary>A block above <see cref="Top"/> that is stored but not canonical.</summary>
@@ -32,7 +32,7 @@ internal class ListStore : INodeStore
 
     public BlockId At(ulong number) => Chain[(int)number];
 
-    /// <summary>The chain gets other blocks from a height on. The former ones stay stored.</summary>
+    /// <summary>Replaces the blocks from a height on. The old blocks stay stored.</summary>
     public virtual void Reorganise(int first)
     {
         _left.UnionWith(Chain.Where(b => Has(b.Number)).Select(static b => b.Hash));
@@ -46,7 +46,7 @@ internal class ListStore : INodeStore
         }
     }
 
-    /// <summary>Carries a step out as the product does. Nothing waits here.</summary>
+    /// <summary>Executes a step with the production code, synchronously.</summary>
     public NodeStepResult Do(NodeStep step, INodeCalls node) =>
         new NodeStepExecutor(this).DoAsync(step, node).GetAwaiter().GetResult();
 

@@ -2,15 +2,15 @@ using OpSync.TestKit;
 
 namespace OpSync.Sync.Tests.Nodes;
 
-/// <summary>Work that goes on whatever happens.</summary>
+/// <summary>Tests background loops that must survive any failure.</summary>
 public sealed class LoopTests
 {
     private static readonly TimeSpan s_pause = TimeSpan.FromSeconds(5);
 
     [Theory]
     [InlineData(typeof(InvalidOperationException))]
-    [InlineData(typeof(OperationCanceledException))]   // of something else, such as a call of its own
-    public async Task Loop_goes_on_after_any_exception_and_tells_it(Type type)
+    [InlineData(typeof(OperationCanceledException))]   // from another token, such as one of its own calls
+    public async Task Loop_reports_any_exception_and_continues(Type type)
     {
         FakeTime time = new();
         using CancellationTokenSource stop = new();
@@ -34,7 +34,7 @@ public sealed class LoopTests
     }
 
     [Fact]
-    public async Task Loop_that_is_stopped_tells_nothing()
+    public async Task Stopped_loop_reports_no_error()
     {
         using CancellationTokenSource stop = new();
         Task loop = Loop.RunPeriodicAsync(

@@ -4,7 +4,7 @@ using OpSync.Sync.Nodes;
 
 namespace OpSync.Sync.Tests.Nodes;
 
-/// <summary>What is written down of a client and said to its chain, and how often.</summary>
+/// <summary>Tests which client state is persisted and reported to the chain, and how often.</summary>
 public sealed class NodeRunnerTests : INodeRunnerHost
 {
     private static readonly Instant s_start = (Instant)DateTimeOffset.UnixEpoch;
@@ -21,17 +21,17 @@ public sealed class NodeRunnerTests : INodeRunnerHost
     private double Seconds => (Now - s_start).TotalSeconds;
 
     [Fact]
-    public async Task Head_is_written_once_a_minute_and_said_every_two_seconds_while_it_moves()
+    public async Task Advancing_head_is_persisted_every_minute_and_reported_every_two_seconds()
     {
         await RunAsync();
 
         Assert.Equal([0, 60, 120], _kept.Select(static k => (int)k.At));
         Assert.InRange(_said.Count(static s => s.At < 100), 40, 51);
-        Assert.InRange(_said.Count(static s => s.At > 110), 5, 7);   // that nothing has changed
+        Assert.InRange(_said.Count(static s => s.At > 110), 5, 7);   // heartbeats without a change
     }
 
     [Fact]
-    public async Task Refusal_is_written_and_said_at_once()
+    public async Task Rejected_block_is_persisted_and_reported_immediately()
     {
         _client.Bad.Add(_store.At(25).Hash);
 

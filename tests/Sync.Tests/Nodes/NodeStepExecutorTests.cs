@@ -5,7 +5,7 @@ using static OpSync.Model.TrustRank;
 
 namespace OpSync.Sync.Tests.Nodes;
 
-/// <summary>The last checks against the store before a node hears of anything.</summary>
+/// <summary>Tests the final checks against the store before anything is sent to a node.</summary>
 public sealed class NodeStepExecutorTests
 {
     private readonly ListStore _store = new()
@@ -14,7 +14,7 @@ public sealed class NodeStepExecutorTests
         RankAt = static n => n switch { <= 10 => Finalized, <= 20 => Safe, 21 => Configured, <= 30 => Signed, _ => Doubted },
     };
 
-    /// <param name="dead">The height at which the named block is another one than the stored.</param>
+    /// <param name="dead">The height at which the requested block differs from the stored one.</param>
     [Theory]
     [InlineData(30, 20, 10, null, true)]
     [InlineData(10, 9, 0, null, true)]
@@ -22,13 +22,13 @@ public sealed class NodeStepExecutorTests
     [InlineData(31, 20, 10, null, false)]
     [InlineData(36, 20, 10, null, false)]
     [InlineData(30, 21, 10, null, false)]
-    [InlineData(30, 22, 10, null, false)]   // L1 has taken it back
+    [InlineData(30, 22, 10, null, false)]   // no longer safe after an L1 reorg
     [InlineData(30, 20, 11, null, false)]
     [InlineData(30, 20, 10, 30, false)]
     [InlineData(30, 20, 10, 20, false)]
     [InlineData(30, 20, 10, 10, false)]
     [InlineData(30, 20, 0, 0, false)]
-    public void Client_hears_of_heads_only_if_the_store_has_each_with_its_hash_and_rank(
+    public void Forkchoice_update_is_sent_only_if_each_head_matches_the_stored_hash_and_rank(
         int head, int? safe, int? final, int? dead, bool hears)
     {
         List<NodeStep.Choose> heard = [];
@@ -46,22 +46,22 @@ public sealed class NodeStepExecutorTests
     [InlineData(20UL, 10UL, 20UL, 10UL)]
     [InlineData(21UL, 10UL, null, 10UL)]
     [InlineData(20UL, 11UL, 20UL, null)]
-    public async Task Head_of_the_source_counts_once_the_store_vouches_for_it(
+    public async Task Source_head_is_used_once_the_store_has_it_with_the_required_rank(
         ulong safe, ulong final, ulong? toldSafe, ulong? toldFinal)
     {
         NodeSyncTarget tip = await new NodeStepExecutor(_store).FindTipAsync(_store.At(30), _store.At(safe), _store.At(final));
         Assert.Equal((toldSafe, toldFinal), (tip.Safe?.Number, tip.Finalized?.Number));
     }
 
-    /// <param name="left">The chain has left its blocks from here on, after the node got its own.</param>
+    /// <param name="left">First height that is reorged after the node got its blocks.</param>
     [Theory]
     [InlineData(0, 40, HeadRelation.Canonical)]
     [InlineData(30, 40, HeadRelation.Canonical)]
     [InlineData(30, 25, HeadRelation.Replaced)]
-    [InlineData(31, 25, HeadRelation.Left)]   // readers have no block at its height
+    [InlineData(31, 25, HeadRelation.Left)]   // no canonical block at its height
     [InlineData(36, 25, HeadRelation.Unknown)]
-    [InlineData(0, 0, HeadRelation.Unknown)]   // another first block is not replaced
-    public void Head_of_a_node_is_placed_on_the_stored_chain(int head, int left, HeadRelation place)
+    [InlineData(0, 0, HeadRelation.Unknown)]   // a different genesis is not a reorg
+    public void Node_head_is_classified_against_the_stored_chain(int head, int left, HeadRelation place)
     {
         (_store.Lowest, SimEngineCalls node) = (1, new SimEngineCalls(new ClientModel(_store.Chain[head])));
         _store.Reorganise(left);
@@ -69,7 +69,7 @@ public sealed class NodeStepExecutorTests
     }
 
     [Fact]
-    public void Page_ends_where_the_store_has_gone_over_to_another_branch()
+    public void Payload_batch_ends_where_the_store_switches_to_another_branch()
     {
         _store.BrokenAt = 6;
         ClientModel client = new(_store.Genesis);

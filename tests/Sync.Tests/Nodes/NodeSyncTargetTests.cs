@@ -5,7 +5,7 @@ using static OpSync.Model.TrustRank;
 
 namespace OpSync.Sync.Tests.Nodes;
 
-/// <summary>What a client hears of that is kept at an older block.</summary>
+/// <summary>Tests the heads sent to a client that is held at an older block.</summary>
 public sealed class NodeSyncTargetTests
 {
     /// <summary>The top is 30, safe 20 and finalized 10.</summary>
@@ -13,10 +13,10 @@ public sealed class NodeSyncTargetTests
     [InlineData(25UL, Signed, 20UL, 10UL)]
     [InlineData(20UL, Safe, 20UL, 10UL)]
     [InlineData(15UL, Safe, 15UL, 10UL)]
-    [InlineData(15UL, Signed, null, 10UL)]   // the way down from the safe head is not proven yet
+    [InlineData(15UL, Signed, null, 10UL)]   // not yet verified as an ancestor of the safe head
     [InlineData(5UL, Finalized, 5UL, 5UL)]
     [InlineData(5UL, Safe, 5UL, null)]
-    public void Client_that_is_kept_behind_hears_of_no_head_above_its_block_or_its_rank(
+    public void Delayed_client_is_sent_no_head_above_its_block_or_that_block_rank(
         ulong at, TrustRank rank, ulong? safe, ulong? final)
     {
         NodeSyncTarget tip = new NodeSyncTarget(Id(30), Id(20), Id(10)).At(Id(at), rank);

@@ -4,7 +4,7 @@ using OpSync.TestKit;
 
 namespace OpSync.Sync.Tests.Nodes;
 
-/// <summary>An op-node that confirms nothing but its head is brought to the tip.</summary>
+/// <summary>Tests syncing an op-node, whose only acknowledgment of a payload is its head.</summary>
 public sealed class OpNodeDriverTests
 {
     private static readonly Instant s_start = (Instant)DateTimeOffset.UnixEpoch;
@@ -12,7 +12,7 @@ public sealed class OpNodeDriverTests
     [Theory]
     [InlineData(HeadRelation.Replaced)]
     [InlineData(HeadRelation.Left)]
-    public void Node_on_a_branch_that_the_chain_has_left_is_not_at_the_tip(HeadRelation place)
+    public void Node_on_a_reorged_branch_is_not_at_the_tip(HeadRelation place)
     {
         List<BlockId> chain = DevnetBlocks.Ids;
         OpNodeDriver queue = new(s_start);
@@ -22,9 +22,9 @@ public sealed class OpNodeDriverTests
         Assert.Contains("block 400", queue.Status.Text, StringComparison.Ordinal);
     }
 
-    /// <summary>While it finds its heads anew, it may name none. A second reset would end the first.</summary>
+    /// <summary>The node may report no heads during a reset, and a second reset would abort the first.</summary>
     [Fact]
-    public void Node_on_a_dead_branch_is_reset_once()
+    public void Node_on_a_non_canonical_branch_is_reset_once()
     {
         List<BlockId> chain = DevnetBlocks.Ids;
         Instant now = s_start;
@@ -55,7 +55,7 @@ public sealed class OpNodeDriverTests
     [Theory]
     [InlineData(NodeStatusCode.NoMethod, "--rpc.enable-admin")]
     [InlineData(NodeStatusCode.TooLarge, "5 MiB")]
-    public void Block_that_it_does_not_take_is_explained(NodeStatusCode status, string words)
+    public void Refused_payload_is_explained_in_the_status(NodeStatusCode status, string words)
     {
         List<BlockId> chain = DevnetBlocks.Ids;
         OpNodeDriver queue = new(s_start);
@@ -66,9 +66,9 @@ public sealed class OpNodeDriverTests
         Assert.Contains(words, queue.Status.Text, StringComparison.Ordinal);
     }
 
-    /// <summary>proxyd does not say which method it means.</summary>
+    /// <summary>proxyd's error does not name the method.</summary>
     [Fact]
-    public void Question_that_a_proxy_does_not_pass_on_is_no_matter_of_the_admin_API()
+    public void Query_blocked_by_a_proxy_is_not_blamed_on_the_admin_API()
     {
         OpNodeDriver queue = new(s_start);
         NodeRpcResponse answer = new(NodeStatusCode.NoMethod, "rpc method is not whitelisted");
@@ -77,10 +77,12 @@ public sealed class OpNodeDriverTests
         Assert.DoesNotContain("--rpc.enable-admin", queue.Status.Text, StringComparison.Ordinal);
     }
 
-    /// <summary>Payloads are lost, the node restarts with fewer blocks, hears some by gossip, or does not answer: it ends at the
-    /// tip, and never has more than a window of blocks waiting.</summary>
+    /// <summary>
+    /// Payloads are lost, and the node restarts with fewer blocks, receives some by gossip, or stops responding. It must reach
+    /// the tip without ever queuing more than one window of blocks.
+    /// </summary>
     [Fact]
-    public void Bad_days_end_at_the_tip()
+    public void Node_reaches_the_tip_after_random_failures()
     {
         List<BlockId> chain = DevnetBlocks.Ids;
         for (int seed = 0; seed < 500; seed++)

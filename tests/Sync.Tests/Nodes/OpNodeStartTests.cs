@@ -3,30 +3,30 @@ using OpSync.Sync.Nodes;
 
 namespace OpSync.Sync.Tests.Nodes;
 
-/// <summary>Op-nodes and their relatives after a start, and after the chain has replaced their blocks.</summary>
+/// <summary>Tests op-node and similar consensus clients after startup and after a reorg.</summary>
 public sealed class OpNodeStartTests
 {
-    /// <summary>base-consensus has no heads until a block comes, whatever its execution client has.</summary>
-    /// <param name="has">Newest block of that client.</param>
-    /// <param name="seen">Where it was seen last.</param>
-    /// <param name="isSilent">Whether it does not say what its client has.</param>
+    /// <summary>base-consensus reports no heads until it receives a block, regardless of what its execution client has.</summary>
+    /// <param name="has">The execution client's latest block.</param>
+    /// <param name="seen">The node's last known height.</param>
+    /// <param name="isSilent">True if the node does not report its execution client's head.</param>
     [Theory]
     [InlineData(OpNodeKind.Base, 300, 300, false, 3)]
     [InlineData(OpNodeKind.NewBase, 300, null, false, 3)]
     [InlineData(OpNodeKind.Base, 300, 300, true, 3)]
     [InlineData(OpNodeKind.NewBase, 300, 300, true, 3)]
-    [InlineData(OpNodeKind.Base, 300, 370, true, 6)]    // killed, it lost some
+    [InlineData(OpNodeKind.Base, 300, 370, true, 6)]    // lost blocks when it was killed
     [InlineData(OpNodeKind.Base, 460, 460, true, 3)]
-    [InlineData(OpNodeKind.Base, 0, null, true, 12)]    // a new one
+    [InlineData(OpNodeKind.Base, 0, null, true, 12)]    // a new node
     public void Node_without_heads_is_brought_to_the_tip(OpNodeKind kind, int has, int? seen, bool isSilent, int seconds)
     {
         OpNodeWorld world = new(kind, has, (ulong?)seen, isSilent);
         Assert.InRange(world.RunUntilTip(), TimeSpan.Zero, TimeSpan.FromSeconds(seconds));
     }
 
-    /// <summary>It heard the newest block by gossip, and names it.</summary>
+    /// <summary>The node received the latest block by gossip and reports it as its head.</summary>
     [Fact]
-    public void Head_that_its_execution_client_lacks_is_not_the_tip()
+    public void Node_is_not_at_the_tip_while_its_execution_client_lacks_the_head()
     {
         OpNodeWorld world = new(OpNodeKind.Base, has: 300);
         world.Node.Take(world.At(460), world.At(459).Hash);
@@ -36,15 +36,15 @@ public sealed class OpNodeStartTests
     }
 
     [Fact]
-    public void Node_whose_client_never_gets_a_block_is_told()
+    public void Node_whose_client_never_gets_a_block_is_reported()
     {
-        OpNodeWorld world = new(OpNodeKind.NewBase, has: 300, seen: 400, isSilent: true);   // it takes no lower one any more
+        OpNodeWorld world = new(OpNodeKind.NewBase, has: 300, seen: 400, isSilent: true);   // it no longer accepts lower blocks
         world.RunFor(TimeSpan.FromMinutes(1));
         Assert.Equal(NodeState.Refusing, world.Queue.Status.State);
         Assert.Contains("restart it", world.Queue.Status.Text, StringComparison.Ordinal);
     }
 
-    /// <summary>op-node takes nothing below its head, and base-consensus has no reset.</summary>
+    /// <summary>op-node ignores payloads below its head, and base-consensus has no reset.</summary>
     [Theory]
     [InlineData(OpNodeKind.OpNode, false, 1)]
     [InlineData(OpNodeKind.OpNode, true, 1)]
@@ -70,9 +70,9 @@ public sealed class OpNodeStartTests
         world.RunUntilTip();
     }
 
-    /// <summary>The new branch is there, and stays below the block where both parted at first.</summary>
+    /// <summary>The second branch ends below the fork point of the first reorg.</summary>
     [Fact]
-    public void Node_follows_a_chain_that_goes_back_twice()
+    public void Node_follows_two_successive_reorgs()
     {
         OpNodeWorld world = new(OpNodeKind.OpNode, has: 440) { Top = 440 };
         world.Reorganise(430);
@@ -83,9 +83,9 @@ public sealed class OpNodeStartTests
         Assert.InRange(world.RunUntilTip(), TimeSpan.Zero, TimeSpan.FromSeconds(25));
     }
 
-    /// <summary>L1 has taken back its safe block, and it does not say which blocks it has.</summary>
+    /// <summary>An L1 reorg has removed the node's safe block, and the node does not report its blocks by height.</summary>
     [Fact]
-    public void Node_whose_safe_block_is_above_the_chain_is_reset_and_gets_what_hangs_on_its_new_one()
+    public void Node_whose_safe_head_is_above_the_chain_is_reset_and_synced_from_its_new_safe_head()
     {
         ListStore store = new();
         Instant now = (Instant)DateTimeOffset.UnixEpoch;
@@ -104,9 +104,9 @@ public sealed class OpNodeStartTests
         Assert.Equal(new NodeStep.Push(401, 420, store.At(400).Hash), step);
     }
 
-    /// <summary>The sequencer signed others, and L1 still supports the former ones: no reset helps.</summary>
+    /// <summary>The sequencer signed different blocks, but L1 still supports the old ones, so a reset cannot help.</summary>
     [Fact]
-    public void Node_that_a_reset_does_not_help_is_reset_once()
+    public void Ineffective_reset_is_not_repeated()
     {
         OpNodeWorld world = new(OpNodeKind.OpNode, has: 440);
         world.Reorganise(430);

@@ -3,7 +3,7 @@ using OpSync.Sync.Nodes;
 
 namespace OpSync.Sync.Tests.Nodes;
 
-/// <summary>An <see cref="OpNodeDriver"/>, an op-node and the stored chain, step by step.</summary>
+/// <summary>Steps an <see cref="OpNodeDriver"/> against a simulated op-node and a stored chain.</summary>
 internal sealed class OpNodeWorld : ListStore
 {
     /// <summary>Time that it takes to read L1 after a reset.</summary>
@@ -11,10 +11,10 @@ internal sealed class OpNodeWorld : ListStore
 
     private readonly SimOpNodeCalls _calls;
 
-    /// <param name="kind">The program.</param>
-    /// <param name="has">Newest block that its execution client has.</param>
-    /// <param name="seen">Height at which it was seen last.</param>
-    /// <param name="isSilent">True if it does not say what that client has.</param>
+    /// <param name="kind">The client implementation.</param>
+    /// <param name="has">The execution client's latest block.</param>
+    /// <param name="seen">The node's last known height.</param>
+    /// <param name="isSilent">True if the node does not report its execution client's head.</param>
     public OpNodeWorld(OpNodeKind kind, int has, ulong? seen = null, bool isSilent = false)
     {
         Node = new OpNodeModel(Genesis, kind);
@@ -37,15 +37,15 @@ internal sealed class OpNodeWorld : ListStore
 
     public bool IsAtTip => Queue.Status.State == NodeState.AtTip && Node.Executed == At(Top);
 
-    /// <summary>L1 goes back, and the chain gets other blocks from a height on.</summary>
+    /// <summary>Simulates an L1 reorg that replaces the blocks from a height on.</summary>
     public override void Reorganise(int first)
     {
         Node.Dead.UnionWith(Chain.Skip(first).Select(static b => b.Hash));
         base.Reorganise(first);
     }
 
-    /// <summary>Lets time pass until it is at the tip.</summary>
-    /// <returns>The time that it took.</returns>
+    /// <summary>Advances time until the node is at the tip.</summary>
+    /// <returns>The elapsed time.</returns>
     public TimeSpan RunUntilTip()
     {
         Instant began = Now;

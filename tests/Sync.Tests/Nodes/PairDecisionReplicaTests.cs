@@ -2,13 +2,13 @@ using OpSync.Sync.Nodes;
 
 namespace OpSync.Sync.Tests.Nodes;
 
-/// <summary>Two services for one fleet, with clocks that differ, and a link that is cut now and then.</summary>
+/// <summary>Tests an HA pair with clock skew and intermittent partitions.</summary>
 public sealed class PairDecisionReplicaTests
 {
     private readonly Service _a = new(TimeSpan.Zero), _b = new(TimeSpan.FromHours(-7));
 
     [Fact]
-    public void What_one_is_told_holds_at_both()
+    public void Decision_on_one_instance_replicates_to_the_other()
     {
         _a.Decide("paused");
         Meet();
@@ -18,9 +18,9 @@ public sealed class PairDecisionReplicaTests
         Assert.Equal(("", ""), (_a.State, _b.State));
     }
 
-    /// <summary>The clock of the one that took it back has been set back since.</summary>
+    /// <summary>The clock of the instance that resumed the node is set back afterwards.</summary>
     [Fact]
-    public void Pause_that_was_taken_back_while_nobody_heard_of_it_stays_taken_back()
+    public void Node_resumed_during_a_partition_stays_resumed()
     {
         _a.Decide("paused");
         Meet();
@@ -32,9 +32,9 @@ public sealed class PairDecisionReplicaTests
 
     [Theory]
     [InlineData(60, "z", "a", "a")]
-    [InlineData(1, "z", "a", "z")]   // ages are not that exact: both have to choose the same
+    [InlineData(1, "z", "a", "z")]   // too close to order, so both apply the same tie-break
     [InlineData(1, "", "a", "a")]
-    public void Of_two_decisions_that_were_made_apart_the_later_one_counts(int seconds, string first, string then, string counts)
+    public void Later_of_two_concurrent_decisions_wins(int seconds, string first, string then, string counts)
     {
         _a.Decide("b");
         Meet();
@@ -46,9 +46,9 @@ public sealed class PairDecisionReplicaTests
         Assert.Equal((counts, counts), (_a.State, _b.State));
     }
 
-    /// <summary>One service is away while the work on the fleet takes longer than was planned.</summary>
+    /// <summary>One instance is unreachable while the operator extends the pause.</summary>
     [Fact]
-    public void Pause_that_runs_out_at_one_does_not_end_a_longer_one_at_the_other()
+    public void Pause_that_expires_on_one_instance_does_not_end_a_longer_one_on_the_other()
     {
         _a.Decide("paused for an hour", seconds: 3_600);
         Meet();
@@ -62,7 +62,7 @@ public sealed class PairDecisionReplicaTests
     }
 
     [Fact]
-    public void Pause_that_is_taken_back_before_its_end_ends_at_both()
+    public void Early_resume_ends_a_timed_pause_on_both_instances()
     {
         _a.Decide("paused for an hour", seconds: 3_600);
         Meet();
@@ -71,9 +71,9 @@ public sealed class PairDecisionReplicaTests
         Assert.Equal(("", ""), (_a.State, _b.State));
     }
 
-    /// <summary>In any order, and with lost messages, both end with the same.</summary>
+    /// <summary>Covers arbitrary ordering and lost messages.</summary>
     [Fact]
-    public void Both_end_with_the_same()
+    public void Both_instances_converge()
     {
         Random random = new(7);
         for (int round = 0; round < 300; round++)
@@ -96,7 +96,7 @@ public sealed class PairDecisionReplicaTests
     }
 
     [Fact]
-    public void Book_is_bounded()
+    public void Number_of_stored_decisions_is_bounded()
     {
         PairDecisionReplica book = new([]);
         for (int n = 0; n < PairDecisionReplica.DecisionsMax + 10; n++)

@@ -4,7 +4,7 @@ using OpSync.TestKit;
 
 namespace OpSync.Sync.Tests.Nodes;
 
-/// <summary>What is said of a node whose last answer is old.</summary>
+/// <summary>Tests the status of a node whose last response is old.</summary>
 public sealed class PendingCallStatusTests
 {
     private static readonly DateTimeOffset Start = new(2026, 12, 1, 0, 0, 0, TimeSpan.Zero);
@@ -19,10 +19,10 @@ public sealed class PendingCallStatusTests
         { new NodeStep.Compare(400), NodeState.Unreachable, "not answered for 12 s" },
     };
 
-    /// <summary>A client that is frozen was shown at the tip for a minute.</summary>
+    /// <summary>A frozen client must not keep being shown as at the tip.</summary>
     [Theory]
     [MemberData(nameof(Steps))]
-    public void Node_that_does_not_answer_is_not_at_the_tip(NodeStep step, NodeState state, string words)
+    public void Unresponsive_node_is_not_at_the_tip(NodeStep step, NodeState state, string words)
     {
         NodeStatus before = new(NodeState.AtTip, "", Asked);
         Assert.Equal(before, PendingCallStatus.During(before, step, Asked, Asked + TimeSpan.FromSeconds(4)));
@@ -42,27 +42,27 @@ public sealed class PendingCallStatusTests
     }
 
     [Fact]
-    public void Client_is_stuck_once_no_block_can_take_so_long()
+    public void Client_is_stuck_once_a_payload_call_takes_ten_minutes()
     {
         Assert.False(PendingCallStatus.IsStuck(new NodeStep.Push(459, 460, null), TimeSpan.FromMinutes(9)));
         Assert.True(PendingCallStatus.IsStuck(new NodeStep.Push(459, 460, null), TimeSpan.FromMinutes(10)));
         Assert.False(PendingCallStatus.IsStuck(new NodeStep.Choose(Block, null, null), TimeSpan.FromMinutes(10)));
-        // perhaps only OpSync cannot reach it
+        // it may be unreachable only from OpSync
         Assert.False(PendingCallStatus.IsStuck(new NodeStep.Look(), TimeSpan.FromHours(1)));
     }
 
-    /// <summary>With a sequencer that had stopped, clients were shown at the tip.</summary>
+    /// <summary>Clients must not be shown as at the tip when the sequencer has stopped.</summary>
     [Theory]
     [InlineData(NodeState.AtTip, FollowState.Live, NodeState.AtTip)]
     [InlineData(NodeState.AtTip, FollowState.Off, NodeState.AtTip)]
     [InlineData(NodeState.AtTip, FollowState.Behind, NodeState.Waiting)]
     [InlineData(NodeState.AtTip, FollowState.CaughtUp, NodeState.Waiting)]
     [InlineData(NodeState.Syncing, FollowState.Behind, NodeState.Syncing)]
-    public void Node_is_not_at_the_tip_while_the_chain_is_late(NodeState says, FollowState chain, NodeState shown) =>
+    public void Node_is_not_at_the_tip_while_the_chain_is_behind(NodeState says, FollowState chain, NodeState shown) =>
         Assert.Equal(shown, PendingCallStatus.WithChainState(new NodeStatusView(says, "", Start), chain, Start).State);
 
     [Fact]
-    public void Trouble_that_is_known_stays_in_sight_while_the_node_is_asked_again()
+    public void Known_problem_stays_in_the_status_during_a_retry()
     {
         NodeStatus before = new(NodeState.Refusing, "Compare the JWT secret.", Asked);
         Assert.Equal(before, PendingCallStatus.During(before, new NodeStep.Look(), Asked, Asked + TimeSpan.FromSeconds(12)));
@@ -72,11 +72,11 @@ public sealed class PendingCallStatusTests
     [InlineData(FollowState.Live, 100, 100, 1)]
     [InlineData(FollowState.Live, 90, 100, 11)]
     [InlineData(FollowState.Behind, 100, 100, 1)]
-    [InlineData(FollowState.CaughtUp, 90, 90, 11)]      // the chain stands still, which is no reason to call the node well
-    [InlineData(FollowState.Live, 102, 102, 0)]         // our clock is a little late
-    [InlineData(FollowState.Off, 90, 100, 10)]          // nobody knows the tip
+    [InlineData(FollowState.CaughtUp, 90, 90, 11)]      // a stalled chain does not make the node healthy
+    [InlineData(FollowState.Live, 102, 102, 0)]         // the local clock is slightly behind
+    [InlineData(FollowState.Off, 90, 100, 10)]          // the tip is unknown
     [InlineData(FollowState.Off, 100, 90, 0)]
-    public void Node_is_late_by_the_clock_where_anybody_knows_the_tip(FollowState state, int head, int newest, int expected) =>
+    public void Node_lag_is_measured_by_the_clock_when_the_tip_is_known(FollowState state, int head, int newest, int expected) =>
         Assert.Equal(
             TimeSpan.FromSeconds(expected),
             PendingCallStatus.LateBy(Start.AddSeconds(head), Start.AddSeconds(newest), state, now: Start.AddSeconds(101)));

@@ -3,7 +3,7 @@ using OpSync.Sync.Nodes;
 
 namespace OpSync.Sync.Tests.Nodes;
 
-/// <summary>Restarts in turn, and which stuck client may be restarted.</summary>
+/// <summary>Tests rolling restarts, and when a stuck client may be restarted.</summary>
 public sealed class RollingRestartControllerTests
 {
     private static readonly Instant s_start = (Instant)new DateTimeOffset(2027, 1, 11, 0, 0, 0, TimeSpan.Zero);
@@ -21,11 +21,11 @@ public sealed class RollingRestartControllerTests
     [InlineData(3, 3, 1)]
     [InlineData(40, 1, 35)]
     [InlineData(40, 4, 32)]
-    public void Enough_nodes_stay_at_the_tip_unless_told_otherwise(int nodes, int atOnce, int least) =>
+    public void Default_minimum_of_available_nodes_scales_with_the_fleet(int nodes, int atOnce, int least) =>
         Assert.Equal(least, new RollingRestartOptions { AtOnce = atOnce }.MinAvailable(nodes));
 
     [Fact]
-    public void Next_node_goes_once_the_one_before_has_been_at_the_tip_for_a_while()
+    public void Next_node_restarts_once_the_previous_one_has_been_at_the_tip_for_the_ready_time()
     {
         Fill("a", "b");
         Assert.Null(Call("one"));
@@ -52,16 +52,16 @@ public sealed class RollingRestartControllerTests
     }
 
     [Fact]
-    public void Nodes_go_in_the_order_in_which_they_are_named()
+    public void Nodes_restart_in_the_specified_order()
     {
         Fill("a", "b", "c");
         Assert.Null(_turn.Begin(new RollingRestartSpec("one", ["c", "a", "b", "a"], s_rules), [.. _fleet.Values], _now));
         Assert.Equal(["c", "a", "b"], _turn.State!.Nodes.Select(static n => n.Name));
     }
 
-    /// <summary>Two services have begun at the same time.</summary>
+    /// <summary>Both instances started a rolling restart at the same time.</summary>
     [Fact]
-    public void Node_that_balancers_still_have_time_to_leave_stays_while_the_other_service_has_one_away()
+    public void Draining_node_is_restored_while_the_other_instance_is_restarting_one()
     {
         Fill("a", "b");
         Assert.Null(_turn.Begin(new RollingRestartSpec("one", null, new RollingRestartOptions()), [.. _fleet.Values], _now));
@@ -71,9 +71,9 @@ public sealed class RollingRestartControllerTests
         Assert.Empty(_turn.Out);
     }
 
-    /// <summary>Readers are never sent to it: nobody waits for it, and it is back once it has its blocks.</summary>
+    /// <summary>The client never serves reads, so nothing waits for it, and it is ready once it has its blocks.</summary>
     [Fact]
-    public void Client_that_is_kept_behind_goes_too_and_stands_in_for_nobody()
+    public void Delayed_client_is_restarted_too_but_does_not_count_as_available()
     {
         Fill("a", "b");
         _fleet["late"] = new FleetNode("late", 10) { IsKeptBehind = true, IsAtTarget = true };
@@ -87,7 +87,7 @@ public sealed class RollingRestartControllerTests
     }
 
     [Fact]
-    public void Turn_stops_at_a_node_that_stays_away_and_goes_on_there()
+    public void Rolling_restart_stops_at_a_node_that_does_not_return_and_resumes_there()
     {
         Fill("a", "b");
         Call("one");
@@ -95,7 +95,7 @@ public sealed class RollingRestartControllerTests
         _scripts["a"] = 0;
         _fleet["a"] = Behind("a", 500);
         Assert.Equal("Returning Waiting", Pass(600));
-        _fleet["a"] = Behind("a", 400);   // it gets nearer
+        _fleet["a"] = Behind("a", 400);   // it is making progress
         Assert.Equal("Returning Waiting", Pass(600));
         Assert.Equal("Absent Waiting", Pass(120));
         Assert.True(_turn.State!.IsOver);
@@ -111,15 +111,17 @@ public sealed class RollingRestartControllerTests
         Assert.Null(Call("three"));
         _scripts.Clear();
         Assert.Equal("Done Away", Pass(4));   // its script runs again
-        Assert.NotNull(Call("four"));         // somebody else is at it
+        Assert.NotNull(Call("four"));         // another command is running it
         Assert.NotNull(_turn.Begin(new RollingRestartSpec("three", ["a"], s_rules), [.. _fleet.Values], _now));
         Assert.Null(
             _turn.Begin(new RollingRestartSpec("three", ["a"], s_rules) { IsFromStart = true }, [.. _fleet.Values], _now));
     }
 
-    /// <summary>On Kubernetes a client has another address after a restart, and may be known by that.</summary>
+    /// <summary>
+    /// On Kubernetes, a client gets a new address after a restart, and its name may be derived from that address.
+    /// </summary>
     [Fact]
-    public void Node_that_comes_back_under_another_name_is_not_waited_for()
+    public void Node_that_returns_under_another_name_is_not_waited_for()
     {
         Fill("a", "b");
         Call("one");
@@ -133,7 +135,7 @@ public sealed class RollingRestartControllerTests
     }
 
     [Fact]
-    public void Killed_command_leaves_no_node_out()
+    public void Killed_rolling_restart_command_leaves_no_node_drained()
     {
         Fill("a", "b");
         Call("one");
@@ -145,14 +147,14 @@ public sealed class RollingRestartControllerTests
         _turn.Reconcile([.. _fleet.Values], false, _now);
         Assert.Empty(_turn.Out);
 
-        // It was only cut off, and its script still runs.
+        // The command was only disconnected, and its script is still running.
         _scripts["a"] = null;
         Assert.Equal("Away Waiting", Pass(2));
         Assert.Equal(["a"], _turn.Out);
     }
 
     [Fact]
-    public void Node_stays_if_others_leave_the_tip_before_its_script_begins()
+    public void Node_is_not_restarted_if_others_fall_behind_before_its_script_starts()
     {
         Fill("a", "b", "c");
         Assert.Null(_turn.Begin(new RollingRestartSpec("one", null, new RollingRestartOptions()), [.. _fleet.Values], _now));
@@ -162,7 +164,7 @@ public sealed class RollingRestartControllerTests
         Assert.Equal(("a", 2, 0), (_turn.Wait!.Node, _turn.Wait.Least, _turn.Wait.AtTip));
         Assert.Equal(["b", "c"], _turn.Wait.Late);
 
-        // One that is not at the tip anyway goes first.
+        // A node that is already behind is restarted first.
         _fleet["b"] = AtTip("b");
         Assert.Equal("Waiting Waiting Leaving", Pass(2));
     }
@@ -174,7 +176,7 @@ public sealed class RollingRestartControllerTests
         StuckClientRestartPolicy stuck = new(new Dictionary<string, Instant>());
         Instant now = _now;
         FleetNode[] all = [Stuck("a"), Stuck("b"), Stuck("c")];
-        Assert.DoesNotContain(all, n => stuck.ShouldRestart(n.Name, all, true, now));   // nobody has passed that block
+        Assert.DoesNotContain(all, n => stuck.ShouldRestart(n.Name, all, true, now));   // no client is past that block
 
         FleetNode[] some = [Stuck("a"), Stuck("b"), AtTip("c")];
         Assert.False(stuck.ShouldRestart("a", some, isFree: false, now));
@@ -182,11 +184,11 @@ public sealed class RollingRestartControllerTests
         Assert.True(stuck.ShouldRestart("a", some, true, now));
         Assert.False(stuck.ShouldRestart("b", some, true, now));
         Assert.True(stuck.ShouldRestart("a", some, true, now + TimeSpan.FromSeconds(30)));
-        Assert.False(stuck.ShouldRestart("a", some, true, now + TimeSpan.FromSeconds(90)));   // it may start in peace
+        Assert.False(stuck.ShouldRestart("a", some, true, now + TimeSpan.FromSeconds(90)));   // grace period for startup
 
         FleetNode[] later = [AtTip("a"), Stuck("b"), AtTip("c")];
         Assert.True(stuck.ShouldRestart("b", later, true, now + TimeSpan.FromSeconds(120)));
-        Assert.False(stuck.ShouldRestart("a", some, true, now + TimeSpan.FromMinutes(40)));   // it did not help a while ago
+        Assert.False(stuck.ShouldRestart("a", some, true, now + TimeSpan.FromMinutes(40)));   // a recent restart did not help
         Assert.True(stuck.ShouldRestart("a", some, true, now + TimeSpan.FromMinutes(61)));
     }
 
@@ -204,7 +206,7 @@ public sealed class RollingRestartControllerTests
 
     private string? Call(string holder) => _turn.Begin(new RollingRestartSpec(holder, null, s_rules), [.. _fleet.Values], _now);
 
-    /// <summary>Lets the command ask every other second, and gives how far the nodes are.</summary>
+    /// <summary>Polls every 2 seconds as the command does, and returns the nodes' stages.</summary>
     private string Pass(int seconds)
     {
         for (int i = 0; i <= seconds; i += 2, _now += TimeSpan.FromSeconds(2))

@@ -4,11 +4,11 @@ using OpSync.Sync.Nodes;
 
 namespace OpSync.Sync.Tests.Nodes;
 
-/// <summary>What an execution client hears of as safe and finalized.</summary>
+/// <summary>Tests the safe and finalized heads sent to an execution client.</summary>
 public sealed class SafeFinalizedTrackerTests
 {
     [Fact]
-    public void Nothing_is_named_before_the_client_has_it()
+    public void Safe_and_finalized_heads_are_not_sent_before_the_client_has_them()
     {
         EngineWorld world = new();
         world.RunUntilTip();
@@ -18,17 +18,17 @@ public sealed class SafeFinalizedTrackerTests
     }
 
     [Fact]
-    public void Nothing_is_named_that_nobody_vouches_for()
+    public void Safe_and_finalized_heads_are_not_sent_without_a_trusted_source()
     {
         EngineWorld world = new() { SafeLag = null };
-        world.GiveFork(from: 300, to: 350, finalized: 250);   // what the client itself calls final is not repeated to it
+        world.GiveFork(from: 300, to: 350, finalized: 250);   // the client's own finalized head is not echoed back
         world.RunUntilTip();
         Assert.All(world.Choices, static c => Assert.Equal((null, null), (c.Safe, c.Finalized)));
     }
 
     /// <summary>The store may be wrong, and the client right.</summary>
     [Fact]
-    public void Client_gives_up_a_finalized_block_for_nobody_but_the_trusted_source()
+    public void Finalized_block_of_a_client_is_reorged_only_with_a_trusted_source()
     {
         EngineWorld world = new() { SafeLag = null };
         world.GiveFork(from: 300, to: 350, finalized: 320);
@@ -40,9 +40,9 @@ public sealed class SafeFinalizedTrackerTests
         world.RunUntilTip();
     }
 
-    /// <summary>L1 says which of the client's heads it supports, and not which blocks the trusted source has.</summary>
+    /// <summary>L1 shows which of the client's heads it supports, not which blocks the trusted source has.</summary>
     [Fact]
-    public void Heads_that_l1_supports_are_where_it_goes_on_and_are_not_named()
+    public void Heads_supported_by_L1_set_the_resume_point_but_are_not_sent_as_safe_or_finalized()
     {
         EngineWorld world = new(new EngineDriverOptions { ChecksHeads = true }) { SafeLag = null };
         world.Supported = new NodeHeads(world.At(200), world.At(150), world.At(100));
@@ -55,7 +55,7 @@ public sealed class SafeFinalizedTrackerTests
     }
 
     [Fact]
-    public void Safe_head_that_falls_is_told()
+    public void Lowered_safe_head_is_sent_to_the_client()
     {
         EngineWorld world = new(kind: ClientKind.Reth) { SafeLag = 2 };
         world.RunUntilTip();
@@ -66,11 +66,11 @@ public sealed class SafeFinalizedTrackerTests
         Assert.Equal((world.At(445), world.At(430)), (world.Engine.Safe, world.Engine.Finalized));
     }
 
-    /// <summary>A branch that L1 has left, taken for final: nobody has to give the client a new database.</summary>
+    /// <summary>The client finalized a branch that L1 has reorged out. It must recover without a new database.</summary>
     [Theory]
     [InlineData(ClientKind.Geth)]
     [InlineData(ClientKind.Reth)]
-    public void Client_that_holds_a_dead_block_as_final_is_healed(ClientKind kind)
+    public void Client_that_finalized_a_non_canonical_block_recovers(ClientKind kind)
     {
         EngineWorld world = new(kind: kind);
         world.GiveFork(from: 300, to: 350, finalized: 320);
@@ -80,7 +80,7 @@ public sealed class SafeFinalizedTrackerTests
     }
 
     [Fact]
-    public void Client_of_another_genesis_is_named()
+    public void Client_with_a_different_genesis_is_reported()
     {
         EngineWorld world = new();
         BlockId genesis = world.Chain[0];
@@ -91,9 +91,9 @@ public sealed class SafeFinalizedTrackerTests
         world.RunUntilTip();
     }
 
-    /// <summary>The store was re-pointed between two steps, so the silo told the client nothing.</summary>
+    /// <summary>The canonical chain changed between two steps, so the silo sent the client nothing.</summary>
     [Fact]
-    public void Heads_that_the_chain_has_left_meanwhile_are_decided_anew()
+    public void Heads_reorged_out_before_they_are_sent_are_recomputed()
     {
         EngineWorld world = new();
         int questions = 0;
@@ -101,7 +101,7 @@ public sealed class SafeFinalizedTrackerTests
         NodeStep step = queue.Next(world.Tip, world.Now);
         Assert.IsType<NodeStep.Look>(step);
         queue.On(new NodeStepResult.Looked(new NodeHeads(world.At(460)), HeadRelation.Canonical), world.Now);
-        Instant now = world.Now + TimeSpan.FromSeconds(3);   // nobody else drives it
+        Instant now = world.Now + TimeSpan.FromSeconds(3);   // no other driver was detected
         while (queue.Next(world.Tip, now) is not NodeStep.Choose)
         {
             NodeStep question = queue.Next(world.Tip, now);
@@ -116,7 +116,7 @@ public sealed class SafeFinalizedTrackerTests
     }
 
     [Fact]
-    public void Client_that_does_not_accept_them_gets_its_blocks_all_the_same()
+    public void Client_that_rejects_the_safe_and_finalized_heads_still_gets_its_blocks()
     {
         EngineWorld world = new();
         world.Fault = () => world.Steps[^1] is NodeStep.Choose { Safe: not null } ? NodeStatusCode.BadHeads : null;

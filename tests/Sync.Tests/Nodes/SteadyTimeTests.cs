@@ -2,16 +2,16 @@ using System.Text.Json;
 
 namespace OpSync.Sync.Tests.Nodes;
 
-/// <summary>Pauses and restarts are written down by the time of day, and measured by a clock that only goes forward.</summary>
+/// <summary>Pauses and restarts are persisted in wall-clock time and measured with a monotonic clock.</summary>
 public sealed class SteadyTimeTests
 {
     private static readonly TimeSpan s_pause = TimeSpan.FromMinutes(10);
 
-    /// <summary>The time of day jumps when somebody sets it, and after a sleep of the machine.</summary>
+    /// <summary>Wall-clock time jumps when the clock is adjusted and after the machine is suspended.</summary>
     [Theory]
     [InlineData(-1)]
     [InlineData(8)]
-    public void A_span_lasts_as_long_as_it_was_meant_to_when_the_clock_was_set(int hours)
+    public void Interval_keeps_its_length_when_the_clock_is_adjusted(int hours)
     {
         SetClock clock = new();
         SteadyTime steady = new(clock);
@@ -26,7 +26,7 @@ public sealed class SteadyTimeTests
     }
 
     [Fact]
-    public void What_is_left_of_a_span_is_known_after_a_restart_and_never_longer_than_it_was()
+    public void Remaining_time_survives_a_restart_and_never_exceeds_the_original_length()
     {
         SetClock clock = new();
         (DateTimeOffset begun, DateTimeOffset until) = (clock.Wall, clock.Wall + s_pause);
@@ -35,16 +35,16 @@ public sealed class SteadyTimeTests
         Assert.Equal(TimeSpan.FromMinutes(6), steady.RestoreEnd(begun, until) - steady.Now);
         Assert.Equal(TimeSpan.FromMinutes(4), steady.Now - steady.RestoreStart(begun));
 
-        clock.Wall -= TimeSpan.FromHours(1);   // it was ahead when the span was written down
+        clock.Wall -= TimeSpan.FromHours(1);   // the clock was ahead when the interval was persisted
         steady = new SteadyTime(clock);
         Assert.Equal(s_pause, steady.RestoreEnd(begun, until) - steady.Now);
         Assert.Equal(steady.Now, steady.RestoreStart(begun));
         Assert.True(steady.RestoreEnd(begun, DateTimeOffset.MaxValue) > steady.Now);
     }
 
-    /// <summary>Without a conversion that nobody asks for, and without an operator for both, the compiler refuses.</summary>
+    /// <summary>With no implicit conversion and no mixed operators, the compiler rejects mixing the two.</summary>
     [Fact]
-    public void Neither_clock_can_be_passed_for_the_other_or_compared_with_it()
+    public void Monotonic_and_wall_clock_times_cannot_be_mixed()
     {
         IEnumerable<string> mixed = typeof(Instant).GetMethods()
             .Where(static m => m.IsSpecialName && m.GetParameters().Select(static p => p.ParameterType).Append(m.ReturnType)
@@ -55,7 +55,7 @@ public sealed class SteadyTimeTests
     }
 
     [Fact]
-    public void An_instant_is_written_as_a_date_is()
+    public void Instant_is_serialized_like_a_date()
     {
         DateTimeOffset date = new SetClock().Wall.AddTicks(1_234_500);
         string json = JsonSerializer.Serialize(date);

@@ -2,7 +2,7 @@ using OpSync.Sync.Peers;
 
 namespace OpSync.Sync.Tests.Peers;
 
-/// <summary>Whoever follows the book from any version on knows what it says, and hears no more than is new.</summary>
+/// <summary>Checks that a reader at any version of the blocklist gets a complete view and no redundant changes.</summary>
 public sealed class ClusterBlocklistTests
 {
     private static readonly DateTimeOffset s_now = new(2026, 1, 1, 0, 0, 0, TimeSpan.Zero);
@@ -11,7 +11,7 @@ public sealed class ClusterBlocklistTests
     private readonly ClusterBlocklist _book = new(s_options, 0, []);
 
     [Fact]
-    public void Reader_hears_what_is_new_and_after_a_removal_everything()
+    public void Reader_gets_incremental_changes_and_a_full_list_after_a_removal()
     {
         Assert.True(_book.TryBlockNetwork("a", null, s_now));
         long first = _book.Version;
@@ -30,7 +30,7 @@ public sealed class ClusterBlocklistTests
     }
 
     [Fact]
-    public void What_is_said_again_is_no_change()
+    public void Repeated_entry_does_not_change_the_version()
     {
         _book.TryBlockNetwork("a", null, s_now);
         _book.TryBlockPeer(Ban("p", 60, sequence: 1), s_now);
@@ -46,7 +46,7 @@ public sealed class ClusterBlocklistTests
     }
 
     [Fact]
-    public void Entry_that_has_ended_is_not_told_and_takes_no_room()
+    public void Expired_entry_is_not_returned_and_frees_its_slot()
     {
         _book.TryBlockNetwork("a", s_now.AddMinutes(1), s_now);
         _book.TryBlockNetwork("b", null, s_now);
@@ -60,7 +60,7 @@ public sealed class ClusterBlocklistTests
     }
 
     [Fact]
-    public void Peer_whose_ban_ends_first_gives_way_to_one_that_ends_later()
+    public void Ban_that_expires_first_is_evicted_for_a_longer_one()
     {
         _book.TryBlockPeer(Ban("p", 60), s_now);
         _book.TryBlockPeer(Ban("q", 120), s_now);
@@ -74,7 +74,7 @@ public sealed class ClusterBlocklistTests
     }
 
     [Fact]
-    public void Notice_that_was_overtaken_changes_nothing()
+    public void Out_of_order_notification_changes_nothing()
     {
         _book.TryBlockPeer(Ban("p", 60, sequence: 10), s_now);
         _book.TryBlockPeer(Ban("p", 60, sequence: 12), s_now);
@@ -86,14 +86,14 @@ public sealed class ClusterBlocklistTests
         _book.UnblockPeer("p", 13, s_now);
         Assert.Empty(_book.Entries);
 
-        // Far behind is a clock that was set back, and no late message.
+        // A much lower sequence number means that a clock was set back, not that the message is late.
         _book.TryBlockPeer(Ban("p", 60, sequence: 1_000_000), s_now);
         _book.UnblockPeer("p", 14, s_now);
         Assert.Empty(_book.Entries);
     }
 
     [Fact]
-    public void Restored_book_tells_those_who_know_it_nothing_and_all_others_everything()
+    public void Restored_blocklist_returns_no_changes_for_the_current_version_and_a_full_list_otherwise()
     {
         _book.TryBlockNetwork("a", null, s_now);
         long first = _book.Version;
@@ -103,7 +103,7 @@ public sealed class ClusterBlocklistTests
         Assert.Empty(restored.Since(_book.Version, s_now).Entries);
         Assert.Equal((true, 2), (restored.Since(first, s_now).IsWhole, restored.Since(first, s_now).Entries.Count));
 
-        // One from before what the reader knows, as of an old backup; what is said to it then has a version of its own.
+        // A list older than the reader's version, as from an old backup. Later changes to it get a distinct version.
         ClusterBlocklist older = new(s_options, first, [.. _book.Entries.Where(e => e.Subject == "a")]);
         Assert.True(older.Since(_book.Version, s_now).IsWhole);
         older.TryBlockNetwork("b", null, s_now.AddSeconds(1));

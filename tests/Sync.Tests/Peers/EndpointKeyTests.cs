@@ -15,7 +15,7 @@ public class EndpointKeyTests
     }
 
     [Fact]
-    public void Keys_in_a_url_tell_endpoints_apart_and_stay_out_of_their_names()
+    public void API_keys_in_a_url_distinguish_endpoints_without_appearing_in_their_names()
     {
         string[] urls =
         [
@@ -33,5 +33,5 @@ public class EndpointKeyTests
     [InlineData("rpc:a/b")]
     [InlineData("rpc:a b")]
     [InlineData("16Uiu2HAmBKi9hSYuxivxXuH5uevR33a273SPSwKqf1Wkcz3wPv4a")]
-    public void Other_texts_name_no_endpoint(string text) => Assert.False(EndpointKey.Is(text));
+    public void Other_strings_are_not_endpoint_keys(string text) => Assert.False(EndpointKey.Is(text));
 }

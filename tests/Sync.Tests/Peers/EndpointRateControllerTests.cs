@@ -3,7 +3,7 @@ using OpSync.TestKit;
 
 namespace OpSync.Sync.Tests.Peers;
 
-/// <summary>How fast an endpoint is called that has a plan, in virtual time.</summary>
+/// <summary>Tests the request rate against a rate-limited provider, in virtual time.</summary>
 public sealed class EndpointRateControllerTests
 {
     private static readonly TimeSpan Answer = TimeSpan.FromMilliseconds(60);
@@ -45,7 +45,7 @@ public sealed class EndpointRateControllerTests
     }
 
     [Fact]
-    public void Endpoint_that_refuses_everything_is_asked_ever_less()
+    public void Endpoint_that_rejects_everything_is_retried_with_backoff()
     {
         FakeTime time = new();
         Run run = new(time, new ProviderPlan(0, PlanRefusal.EachCall, time));
@@ -58,7 +58,7 @@ public sealed class EndpointRateControllerTests
     }
 
     [Fact]
-    public void Word_on_when_to_come_back_is_kept()
+    public void Retry_after_is_honored()
     {
         EndpointRateController pace = new(new RpcEndpointLimits(), TimeSpan.Zero);
         pace.OnResponse(1, 1, TimeSpan.FromSeconds(30), TimeSpan.Zero, TimeSpan.FromSeconds(1));
@@ -77,7 +77,7 @@ public sealed class EndpointRateControllerTests
         Assert.InRange(run.Granted, 590, 611);
     }
 
-    /// <summary>One that always wants more.</summary>
+    /// <summary>A caller with unlimited demand.</summary>
     private sealed class Run(FakeTime time, ProviderPlan plan, RpcEndpointLimits? options = null)
     {
         private readonly PriorityQueue<(TimeSpan SentAt, int Calls, int Refused), TimeSpan> _answers = new();

@@ -2,7 +2,7 @@ using OpSync.Sync.Peers;
 
 namespace OpSync.Sync.Tests.Peers;
 
-/// <summary>Who gets what of a peer that several want.</summary>
+/// <summary>Tests how a peer's capacity is shared among competing claims.</summary>
 public sealed class FairShareTests
 {
     private static readonly TimeSpan Step = TimeSpan.FromMilliseconds(250);
@@ -22,7 +22,7 @@ public sealed class FairShareTests
     [InlineData(0, 1, 0.2)]
     [InlineData(-1, 1, 1.0 / 17)]
     [InlineData(-100, 100, 1.0 / 257)]
-    public void Two_that_always_want_more_get_shares_by_weight(int low, int high, double expected)
+    public void Two_saturating_claims_get_shares_by_weight(int low, int high, double expected)
     {
         for (int i = 0; i < 5_140; i++) Round(1, new PeerRequester("low", low), new PeerRequester("high", high));
         Assert.Equal(expected, _got["low"] / 5_140.0, 2);
@@ -31,12 +31,12 @@ public sealed class FairShareTests
     }
 
     [Fact]
-    public void Small_urgent_claim_overtakes_a_long_one_at_once()
+    public void Small_urgent_claim_overtakes_a_long_one_immediately()
     {
         PeerRequester backfill = new("backfill"), urgent = new("urgent", 2);
         for (int i = 0; i < 1_000; i++) Round(1, backfill);
 
-        // Not even there when it came: told to come back, it finds kept what it came for.
+        // No capacity is available at first, but it is reserved for the urgent claim's retry.
         Assert.Equal(0, Ask(urgent, 10, 0));
         int rounds = 0;
         for (; _got.GetValueOrDefault("urgent") < 10; rounds++) Round(1, backfill, urgent);
@@ -45,7 +45,7 @@ public sealed class FairShareTests
     }
 
     [Fact]
-    public void Long_claim_does_not_pay_for_the_time_it_was_alone()
+    public void Long_claim_is_not_penalized_for_the_time_it_ran_alone()
     {
         PeerRequester old = new("old"), young = new("young");
         for (int i = 0; i < 1_000; i++) Round(1, old);
@@ -55,7 +55,7 @@ public sealed class FairShareTests
     }
 
     [Fact]
-    public void Claim_that_stays_away_holds_nobody_up_for_long()
+    public void Abandoned_claim_blocks_others_only_briefly()
     {
         Assert.Equal(0, Ask(new PeerRequester("gone", 2), 100, 0));
         Assert.Equal(0, Ask(new PeerRequester("here"), 4, 4));
@@ -72,7 +72,7 @@ public sealed class FairShareTests
     }
 
     [Fact]
-    public void Those_who_ask_in_vain_get_one_in_sixteen_together_and_all_of_it_alone()
+    public void Unproductive_claims_share_one_sixteenth_under_contention_and_get_everything_alone()
     {
         PeerRequester busy = new("busy"), here = new("here", PeerRequester.UnproductivePriority(0)),
             there = new("there", PeerRequester.UnproductivePriority(0));
@@ -82,26 +82,26 @@ public sealed class FairShareTests
         _now += Step * 4;
         Assert.Equal(8, Ask(here, 8, 9));
 
-        // What it got in vain is not held against it.
+        // Its unproductive requests do not count against it later.
         _got.Clear();
         for (int i = 0; i < 100; i++) Round(1, busy, new PeerRequester("here"));
         Assert.Equal(50, _got["here"], tolerance: 3.0);
     }
 
     [Fact]
-    public void Newcomers_of_a_crowd_get_one_in_four_together_until_each_was_there_once()
+    public void Many_new_claims_share_a_quarter_until_each_was_served_once()
     {
         PeerRequester[] crowd =
             [.. Enumerable.Range(0, 100).Select(i => new PeerRequester($"{i}", PeerRequester.UnproductivePriority(0)))];
         for (int i = 0; i < 100; i++) Round(1, [new PeerRequester("busy"), .. crowd]);
         Assert.Equal(100, _got["busy"]);
-        Assert.Equal(8 + 33, crowd.Sum(c => _got[c.Id]), tolerance: 3.0);   // eight of them at once
+        Assert.Equal(8 + 33, crowd.Sum(c => _got[c.Id]), tolerance: 3.0);   // 8 are served immediately
         for (int i = 0; i < 300; i++) Round(1, [new PeerRequester("busy"), .. crowd]);
         Assert.All(crowd, c => Assert.InRange(_got[c.Id], 1, 2));
     }
 
     [Fact]
-    public void Single_newcomer_gets_its_first_request_at_once()
+    public void Single_new_claim_gets_its_first_request_immediately()
     {
         for (int i = 0; i < 100; i++) Round(1, new PeerRequester("busy"));
         Round(1, new PeerRequester("busy"), new PeerRequester("new", PeerRequester.UnproductivePriority(0)));

@@ -2,7 +2,7 @@ using OpSync.Sync.Peers;
 
 namespace OpSync.Sync.Tests.Peers;
 
-/// <summary>One more for each answer while full, two fewer for a timeout, then a freeze.</summary>
+/// <summary>The window grows by 1 per response while it is full. A timeout shrinks it by 2 and freezes it.</summary>
 public sealed class InFlightWindowTests
 {
     private TimeSpan _now = TimeSpan.FromMinutes(1);
@@ -23,7 +23,7 @@ public sealed class InFlightWindowTests
     }
 
     [Fact]
-    public void Timeouts_that_come_together_shrink_it_once_and_freeze_it()
+    public void Simultaneous_timeouts_shrink_the_window_once_and_freeze_it()
     {
         InFlightWindow window = new(8, 16);
         window.OnAdmitted(8);
@@ -40,7 +40,7 @@ public sealed class InFlightWindowTests
     }
 
     [Fact]
-    public void Refusals_take_a_quarter_each_second_and_freeze_it()
+    public void Rejections_shrink_the_window_by_a_quarter_per_second_and_freeze_it()
     {
         InFlightWindow window = new(32, 32);
         List<int> limits = [];
@@ -58,7 +58,7 @@ public sealed class InFlightWindowTests
     }
 
     [Fact]
-    public void Timeouts_of_a_peer_that_answers_others_leave_it_what_it_can_use()
+    public void Timeouts_do_not_shrink_the_window_of_a_responsive_peer_below_its_minimum()
     {
         InFlightWindow window = new(4, 16);
         for (int i = 0; i < 4; i++)
@@ -71,7 +71,7 @@ public sealed class InFlightWindowTests
     }
 
     [Fact]
-    public void Answer_after_silence_gives_back_what_there_was_at_first()
+    public void Response_after_timeouts_restores_the_initial_window()
     {
         InFlightWindow window = new(4, 16);
         for (int i = 0; i < 3; i++)

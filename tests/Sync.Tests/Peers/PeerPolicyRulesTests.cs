@@ -5,7 +5,7 @@ using OpSync.Sync.Tests.Ranges;
 
 namespace OpSync.Sync.Tests.Peers;
 
-/// <summary>Charges that are held back, and those that end with the rules by which they were made.</summary>
+/// <summary>Tests deferred penalties, and penalties that are cleared when the chain rules change.</summary>
 public sealed class PeerPolicyRulesTests
 {
     private const ulong Chain = 10, OtherChain = 20;
@@ -13,7 +13,7 @@ public sealed class PeerPolicyRulesTests
     private static readonly DateTimeOffset s_wall = new(2026, 1, 1, 0, 0, 0, TimeSpan.Zero);
 
     [Fact]
-    public void Block_that_the_rules_do_not_admit_costs_nothing_until_it_is_decided()
+    public void Penalty_for_a_block_that_violates_the_chain_rules_is_deferred()
     {
         PeerPolicy policy = New();
         for (ulong number = 1; number <= 40; number++) Assert.Equal(PeerSanction.None, Break(policy, number, fork: 1));
@@ -24,11 +24,11 @@ public sealed class PeerPolicyRulesTests
     }
 
     [Fact]
-    public void Other_block_at_the_height_proves_the_lie_and_the_third_one_bans()
+    public void Different_verified_block_confirms_a_deferred_penalty_and_the_third_bans()
     {
         PeerPolicy policy = New();
         for (ulong number = 1; number <= 3; number++) Break(policy, number, fork: 1);
-        policy = New(policy.Persist());   // held charges outlive the process
+        policy = New(policy.Persist());   // deferred penalties survive a restart
         Assert.Equal(PeerSanction.None, Accept(policy, 4));
         Assert.Equal(PeerSanction.CooledDown, Accept(policy, 1));
         Assert.Equal(PeerSanction.None, Accept(policy, 2));
@@ -40,7 +40,7 @@ public sealed class PeerPolicyRulesTests
     }
 
     [Fact]
-    public void Same_block_at_the_height_clears_its_sender()
+    public void Identical_verified_block_clears_a_deferred_penalty()
     {
         PeerPolicy policy = New();
         Break(policy, 1, fork: 0);
@@ -50,7 +50,7 @@ public sealed class PeerPolicyRulesTests
     }
 
     [Fact]
-    public void Changed_rules_clear_what_was_charged_by_the_old_ones_and_leave_an_operators_block()
+    public void Rules_change_clears_penalties_under_the_old_rules_but_keeps_an_operator_block()
     {
         PeerPolicy policy = New();
         Assert.False(policy.SetRules(Chain, "old", s_wall));
@@ -71,7 +71,7 @@ public sealed class PeerPolicyRulesTests
     }
 
     [Fact]
-    public void Changed_rules_of_one_chain_leave_what_was_charged_on_another()
+    public void Rules_change_on_one_chain_keeps_penalties_from_another()
     {
         PeerPolicy policy = New();
         policy.SetRules(Chain, "old", s_wall);
@@ -88,14 +88,14 @@ public sealed class PeerPolicyRulesTests
     }
 
     [Fact]
-    public void What_was_charged_before_rules_were_noted_counts_for_the_first_ones_noted()
+    public void Penalties_without_recorded_rules_are_attributed_to_the_first_rules_recorded()
     {
         PeerPolicy policy = New();
         for (ulong number = 1; number <= 3; number++) policy.Penalize(FetchOutcome.Malformed, default, s_wall);
         PeerState old = policy.Persist() with { Held = null, Rules = null };
 
         policy = New(old);
-        Assert.True(policy.SetRules(Chain, "first", s_wall));   // to be written down
+        Assert.True(policy.SetRules(Chain, "first", s_wall));   // needs to be persisted
         Assert.NotNull(policy.Snapshot(default, s_wall).BannedUntil);
         policy = New(policy.Persist());
         Assert.True(policy.SetRules(Chain, "second", s_wall));

@@ -5,13 +5,13 @@ namespace OpSync.Sync.Tests.Peers;
 
 public sealed class PeerPolicyTests
 {
-    /// <summary>Without what adapts, which has tests of its own.</summary>
+    /// <summary>Disables adaptive behavior, which has its own tests.</summary>
     private static readonly PeerPolicyOptions s_options = new() { InFlightStart = 16, LearnsRate = false };
     private TimeSpan _now = TimeSpan.FromSeconds(10);
     private DateTimeOffset _wall = new(2026, 11, 21, 0, 0, 0, TimeSpan.Zero);
 
     [Fact]
-    public void New_peer_takes_a_burst_then_the_rate()
+    public void New_peer_allows_a_burst_and_then_the_rate()
     {
         PeerPolicy policy = Policy();
         Assert.Equal(new RequestGrant(15, TimeSpan.FromMilliseconds(250), RefusalReason.RateLimited), Admit(policy, 16));
@@ -46,7 +46,7 @@ public sealed class PeerPolicyTests
     [InlineData(FetchOutcome.RateLimited)]
     [InlineData(FetchOutcome.Unsupported)]
     [InlineData(FetchOutcome.OurFault)]
-    public void Outcome_that_proves_nothing_costs_no_score_and_never_bans(FetchOutcome outcome)
+    public void Neutral_outcome_costs_no_score_and_never_bans(FetchOutcome outcome)
     {
         PeerPolicy policy = Policy();
         for (int i = 0; i < 10_000; i++) Assert.NotEqual(PeerSanction.Banned, Report(policy, outcome));
@@ -59,7 +59,7 @@ public sealed class PeerPolicyTests
     [Theory]
     [InlineData(FetchOutcome.Timeout)]
     [InlineData(FetchOutcome.Failed)]
-    public void Error_costs_a_point_for_a_while_nine_at_most_and_never_bans(FetchOutcome outcome)
+    public void Error_costs_one_decaying_point_up_to_nine_and_never_bans(FetchOutcome outcome)
     {
         PeerPolicy policy = Policy();
         Report(policy, outcome);
@@ -74,7 +74,7 @@ public sealed class PeerPolicyTests
     }
 
     [Fact]
-    public void Errors_do_not_tip_the_balance_towards_a_ban()
+    public void Errors_do_not_count_toward_the_ban_threshold()
     {
         PeerPolicy policy = Policy(s_options with { BanLies = 20, BanScore = -45 });
         for (int i = 0; i < 9; i++) Report(policy, FetchOutcome.Failed);
@@ -85,7 +85,7 @@ public sealed class PeerPolicyTests
     }
 
     [Fact]
-    public void Failed_answer_takes_extra_tokens_and_the_peer_cools_down()
+    public void Failed_response_costs_extra_tokens()
     {
         PeerPolicy policy = Policy();
         Assert.Equal(15, Admit(policy, 15).Granted);
@@ -94,7 +94,7 @@ public sealed class PeerPolicyTests
     }
 
     [Fact]
-    public void Answer_that_comes_late_gives_the_extra_tokens_back()
+    public void Late_response_refunds_the_extra_tokens()
     {
         PeerPolicy policy = Policy();
         Assert.Equal(14, Admit(policy, 14).Granted);
@@ -108,7 +108,7 @@ public sealed class PeerPolicyTests
     }
 
     [Fact]
-    public void Good_answers_count_half_a_point_each_and_ten_at_most()
+    public void Up_to_ten_valid_responses_earn_half_a_point_each()
     {
         PeerPolicy policy = Policy();
         Report(policy, FetchOutcome.Good);
@@ -119,7 +119,7 @@ public sealed class PeerPolicyTests
     }
 
     [Fact]
-    public void Block_that_awaits_proof_counts_once_it_is_proven()
+    public void Unverified_block_counts_only_once_it_is_verified()
     {
         PeerPolicy policy = Policy();
         policy.Report(FetchOutcome.Good, 100, TimeSpan.FromMilliseconds(5), _now, _wall, awaitsProof: true);
@@ -129,7 +129,7 @@ public sealed class PeerPolicyTests
     }
 
     [Fact]
-    public void Reply_time_is_an_average_of_good_answers_only()
+    public void Response_time_averages_only_valid_responses()
     {
         PeerPolicy policy = Policy();
         Assert.Null(Snapshot(policy).ReplyTime);
@@ -140,7 +140,7 @@ public sealed class PeerPolicyTests
     }
 
     [Fact]
-    public void First_lie_rests_the_peer_for_ten_minutes()
+    public void First_invalid_response_causes_a_ten_minute_cooldown()
     {
         PeerPolicy policy = Policy();
         Assert.Equal(PeerSanction.CooledDown, Report(policy, FetchOutcome.Malformed));
@@ -152,7 +152,7 @@ public sealed class PeerPolicyTests
     }
 
     [Fact]
-    public void Third_lie_bans_for_an_hour_and_each_ban_after_it_is_twice_as_long_up_to_a_day()
+    public void Third_invalid_response_bans_for_an_hour_and_later_bans_double_up_to_a_day()
     {
         PeerPolicy policy = Policy();
         Assert.Equal(PeerSanction.CooledDown, policy.Penalize(FetchOutcome.HashMismatch, _now, _wall));
@@ -175,7 +175,7 @@ public sealed class PeerPolicyTests
     }
 
     [Fact]
-    public void Bans_are_forgotten_after_their_memory()
+    public void Ban_history_expires()
     {
         PeerPolicy policy = Policy();
         Lie(policy, 3);
@@ -186,7 +186,7 @@ public sealed class PeerPolicyTests
     }
 
     [Fact]
-    public void Lies_far_apart_do_not_ban()
+    public void Widely_spaced_invalid_responses_do_not_ban()
     {
         PeerPolicy policy = Policy();
         for (int i = 0; i < 20; i++)
@@ -197,7 +197,7 @@ public sealed class PeerPolicyTests
     }
 
     [Fact]
-    public void Configured_peer_is_rested_instead_of_banned()
+    public void Configured_peer_gets_a_cooldown_instead_of_a_ban()
     {
         PeerPolicy policy = Policy(s_options with { Configured = true });
         Lie(policy, 10);
@@ -208,7 +208,7 @@ public sealed class PeerPolicyTests
     }
 
     [Fact]
-    public void Lies_halve_in_six_hours_and_the_rest_in_two_minutes()
+    public void Penalties_halve_in_six_hours_and_other_scores_in_two_minutes()
     {
         PeerPolicy policy = Policy();
         Report(policy, FetchOutcome.Malformed);
@@ -223,7 +223,7 @@ public sealed class PeerPolicyTests
     }
 
     [Fact]
-    public void Decay_does_not_depend_on_how_often_it_is_looked_at()
+    public void Decay_does_not_depend_on_how_often_the_score_is_read()
     {
         PeerPolicy often = Policy(), once = Policy();
         Report(often, FetchOutcome.Malformed);
@@ -238,7 +238,7 @@ public sealed class PeerPolicyTests
     }
 
     [Fact]
-    public void Clock_that_goes_back_counts_as_no_time_for_scores_and_bans()
+    public void Backward_clock_jump_counts_as_no_elapsed_time_for_scores_and_bans()
     {
         PeerPolicy policy = Policy();
         Lie(policy, 3);
@@ -274,7 +274,7 @@ public sealed class PeerPolicyTests
     }
 
     [Fact]
-    public void Rest_after_a_lie_survives_a_restart()
+    public void Cooldown_after_an_invalid_response_survives_a_restart()
     {
         PeerPolicy policy = Policy();
         Report(policy, FetchOutcome.Malformed);
@@ -283,7 +283,7 @@ public sealed class PeerPolicyTests
     }
 
     [Fact]
-    public void State_of_another_version_or_out_of_bounds_does_no_harm()
+    public void State_of_another_version_is_ignored_and_out_of_range_values_are_clamped()
     {
         Assert.Equal(0, Snapshot(Policy(state: new PeerState { Version = 99, UpdatedAt = _wall, Lies = 20 })).Score);
         PeerState wild = new()
@@ -302,7 +302,7 @@ public sealed class PeerPolicyTests
     }
 
     [Fact]
-    public void Timeouts_rest_the_peer_for_a_growing_time_until_it_answers()
+    public void Timeouts_cause_growing_cooldowns_until_the_peer_responds()
     {
         PeerPolicy policy = Policy();
         List<double> seconds = [];
@@ -317,7 +317,7 @@ public sealed class PeerPolicyTests
         Assert.Equal([1, 2, 4, 8, 16, 30, 30], seconds);
         Report(policy, FetchOutcome.Good);
 
-        // That request was open when the good answer came: the peer is there.
+        // This request was in flight when the valid response arrived, so the peer is responsive.
         Assert.Equal(PeerSanction.None, Report(policy, FetchOutcome.Timeout));
         Assert.Equal(1, Admit(policy, 1).Granted);
         Pass(TimeSpan.FromSeconds(1));
@@ -326,7 +326,7 @@ public sealed class PeerPolicyTests
     }
 
     [Fact]
-    public void Refusal_for_rate_is_answered_by_going_slower()
+    public void Rate_limited_response_slows_down_requests()
     {
         PeerPolicy policy = Policy();
         Admit(policy, 15);
@@ -335,7 +335,7 @@ public sealed class PeerPolicyTests
     }
 
     [Fact]
-    public void Ledger_is_bounded_merges_repetition_and_keeps_lies_longest()
+    public void Ledger_is_bounded_merges_repeats_and_keeps_penalties_longest()
     {
         PeerPolicy policy = Policy();
         Report(policy, FetchOutcome.Malformed);
@@ -353,7 +353,7 @@ public sealed class PeerPolicyTests
     }
 
     [Fact]
-    public void Ledger_shows_what_an_outcome_weighs_whatever_has_decayed_before()
+    public void Ledger_shows_the_full_weight_of_an_outcome_regardless_of_earlier_decay()
     {
         PeerPolicy policy = Policy();
         for (int i = 0; i < 20; i++)
@@ -380,7 +380,7 @@ public sealed class PeerPolicyTests
     }
 
     [Fact]
-    public void Answer_that_comes_late_ends_the_rest_and_counts_once()
+    public void Late_response_ends_the_cooldown_and_is_counted_once()
     {
         PeerPolicy policy = Policy();
         Admit(policy, 1);
@@ -398,7 +398,7 @@ public sealed class PeerPolicyTests
     }
 
     [Fact]
-    public void Lie_that_comes_late_is_a_lie()
+    public void Late_invalid_response_is_still_penalized()
     {
         PeerPolicy policy = Policy();
         Report(policy, FetchOutcome.Timeout);
@@ -408,7 +408,7 @@ public sealed class PeerPolicyTests
     }
 
     [Fact]
-    public void Block_by_an_operator_holds_until_its_end_and_over_a_restart()
+    public void Operator_block_lasts_until_it_expires_and_survives_a_restart()
     {
         PeerPolicy policy = Policy();
         policy.Block(_wall + TimeSpan.FromHours(2), _wall);
@@ -423,7 +423,7 @@ public sealed class PeerPolicyTests
     }
 
     [Fact]
-    public void Block_without_end_is_lifted_by_an_operator_only_and_beats_protection()
+    public void Indefinite_block_overrides_protection_and_only_an_operator_lifts_it()
     {
         PeerPolicy policy = Policy(s_options with { Configured = true });
         policy.Protect(true, _wall);
@@ -440,7 +440,7 @@ public sealed class PeerPolicyTests
     }
 
     [Fact]
-    public void Unblock_lifts_a_ban_and_forgives_the_lies_but_remembers_that_there_was_one()
+    public void Unblock_lifts_a_ban_and_clears_penalties_but_keeps_the_ban_count()
     {
         PeerPolicy policy = Policy();
         Lie(policy, 3);
@@ -451,7 +451,7 @@ public sealed class PeerPolicyTests
     }
 
     [Fact]
-    public void Protected_peer_is_rested_instead_of_banned()
+    public void Protected_peer_gets_a_cooldown_instead_of_a_ban()
     {
         PeerPolicy policy = Policy();
         policy.Protect(true, _wall);
@@ -463,11 +463,11 @@ public sealed class PeerPolicyTests
     }
 
     [Fact]
-    public void Charge_of_what_is_no_lie_is_a_bug_of_the_caller() =>
+    public void Penalizing_an_outcome_that_is_not_misbehavior_throws() =>
         Assert.Throws<ArgumentException>(() => Policy().Penalize(FetchOutcome.Timeout, _now, _wall));
 
     [Fact]
-    public void Rate_that_was_cut_outlives_a_restart_and_is_forgotten_by_halves()
+    public void Reduced_rate_survives_a_restart_and_recovers_exponentially()
     {
         PeerPolicyOptions options = new();
         PeerPolicy policy = Policy(options);
@@ -486,7 +486,7 @@ public sealed class PeerPolicyTests
     }
 
     [Fact]
-    public void Burst_that_was_used_is_not_granted_anew_by_a_restart()
+    public void Used_burst_is_not_refilled_by_a_restart()
     {
         PeerPolicyOptions options = new() { InFlightStart = 16 };
         PeerPolicy policy = Policy(options);
@@ -498,7 +498,7 @@ public sealed class PeerPolicyTests
     }
 
     [Fact]
-    public void Rate_beyond_the_usual_is_tried_by_half_and_only_with_a_peer_that_may_grant_it()
+    public void Half_of_a_saved_rate_increase_is_restored_only_for_a_peer_that_may_allow_it()
     {
         PeerState state = new() { UpdatedAt = _wall, Rate = 104 };
         RateLearner learner = new(4, 4, _now, state.Rate);
@@ -513,7 +513,7 @@ public sealed class PeerPolicyTests
     }
 
     [Fact]
-    public void Request_that_never_left_costs_neither_token_nor_rate_nor_standing()
+    public void Unsent_request_costs_no_token_rate_or_score()
     {
         PeerPolicy policy = Policy();
         for (int i = 0; i < 100; i++)
@@ -527,7 +527,7 @@ public sealed class PeerPolicyTests
     }
 
     [Fact]
-    public void Streams_reset_now_and_then_do_not_make_it_slower_and_failures_in_a_row_do()
+    public void Consecutive_failures_reduce_the_rate_but_occasional_stream_resets_do_not()
     {
         PeerPolicy policy = Policy(new PeerPolicyOptions());
         for (int i = 0; i < 300; i++)
@@ -541,9 +541,9 @@ public sealed class PeerPolicyTests
         Assert.True(Snapshot(policy).Rate < 4);
     }
 
-    /// <summary>Each of them asks for the headers of an anchor that nobody knows.</summary>
+    /// <summary>Each of the 200 ranges requests headers for an anchor that no peer has.</summary>
     [Fact]
-    public void Questions_of_200_ranges_that_get_no_blocks_leave_the_rate_to_the_one_that_does()
+    public void Queries_from_200_unproductive_ranges_leave_the_rate_to_the_productive_one()
     {
         PeerPolicy policy = Policy();
         int blocks = 0, questions = 0;
@@ -576,7 +576,7 @@ public sealed class PeerPolicyTests
     private RequestGrant Admit(PeerPolicy policy, int wanted) => policy.Admit(wanted, _now, _wall);
 
     [Fact]
-    public void Fault_without_a_time_teaches_nothing_of_the_speed()
+    public void Failure_without_a_duration_does_not_change_the_timeout_estimate()
     {
         PeerPolicy policy = Policy();
         Report(policy, FetchOutcome.Good);

@@ -3,7 +3,7 @@ using OpSync.Sync.Peers;
 
 namespace OpSync.Sync.Tests.Peers;
 
-/// <summary>The share of the permitted rate that the policies reach, in virtual time.</summary>
+/// <summary>Measures the share of the permitted rate that the policies achieve, in virtual time.</summary>
 public sealed class PermittedRateTests(ITestOutputHelper output)
 {
     private static readonly TimeSpan Length = TimeSpan.FromMinutes(
@@ -11,12 +11,14 @@ public sealed class PermittedRateTests(ITestOutputHelper output)
     private static readonly TimeSpan Lookup = TimeSpan.FromMilliseconds(10);
     private static readonly ServerLimits s_limits = ServerLimits.OpNode;
 
-    /// <summary>Servers of their own: 4/s and a burst of 15 from each. One more lies, and one more is dead.</summary>
+    /// <summary>
+    /// Dedicated servers, each allowing 4/s with a burst of 15, plus one malicious and one unresponsive server.
+    /// </summary>
     [Theory]
     [InlineData(1)]
     [InlineData(5)]
     [InlineData(20)]
-    public void Rate_of_op_node_servers_is_used_and_never_refused(int servers)
+    public void Rate_limit_of_op_node_servers_is_saturated_without_rejections(int servers)
     {
         VirtualNetwork net = new(servers);
         OpNodeServer[] honest = [.. Enumerable.Range(0, servers).Select(_ => NewServer())];
@@ -41,7 +43,7 @@ public sealed class PermittedRateTests(ITestOutputHelper output)
     [InlineData(5)]
     [InlineData(10)]
     [InlineData(20)]
-    public void Rate_of_a_server_with_many_askers_is_used_and_never_refused(int askerCount)
+    public void Rate_limit_of_a_server_with_many_clients_is_saturated_without_rejections(int askerCount)
     {
         VirtualNetwork net = new(askerCount);
         OpNodeServer server = NewServer();
@@ -61,11 +63,11 @@ public sealed class PermittedRateTests(ITestOutputHelper output)
         Assert.True(askers.Min(a => a.Blocks) * 4 > askers.Max(a => a.Blocks), "Somebody starves.");
     }
 
-    /// <summary>A server that grants more, as another OpSync does, is found out; one that does not is left at its rate.</summary>
+    /// <summary>A higher limit, such as that of another OpSync, is discovered and not exceeded.</summary>
     [Theory]
     [InlineData(20, 40)]
     [InlineData(100, 200)]
-    public void Rate_of_a_generous_server_is_learned(double rate, int burst)
+    public void Higher_server_rate_limit_is_learned(double rate, int burst)
     {
         VirtualNetwork net = new(7);
         TokenBucket bucket = new(rate, burst, TimeSpan.Zero);
@@ -91,9 +93,9 @@ public sealed class PermittedRateTests(ITestOutputHelper output)
         Assert.Equal(0, refusals);
     }
 
-    /// <summary>Slow look-ups are not throttling: some answers are quick all the same.</summary>
+    /// <summary>Slow lookups are not throttling, because some responses are still fast.</summary>
     [Fact]
-    public void Noise_does_not_cost_rate()
+    public void Latency_jitter_does_not_reduce_the_rate()
     {
         VirtualNetwork net = new(11);
         OpNodeServer server = NewServer();
@@ -113,7 +115,7 @@ public sealed class PermittedRateTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void Fixed_rate_stays_whatever_the_answers_say()
+    public void Fixed_rate_is_unaffected_by_responses()
     {
         PeerPolicy policy = new(
             new PeerPolicyOptions { Rate = 100, LearnsRate = false }, null, DateTimeOffset.UnixEpoch, TimeSpan.Zero);

@@ -8,7 +8,7 @@ public sealed class RateLearnerTests
     private TimeSpan _now = TimeSpan.FromSeconds(1_000);
 
     [Fact]
-    public void Round_that_is_late_by_chance_costs_no_rate_and_two_in_a_row_cost_little()
+    public void One_slow_round_keeps_the_rate_and_two_in_a_row_reduce_it_slightly()
     {
         RateLearner learner = Known();
         Round(learner, late: TimeSpan.FromMilliseconds(300));
@@ -21,7 +21,7 @@ public sealed class RateLearnerTests
     }
 
     [Fact]
-    public void Long_queue_at_the_server_cuts_at_once_to_what_it_gives()
+    public void Long_server_queue_immediately_reduces_the_rate_to_the_observed_throughput()
     {
         RateLearner learner = Known();
         Round(learner, late: TimeSpan.FromSeconds(1.5), between: TimeSpan.FromMilliseconds(500));
@@ -35,7 +35,7 @@ public sealed class RateLearnerTests
         return learner;
     }
 
-    /// <summary>Eight answers, as many as a round has; the rate held us back.</summary>
+    /// <summary>Simulates one full round of 8 responses during which the rate limit was the bottleneck.</summary>
     private void Round(RateLearner learner, TimeSpan late, TimeSpan? between = null)
     {
         learner.OnLimited();

@@ -2,17 +2,17 @@ using OpSync.Sync.Peers;
 
 namespace OpSync.Sync.Tests.Peers;
 
-/// <summary>How long a peer has for an answer.</summary>
+/// <summary>Tests the adaptive response timeout.</summary>
 public sealed class ReplyTimeoutEstimatorTests
 {
     private readonly ReplyTimeoutEstimator _timer = new();
 
     [Fact]
-    public void Unknown_peer_has_the_longest_time() =>
+    public void Unknown_peer_gets_the_maximum_timeout() =>
         Assert.Equal(TimeSpan.FromSeconds(10), _timer.Current.For(0));
 
     [Fact]
-    public void Quick_peer_has_a_second_and_the_time_for_the_bytes()
+    public void Fast_peer_gets_one_second_plus_the_transfer_time()
     {
         for (int i = 0; i < 20; i++) Answer(50, 150, 100_000);
         Assert.Equal(TimeSpan.FromSeconds(1), _timer.Current.For(0));
@@ -21,7 +21,7 @@ public sealed class ReplyTimeoutEstimatorTests
     }
 
     [Fact]
-    public void Unsteady_peer_has_more_time_than_a_steady_one()
+    public void Peer_with_jitter_gets_a_longer_timeout_than_a_steady_one()
     {
         ReplyTimeoutEstimator steady = new();
         for (int i = 0; i < 50; i++)
@@ -35,7 +35,7 @@ public sealed class ReplyTimeoutEstimatorTests
     }
 
     [Fact]
-    public void Slowest_body_of_late_counts_for_every_answer_until_it_is_forgotten()
+    public void Slowest_recent_transfer_extends_every_timeout_until_it_decays()
     {
         for (int i = 0; i < 20; i++) Answer(50, 60, 6_000);
         Answer(50, 3_050, 600_000);
@@ -45,7 +45,7 @@ public sealed class ReplyTimeoutEstimatorTests
     }
 
     [Fact]
-    public void Timeouts_double_the_time_until_an_answer_comes()
+    public void Timeout_doubles_after_each_expiry_until_a_response_arrives()
     {
         Answer(1_000, 1_000, 0);
         double first = _timer.Current.Latency.TotalSeconds;
@@ -58,7 +58,7 @@ public sealed class ReplyTimeoutEstimatorTests
     }
 
     [Fact]
-    public void Small_answers_and_answers_in_no_time_tell_no_speed()
+    public void Small_or_instant_responses_do_not_update_the_bandwidth_estimate()
     {
         Answer(10, 11, 100);
         Answer(10, 10, 1_000_000);

@@ -10,7 +10,7 @@ public sealed class SyncPeerScorerTests
     public SyncPeerScorerTests() => _scorer = new SyncPeerScorer(_book);
 
     [Fact]
-    public void Responses_score_by_their_verdict()
+    public void Responses_are_scored_by_outcome()
     {
         Assert.Equal(0.5, _scorer.OnValidResponse());
         Assert.Equal(-1, _scorer.OnResponseError());
@@ -32,14 +32,14 @@ public sealed class SyncPeerScorerTests
     [InlineData(FetchOutcome.Unsupported)]
     [InlineData(FetchOutcome.OurFault)]
     [InlineData(FetchOutcome.NotAsked)]
-    public void Outcome_that_says_nothing_of_the_peer_counts_nowhere(FetchOutcome outcome)
+    public void Neutral_outcome_is_not_scored(FetchOutcome outcome)
     {
         Assert.Null(SyncPeerScorer.CounterFor(outcome));
         Assert.Equal(0, _scorer.On(outcome, chainId: 10));
     }
 
     [Fact]
-    public void Rejected_payloads_halve_with_time()
+    public void Rejected_payload_penalty_halves_over_time()
     {
         _scorer.OnRejectedPayload(chainId: 10);
         _book.Decay(PeerPolicyOptions.MisbehaviorHalfLife);
@@ -47,7 +47,7 @@ public sealed class SyncPeerScorerTests
     }
 
     [Fact]
-    public void Payloads_rejected_by_wrong_rules_are_taken_back_and_those_of_other_chains_stay()
+    public void Penalties_under_wrong_rules_are_cleared_and_those_of_other_chains_remain()
     {
         _book.SetRules(10, "wrong", out _);
         _book.SetRules(8_453, "right", out _);

@@ -52,7 +52,7 @@ public sealed class TokenBucketTests
     }
 
     [Fact]
-    public void Full_bucket_gives_its_burst_and_then_the_rate()
+    public void Full_bucket_allows_its_burst_and_then_the_rate()
     {
         TokenBucket bucket = new(4, 15, TimeSpan.Zero);
         Assert.True(bucket.TryTake(15, TimeSpan.Zero));
@@ -64,7 +64,7 @@ public sealed class TokenBucketTests
     }
 
     [Fact]
-    public void Waiting_as_long_as_told_is_always_enough()
+    public void Waiting_for_the_returned_delay_is_always_enough()
     {
         TokenBucket bucket = new(3, 7, TimeSpan.Zero);
         TimeSpan now = TimeSpan.Zero;
@@ -78,7 +78,7 @@ public sealed class TokenBucketTests
     }
 
     [Fact]
-    public void Reservation_that_cannot_meet_its_deadline_takes_nothing_and_says_when_it_could()
+    public void Reservation_that_misses_its_deadline_takes_no_tokens_and_returns_a_retry_delay()
     {
         TokenBucket bucket = new(1, 5, TimeSpan.Zero);
         Assert.True(bucket.TryReserve(5, TimeSpan.Zero, TimeSpan.Zero, out _));
@@ -90,7 +90,7 @@ public sealed class TokenBucketTests
     }
 
     [Fact]
-    public void More_than_the_burst_never_comes()
+    public void Reservation_larger_than_the_burst_never_succeeds()
     {
         TokenBucket bucket = new(1_000, 5, TimeSpan.Zero);
         Assert.False(bucket.TryReserve(6, TimeSpan.FromDays(1), TimeSpan.MaxValue - TimeSpan.FromTicks(1), out TimeSpan wait));
@@ -112,6 +112,6 @@ public sealed class TokenBucketTests
     [InlineData(-1.0)]
     [InlineData(double.NaN)]
     [InlineData(double.PositiveInfinity)]
-    public void Rate_that_is_none_is_refused(double rate) =>
+    public void Invalid_rate_is_rejected(double rate) =>
         Assert.Throws<ArgumentOutOfRangeException>(() => new TokenBucket(rate, 1, TimeSpan.Zero));
 }

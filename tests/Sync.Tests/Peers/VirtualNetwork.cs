@@ -2,7 +2,7 @@ using OpSync.Sync.Peers;
 
 namespace OpSync.Sync.Tests.Peers;
 
-/// <summary>Runs policies against servers in virtual time. Every policy always wants more.</summary>
+/// <summary>Runs policies against servers in virtual time. Every policy has unlimited demand.</summary>
 internal sealed class VirtualNetwork(int seed)
 {
     private readonly PriorityQueue<Action, (TimeSpan At, long Order)> _events = new();
@@ -27,14 +27,14 @@ internal sealed class VirtualNetwork(int seed)
 
     public TimeSpan Between(TimeSpan a, TimeSpan b) => a + ((b - a) * _random.NextDouble());
 
-    /// <summary>One way, with jitter.</summary>
+    /// <summary>Returns a one-way latency with jitter.</summary>
     public TimeSpan Way(TimeSpan roundTrip) => Between(roundTrip * 0.5, roundTrip * 0.6);
 }
 
-/// <summary>One policy that asks one server as often as it may.</summary>
+/// <summary>A client that sends requests to one server as fast as its policy allows.</summary>
 internal sealed class VirtualAsker
 {
-    /// <summary>A range asks for this many at a time.</summary>
+    /// <summary>Number of blocks that a range requests per batch.</summary>
     private const int BatchMax = 8;
 
     private static readonly DateTimeOffset Epoch = DateTimeOffset.UnixEpoch;
@@ -43,10 +43,12 @@ internal sealed class VirtualAsker
     private readonly TimeSpan _roundTrip;
     private TimeSpan _lastArrival;
 
-    /// <param name="net">Time and randomness.</param>
-    /// <param name="policy">Under test.</param>
-    /// <param name="roundTrip">Network time of an exchange.</param>
-    /// <param name="serve">What the server does with a request that arrives now; null for no answer ever.</param>
+    /// <param name="net">Source of time and randomness.</param>
+    /// <param name="policy">The policy under test.</param>
+    /// <param name="roundTrip">Network round-trip time.</param>
+    /// <param name="serve">
+    /// Returns the server's response to a request that arrives at the given time; null if it never responds.
+    /// </param>
     public VirtualAsker(
         VirtualNetwork net, PeerPolicy policy, TimeSpan roundTrip, Func<TimeSpan, (TimeSpan At, FetchOutcome Outcome)?> serve)
     {

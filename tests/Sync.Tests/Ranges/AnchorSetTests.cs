@@ -17,7 +17,7 @@ public sealed class AnchorSetTests
     }
 
     [Fact]
-    public void Every_pair_of_ranks_with_other_hashes_is_decided_by_rank_and_leaves_evidence()
+    public void Conflicting_anchors_are_decided_by_rank_and_the_conflict_is_reported()
     {
         TrustRank[] ranks = [TrustRank.Signed, TrustRank.Configured, TrustRank.Safe, TrustRank.Finalized];
         foreach (TrustRank first in ranks)
@@ -36,7 +36,7 @@ public sealed class AnchorSetTests
     }
 
     [Fact]
-    public void Covering_prefers_rank_then_nearness_and_reaches_8192_up()
+    public void Covering_prefers_rank_then_proximity_within_8192_blocks()
     {
         Add(100, TrustRank.Signed);
         Add(120, TrustRank.Finalized);
@@ -51,7 +51,7 @@ public sealed class AnchorSetTests
     }
 
     [Fact]
-    public void Head_of_a_rank_is_the_highest_of_it_or_above()
+    public void Head_of_a_rank_is_the_highest_anchor_with_at_least_that_rank()
     {
         Add(10, TrustRank.Finalized);
         Add(20, TrustRank.Safe);
@@ -63,7 +63,7 @@ public sealed class AnchorSetTests
     }
 
     [Fact]
-    public void Full_book_drops_the_lowest_of_the_lowest_rank()
+    public void Full_registry_evicts_the_lowest_anchor_of_the_lowest_rank()
     {
         for (ulong i = 0; i < AnchorSet.AnchorsMax; i++) Add(100 + i, i < 10 ? TrustRank.Configured : TrustRank.Safe);
         Assert.Equal(AnchorAddResult.Full, Add(50, TrustRank.Signed));
@@ -74,7 +74,7 @@ public sealed class AnchorSetTests
     }
 
     [Fact]
-    public void Book_restored_from_its_anchors_is_the_same_and_leaves_callers_out()
+    public void Restored_registry_has_the_same_anchors_and_excludes_caller_anchors()
     {
         Add(10, TrustRank.Finalized);
         Add(20, TrustRank.Safe);

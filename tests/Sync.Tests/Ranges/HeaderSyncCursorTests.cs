@@ -3,24 +3,24 @@ using OpSync.Sync.Ranges;
 
 namespace OpSync.Sync.Tests.Ranges;
 
-/// <summary>Which headers are asked for next, under an anchor at height 20,000 of a range from 100 on.</summary>
+/// <summary>Tests which headers are requested next, for a range that starts at 100 with an anchor at 20,000.</summary>
 public sealed class HeaderSyncCursorTests
 {
     private const ulong Top = 20_000, First = 100;
 
-    /// <summary>Headers were taken down to a height; the range lacks the block of another one.</summary>
+    /// <summary>Headers are known down to the tail height, and the range needs the block at the cursor height.</summary>
     [Theory]
-    [InlineData(20_000, 20_000, 20_000, 1_024)]   // from the anchor on
+    [InlineData(20_000, 20_000, 20_000, 1_024)]   // starting at the anchor
     [InlineData(18_976, 20_000, 18_976, 1_024)]
     [InlineData(3_617, 20_000, 3_617, 1_024)]
     [InlineData(3_616, 20_000, 0, 0)]             // far enough ahead
     [InlineData(3_616, 19_999, 3_616, 1_024)]
-    [InlineData(18_976, 5_000, 5_000, 1_024)]     // the range was faster
-    [InlineData(600, 700, 600, 500)]              // the last ones: each names the block below it
+    [InlineData(18_976, 5_000, 5_000, 1_024)]     // the range overtook the headers
+    [InlineData(600, 700, 600, 500)]              // the last batch; each header has its parent's hash
     [InlineData(101, 700, 101, 1)]
     [InlineData(100, 700, 0, 0)]
     [InlineData(5_000, 100, 0, 0)]
-    public void Next_headers_are_asked_for_by_their_known_hash(ulong tail, ulong cursor, ulong from, int count)
+    public void Next_headers_are_requested_by_their_known_hash(ulong tail, ulong cursor, ulong from, int count)
     {
         HeaderSyncCursor headers = new(IdAt(Top), First, []);
         Take(headers, Top, tail);
@@ -28,15 +28,17 @@ public sealed class HeaderSyncCursorTests
         Assert.Equal(expected, headers.Next(IdAt(cursor)));
     }
 
-    /// <summary>The store holds a run of blocks, of the chain or of another one. Headers are taken down to a height.</summary>
+    /// <summary>
+    /// The store has a contiguous run from this chain or another one. Headers are known down to the tail height.
+    /// </summary>
     [Theory]
-    [InlineData(10_000, 19_500, 0, 19_000, 9_999)]    // they vouch for its top
+    [InlineData(10_000, 19_500, 0, 19_000, 9_999)]    // the headers verify the top of the run
     [InlineData(10_000, 19_500, 0, 19_500, 9_999)]
     [InlineData(10_000, 19_500, 0, 19_501, 19_501)]   // not yet
-    [InlineData(10_000, 19_500, 0, 9_000, 9_000)]     // they go below it by themselves
+    [InlineData(10_000, 19_500, 0, 9_000, 9_000)]     // the headers already extend below the run
     [InlineData(10_000, 19_500, 1, 19_000, 19_000)]   // another chain
-    [InlineData(50, 19_500, 0, 19_000, 0)]            // it reaches below the range
-    public void Stored_blocks_that_hang_on_the_headers_need_none(ulong low, ulong high, ulong fork, ulong tail, ulong from)
+    [InlineData(50, 19_500, 0, 19_000, 0)]            // the run extends below the range
+    public void Stored_blocks_that_link_to_the_headers_need_no_headers(ulong low, ulong high, ulong fork, ulong tail, ulong from)
     {
         HeaderSyncCursor headers = new(IdAt(Top), First, [TestChain.Island(low, high, fork)]);
         Take(headers, Top, tail);
@@ -45,7 +47,7 @@ public sealed class HeaderSyncCursorTests
     }
 
     [Fact]
-    public void Runs_of_stored_blocks_that_touch_are_passed_at_once()
+    public void Adjacent_stored_runs_are_skipped_together()
     {
         HeaderSyncCursor headers = new(IdAt(Top), First, [TestChain.Island(10_000, 11_999), TestChain.Island(12_000, 19_500)]);
         Take(headers, Top, 19_400);

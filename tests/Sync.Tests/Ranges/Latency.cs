@@ -4,8 +4,8 @@ using OpSync.Sync.Ranges;
 namespace OpSync.Sync.Tests.Ranges;
 
 /// <summary>
-/// One range among honest peers whose answers sometimes take far longer, in virtual time from one seed. Measures how long
-/// the cursor stands still.
+/// Simulates one range with honest peers whose responses are occasionally much slower, in virtual time from one seed. Measures
+/// how long the cursor stalls.
 /// </summary>
 internal sealed class Latency(int seed, int peers, int inFlight, int slowOneIn, double slowFactor)
 {
@@ -19,31 +19,31 @@ internal sealed class Latency(int seed, int peers, int inFlight, int slowOneIn, 
 
     public RangeSyncOptions Options { get; init; } = new();
 
-    /// <summary>Answers take this long, give or take a third.</summary>
+    /// <summary>Mean response time; actual times vary by up to a third.</summary>
     public TimeSpan RoundTrip { get; init; } = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>Replaces the time of an answer of a peer; for peers that change.</summary>
+    /// <summary>Overrides a peer's response time, for peers whose speed changes.</summary>
     public Func<PeerKey, TimeSpan, TimeSpan>? Pace { get; init; }
 
-    /// <summary>One answer can bring consecutive blocks.</summary>
+    /// <summary>Whether one response can carry consecutive blocks.</summary>
     public bool GiveRuns { get; init; }
 
     public TimeSpan Now { get; private set; }
 
-    /// <summary>Requests in order: true for second copies.</summary>
+    /// <summary>One entry per request, in order: true for a hedged request.</summary>
     public List<bool> Requests { get; } = [];
 
-    /// <summary>Requests in order: whom, when.</summary>
+    /// <summary>The peer and time of each request, in order.</summary>
     public List<(PeerKey Peer, TimeSpan At)> Asked { get; } = [];
 
-    /// <summary>Heights in a row that a peer was asked for at once, which one answer can bring.</summary>
+    /// <summary>Number of consecutive-height runs requested from a peer in one batch, each of which fits one response.</summary>
     public int Runs { get; private set; }
 
     public TimeSpan MedianAnswer => Quantile(_answers, 0.5);
 
     public int Stalls => _waits.Count;
 
-    /// <summary>How long the cursor stood still where it did.</summary>
+    /// <summary>Returns a quantile of the cursor's stall durations.</summary>
     public TimeSpan CursorStall(double share) => Quantile(_waits, share);
 
     public void Run(int blocks, Action<RangeSync, TimeSpan>? look = null)

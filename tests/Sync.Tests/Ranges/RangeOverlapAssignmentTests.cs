@@ -2,13 +2,15 @@ using OpSync.Sync.Ranges;
 
 namespace OpSync.Sync.Tests.Ranges;
 
-/// <summary>Who fetches what, by the order in which ranges were opened.</summary>
+/// <summary>Tests which range fetches shared heights, based on the order in which the ranges were opened.</summary>
 public sealed class RangeOverlapAssignmentTests
 {
     private const string Chain = "chain", Caller = "caller";
 
-    /// <summary>The ranges, the earliest first: id, heights, whose anchor, priority; then who leaves what to others, and which
-    /// priority each has by those that wait for it.</summary>
+    /// <summary>
+    /// Arguments: the ranges, earliest first (ID, heights, anchor origin, priority); the heights each range leaves to others; and
+    /// each range's priority, including what it inherits from waiting ranges.
+    /// </summary>
     [Theory]
     [InlineData("a 1-100 chain 0, b 50-150 chain 0", "b 50-100", "a0 b0")]
     [InlineData("b 50-150 chain 0, a 1-100 chain 0", "a 50-100", "b0 a0")]
@@ -20,7 +22,7 @@ public sealed class RangeOverlapAssignmentTests
     [InlineData("a 1-101 chain 0, b 1-100 caller 5", "", "a0 b5")]            // another anchor
     [InlineData("a 1-100 caller 0, b 50-100 caller 5", "b 50-100", "a5 b5")]
     [InlineData("a 1-100 caller 0, b 50-100 other 5", "", "a0 b5")]           // another block of the same height
-    public void Range_leaves_to_an_earlier_one_what_that_wants_too(string ranges, string left, string priorities)
+    public void Range_leaves_overlapping_heights_to_an_earlier_range(string ranges, string left, string priorities)
     {
         RangeDemand[] wants = [.. ranges.Split(", ").Select(Read)];
         RangeOverlapAssignment shared = new(wants);

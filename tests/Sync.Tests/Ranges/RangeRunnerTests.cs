@@ -5,12 +5,12 @@ using OpSync.Sync.Ranges;
 
 namespace OpSync.Sync.Tests.Ranges;
 
-/// <summary>What comes between a range's core and its grain.</summary>
+/// <summary>Tests the layer between the range state machine and its grain.</summary>
 public sealed class RangeRunnerTests
 {
-    /// <summary>The core counts its requests from one on in each activation.</summary>
+    /// <summary>Request IDs restart at 1 in each activation.</summary>
     [Fact]
-    public void Answer_to_a_former_activation_ends_no_request_of_this_one()
+    public void Response_to_a_previous_activation_completes_no_current_request()
     {
         World world = new(count: 1);
         (PeerKey peer, BlockRequest asked) = Assert.Single(world.Asked);
@@ -22,7 +22,7 @@ public sealed class RangeRunnerTests
     }
 
     [Fact]
-    public void All_blocks_that_are_proven_at_once_are_stored()
+    public void All_blocks_verified_in_one_step_are_stored()
     {
         World world = new(count: 200);
         FetchReply[] replies = [.. world.Asked.Select(static a => new FetchReply(

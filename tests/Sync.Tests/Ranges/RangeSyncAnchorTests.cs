@@ -8,7 +8,7 @@ public sealed class RangeSyncAnchorTests
     private static readonly TimeSpan s_silence = RangeSyncOptions.AnchorSilenceGracePeriod;
 
     [Fact]
-    public void Only_peer_that_disagrees_with_the_anchor_ends_the_range_after_the_patience()
+    public void Only_peer_that_conflicts_with_the_anchor_fails_the_range_after_the_grace_period()
     {
         Script script = new Script(10, 12).Peers("a").Good(12, fork: 1);
         Assert.Equal(RangeResult.None, script.Core.Result);
@@ -22,7 +22,7 @@ public sealed class RangeSyncAnchorTests
     }
 
     [Fact]
-    public void Blocks_below_an_anchor_that_nobody_has_are_not_asked_for()
+    public void Blocks_below_an_anchor_that_no_peer_has_are_not_requested()
     {
         Script script = new Script(1, 500).Peers("a").Good(500, fork: 1);
         int before = script.Asked.Count;
@@ -35,13 +35,13 @@ public sealed class RangeSyncAnchorTests
         Assert.NotEmpty(script.Asked.Skip(before));
         Assert.All(script.Asked.Skip(before), a => Assert.Equal(500UL, a.Item.Number));
 
-        // Somebody has it after all.
+        // A new peer has the anchor block.
         script.Peers("a", "b").Good(500, peer: "b");
         Assert.Contains(script.Asked, a => a.Peer.Value == "b" && a.Item.Number == 400);
     }
 
     [Fact]
-    public void Two_agreeing_peers_end_the_range_at_once_when_all_were_asked()
+    public void Two_peers_that_agree_against_the_anchor_fail_the_range_once_all_were_queried()
     {
         Script script = new Script(10, 12).Peers("a", "b").Good(12, fork: 1);
         Assert.Equal(RangeResult.None, script.Core.Result);
@@ -52,7 +52,7 @@ public sealed class RangeSyncAnchorTests
     }
 
     [Fact]
-    public void Two_agreeing_liars_are_charged_when_an_honest_peer_shows_the_anchor()
+    public void Two_colluding_peers_are_penalized_when_an_honest_peer_serves_the_anchor()
     {
         Script script = new Script(10, 12).Peers("a", "b", "c");
         script.Good(12, fork: 1);
@@ -68,7 +68,7 @@ public sealed class RangeSyncAnchorTests
     }
 
     [Fact]
-    public void Honest_peer_that_comes_late_but_within_the_patience_saves_the_range()
+    public void Honest_peer_that_joins_within_the_grace_period_saves_the_range()
     {
         Script script = new Script(10, 12).Peers("a").Good(12, fork: 1);
         script.Wait(s_patience / 2);
@@ -78,7 +78,7 @@ public sealed class RangeSyncAnchorTests
     }
 
     [Fact]
-    public void Two_agreeing_peers_are_believed_when_the_third_stays_silent_beyond_the_long_patience()
+    public void Two_agreeing_peers_fail_the_range_when_the_third_is_silent_past_the_long_timeout()
     {
         Script script = new Script(10, 12).Peers("a", "b", "c").Good(12, fork: 1).Good(12, fork: 1);
         RunUntil(script, s_silence - TimeSpan.FromMilliseconds(1), _ => { });
@@ -91,7 +91,7 @@ public sealed class RangeSyncAnchorTests
     }
 
     [Fact]
-    public void Two_agreeing_peers_are_not_believed_while_a_third_is_being_dialled()
+    public void Two_agreeing_peers_do_not_fail_the_range_while_a_third_is_being_dialed()
     {
         Script script = new(10, 12);
         script.Step(
@@ -105,7 +105,7 @@ public sealed class RangeSyncAnchorTests
     }
 
     [Fact]
-    public void Two_agreeing_peers_are_believed_after_the_patience_when_the_third_lacks_the_anchor()
+    public void Two_agreeing_peers_fail_the_range_after_the_grace_period_if_the_third_lacks_the_anchor()
     {
         Script script = new Script(10, 12).Peers("a", "b", "c").Good(12, fork: 1).Good(12, fork: 1);
         RunUntil(script, s_patience + TimeSpan.FromSeconds(8), s => s.Fail(12, FetchOutcome.NotFound));
@@ -113,7 +113,7 @@ public sealed class RangeSyncAnchorTests
     }
 
     [Fact]
-    public void One_disagreeing_peer_does_not_end_the_range_while_another_has_not_answered()
+    public void One_conflicting_peer_does_not_fail_the_range_while_another_has_not_responded()
     {
         Script script = new Script(10, 12).Peers("a", "b").Good(12, fork: 1);
         script.Wait(s_patience * 2);
@@ -123,7 +123,7 @@ public sealed class RangeSyncAnchorTests
     }
 
     [Fact]
-    public void Peers_that_name_different_hashes_do_not_agree()
+    public void Peers_that_report_different_hashes_do_not_count_as_agreeing()
     {
         Script script = new Script(10, 12).Peers("a", "b").Good(12, fork: 1).Good(12, fork: 2);
         script.Wait(s_patience * 2);
@@ -133,7 +133,7 @@ public sealed class RangeSyncAnchorTests
     }
 
     [Fact]
-    public void Same_peer_naming_a_hash_twice_is_no_agreement()
+    public void Same_peer_reporting_a_hash_twice_does_not_count_as_agreement()
     {
         Script script = new Script(10, 12).Peers("a", "b");
         FetchReply lie = script.Take(12, FetchOutcome.Good, TestChain.Block(12, 1));
@@ -143,7 +143,7 @@ public sealed class RangeSyncAnchorTests
     }
 
     [Fact]
-    public void Liar_at_a_callers_anchor_is_not_charged_even_when_the_anchor_is_seen()
+    public void Peer_that_conflicts_with_a_caller_anchor_is_not_penalized_even_once_it_is_confirmed()
     {
         Script script = new Script(10, 12, TrustRank.Caller).Peers("a", "b").Good(12, fork: 1).Good(12);
         Assert.Equal([12], script.Promoted.Select(b => b.Number));
@@ -151,7 +151,7 @@ public sealed class RangeSyncAnchorTests
     }
 
     [Fact]
-    public void Peers_without_the_anchor_do_not_confirm_the_only_one_that_disagrees_before_the_patience()
+    public void Peers_without_the_anchor_do_not_shorten_the_grace_period_for_one_conflicting_peer()
     {
         Script script = new Script(10, 12).Peers("a", "b");
         script.Fail(12, FetchOutcome.NotFound);
@@ -169,7 +169,7 @@ public sealed class RangeSyncAnchorTests
     }
 
     [Fact]
-    public void Anchor_already_stored_convicts_who_named_another()
+    public void Stored_anchor_block_penalizes_the_peer_that_sent_a_different_one()
     {
         Script script = new Script(10, 12).Peers("a", "b").Good(12, fork: 1);
         script.Step(new RangeEvent.IslandStored(TestChain.Island(12, 12)));
@@ -178,7 +178,7 @@ public sealed class RangeSyncAnchorTests
     }
 
     [Fact]
-    public void Many_hashes_of_liars_do_not_keep_the_agreement_of_others_from_being_heard()
+    public void Many_forged_hashes_do_not_hide_the_agreement_of_other_peers()
     {
         string[] liars = ["1", "2", "3", "4", "5", "6"];
         Script script = new Script(10, 12).Peers(liars);
@@ -191,7 +191,7 @@ public sealed class RangeSyncAnchorTests
     }
 
     [Fact]
-    public void Each_liar_is_charged_however_many_hashes_they_name()
+    public void Each_malicious_peer_is_penalized_however_many_hashes_they_send()
     {
         string[] liars = ["1", "2", "3", "4", "5", "6"];
         Script script = new Script(10, 12).Peers(liars);
@@ -201,7 +201,7 @@ public sealed class RangeSyncAnchorTests
     }
 
     [Fact]
-    public void Peer_that_names_another_hash_each_time_has_one_voice()
+    public void Peer_that_reports_a_different_hash_each_time_has_one_vote()
     {
         AnchorMismatchVotes evidence = new();
         for (ulong fork = 1; fork <= 1_000; fork++) evidence.Add(TestChain.Hash(12, fork), new PeerKey("liar"), TimeSpan.Zero);

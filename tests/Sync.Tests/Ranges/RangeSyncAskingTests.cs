@@ -7,7 +7,7 @@ public sealed class RangeSyncAskingTests
     private static readonly RangeSyncOptions s_defaults = new();
 
     [Fact]
-    public void First_asks_go_highest_first_and_only_the_cursor_is_urgent()
+    public void Initial_requests_go_from_the_top_down_and_only_the_cursor_is_urgent()
     {
         Script script = new Script(1, 100).Peers(10, "a");
         Assert.Equal(Enumerable.Range(0, 10).Select(i => 100 - (ulong)i), script.Asked.Select(a => a.Item.Number));
@@ -16,7 +16,7 @@ public sealed class RangeSyncAskingTests
     }
 
     [Fact]
-    public void Asks_are_spread_evenly_and_never_beyond_what_a_peer_takes()
+    public void Requests_are_spread_evenly_within_each_peer_limit()
     {
         Script script = new(1, 100);
         script.Step(new RangeEvent.PeersChanged([new(new PeerKey("a"), 4), new(new PeerKey("b"), 4), new(new PeerKey("c"), 8)]));
@@ -28,14 +28,14 @@ public sealed class RangeSyncAskingTests
     }
 
     [Fact]
-    public void Ask_holds_no_more_items_than_allowed()
+    public void Request_batch_respects_the_size_limit()
     {
         Script script = new Script(1, 200).Peers(150, "a");
         Assert.Equal([64, 64, 22], script.Last.Requests.Select(a => a.Items.Count));
     }
 
     [Fact]
-    public void Cursor_may_have_one_request_more_than_a_peer_takes()
+    public void Cursor_request_may_exceed_the_peer_limit_by_one()
     {
         Script script = new Script(1, 100).Peers(10, "a", "b");
         string first = script.FindOpen(100)!.Value.Peer.Value;
@@ -52,14 +52,14 @@ public sealed class RangeSyncAskingTests
     [InlineData(FetchOutcome.Timeout)]
     [InlineData(FetchOutcome.Failed)]
     [InlineData(FetchOutcome.Malformed)]
-    public void Failed_height_goes_to_another_peer_at_once_and_others_are_not_touched(FetchOutcome outcome)
+    public void Failed_height_is_retried_on_another_peer_immediately_without_affecting_others(FetchOutcome outcome)
     {
         Script script = new Script(1, 4).Peers("a", "b");
         string first = script.FindOpen(3)!.Value.Peer.Value;
         script.Fail(3, outcome);
         Assert.NotEqual(first, script.FindOpen(3)!.Value.Peer.Value);
 
-        // The same peer is still asked for other heights: what it lacks is that block only.
+        // The peer is still used for other heights, because it failed only for that block.
         script.Good(4);
         script.Fail(2, FetchOutcome.Failed);
         Assert.Equal(2, script.WhoWasAsked(2).Distinct().Count());
@@ -67,7 +67,7 @@ public sealed class RangeSyncAskingTests
     }
 
     [Fact]
-    public void Height_that_nobody_has_stalls_and_is_asked_again_with_doubling_pauses()
+    public void Height_that_no_peer_has_stalls_and_is_retried_with_exponential_backoff()
     {
         Script script = new Script(10, 10).Peers("a", "b");
         List<TimeSpan> pauses = [];
@@ -89,7 +89,7 @@ public sealed class RangeSyncAskingTests
     }
 
     [Fact]
-    public void New_peer_is_asked_at_once_for_a_height_nobody_had()
+    public void New_peer_is_queried_immediately_for_an_unavailable_height()
     {
         Script script = new Script(10, 10).Peers("a").Fail(10, FetchOutcome.NotFound);
         script.Peers("a", "b");
@@ -97,7 +97,7 @@ public sealed class RangeSyncAskingTests
     }
 
     [Fact]
-    public void Peer_that_leaves_and_returns_is_still_known_to_lack_a_height()
+    public void Reconnected_peer_is_still_known_to_lack_a_height()
     {
         Script script = new Script(10, 10).Peers("a").Fail(10, FetchOutcome.NotFound);
         script.Peers("b").Fail(10, FetchOutcome.NotFound);
@@ -106,7 +106,7 @@ public sealed class RangeSyncAskingTests
     }
 
     [Fact]
-    public void Refused_requests_go_elsewhere_and_the_peer_is_left_alone_as_long_as_it_said()
+    public void Refused_requests_go_to_other_peers_and_retry_after_is_honored()
     {
         Script script = new Script(1, 4).Peers(2, "a", "b");
         ulong[] ids = [.. script.Open.Where(o => o.Value.Peer.Value == "a").Select(o => o.Key)];
@@ -120,7 +120,7 @@ public sealed class RangeSyncAskingTests
     }
 
     [Fact]
-    public void All_peers_at_their_limit_is_a_stall_of_that_name()
+    public void Range_stalls_as_rate_limited_when_all_peers_are_at_their_limit()
     {
         Script script = new Script(10, 10).Peers("a");
         ulong id = script.FindOpen(10)!.Value.Id;
@@ -130,7 +130,7 @@ public sealed class RangeSyncAskingTests
     }
 
     [Fact]
-    public void Banned_peers_only_is_no_peers_with_the_reason()
+    public void Range_with_only_banned_peers_stalls_as_no_peers_with_the_reason()
     {
         Script script = new Script(10, 10).Peers("a");
         ulong id = script.FindOpen(10)!.Value.Id;
@@ -140,7 +140,7 @@ public sealed class RangeSyncAskingTests
     }
 
     [Fact]
-    public void Peer_that_comes_and_goes_without_an_answer_does_not_keep_others_from_their_next_turn()
+    public void Flapping_peer_that_never_responds_does_not_delay_retries_on_other_peers()
     {
         Script script = new Script(5, 5).Peers("steady");
         script.Fail(5, FetchOutcome.Failed);
@@ -154,7 +154,7 @@ public sealed class RangeSyncAskingTests
     }
 
     [Fact]
-    public void No_peers_is_a_stall_and_the_empty_set_returns_what_was_in_flight()
+    public void Range_without_peers_stalls_and_losing_all_peers_releases_in_flight_requests()
     {
         Script script = new(10, 12);
         Assert.Equal(StallReason.NoPeers, script.Status.Stall);
@@ -167,7 +167,7 @@ public sealed class RangeSyncAskingTests
     }
 
     [Fact]
-    public void Answer_of_a_peer_that_left_is_still_used()
+    public void Response_from_a_departed_peer_is_still_used()
     {
         Script script = new Script(10, 11).Peers("a");
         FetchReply late = script.Take(11, FetchOutcome.Good, TestChain.Block(11));
@@ -176,7 +176,7 @@ public sealed class RangeSyncAskingTests
     }
 
     [Fact]
-    public void Peer_that_lacks_a_height_is_not_asked_again_while_another_may_have_it_but_not_left_out_for_ever()
+    public void Peer_that_lacks_a_height_is_skipped_while_another_may_have_it_but_eventually_retried()
     {
         Script script = new Script(10, 10).Peers("a", "b");
         string lacks = script.FindOpen(10)!.Value.Peer.Value;
@@ -192,7 +192,7 @@ public sealed class RangeSyncAskingTests
     }
 
     [Fact]
-    public void Lost_answer_is_asked_elsewhere_and_used_when_it_comes_late()
+    public void Lost_request_is_retried_on_another_peer_and_its_late_response_is_used()
     {
         Script script = new Script(10, 10).Peers("a", "b");
         string first = script.FindOpen(10)!.Value.Peer.Value;
@@ -225,7 +225,7 @@ public sealed class RangeSyncAskingTests
     }
 
     [Fact]
-    public void Block_outside_the_window_is_rejected_without_charge()
+    public void Block_outside_the_window_is_rejected_without_a_penalty()
     {
         Script script = new Script(10, 12).Peers("a");
         script.Reply(new FetchReply(1, new PeerKey("a"), 9, FetchOutcome.Good, TestChain.Block(9)));
@@ -235,7 +235,7 @@ public sealed class RangeSyncAskingTests
     }
 
     [Fact]
-    public void Reply_that_contradicts_itself_is_a_bug_of_the_caller()
+    public void Inconsistent_reply_throws()
     {
         Script script = new Script(10, 12).Peers("a");
         Assert.Throws<ArgumentException>(() => script.Reply(new FetchReply(1, new PeerKey("a"), 9, FetchOutcome.Good, null)));
@@ -246,7 +246,7 @@ public sealed class RangeSyncAskingTests
     }
 
     [Fact]
-    public void Rate_limited_outcome_rests_the_peer_and_does_not_exclude_it()
+    public void Rate_limited_outcome_causes_a_cooldown_without_excluding_the_peer()
     {
         Script script = new Script(10, 10).Peers("a").Fail(10, FetchOutcome.RateLimited);
         Assert.Equal(StallReason.RateLimited, script.Status.Stall);
@@ -255,7 +255,7 @@ public sealed class RangeSyncAskingTests
     }
 
     [Fact]
-    public void Our_own_fault_pauses_all_asking_and_excludes_nobody()
+    public void Local_fault_pauses_all_requests_and_excludes_no_peer()
     {
         Script script = new Script(10, 10).Peers("a", "b");
         script.Fail(10, FetchOutcome.OurFault);
@@ -265,7 +265,7 @@ public sealed class RangeSyncAskingTests
     }
 
     [Fact]
-    public void Peer_that_does_not_speak_the_protocol_yet_is_asked_again_after_a_minute()
+    public void Peer_that_does_not_support_the_protocol_is_retried_after_a_minute()
     {
         Script script = new Script(1, 4).Peers(1, "a").Fail(4, FetchOutcome.Unsupported);
         Assert.Equal(script.Now + TimeSpan.FromMinutes(1), script.WakeAt);
@@ -277,7 +277,7 @@ public sealed class RangeSyncAskingTests
     }
 
     [Fact]
-    public void Anchor_that_the_chain_has_left_ends_the_range_with_that_reason()
+    public void Reorged_anchor_ends_the_range_with_that_reason()
     {
         Script script = new Script(1, 10).Peers("a").Good(10).Good(5).Step(new RangeEvent.AnchorLeft("The chain has left it."));
         Assert.Equal(RangeResult.AnchorMismatch, script.Last.Finished);
@@ -287,7 +287,7 @@ public sealed class RangeSyncAskingTests
     }
 
     [Fact]
-    public void Pause_stops_asking_and_still_uses_what_arrives()
+    public void Pause_stops_new_requests_but_still_processes_responses()
     {
         Script script = new Script(1, 4).Peers(2, "a").Step(new RangeEvent.Pause(true));
         script.Good(4);
@@ -299,7 +299,7 @@ public sealed class RangeSyncAskingTests
     }
 
     [Fact]
-    public void Withheld_heights_are_not_asked_for_until_released()
+    public void Withheld_heights_are_not_requested_until_released()
     {
         Script script = new(1, 10);
         script.Step(new RangeEvent.Withheld([new BlockRange(4, 6), new BlockRange(9, 10), new BlockRange(5, 7)]));
@@ -313,7 +313,7 @@ public sealed class RangeSyncAskingTests
     [Theory]
     [InlineData(RangeResult.Cancelled)]
     [InlineData(RangeResult.DeadlinePassed)]
-    public void Cancel_leaves_nothing_in_flight_and_rejects_what_is_undecided(RangeResult how)
+    public void Cancel_leaves_nothing_in_flight_and_rejects_unverified_blocks(RangeResult how)
     {
         Script script = new Script(1, 10).Peers("a").Good(10).Good(5).Good(4);
         FetchReply late = script.Take(3, FetchOutcome.Good, TestChain.Block(3));
@@ -331,7 +331,7 @@ public sealed class RangeSyncAskingTests
     }
 
     [Fact]
-    public void More_peers_than_allowed_are_cut()
+    public void Peers_beyond_the_maximum_are_ignored()
     {
         Script script = new(Script.Target(1, 1_000), new RangeSyncOptions { PeersMax = 3, HedgeShareMax = 0 });
         script.Peers(1, "a", "b", "c", "d", "e");
@@ -339,7 +339,7 @@ public sealed class RangeSyncAskingTests
     }
 
     [Fact]
-    public void Many_generations_of_peers_leave_the_accounts_right()
+    public void In_flight_count_stays_correct_under_peer_churn()
     {
         Script script = new(Script.Target(1, 1_000), new RangeSyncOptions { PeersMax = 64 });
         for (int generation = 0; generation < 20; generation++)

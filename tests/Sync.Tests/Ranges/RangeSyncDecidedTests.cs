@@ -3,12 +3,12 @@ using OpSync.Sync.Ranges;
 namespace OpSync.Sync.Tests.Ranges;
 
 /// <summary>
-/// Blocks whose hash was known when they were asked for: the store writer has them before the range hears of them.
+/// Tests blocks whose hash was known at request time. They reach the store writer before the range is notified.
 /// </summary>
 public class RangeSyncDecidedTests
 {
     [Fact]
-    public void Request_names_the_hash_that_is_known()
+    public void Request_carries_the_known_hash()
     {
         Script script = new Script(1, 20).Step(Known(19, 9)).Peers("a");
 
@@ -32,7 +32,7 @@ public class RangeSyncDecidedTests
     }
 
     [Fact]
-    public void Acknowledgement_may_come_before_the_block_is_told_of()
+    public void Acknowledgment_may_arrive_before_the_block_is_reported()
     {
         Script script = new Script(1, 3).Step(Known(2, 2)).Peers("a").Good(3).Ack(2);
         Assert.Equal(0UL, script.Status.Stored);
@@ -50,7 +50,7 @@ public class RangeSyncDecidedTests
         Script script = new Script(1, 3).Step(Known(2, 2)).Peers("a", "b");
         Queued(script, 2);
 
-        // The quarantine of its height may be on another silo than the store writer that has it, and the commit takes its time.
+        // The height's quarantine may be on a different silo than the store writer that has the block, and the commit takes time.
         TimeSpan repeat = new RangeSyncOptions().PromoteRepeat;
         for (int i = 1; i <= 5; i++)
         {
@@ -66,7 +66,7 @@ public class RangeSyncDecidedTests
     }
 
     [Fact]
-    public void Queued_block_needs_no_room_and_what_is_undecided_below_gives_way()
+    public void Queued_block_is_accepted_without_room_and_evicts_unverified_blocks_below()
     {
         Script script = new(Script.Target(1, 10), new RangeSyncOptions { HedgeShareMax = 0, WindowBytesMax = 1 << 20 });
         script.Step(Known(9, 2)).Peers("a").Good(2, size: 600_000);
@@ -79,7 +79,7 @@ public class RangeSyncDecidedTests
     }
 
     [Fact]
-    public void Block_that_a_former_generation_had_stored_is_linked_like_any_other()
+    public void Block_stored_by_a_previous_generation_is_linked_like_any_other()
     {
         Script script = new Script(1, 3).Peers("a");
 

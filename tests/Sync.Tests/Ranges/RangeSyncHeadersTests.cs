@@ -33,7 +33,7 @@ public class RangeSyncHeadersTests
     }
 
     [Fact]
-    public void Wrong_block_of_a_known_height_is_charged_at_once_wherever_it_is()
+    public void Wrong_block_at_any_height_with_a_known_hash_is_penalized_immediately()
     {
         Script script = new Script(1, 20).Peers("a", "b");
         script.Step(Known(19, 19));
@@ -48,7 +48,7 @@ public class RangeSyncHeadersTests
     }
 
     [Fact]
-    public void Headers_under_a_callers_anchor_reject_and_charge_nobody()
+    public void Headers_under_a_caller_anchor_reject_a_block_without_a_penalty()
     {
         Script script = new Script(1, 20, TrustRank.Caller).Peers("a", "b");
         script.Step(Known(19, 19)).Good(3, fork: 9);
@@ -58,7 +58,7 @@ public class RangeSyncHeadersTests
     }
 
     [Fact]
-    public void Quarantine_is_decided_when_headers_arrive()
+    public void Quarantined_blocks_are_verified_when_headers_arrive()
     {
         Script script = new Script(1, 20).Peers("a", "b");
         script.Good(7).Good(8, fork: 9);
@@ -73,13 +73,13 @@ public class RangeSyncHeadersTests
     }
 
     [Fact]
-    public void Own_blocks_below_the_cursor_are_counted_once_when_the_store_shows_them_as_an_island()
+    public void Blocks_below_the_cursor_are_counted_once_when_the_store_reports_them_as_a_run()
     {
         Script script = new Script(1, 20).Peers("a");
         script.Step(Known(19, 19)).Good(5).Good(6).Good(7).Ack(5, 6);
         Assert.Equal(2UL, script.Status.Stored);
 
-        // Seven is still on its way to the store, which shows it already.
+        // Block 7 is not acknowledged yet, but the store already reports it.
         script.Step(new RangeEvent.IslandStored(TestChain.Island(4, 7)));
         for (ulong number = 20; number > 7; number--) script.Good(number);
 
@@ -107,7 +107,7 @@ public class RangeSyncHeadersTests
     }
 
     [Fact]
-    public void Second_copy_of_a_promoted_block_leaves_the_quarantine_when_the_block_is_durable()
+    public void Duplicate_of_a_promoted_block_leaves_the_quarantine_once_the_block_is_durable()
     {
         Script script = new Script(1, 20).Peers("a", "b");
         script.Step(Known(19, 19)).Good(5);
@@ -132,7 +132,7 @@ public class RangeSyncHeadersTests
     }
 
     [Fact]
-    public void Hashes_are_kept_within_bounds_and_forgotten_with_the_window()
+    public void Known_hashes_are_bounded_and_dropped_as_the_window_slides()
     {
         KnownHashes known = new();
         known.Set(KnownHashes.AheadMax, TestChain.Hash(1));

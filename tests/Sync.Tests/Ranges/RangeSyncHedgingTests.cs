@@ -10,7 +10,7 @@ public sealed class RangeSyncHedgingTests
     private static Script Hedging(ulong first, ulong last) => new(Script.Target(first, last), s_options);
 
     [Fact]
-    public void Cursor_that_waits_is_asked_of_another_and_the_first_answer_wins()
+    public void Slow_cursor_request_is_hedged_and_the_first_response_wins()
     {
         Script script = Hedging(10, 10).Peers("a", "b");
         string slow = script.FindOpen(10)!.Value.Peer.Value, fast = slow == "a" ? "b" : "a";
@@ -28,7 +28,7 @@ public sealed class RangeSyncHedgingTests
     }
 
     [Fact]
-    public void Loser_is_not_blamed_and_stays_untried()
+    public void Peer_that_loses_a_hedge_is_not_penalized_and_counts_as_untried()
     {
         Script script = Hedging(9, 10).Peers("a", "b");
         string slow = script.FindOpen(10)!.Value.Peer.Value, fast = slow == "a" ? "b" : "a";
@@ -39,13 +39,13 @@ public sealed class RangeSyncHedgingTests
         script.Reply(late);
         Assert.Empty(script.Charges);
 
-        // Neither its own end nor the cancelled request speaks against it: it is asked again, and at once.
+        // Neither the late outcome nor the canceled request counts against the peer, so it is queried again immediately.
         script.Fail(10, FetchOutcome.NotFound, script.FindOpen(10)!.Value.Peer.Value);
         Assert.Contains(slow, script.WhoWasAsked(10).Skip(2));
     }
 
     [Fact]
-    public void Late_answer_of_the_loser_is_used_if_the_winner_was_wrong()
+    public void Late_response_of_the_slower_peer_is_used_if_the_faster_one_was_invalid()
     {
         Script script = Hedging(10, 10).Peers("a", "b");
         string first = script.FindOpen(10)!.Value.Peer.Value;
@@ -58,7 +58,7 @@ public sealed class RangeSyncHedgingTests
     }
 
     [Fact]
-    public void Bad_first_answer_of_two_does_not_win()
+    public void Invalid_first_response_does_not_win_a_hedge()
     {
         Script script = Hedging(10, 11).Peers("a", "b", "c");
         script.Good(11);
@@ -72,7 +72,7 @@ public sealed class RangeSyncHedgingTests
     }
 
     [Fact]
-    public void Copies_never_exceed_their_share_of_all_requests()
+    public void Hedged_requests_never_exceed_their_share_of_all_requests()
     {
         foreach (double share in (double[])[0, 0.02, 0.05, 0.2])
         {
@@ -92,11 +92,9 @@ public sealed class RangeSyncHedgingTests
         }
     }
 
-    /// <summary>
-    /// Only the times count in which the range stood still: heights linked in the same step as the one above waited for nothing.
-    /// </summary>
+    /// <summary>Only actual stalls count. Heights linked in the same step as the one above did not wait.</summary>
     [Fact]
-    public void Slowest_stalls_of_the_cursor_stay_within_twice_the_median_answer_when_one_in_ten_is_slow()
+    public void P99_cursor_stall_is_within_twice_the_median_response_when_one_in_ten_is_slow()
     {
         for (int seed = 0; seed < 3; seed++)
         {
@@ -107,14 +105,14 @@ public sealed class RangeSyncHedgingTests
             TestContext.Current.TestOutputHelper?.WriteLine(
                 $"seed {seed}: {world.Stalls} stalls, p99 {stall.TotalMilliseconds:F0} ms, "
                 + $"median answer {median.TotalMilliseconds:F0} ms, copies {copies:P1}");
-            Assert.True(world.Stalls > 500);   // of which the slowest 1 % are more than chance
+            Assert.True(world.Stalls > 500);   // enough samples for a meaningful p99
             Assert.True(stall <= 2 * median, $"seed {seed}: {stall} against {median}");
             Assert.InRange(copies, 0, 0.05);
         }
     }
 
     [Fact]
-    public void Silent_peer_that_never_answered_holds_up_none_of_its_heights_and_costs_no_copies()
+    public void Peer_that_never_responded_blocks_no_heights_and_uses_no_hedge_budget()
     {
         Script script = Hedging(1, 100).Peers(50, "silent", "b");
         ulong[] held = [.. script.Open.Values.Where(o => o.Peer.Value == "silent").Select(o => o.Item.Number)];
@@ -134,7 +132,7 @@ public sealed class RangeSyncHedgingTests
     }
 
     [Fact]
-    public void Cursor_that_only_one_peer_has_is_asked_of_it_again_when_it_answers_others()
+    public void Cursor_request_is_hedged_to_the_only_peer_if_it_responds_to_other_requests()
     {
         Script script = Hedging(1, 40).Peers(50, "only").Wait(TimeSpan.FromMilliseconds(20));
         for (ulong number = 39; number > 5; number--) script.Good(number);
@@ -145,7 +143,7 @@ public sealed class RangeSyncHedgingTests
     }
 
     [Fact]
-    public void Request_that_never_left_is_not_counted_and_goes_to_another()
+    public void Unsent_request_is_not_counted_and_goes_to_another_peer()
     {
         Script script = Hedging(10, 10).Peers("a", "b");
         string first = script.WhoWasAsked(10)[0];
@@ -159,7 +157,7 @@ public sealed class RangeSyncHedgingTests
     }
 
     [Fact]
-    public void Late_answer_of_a_request_written_off_is_used()
+    public void Late_response_to_an_abandoned_request_is_used()
     {
         Script script = Hedging(1, 100).Peers(50, "silent", "b");
         script.Wait(s_options.HedgeAfterMax);
@@ -168,7 +166,7 @@ public sealed class RangeSyncHedgingTests
     }
 
     [Fact]
-    public void Cursor_stalls_while_others_flow_and_its_holder_is_replaced_within_one_patience()
+    public void Peer_that_stalls_the_cursor_while_others_flow_is_replaced_within_one_hedge_delay()
     {
         Script script = Hedging(1, 200).Peers(16, "a", "b", "c");
         string holder = script.FindOpen(200)!.Value.Peer.Value;

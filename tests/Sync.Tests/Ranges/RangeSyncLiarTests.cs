@@ -5,7 +5,8 @@ namespace OpSync.Sync.Tests.Ranges;
 public sealed class RangeSyncLiarTests
 {
     /// <summary>
-    /// A liar and one honest peer share a range; the liar has sent forged blocks of its part, its top block excepted.
+    /// A malicious peer and an honest one share a range. The malicious peer has sent forged blocks for the lowest 8 of its
+    /// heights.
     /// </summary>
     private static Script WithForgeries(TrustRank rank = TrustRank.Finalized)
     {
@@ -26,7 +27,7 @@ public sealed class RangeSyncLiarTests
     }
 
     [Fact]
-    public void Proven_lie_drops_all_its_sender_said_alone_and_fills_the_holes_at_once()
+    public void Proven_forgery_drops_all_blocks_from_only_that_sender_and_refetches_them_immediately()
     {
         Script script = WithForgeries();
         ProveLie(script);
@@ -40,7 +41,7 @@ public sealed class RangeSyncLiarTests
     }
 
     [Fact]
-    public void Only_proven_and_stored_blocks_speak_for_their_senders()
+    public void Senders_are_credited_only_for_verified_and_stored_blocks()
     {
         Script script = new Script(10, 12, TrustRank.Configured).Peers(10, "liar", "first", "second");
         FetchReply Reply(string peer, ulong number, ulong fork) =>
@@ -56,7 +57,7 @@ public sealed class RangeSyncLiarTests
     }
 
     [Fact]
-    public void Requests_open_at_a_liar_are_cancelled_and_asked_elsewhere()
+    public void Requests_in_flight_to_a_malicious_peer_are_canceled_and_sent_elsewhere()
     {
         Script script = new Script(10, 29).Peers(10, "liar", "honest");
         script.Peers(30, "liar", "honest");
@@ -78,7 +79,7 @@ public sealed class RangeSyncLiarTests
     }
 
     [Fact]
-    public void Candidate_that_an_honest_peer_sent_too_stays()
+    public void Candidate_also_sent_by_an_honest_peer_is_kept()
     {
         Script script = new Script(10, 13).Peers(10, "liar", "honest");
         FetchReply Reply(string peer, ulong number, ulong fork) =>
@@ -93,7 +94,7 @@ public sealed class RangeSyncLiarTests
     }
 
     [Fact]
-    public void Liar_is_not_asked_again_before_its_rest_is_over_whatever_its_policy_says()
+    public void Malicious_peer_is_not_queried_during_its_cooldown_regardless_of_its_policy()
     {
         Script script = WithForgeries();
         ProveLie(script);
@@ -106,7 +107,7 @@ public sealed class RangeSyncLiarTests
     }
 
     [Fact]
-    public void Late_block_of_a_liar_is_not_quarantined_unless_it_is_the_right_one_now()
+    public void Late_block_from_a_malicious_peer_is_dropped_unless_it_verifies_immediately()
     {
         Script script = WithForgeries();
         ProveLie(script);
@@ -120,7 +121,7 @@ public sealed class RangeSyncLiarTests
     }
 
     [Fact]
-    public void Who_contradicts_a_callers_anchor_is_not_charged_but_left_alone_for_a_while()
+    public void Peer_that_conflicts_with_a_caller_anchor_gets_a_cooldown_but_no_penalty()
     {
         Script script = WithForgeries(TrustRank.Caller);
         for (ulong number = 29; script.Rejected.Count == 0; number--)
@@ -144,7 +145,7 @@ public sealed class RangeSyncLiarTests
     [InlineData(TrustRank.Configured, 60, 1)]
     [InlineData(TrustRank.Safe, 60, 1)]
     [InlineData(TrustRank.Finalized, 600, 1)]
-    public void Who_contradicts_an_anchor_again_with_the_same_block_is_left_alone_again_and_accused_once_at_most(
+    public void Peer_that_resends_a_conflicting_block_gets_a_new_cooldown_and_at_most_one_penalty(
         TrustRank rank, int restSeconds, int charges)
     {
         Script script = new Script(10, 12, rank).Peers(1, "honest").Good(12).Peers(1, "liar");

@@ -62,7 +62,7 @@ public sealed class RangeSyncLinkingTests
     }
 
     [Fact]
-    public void Self_consistent_fork_is_charged_to_exactly_its_sender()
+    public void Self_consistent_fork_penalizes_only_its_sender()
     {
         Script script = new Script(10, 19).Peers(5, "liar", "honest");
         foreach (ulong number in Enumerable.Range(10, 10).Select(n => (ulong)n))
@@ -89,7 +89,7 @@ public sealed class RangeSyncLinkingTests
     [InlineData(TrustRank.Caller, 0)]
     [InlineData(TrustRank.Signed, 1)]
     [InlineData(TrustRank.Finalized, 1)]
-    public void Wrong_block_below_an_anchor_is_charged_only_if_the_anchor_is_the_chains_own(TrustRank rank, int charges)
+    public void Wrong_block_is_penalized_only_under_a_chain_anchor(TrustRank rank, int charges)
     {
         Script script = new Script(10, 12, rank).Peers("a");
         script.Good(12).Good(11, fork: 3);
@@ -102,7 +102,7 @@ public sealed class RangeSyncLinkingTests
     }
 
     [Fact]
-    public void Repeated_reply_with_a_wrong_block_is_charged_once()
+    public void Repeated_reply_with_a_wrong_block_is_penalized_once()
     {
         Script script = new Script(10, 12).Peers("a", "b");
         script.Good(12);
@@ -137,7 +137,7 @@ public sealed class RangeSyncLinkingTests
     }
 
     [Fact]
-    public void Every_sender_of_a_wrong_block_is_charged()
+    public void Every_sender_of_a_wrong_block_is_penalized()
     {
         Script script = new Script(10, 11).Peers("a", "b");
         FetchReply late = script.Take(10, FetchOutcome.Good, TestChain.Block(10, 9));
@@ -151,11 +151,11 @@ public sealed class RangeSyncLinkingTests
     }
 
     [Fact]
-    public void Undecided_candidates_of_one_height_are_at_most_four()
+    public void At_most_four_unverified_candidates_are_kept_per_height()
     {
         Script script = new Script(10, 12).Peers(1_000, [.. Enumerable.Range(0, 8).Select(i => $"p{i}")]);
 
-        // Late answers to requests given up before: unknown ids, and still of use.
+        // Late responses to abandoned requests have unknown IDs but are still used.
         for (ulong fork = 1; fork <= 6; fork++)
             script.Reply(new FetchReply(0, new PeerKey($"p{fork}"), 10, FetchOutcome.Good, TestChain.Block(10, fork)));
         Assert.Equal(4, script.Status.Quarantined);
@@ -179,7 +179,7 @@ public sealed class RangeSyncLinkingTests
     }
 
     [Fact]
-    public void Lower_link_that_fits_completes()
+    public void Matching_lower_link_completes_the_range()
     {
         RangeTarget target = Script.Target(10, 11) with { LowerLink = new BlockId(9, TestChain.Hash(9)) };
         Script script = new Script(target).Peers("a").Good(11).Good(10).Ack(10, 11);
@@ -201,7 +201,7 @@ public sealed class RangeSyncLinkingTests
     }
 
     [Fact]
-    public void Genesis_can_be_the_bottom()
+    public void Range_can_start_at_genesis()
     {
         Script script = new Script(0, 2).Peers("a").Good(0).Good(1).Good(2).Ack(0, 1, 2);
         Assert.Equal(RangeResult.Complete, script.Core.Result);
@@ -209,7 +209,7 @@ public sealed class RangeSyncLinkingTests
     }
 
     [Fact]
-    public void Highest_heights_can_be_a_range()
+    public void Range_can_end_at_the_maximum_height()
     {
         Script script = new Script(ulong.MaxValue - 2, ulong.MaxValue).Peers("a");
         for (ulong i = 0; i < 3; i++) script.Good(ulong.MaxValue - i);
@@ -220,11 +220,11 @@ public sealed class RangeSyncLinkingTests
     [Theory]
     [InlineData(10, 12, 11)]
     [InlineData(10, 12, 12 + 8_193)]
-    public void Target_with_an_anchor_out_of_reach_is_refused(ulong first, ulong last, ulong anchor) =>
+    public void Target_with_an_anchor_out_of_reach_is_rejected(ulong first, ulong last, ulong anchor) =>
         Assert.Throws<ArgumentException>(() => new Script(Script.Target(first, last, anchor)));
 
     [Fact]
-    public void Target_with_a_lower_link_elsewhere_is_refused()
+    public void Target_with_a_non_adjacent_lower_link_is_rejected()
     {
         BlockId link = new(8, TestChain.Hash(8));
         Assert.Throws<ArgumentException>(() => new Script(Script.Target(10, 12) with { LowerLink = link }));

@@ -10,7 +10,7 @@ public sealed class RangeSyncRoomTests
         new() { HedgeShareMax = 0, SizeExpectedFirst = 1 << 20, WindowBytesMax = 64 * MiB };
 
     [Fact]
-    public void Asks_stay_within_the_share_and_grow_with_it()
+    public void Requests_stay_within_the_share_and_grow_with_it()
     {
         Script script = new(Script.Target(1, 1_000), s_options);
         script.Step(new RangeEvent.Room(new WindowShare(8 * MiB, 1_000))).Peers("a");
@@ -22,7 +22,7 @@ public sealed class RangeSyncRoomTests
     }
 
     [Fact]
-    public void Share_that_shrinks_gives_nothing_up_that_is_there_already()
+    public void Shrinking_share_keeps_blocks_already_received()
     {
         Script script = new Script(Script.Target(1, 1_000), s_options).Peers("a");
         foreach (ulong number in script.Open.Values.Select(o => o.Item.Number).Where(n => n < 1_000).ToArray())
@@ -38,14 +38,14 @@ public sealed class RangeSyncRoomTests
     }
 
     [Fact]
-    public void Lack_of_memory_halves_the_window_once_and_the_store_opens_it_again()
+    public void Memory_shortage_halves_the_window_once_and_stored_blocks_reopen_it()
     {
         Script script = new Script(Script.Target(1, 1_000), s_options).Peers("a", "b");
         Assert.Equal(64, script.Open.Count);
         foreach (ulong number in script.Open.Values.Select(o => o.Item.Number).ToArray())
             script.Fail(number, FetchOutcome.OurFault);
         Assert.Equal(StallReason.MemoryShort, script.Status.Stall);
-        // it may be another fault
+        // the cause may be another local fault
         Assert.Contains("or see the log for the cause", script.Status.StallText, StringComparison.Ordinal);
         script.Wait(script.WakeAt - script.Now);
         Assert.Equal(32, script.Open.Count);
@@ -74,21 +74,21 @@ public sealed class RangeSyncRoomTests
     }
 
     [Fact]
-    public void Range_wants_no_more_room_than_what_is_left_of_it()
+    public void Range_requests_no_more_memory_than_its_remaining_blocks_need()
     {
         Assert.Equal(new WindowShare(20 * MiB, 10), new Script(Script.Target(1, 10), s_options).Core.DesiredShare);
         Assert.Equal(new WindowShare(64 * MiB, 4_096), new Script(Script.Target(1, 10_000), s_options).Core.DesiredShare);
     }
 
     [Fact]
-    public void Blocks_a_hundred_times_larger_than_expected_never_pass_the_window_and_one_for_the_cursor()
+    public void Blocks_100_times_larger_than_expected_stay_within_the_window_plus_the_cursor_reserve()
     {
         RangeSyncOptions options = new() { HedgeShareMax = 0, SizeExpectedFirst = 20_000, WindowBytesMax = 8 * MiB };
         Script script = new Script(Script.Target(1, 500), options).Peers("a", "b");
         int rounds = 0;
         while (script.Core.Result == RangeResult.None && ++rounds < 5_000)
         {
-            // Answers come from the top and, every other time, from the bottom; the store takes a block only now and then.
+            // Responses alternate between the top and the bottom. The store acknowledges blocks only occasionally.
             ulong[] open = [.. script.Open.Values.Select(o => o.Item.Number).Order()];
             if (open.Length > 0) Late(open[rounds % 2 == 0 ? 0 : ^1]);
             Assert.InRange(

@@ -4,12 +4,12 @@ using OpSync.Sync.Ranges;
 namespace OpSync.Sync.Tests.Ranges;
 
 /// <summary>
-/// Blocks that the rules of the chain, as configured here, do not admit: who is wrong, and what a person is told.
+/// Tests blocks that violate the locally configured chain rules: which side is at fault, and what the operator sees.
 /// </summary>
 public sealed class RangeSyncRulesTests
 {
     [Fact]
-    public void All_peers_that_send_a_newer_fork_stall_the_range_with_the_height_and_the_missing_setting()
+    public void Newer_hardfork_from_all_peers_stalls_the_range_with_the_height_and_the_missing_setting()
     {
         Script script = new Script(10, 12).Peers("a", "b", "c");
         for (int i = 0; i < 3; i++) Break(script, 12);
@@ -37,7 +37,7 @@ public sealed class RangeSyncRulesTests
         ChainRulesMismatchKind.OtherTime, false, 0,
         "blocks with other timestamps than rollup.json gives them (1012 and not 1024 for block 12). "
             + "Is `block_time` or `genesis.l2_time` wrong, or is it the file of another chain?")]
-    public void Text_names_the_setting_that_explains_the_answers(
+    public void Stall_message_names_the_setting_that_explains_the_responses(
         ChainRulesMismatchKind kind, bool isSet, ulong blockTime, string expected)
     {
         Script script = new Script(10, 12).Peers("a", "b");
@@ -52,7 +52,8 @@ public sealed class RangeSyncRulesTests
     [InlineData(
         ChainRulesMismatchKind.OtherTime, "blocks with other timestamps than ",
         " give them (1012 and not 1024 for block 12). Pass")]
-    public void Who_gave_no_file_hears_of_none(ChainRulesMismatchKind kind, string sent, string advice)
+    public void Stall_message_refers_to_built_in_rules_when_no_rollup_file_was_given(
+        ChainRulesMismatchKind kind, string sent, string advice)
     {
         Script script = new Script(Script.Target(10, 12), null, "x-mainnet", []).Peers("a", "b");
         ChainRulesMismatch gap = new(kind, 12, TestChain.Hash(12), Fork.Isthmus, false, 1_012, 1_024, 0);
@@ -63,7 +64,7 @@ public sealed class RangeSyncRulesTests
     }
 
     [Fact]
-    public void One_peer_with_the_expected_hash_is_named_and_cleared()
+    public void Only_peer_is_named_and_cleared_when_its_block_has_the_expected_hash()
     {
         Script script = new Script(10, 12).Peers("a");
         Break(script, 12);
@@ -76,7 +77,7 @@ public sealed class RangeSyncRulesTests
     }
 
     [Fact]
-    public void One_peer_whose_block_proves_nothing_is_a_suspect_beside_our_program()
+    public void Unknown_hardfork_from_the_only_peer_suggests_an_upgrade_or_a_malicious_peer()
     {
         Script script = new Script(10, 12).Peers("a");
         Break(script, 12, Unknown(12));
@@ -90,7 +91,7 @@ public sealed class RangeSyncRulesTests
     [InlineData("192.0.2.0", "192.0.2.0", false, true)]
     [InlineData("192.0.2.0", "198.51.100.0", false, false)]
     [InlineData("192.0.2.0", "192.0.2.0", true, false)]
-    public void Peers_of_one_subnet_are_one_party_unless_the_operator_named_them(
+    public void Peers_in_one_subnet_count_as_one_unless_the_operator_configured_them(
         string first, string second, bool isOperators, bool areSuspects)
     {
         Script script = new Script(10, 12)
@@ -105,7 +106,7 @@ public sealed class RangeSyncRulesTests
     }
 
     [Fact]
-    public void Three_peers_of_one_subnet_do_not_end_a_range_at_once_by_another_anchor()
+    public void Three_peers_in_one_subnet_cannot_immediately_fail_a_range_with_a_conflicting_block()
     {
         Script script = new Script(10, 12)
             .Step(Offers(("a", "192.0.2.0", false), ("b", "192.0.2.0", false), ("c", "192.0.2.0", false)));
@@ -122,7 +123,7 @@ public sealed class RangeSyncRulesTests
     }
 
     [Fact]
-    public void Other_block_at_the_anchors_height_asks_for_the_anchor_and_the_file_and_charges_nobody()
+    public void Different_block_at_the_anchor_height_questions_the_anchor_and_config_without_a_penalty()
     {
         Script script = new Script(10, 12).Peers("a", "b");
         Break(script, 12, Newer(12) with { Hash = TestChain.Hash(12, fork: 1) });
@@ -135,7 +136,7 @@ public sealed class RangeSyncRulesTests
     }
 
     [Fact]
-    public void Charge_for_another_block_at_the_anchors_height_is_left_to_the_peers_policy()
+    public void Penalty_for_a_rule_violating_block_at_the_anchor_height_is_left_to_the_peer_policy()
     {
         Script script = new Script(10, 12).Peers("a", "b", "c");
         Break(script, 12, Newer(12) with { Hash = TestChain.Hash(12, fork: 1) });
@@ -145,7 +146,7 @@ public sealed class RangeSyncRulesTests
     }
 
     [Fact]
-    public void While_the_rules_are_wrong_only_the_cursors_height_is_asked_for_and_a_corrected_verifier_is_found_out()
+    public void Only_the_cursor_is_requested_during_a_rules_mismatch_and_a_fix_is_detected()
     {
         Script script = new Script(10, 200).Peers(1, "a", "b");
         while (script.FindOpen(200) is not null) Break(script, 200);
@@ -158,7 +159,7 @@ public sealed class RangeSyncRulesTests
         }
 
         Assert.All(script.Asked.Skip(asked), a => Assert.Equal(200ul, a.Item.Number));
-        Assert.InRange(script.Asked.Count - asked, 10, 22);   // a minute each
+        Assert.InRange(script.Asked.Count - asked, 10, 22);   // one per peer per minute
 
         for (int i = 0; i < 90 && script.Open.Count == 0; i++) script.Wait(TimeSpan.FromSeconds(1));
         script.Good(200);
@@ -168,7 +169,7 @@ public sealed class RangeSyncRulesTests
     }
 
     [Fact]
-    public void Who_sends_such_a_block_below_the_cursor_is_put_aside_and_asked_again_where_the_hash_is_known()
+    public void Peer_that_violates_the_rules_below_the_cursor_is_retried_once_the_hash_is_known()
     {
         Script script = new Script(10, 14).Peers(1, "a");
         script.Good(14);
@@ -183,7 +184,7 @@ public sealed class RangeSyncRulesTests
     }
 
     [Fact]
-    public void Peer_that_was_pardoned_is_asked_at_once_whatever_the_range_holds_against_it()
+    public void Peer_whose_penalties_were_cleared_is_queried_immediately()
     {
         Script script = new Script(10, 12).Peers("a");
         ulong[] open = [.. script.Open.Keys];

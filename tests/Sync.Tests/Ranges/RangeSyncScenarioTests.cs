@@ -2,11 +2,11 @@ using OpSync.Sync.Ranges;
 
 namespace OpSync.Sync.Tests.Ranges;
 
-/// <summary>Situations that other sync engines learned to survive the hard way, in equivalent form.</summary>
+/// <summary>Equivalents of regression scenarios from other sync engines.</summary>
 public sealed class RangeSyncScenarioTests
 {
     [Fact]
-    public void All_silent_each_is_asked_for_the_cursor_and_none_is_blamed()
+    public void All_silent_peers_are_each_queried_for_the_cursor_and_none_is_penalized()
     {
         Script script = new Script(10, 10).Peers([.. Enumerable.Range(0, 10).Select(i => $"p{i}")]);
         for (int i = 0; i < 10; i++) script.Wait(new RangeSyncOptions().ReplyLost);
@@ -16,7 +16,7 @@ public sealed class RangeSyncScenarioTests
     }
 
     [Fact]
-    public void No_block_reply_moves_to_another_peer_at_once()
+    public void No_block_reply_moves_the_request_to_another_peer_immediately()
     {
         Script script = new Script(10, 10).Peers("a", "b");
         string first = script.FindOpen(10)!.Value.Peer.Value;
@@ -25,7 +25,7 @@ public sealed class RangeSyncScenarioTests
     }
 
     [Fact]
-    public void Redo_both_copies_that_fail_in_one_turn_lose_nothing()
+    public void Redo_after_a_request_and_its_hedge_fail_in_one_step_loses_nothing()
     {
         Script script = new Script(Script.Target(10, 10), new RangeSyncOptions()).Peers("a", "b", "c");
         script.Wait(new RangeSyncOptions().HedgeAfterMax);
@@ -38,7 +38,7 @@ public sealed class RangeSyncScenarioTests
     }
 
     [Fact]
-    public void Wrong_peer_answers_an_open_request_and_it_stays_open()
+    public void Wrong_peer_response_leaves_the_request_in_flight()
     {
         Script script = new Script(10, 11).Peers("a", "b");
         (ulong id, PeerKey peer, _) = script.FindOpen(10)!.Value;
@@ -48,7 +48,7 @@ public sealed class RangeSyncScenarioTests
     }
 
     [Fact]
-    public void Peer_removed_with_requests_pending_and_blocks_received_leaves_its_blocks_and_frees_its_heights()
+    public void Peer_removed_with_requests_pending_keeps_its_received_blocks_and_frees_its_heights()
     {
         Script script = new Script(1, 20).Peers(10, "goes", "stays");
         ulong[] pending = [.. script.Open.Values.Where(o => o.Peer.Value == "goes").Select(o => o.Item.Number)];
@@ -60,7 +60,7 @@ public sealed class RangeSyncScenarioTests
     }
 
     [Fact]
-    public void Already_have_all_ends_at_once_without_a_request()
+    public void Already_have_all_completes_immediately_without_a_request()
     {
         Script script = new(Script.Target(10, 20), stored: TestChain.Island(10, 20));
         Assert.Equal(RangeResult.Complete, script.Core.Result);
@@ -68,7 +68,7 @@ public sealed class RangeSyncScenarioTests
     }
 
     [Fact]
-    public void Late_answers_after_finish_are_dropped_and_not_punished()
+    public void Late_responses_after_finish_are_dropped_without_a_penalty()
     {
         Script script = new Script(10, 10).Peers("a").Good(10).Ack(10);
         Assert.Equal(RangeResult.Complete, script.Core.Result);
@@ -78,7 +78,7 @@ public sealed class RangeSyncScenarioTests
     }
 
     [Fact]
-    public void Pause_while_the_store_is_offline_costs_no_peer_anything()
+    public void Pause_while_the_store_is_offline_penalizes_no_peer()
     {
         Script script = new Script(1, 50).Peers("a").Step(new RangeEvent.StoreState("disk full"));
         Assert.Equal((StallReason.StoreStalled, "disk full"), (script.Status.Stall, script.Status.StallText));
@@ -91,7 +91,7 @@ public sealed class RangeSyncScenarioTests
     }
 
     [Fact]
-    public void Same_content_fetched_again_charges_nobody_and_different_content_its_sender()
+    public void Refetch_penalizes_a_sender_only_if_its_content_differs()
     {
         Script script = new Script(10, 12).Peers("first", "second");
         FetchReply Block(string peer, ulong number, ulong fork) =>
@@ -130,21 +130,21 @@ public sealed class RangeSyncScenarioTests
     }
 
     [Fact]
-    public void Peers_told_twice_are_asked_once()
+    public void Repeated_peer_list_causes_no_duplicate_requests()
     {
         Script script = new Script(10, 13).Peers("a", "b").Peers("a", "b");
         Assert.Equal(4, script.Asked.Count);
     }
 
     [Fact]
-    public void Answer_before_the_time_of_its_request_is_taken_as_if_it_came_at_once()
+    public void Response_timestamped_before_its_request_is_treated_as_immediate()
     {
         Script script = new Script(10, 13).Peers("a").Wait(TimeSpan.FromSeconds(-1)).Good(13);
         Assert.Equal(13UL, Assert.Single(script.Promoted).Number);
     }
 
     [Fact]
-    public void Refusal_of_a_request_that_nobody_made_is_ignored()
+    public void Refusal_of_an_unknown_request_is_ignored()
     {
         RangeEvent refusal = new RangeEvent.Refused(
             new PeerKey("a"), [123_456_789_000], TimeSpan.FromSeconds(1), RefusalReason.RateLimited);
@@ -152,14 +152,14 @@ public sealed class RangeSyncScenarioTests
     }
 
     [Fact]
-    public void Range_whose_peers_all_leave_asks_nobody_and_says_so()
+    public void Range_whose_peers_all_leave_stalls_with_no_peers()
     {
         Script script = new Script(10, 13).Peers("a").Peers().Peers();
         Assert.Equal((0, StallReason.NoPeers), (script.Status.InFlight, script.Status.Stall));
     }
 
     [Fact]
-    public void Peers_that_come_after_the_end_are_not_asked()
+    public void Peers_that_join_after_the_range_ended_are_not_queried()
     {
         Script script = new Script(10, 13).Peers("a").Step(new RangeEvent.Cancel()).Peers("a", "b");
         Assert.Equal((4, RangeResult.Cancelled), (script.Asked.Count, script.Core.Result));

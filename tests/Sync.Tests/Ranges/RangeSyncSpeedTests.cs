@@ -9,11 +9,11 @@ public sealed class RangeSyncSpeedTests
     private static readonly TimeSpan s_slow = TimeSpan.FromMilliseconds(400);
 
     [Fact]
-    public void Speed_choice_with_exploration_finds_the_fast_peer_and_goes_on_trying_the_others()
+    public void Peer_selection_favors_the_fast_peer_and_keeps_exploring_the_others()
     {
         for (int seed = 0; seed < 10; seed++)
         {
-            // The window is smaller than what any one peer takes: here it is the choice that decides who gets the work.
+            // The window fits within any one peer's limit, so peer selection alone decides which peer gets the work.
             Latency world = new(seed, peers: 6, inFlight: 64, slowOneIn: 0, slowFactor: 1)
             {
                 Options = new() { WindowBlocksMax = 64 },
@@ -28,7 +28,7 @@ public sealed class RangeSyncSpeedTests
     }
 
     [Fact]
-    public void Fast_peer_that_turns_slow_is_left()
+    public void Fast_peer_that_becomes_slow_is_abandoned()
     {
         for (int seed = 0; seed < 10; seed++)
         {
@@ -53,7 +53,7 @@ public sealed class RangeSyncSpeedTests
     }
 
     [Fact]
-    public void Slow_peer_does_not_hold_up_the_end()
+    public void Slow_peer_does_not_delay_completion()
     {
         Latency world = new(seed: 1, peers: 4, inFlight: 8, slowOneIn: 0, slowFactor: 1)
         {
@@ -66,7 +66,7 @@ public sealed class RangeSyncSpeedTests
     }
 
     [Fact]
-    public void Heights_in_a_row_are_asked_of_one_peer_so_that_one_answer_can_bring_them()
+    public void Consecutive_heights_go_to_one_peer_so_that_they_fit_one_response()
     {
         for (int seed = 0; seed < 5; seed++)
         {
@@ -77,7 +77,7 @@ public sealed class RangeSyncSpeedTests
     }
 
     [Fact]
-    public void Favourite_is_not_left_for_one_that_is_hardly_better()
+    public void Current_best_peer_is_not_replaced_by_a_marginally_faster_one()
     {
         PeerTable peers = new(8, seed: 1);
         AvailablePeer[] offers = [new(new PeerKey("a"), 100), new(new PeerKey("b"), 100)];
@@ -98,7 +98,7 @@ public sealed class RangeSyncSpeedTests
     }
 
     [Fact]
-    public void Preferred_peer_is_asked_first_and_others_only_where_it_fails()
+    public void Preferred_peer_is_queried_first_and_others_only_where_it_fails()
     {
         RangeTarget target = Script.Target(1, 20) with { PreferredPeer = new PeerKey("mine") };
         Script script = new Script(target).Peers(50, "a", "b", "mine", "c");
@@ -109,16 +109,16 @@ public sealed class RangeSyncSpeedTests
     }
 
     [Fact]
-    public void Preferred_peer_that_is_not_there_holds_up_nothing()
+    public void Absent_preferred_peer_delays_nothing()
     {
         Script script = new Script(Script.Target(1, 20) with { PreferredPeer = new PeerKey("mine") }).Peers(50, "a", "b");
         Assert.Equal(20, script.Asked.Count);
     }
 
     [Fact]
-    public void Heights_that_wait_for_busy_peers_cost_no_step_the_whole_window_and_are_found_all_the_same()
+    public void Heights_behind_those_waiting_for_busy_peers_are_found_without_a_full_scan_per_step()
     {
-        // The free peer lacks the upper heights, which the busy one holds back: the lower ones must be found beyond them.
+        // The free peer lacks the upper heights, which wait for the busy peer. The lower heights must be found past them.
         Script script = new(1, 1_000);
         script.Step(new RangeEvent.PeersChanged([new(new PeerKey("busy"), 1), new(new PeerKey("free"), 2_000)]));
         ulong[] lacking =
@@ -128,7 +128,7 @@ public sealed class RangeSyncSpeedTests
             script.Fail(number, FetchOutcome.RateLimited, "free");
         for (int i = 0; i < 200 && script.Open.Count < 500; i++) script.Wait(script.WakeAt - script.Now);
 
-        // It may lack as many again: half of the others are asked for first.
+        // The peer is assumed to lack as many heights again, so only half of the rest are requested at first.
         Assert.Equal(250, script.Open.Values.Count(o => o.Peer.Value == "free"));
         script.Good(250, peer: "free");
         for (int i = 0; i < 200 && script.Open.Count < 499; i++) script.Wait(script.WakeAt - script.Now);
@@ -136,7 +136,7 @@ public sealed class RangeSyncSpeedTests
     }
 
     [Fact]
-    public void Peer_that_fails_again_and_again_is_asked_last_until_it_gives_blocks()
+    public void Repeatedly_failing_peer_is_deprioritized_until_it_serves_blocks()
     {
         Script script = new Script(1, 60).Peers(1, "dud", "good");
         for (ulong number = 60; number > 20; number--)
@@ -146,10 +146,10 @@ public sealed class RangeSyncSpeedTests
             while (script.FindOpen(number, "dud") is not null) script.Fail(number, FetchOutcome.Failed, "dud");
         }
 
-        // Five failures are enough; now and then it is tried again.
+        // Five failures are enough, after which it is retried only occasionally.
         Assert.InRange(script.Asked.Count(a => a.Peer.Value == "dud"), 5, 9);
 
-        // With nobody else left it has to do, and what it gives counts.
+        // With no other peer left it is used again, and its valid responses count.
         script.Peers(1, "dud");
         for (int i = 0; i < 5; i++) script.Good(script.Open.Values.First(o => o.Peer.Value == "dud").Item.Number, peer: "dud");
         int asked = script.Asked.Count(a => a.Peer.Value == "dud");
@@ -158,7 +158,7 @@ public sealed class RangeSyncSpeedTests
     }
 
     [Fact]
-    public void Peer_that_is_never_connected_does_not_keep_the_cursor_from_one_that_failed_before()
+    public void Peer_that_never_connects_does_not_keep_the_cursor_from_one_that_failed_earlier()
     {
         Script script = new Script(1, 3).Peers(8, "late");
         for (int i = 0; i < 6; i++)

@@ -6,7 +6,7 @@ namespace OpSync.Sync.Tests.Ranges;
 public sealed class RangeSyncStatusTests
 {
     [Fact]
-    public void Time_left_lies_within_a_tenth_of_the_truth_after_a_tenth_of_the_range_at_a_steady_rate()
+    public void Time_remaining_is_accurate_within_ten_percent_after_a_tenth_at_a_steady_rate()
     {
         for (int seed = 0; seed < 5; seed++)
         {
@@ -31,7 +31,7 @@ public sealed class RangeSyncStatusTests
     }
 
     [Fact]
-    public void Time_left_is_unknown_with_a_reason_when_nothing_comes()
+    public void Time_remaining_is_unknown_with_a_reason_when_no_blocks_arrive()
     {
         Script script = new Script(1, 100).Peers("a");
         Assert.Equal("Too early to estimate.", script.Status.TimeLeft.Unknown);
@@ -48,7 +48,7 @@ public sealed class RangeSyncStatusTests
     }
 
     [Fact]
-    public void Stall_for_want_of_peers_names_those_that_are_out_and_why()
+    public void No_peers_stall_lists_the_unavailable_peers_and_the_reasons()
     {
         Script script = new Script(1, 100);
         script.Step(new RangeEvent.PeersChanged([], "a cannot be reached, reconnecting; b is banned until noon"));
@@ -62,7 +62,7 @@ public sealed class RangeSyncStatusTests
     }
 
     [Fact]
-    public void Range_whose_peer_may_be_asked_again_by_now_does_not_stall()
+    public void Range_is_not_stalled_once_the_retry_delay_of_its_peer_has_passed()
     {
         Script script = new Script(1, 10).Peers(1, "a");
         (ulong id, PeerKey peer, _) = script.FindOpen(10)!.Value;
@@ -75,7 +75,7 @@ public sealed class RangeSyncStatusTests
     }
 
     [Fact]
-    public void Range_at_the_limits_of_its_peers_stalls_only_once_nothing_comes_any_more()
+    public void Rate_limited_range_is_stalled_only_once_blocks_stop_arriving()
     {
         Script script = new Script(1, 10).Peers(1, "a").Good(10).Ack(10);
         (ulong id, PeerKey peer, _) = script.FindOpen(9)!.Value;
@@ -93,7 +93,7 @@ public sealed class RangeSyncStatusTests
     }
 
     [Fact]
-    public void Rate_with_a_large_spread_says_so()
+    public void Rate_meter_reports_a_large_spread()
     {
         RateMeter meter = default;
         for (int second = 0; second < 60; second++) meter.Add(TimeSpan.FromSeconds(second), second % 10 == 0 ? 1_000 : 0, 0);
@@ -106,7 +106,7 @@ public sealed class RangeSyncStatusTests
     }
 
     [Fact]
-    public void Shares_name_at_most_sixteen_peers_the_most_bytes_first()
+    public void Shares_list_at_most_sixteen_peers_in_descending_order_of_bytes()
     {
         Script script = new Script(1, 400).Peers(20, [.. Enumerable.Range(0, 20).Select(i => $"p{i}")]);
         ulong cursor = 400;
@@ -120,7 +120,7 @@ public sealed class RangeSyncStatusTests
     }
 
     [Fact]
-    public void Deadline_ends_the_range_says_what_was_missing_and_leaves_nothing_open()
+    public void Deadline_ends_the_range_reports_the_missing_block_and_leaves_nothing_in_flight()
     {
         Script script = new Script(1, 10).Peers("a").Good(10).Ack(10);
         script.Fail(9, FetchOutcome.NotFound);
@@ -140,7 +140,7 @@ public sealed class RangeSyncStatusTests
     }
 
     [Fact]
-    public void Deadline_names_the_missing_block_also_while_a_peer_is_asked_for_it()
+    public void Deadline_reports_the_missing_block_even_while_it_is_in_flight()
     {
         Script script = new Script(1, 10).Peers("a").Good(10).Ack(10);
         script.Step(new RangeEvent.Deadline(script.Now));
@@ -148,7 +148,7 @@ public sealed class RangeSyncStatusTests
     }
 
     [Fact]
-    public void Deadline_that_passed_before_the_start_ends_it_at_once()
+    public void Deadline_in_the_past_ends_the_range_immediately()
     {
         Script script = new Script(1, 10).Step(new RangeEvent.Deadline(TimeSpan.FromSeconds(-5)));
         Assert.Equal(RangeResult.DeadlinePassed, script.Last.Finished);

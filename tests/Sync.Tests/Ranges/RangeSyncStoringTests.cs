@@ -12,7 +12,7 @@ public sealed class RangeSyncStoringTests
     [InlineData(PromoteOutcome.Queued)]
     [InlineData(PromoteOutcome.Busy)]
     [InlineData(PromoteOutcome.Unknown)]
-    public void Promotion_without_acknowledgement_is_repeated(PromoteOutcome? answer)
+    public void Unacknowledged_promotion_is_repeated(PromoteOutcome? answer)
     {
         Script script = new Script(10, 11).Peers("a").Good(11);
         if (answer is { } word) script.Answer(11, word);
@@ -23,7 +23,7 @@ public sealed class RangeSyncStoringTests
     }
 
     [Fact]
-    public void Block_the_quarantine_lost_is_fetched_again_and_only_the_right_one_is_taken()
+    public void Block_lost_from_quarantine_is_refetched_and_only_the_right_one_is_accepted()
     {
         Script script = new Script(10, 12).Peers("a", "b").Good(12).Good(11).Good(10);
         script.Answer(11, PromoteOutcome.Missing);
@@ -38,7 +38,7 @@ public sealed class RangeSyncStoringTests
     }
 
     [Fact]
-    public void Acknowledgement_overtakes_the_news_that_the_block_is_missing()
+    public void Acknowledgment_overrides_a_missing_block_notification_in_either_order()
     {
         Script script = new Script(10, 11).Peers("a").Good(11).Good(10).Ack(10, 11).Answer(11, PromoteOutcome.Missing);
         Assert.Equal(RangeResult.Complete, script.Core.Result);
@@ -49,7 +49,7 @@ public sealed class RangeSyncStoringTests
     }
 
     [Fact]
-    public void Acknowledgements_of_other_blocks_and_repeated_ones_change_nothing()
+    public void Unrelated_and_repeated_acknowledgments_change_nothing()
     {
         Script script = new Script(10, 12).Peers("a").Good(12);
         script.Step(new RangeEvent.Acknowledged([new StoreAck(new BlockId(12, TestChain.Hash(12, 1)), null)]));
@@ -74,7 +74,7 @@ public sealed class RangeSyncStoringTests
     }
 
     [Fact]
-    public void Stalled_store_is_a_stall_and_repeats_come_rarely_until_it_resumes()
+    public void Stalled_store_is_reported_and_promotions_are_rarely_repeated_until_it_resumes()
     {
         Script script = new Script(10, 11).Peers("a").Step(new RangeEvent.StoreState("disk full: free 1 GB")).Good(11);
         Assert.Equal((StallReason.StoreStalled, "disk full: free 1 GB"), (script.Status.Stall, script.Status.StallText));
@@ -85,9 +85,9 @@ public sealed class RangeSyncStoringTests
         Assert.Equal(StallReason.None, script.Status.Stall);
     }
 
-    /// <summary>The silo that said so may have died before it could take that back.</summary>
+    /// <summary>The silo that reported the stall may have died before it could clear it.</summary>
     [Fact]
-    public void Acknowledgement_ends_the_stall_of_the_store()
+    public void Acknowledgment_clears_a_store_stall()
     {
         Script script = new Script(10, 11).Peers("a").Step(new RangeEvent.StoreState("disk full: free 1 GB")).Good(11).Good(10);
         script.Ack(11);
@@ -96,7 +96,7 @@ public sealed class RangeSyncStoringTests
     }
 
     [Fact]
-    public void Store_that_takes_nothing_stops_the_window_and_it_resumes_without_refetching()
+    public void Stalled_store_stops_the_window_which_resumes_without_refetching()
     {
         RangeSyncOptions options = new() { WindowBlocksMax = 64 };
         Script script = new Script(Script.Target(1, 1_000), options).Peers("a");
@@ -111,7 +111,7 @@ public sealed class RangeSyncStoringTests
     }
 
     [Fact]
-    public void Bytes_linked_and_not_stored_stop_even_the_cursor()
+    public void Linked_but_unstored_bytes_block_even_the_cursor()
     {
         RangeSyncOptions options = new() { WindowBytesMax = 1 << 20, SizeExpectedFirst = 300 << 10 };
         Script script = new Script(Script.Target(1, 100), options).Peers("a");
@@ -128,7 +128,7 @@ public sealed class RangeSyncStoringTests
     }
 
     [Fact]
-    public void Full_quarantine_still_asks_for_the_cursor()
+    public void Cursor_is_still_requested_when_the_quarantine_is_full()
     {
         RangeSyncOptions options = new() { WindowBytesMax = 1 << 20, SizeExpectedFirst = 300 << 10 };
         Script script = new Script(Script.Target(1, 100), options).Peers("a", "b");
@@ -138,7 +138,7 @@ public sealed class RangeSyncStoringTests
     }
 
     [Fact]
-    public void Larger_blocks_than_expected_push_out_the_lowest_and_fetch_them_again()
+    public void Unexpectedly_large_blocks_evict_the_lowest_blocks_without_a_penalty()
     {
         RangeSyncOptions options = new() { WindowBytesMax = 1 << 20, SizeExpectedFirst = 1_000 };
         Script script = new Script(Script.Target(1, 100), options).Peers("a");
@@ -162,7 +162,7 @@ public sealed class RangeSyncStoringTests
     }
 
     [Fact]
-    public void Island_at_the_cursor_is_jumped_and_counted()
+    public void Stored_run_at_the_cursor_is_skipped_and_counted()
     {
         Script script = new Script(Script.Target(1, 1_000_000), null, TestChain.Island(200, 999_990)).Peers(20, "a");
         Assert.Equal(Enumerable.Range(0, 10).Select(i => 1_000_000 - (ulong)i), script.Asked.Select(a => a.Item.Number));
@@ -186,7 +186,7 @@ public sealed class RangeSyncStoringTests
     }
 
     [Fact]
-    public void Island_with_another_hash_is_a_contradiction_and_its_heights_are_fetched()
+    public void Stored_run_with_a_different_hash_is_a_conflict_and_its_heights_are_fetched()
     {
         Script script = new Script(Script.Target(10, 20), null, TestChain.Island(10, 19, fork: 2)).Peers("a");
         Assert.Equal([20UL], script.Asked.Select(a => a.Item.Number));
@@ -198,7 +198,7 @@ public sealed class RangeSyncStoringTests
     }
 
     [Fact]
-    public void Island_that_appears_while_its_blocks_are_in_quarantine_makes_them_unwanted()
+    public void Newly_stored_run_releases_its_heights_from_quarantine()
     {
         Script script = new Script(10, 20).Peers("a").Good(15).Good(14, fork: 1);
         FetchReply late = script.Take(13, FetchOutcome.Good, TestChain.Block(13));
@@ -211,7 +211,7 @@ public sealed class RangeSyncStoringTests
     }
 
     [Fact]
-    public void Islands_of_an_owner_that_come_in_pieces_out_of_order_carry_a_waiting_range_down()
+    public void Out_of_order_runs_from_the_owning_range_advance_a_waiting_range()
     {
         Script script = new(10, 100);
         script.Step(new RangeEvent.Withheld([new BlockRange(10, 100)])).Peers("a");
@@ -226,7 +226,7 @@ public sealed class RangeSyncStoringTests
     }
 
     [Fact]
-    public void Island_over_the_lower_link_is_not_trusted_to_attach()
+    public void Stored_run_that_spans_the_lower_link_is_not_assumed_to_attach()
     {
         RangeTarget target = Script.Target(10, 20) with { LowerLink = new BlockId(9, TestChain.Hash(9, 3)) };
         Script script = new(target, null, TestChain.Island(5, 20));
@@ -235,7 +235,7 @@ public sealed class RangeSyncStoringTests
     }
 
     [Fact]
-    public void Restart_with_random_islands_completes_with_what_is_missing_only()
+    public void Restart_with_random_stored_runs_fetches_only_the_missing_blocks()
     {
         for (int seed = 0; seed < 100; seed++)
         {
@@ -268,7 +268,7 @@ public sealed class RangeSyncStoringTests
     }
 
     [Fact]
-    public void Clock_that_goes_back_counts_as_standing_still()
+    public void Backward_clock_jump_counts_as_no_elapsed_time()
     {
         RangeSync core = new(Script.Target(10, 11), new RangeSyncOptions { HedgeShareMax = 0 }, [], 1);
         core.Step(new RangeEvent.PeersChanged([new AvailablePeer(new PeerKey("a"), 5)]), TimeSpan.FromSeconds(50));

@@ -6,8 +6,8 @@ using OpSync.Sync.Ranges;
 namespace OpSync.Sync.Tests.Ranges;
 
 /// <summary>
-/// Drives a range core step by step and remembers what it said. Unless told otherwise it sends no second copies: they have
-/// tests of their own.
+/// Drives the range state machine step by step and records its commands. Hedged requests are off by default, because they have
+/// their own tests.
 /// </summary>
 internal sealed class Script
 {

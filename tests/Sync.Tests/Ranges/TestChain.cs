@@ -2,7 +2,7 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Sync.Tests.Ranges;
 
-/// <summary>A chain without bytes: hashes that link, from a fork number.</summary>
+/// <summary>A chain of linked hashes without payloads, derived from a fork number.</summary>
 internal static class TestChain
 {
     public static Hash32 Hash(ulong number, ulong fork = 0)

@@ -16,7 +16,7 @@ internal static class DevnetState
 
     public static string Proofs { get; } = File.ReadAllText(Path.Combine(Folder, "eth_getProof.json"));
 
-    /// <summary>Reads a dump in pieces of a size, into a store.</summary>
+    /// <summary>Imports a dump into a store, reading it in chunks of the given size.</summary>
     public static (StateImport Import, Dictionary<Hash32, byte[]> Store, string? Fault) Import(
         string dump, Hash32 root, int pieceSize = 10_000, long slotBytesMax = 64 << 20, long accountBytesMax = 64 << 20)
     {

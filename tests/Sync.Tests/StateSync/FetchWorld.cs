@@ -6,7 +6,7 @@ using OpSync.TestKit;
 
 namespace OpSync.Sync.Tests.StateSync;
 
-/// <summary>A fetch of a state with its store and its sources, in virtual time from one seed.</summary>
+/// <summary>Simulates a state download with its store and sources, in virtual time from one seed.</summary>
 internal sealed class FetchWorld
 {
     private readonly PriorityQueue<(int Life, StateFetchEvent Event), (TimeSpan At, int Order)> _events = new();
@@ -39,19 +39,19 @@ internal sealed class FetchWorld
 
     public TimeSpan Now { get; private set; } = TimeSpan.FromSeconds(100);
 
-    /// <summary>How long the store takes for a batch.</summary>
+    /// <summary>Time the store takes to write a batch.</summary>
     public TimeSpan StoreTakes { get; set; } = TimeSpan.FromMilliseconds(5);
 
-    /// <summary>Items that came from sources, also twice.</summary>
+    /// <summary>Number of items received from sources, including duplicates.</summary>
     public int Given { get; private set; }
 
-    /// <summary>Requests that ended by their time limit.</summary>
+    /// <summary>Number of requests that timed out.</summary>
     public int TimedOut { get; private set; }
 
-    /// <summary>Items that each source gave.</summary>
+    /// <summary>Number of items served by each source.</summary>
     public Dictionary<string, int> GivenBy { get; } = [];
 
-    /// <summary>Lets things happen until a condition holds, or the fetch ends.</summary>
+    /// <summary>Runs the simulation until a condition holds or the download ends.</summary>
     public FetchWorld Run(Func<bool>? until = null)
     {
         for (int steps = 0; Core.Result == StateFetchResult.None && until?.Invoke() != true; steps++)
@@ -74,7 +74,7 @@ internal sealed class FetchWorld
         return this;
     }
 
-    /// <summary>The process ends, and another begins with what is stored.</summary>
+    /// <summary>Restarts the process, keeping only what is stored.</summary>
     public void Crash()
     {
         _life++;
@@ -110,7 +110,7 @@ internal sealed class FetchWorld
 
         if (todo.Store is { } batch)
         {
-            // The store is durable before it says so.
+            // Items are durable before the store acknowledges them.
             foreach (TrieItem item in batch.Items) Store[item.Hash] = item.Bytes.ToArray();
             Enqueue(StoreTakes, new StateFetchEvent.Stored(batch.BatchId));
         }
@@ -127,7 +127,7 @@ internal sealed class FetchWorld
         switch (manner)
         {
             case "silent" when _random.Next(3) == 0:
-                return;   // not even its end is told
+                return;   // not even the timeout is reported
             case "silent":
                 Reply(FetchOutcome.Timeout, 0, 0, ask.TimeLimit);
                 return;
@@ -165,7 +165,7 @@ internal sealed class FetchWorld
             Enqueue(after, new StateFetchEvent.Replied(reply));
         }
 
-        // Whoever has holes has the same ones each time.
+        // A source with gaps is always missing the same items.
         bool Has(StateItemKey key) => State.Items.ContainsKey(key) && (manner != "holey" || key.Hash.Bytes[7] % 3 > 0);
     }
 

@@ -13,7 +13,7 @@ public class RetryPoolTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void Item_that_came_late_is_not_missed_when_its_source_leaves(bool came)
+    public void Item_received_late_is_not_reported_unavailable_when_its_source_leaves(bool came)
     {
         StateFetchOptions options = new() { LackingRoundsMax = 1 };
         StateSources sources = new(options, new PeerTable(8, seed: 1));
@@ -28,7 +28,7 @@ public class RetryPoolTests
     }
 
     [Fact]
-    public void Item_goes_to_whoever_was_not_tried_and_once_only()
+    public void Item_is_retried_once_on_an_untried_source()
     {
         StateSources sources = new(new StateFetchOptions(), new PeerTable(8, seed: 1));
         Set(sources, A, B);

@@ -14,7 +14,7 @@ public class StateFetcherTests
         ["silent", "empty", "liar", "flaky", "limited", "partial", "slow", "holey", "honest", "fast"];
 
     [Fact]
-    public void One_honest_source_in_any_crowd_is_enough_through_crashes_and_moved_roots()
+    public void One_honest_source_completes_the_state_despite_crashes_and_root_changes()
     {
         for (int round = 0; round < Rounds.Of(40, 2_000); round++)
         {
@@ -43,7 +43,7 @@ public class StateFetcherTests
     }
 
     [Fact]
-    public void Calm_sources_give_each_item_once_and_the_fast_one_gives_more()
+    public void Healthy_sources_serve_each_item_once_and_the_fast_one_serves_more()
     {
         TestState state = new(1, 3_000, 30);
         FetchWorld world = new(1, state, null, "honest", "fast", "honest");
@@ -58,7 +58,7 @@ public class StateFetcherTests
     }
 
     [Fact]
-    public void Liar_and_slow_source_cost_little()
+    public void Malicious_and_slow_sources_add_little_overhead()
     {
         TestState state = new(2, 3_000, 30);
         FetchWorld calm = new FetchWorld(2, state, null, "honest").Run();
@@ -69,7 +69,7 @@ public class StateFetcherTests
     }
 
     [Fact]
-    public void Sources_with_the_same_holes_help_though_one_alone_has_everything()
+    public void Sources_with_identical_gaps_speed_up_a_download_from_one_complete_source()
     {
         TestState state = new(11, 4_000, 20);
         FetchWorld alone = new FetchWorld(11, state, null, "honest").Run();
@@ -89,7 +89,7 @@ public class StateFetcherTests
     }
 
     [Fact]
-    public void Item_that_every_source_lacks_ends_the_fetch_with_its_hash_and_a_newer_root_goes_on()
+    public void Item_missing_from_all_sources_fails_with_its_hash_and_a_newer_root_resumes()
     {
         TestState state = new(4, 200, 10);
         StateItemKey lost = state.Items.Keys.First(k => !k.IsCode && k.Hash != state.Root);
@@ -108,7 +108,7 @@ public class StateFetcherTests
     }
 
     [Fact]
-    public void Silence_is_no_sign_that_an_item_is_missing()
+    public void Unresponsive_source_does_not_mark_an_item_as_missing()
     {
         FetchWorld world = new(5, new TestState(5, 50, 5), null, "empty", "silent");
         TimeSpan end = world.Now + TimeSpan.FromMinutes(10);
@@ -121,7 +121,7 @@ public class StateFetcherTests
     }
 
     [Fact]
-    public void Slow_store_keeps_requests_back_and_makes_no_answer_late()
+    public void Slow_store_applies_backpressure_without_causing_timeouts()
     {
         TestState state = new(6, 6_000, 0);
         StateFetchOptions options = new() { BytesMax = 1 << 20, StoreBytesMax = 64 << 10 };
@@ -138,7 +138,7 @@ public class StateFetcherTests
     }
 
     [Fact]
-    public void Fetch_that_waits_for_its_store_does_not_speak_of_a_source_that_rests()
+    public void Status_omits_a_source_in_cooldown_while_waiting_for_the_store()
     {
         TestState state = new(7, 20, 5);
         StateFetcher core = new(state.Root, new StateFetchOptions(), 1);
@@ -155,7 +155,7 @@ public class StateFetcherTests
     }
 
     [Fact]
-    public void Source_that_leaves_and_returns_with_a_request_open_costs_nothing_and_its_late_answer_counts()
+    public void Source_that_reconnects_with_a_request_in_flight_has_its_late_response_accepted()
     {
         TestState state = new(7, 20, 5);
         StateFetcher core = new(state.Root, new StateFetchOptions(), 1);
@@ -169,7 +169,7 @@ public class StateFetcherTests
         Assert.Equal([state.Root], second.Items.Select(i => i.Hash));
         Assert.NotEqual(first.RequestId, second.RequestId);
 
-        // The answer to the first request arrives after all: the node counts, and the second request stays open.
+        // The response to the first request arrives late: its node is accepted, and the second request stays in flight.
         StateItem root = new(state.Root, state.Items[second.Items[0]]);
         core.Step(new StateFetchEvent.Replied(new StateReply(first.RequestId, a.Peer, FetchOutcome.Good, [root], 1, now)), now);
         Assert.True(core.Status.FetchedBytes > 0);
@@ -180,7 +180,7 @@ public class StateFetcherTests
     }
 
     [Fact]
-    public void Time_limit_follows_the_answers_of_a_source()
+    public void Timeout_adapts_to_the_response_times_of_a_source()
     {
         TestState state = new(8, 3_000, 0);
         StateFetchOptions options = new() { TimeLimitMin = TimeSpan.FromMilliseconds(1) };
@@ -190,7 +190,7 @@ public class StateFetcherTests
     }
 
     [Fact]
-    public void Root_that_is_no_state_root_is_named_and_nobody_is_to_blame()
+    public void Root_that_is_not_a_state_root_is_reported_without_blaming_a_source()
     {
         byte[] text = [.. Enumerable.Repeat((byte)'x', 100)];
         Hash32 hash = Keccak256.Hash(text);
@@ -208,12 +208,12 @@ public class StateFetcherTests
     [Theory]
     [InlineData(5, true)]
     [InlineData(2_500, false)]
-    public void Status_says_honestly_whether_it_gets_ahead_of_the_chain(int changed, bool converges)
+    public void Status_reports_whether_the_download_converges(int changed, bool converges)
     {
         FetchWorld world = new(9, new TestState(9, 5_000, 0), new StateFetchOptions { ItemsMax = 8 }, "honest");
         Assert.Null(world.Core.Status.Converges);
 
-        // It is an estimate: how many roots it needs to be right is a matter of chance.
+        // Convergence is an estimate, and the number of roots it needs is random.
         for (int root = 0; root < (converges ? 5 : 14) || (world.Core.Status.Converges != converges && root < 40); root++)
         {
             TimeSpan end = world.Now + TimeSpan.FromSeconds(converges ? 1.5 : 4);
@@ -227,7 +227,7 @@ public class StateFetcherTests
     }
 
     [Fact]
-    public void Time_left_is_right_within_a_third_once_a_tenth_is_done()
+    public void Time_remaining_is_accurate_within_a_third_after_ten_percent()
     {
         FetchWorld world = new(10, new TestState(10, 20_000, 0), new StateFetchOptions { ItemsMax = 32 }, "honest", "honest");
         TimeSpan begin = world.Now;

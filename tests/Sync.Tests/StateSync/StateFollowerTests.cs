@@ -4,7 +4,7 @@ using OpSync.TestKit;
 
 namespace OpSync.Sync.Tests.StateSync;
 
-/// <summary>Which states services keep without an order, so that they can serve one another.</summary>
+/// <summary>Tests which states services keep automatically so that they can serve each other.</summary>
 public sealed class StateFollowerTests
 {
     [Theory]
@@ -13,14 +13,14 @@ public sealed class StateFollowerTests
     [InlineData(300, new ulong[] { 256, 128 })]
     [InlineData(1_152, new ulong[] { 1_152, 1_024, 896, 768 })]
     [InlineData(1_279, new ulong[] { 1_152, 1_024, 896, 768 })]
-    public void Services_with_about_the_same_safe_block_want_the_same_states(ulong safe, ulong[] heights) =>
+    public void Services_with_similar_safe_heads_select_the_same_states(ulong safe, ulong[] heights) =>
         Assert.Equal(heights, StateFollower.Heights(safe));
 
     [Theory]
     [InlineData(2_000, 128)]
     [InlineData(1_000, 128)]
     [InlineData(500, 256)]
-    [InlineData(200, 640)]   // Base, and still two minutes
+    [InlineData(200, 640)]   // Base; still about 2 minutes
     public void Fast_chain_has_more_blocks_between_its_states(int blockTime, ulong interval)
     {
         ChainSpec chain = new(1, default, 0, default, ForkSchedule.FromGenesis(Fork.Jovian), new BlockTime(0, (ulong)blockTime));
@@ -29,28 +29,32 @@ public sealed class StateFollowerTests
     }
 
     [Theory]
-    [InlineData(0, null, false, 1_152)]       // nothing is here yet
-    [InlineData(1_152, null, false, null)]    // the newest is here
-    [InlineData(1_280, null, false, null)]    // the safe block went back
+    [InlineData(0, null, false, 1_152)]       // no state stored yet
+    [InlineData(1_152, null, false, null)]    // the latest is stored
+    [InlineData(1_280, null, false, null)]    // the safe head moved back
     [InlineData(0, 768, false, null)]         // its sources still have it
-    [InlineData(0, 640, false, 1_152)]        // and now they forget it
-    [InlineData(0, 1_152, true, 1_024)]       // the others are behind
-    [InlineData(0, 768, true, 1_152)]         // no source has any: from the newest again
-    [InlineData(1_024, 1_152, true, 1_152)]   // no other is wanted, so it is asked for again
-    public void State_to_fetch_is_chosen(int done, int? running, bool isLost, int? expected) => Assert.Equal(
-        (ulong?)expected, StateFollower.Choose(StateFollower.Heights(1_200), (ulong)done, (ulong?)running, isLost));
+    [InlineData(0, 640, false, 1_152)]        // its sources are pruning it
+    [InlineData(0, 1_152, true, 1_024)]       // the sources are behind
+    [InlineData(0, 768, true, 1_152)]         // no source has any: restart from the latest
+    [InlineData(1_024, 1_152, true, 1_152)]   // no other candidate, so retry it
+    public void Next_state_to_fetch_depends_on_stored_running_and_unavailable_states(
+        int done, int? running, bool isLost, int? expected) =>
+        Assert.Equal(
+            (ulong?)expected, StateFollower.Choose(StateFollower.Heights(1_200), (ulong)done, (ulong?)running, isLost));
 
     [Fact]
-    public void Without_its_blocks_no_state_is_chosen() => Assert.Null(StateFollower.Choose([], 0, 512, isLost: true));
+    public void No_state_is_selected_without_stored_blocks() => Assert.Null(StateFollower.Choose([], 0, 512, isLost: true));
 
-    /// <summary>One service has an execution client, the next asks that service, and so on. Each takes up to two intervals for a
-    /// state, and all keep up.</summary>
+    /// <summary>
+    /// The first service has an execution client, the next downloads from that service, and so on. Each takes up to two intervals
+    /// per state, and all keep up.
+    /// </summary>
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
     [InlineData(4)]
-    public void Services_in_a_row_keep_up(int seed)
+    public void Chained_services_keep_up(int seed)
     {
         const ulong step = 8;
         const int stepsMax = (int)(2 * StateFollower.Interval / step);
@@ -77,7 +81,7 @@ public sealed class StateFollowerTests
             for (int i = 0; i < kept.Length; i++) behind[i].Add((double)(safe - kept[i][^1]) / StateFollower.Interval);
         }
 
-        // Only the first one has a limit at all times. A run of bad luck sets the others back for a while.
+        // Only the first service has a hard bound. The others can fall behind temporarily by chance.
         Assert.InRange(behind[0].Max(), 0, 5);
         Assert.All(behind, static (intervals, i) => Assert.InRange(intervals.Average(), 0, 3 * (i + 1)));
     }

@@ -17,7 +17,7 @@ public class StateImportTests
     [InlineData(int.MaxValue)]
     [InlineData(65_536)]
     [InlineData(97)]
-    public void Dump_of_geth_gives_the_state_root_of_its_block(int pieceSize)
+    public void Geth_dump_produces_the_state_root_of_its_block(int pieceSize)
     {
         var (import, store, fault) = DevnetState.Import(DevnetState.Dump, Root, pieceSize);
         Assert.Null(fault);
@@ -36,7 +36,7 @@ public class StateImportTests
     }
 
     [Fact]
-    public void State_of_anvil_gives_the_root_of_its_block_and_the_same_proofs()
+    public void Anvil_state_produces_the_root_of_its_block_and_the_same_proofs()
     {
         string file = RepositoryRoot.Combine("tests", "Vectors", "anvil", "state.json.gz");
         JsonNode recorded = JsonNode.Parse(DevnetState.Unzip(file))!;
@@ -49,8 +49,7 @@ public class StateImportTests
             JsonNode proof = Prove(root, one!, store);
             if (proof["codeHash"]!.GetValue<string>() == default(Hash32).ToString())
             {
-                // Of an account that is not there, anvil gives the hashes of nothing and an empty node, and geth zeros and no
-                // node.
+                // For a nonexistent account, anvil returns the empty hashes and an empty node; geth returns zeros and no node.
                 proof["codeHash"] = StateAccount.EmptyCodeHash.ToString();
                 proof["storageHash"] = StateAccount.EmptyRoot.ToString();
                 proof["storageProof"]![0]!["proof"]!.AsArray().Add("0x80");
@@ -92,7 +91,7 @@ public class StateImportTests
     }
 
     [Fact]
-    public void Accounts_in_any_order_are_sorted_and_a_large_dump_must_have_them_in_order()
+    public void Unsorted_accounts_are_accepted_unless_the_dump_is_too_large()
     {
         string[] shuffled = [.. Lines];
         Seeds.Create(1).Shuffle(shuffled.AsSpan(1));
@@ -103,7 +102,7 @@ public class StateImportTests
     }
 
     [Fact]
-    public void Dump_keyed_by_hash_alone_gives_the_same_root()
+    public void Dump_keyed_only_by_hash_produces_the_same_root()
     {
         IEnumerable<string> lines = Lines.Select(l =>
         {
@@ -118,7 +117,7 @@ public class StateImportTests
         string dump = string.Join('\n', lines);
         Assert.Null(DevnetState.Import(dump, Root).Fault);
 
-        // Slots in the order of their hashes need no memory.
+        // Slots sorted by hash need no buffering.
         dump = string.Join('\n', dump.Split('\n').Select(static l => JsonNode.Parse(l)!.AsObject()).Select(static l =>
         {
             if (l["hashedStorage"]?.AsObject() is { } slots)
@@ -130,7 +129,7 @@ public class StateImportTests
     }
 
     [Fact]
-    public void Dump_as_one_object_with_accounts_by_address_gives_the_same_root()
+    public void Single_object_dump_keyed_by_address_produces_the_same_root()
     {
         JsonObject accounts = [];
         foreach (JsonObject line in Lines.Skip(1).Select(l => JsonNode.Parse(l)!.AsObject()))
@@ -142,7 +141,7 @@ public class StateImportTests
             accounts[address] = line;
         }
 
-        // Anvil has more beside the accounts, in which the same names occur.
+        // Anvil dumps have other sections that reuse the same property names.
         JsonObject dump = new()
         {
             ["block"] = new JsonObject { ["number"] = 1, ["accounts"] = new JsonObject { ["root"] = "?" } },
@@ -166,7 +165,7 @@ public class StateImportTests
     [InlineData("wrong key", "contradicts itself")]
     [InlineData("wrong storage key", "contradicts itself")]
     [InlineData("huge storage", "do not fit")]
-    public void Dump_that_lacks_something_is_refused_with_the_cause(string what, string text)
+    public void Incomplete_or_invalid_dump_is_rejected_with_the_cause(string what, string text)
     {
         List<string> lines = [.. Lines];
         int contract = lines.FindIndex(l => l.Contains("0x4200000000000000000000000000000000000016"));
@@ -202,7 +201,7 @@ public class StateImportTests
     private static void AssertSame(JsonNode expected, JsonNode actual) =>
         Assert.True(JsonNode.DeepEquals(expected, actual), $"{expected}\nis not\n{actual}");
 
-    /// <summary>Answers what a recorded answer was given to, and checks that the recorded nodes prove it.</summary>
+    /// <summary>Builds the proof for a recorded request, and verifies the recorded proof nodes.</summary>
     private static JsonNode Prove(Hash32 root, JsonNode recorded, Dictionary<Hash32, byte[]> store)
     {
         Assert.True(Address.TryParse(recorded["address"]!.GetValue<string>(), out Address address));

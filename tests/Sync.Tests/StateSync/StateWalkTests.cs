@@ -14,7 +14,7 @@ public class StateWalkTests
     [InlineData(1)]
     [InlineData(7)]
     [InlineData(1_000)]
-    public void Dump_of_a_stored_state_gives_the_same_state(int lookups)
+    public void Dump_of_a_stored_state_imports_as_the_same_state(int lookups)
     {
         TestState state = new(1, 300, 60);
         Dictionary<Hash32, byte[]> store = state.Items.ToDictionary(i => i.Key.StoreKey, i => i.Value);
@@ -43,7 +43,7 @@ public class StateWalkTests
     }
 
     [Fact]
-    public void Anything_missing_or_damaged_is_named()
+    public void Missing_or_corrupt_item_is_reported_with_its_hash()
     {
         TestState state = new(2, 25, 20);
         Dictionary<Hash32, byte[]> store = state.Items.ToDictionary(i => i.Key.StoreKey, i => i.Value);

@@ -20,9 +20,9 @@ public class TrieLinksTests
     }
 
     [Fact]
-    public void Small_nodes_within_others_are_followed_at_any_depth()
+    public void Embedded_nodes_are_followed_at_any_depth()
     {
-        // Two storage keys that part in their last nibble have leaves of a few bytes, which stand in a branch at depth 63.
+        // Two storage keys that differ only in the last nibble have tiny leaves, embedded in a branch at depth 63.
         TestState state = new(4, 10, 5);
         byte[] key = Enumerable.Repeat((byte)0x77, Hash32.Size).ToArray();
         Hash32 one = new(key);
@@ -33,7 +33,7 @@ public class TrieLinksTests
     }
 
     [Fact]
-    public void Bytes_that_are_no_node_are_refused() =>
+    public void Invalid_node_bytes_are_rejected() =>
         Assert.Throws<InvalidDataException>(() => TrieLinks.Below(new byte[] { 0xc1, 0x80 }));
 
     private static HashSet<Hash32> Reach(TestState state)

@@ -9,7 +9,7 @@ namespace OpSync.Sync.Tests.StateSync;
 public class TrieSyncTests
 {
     [Fact]
-    public void Any_order_of_answers_and_crashes_at_any_step_end_in_the_same_state_and_fetch_nothing_stored_again()
+    public void Any_response_order_and_crashes_yield_the_same_state_without_refetching_stored_items()
     {
         for (int round = 0; round < Rounds.Of(60, 2_000); round++)
         {
@@ -19,7 +19,7 @@ public class TrieSyncTests
             int crashes = random.Next(6);
             while (!Run(state, store, random, steps: crashes-- > 0 ? random.Next(1, 200) : int.MaxValue))
             {
-                // A stored node proves its whole subtree, whenever the process ended.
+                // A stored node implies that its whole subtree is stored, regardless of when the process died.
                 IEnumerable<Hash32> nodes = store.Keys.Where(k => state.Items.ContainsKey(new StateItemKey(k, false)));
                 foreach (Hash32 key in nodes.OrderBy(_ => random.Next()).Take(20))
                     AssertWhole(key, state, store);
@@ -31,7 +31,7 @@ public class TrieSyncTests
     }
 
     [Fact]
-    public void Root_that_moves_in_the_middle_keeps_what_is_here()
+    public void Root_change_during_a_sync_keeps_the_fetched_items()
     {
         TestState state = new(7, 400, 30);
         TrieSync trie = new();
@@ -75,14 +75,14 @@ public class TrieSyncTests
         StateItemKey[] children = [.. Next(trie, 3)];
         Assert.Equal([branch.ChildAt(0).Hash, branch.ChildAt(1).Hash, branch.ChildAt(2).Hash], children.Select(k => k.Hash));
 
-        // What hangs below the second comes before what stands beside it.
+        // The second child's descendants come before its siblings.
         trie.Process(children[1].Hash, state.Items[children[1]]);
         Assert.True(TrieNodeView.TryRead(state.Items[children[1]], 1, out TrieNodeView second));
         Assert.Equal([second.ChildAt(0).Hash, second.ChildAt(1).Hash], Next(trie, 2).Select(k => k.Hash));
     }
 
     [Fact]
-    public void Verdicts_tell_what_was_not_requested_or_came_twice_or_is_no_state()
+    public void Unrequested_duplicate_and_malformed_items_are_distinguished()
     {
         TestState state = new(4, 50, 5);
         TrieSync trie = new();
@@ -92,7 +92,7 @@ public class TrieSyncTests
         Assert.Equal(TrieDeliveryResult.Processed, trie.Process(state.Root, root));
         Assert.Equal(TrieDeliveryResult.AlreadyProcessed, trie.Process(state.Root, root));
 
-        // The code of an account is no root of a state.
+        // Contract code is not a valid state root.
         StateItemKey code = state.Items.Keys.First(k => k.IsCode);
         trie.Begin(code.Hash);
         Assert.Equal(TrieDeliveryResult.Malformed, trie.Process(code.Hash, state.Items[code]));
@@ -100,7 +100,7 @@ public class TrieSyncTests
     }
 
     [Fact]
-    public void Empty_state_is_complete_at_once()
+    public void Empty_state_is_complete_immediately()
     {
         TrieSync trie = new();
         trie.Begin(StateAccount.EmptyRoot);
@@ -109,9 +109,9 @@ public class TrieSyncTests
     }
 
     [Fact]
-    public void Code_that_is_a_node_of_somebody_s_storage_proves_nothing()
+    public void Code_equal_to_a_storage_trie_node_does_not_mark_its_subtree_complete()
     {
-        // Whoever owns a contract knows its storage, and can deploy the top node of it as the code of another.
+        // A contract's owner knows its storage and can deploy the storage root node as another contract's code.
         TestState state = new(5, 30, 5);
         (Hash32, ulong)[] slots = [.. Enumerable.Range(0, 200).Select(i => (Keccak256.Hash(BitConverter.GetBytes(i)), 1UL))];
         StateTrieBuilder builder = new((in Hash32 _, ReadOnlySpan<byte> _) => { });
@@ -136,7 +136,7 @@ public class TrieSyncTests
     [InlineData("huge contract", 3, 0, 30_000)]
     [InlineData("wide level", 20_000, 0, 0)]
     [InlineData("many contracts", 2_000, 60, 0)]
-    public void Memory_stays_within_its_bound_whatever_the_shape_is(string shape, int accounts, int slotsMax, int hugeSlots)
+    public void Memory_stays_within_its_bound_for_any_trie_shape(string shape, int accounts, int slotsMax, int hugeSlots)
     {
         const long BytesMax = 1 << 20, Way = 256 << 10, Codes = 64 << 10;
         TestState state = new(6, accounts, slotsMax, hugeSlots);
@@ -163,7 +163,7 @@ public class TrieSyncTests
     }
 
     [Fact]
-    public void Share_that_is_done_grows_to_one_and_is_found_again_after_a_restart()
+    public void Progress_grows_monotonically_and_is_recovered_after_a_restart()
     {
         TestState state = new(8, 1_000, 20);
         Dictionary<Hash32, byte[]> store = [];
@@ -184,7 +184,7 @@ public class TrieSyncTests
         Assert.InRange(asked, 1, 60);
     }
 
-    /// <summary>Runs until the state is complete, or the process ends.</summary>
+    /// <summary>Runs until the state is complete or the simulated process crashes.</summary>
     private static bool Run(TestState state, Dictionary<Hash32, byte[]> store, Random random, int steps)
     {
         TrieSync trie = new(1 << 20);
@@ -199,13 +199,13 @@ public class TrieSyncTests
             Assert.DoesNotContain(open, k => stored.Contains(k.StoreKey));
             foreach (StateItemKey key in open.OrderBy(_ => random.Next()).Take(random.Next(1, 40)).ToArray())
             {
-                if (random.Next(8) == 0) continue;   // it is late
+                if (random.Next(8) == 0) continue;   // delayed response
                 open.Remove(key);
                 TrieDeliveryResult verdict = trie.Process(key.Hash, state.Items[key]);
                 Assert.True(verdict is TrieDeliveryResult.Processed or TrieDeliveryResult.AlreadyProcessed, $"{verdict}");
             }
 
-            // A crash in the middle of a batch leaves its first part, at worst.
+            // At worst, a crash in mid-batch persists only a prefix of the batch.
             if (random.Next(3) == 0) Save(trie, store, random.Next(1, 5_000));
         }
 

@@ -4,23 +4,23 @@ using static OpSync.Model.TrustRank;
 
 namespace OpSync.Sync.Tests.Storing;
 
-/// <summary>The tests of stores take these rules as their model, so here they are held against values.</summary>
+/// <summary>The store tests use these rules as their model, so the rules are checked against explicit values here.</summary>
 /// <remarks>The chain is a, b, c. Block b is appended, and x is any other block.</remarks>
 public sealed class CanonicalAppendRulesTests
 {
     [Theory]
     [InlineData(null, None, null, None, true)]
     [InlineData('a', Signed, 'b', Signed, true)]
-    [InlineData('x', Signed, null, None, false)]   // readers have another parent
-    [InlineData(null, None, 'x', Signed, false)]   // or a child of another block
+    [InlineData('x', Signed, null, None, false)]   // a different parent is canonical
+    [InlineData(null, None, 'x', Signed, false)]   // a child of a different block is canonical
     [InlineData('a', Finalized, 'x', Safe, false)]
-    [InlineData('x', Caller, 'x', Caller, true)]   // what readers do not get is in nobody's way
+    [InlineData('x', Caller, 'x', Caller, true)]   // non-canonical neighbors do not conflict
     [InlineData('x', Doubted, 'x', Doubted, true)]
     [InlineData('x', None, 'x', None, true)]
     [InlineData('a', Caller, null, None, true)]
-    [InlineData('a', Doubted, null, None, false)]   // what hangs on a block in doubt is in doubt
-    [InlineData('a', None, null, None, false)]   // and so is what hangs on a refused one
-    public void Readers_get_a_block_only_if_it_fits_its_neighbours(
+    [InlineData('a', Doubted, null, None, false)]   // a child of a doubted block is doubted
+    [InlineData('a', None, null, None, false)]   // so is a child of a rejected block
+    public void Block_becomes_canonical_only_if_it_links_to_its_neighbors(
         char? below, TrustRank belowRank, char? parentOfAbove, TrustRank aboveRank, bool fits)
     {
         CanonicalRow? lower = Row(below, 'z', belowRank);
@@ -41,9 +41,9 @@ public sealed class CanonicalAppendRulesTests
     [InlineData('b', Doubted, Signed, true, true, Signed, null, null)]
     [InlineData('b', Caller, Signed, false, true, Doubted, 'b', null)]
     [InlineData('b', Doubted, Safe, false, false, Doubted, 'b', null)]
-    [InlineData('b', Signed, Safe, false, false, Signed, null, null)]   // readers keep what they have
-    [InlineData('b', None, Finalized, true, false, None, 'b', null)]   // a refused block stays refused
-    [InlineData('x', Signed, Finalized, true, false, Signed, 'x', null)]   // no append replaces what readers have
+    [InlineData('b', Signed, Safe, false, false, Signed, null, null)]   // a canonical block stays canonical
+    [InlineData('b', None, Finalized, true, false, None, 'b', null)]   // a rejected block stays rejected
+    [InlineData('x', Signed, Finalized, true, false, Signed, 'x', null)]   // an append never replaces a canonical block
     [InlineData('x', Caller, Caller, true, false, Caller, 'x', null)]
     [InlineData('x', Caller, Signed, true, true, Signed, null, 'x')]
     [InlineData('x', None, Caller, true, true, Caller, null, 'x')]

@@ -16,12 +16,12 @@ public sealed class DiskForecastTests
     }
 
     [Fact]
-    public void Chain_that_its_rule_brings_to_rest_leaves_the_rest_to_others()
+    public void Chain_capped_by_its_retention_policy_leaves_the_remaining_space_to_others()
     {
         Assert.Null(_forecast.Update(1, "/", 1_000, 40, 200));
         Assert.Equal(80, _forecast.Update(2, "/", 1_000, 10, null));   // 5 days together, then 750 bytes alone
         Assert.Equal(20, _forecast.Update(1, "/", 1_000, 40, 5_000));
-        Assert.Equal(100, _forecast.Update(1, "/", 1_000, 40, -5));   // it has more already than it keeps
+        Assert.Equal(100, _forecast.Update(1, "/", 1_000, 40, -5));   // it already exceeds its retention limit
         Assert.Null(_forecast.Update(2, "/", 1_000, 10, 1_000));
     }
 }

@@ -3,7 +3,7 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Sync.Tests.Storing;
 
-/// <summary>For whom old blocks stay, and for how long.</summary>
+/// <summary>Tests which nodes prevent pruning of old blocks, and for how long.</summary>
 public sealed class NodeRetentionHoldTests
 {
     private const ulong Last = 20_000_000, Day = 43_200;
@@ -18,17 +18,17 @@ public sealed class NodeRetentionHoldTests
     [InlineData(NodeState.Refusing, 4 * Day, false)]
     [InlineData(NodeState.Stopped, 4 * Day, false)]
     [InlineData(NodeState.Paused, 4 * Day, false)]
-    public void Node_that_is_away_holds_blocks_for_three_days(NodeState state, ulong behind, bool holds) =>
+    public void Unavailable_node_prevents_pruning_for_three_days(NodeState state, ulong behind, bool holds) =>
         Assert.Equal(holds, NodeRetentionHold.Holds(Chain, new BlockRange(1, Last), Last - behind, state));
 
     [Fact]
-    public void Node_whose_next_blocks_are_nowhere_near_holds_none()
+    public void Node_far_below_the_stored_blocks_does_not_prevent_pruning()
     {
         Assert.True(NodeRetentionHold.Holds(Chain, new BlockRange(NodeRetentionHold.FetchMax, Last), 0, NodeState.Syncing));
         Assert.False(NodeRetentionHold.Holds(Chain, new BlockRange(NodeRetentionHold.FetchMax + 1, Last), 0, NodeState.Syncing));
     }
 
     [Fact]
-    public void Node_that_is_ahead_and_gone_is_no_matter() =>
+    public void Unreachable_node_ahead_of_the_store_is_not_treated_as_too_far_behind() =>
         Assert.True(NodeRetentionHold.Holds(Chain, new BlockRange(1, Last), Last + 5, NodeState.Unreachable));
 }

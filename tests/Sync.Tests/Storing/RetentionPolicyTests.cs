@@ -16,7 +16,7 @@ public sealed class RetentionPolicyTests
     [InlineData("50GB", RetentionUnit.Bytes, 50_000_000_000, "50GB")]
     [InlineData("2000 gb", RetentionUnit.Bytes, 2_000_000_000_000, "2TB")]
     [InlineData("4GiB", RetentionUnit.Bytes, 4L << 30, "4GiB")]
-    public void Rule_is_read_as_people_write_it(string text, RetentionUnit unit, long amount, string written)
+    public void Retention_rule_is_parsed_from_human_readable_strings(string text, RetentionUnit unit, long amount, string written)
     {
         Assert.True(RetentionPolicy.TryParse(text, out RetentionPolicy rule));
         Assert.Equal(new RetentionPolicy(unit, amount), rule);
@@ -32,16 +32,16 @@ public sealed class RetentionPolicyTests
     [InlineData("1.5GB")]
     [InlineData("99999999999999999999")]
     [InlineData("9999999999TB")]
-    public void Rule_that_says_nothing_is_refused(string text) => Assert.False(RetentionPolicy.TryParse(text, out _));
+    public void Invalid_retention_rule_is_rejected(string text) => Assert.False(RetentionPolicy.TryParse(text, out _));
 
     [Theory]
     [InlineData("100000", Head - 99_999)]
     [InlineData("2000000", 0)]
     [InlineData("10", Head - RetentionPolicy.NewestKept)]
-    [InlineData("10GB", Head - 499_999, Head - 499_999)]   // where the store says that 10 GB begin
+    [InlineData("10GB", Head - 499_999, Head - 499_999)]   // the store reports where the last 10 GB begin
     [InlineData("10GB", Head - RetentionPolicy.NewestKept, Head - 9)]
     [InlineData("1TB", 0)]
-    public void Oldest_blocks_beyond_the_rule_go(string text, ulong end, ulong cut = 0)
+    public void Oldest_blocks_beyond_the_retention_limit_are_pruned(string text, ulong end, ulong cut = 0)
     {
         Assert.True(RetentionPolicy.TryParse(text, out RetentionPolicy rule));
         ulong found = rule.FindEnd(Chain, cut, first: 100_000, Head, needed: null);
@@ -57,7 +57,7 @@ public sealed class RetentionPolicyTests
     }
 
     [Fact]
-    public void What_is_needed_stays()
+    public void Needed_blocks_are_not_pruned()
     {
         RetentionPolicy rule = new(RetentionUnit.Blocks, 100_000);
         Assert.Equal(300_000ul, rule.FindEnd(Chain, 0, 100_000, Head, needed: 300_000));

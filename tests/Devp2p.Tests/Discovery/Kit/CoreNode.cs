@@ -9,7 +9,7 @@ using OpSync.PeerKit.Discovery;
 
 namespace OpSync.Devp2p.Tests.Discovery.Kit;
 
-/// <summary>A datagram on its way.</summary>
+/// <summary>A datagram in transit.</summary>
 internal sealed record Datagram(UdpAddress From, UdpAddress To, byte[] Bytes);
 
 /// <summary>The core of a node at an address, without a socket.</summary>
@@ -18,9 +18,9 @@ internal sealed class CoreNode : IDisposable
     private readonly SeededRandom _random;
     private readonly NodeKey _key;
 
-    /// <param name="number">Chooses the key and all randomness.</param>
-    /// <param name="address">Where it listens.</param>
-    /// <param name="options">Limits; the address is set here.</param>
+    /// <param name="number">Seed for the key and all randomness.</param>
+    /// <param name="address">Listen address.</param>
+    /// <param name="options">Limits. The address is set by this constructor.</param>
     /// <param name="isKnown">Whether the node knows its own address from the start.</param>
     public CoreNode(int number, string address, DiscoveryOptions? options = null, bool isKnown = true)
     {
@@ -43,14 +43,14 @@ internal sealed class CoreNode : IDisposable
 
     public NodeContact Contact => new(_key.PublicKey, Address);
 
-    /// <summary>Gives the node a datagram, and takes what it sends.</summary>
+    /// <summary>Delivers a datagram to the node and returns what it sends.</summary>
     public List<Datagram> Receive(Datagram datagram, TimeSpan now)
     {
         Core.Receive([.. datagram.Bytes], datagram.From, now);
         return TakeSent();
     }
 
-    /// <summary>Lets time pass for the node, and takes what it sends.</summary>
+    /// <summary>Advances the node's time and returns what it sends.</summary>
     public List<Datagram> Tick(TimeSpan now)
     {
         Core.Tick(now);

@@ -45,7 +45,7 @@ public class LookupTests
     }
 
     [Fact]
-    public void Busy_nodes_are_passed_over_and_asked_later()
+    public void Busy_nodes_are_skipped_and_queried_later()
     {
         Lookup lookup = new(Target, Nodes.Take(1));
         Assert.Null(lookup.TakeNext(static _ => false));
@@ -58,7 +58,7 @@ public class LookupTests
     }
 
     [Fact]
-    public void Whoever_names_ever_closer_nodes_does_not_hold_a_lookup()
+    public void Peer_returning_ever_closer_nodes_cannot_prolong_a_lookup_indefinitely()
     {
         Lookup lookup = new(Target, Nodes.OrderByDescending(static n => NodeDistance.Between(n.Key.Id, Target)).Take(1));
         Queue<NodeContact> next = new(Nodes.OrderByDescending(static n => NodeDistance.Between(n.Key.Id, Target)).Skip(1));
@@ -73,7 +73,7 @@ public class LookupTests
     }
 
     [Fact]
-    public void Nodes_are_asked_for_three_neighbouring_distances()
+    public void Nodes_are_queried_for_three_neighboring_distances()
     {
         foreach (NodeContact node in Nodes)
         {

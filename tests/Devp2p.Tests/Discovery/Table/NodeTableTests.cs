@@ -16,7 +16,7 @@ public class NodeTableTests
     private static readonly Hash32 Self = new(new byte[32]);
 
     [Fact]
-    public void Table_never_grows_beyond_its_buckets_and_drops_the_silent()
+    public void Table_stays_within_its_buckets_and_evicts_unresponsive_nodes()
     {
         NodeTable table = new(Self, Recheck);
         NodeRecord[] records = [.. Enumerable.Range(0, 200).Select(static n => Record(n, $"20.{n}.0.1"))];
@@ -25,7 +25,7 @@ public class NodeTableTests
         int[] byDistance = [.. records.GroupBy(DistanceOf).Select(static g => Math.Min(g.Count(), NodeTable.BucketSize))];
         Assert.Equal(byDistance.Sum(), table.Count);
 
-        // Half of the nodes never answer. The waiting ones take their places, as long as there are any.
+        // Half of the nodes never respond. Replacement candidates take their slots while any remain.
         for (int i = 0; table.FindDue(default) is { } due; i++)
         {
             if (i % 2 == 0) table.MarkVerified(due.Contact.SessionKey, isChecked: true, default);
@@ -37,7 +37,7 @@ public class NodeTableTests
     }
 
     [Fact]
-    public void One_site_gets_few_places_but_a_private_network_as_many_as_there_are()
+    public void Slots_are_limited_per_public_subnet_but_not_for_private_networks()
     {
         NodeTable table = new(Self, Recheck), local = new(Self, Recheck);
         for (int n = 0; n < 100; n++)
@@ -52,7 +52,7 @@ public class NodeTableTests
     }
 
     [Fact]
-    public void Only_nodes_that_answered_are_told_of_and_only_to_who_can_reach_them()
+    public void Only_verified_nodes_are_returned_and_only_to_peers_that_can_reach_them()
     {
         NodeTable table = new(Self, Recheck);
         NodeRecord record = Record(1, "10.0.0.1");
@@ -60,7 +60,7 @@ public class NodeTableTests
         table.Add(record, Address(record), default);
         Assert.Empty(table.At(distance, AddressReach.Loopback));
 
-        // An answer from elsewhere proves nothing.
+        // A response from another address does not verify the node.
         table.MarkVerified(new SessionKey(record.Id, Address(Record(1, "10.0.0.2"))), isChecked: true, default);
         Assert.Empty(table.At(distance, AddressReach.Loopback));
 
@@ -71,7 +71,7 @@ public class NodeTableTests
     }
 
     [Fact]
-    public void Proven_node_may_miss_one_request()
+    public void Verified_node_may_miss_one_request()
     {
         NodeTable table = new(Self, Recheck);
         NodeRecord record = Record(1, "10.0.0.1");
@@ -88,7 +88,7 @@ public class NodeTableTests
     }
 
     [Fact]
-    public void Newer_record_replaces_the_older_one_and_a_new_address_has_to_be_proven()
+    public void Newer_record_replaces_the_older_one_and_a_new_address_must_be_verified()
     {
         NodeTable table = new(Self, Recheck);
         NodeRecord first = Record(1, "10.0.0.1", seq: 1), moved = Record(1, "10.0.0.2", seq: 2);
@@ -102,7 +102,7 @@ public class NodeTableTests
     }
 
     [Fact]
-    public void Closest_nodes_are_those_of_a_full_search()
+    public void Closest_nodes_match_an_exhaustive_search()
     {
         NodeTable table = new(Self, Recheck);
         NodeRecord[] records = [.. Enumerable.Range(0, 20).Select(static n => Record(n, $"20.{n}.0.1"))];

@@ -11,7 +11,7 @@ public class MessageTests
 
     [Theory]
     [MemberData(nameof(Ids))]
-    public void Request_id_is_repeated_byte_for_byte(ulong value, int length)
+    public void Request_id_is_echoed_byte_for_byte(ulong value, int length)
     {
         RequestId id = new(value, length);
         Assert.True(MessageReader.TryRead(MessageWriter.TalkResponse(id), out MessageReader read));
@@ -19,13 +19,13 @@ public class MessageTests
     }
 
     [Fact]
-    public void Request_id_of_nine_bytes_is_refused() =>
+    public void Request_id_of_nine_bytes_is_rejected() =>
         Assert.False(MessageReader.TryRead([1, 0xcb, 0x89, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1], out _));
 
     [Theory]
     [InlineData("198.51.100.7:30303")]
     [InlineData("[2001:db8::7]:1")]
-    public void Pong_says_seq_and_address(string text)
+    public void Pong_carries_seq_and_address(string text)
     {
         UdpAddress address = UdpAddress.From(IPEndPoint.Parse(text));
         byte[] message = MessageWriter.Pong(new RequestId(1, 8), ulong.MaxValue, address);
@@ -37,7 +37,7 @@ public class MessageTests
     }
 
     [Fact]
-    public void Find_node_gives_each_possible_distance_once_and_in_order()
+    public void Find_node_yields_each_valid_distance_once_and_in_order()
     {
         byte[] message = MessageWriter.FindNode(default, [256, 0, 255, 256, 257, 1]);
         int[] distances = new int[257];
@@ -48,7 +48,7 @@ public class MessageTests
     }
 
     [Fact]
-    public void Truncated_messages_are_refused()
+    public void Truncated_messages_are_rejected()
     {
         UdpAddress address = UdpAddress.From(new IPEndPoint(IPAddress.Loopback, 30303));
         byte[][] messages =

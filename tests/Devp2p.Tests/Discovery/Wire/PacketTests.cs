@@ -92,7 +92,7 @@ public class PacketTests
         SessionKeys.Derive(ephemeral, KeyB.PublicKey, A, B, challenge, keys);
         Assert.Equal(hex, Write(PacketFlag.Handshake, authData, keys[..16], 1));
 
-        // Made for another challenge, by another node or for another one.
+        // Created for another challenge, by another node, or for another recipient.
         Assert.False(IdentityProof.TryRead(packet.AuthData, KeyA.PublicKey, challenge[..^1], B, out _));
         Assert.False(IdentityProof.TryRead(packet.AuthData, KeyB.PublicKey, challenge, B, out _));
         Assert.False(IdentityProof.TryRead(packet.AuthData, KeyA.PublicKey, challenge, A, out _));
@@ -124,7 +124,7 @@ public class PacketTests
 
     [Theory]
     [MemberData(nameof(All))]
-    public void Truncated_packet_is_refused_or_does_not_open(string hex)
+    public void Truncated_packet_is_rejected_or_fails_decryption(string hex)
     {
         byte[] whole = Convert.FromHexString(hex);
         using AesCtr mask = Packet.CreateMask(B);
@@ -139,7 +139,7 @@ public class PacketTests
 
     [Theory]
     [MemberData(nameof(All))]
-    public void Changed_packet_never_throws(string hex)
+    public void Mutated_packet_never_throws(string hex)
     {
         Random random = Seeds.Create(hex.Length);
         using AesCtr mask = Packet.CreateMask(B);
@@ -153,7 +153,7 @@ public class PacketTests
     }
 
     [Fact]
-    public void Packet_of_another_network_or_another_node_is_refused()
+    public void Packet_for_another_network_or_node_is_rejected()
     {
         using AesCtr mask = Packet.CreateMask(B), other = Packet.CreateMask(A);
         Assert.False(Packet.TryRead(Convert.FromHexString(Ping), mask, "basev0"u8, out _));

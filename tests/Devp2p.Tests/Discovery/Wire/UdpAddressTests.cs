@@ -27,14 +27,14 @@ public class UdpAddressTests
     [InlineData("fe80::1", nameof(AddressReach.Private))]
     [InlineData("1.1.1.1", nameof(AddressReach.Public))]
     [InlineData("2606:4700::1", nameof(AddressReach.Public))]
-    public void Address_reaches_as_far_as_its_range(string address, string reach) =>
+    public void Address_scope_follows_its_range(string address, string reach) =>
         Assert.Equal(reach, Read(address, 1).Reach.ToString());
 
     [Theory]
     [InlineData("198.51.100.7", AddressFamily.InterNetwork)]
     [InlineData("198.51.100.7", AddressFamily.InterNetworkV6)]
     [InlineData("2001:db8::7", AddressFamily.InterNetworkV6)]
-    public void Address_goes_through_a_socket_address(string address, AddressFamily family)
+    public void Address_round_trips_through_a_socket_address(string address, AddressFamily family)
     {
         UdpAddress sent = Read(address, 30303);
         SocketAddress raw = new(family);
@@ -47,7 +47,7 @@ public class UdpAddressTests
     }
 
     [Fact]
-    public void Host_and_site_are_what_one_owner_has()
+    public void Addresses_are_grouped_by_host_and_subnet()
     {
         Assert.Equal(Read("198.51.100.7", 1).Subnet, Read("198.51.100.200", 2).Subnet);
         Assert.NotEqual(Read("198.51.100.7", 1).Host, Read("198.51.100.200", 1).Host);

@@ -4,13 +4,13 @@ using OpSync.Sync.Heads.ForkChoice;
 
 namespace OpSync.Sync.Tests.Heads.ForkChoice;
 
-/// <summary>Situations in which an earlier form of the choice gave dead blocks to nodes, or stood still.</summary>
+/// <summary>Regression scenarios in which fork choice could stall or send non-canonical blocks to nodes.</summary>
 public sealed class ChoiceCases
 {
     private const int Start = 150;
 
     [Fact]
-    public Task Source_that_has_just_synced_calls_its_newest_block_final() => PlayAsync(async w =>
+    public Task Fork_choice_recovers_when_a_newly_synced_source_reports_its_tip_as_finalized() => PlayAsync(async w =>
     {
         w.Sources[0].Mode = SourceMode.JustSynced;
         await w.RunAsync(5);
@@ -19,7 +19,7 @@ public sealed class ChoiceCases
     });
 
     [Fact]
-    public Task Source_derives_anew_after_a_replacement_while_the_sequencer_stands_still() => PlayAsync(async w =>
+    public Task Fork_choice_recovers_when_the_source_rederives_while_the_sequencer_is_stalled() => PlayAsync(async w =>
     {
         w.Replace(4, stand: 296);
         await w.RunAsync(40);
@@ -30,14 +30,14 @@ public sealed class ChoiceCases
     });
 
     [Fact]
-    public Task Sequencer_signs_on_a_replaced_branch_for_minutes() => PlayAsync(w =>
+    public Task Fork_choice_recovers_when_the_sequencer_extends_a_replaced_branch_for_minutes() => PlayAsync(w =>
     {
         w.Replace(120);
         return w.RunAsync(200);
     });
 
     [Fact]
-    public Task One_late_message_of_a_replaced_branch() => PlayAsync(async w =>
+    public Task Fork_choice_tolerates_one_late_block_from_a_replaced_branch() => PlayAsync(async w =>
     {
         var old = w.Tip;
         w.Replace(0, stand: 120);
@@ -47,16 +47,16 @@ public sealed class ChoiceCases
     });
 
     [Fact]
-    public Task Only_source_missed_an_upgrade() => PlayAsync(async w =>
+    public Task Fork_choice_recovers_when_the_only_source_missed_a_hardfork() => PlayAsync(async w =>
     {
         w.Sources[0].Mode = SourceMode.Lost;
         await w.RunAsync(300);
         w.Sources[0].Mode = SourceMode.Well;
     });
 
-    /// <summary>Where its client refuses a block, an op-node puts an empty one there, without interop too.</summary>
+    /// <summary>When its execution client rejects a block, op-node substitutes an empty one, even without interop.</summary>
     [Fact]
-    public async Task Outdated_source_makes_an_empty_block_on_a_chain_without_interop()
+    public async Task Empty_block_from_an_outdated_source_without_interop_starts_a_dispute()
     {
         ChoiceWorld world = new(fork: Fork.Jovian);
         await world.RunAsync(Start);
@@ -67,7 +67,7 @@ public sealed class ChoiceCases
     }
 
     [Fact]
-    public Task One_of_two_nodes_behind_an_address_missed_an_upgrade() => PlayAsync(async w =>
+    public Task Fork_choice_tolerates_one_of_two_load_balanced_nodes_missing_a_hardfork() => PlayAsync(async w =>
     {
         w.Sources.Add(new SourceNode(SourceMode.Lost));
         await w.RunAsync(300);
@@ -75,7 +75,7 @@ public sealed class ChoiceCases
     });
 
     [Fact]
-    public Task One_of_two_nodes_behind_an_address_sees_a_replacement_late() => PlayAsync(async w =>
+    public Task Fork_choice_tolerates_one_of_two_load_balanced_nodes_seeing_a_replacement_late() => PlayAsync(async w =>
     {
         w.Sources.Add(new SourceNode(SourceMode.Old) { Old = (w.Tip, w.SafeOf(w.Tip)) });
         w.Replace(4, stand: 96);
@@ -84,7 +84,7 @@ public sealed class ChoiceCases
     });
 
     [Fact]
-    public Task Signatures_cease_after_a_failover() => PlayAsync(async w =>
+    public Task Fork_choice_continues_when_signatures_stop_after_a_failover() => PlayAsync(async w =>
     {
         await w.RunAsync(1);
         w.FailOver(2);
@@ -92,21 +92,21 @@ public sealed class ChoiceCases
         await w.RunAsync(300);
         w.Skipped = TimeSpan.FromHours(3);
         await w.RunAsync(300);
-        w.Begin();   // what has ceased does not begin anew with a process
+        w.Begin();   // a restart does not reset the signature timeout
     });
 
     [Fact]
-    public Task Signatures_cease() => PlayAsync(async w =>
+    public Task Fork_choice_continues_when_signatures_stop() => PlayAsync(async w =>
     {
         w.IsGossiping = false;
         await w.RunAsync(300);
         w.Skipped = TimeSpan.FromHours(3);
         await w.RunAsync(300);
-        w.Begin();   // what has ceased does not begin anew with a process
+        w.Begin();   // a restart does not reset the signature timeout
     });
 
     [Fact]
-    public Task All_clients_missed_an_upgrade_and_are_replaced() => PlayAsync(
+    public Task Fork_choice_recovers_once_all_clients_that_missed_a_hardfork_are_upgraded() => PlayAsync(
         async w =>
         {
             w.CallInvalid(w.Tip.Id, "reth", "a");
@@ -119,7 +119,7 @@ public sealed class ChoiceCases
         hasSource: false);
 
     [Fact]
-    public Task Two_clients_missed_an_upgrade_and_another_one_has_executed_its_first_block() => PlayAsync(
+    public Task Two_outdated_clients_cause_no_reorg_if_another_executed_the_hardfork_block() => PlayAsync(
         async w =>
         {
             w.CallValid(w.Tip.Id, "reth", "c");
@@ -129,13 +129,13 @@ public sealed class ChoiceCases
         },
         hasSource: false, swingsMax: 0);
 
-    /// <summary>It was away at the upgrade, or is the first of a forgotten fleet to get the new version.</summary>
+    /// <summary>The client was offline during the hardfork, or is the first in an outdated fleet to be upgraded.</summary>
     [Theory]
     [InlineData("executes", true)]
     [InlineData("refuses", false)]
     [InlineData("goes away", false)]
     [InlineData("says nothing for an hour", false)]
-    public async Task Client_that_comes_to_an_invalid_block_has_its_say(string what, bool isRight)
+    public async Task Client_that_reaches_a_rejected_block_gets_a_chance_to_execute_it(string what, bool isRight)
     {
         ChoiceWorld world = new(hasSource: false);
         await world.RunAsync(Start);
@@ -157,10 +157,12 @@ public sealed class ChoiceCases
         Assert.Equal(isRight ? world.Tip.Id : below, world.Look.Heads.ContiguousHead);
     }
 
-    /// <summary>The sequencer fails over at an upgrade. The forgotten clients see the first block of the new branch sooner than
-    /// the other one, which has far to go back.</summary>
+    /// <summary>
+    /// The sequencer fails over at a hardfork. The outdated clients see the new branch's first block before the upgraded client
+    /// does, because that one has a deep reorg to process.
+    /// </summary>
     [Fact]
-    public async Task Clients_that_refuse_an_executed_block_stop_no_other_branch()
+    public async Task Clients_that_rejected_an_executed_block_cannot_stop_another_branch()
     {
         ChoiceWorld world = new(hasSource: false);
         await world.RunAsync(Start);
@@ -177,7 +179,7 @@ public sealed class ChoiceCases
     }
 
     [Fact]
-    public Task Source_knows_nothing_of_the_replacement() => PlayAsync(async w =>
+    public Task Fork_choice_recovers_when_the_source_is_unaware_of_a_replacement() => PlayAsync(async w =>
     {
         w.Sources[0].Mode = SourceMode.Plain;
         w.Replace(0, stand: 120);
@@ -186,7 +188,7 @@ public sealed class ChoiceCases
     });
 
     [Fact]
-    public Task Source_without_gossip_after_a_replacement() => PlayAsync(async w =>
+    public Task Fork_choice_follows_a_source_without_gossip_after_a_replacement() => PlayAsync(async w =>
     {
         w.Replace(4);
         w.Sources[0].Mode = SourceMode.Jumps;
@@ -216,7 +218,7 @@ public sealed class ChoiceCases
     }
 
     [Fact]
-    public async Task Hole_far_below_is_fetched_and_stops_nobody()
+    public async Task Gap_far_below_the_head_is_backfilled_without_stalling_nodes()
     {
         ChoiceWorld world = new();
         await world.RunAsync(Start);
@@ -229,9 +231,9 @@ public sealed class ChoiceCases
         Assert.Equal(0, world.Swings);
     }
 
-    /// <summary>A process that has just begun has heard nobody: two old words are no witnesses.</summary>
+    /// <summary>A newly started process has received nothing yet, and two stale reports do not count as confirmations.</summary>
     [Fact]
-    public async Task Old_signature_makes_no_block_final_after_a_start()
+    public async Task Old_signature_finalizes_no_block_after_a_restart()
     {
         ChoiceWorld world = new();
         await world.RunAsync(Start);
@@ -244,7 +246,7 @@ public sealed class ChoiceCases
     }
 
     [Fact]
-    public Task One_answer_is_of_two_nodes_and_one_of_them_missed_an_upgrade() => PlayAsync(
+    public Task Response_mixed_from_two_nodes_of_which_one_missed_a_hardfork_causes_no_reorg() => PlayAsync(
         async w =>
         {
             w.Sources[0].Mode = SourceMode.Shared;
@@ -253,9 +255,9 @@ public sealed class ChoiceCases
         },
         swingsMax: 0);
 
-    /// <summary>The store goes away when the block is to be hidden.</summary>
+    /// <summary>The store becomes unavailable just as the block is to be made non-canonical.</summary>
     [Fact]
-    public async Task Invalid_block_is_hidden_as_soon_as_the_store_is_back()
+    public async Task Invalid_block_becomes_non_canonical_as_soon_as_the_store_recovers()
     {
         ChoiceWorld world = new(hasSource: false);
         await world.RunAsync(Start);
@@ -270,7 +272,7 @@ public sealed class ChoiceCases
     }
 
     [Fact]
-    public async Task Clock_that_is_set_forward_begins_no_dispute()
+    public async Task Forward_clock_jump_starts_no_dispute()
     {
         ChoiceWorld world = new();
         await world.RunAsync(Start);
@@ -285,7 +287,7 @@ public sealed class ChoiceCases
     }
 
     [Fact]
-    public async Task Invalid_block_in_a_dispute_takes_nothing_below_it_from_nodes()
+    public async Task Invalid_block_during_a_dispute_does_not_rewind_nodes_below_its_parent()
     {
         ChoiceWorld world = new();
         await world.RunAsync(Start);
@@ -299,11 +301,13 @@ public sealed class ChoiceCases
         Assert.Equal((true, block.Number - 1), (heads.ForkChoice!.Divergence.IsConfirmedConflict, heads.ContiguousHead?.Number));
     }
 
-    /// <summary>Whatever a look has done when the store fails or the process dies, the next one does the rest.</summary>
+    /// <summary>
+    /// If the store fails or the process dies at any point in a reconcile pass, the next pass completes the work.
+    /// </summary>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Look_may_end_before_any_of_its_calls(bool isKilled)
+    public async Task Reconcile_pass_can_be_interrupted_before_any_store_call(bool isKilled)
     {
         for (int call = 0; call < 60; call++)
         {

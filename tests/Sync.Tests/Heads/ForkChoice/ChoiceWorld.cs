@@ -6,8 +6,10 @@ using OpSync.Sync.Heads.ForkChoice;
 
 namespace OpSync.Sync.Tests.Heads.ForkChoice;
 
-/// <summary>A sequencer, the nodes behind its trusted source, and one service that follows them, second by second. Events change
-/// the world. The checks know the truth, the service does not.</summary>
+/// <summary>
+/// Simulates a sequencer, the nodes behind the trusted source, and one following service in 1-second steps. Events change the
+/// simulation. The checks know the true chain; the service does not.
+/// </summary>
 internal sealed class ChoiceWorld
 {
     private const int BlockSeconds = 2, SafeLag = 20, FinalLag = 60, PollPause = 4, GossipAgeMax = 60;
@@ -15,20 +17,20 @@ internal sealed class ChoiceWorld
     private static readonly DateTimeOffset Began = DateTimeOffset.FromUnixTimeSeconds(1_700_000_000);
 
     private readonly Dictionary<Hash32, int> _madeAt = [];
-    private readonly HashSet<Hash32> _quick = [];          // derived blocks: safe at once
-    private readonly HashSet<Hash32> _replacements = [];   // blocks with deposits alone
+    private readonly HashSet<Hash32> _quick = [];          // derived blocks, which are safe immediately
+    private readonly HashSet<Hash32> _replacements = [];   // deposit-only blocks
     private readonly List<(int At, L2BlockRef Safe)> _told = [];
     private readonly HashSet<BlockId> _finals = [];
     private readonly SimHeadStore _store;
     private readonly SimHeadRanges _ranges;
     private readonly FollowOptions _following;
     private PersistedHeadState _disk = new();
-    private L2BlockRef? _source;        // the truth while it is not the sequencer's tip
+    private L2BlockRef? _source;        // the true head while it differs from the sequencer's tip
     private L2BlockRef? _ghost, _lostTip;
     private int _ghostUntil, _polls;
     private BlockId? _last;
     private ulong _finalMax;
-    private int _servedAt;   // when a look last came to its end
+    private int _servedAt;   // when the last reconcile pass completed
 
     public ChoiceWorld(bool hasSource = true, Fork fork = Fork.Lagoon)
     {
@@ -56,7 +58,7 @@ internal sealed class ChoiceWorld
 
     public SimHeadStore Store => _store;
 
-    /// <summary>Blocks that ranges have fetched.</summary>
+    /// <summary>Number of blocks fetched by ranges.</summary>
     public long Fetched => _ranges.Fetched;
 
     public HeadReconciler Look { get; private set; }
@@ -69,36 +71,38 @@ internal sealed class ChoiceWorld
 
     public List<SourceNode> Sources { get; } = [new()];
 
-    /// <summary>Blocks that nobody gives.</summary>
+    /// <summary>Blocks that no peer serves.</summary>
     public HashSet<Hash32> Lost { get; } = [];
 
-    /// <summary>What happens at a later second.</summary>
+    /// <summary>Actions scheduled for a later second.</summary>
     public List<(int At, Action Act)> Later { get; } = [];
 
     public bool IsGossiping { get; set; } = true;
 
-    /// <summary>Until then the service is not running.</summary>
+    /// <summary>The second until which the service is down.</summary>
     public int DownUntil { get; set; }
 
-    /// <summary>Until then the store is away.</summary>
+    /// <summary>The second until which the store is unavailable.</summary>
     public int AwayUntil { get; set; }
 
-    /// <summary>Who passes the sequencer's blocks on.</summary>
+    /// <summary>Overrides the delivery of the sequencer's blocks.</summary>
     public Action<L2BlockRef>? Gossip { get; set; }
 
-    /// <summary>Seconds in which nodes were given dead blocks, long after the source had told better.</summary>
+    /// <summary>
+    /// Seconds during which nodes were sent non-canonical blocks long after the source had reported the correct ones.
+    /// </summary>
     public int Dead { get; set; }
 
-    /// <summary>How often nodes lost blocks.</summary>
+    /// <summary>Number of reorgs seen by nodes.</summary>
     public int Swings { get; set; }
 
-    /// <summary>True to note every step.</summary>
+    /// <summary>True to trace every step.</summary>
     public bool IsTracing { get; init; } = Environment.GetEnvironmentVariable("OPSYNC_TRACE") == "1";
 
-    /// <summary>What happened, for people.</summary>
+    /// <summary>Human-readable event trace.</summary>
     public List<string> Trace { get; } = [];
 
-    /// <summary>Time that passed for the service while the chain stood still.</summary>
+    /// <summary>Time that passed for the service while the chain was stalled.</summary>
     public TimeSpan Skipped { get; set; }
 
     private Instant Clock => (Instant)Began + Skipped + TimeSpan.FromSeconds(Now);
@@ -110,7 +114,7 @@ internal sealed class ChoiceWorld
         for (int i = 0; i < seconds; i++) await StepAsync();
     }
 
-    /// <summary>Begins a process with what was written.</summary>
+    /// <summary>Starts a process from the persisted state.</summary>
     public void Begin()
     {
         _store.CallsLeft = null;
@@ -131,23 +135,25 @@ internal sealed class ChoiceWorld
         return block;
     }
 
-    /// <summary>A new leader lacks the newest blocks.</summary>
+    /// <summary>Fails over to a sequencer that is missing the latest blocks.</summary>
     public void FailOver(ulong blocks)
     {
         ulong most = Tip.Id.Number - Math.Min(Tip.Id.Number, SafeOf(Tip).Id.Number + 1);
         Tip = Tree.Ancestor(Tip, Tip.Id.Number - Math.Min(blocks, most));
     }
 
-    /// <summary>L1 loses what the safe blocks rest on.</summary>
+    /// <summary>Simulates an L1 reorg that removes safe blocks.</summary>
     public void LoseL1(ulong blocks)
     {
         ulong safe = SafeOf(Tip).Id.Number, lowest = Math.Max(FinalOf(Tip).Id.Number, _finalMax);
         Tip = Tree.Ancestor(Tip, Math.Max(lowest, safe - Math.Min(safe, blocks)));
     }
 
-    /// <summary>Another chain did not do what a block relied on: the one above the safe block is replaced. The sequencer signs on
-    /// its old branch for a while, and then goes over.</summary>
-    /// <param name="stand">Seconds in which it stands still before that.</param>
+    /// <summary>
+    /// Simulates an invalid interop dependency: the block above the safe head is replaced. The sequencer extends its old branch
+    /// for a while and then switches.
+    /// </summary>
+    /// <param name="stand">Seconds for which the sequencer stalls before switching.</param>
     public void Replace(int ghostSeconds, int stand = 0)
     {
         L2BlockRef low = Tree.Ancestor(Tip, SafeOf(Tip).Id.Number + 1);
@@ -164,11 +170,11 @@ internal sealed class ChoiceWorld
     public void CallValid(BlockId? block, string client, string machine) =>
         Look.OnClientStatus(new ClientHeadStatus(machine, client, machine, block, null, IsKept: true), Clock);
 
-    /// <summary>A client is another version now.</summary>
+    /// <summary>Reports that a client runs a new version.</summary>
     public void Renew(string client, string machine) =>
         Look.OnClientStatus(new ClientHeadStatus(machine, client, machine, null, null, "new", IsKept: true), Clock);
 
-    /// <summary>A signed block reaches the service: the silo stores it, and tells.</summary>
+    /// <summary>Delivers a signed block to the service: the silo stores it and queues a notification.</summary>
     public void Hear(L2BlockRef block)
     {
         if (!IsGossiping || Now < DownUntil) return;
@@ -184,7 +190,7 @@ internal sealed class ChoiceWorld
 
     private readonly Queue<L2BlockRef> _heard = [];
 
-    /// <summary>What is wrong although all has been calm for long.</summary>
+    /// <summary>Returns the invariant violations that remain after a long quiet period.</summary>
     public string Faults()
     {
         List<string> faults = [];
@@ -231,7 +237,7 @@ internal sealed class ChoiceWorld
         });
     }
 
-    /// <summary>The store is away, or the process dies at this very call.</summary>
+    /// <summary>Tolerates a store outage, and restarts the process if it dies during the call.</summary>
     private async Task TryAsync(Func<ValueTask> act)
     {
         try
@@ -267,7 +273,7 @@ internal sealed class ChoiceWorld
 
     private void Say(L2BlockRef block) => (Gossip ?? Hear)(block);
 
-    /// <summary>The silo asks the source, and drops what cannot be final, as it does before the core hears of it.</summary>
+    /// <summary>Polls the source and, like the silo, drops implausible finalized heads before fork choice sees them.</summary>
     private void Poll(SourceNode node)
     {
         if (node.Mode == SourceMode.Silent) return;
@@ -305,7 +311,7 @@ internal sealed class ChoiceWorld
         Look.Report(heads with { IsSupernode = true }, Clock);
     }
 
-    /// <summary>The branch of those who missed an upgrade.</summary>
+    /// <summary>Extends the branch of the nodes that missed a hardfork.</summary>
     private L2BlockRef ExtendLost(bool isEmpty)
     {
         _lostTip ??= Tree.Ancestor(Tip, SafeOf(Tip).Id.Number);
@@ -334,7 +340,7 @@ internal sealed class ChoiceWorld
         if (_last != whole && IsTracing) Note("");
         _last = whole;
         if (IsOn(whole, top) || IsOn(top.Id, told)) return;
-        if (_servedAt < Now) return;   // the store failed: it could not read what it has to give
+        if (_servedAt < Now) return;   // the store failed, so the service could not read the blocks to send
         bool isToldBetter = _told.Any(t => Now - t.At > 12 && t.Safe.Id.Number <= whole.Number
             && IsOn(t.Safe.Id, top) && !IsOn(t.Safe.Id, told));
         if (!isToldBetter) return;

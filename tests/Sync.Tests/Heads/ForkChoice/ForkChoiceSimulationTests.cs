@@ -4,8 +4,9 @@ using OpSync.SimulationKit;
 
 namespace OpSync.Sync.Tests.Heads.ForkChoice;
 
-/// <summary>Random worlds of one to four events. One seed is one world: <c>OPSYNC_SEED</c> plays it alone, and tells it step by
-/// step.</summary>
+/// <summary>
+/// Random simulations with 1 to 4 events each. <c>OPSYNC_SEED</c> runs a single seed and traces it step by step.
+/// </summary>
 public sealed class ForkChoiceSimulationTests
 {
     private static readonly string[] Ordinary =
@@ -14,14 +15,15 @@ public sealed class ForkChoiceSimulationTests
         "others", "repeat", "late", "loss", "invalid", "hidden",
     ];
 
-    /// <summary>Sources and sequencers that are wrong, not only slow or away.</summary>
+    /// <summary>Events in which sources or sequencers are wrong, not just slow or unavailable.</summary>
     private static readonly string[] Broken = ["ghost", "mixed", "lost", "plain", "justSynced"];
 
     [Fact]
-    public void Worlds_hold_whatever_their_seed()
+    public void Fork_choice_invariants_hold_whatever_the_seed()
     {
         bool isTold = Environment.GetEnvironmentVariable(SeedRun.SeedVariable) is not null;
-        string faults = SeedRun.Play(usual: 150, seed => PlayAsync(seed, isTold).GetAwaiter().GetResult());   // nothing waits
+        // Completes synchronously.
+        string faults = SeedRun.Play(usual: 150, seed => PlayAsync(seed, isTold).GetAwaiter().GetResult());
         Assert.True(faults.Length == 0, faults);
     }
 
@@ -55,7 +57,7 @@ public sealed class ForkChoiceSimulationTests
     }
 }
 
-/// <summary>What may happen in a <see cref="ChoiceWorld"/>.</summary>
+/// <summary>The events that can occur in a <see cref="ChoiceWorld"/>.</summary>
 internal sealed class WorldEvents
 {
     private readonly ChoiceWorld _world;
@@ -73,11 +75,11 @@ internal sealed class WorldEvents
         };
     }
 
-    /// <summary>How often another process took blocks from readers.</summary>
+    /// <summary>Number of times another process made blocks non-canonical.</summary>
     public int Taken { get; private set; }
 
-    /// <summary>Begins an event.</summary>
-    /// <returns>Seconds that it lasts.</returns>
+    /// <summary>Starts an event.</summary>
+    /// <returns>Its duration in seconds.</returns>
     public int Begin(string kind)
     {
         int time = _random.Next(4, 41), now = _world.Now;
@@ -159,8 +161,10 @@ internal sealed class WorldEvents
         }
     }
 
-    /// <summary>Another process writes to the same store between two calls: it takes blocks away, gives them back, or fetches a
-    /// branch.</summary>
+    /// <summary>
+    /// Simulates another process writing to the same store between two calls: it makes blocks non-canonical, restores them, or
+    /// fetches a branch.
+    /// </summary>
     private void Meddle()
     {
         if (_random.NextDouble() > 0.05) return;

@@ -6,7 +6,7 @@ using OpSync.Sync.Heads.ForkChoice;
 
 namespace OpSync.Sync.Tests.Heads.ForkChoice;
 
-/// <summary>Single looks at a chain of which everything is known.</summary>
+/// <summary>Tests individual reconcile passes on a fully known chain.</summary>
 public sealed class HeadReconcilerTests
 {
     private const ulong Length = 2_500;
@@ -29,9 +29,9 @@ public sealed class HeadReconcilerTests
         _store = new SimHeadStore(_rows, _tree, new HashSet<Hash32>());
     }
 
-    /// <summary>An op-node says so until its client has synced. The chain is not to be fetched from there.</summary>
+    /// <summary>op-node reports genesis until its client has synced. That must not trigger a backfill from genesis.</summary>
     [Fact]
-    public async Task Source_that_only_knows_genesis_does_not_choose_how_far_down_the_chain_goes()
+    public async Task Source_that_reports_only_genesis_does_not_set_the_lowest_followed_height()
     {
         HeadReconciler look = Make((Instant)Began);
         L2BlockRef genesis = new(_chain.Genesis, default, _chain.GenesisTime, null, 0);
@@ -45,9 +45,9 @@ public sealed class HeadReconcilerTests
         Assert.Equal((tip.Id.Number, tip.Id), (look.Record.From, look.Heads.ContiguousHead));
     }
 
-    /// <summary>An only source lost the chain hours ago. To bring so many blocks back would take long.</summary>
+    /// <summary>The only source diverged hours ago. Restoring so many blocks would take a long time.</summary>
     [Fact]
-    public async Task First_word_against_thousands_of_blocks_takes_none_from_readers()
+    public async Task First_source_report_that_conflicts_with_thousands_of_blocks_causes_no_reorg()
     {
         L2BlockRef tip = Grow(_chain.Genesis, Length);
         HeadReconciler look = Make(TimeOf(tip));
@@ -61,7 +61,7 @@ public sealed class HeadReconcilerTests
     }
 
     [Fact]
-    public async Task Source_that_was_taken_out_refuses_nothing_any_more()
+    public async Task Removed_source_no_longer_rejects_blocks()
     {
         L2BlockRef tip = Grow(_chain.Genesis, 100);
         HeadReconciler look = Make(TimeOf(tip));
@@ -80,7 +80,7 @@ public sealed class HeadReconcilerTests
 
     /// <summary>The clock of the machine was set back while the service was down.</summary>
     [Fact]
-    public async Task Invalid_block_stays_hidden_after_a_start_with_an_earlier_clock()
+    public async Task Invalid_block_stays_non_canonical_after_a_restart_with_an_earlier_clock()
     {
         L2BlockRef tip = Grow(_chain.Genesis, 100);
         Instant now = TimeOf(tip);
@@ -99,9 +99,11 @@ public sealed class HeadReconcilerTests
         Assert.Equal(below, look.Heads.ContiguousHead);
     }
 
-    /// <summary>Nobody knows any more whether the sources have a block that they named on another branch.</summary>
+    /// <summary>
+    /// Once the sources switch branches, it is unknown whether they still have a block that they reported on the old one.
+    /// </summary>
     [Fact]
-    public async Task Named_blocks_are_all_of_the_branch_that_the_sources_are_on()
+    public async Task Recorded_source_blocks_are_all_on_the_current_branch_of_the_sources()
     {
         L2BlockRef tip = Grow(_chain.Genesis, 100);
         HeadReconciler look = Make(TimeOf(tip));
@@ -116,10 +118,9 @@ public sealed class HeadReconcilerTests
         Assert.Contains(safe, look.Record.Inputs.SourceBlocks);
     }
 
-    /// <summary>A node needs blocks from below those that are followed. No range gives readers a block that was
-    /// refused.</summary>
+    /// <summary>A node may need blocks below the followed range, and no range sync makes a rejected block canonical.</summary>
     [Fact]
-    public async Task Block_that_was_refused_once_comes_back_also_below_the_followed_ones()
+    public async Task Previously_rejected_block_is_restored_even_below_the_followed_range()
     {
         L2BlockRef tip = Grow(_chain.Genesis, 100);
         HeadReconciler look = Make(TimeOf(tip));
@@ -129,12 +130,12 @@ public sealed class HeadReconcilerTests
         Assert.Equal((100UL, null), (look.Record.From, _rows.FindBreak(1, tip.Id)));
     }
 
-    /// <summary>The way down a long branch takes several looks.</summary>
-    /// <param name="last">Readers lose the blocks from 590 up to here.</param>
+    /// <summary>Walking down a long branch takes several reconcile passes.</summary>
+    /// <param name="last">Blocks from 590 up to this height become non-canonical.</param>
     [Theory]
     [InlineData(ulong.MaxValue)]
     [InlineData(590UL)]
-    public async Task Look_that_cannot_choose_yet_calls_nothing_whole_that_readers_have_lost(ulong last)
+    public async Task Undecided_reconcile_pass_does_not_report_non_canonical_blocks_as_contiguous(ulong last)
     {
         L2BlockRef tip = Grow(_chain.Genesis, 600);
         HeadReconciler look = Make(TimeOf(tip));
@@ -150,7 +151,7 @@ public sealed class HeadReconcilerTests
         Assert.Null(look.Heads.ContiguousHead);
     }
 
-    /// <summary>Nearly always a block costs one read, and a moment in which nothing happens costs one.</summary>
+    /// <summary>In the common case, a new block costs one read, and so does an idle tick.</summary>
     [Fact]
     public async Task Next_block_costs_one_read()
     {
@@ -167,10 +168,12 @@ public sealed class HeadReconcilerTests
         Assert.Equal(before + 2, _store.Calls);
     }
 
-    /// <summary>Without a signer, the sources decide alone. One that has synced by its client calls the newest block final, and
-    /// L1 may never have it, however late it is.</summary>
+    /// <summary>
+    /// Without a signer, only the sources decide. A source that used EL sync reports its latest block as finalized, although that
+    /// block may never reach L1, however much time passes.
+    /// </summary>
     [Fact]
-    public async Task Without_a_sequencer_a_block_is_final_once_a_safe_one_builds_on_it()
+    public async Task Without_a_signer_a_block_is_finalized_once_a_safe_block_builds_on_it()
     {
         L2BlockRef tip = Grow(_chain.Genesis, 100), below = _tree.Ancestor(tip, 99);
         HeadReconciler look = Make(TimeOf(tip), new FollowOptions());
@@ -179,13 +182,13 @@ public sealed class HeadReconcilerTests
         Assert.Equal((tip.Id, null), (look.Heads.Safe?.Id, look.Heads.Finalized));
 
         look.Report(new SourceHeads(tip, tip, below), TimeOf(tip) + TimeSpan.FromHours(1));
-        for (int i = 0; i < 2; i++) await look.TickAsync(TimeOf(tip) + TimeSpan.FromHours(1));   // it is written first
+        for (int i = 0; i < 2; i++) await look.TickAsync(TimeOf(tip) + TimeSpan.FromHours(1));   // the first pass persists it
         Assert.Equal(below.Id, look.Heads.Finalized?.Id);
     }
 
-    /// <summary>Peers give what the chain has now. Whoever asks them for a replaced block would call them liars.</summary>
+    /// <summary>Peers serve the current chain. Requesting a replaced block would get them penalized wrongly.</summary>
     [Fact]
-    public async Task Range_whose_top_was_replaced_gives_way_to_one_of_the_new_branch()
+    public async Task Range_whose_top_was_reorged_out_is_replaced_by_one_on_the_new_branch()
     {
         L2BlockRef shared = Grow(_chain.Genesis, 100);
         HeadReconciler look = Make(TimeOf(shared), fetch: static _ => null);
@@ -220,10 +223,11 @@ public sealed class HeadReconcilerTests
         Assert.Equal(missing, Assert.Single(look.Record.Backfills).Value.Top);
     }
 
-    /// <summary>The sources are on a branch of their own, no block is known that both have, and clients refuse the
-    /// sequencer's.</summary>
+    /// <summary>
+    /// The sources are on their own branch, no common ancestor is known, and clients reject the sequencer's branch.
+    /// </summary>
     [Fact]
-    public async Task Invalid_block_is_never_the_chain_whatever_the_sources_say()
+    public async Task Invalid_block_never_becomes_canonical_regardless_of_the_sources()
     {
         L2BlockRef tip = Grow(_chain.Genesis, 100), source = _tree.Ancestor(tip, 20);
         for (int i = 0; i < 60; i++) source = _tree.Extend(source.Id);
@@ -243,9 +247,9 @@ public sealed class HeadReconcilerTests
         }
     }
 
-    /// <summary>The clock of the machine was ahead by minutes at the start, and was set right since.</summary>
+    /// <summary>The machine's clock was minutes ahead at startup and has since been corrected.</summary>
     [Fact]
-    public async Task Clock_that_was_ahead_at_the_start_makes_no_signature_old()
+    public async Task Clock_that_was_ahead_at_startup_does_not_make_signatures_stale()
     {
         TimeSpan ahead = TimeSpan.FromMinutes(5);
         L2BlockRef tip = Grow(_chain.Genesis, 100);
@@ -261,13 +265,14 @@ public sealed class HeadReconcilerTests
 
         Assert.Equal((TimeOf(tip) + ahead, 80UL), (look.Record.Inputs.LastSignedAt, look.Heads.Finalized?.Id.Number));
         Assert.Equal(TrustRank.Finalized, _rows.Find(80)?.Rank);
-        Assert.Equal(_chain.TimeOf(tip.Id.Number), look.Heads.Unsafe?.Since);   // else it is said to have come minutes late
+        Assert.Equal(_chain.TimeOf(tip.Id.Number), look.Heads.Unsafe?.Since);   // otherwise it is reported as minutes late
     }
 
-    /// <summary>Another process follows the chain by now, and has hidden blocks for a reason that this one does not
-    /// know.</summary>
+    /// <summary>
+    /// Another process has taken over the chain and made blocks non-canonical for a reason unknown to this one.
+    /// </summary>
     [Fact]
-    public async Task Who_has_lost_the_chain_undoes_nothing()
+    public async Task Process_that_lost_ownership_of_the_chain_reverts_nothing()
     {
         L2BlockRef tip = Grow(_chain.Genesis, 100);
         HeadReconciler look = Make(TimeOf(tip));
@@ -280,11 +285,11 @@ public sealed class HeadReconcilerTests
         Assert.Equal(89UL, _rows.Islands(new BlockRange(1, ulong.MaxValue))[^1].Range.Last);
     }
 
-    /// <summary>Thousands of blocks that were hidden come back, also where another branch has their heights.</summary>
+    /// <summary>Thousands of non-canonical blocks are restored, even where another branch occupies their heights.</summary>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Way_along_thousands_of_hidden_blocks_takes_several_looks(bool isBeside)
+    public async Task Restoring_thousands_of_blocks_is_spread_over_several_reconcile_passes(bool isBeside)
     {
         L2BlockRef tip = Grow(_chain.Genesis, Length);
         _rows.Lower(new BlockRange(10, ulong.MaxValue), TrustRank.None);

@@ -2,40 +2,41 @@ using OpSync.Codec.OpStack;
 
 namespace OpSync.Sync.Tests.Heads.ForkChoice;
 
-/// <summary>How a node behind the address of the trusted source behaves.</summary>
+/// <summary>Behavior of a node behind the trusted source's address.</summary>
 internal enum SourceMode
 {
     Well,
 
-    /// <summary>It does not answer.</summary>
+    /// <summary>The endpoint does not respond.</summary>
     Silent,
 
-    /// <summary>It missed an upgrade, and goes on with blocks of its own.</summary>
+    /// <summary>Missed a hardfork and continues on its own branch.</summary>
     Lost,
 
-    /// <summary>The same, and the first of its own blocks is empty.</summary>
+    /// <summary>Missed a hardfork, and the first block of its own branch is empty.</summary>
     Empty,
 
-    /// <summary>It has not seen yet that a block was replaced.</summary>
+    /// <summary>Has not yet seen that a block was replaced.</summary>
     Old,
 
-    /// <summary>An op-node that knows nothing of other chains: a replaced block is as good for it as any.</summary>
+    /// <summary>An op-node without interop support, which treats a replaced block as valid.</summary>
     Plain,
 
-    /// <summary>It has no gossip, and names what L1 has, ten blocks at a time.</summary>
+    /// <summary>Has no gossip and reports only blocks derived from L1, 10 at a time.</summary>
     Jumps,
 
-    /// <summary>It derives the chain anew from the final block on.</summary>
+    /// <summary>Rederives the chain from the finalized block.</summary>
     Reset,
 
-    /// <summary>It has just started, and names a very old block.</summary>
+    /// <summary>Has just started and reports a very old block.</summary>
     Anchor,
 
-    /// <summary>Two nodes behind one address, one of which missed an upgrade, share an answer: only the final block is from that
-    /// one.</summary>
+    /// <summary>
+    /// One response mixes two nodes behind the same address. Only the finalized block comes from the node that missed a hardfork.
+    /// </summary>
     Shared,
 
-    /// <summary>It has just synced by its execution client, and calls its newest block final.</summary>
+    /// <summary>Has just completed EL sync and reports its latest block as finalized.</summary>
     JustSynced,
 }
 
@@ -44,9 +45,9 @@ internal sealed class SourceNode(SourceMode mode = SourceMode.Well, int lag = 0)
 {
     public SourceMode Mode { get; set; } = mode;
 
-    /// <summary>Seconds by which it is late.</summary>
+    /// <summary>Lag in seconds.</summary>
     public int Lag => lag;
 
-    /// <summary>What <see cref="SourceMode.Old"/> names.</summary>
+    /// <summary>The heads reported in mode <see cref="SourceMode.Old"/>.</summary>
     public (L2BlockRef Top, L2BlockRef Safe) Old { get; init; }
 }
