@@ -23,7 +23,7 @@ namespace OpSync.Grains.Nodes;
 internal sealed partial class NodeGrain(
     [PersistentState("node", GrainStorageNames.OpSync)] IPersistentState<StateBlob> state,
     SecretBox box, INodeLinks links, SyncTargetWatcher targets, OpNodeDirectory opNodes,
-    INodePlacement placement, IHeadSourcePoller poller, TimeProvider time,
+    INodePlacement placement, IHeadSourcePoller poller, IPairLink pair, TimeProvider time,
     ILogger<NodeGrain> log)
     : GrainWithDocument<NodeDocument>(state, new FencingEpoch(time)), INodeGrain, IRemindable, INodeRunnerHost
 {
@@ -412,7 +412,7 @@ internal sealed partial class NodeGrain(
                 Refused = Document.Refused,
                 BlockTime = chain.TimeOf(newest + 1) - chain.TimeOf(newest),
                 IsAlone = Document.IsAlone,
-                IsSoleDriver = Document.IsSoleDriver,
+                IsSoleDriver = Document.IsSoleDriver && pair.Address is null,   // in an HA pair, one instance must stand by
                 Spread = (uint)GrainContext.ActivationId.GetHashCode() / (double)uint.MaxValue,
             },
             Now);

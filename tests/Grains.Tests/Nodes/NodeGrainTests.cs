@@ -90,16 +90,22 @@ public sealed class NodeGrainTests
         Assert.Equal(310UL, (await second.GetReport())!.Newest);
     }
 
-    [Fact]
-    public async Task Failover_is_reported_with_its_block_and_the_op_node_on_the_same_host()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]   // an HA pair ignores "driver": "opsync"
+    public async Task Failover_is_reported_with_its_block_and_the_op_node_on_the_same_host(bool isSoleDriverInPair)
     {
-        await using World world = await StartAsync(300);
+        await using World world = await StartAsync(300, options: !isSoleDriverInPair ? null : new WorldOptions
+        {
+            Following = new FollowOptions { Depth = FollowOptions.All },
+            Services = static services => services.AddSingleton<IPairLink>(new UnreachablePair()),
+        });
         await using ScriptedEngine engine = new(TestChain.Right.Spec, kind: ClientKind.Reth);
         await using ScriptedOpNode opNode = new(TestChain.Right.Spec);
         await TellAsync(world, 300, 200, 100);
         await world.Grains.GetNode("rollup").Configure(
             new NodeSetup { ChainId = TestChain.Id, Kind = NodeKind.OpNode, Url = opNode.Url.ToString() });
-        INodeGrain node = await FeedAsync(world, engine, "http");
+        INodeGrain node = await FeedAsync(world, engine, "http", isSoleDriver: isSoleDriverInPair);
 
         // Act as the other driver: one more block whenever OpSync has seen the previous one.
         ulong stalledAt = 0;
@@ -525,7 +531,7 @@ public sealed class NodeGrainTests
 
     private static async Task<INodeGrain> FeedAsync(
         World world, ScriptedEngine engine, string scheme, string name = "replica", IEnumerable<byte>? secret = null,
-        string? head = null, bool hasSupernode = false)
+        string? head = null, bool hasSupernode = false, bool isSoleDriver = false)
     {
         INodeGrain node = world.Grains.GetNode(name);
         await node.Configure(new NodeSetup
@@ -536,6 +542,7 @@ public sealed class NodeGrainTests
             JwtSecret = secret?.ToArray() ?? engine.JwtSecret,
             Head = head,
             HasSupernode = hasSupernode,
+            IsSoleDriver = isSoleDriver,
         });
         return node;
     }
@@ -543,4 +550,12 @@ public sealed class NodeGrainTests
     /// <summary>The test chain is old, so a fully synced node may be in the waiting state.</summary>
     private static bool HasAll(NodeReport? node) =>
         node is { State: NodeState.AtTip or NodeState.Waiting, Head: not null } && node.Head == node.Top;
+
+    private sealed class UnreachablePair : IPairLink
+    {
+        public string? Address => "http://other.example";
+
+        public Task<(PairSyncMessage? Answer, string? Problem)> SendAsync(PairSyncMessage message) =>
+            Task.FromResult<(PairSyncMessage? Answer, string? Problem)>((null, "unreachable"));
+    }
 }
