@@ -15,6 +15,13 @@ internal sealed class StoredView(ServedChain chain, RecentPayloadCache payloads,
 
     public ValueTask<CanonicalEntry?> FindAsync(ulong number) => chain.Store.GetCanonicalAsync(number, cancellationToken);
 
+    public async ValueTask<ulong> FindRunEndAsync(ulong number)
+    {
+        IReadOnlyList<BlockRun> runs = await chain.Store
+            .GetIslandsAsync(new BlockRange(number, long.MaxValue), TrustRank.Signed, cancellationToken).ConfigureAwait(false);
+        return runs is [var run, ..] && run.Range.First == number ? run.Range.Last : number;
+    }
+
     public ValueTask<StoredBlock?> GetAsync(BlockId block) => chain.Store.GetAsync(block.Hash, cancellationToken);
 
     public Task<IReadOnlyList<StoredBlock>> ReadAsync(BlockRange range) =>

@@ -29,7 +29,7 @@ internal sealed class ClientHeads
     private readonly SafeFinalizedTracker _safeFinalized = new();
     private NodeStep.Choose? _pending;
     private BlockId? _seen, _acceptedHead;
-    private (BlockId Head, TrustRank Rank)? _ranked;   // the head at the last poll, if it was canonical
+    private (BlockId Head, TrustRank Rank, ulong? RunEnd)? _ranked;   // the head at the last poll, if it was canonical
     private (BlockId? Safe, BlockId? Finalized) _tags, _rejectedTags;
     private int _unmoved;
 
@@ -50,12 +50,13 @@ internal sealed class ClientHeads
         (BlockId taken, NodeHeads heads) = (blocks.Delivered!.Value, Known!);
 
         // A client that stays below the safe or finalized head gets its own head in their place.
-        if (_ranked is var (head, rank) && head == taken)
+        if (_ranked is var (head, rank, runEnd) && head == taken)
         {
             NodeSyncTarget own = tip.At(head, rank);
 
             // A safe head above a gap may be on another branch than the blocks that were marked safe before it.
-            BlockId? safe = tip.Safe?.Number <= tip.Top.Number ? own.Safe : null;
+            bool isLinked = rank == TrustRank.Finalized || tip.Safe?.Number <= runEnd;
+            BlockId? safe = isLinked && tip.Safe?.Number <= tip.Top.Number ? own.Safe : null;
             tip = tip with { Safe = safe ?? tip.Safe, Finalized = own.Finalized ?? tip.Finalized };
         }
 
@@ -86,7 +87,7 @@ internal sealed class ClientHeads
     public HeadsComparison OnHeads(NodeStepResult.Looked polled, PayloadDeliveryCursor blocks)
     {
         (NodeHeads heads, HeadRelation relation) = polled;
-        _ranked = polled.Rank is { } rank ? (heads.Unsafe, rank) : null;
+        _ranked = polled.Rank is { } rank ? (heads.Unsafe, rank, polled.RunEnd) : null;
         _tags = heads.AreTagsKnown
             ? (heads.Safe, heads.Finalized)
             : (heads.Safe ?? _tags.Safe, heads.Finalized ?? _tags.Finalized);

@@ -32,6 +32,9 @@ public interface INodeStore
     /// <summary>The canonical entry of a height, or null.</summary>
     ValueTask<CanonicalEntry?> FindAsync(ulong number);
 
+    /// <summary>Returns the last height of the contiguous run that contains a stored canonical block.</summary>
+    ValueTask<ulong> FindRunEndAsync(ulong number);
+
     /// <summary>Returns a stored block, canonical or not; null if it is not stored.</summary>
     ValueTask<StoredBlock?> GetAsync(BlockId block);
 

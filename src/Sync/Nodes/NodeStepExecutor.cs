@@ -32,7 +32,8 @@ public sealed class NodeStepExecutor(INodeStore store)
         if (error is not null) return new NodeStepResult.Failed(error);
         if (heads is null) return new NodeStepResult.Headless();
         (HeadRelation relation, TrustRank? rank) = await GetRelationAsync(heads.Unsafe);
-        return new NodeStepResult.Looked(heads, relation) { Rank = rank };
+        ulong? runEnd = rank == TrustRank.Safe ? await store.FindRunEndAsync(heads.Unsafe.Number) : null;
+        return new NodeStepResult.Looked(heads, relation) { Rank = rank, RunEnd = runEnd };
     }
 
     private async Task<NodeStepResult> ResendAsync(BlockId block, INodeCalls node) =>

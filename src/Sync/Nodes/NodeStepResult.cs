@@ -21,6 +21,9 @@ public abstract record NodeStepResult
     {
         /// <summary>Trust rank of the node's head in the store; null if the head is not canonical.</summary>
         public TrustRank? Rank { get; init; }
+
+        /// <summary>Last height of the contiguous run that contains the node's head; null unless its rank is safe.</summary>
+        public ulong? RunEnd { get; init; }
     }
 
     /// <summary>A rejected block was sent again.</summary>

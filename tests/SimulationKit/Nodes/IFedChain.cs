@@ -24,6 +24,12 @@ public interface IFedChain : INodeStore
 
     ValueTask<CanonicalEntry?> INodeStore.FindAsync(ulong number) => new(At(number));
 
+    ValueTask<ulong> INodeStore.FindRunEndAsync(ulong number)
+    {
+        while (At(number + 1) is { Rank: >= TrustRank.Signed } next && ParentOf(next.Hash) == At(number)?.Hash) number++;
+        return new ValueTask<ulong>(number);
+    }
+
     ValueTask<StoredBlock?> INodeStore.GetAsync(BlockId block) =>
         new(ParentOf(block.Hash) is { } parent ? new StoredBlock(block.Number, block.Hash, parent, 0, default) : null);
 

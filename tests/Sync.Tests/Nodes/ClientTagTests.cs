@@ -29,6 +29,23 @@ public sealed class ClientTagTests
         Assert.Equal(world.At(103), world.Engine.Safe);
     }
 
+    [Theory]
+    [InlineData(false, 119UL)]
+    [InlineData(true, 103UL)]
+    public void Stalled_client_gets_its_head_as_safe_only_if_it_is_linked_to_the_safe_block(bool hasGap, ulong expected)
+    {
+        EngineWorld world = new()
+        {
+            Top = 119, SafeLag = 16, RankAt = static n => n > 100 ? TrustRank.Safe : TrustRank.Finalized,
+        };
+        world.RunUntilTip();
+        world.Engine.OutdatedFrom = 120;
+        (world.Top, world.SafeLag) = (153, 3);   // safe 150
+        if (hasGap) world.BrokenAt = 140;
+        world.RunFor(TimeSpan.FromMinutes(1));
+        Assert.Equal(world.At(expected), world.Engine.Safe);
+    }
+
     [Fact]
     public void Nethermind_without_a_trusted_source_keeps_its_tags()
     {

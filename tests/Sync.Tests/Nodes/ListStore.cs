@@ -53,6 +53,9 @@ internal class ListStore : INodeStore
     public ValueTask<CanonicalEntry?> FindAsync(ulong number) =>
         new(Has(number) ? new CanonicalEntry(number, At(number).Hash, RankAt(number)) : null);
 
+    public ValueTask<ulong> FindRunEndAsync(ulong number) =>
+        new(BrokenAt is { } broken && broken > number ? Math.Min(broken - 1, Top) : Top);
+
     public ValueTask<StoredBlock?> GetAsync(BlockId block) => new(
         _left.Contains(block.Hash) || block == Hidden
             ? new StoredBlock(block.Number, block.Hash, At(block.Number - 1).Hash, 0, default) : null);
