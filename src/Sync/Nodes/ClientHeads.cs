@@ -31,6 +31,7 @@ internal sealed class ClientHeads
     private BlockId? _seen, _acceptedHead;
     private (BlockId Head, TrustRank Rank, ulong? RunEnd)? _ranked;   // the head at the last poll, if it was canonical
     private (BlockId? Safe, BlockId? Finalized) _tags, _rejectedTags;
+    private bool _wereTagsKnown;
     private int _unmoved;
 
     /// <summary>The client's heads; null if unknown.</summary>
@@ -38,6 +39,10 @@ internal sealed class ClientHeads
 
     /// <summary>Relation of the client's head to the stored chain at the last poll.</summary>
     public HeadRelation Relation { get; private set; }
+
+    /// <summary>True if the client stores zero hashes and may have a tag that no poll has returned yet.</summary>
+    public bool MayLoseTags =>
+        Known?.Client == ClientName.Nethermind && !_wereTagsKnown && (_tags.Safe is null || _tags.Finalized is null);
 
     /// <summary>The head of the last forkchoice update.</summary>
     public BlockId PendingHead => _pending!.Head;
@@ -88,6 +93,7 @@ internal sealed class ClientHeads
     {
         (NodeHeads heads, HeadRelation relation) = polled;
         _ranked = polled.Rank is { } rank ? (heads.Unsafe, rank, polled.RunEnd) : null;
+        _wereTagsKnown |= heads.AreTagsKnown;
         _tags = heads.AreTagsKnown
             ? (heads.Safe, heads.Finalized)
             : (heads.Safe ?? _tags.Safe, heads.Finalized ?? _tags.Finalized);

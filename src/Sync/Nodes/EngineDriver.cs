@@ -131,15 +131,12 @@ public sealed class EngineDriver : NodeDriver
         // Fork choice hides a block that clients rejected. Only a new attempt shows that this client was upgraded.
         if (Refused is { } rejected && now >= _resendAt && !(tip?.Top.Number >= rejected.Number)
             && heads.Unsafe.Number + 1 == rejected.Number) return new NodeStep.Resend(rejected);
-        if (tip is not { } known)
-        {
-            SetStatus(NodeState.Waiting, "No blocks are stored for this node yet.", now);
-            TimeSpan left = ShortPollInterval - (now - _polledAt);
-            return left > TimeSpan.Zero ? new NodeStep.Wait(left, WakesOnUpdate: true) : new NodeStep.Look();
-        }
+        if (tip is not { } known) return Postpone("No blocks are stored for this node yet.", now);
 
         bool isReorgedOut = _heads.Relation is HeadRelation.Left or HeadRelation.Replaced;
         if (!_failover.MayDrive(known.Top, isReorgedOut, now)) return Observe(heads, known.Top, now);
+        if (_heads.MayLoseTags && known is { Safe: null, Finalized: null })
+            return Postpone("Queries for the client's safe and finalized blocks fail. An update would erase them.", now);
         if (_elSync.IsOn || _blocks.Delivered is null && _elSync.TryBegin(heads, known.Top, now))
         {
             SetStatus(NodeState.Syncing, _elSync.Describe(now), now);
@@ -163,6 +160,13 @@ public sealed class EngineDriver : NodeDriver
         NodeStep? next = _blocks.Next(known.Top, now < _resendAt ? Refused?.Number : null) ?? _heads.Next(_blocks, known, now);
         if (next is NodeStep.Choose update) _failover.OnForkchoiceSent(update);
         return next ?? Wait(taken, known.Top, now);
+    }
+
+    private NodeStep Postpone(string why, Instant now)
+    {
+        SetStatus(NodeState.Waiting, why, now);
+        TimeSpan left = ShortPollInterval - (now - _polledAt);
+        return left > TimeSpan.Zero ? new NodeStep.Wait(left, WakesOnUpdate: true) : new NodeStep.Look();
     }
 
     private bool IsPollDue(Instant now) => _blocks.SinceForkchoice == 0

@@ -57,6 +57,17 @@ public sealed class ClientTagTests
     }
 
     [Fact]
+    public void Nethermind_whose_tag_queries_fail_from_the_first_poll_keeps_its_tags()
+    {
+        EngineWorld world = new(kind: ClientKind.Nethermind) { SafeLag = null, FailsTagQueries = true };
+        world.GiveFork(from: 300, to: 250, finalized: 200);   // all below the fork point, so canonical
+        world.RunFor(TimeSpan.FromMinutes(1));
+        world.FailsTagQueries = false;
+        world.RunUntilTip();
+        Assert.Equal((world.At(200), world.At(200)), (world.Engine.Safe, world.Engine.Finalized));
+    }
+
+    [Fact]
     public void Nethermind_is_not_sent_its_own_safe_block_after_that_was_reorged_out()
     {
         EngineWorld world = new(kind: ClientKind.Nethermind) { Top = 300 };
