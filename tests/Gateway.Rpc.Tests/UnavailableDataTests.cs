@@ -61,6 +61,16 @@ public sealed class UnavailableDataTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task Old_transaction_while_the_endpoint_does_not_support_the_lookup_is_an_error()
+    {
+        string parameters = Report(inBlock: 3);
+        await _host.StartAsync(Last, s_shortScan);
+        _host.Client.Refusal = static _ =>
+            (403, """{"jsonrpc":"2.0","error":{"code":-32601,"message":"rpc method is not whitelisted"},"id":1}""", null);
+        Assert.Equal(-32603, (await _host.Rpc.ErrorAsync(Chain, "eth_getTransactionReceipt", parameters)).Code);
+    }
+
+    [Fact]
     public async Task Transaction_in_a_pruned_block_is_an_error_and_one_above_the_head_is_null()
     {
         await _host.StartAsync(Last - 1, s_shortScan);

@@ -116,8 +116,7 @@ internal sealed class ReceiptReaderGrain(
             if (response.Value is Hash32 block) return LookupResult.Found(block);
 
             // Older silos also return NotFound for errors such as pruned history, and always with a problem.
-            if (response is { Outcome: FetchOutcome.NotFound, Problem: "" } or { Outcome: FetchOutcome.Unsupported })
-                undecided.Remove(endpoint);
+            if (response is { Outcome: FetchOutcome.NotFound, Problem: "" }) undecided.Remove(endpoint);
         }
 
         return undecided.Count == 0
