@@ -188,6 +188,14 @@ public sealed class UnavailableDataTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task Logs_from_earliest_during_the_first_backfill_are_a_retryable_error()
+    {
+        await _host.StartAsync(Last);
+        await _host.Rpc.Directory.Blocks.PruneBelowAsync(10, Token);   // the followed range still starts at block 1
+        Assert.Equal(-32603, (await _host.Rpc.ErrorAsync(Chain, "eth_getLogs", """[{"fromBlock":"earliest"}]""")).Code);
+    }
+
+    [Fact]
     public async Task Fee_history_longer_than_the_store_returns_the_stored_blocks()
     {
         await _host.StartAsync(Last);

@@ -47,14 +47,26 @@ internal sealed class BlockResolver(
             case null:
                 return (number, null);
             case "earliest":
-                BlockRun[] runs = await GetRunsAsync(call, 0, long.MaxValue);
-                return (runs is [var lowest, ..] ? lowest.Range.First : call.Chain.Spec.Genesis.Number, null);
+                return (await ResolveEarliestAsync(call), null);
             case "latest":
                 return await latest.FindAsync(call.Chain.ChainId) is { } head ? (head.Number, head.Hash) : (null, null);
             default:
                 BlockId block = await ResolveTrustedAsync(call, tag);
                 return (block.Number, block.Hash);
         }
+    }
+
+    /// <summary>
+    /// Returns the lowest stored height, or the start of the followed range while that is being backfilled. A range from the
+    /// lowest stored block would then silently omit blocks.
+    /// </summary>
+    private async Task<ulong> ResolveEarliestAsync(RpcCall call)
+    {
+        ulong genesis = call.Chain.Spec.Genesis.Number;
+        if (await GetRunsAsync(call, 0, long.MaxValue) is not [var lowest, ..]) return genesis;
+        return (await heads.FindAsync(call.Chain.ChainId))?.From is { } start
+            ? Math.Min(lowest.Range.First, Math.Max(start, genesis + 1))   // the genesis block need not be stored
+            : lowest.Range.First;
     }
 
     /// <summary>Resolves the tag <c>safe</c> or <c>finalized</c>, and fetches its block if it is not stored.</summary>
