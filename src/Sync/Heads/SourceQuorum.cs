@@ -1,5 +1,4 @@
 using OpSync.Codec.OpStack;
-using OpSync.Codec.Primitives;
 using OpSync.Sync.Heads.ForkChoice;
 
 namespace OpSync.Sync.Heads;
