@@ -139,8 +139,11 @@ internal sealed partial class NodeGrain(
 
     public async Task PauseWithFleet(DateTimeOffset until, string reason)
     {
-        // Also while the node is removed or not yet configured, so that it starts paused.
-        if (!IsLocked) await ChangeAsync(d => d with { PausedWithAll = new NodePause(time.GetUtcNow(), until, reason) });
+        if (IsLocked) return;
+
+        // Also while the node is removed or not yet configured, so that it starts paused. An earlier resume is cleared, because
+        // it would end this pause on the other instance of an HA pair.
+        await ChangeAsync(d => d with { PausedWithAll = new NodePause(time.GetUtcNow(), until, reason), IsResumed = false });
     }
 
     public async Task ResumeWithFleet()

@@ -29,6 +29,9 @@ internal sealed class PairGrain(
     /// <summary>Time to live of the other instance's last message.</summary>
     private static readonly TimeSpan MessageTtl = TimeSpan.FromSeconds(15);
 
+    /// <summary>Maximum error in the relative age of two decisions in one message.</summary>
+    private static readonly TimeSpan AgeTolerance = TimeSpan.FromMilliseconds(100);
+
     // Changes on each start; its prefix keeps the sort order.
     private string _runId = "";
     private readonly SteadyTime _steady = new(time);
@@ -177,7 +180,9 @@ internal sealed class PairGrain(
         INodeGrain node = GrainFactory.GetNode(NameOf(key));
         if (!IsNode(decision))
         {
-            if (await node.ApplyPairPause(isOn, isResumed, remaining, reason) is { } overrides)
+            // A resume does not end a fleet-wide pause that was decided after it.
+            bool isSuperseded = _replica.Find(All) is { } fleet && fleet.At - decision.At > AgeTolerance;
+            if (await node.ApplyPairPause(isOn, isResumed && !isSuperseded, remaining, reason) is { } overrides)
                 _replica.MarkApplied(key, Fingerprint(overrides));
         }
         else if (await node.GetOverrides() is { Setup.IsConfigured: true })

@@ -59,6 +59,25 @@ public sealed class PairTests
         AreAtBoth(false, null);
     }
 
+    [Theory]
+    [InlineData(0)]
+    [InlineData(10)]
+    public void Fleet_pause_replicated_together_with_an_earlier_resume_pauses_the_node_on_both_instances(int secondsBetween)
+    {
+        _one.AddNode("a");
+        _one.Pause("a", true);
+        AreAtBoth(true, null);
+
+        IsCut = true;
+        _one.Pause("a", false);
+        if (secondsBetween > 0) _one.Pass(secondsBetween);
+        _one.Wait(_one.Turn.PauseAll(DateTimeOffset.MaxValue, ""));
+        _one.Pass(10);
+        IsCut = false;
+
+        AreAtBoth(true, null);
+    }
+
     /// <summary>
     /// A configured node stays paused if it is temporarily removed from one configuration. Removing a node by command also
     /// removes its pause.
