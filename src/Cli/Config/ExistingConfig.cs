@@ -125,7 +125,7 @@ internal static class ExistingConfig
             string?[] names = NodesOf(text);
             int at = Array.IndexOf(names, name);
             return at >= 0 && names[at..].Contains(null)
-                ? throw new IOException("a later node has no name, so its default name would change. Give it a name first.")
+                ? throw new IOException("a later node has no name, and its default name would change. Set its name first.")
                 : JsonMerge.Remove(text, "nodes", at);
         }, cancellationToken);
 
@@ -139,7 +139,8 @@ internal static class ExistingConfig
         try
         {
             await using FileStream lockFile = await AcquireLockAsync(file, cancellationToken);
-            if (!TextFile.TryRead(file, out ReadOnlyMemory<byte> text, out string? error)) throw new IOException($"it {error}");
+            if (!TextFile.TryRead(file, out ReadOnlyMemory<byte> text, out string? error))
+                throw new IOException($"the file {error}.");
             string changed = change(text);
 
             // Reject new errors: the service would keep running but fail its next start. Ignore indices, since entries may have

@@ -18,10 +18,10 @@ internal static class NetworkWarnings
 
         string lack = missing.Length > 0 ? $"{network} has no built-in time for {string.Join(", ", missing)}. " : "";
         string left = !hasLeft ? ""
-            : "op-node dropped this network in v1.21.0, so its built-in fork times stay those of August 2026. ";
+            : "op-node dropped this network in v1.21.0, so its built-in hardfork times date from August 2026. ";
         string loss = Array.Find(missing, RollupWarnings.ChangesLayout) is var layout and not Fork.Bedrock
-            ? $" Otherwise blocks from {layout} on are refused."
-            : missing.Contains(Fork.Jovian) ? " Otherwise new blocks are not taken from gossip." : "";
-        return $"{lack}{left}If the chain has had a newer fork, give --rollup FILE of a node in step.{loss}";
+            ? $" Otherwise blocks are rejected after {layout} activates."
+            : missing.Contains(Fork.Jovian) ? " Otherwise new blocks received by gossip are rejected." : "";
+        return $"{lack}{left}If a newer hardfork has activated, pass --rollup FILE from a synced node.{loss}";
     }
 }

@@ -39,8 +39,8 @@ internal static class RollupWarnings
     }
 
     private const string NoDenim =
-        "No time is set for Denim, from which on Base has a block every 200 ms. Add it as \"base\": {\"denim\": SECONDS}, "
-        + "or name the network in place of the file: without it, new blocks are not followed.";
+        "No time is set for Denim, which changes the block time of Base to 200 ms. Add \"base\": {\"denim\": SECONDS}, "
+        + "or use the built-in network instead of the file. Otherwise OpSync cannot follow new blocks.";
 
     /// <summary>True if a Base config lacks the Denim time. A config that lists the block times does not need it.</summary>
     private static bool LacksDenim(JsonElement root, ChainSpec chain)
@@ -62,7 +62,7 @@ internal static class RollupWarnings
         foreach (string key in keys.Except(RollupConfig.OptionalKeys).Where(k => k.Length <= KeyLengthMax))
         {
             if (NameSuggester.Hint(key, missing) is { Length: > 0 } hint)
-                yield return $"'{key}' is no known key and is ignored.{hint}";
+                yield return $"'{key}' is not a known key and is ignored.{hint}";
         }
     }
 
@@ -75,12 +75,11 @@ internal static class RollupWarnings
         if (Has(root, key))
             return isUsed
                 ? null
-                : $"{old} {value} is ignored, because {key} says {chain.Forks[Fork.Lagoon]}: it is the old name of the same key.";
+                : $"{old} {value} is ignored because its replacement, {key}, is set to {chain.Forks[Fork.Lagoon]}.";
         return isUsed
-            ? $"{old} is taken for {key}, its name of today. Rename it: "
-                + $"older versions of op-node wrote it, and new ones ignore it."
-            : $"{old} {value} is ignored. It is the old name of {key}, and Lagoon needs {RollupConfig.KeyOf(Fork.Karst)}, "
-                + $"at the same time or before.";
+            ? $"{old} is deprecated and is read as {key}. Rename it, because current versions of op-node ignore it."
+            : $"{old} {value} is ignored. It is the old name of {key}, and Lagoon requires {RollupConfig.KeyOf(Fork.Karst)} "
+                + "to be set to the same or an earlier time.";
     }
 
     /// <summary>Hardforks of op-node and its variants that do not affect payload decoding.</summary>
@@ -107,7 +106,7 @@ internal static class RollupWarnings
         ];
         return unknown.Length == 0
             ? null
-            : $"{string.Join(", ", unknown)}: no fork that OpSync knows. If it changes blocks, those from then on are refused.";
+            : $"{string.Join(", ", unknown)}: unknown hardfork. If it changes the block format, later blocks are rejected.";
     }
 
     /// <summary>Adds explicit nulls for unscheduled hardforks, which op-node omits from its rollup config.</summary>
@@ -140,11 +139,11 @@ internal static class RollupWarnings
         List<Fork> missing = ForksWithoutTime(root, chain);
         if (missing.Count == 0) return null;
         string refused = missing.Find(ChangesLayout) is var layout and not Fork.Bedrock
-            ? $" Without it, blocks from {layout} on are refused."
+            ? $" If the time is missing, blocks are rejected after {layout} activates."
             : "";
         return $"No time is set for {string.Join(", ", missing)}. "
-            + $"If the chain has planned it, add {string.Join(", ", missing.Select(RollupConfig.KeyOf))}; "
-            + $"if not, null says so.{refused}";
+            + $"If scheduled, add {string.Join(", ", missing.Select(RollupConfig.KeyOf))}; "
+            + $"otherwise set the value to null.{refused}";
     }
 
     private static string? FindMilliseconds(ChainSpec chain)

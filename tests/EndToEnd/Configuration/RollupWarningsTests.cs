@@ -15,12 +15,12 @@ public sealed class RollupWarningsTests
 
     [Fact]
     public void Known_hardfork_without_a_time_is_reported() => Assert.Equal(
-        ["No time is set for Karst, Lagoon. If the chain has planned it, add karst_time, lagoon_time; if not, null says so."],
+        ["No time is set for Karst, Lagoon. If scheduled, add karst_time, lagoon_time; otherwise set the value to null."],
         Notes(json => Remove(json, "karst_time", "interop_time")));
 
     [Fact]
     public void Missing_hardfork_that_changes_the_payload_is_reported_with_the_consequence() => Assert.EndsWith(
-        "Without it, blocks from Isthmus on are refused.",
+        "If the time is missing, blocks are rejected after Isthmus activates.",
         Assert.Single(Notes(json => Remove(json, "isthmus_time", "jovian_time", "karst_time", "interop_time"))),
         StringComparison.Ordinal);
 
@@ -46,7 +46,7 @@ public sealed class RollupWarningsTests
     public void Misspelled_key_is_reported_with_a_suggestion()
     {
         string[] notes = Notes(json => Rename(json, "interop_time", "lagon_time"));
-        Assert.Equal("'lagon_time' is no known key and is ignored. Did you mean 'lagoon_time'?", notes[0]);
+        Assert.Equal("'lagon_time' is not a known key and is ignored. Did you mean 'lagoon_time'?", notes[0]);
         Assert.StartsWith("No time is set for Lagoon.", notes[1], StringComparison.Ordinal);
     }
 
@@ -69,7 +69,7 @@ public sealed class RollupWarningsTests
             json["grand_opening_time"] = 1_797_610_999;
         }));
         Assert.Equal(
-            "grand_opening_time: no fork that OpSync knows. If it changes blocks, those from then on are refused.", note);
+            "grand_opening_time: unknown hardfork. If it changes the block format, later blocks are rejected.", note);
     }
 
     [Fact]
@@ -101,16 +101,16 @@ public sealed class RollupWarningsTests
     [InlineData("bob-mainnet", "bob-mainnet has no built-in time for Karst. ", "")]
     [InlineData(
         "fraxtal-mainnet", "fraxtal-mainnet has no built-in time for Jovian, Karst. ",
-        " Otherwise new blocks are not taken from gossip.")]
+        " Otherwise new blocks received by gossip are rejected.")]
     [InlineData(
         "hashkeychain-mainnet", "hashkeychain-mainnet has no built-in time for Holocene, Isthmus, Jovian, Karst. ",
-        " Otherwise blocks from Isthmus on are refused.")]
+        " Otherwise blocks are rejected after Isthmus activates.")]
     [InlineData(
-        "lisk-mainnet", "op-node dropped this network in v1.21.0, so its built-in fork times stay those of August 2026. ", "")]
+        "lisk-mainnet", "op-node dropped this network in v1.21.0, so its built-in hardfork times date from August 2026. ", "")]
     public void Built_in_network_reports_missing_hardforks_without_mentioning_config_keys(
         string network, string lack, string loss) =>
         Assert.Equal(
-            $"{lack}If the chain has had a newer fork, give --rollup FILE of a node in step.{loss}", NoteOf(network));
+            $"{lack}If a newer hardfork has activated, pass --rollup FILE from a synced node.{loss}", NoteOf(network));
 
     [Theory]
     [InlineData("unichain-mainnet")]
@@ -129,13 +129,13 @@ public sealed class RollupWarningsTests
     {
         Assert.Equal(
             [
-                "interop_time is taken for lagoon_time, its name of today. Rename it: "
-                    + "older versions of op-node wrote it, and new ones ignore it."
+                "interop_time is deprecated and is read as lagoon_time. "
+                    + "Rename it, because current versions of op-node ignore it."
             ],
             Notes(_ => { }));
         Assert.Empty(Notes(json => json["lagoon_time"] = (ulong)json["interop_time"]!));
         Assert.Equal(
-            ["interop_time 1797610493 is ignored, because lagoon_time says 1797610999: it is the old name of the same key."],
+            ["interop_time 1797610493 is ignored because its replacement, lagoon_time, is set to 1797610999."],
             Notes(json => json["lagoon_time"] = 1_797_610_999));
         Assert.StartsWith("interop_time 5 is ignored.", Notes(json => json["interop_time"] = 5)[0], StringComparison.Ordinal);
     }
@@ -177,7 +177,7 @@ public sealed class RollupWarningsTests
         Opsync.Result check = (await Opsync.RunAsync("config", "check", "--rollup", temp["r.json"])).ExpectExit(2);
 
         Assert.Contains(
-            "but Isthmus is not set. 'isthmsu_time' is no known key and is ignored. Did you mean 'isthmus_time'?",
+            "but Isthmus is not set. 'isthmsu_time' is not a known key and is ignored. Did you mean 'isthmus_time'?",
             check.Error, StringComparison.Ordinal);
     }
 
