@@ -6,6 +6,7 @@ using System.Text;
 using System.Text.Json.Nodes;
 using Microsoft.Extensions.DependencyInjection;
 using OpSync.Codec.Primitives;
+using OpSync.Contracts.Nodes;
 using OpSync.Model;
 using OpSync.Silo.Chains;
 using OpSync.Sync.Storing;
@@ -46,6 +47,24 @@ public sealed class ReloadSafetyTests : IDisposable
 
         Assert.Equal(["a paused", "b"], await NodesAsync(service));
         await UntilIncidentAsync(service, "configurationNotApplied");
+    }
+
+    [Fact]
+    public async Task Node_added_by_command_outlives_a_later_file_entry_until_a_command_removes_it()
+    {
+        Files files = new([], [Operator]);
+        await using RunningService service = await StartAsync(files);
+        IGrainFactory grains = service.Services.GetRequiredService<IGrainFactory>();
+        Assert.True(await grains.GetNodeRegistry().Add("a"));
+        await grains.GetNode("a").Configure(
+            new NodeSetup { ChainId = 901, Kind = NodeKind.OpNode, Url = $"http://{_clients.LocalEndpoint}/a" });
+        await SaveAsync(service, files with { Nodes = ["a", "b"] });
+        Assert.Equal(HttpStatusCode.Conflict, await service.StatusOfAsync(HttpMethod.Delete, "/v1/nodes/a", Operator));
+
+        await SaveAsync(service, files);
+
+        Assert.Equal("a", Assert.Single(await grains.GetNodeRegistry().List()));
+        Assert.Equal(HttpStatusCode.NoContent, await service.StatusOfAsync(HttpMethod.Delete, "/v1/nodes/a", Operator));
     }
 
     [Fact]

@@ -126,6 +126,9 @@ public sealed record NodeOverrides
 
     /// <summary>True if the node was resumed explicitly, rather than by the expiry of a pause.</summary>
     [Id(5)] public bool IsResumed { get; init; }
+
+    /// <summary>True if a command added the node before the configuration defined it.</summary>
+    [Id(6)] public bool WasAddedByCommand { get; init; }
 }
 
 /// <summary>A fleet-wide pause.</summary>

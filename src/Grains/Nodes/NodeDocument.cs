@@ -27,6 +27,9 @@ internal sealed record NodeDocument : IDocument
 
     public bool IsConfigured { get; set; }
 
+    /// <summary>True if a command added the node before the configuration defined it.</summary>
+    public bool WasAddedByCommand { get; set; }
+
     /// <summary>Human-readable description of what the setup is missing; or null.</summary>
     public string? Lacks { get; set; }
 

@@ -99,6 +99,8 @@ internal sealed partial class NodeGrain(
                 SyncMode = setup.SyncMode,
                 SkipsStartCheck = setup.SkipsStartCheck,
                 IsConfigured = setup.IsConfigured,
+                WasAddedByCommand =
+                    setup.IsConfigured && previous.ChainId != 0 && (!previous.IsConfigured || previous.WasAddedByCommand),
                 Rpc = setup.Rpc,
                 Lacks = setup.Lacks,
                 HasSupernode = setup.HasSupernode,
@@ -172,6 +174,7 @@ internal sealed partial class NodeGrain(
         Left = _individualPause.Remaining,
         Why = Document.PausedFor,
         IsResumed = Document.IsResumed,
+        WasAddedByCommand = Document.WasAddedByCommand,
     });
 
     public async Task<NodeOverrides?> ApplyPairPause(bool isPaused, bool isResumed, TimeSpan? remaining, string reason)

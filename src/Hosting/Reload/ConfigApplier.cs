@@ -65,10 +65,18 @@ internal sealed class ConfigApplier(IGrainFactory grains, ILogger<ConfigApplier>
         return true;
     }
 
-    /// <summary>Removes a node that came from the configuration. A node added by command is kept.</summary>
+    /// <summary>
+    /// Removes a node that came from the configuration. A node added by command is kept, with its current settings.
+    /// </summary>
     public Task RemoveAsync(string name) => TryAsync(name, async () =>
     {
         if (await grains.GetNode(name).GetReport() is not { IsConfigured: true }) return;
+        if (await grains.GetNode(name).GetOverrides() is { WasAddedByCommand: true } node)
+        {
+            await grains.GetNode(name).Configure(node.Setup with { IsConfigured = false });
+            return;
+        }
+
         await grains.GetNode(name).Remove();
         await grains.GetNodeRegistry().Remove(name);
     });
