@@ -159,8 +159,8 @@ public sealed record SiloList([property: Id(0)] string[] PeerIds);
 /// </param>
 /// <param name="AvailablePeers">The available peers and their properties; null from a silo that does not report them.</param>
 /// <param name="PeerProblems">
-/// Unusable peers with the last reported reason, the operator's peers first, at most 8; null from a silo that does not report
-/// them.
+/// Unusable or rate-limited peers with the last reported reason, the operator's unusable peers first, at most 8; null from a silo
+/// that does not report them.
 /// </param>
 /// <param name="InternalRangeIds">
 /// Open internal ranges; null from a silo that lists them together with the user-requested ones.
@@ -183,7 +183,7 @@ public sealed record ChainReport(
     public IEnumerable<string> OpenRangeIds => RangeIds.Concat(InternalRangeIds ?? []);
 }
 
-/// <summary>Reason why a peer is unusable.</summary>
+/// <summary>Reason why a peer is unusable or rate-limited.</summary>
 /// <param name="Problem">A phrase that completes a sentence whose subject is the peer.</param>
 /// <param name="IsOperators">True if the operator configured or protects the peer.</param>
 [GenerateSerializer, Immutable, Alias("opsync.peer-trouble")]

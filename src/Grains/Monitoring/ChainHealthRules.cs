@@ -200,9 +200,12 @@ internal static class ChainHealthRules
             : null;
     }
 
-    /// <summary>Reports unusable peers that the operator configured. Public peers are expected to come and go.</summary>
+    /// <summary>
+    /// Reports unusable peers that the operator configured. Public peers are expected to come and go, and a rate-limited endpoint
+    /// is still usable.
+    /// </summary>
     private static IEnumerable<HealthFinding> CheckPeers(ChainReport chain, bool isReported) => isReported ? []
-        : (chain.PeerProblems ?? []).Where(static t => t.IsOperators).Select(static t =>
+        : (chain.PeerProblems ?? []).Where(t => t.IsOperators && !chain.UsablePeerIds.Contains(t.PeerId)).Select(static t =>
             new HealthFinding(Conditions.PeerUnreachable, $"Peer {t.PeerId} {t.Problem}.")
             {
                 Peer = t.PeerId,

@@ -203,7 +203,8 @@ internal sealed partial class ChainGrain(
         [.. Document.Ended],
         [.. Document.Silos],
         AvailablePeers,
-        [.. _problems.Values.OrderByDescending(static t => t.IsOperators).Take(ProblemsListedMax)],
+        [.. _problems.Values.OrderByDescending(static t => t.IsOperators).ThenBy(t => _usable.ContainsKey(t.PeerId))
+            .Take(ProblemsListedMax)],
         [.. Document.Ranges.Where(static r => r.Wish is not null).Select(static r => r.Id)]));
 
     public async Task RangeStateChanged(RangeStateChange change)

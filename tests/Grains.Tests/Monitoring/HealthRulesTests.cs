@@ -79,6 +79,23 @@ public sealed class HealthRulesTests
         Assert.Equal((Severity.Notice, "Catching up: 12,000 blocks left, 500 per second."), (found.Level, found.Text));
     }
 
+    [Fact]
+    public void Configured_peer_that_is_only_rate_limited_is_not_reported_as_unreachable()
+    {
+        ChainReport chain = s_chain with
+        {
+            PeerIds = ["a", "b"],
+            PeerProblems =
+            [
+                new PeerProblem("a", "is limited to 18 calls a second", true),
+                new PeerProblem("b", "is not connected, reconnecting", true),
+            ],
+        };
+        HealthFinding found = Assert.Single(ChainHealthRules.Evaluate(s_well with { Chain = chain }, s_now));
+        Assert.Equal("peerUnreachable", found.Code);
+        Assert.Equal("b", found.Peer);
+    }
+
     /// <summary>The problem's message includes its cause.</summary>
     [Fact]
     public void Unavailable_only_peer_is_named_once()
