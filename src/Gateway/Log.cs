@@ -19,9 +19,6 @@ internal static partial class Log
     [LoggerMessage(6004, LogLevel.Information, "HTTP on {Address}")]
     public static partial void Listening(ILogger logger, string address);
 
-    [LoggerMessage(6005, LogLevel.Warning, "Failed to read live updates of {Subject}")]
-    public static partial void FeedFailed(ILogger logger, string subject, Exception exception);
-
     [LoggerMessage(6006, LogLevel.Information, "Audit: {Name} ({Scope}) called {Method} {Path}: {Status}")]
     public static partial void Changed(ILogger logger, string name, string scope, string method, string path, int status);
 
@@ -42,7 +39,13 @@ internal static partial class Log
     [LoggerMessage(6012, LogLevel.Warning, "Reached the limit of {Connections} HTTP connections; rejecting new ones")]
     public static partial void ConnectionsFull(ILogger logger, int connections);
 
+#pragma warning disable SYSLIB1015 // The identifiers appear only as JSON fields; {Subject} has them in the text.
+    [LoggerMessage(6005, LogLevel.Warning, "Failed to read live updates of {Subject}")]
+    public static partial void FeedFailed(ILogger logger, string subject, ulong? ChainId, string? RangeId, Exception exception);
+
     [LoggerMessage(6009, LogLevel.Warning,
         "Failed to read the status of {Subject}; it is listed as unavailable until it responds")]
-    public static partial void Unreadable(ILogger logger, string subject, Exception exception);
+    public static partial void Unreadable(
+        ILogger logger, string subject, string? Node, ulong? ChainId, string? PeerId, string? RangeId, Exception exception);
+#pragma warning restore SYSLIB1015
 }

@@ -10,11 +10,11 @@ internal static partial class Log
     [LoggerMessage(5001, LogLevel.Warning, "Failed to deliver {Items} to a grain, attempt {Attempt}")]
     public static partial void DeliveryFailed(ILogger logger, string items, int attempt, Exception exception);
 
-    [LoggerMessage(5003, LogLevel.Debug, "Peer {PeerId} sent a malformed response for height {Number}: {Fault}")]
-    public static partial void Malformed(ILogger logger, string peerId, ulong number, string fault);
+    [LoggerMessage(5003, LogLevel.Debug, "Peer {PeerId} sent a malformed response for height {Number}: {Reason}")]
+    public static partial void Malformed(ILogger logger, string peerId, ulong number, string reason);
 
-    [LoggerMessage(5004, LogLevel.Debug, "Failed to dial peer {PeerId}: {Problem}")]
-    public static partial void DialFailed(ILogger logger, string peerId, string problem);
+    [LoggerMessage(5004, LogLevel.Debug, "Failed to dial peer {PeerId}: {Reason}")]
+    public static partial void DialFailed(ILogger logger, string peerId, string reason);
 
     [LoggerMessage(5009, LogLevel.Debug, "Peer {PeerId} did not return block {Number}: {Outcome}")]
     public static partial void NoBlock(ILogger logger, string peerId, ulong number, string outcome);
@@ -25,17 +25,17 @@ internal static partial class Log
     [LoggerMessage(5011, LogLevel.Warning, "Dropped {Count} {Items} messages to grains; timeouts will recover the affected work")]
     public static partial void ReportsDropped(ILogger logger, string items, long count);
 
-    [LoggerMessage(5012, LogLevel.Warning, "Failed to read the cluster's ban list; known bans stay in effect: {Problem}")]
-    public static partial void ClusterNotReached(ILogger logger, string problem);
+    [LoggerMessage(5012, LogLevel.Warning, "Failed to read the cluster's ban list; known bans stay in effect: {Reason}")]
+    public static partial void ClusterNotReached(ILogger logger, string reason);
 
     [LoggerMessage(5013, LogLevel.Information, "The cluster's ban list is available again")]
     public static partial void ClusterReached(ILogger logger);
 
-    [LoggerMessage(5005, LogLevel.Error, "The block store is not accepting blocks: {Problem}")]
-    public static partial void StoreStalled(ILogger logger, string problem);
+    [LoggerMessage(5005, LogLevel.Error, "The block store is not accepting blocks: {Reason}")]
+    public static partial void StoreStalled(ILogger logger, string reason);
 
-    [LoggerMessage(5051, LogLevel.Error, "{Problem}")]
-    public static partial void StoreFull(ILogger logger, string problem);
+    [LoggerMessage(5051, LogLevel.Error, "{Reason}")]
+    public static partial void StoreFull(ILogger logger, string reason);
 
     [LoggerMessage(5006, LogLevel.Information, "The block store is accepting blocks again")]
     public static partial void StoreResumed(ILogger logger);
@@ -48,11 +48,11 @@ internal static partial class Log
     public static partial void BlockHandlingFailed(ILogger logger, Exception exception);
 
     [LoggerMessage(5014, LogLevel.Debug,
-        "Failed to lease rate limit tokens for a peer from the cluster; using a small local bucket: {Problem}")]
-    public static partial void LeaseFailed(ILogger logger, string problem);
+        "Failed to lease rate limit tokens for a peer from the cluster; using a small local bucket: {Reason}")]
+    public static partial void LeaseFailed(ILogger logger, string reason);
 
-    [LoggerMessage(5015, LogLevel.Warning, "Trusted source {Source} of chain {ChainId} is not responding: {Problem}")]
-    public static partial void SourceFailed(ILogger logger, string source, ulong chainId, string problem);
+    [LoggerMessage(5015, LogLevel.Warning, "Trusted source {Source} of chain {ChainId} is not responding: {Reason}")]
+    public static partial void SourceFailed(ILogger logger, string source, ulong chainId, string reason);
 
     [LoggerMessage(5016, LogLevel.Information,
         "Trusted source {Source} of chain {ChainId} is responding: safe {Safe}, finalized {Finalized}")]
@@ -63,36 +63,36 @@ internal static partial class Log
             + "as safe. Configure an op-supernode, or make the node follow one with --l2.follow.source")]
     public static partial void NoSupernode(ILogger logger, string source, ulong chainId);
 
-    [LoggerMessage(5017, LogLevel.Warning, "Failed to read the signer of chain {ChainId} from {Endpoint}: {Problem}")]
-    public static partial void SignerNotRead(ILogger logger, string endpoint, ulong chainId, string problem);
+    [LoggerMessage(5017, LogLevel.Warning, "Failed to read the signer of chain {ChainId} from {Endpoint}: {Reason}")]
+    public static partial void SignerNotRead(ILogger logger, string endpoint, ulong chainId, string reason);
 
     [LoggerMessage(5018, LogLevel.Debug, "Rejected a gossiped block of chain {ChainId} from peer {PeerId}: {Rule}")]
     public static partial void GossipRejected(ILogger logger, string peerId, ulong chainId, GossipRule rule);
 
-    [LoggerMessage(5019, LogLevel.Warning, "RPC endpoint {Endpoint} of chain {ChainId} is unusable: {Problem}")]
-    public static partial void EndpointFailed(ILogger logger, string endpoint, ulong chainId, string problem);
+    [LoggerMessage(5019, LogLevel.Warning, "RPC endpoint {Endpoint} of chain {ChainId} is unusable: {Reason}")]
+    public static partial void EndpointFailed(ILogger logger, string endpoint, ulong chainId, string reason);
 
     [LoggerMessage(5020, LogLevel.Information, "RPC endpoint {Endpoint} serves blocks of chain {ChainId}: {Agent}")]
     public static partial void EndpointResponding(ILogger logger, string endpoint, ulong chainId, string agent);
 
-    [LoggerMessage(5021, LogLevel.Debug, "RPC endpoint {Endpoint} returned no block: {Problem}")]
-    public static partial void EndpointReturnedNoBlock(ILogger logger, string endpoint, string problem);
+    [LoggerMessage(5021, LogLevel.Debug, "RPC endpoint {Endpoint} returned no block: {Reason}")]
+    public static partial void EndpointReturnedNoBlock(ILogger logger, string endpoint, string reason);
 
-    [LoggerMessage(5022, LogLevel.Warning, "Failed to decode block {Number} from an RPC endpoint: {Problem}")]
-    public static partial void BlockNotRead(ILogger logger, ulong number, string problem);
+    [LoggerMessage(5022, LogLevel.Warning, "Failed to decode block {Number} from an RPC endpoint: {Reason}")]
+    public static partial void BlockNotRead(ILogger logger, ulong number, string reason);
 
-    [LoggerMessage(5040, LogLevel.Information, "RPC endpoint {Endpoint} returned no account proof: {Problem}")]
-    public static partial void EndpointProofFailed(ILogger logger, string endpoint, string problem);
+    [LoggerMessage(5040, LogLevel.Information, "RPC endpoint {Endpoint} returned no account proof: {Reason}")]
+    public static partial void EndpointProofFailed(ILogger logger, string endpoint, string reason);
 
-    [LoggerMessage(5041, LogLevel.Information, "Discovered peer {Peer} of chain {ChainId}")]
-    public static partial void PeerFound(ILogger logger, string peer, ulong chainId);
+    [LoggerMessage(5041, LogLevel.Information, "Discovered peer {PeerId} of chain {ChainId}")]
+    public static partial void PeerFound(ILogger logger, string peerId, ulong chainId);
 
     [LoggerMessage(5042, LogLevel.Warning,
         "Discovery and devp2p require a secp256k1 identity. Generate one with 'opsync key new'")]
     public static partial void NoNodeKey(ILogger logger);
 
-    [LoggerMessage(5043, LogLevel.Warning, "Failed to send {Notes} to {Receiver}: {Problem}")]
-    public static partial void WebhookFailed(ILogger logger, string receiver, string notes, string problem);
+    [LoggerMessage(5043, LogLevel.Warning, "Failed to send {Notes} to {Receiver}: {Reason}")]
+    public static partial void WebhookFailed(ILogger logger, string receiver, string notes, string reason);
 
     [LoggerMessage(5044, LogLevel.Information, "{Receiver} accepts {Notes} again")]
     public static partial void WebhookRecovered(ILogger logger, string receiver, string notes);
@@ -103,12 +103,12 @@ internal static partial class Log
     [LoggerMessage(5048, LogLevel.Information, "Removed node {Node}: {Host} no longer resolves to its address")]
     public static partial void NodeRemoved(ILogger logger, string node, string host);
 
-    [LoggerMessage(5049, LogLevel.Warning, "DNS discovery for '{Group}' failed; its nodes are unchanged: {Problem}")]
-    public static partial void NodesNotFound(ILogger logger, string group, string problem);
+    [LoggerMessage(5049, LogLevel.Warning, "DNS discovery for '{Group}' failed; its nodes are unchanged: {Reason}")]
+    public static partial void NodesNotFound(ILogger logger, string group, string reason);
 
     [LoggerMessage(5050, LogLevel.Error, "{Part} failed and is restarting")]
     public static partial void Failed(ILogger logger, string part, Exception exception);
 
-    [LoggerMessage(5045, LogLevel.Warning, "The webhook at {Receiver} rejected an incident notification: {Problem}")]
-    public static partial void IncidentNotDelivered(ILogger logger, string receiver, string problem);
+    [LoggerMessage(5045, LogLevel.Warning, "The webhook at {Receiver} rejected an incident notification: {Reason}")]
+    public static partial void IncidentNotDelivered(ILogger logger, string receiver, string reason);
 }

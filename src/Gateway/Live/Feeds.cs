@@ -59,7 +59,7 @@ internal abstract class Feeds<TFeed>(IHostApplicationLifetime lifetime, ILogger 
         catch (Exception e)
         {
             // Subscribers reconnect and start from the beginning.
-            Log.FeedFailed(log, subject.ToString(), e);
+            Log.FeedFailed(log, subject.ToString(), subject.ChainId, subject.RangeId, e);
             lock (_lock) _feeds.Remove(subject);
             feed.Fail();
         }

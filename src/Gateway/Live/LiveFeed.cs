@@ -31,7 +31,7 @@ internal sealed class LiveFeed(LiveSubject subject, string epoch, LiveSource sou
                 }
                 catch (Exception e) when (UnavailableErrors.Is(e))
                 {
-                    Gateway.Log.FeedFailed(log, subject.ToString(), e);
+                    Gateway.Log.FeedFailed(log, subject.ToString(), subject.ChainId, subject.RangeId, e);
                 }
 
                 if (time.GetElapsedTime(pulsedAt) >= PulsePeriod)

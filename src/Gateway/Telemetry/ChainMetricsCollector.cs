@@ -47,7 +47,7 @@ internal sealed class ChainMetricsCollector(
             catch (Exception e)
             {
                 // No failure may stop the refresh loop.
-                if (isRunning || e is not OperationCanceledException) Log.FeedFailed(log, "the chains", e);
+                if (isRunning || e is not OperationCanceledException) Log.FeedFailed(log, "the chains", null, null, e);
             }
 
             try

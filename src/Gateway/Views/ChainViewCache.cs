@@ -44,7 +44,7 @@ internal sealed class ChainViewCache(
             catch (Exception e) when (e is not (TimeoutException or OperationCanceledException))
             {
                 failure = ExceptionDispatchInfo.Capture(e);
-                Log.Unreadable(log, $"chain {chain.Name}", e);
+                Log.Unreadable(log, $"chain {chain.Name}", null, chain.Spec.ChainId, null, null, e);
                 shown.Add(Unread(chain));
             }
         }

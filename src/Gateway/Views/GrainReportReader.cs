@@ -28,7 +28,7 @@ internal sealed class GrainReportReader(IGrainFactory grains, ILogger<GrainRepor
         {
             PeerId = id,
             Problem = Problem,
-        });
+        }, peerId: id);
 
     public Task<RangeReport> OfRangeAsync(ulong chainId, string id) =>
         QueryAsync($"range {id}", () => grains.GetRange(chainId, id).GetReport(), () => new RangeReport
@@ -41,7 +41,7 @@ internal sealed class GrainReportReader(IGrainFactory grains, ILogger<GrainRepor
             StallCode = "Unreadable",
             StallText = Problem,
             TimeLeftUnknown = Problem,
-        });
+        }, chainId: chainId, rangeId: id);
 
     /// <summary>The nodes of a chain, or all of them, by name.</summary>
     public async Task<IReadOnlyList<NodeReport>> OfNodesAsync(ulong? chainId)
@@ -53,7 +53,7 @@ internal sealed class GrainReportReader(IGrainFactory grains, ILogger<GrainRepor
 
     /// <summary>Returns a chain's states, highest first, or none if they are unavailable.</summary>
     public Task<StateReport[]> OfStatesAsync(ulong chainId) =>
-        QueryAsync($"states of chain {chainId}", () => grains.GetStateSync(chainId).List(), static () => []);
+        QueryAsync($"states of chain {chainId}", () => grains.GetStateSync(chainId).List(), static () => [], chainId: chainId);
 
     private Task<NodeReport?> OfNodeAsync(string name) =>
         QueryAsync($"node {name}", () => grains.GetNode(name).GetReport(), () => new NodeReport
@@ -62,10 +62,12 @@ internal sealed class GrainReportReader(IGrainFactory grains, ILogger<GrainRepor
             ChainId = 0,
             Address = "",
             Text = Problem,
-        });
+        }, node: name);
 
-    /// <summary>Runs a query. On failure, logs the error once and returns a fallback.</summary>
-    public async Task<T> QueryAsync<T>(string subject, Func<Task<T>> query, Func<T> fallback)
+    /// <summary>Runs a query. On failure, logs the error once, with the given identifiers, and returns a fallback.</summary>
+    public async Task<T> QueryAsync<T>(
+        string subject, Func<Task<T>> query, Func<T> fallback,
+        string? node = null, ulong? chainId = null, string? peerId = null, string? rangeId = null)
     {
         try
         {
@@ -76,7 +78,7 @@ internal sealed class GrainReportReader(IGrainFactory grains, ILogger<GrainRepor
         catch (Exception e) when (e is not (TimeoutException or OperationCanceledException))
         {
             if (_logged.Count >= LoggedMax) _logged.Clear();
-            if (_logged.TryAdd(subject, true)) Log.Unreadable(log, subject, e);
+            if (_logged.TryAdd(subject, true)) Log.Unreadable(log, subject, node, chainId, peerId, rangeId, e);
             return fallback();
         }
     }

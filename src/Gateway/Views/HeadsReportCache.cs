@@ -15,7 +15,7 @@ internal sealed class HeadsReportCache(
     /// <summary>Returns a report that is at most one second old, or null if it is unavailable. The log has the cause.</summary>
     public Task<HeadsReport?> FindAsync(ulong chainId) =>
         reports.QueryAsync<HeadsReport?>(
-            $"heads of chain {chainId}", async () => await _reports.GetAsync(chainId), static () => null);
+            $"heads of chain {chainId}", async () => await _reports.GetAsync(chainId), static () => null, chainId: chainId);
 
     /// <summary>Returns the heads reported by a chain's trusted source, or the reason why there are none.</summary>
     public async Task<TrustedHeads> FindSourceAsync(ulong chainId) =>

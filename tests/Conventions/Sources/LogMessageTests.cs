@@ -3,7 +3,7 @@ using Xunit;
 
 namespace OpSync.Conventions.Sources;
 
-/// <summary>Log collectors can rely on event ids.</summary>
+/// <summary>Log collectors can rely on event ids and field names.</summary>
 public sealed partial class LogMessageTests
 {
     [Fact]
@@ -14,6 +14,30 @@ public sealed partial class LogMessageTests
         Assert.True(ids.Length > 100);
         Assert.Empty(ids.CountBy(static id => id).Where(static id => id.Value > 1));
     }
+
+    /// <summary>The standard names are Reason, Node, ChainId, PeerId and RangeId.</summary>
+    [Fact]
+    public void Fields_have_no_synonyms() => Assert.DoesNotContain(Declarations(), static d => Synonym().IsMatch(d));
+
+    /// <summary>Subject is display text, which a search by field does not find.</summary>
+    [Fact]
+    public void Message_with_a_subject_also_has_identifier_fields() => Assert.All(
+        Declarations().Where(static d => d.Contains("{Subject}", StringComparison.Ordinal)),
+        static d => Assert.Contains("ulong? ChainId", d, StringComparison.Ordinal));
+
+    private static string[] Declarations()
+    {
+        string[] all =
+            [.. SourceTree.CSharp("src").SelectMany(static f => Declaration().Matches(f.Text)).Select(static m => m.Value)];
+        Assert.True(all.Length > 100);
+        return all;
+    }
+
+    [GeneratedRegex(@"\[LoggerMessage\(.*?partial void [^;]+;", RegexOptions.Singleline)]
+    private static partial Regex Declaration();
+
+    [GeneratedRegex(@"\{(?:Problem|Fault|Error|Failure|Cause|Why|NodeName|Chain|ChainName|Peer|Range)[}:]")]
+    private static partial Regex Synonym();
 
     [GeneratedRegex(@"\[LoggerMessage\(\s*(?:EventId = )?(\d+)")]
     private static partial Regex EventId();
