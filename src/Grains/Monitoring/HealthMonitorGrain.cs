@@ -21,9 +21,6 @@ internal sealed class HealthMonitorGrain(
     /// <summary>Number of most recently ended ranges that are checked for failure.</summary>
     private const int EndedShown = 4;
 
-    /// <summary>How long the resolution of an incident is offered to a receiver that does not accept it.</summary>
-    private static readonly TimeSpan DeliveryTimeout = TimeSpan.FromDays(1);
-
     /// <summary>How long an evaluation result is cached for all callers.</summary>
     private static readonly TimeSpan AgeMax = TimeSpan.FromSeconds(1);
 
@@ -143,12 +140,8 @@ internal sealed class HealthMonitorGrain(
         if (Epoch.IsLost) return;
         foreach (Incident incident in due) _events.LogIncident(incident);
         foreach (Incident incident in isNewSeverity[true].Where(i => !held.Contains(i.Id))) _events.LogSeverityChange(incident);
-        DateTimeOffset oldest = time.GetUtcNow() - DeliveryTimeout;
         IReadOnlySet<long> pending = notifier.Publish(
-            [
-                .. Document.Incidents.Where(
-                    i => i.Ended is null ? !held.Contains(i.Id) : i.Ended > oldest && Document.Undelivered.Contains(i.Id)),
-            ],
+            [.. Document.Incidents.Where(i => i.Ended is null ? !held.Contains(i.Id) : Document.Undelivered.Contains(i.Id))],
             _health);
         if (Document.Undelivered.All(pending.Contains)) return;
         Document.Undelivered = [.. Document.Undelivered.Where(pending.Contains)];

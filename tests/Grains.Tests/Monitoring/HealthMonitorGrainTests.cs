@@ -138,6 +138,12 @@ public sealed class HealthMonitorGrainTests
         notifier.Published = [];
         await world.StartSiloAsync();
         await UntilPublishedAsync(static all => all is [{ Code: "configurationMistake", Ended: not null }]);
+
+        // A wall-clock step must not discard the resolution. The evaluation ends any that began before the step.
+        time.SkipWall(TimeSpan.FromDays(2));
+        await world.Grains.GetHealthMonitor().Evaluate();
+        notifier.Published = [];
+        await UntilPublishedAsync(static all => all.Any(static i => i is { Code: "configurationMistake", Ended: not null }));
         notifier.IsDown = false;
         await UntilPublishedAsync(static all => all is []);
 
