@@ -144,6 +144,7 @@ public sealed class HealthMonitorGrainTests
         await world.Grains.GetHealthMonitor().Evaluate();
         notifier.Published = [];
         await UntilPublishedAsync(static all => all.Any(static i => i is { Code: "configurationMistake", Ended: not null }));
+        time.SkipWall(TimeSpan.FromDays(-2));
         notifier.IsDown = false;
         await UntilPublishedAsync(static all => all is []);
 
