@@ -2,7 +2,6 @@ using System.Net;
 using OpSync.Contracts.Nodes;
 using OpSync.Gateway.Endpoints;
 using OpSync.Gateway.Tests.Kit;
-using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.Gateway.Tests;

@@ -3,7 +3,6 @@ using OpSync.Cli.Output;
 using OpSync.Cli.Remote;
 using OpSync.Cli.Status;
 using OpSync.Contracts.Monitoring;
-using OpSync.Contracts.Nodes;
 using OpSync.Demo;
 using OpSync.Gateway.Json;
 

@@ -7,7 +7,6 @@ using OpSync.Cli.Remote;
 using OpSync.Codec.Json;
 using OpSync.Contracts.Nodes;
 using OpSync.Gateway.Json;
-using OpSync.Hosting;
 using OpSync.Hosting.Configuration;
 using OpSync.Hosting.Stores;
 using OpSync.Storage;

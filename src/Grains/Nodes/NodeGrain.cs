@@ -1,7 +1,6 @@
 using Microsoft.Extensions.Logging;
 using OpSync.Codec.Json;
 using OpSync.Codec.OpStack;
-using OpSync.Codec.Primitives;
 using OpSync.Contracts.Heads;
 using OpSync.Contracts.Nodes;
 using OpSync.Contracts.Ranges;

@@ -25,7 +25,6 @@ using OpSync.Silo.Storing;
 using OpSync.Sync.Fetching;
 using OpSync.Sync.Heads;
 using OpSync.Sync.Nodes;
-using OpSync.Sync.Peers;
 using OpSync.Sync.StateSync;
 using OpSync.Sync.Storing;
 

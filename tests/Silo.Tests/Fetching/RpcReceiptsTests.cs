@@ -9,7 +9,6 @@ using OpSync.Silo.Fetching;
 using OpSync.Silo.Http;
 using OpSync.SiloKit;
 using OpSync.Sync.Peers;
-using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.Silo.Tests.Fetching;

@@ -1,6 +1,5 @@
 using OpSync.Codec.Primitives;
 using OpSync.SimulationKit.Nodes;
-using OpSync.Sync.Nodes;
 
 namespace OpSync.Sync.Tests.Nodes;
 
