@@ -46,8 +46,8 @@ internal sealed class TrustedSourceClient(
     {
         bool isProbeDue = _config.IsPending || _probedAt is not { } probed || time.GetElapsedTime(probed) >= ProbePeriod;
 
-        // supernode_syncStatus fails while any of the supernode's chains is down, so a plain op-node is probed again.
-        if (_kind is null || (isProbeDue && _kind == SourceKind.OpNode && Endpoint.Kind is null))
+        // The other kinds are inferred from errors, which may be temporary: supernode_syncStatus fails while any chain is down.
+        if (_kind is null || (isProbeDue && _kind != SourceKind.Supernode && Endpoint.Kind is null))
             await DetectKindAsync(cancellationToken).ConfigureAwait(false);
         if (isProbeDue && _kind is not null)
         {
@@ -87,7 +87,8 @@ internal sealed class TrustedSourceClient(
             if (isOther) _target = root with { Url = new Uri(root.Url, chain.ChainId.ToString(CultureInfo.InvariantCulture)) };
         }
         else if (!isOther) _kind = SourceKind.OpNode;
-        else if (await TryAsync(Endpoint, BlockMethod, "[\"latest\",false]", cancellationToken).ConfigureAwait(false) is null)
+        else if (_kind is null   // a known op-node may serve blocks too, as another OpSync does
+            && await TryAsync(Endpoint, BlockMethod, "[\"latest\",false]", cancellationToken).ConfigureAwait(false) is null)
             _kind = SourceKind.Execution;
     }
 

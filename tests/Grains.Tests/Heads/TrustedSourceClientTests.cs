@@ -290,6 +290,27 @@ public sealed class TrustedSourceClientTests : IDisposable
         Assert.Equal(SourceKind.Supernode, (await poll.PollAsync(null, Token)).News.Kind);
     }
 
+    /// <summary>Another OpSync serves blocks, and fails optimism_syncStatus while its own source is down.</summary>
+    [Fact]
+    public async Task Source_kind_is_not_settled_by_a_temporary_error_of_the_status_method()
+    {
+        TrustedSourceClient poll = Poll(null);
+        _endpoint.Known = ["/ optimism_syncStatus", "/ eth_getBlockByNumber"];
+        _endpoint.Result = Status(5, 4, 2);
+        foreach (string key in (string[])["number", "timestamp"]) _endpoint.Result[key] = "0x3";
+        foreach (string key in (string[])["hash", "parentHash"]) _endpoint.Result[key] = Hash(3).ToString();
+        Assert.Equal(SourceKind.Execution, await PollKindAsync(failing: "optimism_syncStatus"));
+        Assert.Equal(SourceKind.OpNode, await PollKindAsync(failing: null));
+        Assert.Equal(SourceKind.OpNode, await PollKindAsync(failing: "optimism_syncStatus"));
+
+        async Task<SourceKind?> PollKindAsync(string? failing)
+        {
+            _endpoint.FailingMethod = failing;
+            _time.Advance(TimeSpan.FromSeconds(30));
+            return (await poll.PollAsync(null, Token)).News.Kind;
+        }
+    }
+
     [Theory]
     [InlineData("lagoon_time", 0, false, false)]
     [InlineData("lagoon_time", null, true, true)]
@@ -399,6 +420,9 @@ public sealed class TrustedSourceClientTests : IDisposable
 
         public bool IsL1Hanging { get; set; }
 
+        /// <summary>A method that returns a server error, or null.</summary>
+        public string? FailingMethod { get; set; }
+
         /// <summary>The L1 endpoint's result; null to use the default result.</summary>
         public JsonNode? OfL1 { get; set; }
 
@@ -429,7 +453,9 @@ public sealed class TrustedSourceClientTests : IDisposable
                 : Config is not null && method == "optimism_rollupConfig" ? Config
                 : Finalized is not null && Asked.Contains("finalized", StringComparison.Ordinal) ? Finalized : Result;
             string text = Known?.Contains($"{Path} {method}") == false
-                ? """{"jsonrpc":"2.0","id":1,"error":{"code":-32601,"message":"the method does not exist"}}""" : Answer
+                ? """{"jsonrpc":"2.0","id":1,"error":{"code":-32601,"message":"the method does not exist"}}"""
+                : method == FailingMethod ? """{"jsonrpc":"2.0","id":1,"error":{"code":-32000,"message":"unavailable"}}"""
+                : Answer
                 ?? new JsonObject { ["jsonrpc"] = "2.0", ["id"] = 1, ["result"] = result?.DeepClone() }.ToJsonString();
             return new HttpResponseMessage(HttpStatusCode.OK) { Content = new StringContent(text) };
         }
