@@ -35,7 +35,7 @@ internal sealed class SourceConfigCheck(JsonRpcClient client, ChainSpec chain)
         (JsonElement result, CallProblem? problem) = await client.CallAsync(
             target, isExecution ? "eth_chainId" : "optimism_rollupConfig", "[]",
             isExecution ? JsonValueKind.String : JsonValueKind.Object, cancellationToken).ConfigureAwait(false);
-        _attemptsLeft = isExecution || problem is null or { Code: CallFaults.NoMethod } ? 0 : Math.Max(0, _attemptsLeft - 1);
+        if (isExecution || problem is null or { Code: CallFaults.NoMethod }) _attemptsLeft = 0;
         if (problem is not null) return;
         if (isExecution)
         {
@@ -52,6 +52,9 @@ internal sealed class SourceConfigCheck(JsonRpcClient client, ChainSpec chain)
         if (_responses.Count == ResponsesMax) _responses.Dequeue();
         _responses.Enqueue((theirs, [.. FindUnknownHardforks(result, now)]));
     }
+
+    /// <summary>Uses up an attempt. A request that fails while the whole source is down does not count as one.</summary>
+    public void OnPollSucceeded() => _attemptsLeft = Math.Max(0, _attemptsLeft - 1);
 
     /// <summary>Adds the result to a report. The comparison is repeated, because our own times can be reloaded.</summary>
     public SourceUpdate Annotate(SourceUpdate update)

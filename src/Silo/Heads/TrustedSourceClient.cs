@@ -61,6 +61,7 @@ internal sealed class TrustedSourceClient(
             : _kind == SourceKind.Execution ? await PollExecutionAsync(height, cancellationToken).ConfigureAwait(false)
             : await PollOpNodeAsync(height, cancellationToken).ConfigureAwait(false);
         if (problem is not null) _probedAt = null;
+        else if (_kind is not null) _config.OnPollSucceeded();
 
         // A different implementation may now run at this address.
         if (problem?.Code == NoMethod && IsAutoDetected) (_kind, _target) = (null, Endpoint);

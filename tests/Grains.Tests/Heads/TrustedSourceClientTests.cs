@@ -341,6 +341,19 @@ public sealed class TrustedSourceClientTests : IDisposable
     }
 
     [Fact]
+    public async Task Finalized_head_waits_for_the_rollup_config_of_a_source_that_was_down_at_first()
+    {
+        TrustedSourceClient poll = Poll(SourceKind.OpNode);
+        _endpoint.Answer = "404";
+        for (int i = 0; i < 3; i++) await poll.PollAsync(null, Token);
+
+        (_endpoint.Answer, _endpoint.FailingMethod) = (null, "optimism_rollupConfig");
+        _endpoint.Result = Status(5, 4, 2);
+        for (int attempt = 1; attempt <= 3; attempt++)
+            Assert.Equal(attempt == 3, (await poll.PollAsync(null, Token)).News.Finalized is not null);
+    }
+
+    [Fact]
     public async Task Source_with_another_genesis_reports_no_heads()
     {
         (_endpoint.Result, _endpoint.Config) = (Status(5, 4, 2), JsonNode.Parse(RollupConfig.Write(Networks.OpSepolia)));
