@@ -82,7 +82,7 @@ internal sealed class HeadGrain(
         _written = Document.ToRecord();
         _reconciler = new HeadReconciler(chain, followOptions, _store, _ranges, WriteAsync, _written, _steady.Now);
         _signers = new HeadSigners(followOptions, Document, time);
-        _source = new HeadSourceState(followOptions, chain, _reconciler.Sources, _steady)
+        _source = new HeadSourceState(followOptions, _reconciler.Sources, _steady)
         {
             Offered = followOptions.Sources.Count > 0 ? [] : _source?.Offered ?? [],
         };

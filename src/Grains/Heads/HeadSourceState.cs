@@ -13,7 +13,7 @@ namespace OpSync.Grains.Heads;
 /// <summary>
 /// The head grain's view of a chain's trusted sources: their endpoints, their latest responses and their quorum.
 /// </summary>
-internal sealed class HeadSourceState(FollowOptions options, ChainSpec chain, SourceQuorum quorum, SteadyTime steady)
+internal sealed class HeadSourceState(FollowOptions options, SourceQuorum quorum, SteadyTime steady)
 {
     private readonly Dictionary<string, Answer> _responses = new(StringComparer.Ordinal);
     private BlockId? _localSafe;
@@ -24,9 +24,6 @@ internal sealed class HeadSourceState(FollowOptions options, ChainSpec chain, So
 
     /// <summary>True if at least one trusted source is known.</summary>
     public bool HasSources => Endpoints.Count > 0;
-
-    /// <summary>True if an op-supernode is responding. It knows which blocks interop has replaced.</summary>
-    private bool HasSupernode => Endpoints.Any(IsSupernode);
 
     /// <summary>True if any trusted source responded recently.</summary>
     public bool IsAnyResponding => Endpoints.Any(IsResponding);
@@ -44,9 +41,6 @@ internal sealed class HeadSourceState(FollowOptions options, ChainSpec chain, So
 
     private bool IsResponding(SourceEndpoint endpoint) =>
         HealthOf(endpoint) is not (SourceHealth.Unresponsive or SourceHealth.WrongChain);
-
-    private bool IsSupernode(SourceEndpoint endpoint) =>
-        _responses.GetValueOrDefault(endpoint.Key)?.Last?.Kind == SourceKind.Supernode && IsResponding(endpoint);
 
     /// <summary>Applies a trusted source's response or failure.</summary>
     public void Apply(SourceUpdate update)
@@ -74,8 +68,6 @@ internal sealed class HeadSourceState(FollowOptions options, ChainSpec chain, So
             TrustedBefore = update.TrustedBefore,
             HasUnknownHardfork = update is { HardforkMismatch: not null, TrustedBefore: null },
         };
-        if (!heads.IsSupernode && HasSupernode && Networks.HasInterop(chain.ChainId, steady.TimeOfDay(steady.Now)))
-            heads = heads with { Safe = null, Finalized = null };   // this source cannot know which blocks were replaced
         quorum.OnResponse(key, heads, steady.Now);
     }
 

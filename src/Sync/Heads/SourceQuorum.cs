@@ -67,6 +67,15 @@ public sealed class SourceQuorum(ChainSpec chain, Instant start)
         bool isSigned = context.IsSequencerSigning
             && ancestry.Relate(context.CanonicalHead, context.Inputs.HighestSigned) != Ancestry.Diverged;
         SourceBallot[] responding = [.. _sources.Values.Select(s => s.Select(context, isSigned)).OfType<SourceBallot>()];
+
+        // Only an op-supernode knows which blocks interop has replaced.
+        if (responding.Any(static b => b.Heads.IsSupernode)
+            && Networks.HasInterop(chain.ChainId, now.TimeOfDay(context.Inputs.ClockAdjustment)))
+        {
+            responding = Array.ConvertAll(
+                responding, static b => b.Heads.IsSupernode ? b : b with { Heads = b.Heads with { Safe = null } });
+        }
+
         SourceBallot[] all = [.. responding.Where(static b => b.Heads.Safe is not null)];
         ulong highest = all.Where(static b => b.IsOnChain).Select(static b => b.Safe.Number).DefaultIfEmpty().Max();
         foreach (SourceBallot ballot in all) ballot.Source.TrackLag(ballot.Safe.Number, ballot.IsOnChain ? highest : 0, now);

@@ -45,6 +45,16 @@ public sealed class HeadSourceStateTests
         Assert.Equal(Block(hasInterop ? 1 : 2), Vote(signed: Block(2)).Safe);
     }
 
+    [Fact]
+    public void Op_node_that_responds_before_the_supernode_does_not_vote_on_an_interop_chain()
+    {
+        HeadSourceState sources = Create(First, Second);
+        _time.Advance(TimeSpan.FromSeconds(1));
+        sources.Apply(Update(Second, 2) with { Kind = SourceKind.OpNode });
+        sources.Apply(Update(First, 1) with { Kind = SourceKind.Supernode });
+        Assert.Equal(Block(1), Vote(signed: Block(2)).Safe);
+    }
+
     [Theory]
     [InlineData(SourceKind.Supernode, SourceKind.Supernode)]
     [InlineData(SourceKind.OpNode, null)]   // only a guess
@@ -130,7 +140,7 @@ public sealed class HeadSourceStateTests
         default, Chain.TimestampOf(100), null, 0);
 
     private HeadSourceState Create(params SourceEndpoint[] endpoints) =>
-        new(new FollowOptions { Sources = endpoints }, Chain, _quorum, _steady);
+        new(new FollowOptions { Sources = endpoints }, _quorum, _steady);
 
     private QuorumHeads Vote(L2BlockRef signed) => _quorum.Compute(new ForkChoiceContext(
         new ForkChoiceStore().WithSignedBlock(signed, isRecent: true, _steady.Now), new AncestryIndex(), Chain,

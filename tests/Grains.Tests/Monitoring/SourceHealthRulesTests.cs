@@ -25,8 +25,7 @@ public sealed class SourceHealthRulesTests
         SourceEndpoint endpoint = new(new Uri("http://10.0.0.7:9545"), SourceKind.OpNode, []);
         SteadyTime steady = new(_time);
         _sources = new HeadSourceState(
-            new FollowOptions { Sources = [endpoint] }, TestChain.Right.Spec, new SourceQuorum(TestChain.Right.Spec, steady.Now),
-            steady);
+            new FollowOptions { Sources = [endpoint] }, new SourceQuorum(TestChain.Right.Spec, steady.Now), steady);
     }
 
     private enum Manner
