@@ -15,7 +15,7 @@ public sealed class SettingsTableTests
     public async Task Documented_settings_table_matches_the_program()
     {
         const string Head = "| setting | default | description | a change takes effect |\n|---|---|---|---|\n";
-        string path = RepositoryRoot.Combine("docs", "settings.md");
+        string path = RepositoryRoot.Combine("docs", "configuration.md");
         string page = await File.ReadAllTextAsync(path, TestContext.Current.CancellationToken);
         string table = string.Concat(
             SettingTable.All.Select(
@@ -27,7 +27,7 @@ public sealed class SettingsTableTests
         if (Environment.GetEnvironmentVariable("OPSYNC_WRITE_DOCS") == "1")
             await File.WriteAllTextAsync(path, page[..start] + table + page[end..], TestContext.Current.CancellationToken);
         else
-            Assert.True(page[start..end] == table, $"The settings have changed. This writes docs/settings.md anew:\n{Again}");
+            Assert.True(page[start..end] == table, $"docs/configuration.md is out of date. To regenerate it:\n{Again}");
         Assert.Contains(Again, page, StringComparison.Ordinal);
     }
 

@@ -8,7 +8,7 @@ namespace OpSync.Hosting.Configuration;
 
 /// <summary>
 /// Declares all settings of <c>opsync up</c>, <c>silo</c> and <c>gateway</c>. Defaults, bounds, flags, variables, help,
-/// docs/settings.md and the JSON Schema come from this table.
+/// docs/configuration.md and the JSON Schema come from this table.
 /// </summary>
 internal static class SettingTable
 {

@@ -36,7 +36,7 @@ public sealed partial class BalancerTests : IDisposable
             InDirectory("service"), ["--set", "chains[0].follow.depth=all", .. nodes]);
         using HttpListener first = Serve("node-1", out string firstAt), second = Serve("node-2", out string secondAt);
         int port = FreePort.Find();
-        string lines = await File.ReadAllTextAsync(RepositoryRoot.Combine("docs", "nodes.md"), Token);
+        string lines = await File.ReadAllTextAsync(RepositoryRoot.Combine("docs", "load-balancing.md"), Token);
         (string, string)[] places =
         [
             ("bind :8080", $"bind 127.0.0.1:{port}"), ("hdr Authorization \"Bearer TOKEN\"", "hdr Host localhost"),

@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
-# Runs deploy/release.sh with stubs for dotnet and podman, and verifies its output with the commands in docs/service.md.
+# Runs deploy/release.sh with stubs for dotnet and podman, and verifies its output with the commands in docs/installation.md.
 #   try.sh WORK    WORK is an empty directory
 set -euo pipefail
 root=$(cd "$(dirname "$0")/../../.." && pwd) work=$1
 mkdir -p "$work/bin" "$work/source/docs"
 cp -r "$root/deploy" "$root/k8s" "$root"/{.gitignore,CHANGELOG.md,THIRD-PARTY-NOTICES.md} "$work/source"
-cp "$root/docs/service.md" "$work/source/docs"
+cp "$root"/docs/{installation,systemd,upgrading}.md "$work/source/docs"
 cat >"$work/bin/dotnet" <<'END'
 #!/usr/bin/env bash
 case "$*" in
@@ -30,7 +30,7 @@ commit "Record the release"
 if PATH=$work/bin:$PATH deploy/release.sh 2>"$work/refusal"; then echo "Version 1.2.3 was released twice"; exit 1; fi
 grep 'Version 1.2.3 is already recorded' "$work/refusal"
 
-manual=$(sed -n '/^## What a release has/,/^## Install/p' docs/service.md)
+manual=$(sed -n '/^## Release files/,$p' docs/installation.md)
 cd artifacts/release
 grep '^| `' <<<"$manual" | cut -d '|' -f 2 | grep -o '`[^`]*`' | tr -d '`' |
   sed "s/VERSION/1.2.3/; s/PROCESSOR/$(uname -m)/" | sort >"$work/listed"

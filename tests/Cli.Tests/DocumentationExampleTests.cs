@@ -1,0 +1,140 @@
+using System.CommandLine;
+using System.CommandLine.Parsing;
+using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
+using OpSync.Hosting.Configuration;
+using OpSync.TestKit;
+using Xunit;
+
+namespace OpSync.Cli.Tests;
+
+/// <summary>Checks the commands, settings and configuration examples in the documentation against the program.</summary>
+public sealed partial class DocumentationExampleTests
+{
+    private const string Block = "1:0x352169a828ac9ccb594e907135d07bfa7a75b3ebe5c53fb256f27e8b264cca83";
+
+    private static readonly (string Name, string Text)[] s_pages =
+    [
+        .. Directory.GetFiles(RepositoryRoot.Combine("docs"), "*.md", SearchOption.AllDirectories)
+            .Concat([RepositoryRoot.Combine("README.md"), RepositoryRoot.Combine("CONTRIBUTING.md")])
+            .Select(static path => (Path.GetFileName(path), File.ReadAllText(path))),
+    ];
+
+    [Fact]
+    public void Shell_examples_parse_without_errors() => AssertAll(
+        from page in s_pages
+        from script in CodeBlocks(page.Text, "sh")
+        from command in ShellCommand().Matches(script.Replace("\\\n", " ", StringComparison.Ordinal))
+        select (page.Name, command.Groups[1].Value),
+        minimum: 35, static command => FindCommandErrors(command, isComplete: true));
+
+    [Fact]
+    public void Inline_commands_use_existing_subcommands_and_flags() => AssertAll(
+        FindInProse(InlineCommand()), minimum: 80, static command => FindCommandErrors(command, isComplete: false));
+
+    [Fact]
+    public void Inline_setting_names_exist() => AssertAll(FindInProse(InlineSetting()), minimum: 100, FindSettingErrors);
+
+    [Fact]
+    public void Configuration_examples_have_no_errors() => AssertAll(
+        from page in s_pages
+        from json in CodeBlocks(page.Text, "json")
+        where !json.Contains("\"incident\"", StringComparison.Ordinal)   // the webhook payload is not a configuration
+        select (page.Name, json),
+        minimum: 4, FindConfigErrors);
+
+    [Fact]
+    public void Command_reference_lists_every_visible_command()
+    {
+        string page = s_pages.Single(static p => p.Name == "cli.md").Text;
+
+        Assert.All(
+            Program.CreateRoot().Subcommands.Where(static c => !c.Hidden),
+            c => Assert.Contains($"`opsync {c.Name}`", page, StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void Checks_given_invalid_examples_report_errors()
+    {
+        Assert.NotEmpty(FindCommandErrors("nodes restart", isComplete: false));
+        Assert.NotEmpty(FindCommandErrors("nodes pause --until", isComplete: false));
+        Assert.NotEmpty(FindCommandErrors("peers add", isComplete: true));
+        Assert.NotEmpty(FindSettingErrors("nodes[].jwt"));
+        Assert.NotEmpty(FindConfigErrors("\"http\": { \"open\": true }"));
+        Assert.NotEmpty(FindConfigErrors("\"pair\": { \"url\": \"10.0.0.6\", \"token\": \"pair.token\" }"));
+    }
+
+    /// <param name="minimum">Guards against a pattern that no longer finds the examples.</param>
+    private static void AssertAll(
+        IEnumerable<(string Page, string Example)> examples, int minimum, Func<string, IEnumerable<string>> findErrors)
+    {
+        (string Page, string Example)[] all = [.. examples];
+        string[] errors = [.. all.Distinct().SelectMany(e => findErrors(e.Example).Select(x => $"{e.Page}: {e.Example}: {x}"))];
+
+        Assert.True(errors.Length == 0, string.Join('\n', errors));
+        Assert.True(all.Length >= minimum, $"Found only {all.Length} examples.");
+    }
+
+    /// <param name="isComplete">False if the example may omit required arguments, as a mention in a sentence does.</param>
+    private static IEnumerable<string> FindCommandErrors(string command, bool isComplete)
+    {
+        ParseResult parsed = Program.CreateRoot().Parse(
+            command.Replace('\'', '"').Replace("N:HASH", Block, StringComparison.Ordinal));
+
+        // The parser accepts an unknown flag as a positional argument.
+        IEnumerable<string> flags = parsed.Tokens.TakeWhile(static t => t.Type != TokenType.DoubleDash)
+            .Where(static t => t.Type == TokenType.Argument && t.Value.StartsWith("--", StringComparison.Ordinal))
+            .Select(static t => t.Value);
+        return parsed.UnmatchedTokens.Union(flags).Select(static t => $"unknown '{t}'")
+            .Concat(isComplete ? parsed.Errors.Select(static e => e.Message) : []);
+    }
+
+    private static IEnumerable<string> FindSettingErrors(string path) =>
+        SettingTable.All.Any(s => s.Path == path || s.Path.StartsWith(path + ".", StringComparison.Ordinal)
+            || s.Path.StartsWith(path + "[]", StringComparison.Ordinal)) ? [] : ["unknown setting"];
+
+    /// <summary>Validates a whole file, or members of one, as <c>opsync config check</c> does.</summary>
+    private static IEnumerable<string> FindConfigErrors(string json)
+    {
+        JsonObject config = JsonNode.Parse(json.StartsWith('{') ? json : $"{{{json}}}")!.AsObject();
+        config["chains"] ??= JsonNode.Parse("""[{ "network": "op-mainnet", "source": "http://10.0.0.7:9545" }]""");
+        bool isCluster = config.ContainsKey("cluster");
+        if (isCluster) config["postgres"] = "Host=db;Database=opsync";
+
+        using TempDirectory temp = new();
+        using Certificates certificates = new(temp["certs"]);
+        File.WriteAllText(temp["jwt.hex"], new string('a', 64));
+        File.WriteAllText(temp["pair.token"], "token-of-the-other-instance");
+        File.WriteAllText(temp["opsync.json"], config.ToJsonString());
+
+        SettingValues values = new();
+        values.AddFile(temp["opsync.json"]);
+        new ServiceConfigParser(values, isCluster ? Role.Silo : Role.Up).Parse();
+        return values.FormatErrors();
+    }
+
+    private static IEnumerable<string> CodeBlocks(string page, string language) =>
+        CodeBlock().Matches(page).Where(m => m.Groups[1].Value == language).Select(static m => m.Groups[2].Value);
+
+    private static IEnumerable<(string Page, string Example)> FindInProse(Regex pattern) =>
+        from page in s_pages
+        from match in pattern.Matches(CodeBlock().Replace(page.Text, "").Replace('\n', ' '))
+        select (page.Name, match.Groups[1].Value);
+
+    [GeneratedRegex(@"^```(\w*)\n(.*?)^```", RegexOptions.Singleline | RegexOptions.Multiline)]
+    private static partial Regex CodeBlock();
+
+    /// <summary>The arguments of an opsync command at the start of a line or pipe stage, after any known wrapper.</summary>
+    [GeneratedRegex(
+        @"(?<=^|\| )(?:sudo -u opsync |ssh HOST |docker compose exec opsync |\w+=\S+ )?"
+            + @"(?:opsync|dotnet run .* src/Cli --) ([^|>#\n]+)",
+        RegexOptions.Multiline)]
+    private static partial Regex ShellCommand();
+
+    [GeneratedRegex(@"`(?:sudo -u opsync \./)?opsync ([^`|>]+)`")]
+    private static partial Regex InlineCommand();
+
+    [GeneratedRegex(@"`((?:chains\[\]|nodes\[\]|http|p2p|eth|fetch|cluster|health|log|alerts|pair|otlp)"
+        + @"\.[\w.\[\]]+)(?<!\.yaml)`")]
+    private static partial Regex InlineSetting();
+}
