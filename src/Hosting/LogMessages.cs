@@ -7,13 +7,14 @@ namespace OpSync.Hosting;
 internal static partial class LogMessages
 {
     [LoggerMessage(7001, LogLevel.Error,
-        "Rejected the configured anchor {Number} {Hash} of chain {ChainId}: block {Other} at that height has an equal or "
-            + "higher trust rank")]
-    public static partial void AnchorRefused(ILogger logger, ulong number, Hash32 hash, ulong chainId, Hash32 other);
+        "Rejected the configured anchor {Number} {Hash} of chain {Chain} ({ChainId}): block {Other} at that height has an "
+            + "equal or higher trust rank")]
+    public static partial void AnchorRefused(
+        ILogger logger, ulong number, Hash32 hash, string chain, ulong chainId, Hash32 other);
 
     [LoggerMessage(7002, LogLevel.Error,
-        "Skipped the configured peer {PeerId} of chain {ChainId}: its stored state is unreadable")]
-    public static partial void PeerSkipped(ILogger logger, string peerId, ulong chainId, Exception reason);
+        "Skipped the configured peer {PeerId} of chain {Chain} ({ChainId}): its stored state is unreadable")]
+    public static partial void PeerSkipped(ILogger logger, string peerId, string chain, ulong chainId, Exception reason);
 
     [LoggerMessage(7003, LogLevel.Error, "Skipped the configured node {Node}: its stored state is unreadable")]
     public static partial void NodeSkipped(ILogger logger, string node, Exception reason);

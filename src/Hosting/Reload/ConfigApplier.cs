@@ -30,7 +30,7 @@ internal sealed class ConfigApplier(IGrainFactory grains, ILogger<ConfigApplier>
             AnchorPostResult posted = await grains.GetChain(chain.Spec.ChainId)
                 .PostAnchor(new Anchor(anchor, TrustRank.Configured));
             if (posted.Conflict is { } other)
-                LogMessages.AnchorRefused(log, anchor.Number, anchor.Hash, chain.Spec.ChainId, other);
+                LogMessages.AnchorRefused(log, anchor.Number, anchor.Hash, chain.Name, chain.Spec.ChainId, other);
         }
 
         foreach (IGrouping<string, NamedPeer> peer in chain.Peers.GroupBy(static p => p.Id))
@@ -103,7 +103,7 @@ internal sealed class ConfigApplier(IGrainFactory grains, ILogger<ConfigApplier>
         catch (Exception e) when (e is JsonException or InvalidOperationException)
         {
             // This peer's stored state is corrupt or from a newer version. Continue with the other peers.
-            LogMessages.PeerSkipped(log, id, chain.Spec.ChainId, e);
+            LogMessages.PeerSkipped(log, id, chain.Name, chain.Spec.ChainId, e);
         }
     }
 }
