@@ -50,6 +50,21 @@ public sealed class ConfigFileTests : IDisposable
                 values.Text("cluster.secret")));
     }
 
+    [Theory]
+    [InlineData("""{ "chains": [ { "source": "VALUE" } ] }""", "chains[0].source", "http://u:pa${hidden}word@127.0.0.1")]
+    [InlineData("""{ "postgres": "VALUE" }""", "postgres", "Host=127.0.0.1;Password=pa${hidden}word")]
+    [InlineData("""{ "cluster": { "secret": "VALUE" } }""", "cluster.secret", "pa${hidden}word")]
+    public void Unset_variable_in_a_credential_stays_literal_and_is_not_printed(string json, string path, string value)
+    {
+        File.WriteAllText(_temp["opsync.json"], json.Replace("VALUE", value, StringComparison.Ordinal));
+        SettingValues values = new();
+        values.AddFile(_temp["opsync.json"]);
+
+        Assert.Empty(values.Problems);
+        Assert.Equal(value, values.Text(path));
+        Assert.DoesNotContain("hidden", Assert.Single(values.Warnings).ToString(), StringComparison.Ordinal);
+    }
+
     [Fact]
     public void Tilde_is_the_home_directory() => Assert.Equal(
         Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), "opsync"),

@@ -6,13 +6,16 @@ namespace OpSync.Hosting.Configuration;
 internal static partial class Expansion
 {
     /// <summary>Replaces references to environment variables. A reference to an unset variable stays as it is.</summary>
-    /// <param name="onVariable">Called with the name of each referenced variable, and whether it is set.</param>
-    public static string Text(string text, Action<string, bool>? onVariable = null) => Reference().Replace(text, match =>
+    /// <param name="onVariable">
+    /// Called with the name of each referenced variable, whether it is set, and whether it is in the user info of a URL.
+    /// </param>
+    public static string Text(string text, Action<string, bool, bool>? onVariable = null) => Reference().Replace(text, match =>
     {
         if (match.Groups["escape"].Length > 0) return match.Value[1..];
         string name = match.Groups["name"].Value;
         string? value = Variables.Get(name);
-        onVariable?.Invoke(name, value is not null);
+        bool isUserInfo = UserInfo().Matches(text).Any(u => u.Index < match.Index && match.Index < u.Index + u.Length);
+        onVariable?.Invoke(name, value is not null, isUserInfo);
         return value ?? match.Value;
     });
 
@@ -21,7 +24,7 @@ internal static partial class Expansion
     /// nothing and may have stored data there.
     /// </summary>
     /// <param name="directory">The directory of the configuration file.</param>
-    public static string FullPath(string text, string directory, Action<string, bool>? onVariable = null)
+    public static string FullPath(string text, string directory, Action<string, bool, bool>? onVariable = null)
     {
         string literal = Path.GetFullPath(text, directory);
 
@@ -38,4 +41,7 @@ internal static partial class Expansion
 
     [GeneratedRegex(@"(?<escape>\$?)\$\{(?<name>[A-Za-z_][A-Za-z0-9_]*)\}")]
     private static partial Regex Reference();
+
+    [GeneratedRegex("://[^/]*@")]
+    private static partial Regex UserInfo();
 }

@@ -380,12 +380,22 @@ internal sealed partial class SettingValues
         if (items is [""]) Warnings.Add(new ConfigProblem(path, source, "is empty. Set a value, or remove the key."));
         Add(setting, path, items, source, pasted);
 
-        void OnVariable(string name, bool isSet)
+        void OnVariable(string name, bool isSet, bool isUserInfo)
         {
             _referenced.Add(name);
             if (isSet) return;
+
+            // Previous versions expanded nothing, so the name may be part of a working password.
+            if (isUserInfo || setting.Path is "postgres" or "cluster.secret")
+            {
+                ConfigProblem warning = new(
+                    path, source, "contains ${...}, but no such environment variable is set. The text is used literally.");
+                if (!Warnings.Contains(warning)) Warnings.Add(warning);
+                return;
+            }
+
             _unresolved.Add(path);
-            HasUnreadFile |= setting.Path is "dataDir" or "postgres" or "chains[].dataDir";
+            HasUnreadFile |= setting.Path is "dataDir" or "chains[].dataDir";
             Problems.Add(new ConfigProblem(
                 path, source, $"The environment variable {name} is not set. For the literal text, write $${{{name}}}."));
         }
