@@ -66,6 +66,17 @@ public sealed class ConfigFileTests : IDisposable
     }
 
     [Fact]
+    public void Data_directory_from_an_empty_variable_is_an_error()
+    {
+        Environment.SetEnvironmentVariable("CONFIG_FILE_TESTS_EMPTY", "");
+
+        Assert.Null(Parse("""{ "dataDir": "${CONFIG_FILE_TESTS_EMPTY}" }""", out SettingValues values));
+
+        Assert.Equal("dataDir", Assert.Single(values.Problems).Path);
+        Assert.Contains("is empty", values.Problems[0].Text, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void Tilde_is_the_home_directory() => Assert.Equal(
         Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), "opsync"),
         Parse($$"""{ "dataDir": "~/opsync", {{Chain}} }""", out _)!.DataDir);

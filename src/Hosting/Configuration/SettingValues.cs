@@ -374,6 +374,13 @@ internal sealed partial class SettingValues
             bool isPath = setting.Kind == SettingKind.Path && text.Length > 0;
             items.Add(isPath ? Expansion.FullPath(text, directory, OnVariable) : Expansion.Text(text, OnVariable));
             if (isPath) pasted = Expansion.Text(text);
+            if (isPath && items is [""] && setting.Path is "dataDir" or "chains[].dataDir")
+            {
+                // Falling back to the default directory would hide the stored data.
+                HasUnreadFile = true;
+                Problems.Add(new ConfigProblem(path, source, $"{text} is empty. Set the variable, or remove the key."));
+                return;
+            }
         }
 
         if (_unresolved.Contains(path) && setting.Kind is SettingKind.Whole or SettingKind.Decimal or SettingKind.Switch) return;
