@@ -21,13 +21,12 @@ internal static class HeadAgeRules
     /// <summary>A head that advanced within this time may belong to a trusted source that is catching up.</summary>
     private static readonly TimeSpan StalledAfter = TimeSpan.FromMinutes(10);
 
-    private static readonly TimeSpan CatchUpGracePeriod = TimeSpan.FromMinutes(30);
-
     public static IEnumerable<HealthFinding> Evaluate(ChainSnapshot snapshot, DateTimeOffset now)
     {
+        if (snapshot.Heads is not { Unsafe: { } tip, Safe: { } safe } heads) return [];
+
         // A failed or disputed trusted source also holds these heads, and has its own incident.
-        if (snapshot.Heads is not { Unsafe: { } tip, Safe: { } safe, Dispute: null } heads || heads.Source?.Problem is not null)
-            return [];
+        bool isUnknown = heads.Dispute is not null || heads.Source?.Problem is not null;
         ChainSpec chain = snapshot.Spec;
         double window = chain.SequencingWindow * L1BlockSeconds(chain, safe.Block);
         HealthFinding? found = Check(Conditions.SafeHeadStalled, "safe head", safe, "tip", tip)
@@ -46,7 +45,9 @@ internal static class HeadAgeRules
             {
                 IsUrgent = age > CriticalShare * window,
                 IsDelay = true,
-                GracePeriod = now - head.Since < StalledAfter ? CatchUpGracePeriod : TimeSpan.Zero,
+
+                // An endless grace period opens no incident, but keeps an open one from resolving.
+                GracePeriod = isUnknown || now - head.Since < StalledAfter ? TimeSpan.MaxValue : TimeSpan.Zero,
             };
         }
     }

@@ -31,20 +31,33 @@ public sealed class HeadAgeRulesTests
     }
 
     [Fact]
-    public void Stalled_safe_head_is_reported_immediately_and_an_advancing_one_after_a_grace_period()
+    public void Stalled_safe_head_is_reported_immediately_and_an_advancing_one_opens_no_incident()
     {
         HeadsReport heads = Heads(5, 5);
         HealthFinding stalled = Evaluate(heads)!;
         Assert.Equal("The safe head, block 139,991,000, is 5 h behind the tip. The sequencing window is 12 h.", stalled.Text);
         Assert.Equal(TimeSpan.Zero, stalled.GracePeriod);
-        Assert.Equal(
-            TimeSpan.FromMinutes(30), Evaluate(heads with { Safe = heads.Safe!.Value with { Since = s_now } })!.GracePeriod);
+        Assert.Equal(TimeSpan.MaxValue, Evaluate(heads with { Safe = heads.Safe!.Value with { Since = s_now } })!.GracePeriod);
     }
 
     [Fact]
-    public void Failed_or_missing_trusted_source_is_not_reported_as_a_stalled_head()
+    public void Failed_trusted_source_neither_opens_nor_resolves_an_incident()
     {
-        Assert.Null(Evaluate(Heads(5, 5) with { Source = new SourceReport(SourceKind.OpNode, "n", "down", null) }));
+        HeadsReport stalled = Heads(10, 10);
+        HeadsReport failed = stalled with { Source = new SourceReport(SourceKind.OpNode, "n", "down", null) };
+        IncidentTracker tracker = new(new HealthMonitorDocument());
+
+        Assert.Equal((0, 0, 1, 0, 0), (Changes(failed, 0), Changes(failed, 1), Changes(stalled, 2), Changes(failed, 3),
+            Changes(failed, 4)));
+
+        int Changes(HeadsReport heads, int hours) => tracker.Update(
+            HeadAgeRules.Evaluate(new ChainSnapshot(s_chain) { Heads = heads }, s_now), s_now.AddHours(hours),
+            TimeSpan.FromHours(hours)).Count;
+    }
+
+    [Fact]
+    public void Missing_trusted_source_is_not_reported_as_a_stalled_head()
+    {
         Assert.Null(Evaluate(Heads(5, 5) with { Safe = null, Finalized = null }));
     }
 
