@@ -1,18 +1,17 @@
 using System.Globalization;
 using System.Text.Json;
+using System.Text.Json.Serialization;
 using OpSync.Contracts;
 using OpSync.Contracts.Monitoring;
 
 namespace OpSync.Silo.Monitoring;
 
 /// <summary>One alert in a request to Alertmanager's <c>/api/v2/alerts</c>.</summary>
+/// <remarks>An open alert has no end, so that Alertmanager expires it by its own clock, after <c>resolve_timeout</c>.</remarks>
 internal sealed record AlertmanagerPayload(
     IReadOnlyDictionary<string, string> Labels, IReadOnlyDictionary<string, string> Annotations, DateTimeOffset StartsAt,
-    DateTimeOffset EndsAt)
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] DateTimeOffset? EndsAt)
 {
-    /// <summary>An alert survives 3 lost requests, and resolves by itself if its resolution is lost.</summary>
-    private static readonly TimeSpan Lifetime = 4 * IncidentOutbox.ResendInterval;
-
     /// <summary>Serializes incidents as alerts.</summary>
     /// <param name="incidents">Each incident with the severity that was last sent for it.</param>
     public static byte[] Write(IEnumerable<(Incident Incident, Severity Sent)> incidents, string service, DateTimeOffset now)
@@ -28,13 +27,13 @@ internal sealed record AlertmanagerPayload(
             }
 
             if (sent != incident.Level) alerts.Add(Of(incident, sent, service, now));
-            alerts.Add(Of(incident, incident.Level, service, now + Lifetime));
+            alerts.Add(Of(incident, incident.Level, service, end: null));
         }
 
         return JsonSerializer.SerializeToUtf8Bytes([.. alerts], WebhookJson.Default.AlertmanagerPayloadArray);
     }
 
-    private static AlertmanagerPayload Of(Incident incident, Severity level, string service, DateTimeOffset end)
+    private static AlertmanagerPayload Of(Incident incident, Severity level, string service, DateTimeOffset? end)
     {
         Dictionary<string, string> labels = new()
         {
@@ -49,6 +48,6 @@ internal sealed record AlertmanagerPayload(
         if (incident.Advice is { } advice) content["description"] = advice;
 
         // Alertmanager rejects an alert that ends before it starts, which can happen after a clock adjustment.
-        return new AlertmanagerPayload(labels, content, incident.Began < end ? incident.Began : end, end);
+        return new AlertmanagerPayload(labels, content, end < incident.Began ? end.Value : incident.Began, end);
     }
 }

@@ -211,7 +211,7 @@ public sealed class WebhookTests
             ("10", "node-1", "Start it."),
             ((string?)alert["labels"]!["chain"], (string?)alert["labels"]!["node"],
                 (string?)alert["annotations"]!["description"]));
-        Assert.True((DateTimeOffset)alert["endsAt"]! < time.GetUtcNow().AddMinutes(5));
+        Assert.True((DateTimeOffset)alert["endsAt"]! <= time.GetUtcNow().AddMinutes(5));   // the default resolve_timeout
 
         await alertmanager.RestartAsync();
         time.Skip(IncidentOutbox.ResendInterval);
@@ -225,6 +225,18 @@ public sealed class WebhookTests
                 return alertmanager.GetFiringAsync();
             },
             firing => firing == expected, static firing => firing);
+    }
+
+    [Fact]
+    public void Alertmanager_alert_has_an_end_only_once_it_is_resolved()
+    {
+        Incident open = IncidentOf(1);
+
+        Assert.Equal((false, true), (HasEnd(open), HasEnd(open with { Ended = open.Began })));
+
+        static bool HasEnd(Incident incident) =>
+            JsonNode.Parse(AlertmanagerPayload.Write([(incident, incident.Level)], "opsync", incident.Began))![0]!
+                .AsObject().ContainsKey("endsAt");
     }
 
     /// <summary>A delayed heartbeat would wrongly signal that the service is working now.</summary>
