@@ -11,8 +11,15 @@ public sealed class NodeStepExecutor(INodeStore store)
         top, await ConfirmRankAsync(safe, TrustRank.Safe), await ConfirmRankAsync(finalized, TrustRank.Finalized));
 
     /// <inheritdoc cref="INodeLinks.FindTipAsync(ulong, NodeSyncTarget, ulong, CancellationToken)"/>
-    public async Task<NodeSyncTarget?> FindTipAsync(NodeSyncTarget tip, ulong height) =>
-        await FindAsync(height) is { } entry ? tip.At(new BlockId(height, entry.Hash), entry.Rank) : null;
+    public async Task<NodeSyncTarget?> FindTipAsync(NodeSyncTarget tip, ulong height)
+    {
+        if (await FindAsync(height) is not { } entry) return null;
+        NodeSyncTarget target = tip.At(new BlockId(height, entry.Hash), entry.Rank);
+
+        // A safe head above a gap may be on another branch than the blocks that were marked safe before it.
+        return entry.Rank == TrustRank.Safe && tip.Safe is { } safe && safe.Number > height
+            && await store.FindRunEndAsync(height) < safe.Number ? target with { Safe = null } : target;
+    }
 
     /// <param name="step">One that needs only the node and the store.</param>
     public Task<NodeStepResult> DoAsync(NodeStep step, INodeCalls node) => step switch

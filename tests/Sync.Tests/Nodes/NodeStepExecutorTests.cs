@@ -53,6 +53,19 @@ public sealed class NodeStepExecutorTests
         Assert.Equal((toldSafe, toldFinal), (tip.Safe?.Number, tip.Finalized?.Number));
     }
 
+    [Theory]
+    [InlineData(25UL, false)]
+    [InlineData(35UL, true)]
+    public async Task Lagging_target_is_safe_only_if_it_is_linked_to_the_safe_head(ulong brokenAt, bool isSafe)
+    {
+        ListStore store = new() { RankAt = static _ => Safe, BrokenAt = brokenAt };
+
+        NodeSyncTarget? target = await new NodeStepExecutor(store).FindTipAsync(
+            new NodeSyncTarget(store.At(40), store.At(30)), 20);
+
+        Assert.Equal(new NodeSyncTarget(store.At(20), isSafe ? store.At(20) : null), target);
+    }
+
     /// <param name="left">First height that is reorged after the node got its blocks.</param>
     [Theory]
     [InlineData(0, 40, HeadRelation.Canonical)]
