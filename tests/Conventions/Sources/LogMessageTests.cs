@@ -12,7 +12,7 @@ public sealed partial class LogMessageTests
         string[] ids =
             [.. SourceTree.CSharp("src").SelectMany(static f => EventId().Matches(f.Text)).Select(static m => m.Groups[1].Value)];
         Assert.True(ids.Length > 100);
-        Assert.Empty(ids.CountBy(static id => id).Where(static id => id.Value > 1));
+        Assert.DoesNotContain(ids.CountBy(static id => id), static id => id.Value > 1);
     }
 
     /// <summary>The standard names are Reason, Node, ChainId, PeerId and RangeId.</summary>
