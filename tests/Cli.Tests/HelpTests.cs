@@ -50,7 +50,8 @@ public sealed class HelpTests
         {
             foreach (string example in examples)
             {
-                string typed = example[(example.IndexOf("opsync ", StringComparison.Ordinal) + 7)..].Split(" | ")[0].TrimEnd(')');
+                string typed = example[(example.IndexOf("opsync ", StringComparison.Ordinal) + 7)..]
+                    .Split([" | ", " > "], StringSplitOptions.None)[0].TrimEnd(')');
                 ParseResult parsed = root.Parse(typed.Replace('\'', '"'));
                 Assert.Empty(parsed.Errors);
                 Assert.StartsWith(command == "opsync" ? "" : command, typed, StringComparison.Ordinal);

@@ -57,7 +57,7 @@ public sealed class QueryTests
                     Assert.True(
                         response.StatusCode == HttpStatusCode.BadRequest,
                         $"{method} {path}?{name}: {(int)response.StatusCode} {detail}");
-                    Assert.StartsWith($"{name} is ", detail, StringComparison.Ordinal);
+                    Assert.Matches($"^{name} (is|must be) ", detail);
                 }
             }
         }

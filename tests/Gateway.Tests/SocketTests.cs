@@ -114,7 +114,7 @@ public sealed class SocketTests
             (await client.CallAsync(
                 """{"jsonrpc":"2.0","id":1,"method":"eth_subscribe","params":["newPendingTransactions"]}"""))["error"]!;
         Assert.Equal(-32601, (int)pending["code"]!);
-        Assert.Contains("tells newHeads and logs only", (string)pending["message"]!, StringComparison.Ordinal);
+        Assert.Contains("supports only newHeads and logs", (string)pending["message"]!, StringComparison.Ordinal);
         Assert.NotNull((await client.CallAsync(Subscribe))["result"]);
         Assert.Equal(-32005, (int)(await client.CallAsync(Subscribe))["error"]!["code"]!);
         JsonNode overHttp = await door.PostAsync("/rpc/samples", Subscribe, HttpStatusCode.OK);

@@ -38,7 +38,7 @@ public sealed class ConfigDiffTests : IDisposable
         values.AddText("chains[0].network", "unichain", "test");
         ChainConfig chain = new ServiceConfigParser(values, Role.Up).Parse()!.Chains[0];
         Assert.Equal((130ul, "unichain", true), (chain.Spec.ChainId, chain.Name, chain.Following.IsOn));
-        Assert.Equal("0x833c6f278474a78658af91ae8edc926fe33a230e", $"{chain.Following.Signer}".ToLowerInvariant());
+        Assert.Equal("0xfaaca0a10e4a23c5e01485de07767547d4d8056d", $"{chain.Following.Signer}".ToLowerInvariant());
     }
 
     [Fact]

@@ -44,7 +44,7 @@ public sealed class FleetGrainTests
         Assert.True((await Turn().GetReport()).IsOut("a"));
         await UntilAsync("first", new() { ["a"] = 0 }, "done away");
         Assert.Contains(
-            "ended with 3", (await UntilAsync("first", new() { ["b"] = 3 }, "done failed")).Note, StringComparison.Ordinal);
+            "exited with code 3", (await UntilAsync("first", new() { ["b"] = 3 }, "done failed")).Note, StringComparison.Ordinal);
 
         Assert.Null((await Turn().BeginRollingRestart(s_post with { Command = "second" })).Refusal);
         Assert.NotNull((await Turn().StepRollingRestart(new RollingRestartStepPost { Command = "first" })).Refusal);

@@ -24,7 +24,7 @@ public sealed class GrainBatcherTests : ILogger
 
         Assert.Equal(1, batcher.Dropped);
         Assert.Equal([2], arrived);
-        Assert.Single(_warnings, w => w.Contains("never reached", StringComparison.Ordinal));
+        Assert.Single(_warnings, w => w.Contains("Dropped 1 Int32 messages", StringComparison.Ordinal));
     }
 
     [Fact]
