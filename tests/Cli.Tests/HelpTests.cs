@@ -24,7 +24,7 @@ public sealed class HelpTests
     [Theory]
     [InlineData("up")]
     [InlineData("config", "check")]
-    public async Task Help_of_the_service_has_its_settings_in_groups(params string[] command)
+    public async Task Service_help_lists_its_settings_in_groups(params string[] command)
     {
         string help = await HelpAsync([.. command, "--help"]);
 

@@ -176,7 +176,7 @@ public sealed class BlockTests(PlainHost plain) : IClassFixture<PlainHost>
     }
 
     [Fact]
-    public async Task Block_that_is_an_anchor_is_stored_and_so_are_its_parents()
+    public async Task Anchor_block_and_its_ancestors_are_stored()
     {
         await using RpcHost host = await RpcHost.StartAsync(Samples.Settings(trustPosts: false));
         await host.Grains.GetChain(Chain).PostAnchor(new Anchor(Samples.Facts(4).Id, TrustRank.Finalized));

@@ -35,7 +35,7 @@ public sealed class ChainAndPeerTests
     }
 
     [Fact]
-    public async Task Anchors_are_posted_with_a_rank_and_a_contradiction_is_a_conflict()
+    public async Task Anchors_are_posted_with_a_rank_and_a_contradicting_anchor_returns_a_conflict()
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         const string path = "/v1/chains/samples/anchors";

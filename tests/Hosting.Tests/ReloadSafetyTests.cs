@@ -123,7 +123,7 @@ public sealed class ReloadSafetyTests : IDisposable
     }
 
     [Fact]
-    public async Task Random_edits_change_the_service_only_as_the_last_valid_file_says()
+    public async Task Random_edits_apply_only_the_last_valid_configuration_file()
     {
         const int Seed = 72;
         Random random = Seeds.Create(Seed);

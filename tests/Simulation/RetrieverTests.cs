@@ -6,7 +6,7 @@ namespace OpSync.Simulation;
 public sealed class RetrieverTests
 {
     [Fact]
-    public void Basic_block_retrieval_of_one_block_is_one_request()
+    public void Fetching_one_block_takes_one_request()
     {
         World world = Scenario.Plan([Scenario.Honest("a"), Scenario.Honest("b")], 1_000, 1_000).Run();
         world.IsComplete();
@@ -87,7 +87,7 @@ public sealed class RetrieverTests
     }
 
     [Fact]
-    public void Moving_target_of_ranges_posted_as_the_chain_grows_is_reached_without_fetching_twice()
+    public void Ranges_posted_as_the_chain_grows_complete_without_fetching_a_block_twice()
     {
         WorldPlan plan = Scenario.Plan([Scenario.Honest("a"), Scenario.Honest("b")], 1_000, 1_040);
         RangePlan[] ranges =

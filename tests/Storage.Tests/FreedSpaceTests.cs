@@ -41,7 +41,7 @@ public sealed class FreedSpaceTests : IDisposable
     /// There was no space to create the file, but appending an already known block makes the index reference it.
     /// </summary>
     [Fact]
-    public async Task Directory_whose_next_payload_file_was_never_made_opens()
+    public async Task Directory_opens_if_its_next_payload_file_was_never_created()
     {
         await using (DataDirectory full = Open(new StorageOptions { PayloadFileBytes = 1, PayloadBytesMax = 200_000 }))
         {
@@ -200,7 +200,7 @@ public sealed class FreedSpaceTests : IDisposable
 
     /// <summary>.NET ignores some fsync errors. This device returns one of them.</summary>
     [Fact]
-    public void Sync_that_fails_is_an_error()
+    public void Failed_disk_sync_is_reported_as_an_error()
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "the device is one of Linux");
         using FileStream device = new("/dev/null", FileMode.Open, FileAccess.Write, FileShare.ReadWrite);

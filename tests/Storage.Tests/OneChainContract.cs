@@ -116,7 +116,7 @@ public abstract class OneChainContract : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Latest_changes_are_kept()
+    public async Task Only_the_most_recent_reorgs_are_retained()
     {
         await Store.AppendAsync([.. _old.Items(20, 22, TrustRank.Signed), .. _new.Items(Split, 22, TrustRank.Signed)], Token);
         for (int i = 0; i < StoredReorg.KeptMax + 5; i++)

@@ -39,7 +39,7 @@ public abstract class StateStoreContract : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Write_with_the_wrong_version_changes_nothing_and_names_the_stored_one()
+    public async Task Write_with_the_wrong_version_changes_nothing_and_reports_the_stored_version()
     {
         Assert.Equal(new StateChange(false, null), await Store.WriteAsync(Key, 5, [9], Token));
         long first = (await Store.WriteAsync(Key, null, [1], Token)).Version!.Value;

@@ -137,7 +137,7 @@ public abstract class TrieStoreContract : IAsyncLifetime
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
-    public async Task Prune_deletes_exactly_what_no_kept_root_needs(int seed)
+    public async Task Prune_deletes_exactly_the_items_unreachable_from_retained_roots(int seed)
     {
         TrieItem[] items = TestTrie.Random((2 * TrieSweep.StepLength) + 500, seed);
         StateRoot[] roots = await FillAsync(items);

@@ -8,7 +8,7 @@ internal static class SecretFileReader
     /// <summary>Shorter header values are not credentials, and redacting them would garble messages.</summary>
     private const int LengthMin = 8;
 
-    /// <summary>Returns the last word of each line: a key without its 0x prefix, or a header value without its scheme.</summary>
+    /// <summary>Returns the last token of each line: a key without its 0x prefix, or a header value without its scheme.</summary>
     public static IEnumerable<Secret> Read(string file)
     {
         // Reading a pipe would consume it.

@@ -65,13 +65,13 @@ internal sealed record Setting(string Path, SettingKind Kind, string? Default, s
     /// <summary>True if the setting references a file whose content is also watched for changes.</summary>
     public bool HasContent => Kind == SettingKind.Path && IsLive;
 
-    /// <summary>True if it belongs to an entry of a list.</summary>
+    /// <summary>True if the setting belongs to a list entry.</summary>
     public bool IsIndexed => Path.Contains("[]", StringComparison.Ordinal);
 
     /// <summary>The flag, such as <c>--http-open-read</c>. Settings of list entries have no flag and use <c>--set</c>.</summary>
     public string Flag => "--" + SplitWords('-').ToLowerInvariant();
 
-    /// <summary><c>OPSYNC_HTTP_OPEN_READ</c>, <c>OPSYNC_CHAINS_0_PEERS</c>.</summary>
+    /// <summary>The environment variable, such as <c>OPSYNC_HTTP_OPEN_READ</c> or <c>OPSYNC_CHAINS_0_PEERS</c>.</summary>
     public string Variable => "OPSYNC_" + SplitWords('_').ToUpperInvariant().Replace("[]", "_N", StringComparison.Ordinal);
 
     /// <summary>

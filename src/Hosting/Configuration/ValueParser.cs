@@ -85,14 +85,14 @@ internal static class ValueParser
             $"{option} '{text}' is not NUMBER:HASH, "
             + $"for example 109279679:0x352169a828ac9ccb594e907135d07bfa7a75b3ebe5c53fb256f27e8b264cca83.");
 
-    /// <summary>An address of this machine to listen on.</summary>
+    /// <summary>Parses a local listen address.</summary>
     public static Multiaddr ListenAddress(string text, string option = "--listen") =>
         Multiaddr.TryParse(text, out Multiaddr? address) && address is { TcpPort: not null, IpAddress: not null }
             ? address
             : throw new UsageException(
                 $"{option} '{text}' must be a TCP multiaddr of an IP address, for example /ip4/0.0.0.0/tcp/9223.");
 
-    /// <summary>A multiaddr; with <paramref name="needsPeer"/> it must end in /p2p/ID.</summary>
+    /// <summary>Parses a multiaddr. If <paramref name="needsPeer"/> is true, it must end in /p2p/ID.</summary>
     public static Multiaddr Address(string option, string text, bool needsPeer)
     {
         if (!Multiaddr.TryParse(text, out Multiaddr? address) || !address.CanBeDialled)

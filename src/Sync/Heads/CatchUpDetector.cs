@@ -51,7 +51,7 @@ public sealed class CatchUpDetector(TimeSpan floor)
     public bool IsCaughtUp(DateTimeOffset now)
     {
         if (_newest is not { } newest) return false;
-        if (_receivedAt > now) _receivedAt = now;   // our clock was set back
+        if (_receivedAt > now) _receivedAt = now;   // the local clock moved backward
         double silence = (now - _receivedAt).TotalSeconds, age = (now - newest).TotalSeconds, least = floor.TotalSeconds;
         if (_gaps.Count < GapsMin) return silence >= least;
         double gap = _gaps.Average(), far = Math.Max(FarBehind * gap, FarBehindSeconds);

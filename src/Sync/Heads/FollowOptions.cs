@@ -8,7 +8,7 @@ public sealed record FollowOptions
     /// <summary>The value of <see cref="Depth"/> for the whole chain.</summary>
     public const ulong All = ulong.MaxValue;
 
-    /// <summary>False if the chain is not to be followed: only posted ranges are filled then.</summary>
+    /// <summary>False if the chain is not followed, in which case only requested ranges are synced.</summary>
     public bool IsOn { get; init; } = true;
 
     /// <summary>Number of blocks to keep below the first known head.</summary>
@@ -23,10 +23,10 @@ public sealed record FollowOptions
     /// <summary>True if the signer is the built-in one of a known network.</summary>
     public bool IsNetworkSigner { get; init; }
 
-    /// <summary>L1 endpoint that is asked for the signer, or null.</summary>
+    /// <summary>L1 endpoint from which the signer is read, or null.</summary>
     public Uri? L1 { get; init; }
 
-    /// <summary>The contract on L1 that names the signer, or null if unknown.</summary>
+    /// <summary>The L1 contract that stores the signer address, or null if unknown.</summary>
     public Address? SystemConfig { get; init; }
 
     /// <summary>The trusted sources, whose majority decides the safe and finalized heads.</summary>
@@ -35,7 +35,7 @@ public sealed record FollowOptions
     /// <summary>True if the operator has decided that the sources win a conflict with the sequencer.</summary>
     public bool FollowsSourcesInConflict { get; init; }
 
-    /// <summary>The first of them, or null.</summary>
+    /// <summary>The first trusted source, or null.</summary>
     public SourceEndpoint? Source => Sources.Count > 0 ? Sources[0] : null;
 
     /// <summary>True if the two differ only in the sources' headers, which needs no restart of fork choice.</summary>
@@ -50,7 +50,7 @@ public sealed record FollowOptions
 /// <param name="Headers">Headers that each request carries, for endpoints that want a key there.</param>
 public sealed record SourceEndpoint(Uri Url, SourceKind? Kind, IReadOnlyList<(string Name, string Value)> Headers)
 {
-    /// <summary>Its name within the cluster.</summary>
+    /// <summary>Identifies the source within the cluster.</summary>
     public string Key => Url.AbsoluteUri;
 
     /// <summary>The <see cref="Key"/> of an earlier source that this one duplicates and shares a vote with; or null.</summary>

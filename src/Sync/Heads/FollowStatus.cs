@@ -86,7 +86,7 @@ public readonly record struct FollowStatus(FollowState State, string Text)
 /// <summary>The state of a chain, for <see cref="FollowStatus"/> and reports.</summary>
 public sealed record FollowSnapshot(LegacyFollowState Record)
 {
-    /// <summary>Blocks that are missing below the head.</summary>
+    /// <summary>Number of missing blocks below the head.</summary>
     public ulong Missing { get; init; }
 
     /// <summary>A block of the head's chain, the higher-ranked block at its height, and that block's rank.</summary>
@@ -98,6 +98,6 @@ public sealed record FollowSnapshot(LegacyFollowState Record)
     /// <summary>Set if the latest signed block was too high for its timestamp: its height and the maximum.</summary>
     public (ulong Number, ulong Highest)? Impossible { get; init; }
 
-    /// <summary>The highest missing block where what is stored belongs to another branch.</summary>
+    /// <summary>The highest missing block whose height is occupied by a stored block of another branch.</summary>
     public BlockId? Broken { get; init; }
 }

@@ -6,7 +6,7 @@ namespace OpSync.Sync.Heads;
 /// <summary>Gives the head grain its chain's configuration and polls endpoints for it.</summary>
 public interface IHeadSourcePoller
 {
-    /// <summary>Rules of a chain, and how it is to be followed. Null if this process does not serve it.</summary>
+    /// <summary>Returns a chain's rules and follow options, or null if this process does not serve the chain.</summary>
     (ChainSpec Spec, FollowOptions Following)? Find(ulong chainId);
 
     /// <summary>
@@ -17,7 +17,7 @@ public interface IHeadSourcePoller
     /// <param name="height">The sources are asked for their block of this height, too.</param>
     void KeepPolling(ulong chainId, IReadOnlyList<SourceEndpoint> offered, bool isSignerInDoubt = false, ulong? height = null);
 
-    /// <summary>Asks other OpSync peers for the block that the chain's signer signed at a height.</summary>
-    /// <returns>The block; null if none of them has it with its signature.</returns>
+    /// <summary>Requests from other OpSync peers the block that the chain's signer signed at a height.</summary>
+    /// <returns>The block, or null if no peer has it with its signature.</returns>
     Task<BlockId?> FindSignedAsync(ulong chainId, ulong number, CancellationToken cancellationToken);
 }

@@ -11,7 +11,7 @@ public sealed class LegacyFollowState
     /// <summary>The depth by which <see cref="From"/> was chosen.</summary>
     public ulong Depth { get; set; }
 
-    /// <summary>The highest stored block to which there is no gap from <see cref="From"/> on.</summary>
+    /// <summary>The highest block of the contiguous run that starts at <see cref="From"/>.</summary>
     public BlockId? ContiguousHead { get; set; }
 
     /// <summary>Latest trusted block.</summary>
@@ -32,7 +32,7 @@ public sealed class LegacyFollowState
     /// <summary>Rejected signed blocks. Their descendants are rejected too.</summary>
     public IReadOnlyList<BlockId> Refused { get; set; } = [];
 
-    /// <summary>Gaps that ranges fill now, by the ranges' ids.</summary>
+    /// <summary>Gaps that are being backfilled, by range ID.</summary>
     public Dictionary<string, Gap> Backfills { get; } = new(StringComparer.Ordinal);
 
     /// <summary>The latest reorgs, oldest first.</summary>

@@ -22,10 +22,10 @@ public sealed class ReorgPlanner(SetCanonicalRequest request, int depthMax)
     /// <summary>The result; null while the walk continues. If done, <see cref="Changes"/> must be made canonical.</summary>
     public SetCanonicalResult? Outcome { get; private set; }
 
-    /// <summary>Blocks that get their height or a rank, ascending.</summary>
+    /// <summary>Blocks that become canonical or get a higher rank, in ascending order.</summary>
     public IReadOnlyList<BlockId> Changes => [.. Enumerable.Reverse(_changes)];
 
-    /// <summary>Takes the canonical entry of the height of <see cref="At"/>.</summary>
+    /// <summary>Processes the canonical entry at the height of <see cref="At"/>.</summary>
     /// <returns>True if the parent of that block is needed next.</returns>
     public bool Take(CanonicalEntry? entry)
     {
@@ -51,7 +51,7 @@ public sealed class ReorgPlanner(SetCanonicalRequest request, int depthMax)
         return (_depth++ < depthMax && At.Number > 0) || End(SetCanonicalOutcome.Missing);
     }
 
-    /// <summary>Takes the parent of <see cref="At"/>; null if that block is not stored.</summary>
+    /// <summary>Moves to the parent of <see cref="At"/>. Pass null if that block is not stored.</summary>
     public void Descend(Hash32? parent)
     {
         if (parent is not { } hash) End(SetCanonicalOutcome.Missing);

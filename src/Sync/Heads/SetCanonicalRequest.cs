@@ -32,6 +32,6 @@ public enum SetCanonicalOutcome
     /// <summary>An ancestor is not stored.</summary>
     Missing,
 
-    /// <summary>A height is held by a higher rank.</summary>
+    /// <summary>A block of a higher rank is canonical at one of the heights.</summary>
     Forbidden,
 }

@@ -19,13 +19,13 @@ public sealed class SignerRotation
     public SignerRotation(Address? current, Address? previous, DateTimeOffset changedAt) =>
         (_current, _previous, _changedAt) = (current, previous, changedAt);
 
-    /// <summary>When the signer changed last.</summary>
+    /// <summary>Time of the last signer change.</summary>
     public DateTimeOffset ChangedAt => _changedAt;
 
     /// <summary>Returns the accepted signers.</summary>
     public BlockSigners At(DateTimeOffset now)
     {
-        if (_changedAt > now) _changedAt = now;   // our clock was set back
+        if (_changedAt > now) _changedAt = now;   // the local clock moved backward
         return new BlockSigners(_current, now - _changedAt < Grace ? _previous : null);
     }
 

@@ -5,10 +5,10 @@ namespace OpSync.Sync.Nodes;
 /// </summary>
 public static class ClientName
 {
-    /// <summary>op-geth and its relatives.</summary>
+    /// <summary>op-geth and its derivatives.</summary>
     public const string Geth = "Geth";
 
-    /// <summary>op-reth and its relatives.</summary>
+    /// <summary>op-reth and its derivatives.</summary>
     public const string Reth = "reth";
 
     /// <summary>Nethermind, which reports this name itself.</summary>

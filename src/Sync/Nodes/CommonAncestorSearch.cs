@@ -23,7 +23,7 @@ internal sealed class CommonAncestorSearch(ulong newest, ulong genesis, ulong de
     private ulong _step = 1;
     private bool _isLast;
 
-    /// <summary>True once nothing more has to be compared.</summary>
+    /// <summary>True once the search has finished.</summary>
     public bool IsOver { get; private set; }
 
     /// <summary>
@@ -31,16 +31,16 @@ internal sealed class CommonAncestorSearch(ulong newest, ulong genesis, ulong de
     /// </summary>
     public BlockId? Found { get; private set; }
 
-    /// <summary>True if the node has no block of a height that it had: it went back.</summary>
+    /// <summary>True if the node no longer has a block at a height that it had before, which means it was rewound.</summary>
     public bool HasLost { get; private set; }
 
     /// <summary>True if the node cannot report its blocks.</summary>
     public bool IsUnavailable { get; private set; }
 
-    /// <summary>True if the node has all that is stored, and more.</summary>
+    /// <summary>True if the node is ahead of the stored chain on the same branch.</summary>
     public bool IsAhead => Found is { } found && _high is null && found.Number < newest;
 
-    /// <summary>True if the node has other blocks above the one found.</summary>
+    /// <summary>True if the node diverges from the stored chain above the common ancestor.</summary>
     public bool IsFork => _high is not null;
 
     /// <summary>True if the result was not verified on both sides.</summary>

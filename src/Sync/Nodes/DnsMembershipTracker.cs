@@ -2,13 +2,13 @@ namespace OpSync.Sync.Nodes;
 
 /// <summary>Compares the nodes that a DNS name resolves to with those found earlier, to add and remove nodes.</summary>
 /// <remarks>
-/// Such a name may leave out a client that is not ready, or give a few of many each time:
+/// A lookup may omit a client that is not ready, or return only a subset of the clients each time:
 /// <code>
-/// the name              the client    is forgotten after
-/// does not have it      is silent     5 s, or 10 min if others have come back lately
-/// does not have it      answers       10 min
-/// cannot be resolved    is silent     10 min
-/// cannot be resolved    answers       no time
+/// DNS lookup          client         is removed after
+/// omits the client    unreachable    5 s, or 10 min if other clients reappeared recently
+/// omits the client    responds       10 min
+/// fails               unreachable    10 min
+/// fails               responds       never
 /// </code>
 /// </remarks>
 public sealed class DnsMembershipTracker

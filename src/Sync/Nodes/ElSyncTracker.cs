@@ -90,7 +90,7 @@ internal sealed class ElSyncTracker(EngineDriverOptions options)
     /// <summary>True if the client reports sync stages, and they have advanced recently.</summary>
     public bool IsAdvancing(Instant now) => _isStaged && now - _movedAt < StageMax;
 
-    /// <summary>What to do next.</summary>
+    /// <summary>Returns the next step.</summary>
     public NodeStep Next(BlockId top, Instant now)
     {
         if (now >= _pollAt) return new NodeStep.Look();

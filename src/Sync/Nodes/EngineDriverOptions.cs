@@ -2,7 +2,7 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Sync.Nodes;
 
-/// <summary>How an execution client is driven.</summary>
+/// <summary>Options for driving an execution client.</summary>
 public sealed record EngineDriverOptions
 {
     /// <summary>Whether OpSync or the client itself fetches missing blocks.</summary>
@@ -11,7 +11,7 @@ public sealed record EngineDriverOptions
     /// <summary>True if the client's heads can be checked against L1.</summary>
     public bool ChecksHeads { get; init; }
 
-    /// <summary>The genesis block. A client whose finalized block this is has finalized nothing yet.</summary>
+    /// <summary>Height of the genesis block. A client that reports it as finalized has not finalized any block yet.</summary>
     public ulong Genesis { get; init; }
 
     /// <summary>Time between two blocks of the chain.</summary>

@@ -23,10 +23,10 @@ public interface INodeCalls
     Task<NodeStepResult> DoAsync(NodeStep step);
 }
 
-/// <summary>What <see cref="NodeStepExecutor"/> reads of the stored chain. It may change between two reads.</summary>
+/// <summary>Read access to the stored chain for <see cref="NodeStepExecutor"/>. The chain may change between two reads.</summary>
 public interface INodeStore
 {
-    /// <summary>The first block of the chain. It is never stored, and always right.</summary>
+    /// <summary>The genesis block. It is never stored and is always canonical.</summary>
     BlockId Genesis { get; }
 
     /// <summary>The canonical entry of a height, or null.</summary>

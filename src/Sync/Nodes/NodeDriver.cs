@@ -129,7 +129,7 @@ public abstract class NodeDriver(Instant now)
         return _restarts.Count;
     }
 
-    /// <summary>Blocks per second by which the head moves.</summary>
+    /// <summary>Returns the rate at which the head advances, in blocks per second.</summary>
     public double SpeedAt(Instant now)
     {
         _rate.Advance(now - _start);
@@ -141,7 +141,7 @@ public abstract class NodeDriver(Instant now)
     {
     }
 
-    /// <summary>As <see cref="On"/>.</summary>
+    /// <summary>Handles a step result on behalf of <see cref="On"/>.</summary>
     protected abstract void Handle(NodeStepResult reply, Instant now);
 
     /// <summary>As <see cref="Next"/>, once any backoff has elapsed.</summary>

@@ -9,7 +9,7 @@ public enum NodeStatusCode
     /// <summary>The node is missing an ancestor of the block, or is in EL sync.</summary>
     Syncing,
 
-    /// <summary>The node keeps the block and has not checked it.</summary>
+    /// <summary>The node accepted the block without validating it.</summary>
     Accepted,
 
     /// <summary>The node rejected the block.</summary>
@@ -30,7 +30,7 @@ public enum NodeStatusCode
     /// <summary>The endpoint denied access.</summary>
     Forbidden,
 
-    /// <summary>It has no such method.</summary>
+    /// <summary>The node does not support the method.</summary>
     NoMethod,
 
     /// <summary>The node is on another chain or of another kind; see the text.</summary>
@@ -51,6 +51,6 @@ public enum NodeStatusCode
     /// <summary>The node does not have the block. An error or a pruned height does not imply this.</summary>
     Lacking,
 
-    /// <summary>It failed for another reason.</summary>
+    /// <summary>The call failed for another reason.</summary>
     Failed,
 }

@@ -12,11 +12,11 @@ public abstract record NodeStep
     /// <summary>Poll the node's heads.</summary>
     public sealed record Look : NodeStep;
 
-    /// <summary>Find out which heads L1 supports. Done at the start and after a reset.</summary>
-    /// <param name="Heads">Those of the node.</param>
+    /// <summary>Determine which heads L1 supports. Runs at startup and after a reset.</summary>
+    /// <param name="Heads">The node's current heads.</param>
     public sealed record FindHeads(NodeHeads Heads) : NodeStep;
 
-    /// <summary>Compare the block of a height: the node's and ours.</summary>
+    /// <summary>Compare the node's block at a height with the stored block.</summary>
     public sealed record Compare(ulong Number) : NodeStep;
 
     /// <summary>Query the node's block at a height below its head. The result is valid only if the head is unchanged.</summary>

@@ -21,7 +21,7 @@ public sealed class NodeStepExecutor(INodeStore store)
             && await store.FindRunEndAsync(height) < safe.Number ? target with { Safe = null } : target;
     }
 
-    /// <param name="step">One that needs only the node and the store.</param>
+    /// <param name="step">A step that needs only the node and the store.</param>
     public Task<NodeStepResult> DoAsync(NodeStep step, INodeCalls node) => step switch
     {
         NodeStep.Look => GetHeadsAsync(node),

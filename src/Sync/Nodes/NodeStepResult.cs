@@ -12,7 +12,7 @@ public abstract record NodeStepResult
     /// <summary>Number of calls during the step that got no response.</summary>
     public int FailedCalls { get; init; }
 
-    /// <summary>Time that a client took for the blocks that it executed.</summary>
+    /// <summary>Time that the client spent executing the blocks.</summary>
     public TimeSpan ExecutionTime { get; init; }
 
     /// <summary>The node reported its heads.</summary>
@@ -36,7 +36,7 @@ public abstract record NodeStepResult
     /// <summary>The heads that L1 supports.</summary>
     public sealed record Found(NodeHeads Heads) : NodeStepResult;
 
-    /// <summary>Both blocks of a height; null where there is none.</summary>
+    /// <summary>The node's block and the stored block at a height; each is null if absent.</summary>
     public sealed record Compared(ulong Number, BlockId? Theirs, BlockId? Ours) : NodeStepResult;
 
     /// <summary>
@@ -44,7 +44,7 @@ public abstract record NodeStepResult
     /// </summary>
     public sealed record Untold(ulong Number, BlockId? Ours) : NodeStepResult;
 
-    /// <summary>The node's block of a height below its head; null where there is none.</summary>
+    /// <summary>The node's block at a height below its head; null if absent.</summary>
     public sealed record Confirmed(BlockId? Theirs) : NodeStepResult;
 
     /// <summary>The node cannot report its block at the height to confirm.</summary>
@@ -67,7 +67,7 @@ public abstract record NodeStepResult
     /// <summary>A reset was requested. The next poll shows whether it had an effect.</summary>
     public sealed record WasReset : NodeStepResult;
 
-    /// <summary>The step could not be done.</summary>
+    /// <summary>The step failed.</summary>
     public sealed record Failed(NodeRpcResponse Response) : NodeStepResult;
 
     /// <summary>A backfill was requested.</summary>
@@ -84,7 +84,7 @@ public enum PushStopReason
     /// <summary>The next block is not stored here.</summary>
     Missing,
 
-    /// <summary>The next block has another parent than the node's head.</summary>
+    /// <summary>The next block's parent is not the node's head.</summary>
     Detached,
 
     /// <summary>The node did not accept the next block.</summary>

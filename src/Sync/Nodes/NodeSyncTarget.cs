@@ -66,7 +66,7 @@ public sealed record ResolvedNodeEndpoint(string Address, int Port);
 /// <summary>Relation of a node's head to the stored chain.</summary>
 public enum HeadRelation
 {
-    /// <summary>It is not stored here.</summary>
+    /// <summary>The block is not stored.</summary>
     Unknown,
 
     /// <summary>It is canonical.</summary>

@@ -208,7 +208,7 @@ public sealed class OpNodeDriver(Instant now, ulong? seen = null, ulong genesis 
     private void Fail(NodeRpcResponse response, BlockId? at, Instant now)
     {
         (_isPolled, _posted) = (false, null);
-        // after a restart, a reset may help that did not before
+        // After the node restarts, a reset may succeed even if an earlier one did not.
         if (response.Status == NodeStatusCode.Unreachable) _recovery = null;
         (NodeState state, string text) = NodeErrorMessages.Explain(NodeKind.OpNode, response, at);
         BackOff(state, text, now, response.Status == NodeStatusCode.Unreachable ? ReconnectInterval : null);

@@ -22,10 +22,10 @@ internal sealed class OpNodeHeadProbe(ulong? seen, ulong genesis)
     private int _tries;
     private (ulong Block, Instant At)? _last;
 
-    /// <summary>Height of the block that it got last.</summary>
+    /// <summary>Height of the last block sent to the node.</summary>
     public ulong Block => _last?.Block ?? genesis + 1;
 
-    /// <summary>True if even the first block of the chain did not help.</summary>
+    /// <summary>True if the node reported no head even after it was sent the first block after genesis.</summary>
     public bool IsExhausted { get; private set; }
 
     /// <summary>Returns the block to send; null to keep waiting for the previous one.</summary>
@@ -44,6 +44,6 @@ internal sealed class OpNodeHeadProbe(ulong? seen, ulong genesis)
         return new NodeStep.Push(block, block, Parent: null);
     }
 
-    /// <summary>The block was not stored here: it is tried again.</summary>
+    /// <summary>Retries the last block, which could not be sent because it was not stored.</summary>
     public void Repeat() => (_last, _tries) = (_last!.Value with { At = default }, _tries - 1);
 }

@@ -5,15 +5,15 @@ namespace OpSync.Sync.Nodes;
 /// <summary>Recovers an op-node whose head was reorged out.</summary>
 /// <remarks>
 /// <code>
-/// where both part ──► the new branch from there on ──► after 3 s a reset, once ──► L1
-///   ▲                                                    │
-///   └────────────────── every 10 s ◄─────────────────────┘
+/// find the fork point ──► send the new branch ──► after 3 s, reset once ──► L1
+///   ▲                                               │
+///   └────────────────── every 10 s ◄────────────────┘
 /// </code>
-/// base-consensus and kona-node may accept the new branch. op-node accepts nothing below its head; a reset takes it back to the
-/// last block that L1 supports, at the cost of a few seconds of reading L1. If neither works, the next batch does.
+/// base-consensus and kona-node may accept the new branch. op-node accepts nothing below its head; a reset rewinds it to the last
+/// block that L1 supports, at the cost of a few seconds of reading L1. If neither works, the next batch on L1 recovers the node.
 /// </remarks>
-/// <param name="orphaned">Its newest block.</param>
-/// <param name="genesis">Height of the first block of the chain.</param>
+/// <param name="orphaned">The node's latest block.</param>
+/// <param name="genesis">Height of the genesis block.</param>
 internal sealed class OpNodeReorgRecovery(BlockId orphaned, ulong genesis)
 {
     private static readonly TimeSpan ResetDelay = TimeSpan.FromSeconds(3), RetryInterval = TimeSpan.FromSeconds(10);
@@ -24,13 +24,13 @@ internal sealed class OpNodeReorgRecovery(BlockId orphaned, ulong genesis)
     /// <summary>The head that was reorged out.</summary>
     public BlockId OrphanedHead => orphaned;
 
-    /// <summary>Its safe block, or null. It may fall while the head stays.</summary>
+    /// <summary>The node's safe block, or null. It may move backward while the head is unchanged.</summary>
     public BlockId? Safe { get; set; }
 
-    /// <summary>True once it was reset.</summary>
+    /// <summary>True once the node has been reset.</summary>
     public bool IsReset { get; private set; }
 
-    /// <summary>What to do next; null to wait.</summary>
+    /// <summary>Returns the next step, or null to wait.</summary>
     public NodeStep? Next(BlockId top, Instant now)
     {
         if (_sentAt is { } at)
@@ -53,7 +53,7 @@ internal sealed class OpNodeReorgRecovery(BlockId orphaned, ulong genesis)
         // If the node cannot report its blocks, assume that its safe block is shared.
         BlockId? shared = _common.IsAssumed ? Safe ?? _common.Found : _common.Found ?? Safe;
         if (shared is not { } fork || fork.Number > top.Number) return Wait(now);
-        if (fork.Number == top.Number) return null;   // the new branch has yet to come
+        if (fork.Number == top.Number) return null;   // the new branch is not stored yet
         _sentAt = now;
         return new NodeStep.Push(
             fork.Number + 1, Math.Min(top.Number, fork.Number + OpNodeDriver.WindowMax), fork.Hash);

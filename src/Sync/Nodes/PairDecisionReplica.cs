@@ -1,26 +1,28 @@
 namespace OpSync.Sync.Nodes;
 
-/// <summary>What operators have decided, of two services for one fleet: what one of them hears holds at both.</summary>
+/// <summary>
+/// Replicates operator decisions between the two instances of an HA pair, so that a decision made on one applies to both.
+/// </summary>
 /// <remarks>
-/// Each decision has two counts: how often either service has changed it. Whoever has seen all changes of the other is right,
-/// whatever the clocks say. So a pause that was taken back while the two could not reach each other stays taken back.
+/// Each decision has a version vector: the number of changes made by each instance. A version that includes all changes of the
+/// other wins, regardless of clock skew. A node that was resumed during a network partition therefore stays resumed.
 /// <code>
-///            here    there
-/// paused     1 0     1 0     both know it, and the link is cut
-/// resumed    2 0     1 0     2 0 has seen all that 1 0 has: it counts
+///            local   remote
+/// paused     1 0     1 0     both have the pause, then the connection is lost
+/// resumed    2 0     1 0     2 0 includes all changes of 1 0, so it wins
 /// </code>
-/// Only if both have changed the same thing meanwhile, the later one counts. Its time crosses the link as an age, since the
-/// clocks may differ.
+/// If both instances changed the same decision concurrently, the later change wins. Its time is transmitted as an age, because
+/// the clocks may differ.
 /// </remarks>
 public sealed class PairDecisionReplica(IEnumerable<PairDecision> known)
 {
-    /// <summary>Beyond this, decisions are forgotten: first those that leave things as they begin, the oldest first.</summary>
+    /// <summary>Maximum number of decisions. Those that restore the default are evicted first, oldest first.</summary>
     public const int DecisionsMax = 4_096;
 
-    /// <summary>Ages are known to within a message and its answer. What is closer was decided at the same time.</summary>
+    /// <summary>Ages are accurate to one round trip, so decisions within this interval are treated as simultaneous.</summary>
     private static readonly TimeSpan SameTime = TimeSpan.FromSeconds(10);
 
-    /// <summary>An end that was written down is read again to within this time.</summary>
+    /// <summary>Tolerance for an end time that was persisted and read back.</summary>
     private static readonly TimeSpan SameEnd = TimeSpan.FromSeconds(2);
 
     private readonly Dictionary<string, PairDecision> _all = known.ToDictionary(static d => d.Key);
@@ -28,27 +30,30 @@ public sealed class PairDecisionReplica(IEnumerable<PairDecision> known)
     /// <summary>All decisions.</summary>
     public IReadOnlyCollection<PairDecision> All => _all.Values;
 
-    /// <summary>Rises with each change, which is to be written down.</summary>
+    /// <summary>Incremented on each change, which the caller must persist.</summary>
     public long Changes { get; private set; }
 
-    /// <summary>A decision, or null.</summary>
+    /// <summary>Returns the decision for a key, or null.</summary>
     public PairDecision? Find(string key) => _all.GetValueOrDefault(key);
 
-    /// <summary>Takes how something stands here. If the last decision did not leave it so, somebody has decided here.</summary>
-    /// <param name="mark">Changes with each decision that is carried out here.</param>
-    /// <param name="value">What was decided; empty for how all begins.</param>
+    /// <summary>
+    /// Records the local state. If it differs from the result of the last decision, it counts as a new local decision.
+    /// </summary>
+    /// <param name="mark">Changes whenever a decision is applied locally.</param>
+    /// <param name="value">The decided value; empty for the default.</param>
     public void RecordLocal(string key, string mark, string value, Instant? end, Instant now)
     {
         PairDecision? last = Find(key);
         if (last is null ? value.Length == 0 : last.Mark is null || last.Mark == mark) return;
 
-        // A pause that runs out is nobody's decision. As the later one, it would end a pause that the other got meanwhile.
+        // An expired pause is not a decision. Otherwise it would win as the later change and end a newer pause on the other
+        // instance.
         if (value.Length == 0 && last?.End <= now + SameEnd) MarkApplied(key, mark);
         else Set(new PairDecision(key, value, (last?.Own ?? 0) + 1, last?.Others ?? 0, now) { End = end, Mark = mark });
     }
 
-    /// <summary>Takes a decision of the other service, with the counts as they are seen from here.</summary>
-    /// <returns>True if it has to be carried out here.</returns>
+    /// <summary>Merges a decision of the other instance, whose counters are given from this instance's perspective.</summary>
+    /// <returns>True if the decision must be applied locally.</returns>
     public bool Merge(PairDecision theirs)
     {
         if (Find(theirs.Key) is not { } ours)
@@ -60,7 +65,7 @@ public sealed class PairDecisionReplica(IEnumerable<PairDecision> known)
         bool isNewer = theirs.Own >= ours.Own && theirs.Others >= ours.Others;
         bool isOlder = theirs.Own <= ours.Own && theirs.Others <= ours.Others;
         PairDecision winner = isNewer == isOlder ? Later(ours, theirs) : isNewer ? theirs : ours;
-        bool isAgain = isNewer && !isOlder;   // somebody has decided it once more, and things may have moved meanwhile
+        bool isAgain = isNewer && !isOlder;   // the decision was repeated, and the local state may have changed since
         bool isApplied = ours.Mark is not null && !isAgain && IsSame(ours, winner);
         PairDecision next = (isApplied ? ours : winner) with
         {
@@ -72,11 +77,13 @@ public sealed class PairDecisionReplica(IEnumerable<PairDecision> known)
         return !isApplied;
     }
 
-    /// <summary>A decision was carried out here.</summary>
+    /// <summary>Records that a decision was applied locally.</summary>
     public void MarkApplied(string key, string mark) => Set(_all[key] with { Mark = mark });
 
-    /// <summary>Of two decisions at the same time, both services have to choose the same one: that with more to say. So who is
-    /// paused at one of them stays so.</summary>
+    /// <summary>
+    /// Returns the later decision. For simultaneous decisions both instances must choose the same one, so the greater value wins.
+    /// A node that is paused on either instance therefore stays paused.
+    /// </summary>
     private static PairDecision Later(PairDecision one, PairDecision other)
     {
         TimeSpan later = one.At - other.At;
@@ -104,17 +111,17 @@ public sealed class PairDecisionReplica(IEnumerable<PairDecision> known)
     }
 }
 
-/// <summary>Something that an operator has decided.</summary>
-/// <param name="Key">What it is about.</param>
-/// <param name="Value">What was decided; empty for how all begins.</param>
-/// <param name="Own">How often it was changed here, as far as the service knows from which it is.</param>
-/// <param name="Others">How often it was changed at the other service, likewise.</param>
-/// <param name="At">When it was changed last.</param>
+/// <summary>An operator decision.</summary>
+/// <param name="Key">The subject of the decision.</param>
+/// <param name="Value">The decided value; empty for the default.</param>
+/// <param name="Own">Number of changes made on this instance, as known to the instance that supplied the record.</param>
+/// <param name="Others">Number of changes made on the other instance, likewise.</param>
+/// <param name="At">Time of the last change.</param>
 public sealed record PairDecision(string Key, string Value, long Own, long Others, Instant At)
 {
-    /// <summary>When it ends by itself; null for never.</summary>
+    /// <summary>Expiry time, or null if the decision does not expire.</summary>
     public Instant? End { get; init; }
 
-    /// <summary>How things stood here after it was carried out; null if it was not yet.</summary>
+    /// <summary>Marker of the local state after the decision was applied; null if it has not been applied yet.</summary>
     public string? Mark { get; init; }
 }

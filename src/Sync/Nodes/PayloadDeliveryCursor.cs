@@ -8,9 +8,9 @@ internal sealed class PayloadDeliveryCursor(EngineDriverOptions options)
     private ulong _known;        // the client already had the blocks up to this height
     private bool _isAssumed;     // the common ancestor is unverified
     private int _first;          // blocks of a new branch to send before the first forkchoice update
-    private bool _isOnStoredBranch;        // its head is on the stored branch
+    private bool _isOnStoredBranch;        // the client's head is on the stored branch
     private BlockId? _brokenAt;  // the last block that was not the parent of the next stored one
-    private ulong? _missing;     // the lowest block that it needs and that is not stored here
+    private ulong? _missing;     // the lowest block that the client needs and that is not stored
 
     /// <summary>The highest stored block that the client has; null if unknown.</summary>
     public BlockId? Delivered { get; private set; }
@@ -18,10 +18,10 @@ internal sealed class PayloadDeliveryCursor(EngineDriverOptions options)
     /// <summary>True if the client cannot report whether it has the common ancestor.</summary>
     public bool IsBlind { get; private set; }
 
-    /// <summary>The highest block that both had when they were compared.</summary>
+    /// <summary>The common ancestor of the client's chain and the stored chain at the last comparison.</summary>
     public BlockId? CommonAncestor { get; private set; }
 
-    /// <summary>True if the client had other blocks above that one.</summary>
+    /// <summary>True if the client diverged from the stored chain above the common ancestor.</summary>
     public bool IsFork { get; private set; }
 
     /// <summary>Number of blocks accepted since the last forkchoice update.</summary>
@@ -36,9 +36,9 @@ internal sealed class PayloadDeliveryCursor(EngineDriverOptions options)
     /// <summary>True while the client is switching to another branch.</summary>
     public bool IsReorging => IsFork && !_isOnStoredBranch;
 
-    /// <summary>Begins at a block that was found.</summary>
-    /// <param name="common">How it was found.</param>
-    /// <param name="newest">Height of the client's newest block.</param>
+    /// <summary>Starts delivery at the common ancestor.</summary>
+    /// <param name="common">The search that found it.</param>
+    /// <param name="newest">Height of the client's latest block.</param>
     public void Begin(CommonAncestorSearch common, ulong newest)
     {
         BlockId found = common.Found!.Value;
@@ -51,7 +51,7 @@ internal sealed class PayloadDeliveryCursor(EngineDriverOptions options)
         _first = IsBlind && newest > found.Number ? (int)Math.Min(newest - found.Number + 1, int.MaxValue) : 1;
     }
 
-    /// <summary>Begins at the client's head, which it fetched by itself.</summary>
+    /// <summary>Starts delivery at the head that the client reached by execution-layer sync.</summary>
     public void Begin(BlockId head) => (Delivered, _known) = (head, head.Number);
 
     /// <summary>
@@ -105,7 +105,7 @@ internal sealed class PayloadDeliveryCursor(EngineDriverOptions options)
         return true;
     }
 
-    /// <summary>The client made the block its head.</summary>
+    /// <summary>Records that the client accepted the forkchoice update.</summary>
     public void OnForkchoiceAccepted() => (SinceForkchoice, NeedsForkchoice, _isOnStoredBranch) = (0, false, true);
 
     /// <summary>Records that the client stays on its branch until it gets a block that is not an ancestor of its head.</summary>

@@ -12,7 +12,7 @@ public static class PendingCallStatus
     /// <summary>A step that takes longer, outside a reorg, is hanging. Each further block of a batch adds to the limit.</summary>
     private static readonly TimeSpan HangThreshold = TimeSpan.FromSeconds(45), HangThresholdPerBlock = TimeSpan.FromSeconds(2);
 
-    /// <summary>True if a client has been at a call for too long.</summary>
+    /// <summary>True if a call to a client has been pending for too long.</summary>
     public static bool IsStuck(NodeStep step, TimeSpan elapsed) =>
         step is NodeStep.Push && elapsed >= ExecutionMax || step is NodeStep.Choose && elapsed >= ReorgMax;
 

@@ -189,7 +189,7 @@ public sealed class RollingRestartController(RollingRestartState? order, Instant
     private static int SizeOf(FleetNode node, IReadOnlyList<FleetNode> fleet) =>
         fleet.Count(f => f.ChainId == node.ChainId && !f.IsPaused && (!f.IsKeptBehind || f.Name == node.Name));
 
-    /// <summary>How long a node has been in its stage.</summary>
+    /// <summary>Tracks how long a node has been in its current stage.</summary>
     private sealed class StageTimer(Instant now)
     {
         private ulong _least = ulong.MaxValue;

@@ -50,7 +50,7 @@ internal sealed class SafeFinalizedTracker
         if (Highest(head, tip) is not { } highest || highest != _confirmed) return new NodeStep.Choose(head, null, null);
         BlockId? finalized = tip.Finalized?.Number <= highest.Number ? tip.Finalized : null;
 
-        // Below the safe head, the finalized block is the highest safe one that it has.
+        // For a client below the safe head, the finalized block is the highest block that it has and that is known to be safe.
         return new NodeStep.Choose(head, tip.Safe is null ? null : highest, finalized);
     }
 

@@ -22,10 +22,10 @@ public sealed class StuckClientRestartPolicy(IReadOnlyDictionary<string, Instant
 
     private readonly HashSet<string> _recovered = [];
 
-    /// <summary>When each was restarted last, of those that may not be restarted again yet.</summary>
+    /// <summary>Last restart time of each client that is still in its restart cooldown.</summary>
     public IReadOnlyDictionary<string, Instant> Restarts { get; private set; } = restarts;
 
-    /// <summary>The one that is being restarted, or null.</summary>
+    /// <summary>Returns the client that is being restarted, or null.</summary>
     public string? Current(IReadOnlyList<FleetNode> fleet, Instant now)
     {
         foreach (FleetNode node in fleet.Where(static f => f.IsAtTarget)) _recovered.Add(node.Name);

@@ -13,7 +13,7 @@ public class HeadersReplyTests
     private static readonly HeadersRequest Request = new(Top, Blocks[Top].Facts.Hash, 5, 1 << 20);
 
     [Fact]
-    public void Headers_of_stored_blocks_hash_to_their_blocks_and_link()
+    public void Headers_of_stored_blocks_match_their_block_hashes_and_form_a_chain()
     {
         byte[] answer = Answer(Top, 5, BulkEnd.Complete);
 

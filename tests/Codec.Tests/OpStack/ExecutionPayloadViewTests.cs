@@ -58,7 +58,7 @@ public class ExecutionPayloadViewTests
 
     [Theory]
     [MemberData(nameof(Versions))]
-    public void Every_truncation_of_a_list_is_a_fault_or_another_block(PayloadVersion version)
+    public void Every_truncation_of_a_list_fails_or_decodes_as_a_different_block(PayloadVersion version)
     {
         ExecutionPayload payload = Example();
         payload.BlockHash = payload.ComputeBlockHash(version);

@@ -71,7 +71,7 @@ public class L2BlockRefTests
     }
 
     [Fact]
-    public void Origin_number_beyond_64_bits_is_no_origin()
+    public void Origin_number_beyond_64_bits_yields_no_origin()
     {
         SampleChain chain = new(new SampleChainOptions { Profile = SampleProfile.Small, Fork = Fork.Regolith });
         byte[] deposit = View(chain.Blocks(1).Single()).Transactions[0].ToArray();

@@ -212,7 +212,7 @@ public class PayloadResponseReaderTests
     }
 
     [Fact]
-    public void Protocol_ids_name_the_chain()
+    public void Protocol_ids_contain_the_chain_id()
     {
         Assert.Equal("/opstack/req/payload_by_number/10/0", PayloadByNumber.ProtocolId(10));
         Assert.Equal("/opstack/req/payload_by_number/10/0/", PayloadByNumber.ProtocolIdOfSpec(10));

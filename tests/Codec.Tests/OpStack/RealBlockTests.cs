@@ -116,7 +116,7 @@ public class RealBlockTests
 
     [Theory]
     [MemberData(nameof(Blocks))]
-    public void Every_truncation_ends_in_a_fault(string name)
+    public void Every_truncation_fails_to_decode(string name)
     {
         RealBlock block = RealBlock.Load(name);
         byte[] response = PayloadResponse.Encode(block.Ssz, block.Version);

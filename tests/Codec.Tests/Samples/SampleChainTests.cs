@@ -77,7 +77,7 @@ public class SampleChainTests
     }
 
     [Fact]
-    public void Equal_options_give_equal_chains_and_another_seed_another_one()
+    public void Equal_options_generate_equal_chains_and_different_seeds_different_chains()
     {
         SampleBlock[] first = [.. new SampleChain(new SampleChainOptions { Seed = 5 }).Blocks(5)];
         SampleBlock[] second = [.. new SampleChain(new SampleChainOptions { Seed = 5 }).Blocks(5)];
@@ -101,7 +101,7 @@ public class SampleChainTests
     }
 
     [Fact]
-    public void Split_chain_agrees_below_the_split_and_is_valid_above()
+    public void Forked_chain_matches_below_the_fork_point_and_is_valid_above()
     {
         SampleChainOptions options = new() { Profile = SampleProfile.Small };
         SampleChain split = new(options with { SplitAt = 4, SplitSeed = 99 });

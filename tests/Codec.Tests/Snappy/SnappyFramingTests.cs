@@ -111,7 +111,7 @@ public class SnappyFramingTests
     }
 
     [Fact]
-    public void Every_truncation_ends_in_a_fault_or_at_the_end_of_a_chunk()
+    public void Every_truncation_fails_unless_it_is_at_a_chunk_boundary()
     {
         byte[] content = Samples.Mixed(Seeds.Create(12), 70_000);
         byte[] stream = Encode(content);

@@ -18,7 +18,7 @@ public class LimitTests
     private static readonly byte[] s_ping = [1, 0xc2, 0x80, 1];
 
     [Fact]
-    public void Host_may_send_a_burst_and_then_its_rate()
+    public void Host_may_send_a_burst_and_is_then_rate_limited()
     {
         PacketRateLimiter rates = new(perSecond: 10, burst: 20);
         UdpAddress host = Address("20.0.0.1:1"), samePlace = Address("20.0.0.1:2"), other = Address("20.0.0.2:1");

@@ -96,7 +96,7 @@ public class NodeRecordTests
     }
 
     [Fact]
-    public void Record_of_every_size_up_to_300_bytes_is_made()
+    public void Record_of_every_size_up_to_300_bytes_can_be_created()
     {
         NodeRecordBuilder builder = new();
         int size = 0;

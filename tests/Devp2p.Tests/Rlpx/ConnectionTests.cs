@@ -67,7 +67,7 @@ public sealed class ConnectionTests : IDisposable
     }
 
     [Fact]
-    public async Task Reason_arrives_before_the_connection_is_gone()
+    public async Task Disconnect_reason_arrives_before_the_connection_closes()
     {
         (RlpxConnection left, RlpxConnection right) = await PairAsync(new InMemoryDuplex());
         left.Close(EndCause.NoPlace, DisconnectReason.TooManyPeers);

@@ -242,7 +242,7 @@ public sealed class HealthRulesTests
     }
 
     [Fact]
-    public void Node_that_catches_up_is_a_notice()
+    public void Node_that_is_catching_up_is_reported_as_a_notice()
     {
         HealthFinding? found = NodeHealthRules.Evaluate(
             s_node with { State = NodeState.Syncing, LagSeconds = 90, BlocksPerSecond = 3 }, isChainLate: false);

@@ -21,7 +21,7 @@ public sealed class SlowNodeRulesTests
     }
 
     [Fact]
-    public void Version_is_named_if_all_nodes_with_it_are_slow()
+    public void Client_version_is_reported_if_all_nodes_running_it_are_slow()
     {
         NodeReport[] fleet =
             [Node("a", 0.06, "Geth 1"), Node("b", 0.07, "Geth 1"), Node("c", 0.41, "Geth 2"), Node("d", 0.5, "Geth 2")];

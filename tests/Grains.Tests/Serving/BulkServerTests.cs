@@ -150,7 +150,7 @@ public sealed class BulkServerTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Payloads_wait_for_their_tokens_as_single_requests_do()
+    public async Task Bulk_payloads_wait_for_rate_limit_tokens_like_single_requests()
     {
         await RestartAsync(new ServeOptions { PeerRate = 200, PeerBurst = 1 });
         PayloadsRequest request = new(100, 119, int.MaxValue);

@@ -22,7 +22,7 @@ public sealed class ServeLeasesTests : IAsyncLifetime
     public ValueTask DisposeAsync() => _world.DisposeAsync();
 
     [Fact]
-    public async Task Two_silos_grant_a_peer_no_more_than_one_would()
+    public async Task Two_silos_share_one_rate_limit_per_peer()
     {
         ServeLeases a = Silo(), b = Silo();
 

@@ -20,7 +20,7 @@ public sealed class MeshTests
     }
 
     [Fact]
-    public void Small_mesh_is_filled_at_a_heartbeat_and_one_of_six_is_left_alone()
+    public void Small_mesh_is_filled_at_a_heartbeat_and_a_mesh_of_six_is_unchanged()
     {
         RouterHarness harness = new();
         harness.Router.Subscribe(Topic, harness.Now);

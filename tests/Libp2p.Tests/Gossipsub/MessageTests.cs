@@ -19,7 +19,7 @@ public sealed class MessageTests
     }
 
     [Fact]
-    public void Accepted_message_goes_to_the_mesh_but_not_to_those_who_sent_it()
+    public void Accepted_message_is_forwarded_to_the_mesh_except_to_its_senders()
     {
         RouterHarness harness = Meshed(others: 5);
         GossipFrame message = Message(1);
@@ -30,7 +30,7 @@ public sealed class MessageTests
     }
 
     [Fact]
-    public void Seen_message_is_new_again_only_after_its_time()
+    public void Seen_message_is_treated_as_new_only_after_its_entry_expires()
     {
         RouterHarness harness = Meshed();
         harness.Pass(1, Message(1));
@@ -193,7 +193,7 @@ public sealed class MessageTests
     }
 
     [Fact]
-    public void Own_message_is_sent_once_and_beyond_a_small_mesh()
+    public void Published_message_is_sent_once_and_also_to_non_mesh_peers_if_the_mesh_is_small()
     {
         RouterHarness harness = new();
         harness.Router.Subscribe(Topic, harness.Now);

@@ -142,7 +142,7 @@ public sealed class MultiaddrTests
     [InlineData("1.2.3.4", "/ip4/1.2.3.4/tcp/5")]
     [InlineData("::ffff:1.2.3.4", "/ip4/1.2.3.4/tcp/5")]
     [InlineData("fe80::1%3", "/ip6/fe80::1/tcp/5")]
-    public void End_point_becomes_an_address_others_can_use(string ip, string text) =>
+    public void Endpoint_is_converted_to_a_dialable_address(string ip, string text) =>
         Assert.Equal(text, Multiaddr.FromEndPoint(new IPEndPoint(IPAddress.Parse(ip), 5)).ToString());
 
     [Fact]

@@ -34,7 +34,7 @@ public sealed class MultistreamSelectTests
     }
 
     [Fact]
-    public async Task Dialer_sends_header_and_proposal_in_one_write_and_reads_no_byte_too_many()
+    public async Task Dialer_sends_header_and_proposal_in_one_write_and_does_not_read_ahead()
     {
         InMemoryDuplex pair = new();
         await pair.Right.WriteAsync(Bytes(Header + Line("na") + Line(A) + "payload"), Token);
@@ -68,7 +68,7 @@ public sealed class MultistreamSelectTests
     }
 
     [Fact]
-    public async Task Dialer_cut_off_anywhere_ends_with_closed()
+    public async Task Dialer_reports_closed_when_the_stream_is_truncated_at_any_byte()
     {
         byte[] answer = Bytes(Header + Line(B));
         for (int size = 0; size < answer.Length; size++)
@@ -184,7 +184,7 @@ public sealed class MultistreamSelectTests
     }
 
     [Fact]
-    public async Task Listener_cut_off_anywhere_ends_with_closed()
+    public async Task Listener_reports_closed_when_the_stream_is_truncated_at_any_byte()
     {
         byte[] text = Bytes(Header + Line("/x/1") + Line(B));
         for (int size = 0; size < text.Length; size++)

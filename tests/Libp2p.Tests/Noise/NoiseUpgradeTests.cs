@@ -75,7 +75,8 @@ public sealed class NoiseUpgradeTests : IDisposable
     [InlineData(new string[0], new[] { Yamux }, null)]
     [InlineData(new[] { Yamux }, new string[0], null)]
     [InlineData(new string[0], new string[0], null)]
-    public async Task Muxer_is_the_initiators_first_that_both_have(string[] dialers, string[] listeners, string? expected)
+    public async Task Selected_muxer_is_the_initiators_first_that_both_sides_support(
+        string[] dialers, string[] listeners, string? expected)
     {
         (NoiseResult dialled, NoiseResult listened) = await RunAsync(_bob.Id, dialers, listeners);
         Assert.True(dialled.IsOk && listened.IsOk);

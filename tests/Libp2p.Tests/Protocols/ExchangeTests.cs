@@ -106,7 +106,7 @@ public sealed class ExchangeTests
     }
 
     [Fact]
-    public async Task Answer_over_the_limit_is_too_large()
+    public async Task Response_over_the_limit_is_reported_as_too_large()
     {
         (Node client, Node server) = await PairAsync();
         await using Node _ = client, __ = server;
@@ -151,7 +151,7 @@ public sealed class ExchangeTests
     }
 
     [Fact]
-    public async Task Connection_lost_in_the_middle_is_a_reset()
+    public async Task Connection_lost_during_an_exchange_is_reported_as_a_reset()
     {
         (Node client, Node server) = await PairAsync();
         await using Node _ = client, __ = server;

@@ -68,7 +68,7 @@ public sealed class AccessListTests
     [InlineData("::/0", "2001:db8::1", true)]
     [InlineData("::/0", "10.1.2.3", false)]
     [InlineData("2001:db8::1/128", "2001:db8::1", true)]
-    public void Block_of_a_network_covers_exactly_its_addresses(string network, string address, bool covered)
+    public void Blocking_a_subnet_covers_exactly_its_addresses(string network, string address, bool covered)
     {
         AccessList list = new(_time);
         list.BlockNetwork(IPNetwork.Parse(network), null);

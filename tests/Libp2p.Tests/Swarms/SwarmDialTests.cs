@@ -25,7 +25,7 @@ public sealed class SwarmDialTests
     [InlineData(KeyType.Ed25519, KeyType.Secp256k1)]
     [InlineData(KeyType.Secp256k1, KeyType.Ed25519)]
     [InlineData(KeyType.Secp256k1, KeyType.Secp256k1)]
-    public async Task Dial_connects_both_sides_with_proven_ids(KeyType dialer, KeyType listener)
+    public async Task Dial_connects_both_sides_with_verified_peer_ids(KeyType dialer, KeyType listener)
     {
         await using Node a = await Node.StartAsync(keyType: dialer);
         await using Node b = await Node.StartAsync(keyType: listener);
@@ -92,7 +92,7 @@ public sealed class SwarmDialTests
     }
 
     [Fact]
-    public async Task Dial_of_a_silent_server_times_out_and_the_next_address_still_gets_its_turn()
+    public async Task Dial_of_an_unresponsive_server_times_out_and_the_next_address_is_tried()
     {
         FakeTime time = new();
         SwarmOptions options = new();
@@ -128,7 +128,7 @@ public sealed class SwarmDialTests
     }
 
     [Fact]
-    public async Task Names_are_resolved()
+    public async Task Dns_names_are_resolved()
     {
         await using Node a = await Node.StartAsync(), b = await Node.StartAsync();
         Assert.True(Multiaddr.TryParse($"/dns4/localhost/tcp/{b.Address.TcpPort}/p2p/{b.Id}", out Multiaddr? named));

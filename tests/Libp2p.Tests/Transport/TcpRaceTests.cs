@@ -48,7 +48,7 @@ public sealed class TcpRaceTests : IDisposable
     }
 
     [Fact]
-    public async Task Address_that_refuses_is_followed_by_the_next_at_once()
+    public async Task Next_address_is_tried_immediately_after_a_refused_connection()
     {
         using Socket closed = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         closed.Bind(new IPEndPoint(IPAddress.Loopback, 0));

@@ -15,7 +15,7 @@ public sealed class YamuxSessionTests
     private static CancellationToken Ct => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task First_write_opens_the_stream_and_the_first_answer_confirms()
+    public async Task First_write_opens_the_stream_and_the_first_response_acknowledges_it()
     {
         await using YamuxHarness harness = new();
         (YamuxSession dialer, ScriptedYamux peer, _) = harness.Scripted(isDialer: true);
@@ -276,7 +276,7 @@ public sealed class YamuxSessionTests
     }
 
     [Fact]
-    public async Task Unread_bytes_above_the_quota_reset_the_stream_that_brings_them()
+    public async Task Stream_whose_unread_bytes_exceed_the_quota_is_reset()
     {
         await using YamuxHarness harness = new();
         ByteQuota process = new(300_000);
@@ -417,7 +417,7 @@ public sealed class YamuxSessionTests
     }
 
     [Fact]
-    public async Task Peer_that_makes_us_answer_and_does_not_read_is_dropped()
+    public async Task Peer_that_triggers_responses_without_reading_them_is_dropped()
     {
         await using YamuxHarness harness = new();
         (YamuxSession session, ScriptedYamux peer, _) = harness.Scripted(
@@ -442,7 +442,7 @@ public sealed class YamuxSessionTests
     }
 
     [Fact]
-    public async Task Silent_connection_is_pinged_and_then_dropped()
+    public async Task Idle_connection_is_pinged_and_then_dropped()
     {
         await using YamuxHarness harness = new();
         (YamuxSession session, ScriptedYamux peer, _) = harness.Scripted(isDialer: true);

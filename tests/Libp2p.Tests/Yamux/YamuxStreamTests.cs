@@ -86,7 +86,7 @@ public sealed class YamuxStreamTests
     }
 
     [Fact]
-    public async Task Slow_reader_holds_the_writer_back_at_one_window()
+    public async Task Slow_reader_limits_the_writer_to_one_window()
     {
         await using YamuxHarness harness = new();
         (YamuxSession dialer, YamuxSession listener) = harness.Pair();

@@ -25,7 +25,7 @@ public sealed class SpanPlanTests
         Assert.Equal(["10", "11-12", "8-9"], Cut([12, 11, 10, 9, 8], urgent: 10));
 
     [Fact]
-    public void Heights_from_zero_make_a_run() => Assert.Equal(["0-1"], Cut([0, 1]));
+    public void Consecutive_heights_starting_at_zero_form_one_span() => Assert.Equal(["0-1"], Cut([0, 1]));
 
     private static string[] Cut(ulong[] numbers, int size = 10, ulong? urgent = null) =>
     [

@@ -128,7 +128,7 @@ public sealed class ServeThrottleTests
     }
 
     [Fact]
-    public void Identities_of_one_host_share_a_bucket_and_hosts_of_one_subnet_another()
+    public void Peers_on_one_host_share_a_bucket_and_hosts_in_one_subnet_share_another()
     {
         ServeThrottle throttle = new(
             new ServeOptions { PeerRate = 1, PeerBurst = 1, HostFactor = 2, SubnetFactor = 3, ThrottleMax = TimeSpan.Zero },

@@ -9,8 +9,10 @@ using static OpSync.Simulation.Service;
 
 namespace OpSync.Simulation.Heads;
 
-/// <summary>The grain of a followed chain among the others: what it writes down, what it orders, and what it tells. Which head it
-/// chooses is tested with <c>HeadReconciler</c>.</summary>
+/// <summary>
+/// Tests how the grain of a followed chain interacts with other grains: the state it persists, the ranges it requests and the
+/// updates it publishes. Fork choice is tested with <c>HeadReconciler</c>.
+/// </summary>
 public sealed class HeadTests
 {
     private static readonly Address s_signer = new(Enumerable.Repeat((byte)1, Address.Size).ToArray());

@@ -83,7 +83,7 @@ public sealed class OrleansMembershipTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Of_racing_writers_with_one_version_exactly_one_wins()
+    public async Task Exactly_one_of_several_racing_writers_with_the_same_version_wins()
     {
         await MakeVersionAsync("d");
         await InsertAsync(1, version: 0);

@@ -66,7 +66,7 @@ public sealed class OrleansReminderTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Racing_upserts_of_one_reminder_all_count()
+    public async Task Racing_upserts_of_one_reminder_are_all_applied()
     {
         object?[] versions = await Task.WhenAll(Enumerable.Range(0, 12).Select(_ => UpsertAsync("g", "r", 1, 600_000_000)));
         Assert.Equal(Enumerable.Range(0, 12), versions.Select(v => (int)v!).Order());

@@ -42,7 +42,7 @@ public sealed class PostgresFaultTests : IAsyncLifetime
 
     [Long]
     [Fact]
-    public async Task Appends_whose_connections_are_cut_again_and_again_store_everything_once()
+    public async Task Appends_store_everything_once_despite_repeated_connection_losses()
     {
         using CancellationTokenSource stop = new();
         Task cutting = CutAsync(stop.Token);

@@ -144,7 +144,7 @@ public sealed class PostgresSchemaTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Server_that_cannot_be_reached_is_named()
+    public async Task Unreachable_server_is_identified_in_the_error()
     {
         PostgresOptions options =
             new() { ConnectionString = "Host=/nowhere;Username=u;Password=hunter2;Database=d", RetryTime = TimeSpan.Zero };

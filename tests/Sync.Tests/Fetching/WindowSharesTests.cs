@@ -102,7 +102,7 @@ public sealed class WindowSharesTests
     }
 
     [Fact]
-    public void Urgent_range_comes_first_and_the_others_keep_a_little()
+    public void Urgent_range_has_priority_and_other_ranges_keep_a_small_share()
     {
         Claim("backfill", mib: 100);
         Assert.Equal(99 * MiB, Claim("urgent", priority: 5, mib: 1_000).Bytes);

@@ -142,7 +142,7 @@ internal sealed class FollowWorld
         }
     }
 
-    /// <summary>Runs a few rounds of backfill while the clock stands still.</summary>
+    /// <summary>Runs a few rounds of backfill without advancing the clock.</summary>
     public void FetchWithoutDelay()
     {
         for (int round = 0; round < 30; round++)

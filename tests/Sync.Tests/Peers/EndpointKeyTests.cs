@@ -7,7 +7,7 @@ public class EndpointKeyTests
     [InlineData("https://RPC.example:8443/", "rpc:rpc.example:8443")]
     [InlineData("ws://[::1]:8546", "rpc:[::1]:8546")]
     [InlineData("http://münchen.example/", "rpc:xn--mnchen-3ya.example")]
-    public void Endpoint_is_named_by_its_host(string url, string name)
+    public void Endpoint_is_identified_by_its_host(string url, string name)
     {
         PeerKey key = EndpointKey.Of(new Uri(url));
         Assert.Equal(name, key.Value);

@@ -19,7 +19,8 @@ public sealed class EndpointRateControllerTests
     [InlineData(50, PlanRefusal.WholeRequest, 0.5)]
     [InlineData(50, PlanRefusal.EachCall, 10)]
     [InlineData(50, PlanRefusal.WholeRequest, 10)]
-    public void Limit_is_found_within_seconds_and_used(double perSecond, PlanRefusal refusal, double burstSeconds)
+    public void Provider_rate_limit_is_detected_within_seconds_and_utilized(
+        double perSecond, PlanRefusal refusal, double burstSeconds)
     {
         FakeTime time = new();
         Run run = new(time, new ProviderPlan(perSecond, refusal, time) { BurstSeconds = burstSeconds });
@@ -36,7 +37,7 @@ public sealed class EndpointRateControllerTests
     }
 
     [Fact]
-    public void Provider_that_counts_requests_gets_few_with_many_calls()
+    public void Provider_that_limits_requests_receives_few_large_batches()
     {
         FakeTime time = new();
         Run run = new(time, new ProviderPlan(5, PlanRefusal.WholeRequest, time) { CountsRequests = true });

@@ -11,7 +11,7 @@ public sealed class FairShareTests
     private TimeSpan _now;
 
     [Fact]
-    public void Sole_claimant_gets_all()
+    public void Sole_claimant_gets_the_entire_capacity()
     {
         Assert.Equal(5, Ask(new PeerRequester("a"), 5, 9));
         Assert.Equal(9, Ask(new PeerRequester("a"), 50, 9));

@@ -33,7 +33,7 @@ public sealed class PeerPolicyTests
     }
 
     [Fact]
-    public void Lost_report_does_not_cost_a_slot_forever()
+    public void Lost_report_does_not_leak_a_request_slot()
     {
         PeerPolicy policy = Policy(s_options with { InFlightMax = 3 });
         Admit(policy, 3);

@@ -20,7 +20,7 @@ public sealed class SyncPeerScorerTests
     }
 
     [Fact]
-    public void Valid_responses_beyond_ten_add_nothing()
+    public void Valid_responses_beyond_ten_do_not_raise_the_score()
     {
         for (int i = 0; i < 30; i++) _scorer.On(FetchOutcome.Good, chainId: 10);
         Assert.Equal(5, _scorer.Score);

@@ -163,7 +163,7 @@ public sealed class RangeSyncLinkingTests
     }
 
     [Fact]
-    public void Lower_link_that_differs_ends_as_does_not_attach_and_keeps_the_blocks()
+    public void Mismatched_lower_link_ends_the_range_as_DoesNotAttach_and_keeps_the_blocks()
     {
         RangeTarget target = Script.Target(10, 12) with { LowerLink = new BlockId(9, TestChain.Hash(9, 5)) };
         Script script = new Script(target).Peers("a");

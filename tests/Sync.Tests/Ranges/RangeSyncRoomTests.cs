@@ -56,7 +56,7 @@ public sealed class RangeSyncRoomTests
     }
 
     [Fact]
-    public void Throttle_consumer_stops_then_resumes_without_refetch()
+    public void Slow_store_pauses_fetching_which_then_resumes_without_refetching()
     {
         Script script = new Script(Script.Target(1, 1_000), s_options).Peers("a");
         for (ulong number = 1_000; script.FindOpen(number) is not null; number--) script.Good(number, size: (int)MiB);

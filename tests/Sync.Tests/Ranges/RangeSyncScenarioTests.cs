@@ -103,7 +103,7 @@ public sealed class RangeSyncScenarioTests
     }
 
     [Fact]
-    public void Every_second_send_failing_completes_every_height_exactly_once()
+    public void Every_height_completes_exactly_once_when_every_second_send_fails()
     {
         Script script = new Script(0 + 1, 64).Peers("a", "b", "c", "d");
         for (int i = 0; script.Core.Result == RangeResult.None && i < 10_000; i++)
@@ -120,7 +120,7 @@ public sealed class RangeSyncScenarioTests
     }
 
     [Fact]
-    public void Follow_up_skips_what_a_peer_cannot_serve_and_nothing_waits_behind_it()
+    public void Heights_that_a_peer_cannot_serve_are_skipped_and_do_not_block_its_other_requests()
     {
         Script script = new(1, 100);
         script.Step(new RangeEvent.PeersChanged([new(new PeerKey("low"), 5), new(new PeerKey("high"), 1)]));

@@ -155,7 +155,7 @@ public sealed class RangeSyncStatusTests
     }
 
     [Fact]
-    public void Mismatch_names_the_height_and_both_hashes()
+    public void Mismatch_reports_the_height_and_both_hashes()
     {
         Script script = new Script(10, 11).Peers("liar").Good(11).Good(10, fork: 1);
         Assert.Equal(StallReason.HashMismatch, script.Status.Stall);

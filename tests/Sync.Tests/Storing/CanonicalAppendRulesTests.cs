@@ -49,7 +49,7 @@ public sealed class CanonicalAppendRulesTests
     [InlineData('x', None, Caller, true, true, Caller, null, 'x')]
     [InlineData('x', Caller, Signed, false, true, Doubted, 'b', 'x')]
     [InlineData('x', Doubted, Safe, false, false, Doubted, 'x', null)]
-    public void Height_that_has_a_block_changes_only_for_a_higher_rank(
+    public void Canonical_block_is_replaced_only_by_a_block_of_a_higher_rank(
         char stands, TrustRank has, TrustRank asked, bool fits, bool changes, TrustRank rank, char? conflict, char? replaced) =>
         Assert.Equal(
             new Placement(changes, rank, HashOrNull(conflict), HashOrNull(replaced)),

@@ -231,7 +231,7 @@ public sealed record ClientObservation(
         ancestry.Descends(Said.Executed, block) || ancestry.Descends(Waits?.On, block);
 }
 
-/// <summary>The block on which a client waits for the next one, and since when.</summary>
+/// <summary>The block at which a client is waiting for the next block, and when the wait began.</summary>
 public readonly record struct ClientPendingBlock(BlockId On, Instant Since);
 
 /// <summary>A block for which a client returned INVALID, and when it first did.</summary>

@@ -35,7 +35,7 @@ internal sealed class HeadCandidates(
 
         while (_blocks.Count > 0)
         {
-            BlockId block = _blocks.MaxBy(b => (b.Number, parents.Contains(b)));   // the first of those
+            BlockId block = _blocks.MaxBy(b => (b.Number, parents.Contains(b)));   // on a tie, the first in the list
             _blocks.Remove(block);
             if (block.Number < safe?.Number) break;
             Ancestry toSafe = safe is null ? Ancestry.SameBranch : ancestry.Relate(block, safe);

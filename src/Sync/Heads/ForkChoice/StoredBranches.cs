@@ -52,7 +52,7 @@ internal sealed class StoredBranches(IHeadStore store, ChainSpec chain)
         return hasLearned;
     }
 
-    /// <summary>As <see cref="AncestryIndex.Relate(BlockId?, BlockId?)"/>, with all that the store knows.</summary>
+    /// <summary>Same as <see cref="AncestryIndex.Relate(BlockId?, BlockId?)"/>, but also uses the stored blocks.</summary>
     public ValueTask<Ancestry> RelateAsync(BlockId one, BlockId other) => ComputeAsync(() => Ancestors.Relate(one, other));
 
     /// <summary>Repeats a computation until the store has answered all the ancestry queries that it can.</summary>
