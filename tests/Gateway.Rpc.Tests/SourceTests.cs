@@ -162,7 +162,7 @@ public sealed class SourceTests
         Assert.Equal(("http://ops:p%40ss@node.example:9545/key", kind), (offer.Url, offer.Kind));
         Assert.Equal(["X-Api-Key", "k1"], offer.Headers);
         Assert.Contains(
-            "was not asked yet", (await host.ErrorAsync(Chain, "optimism_syncStatus")).Message, StringComparison.Ordinal);
+            "has not been polled yet", (await host.ErrorAsync(Chain, "optimism_syncStatus")).Message, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -25,7 +25,7 @@ public sealed class PairLinkTests
         using BreakableProxy there = new(), back = new();
         await using TestGateway one = await OpenAsync(there), other = await OpenAsync(back);
         (there.To, back.To) = (other.Address, one.Address);
-        await UntilAsync(one, static problem => problem?.Contains("does not take the token", StringComparison.Ordinal) == true);
+        await UntilAsync(one, static problem => problem?.Contains("rejects the token", StringComparison.Ordinal) == true);
 
         // A new token takes effect immediately.
         _token = TestGateway.Admin.Token;
@@ -68,9 +68,9 @@ public sealed class PairLinkTests
         TestGateway door = await SharedTestGateway.GetAsync();
         using NamedServer stranger = new("127.0.0.1", 0, "no OpSync");
         Assert.Contains("has no pair", await TellAsync(door.Address, TestGateway.Admin.Token), StringComparison.Ordinal);
-        Assert.Contains("does not take the token", await TellAsync(door.Address, null), StringComparison.Ordinal);
+        Assert.Contains("rejects the token", await TellAsync(door.Address, null), StringComparison.Ordinal);
         Assert.Contains(
-            "something else than OpSync", await TellAsync(new Uri($"http://127.0.0.1:{stranger.Port}"), null),
+            "is not OpSync", await TellAsync(new Uri($"http://127.0.0.1:{stranger.Port}"), null),
             StringComparison.Ordinal);
     }
 

@@ -19,7 +19,7 @@ public sealed class SyncModeText : JsonConverter<NodeSyncMode>
 
     /// <summary>Reads a name.</summary>
     public override NodeSyncMode Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
-        Find(reader.GetString()) ?? throw new JsonException("This is no way to sync.");
+        Find(reader.GetString()) ?? throw new JsonException("Invalid sync mode.");
 
     /// <summary>Writes the name.</summary>
     public override void Write(Utf8JsonWriter writer, NodeSyncMode value, JsonSerializerOptions options) =>

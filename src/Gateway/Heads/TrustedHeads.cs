@@ -13,7 +13,7 @@ namespace OpSync.Gateway.Heads;
 /// <param name="StatusJson">The full sync status, if the source is an op-node.</param>
 internal sealed record TrustedHeads(string? Problem, BlockId? Safe = null, BlockId? Finalized = null, byte[]? StatusJson = null)
 {
-    private const string NotYet = "the trusted source of this chain has not answered yet: it was not asked yet";
+    private const string NotYet = "the trusted source of this chain has not answered yet: it has not been polled yet";
 
     /// <summary>Extracts the trusted heads from a chain's report.</summary>
     /// <param name="isNamed">

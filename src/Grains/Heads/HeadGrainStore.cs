@@ -25,5 +25,5 @@ internal sealed class HeadGrainStore(IBlockStore store, ChainSpec chain, IGrainF
     public override ValueTask RaiseAsync(Anchor anchor) => new(_chain.MoveHead(EnsureActive(anchor)));
 
     private T EnsureActive<T>(T value) =>
-        isDeactivated() ? throw new OperationCanceledException("The activation has ended.") : value;
+        isDeactivated() ? throw new OperationCanceledException("The grain was deactivated.") : value;
 }

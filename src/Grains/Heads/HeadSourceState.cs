@@ -122,7 +122,7 @@ internal sealed class HeadSourceState(FollowOptions options, SourceQuorum quorum
         if (good is null)
         {
             string problem = Endpoints.Count == 1 ? Explain(first, response).Problem!
-                : $"none of the {Endpoints.Count} trusted sources of this chain (setting source) answers. {ListFailures()}";
+                : $"none of the {Endpoints.Count} trusted sources of this chain (setting source) responds. {ListFailures()}";
             return new SourceReport(kind, shown.DisplayAddress, problem, null, null, Conditions.SourceSilent.Code);
         }
 
@@ -196,7 +196,7 @@ internal sealed class HeadSourceState(FollowOptions options, SourceQuorum quorum
 
     private DateTimeOffset? ReceivedAt(Answer? response) => response?.At is { } at ? steady.TimeOfDay(at) : null;
 
-    private static string FailureReason(Answer? response) => response?.Problem ?? "it was not asked yet";
+    private static string FailureReason(Answer? response) => response?.Problem ?? "it has not been polled yet";
 
     /// <summary>
     /// Returns a source's sync status with OpSync's own safe and finalized heads, because the source's may be non-canonical.

@@ -25,8 +25,8 @@ internal sealed class SiloGossipStatus(TimeProvider time)
     public string? ClockProblem => ActiveSilos.FirstOrDefault(static s => s.Value.ClockAhead is not null)
         is { Value.ClockAhead: { } ahead } skewed
         ? $"The clock of {(_silos.Count == 1 ? "this machine" : $"silo {skewed.Key}")} is about {Math.Abs(ahead)} s "
-            + $"{(ahead > 0 ? "behind" : "ahead")}: set it right. New blocks are refused there, or look late"
-            + $"{(_silos.Count == 1 ? "" : ", and it may take living silos for dead")}."
+            + $"{(ahead > 0 ? "behind" : "ahead")}: correct it. New blocks are rejected there or appear to be late"
+            + $"{(_silos.Count == 1 ? "" : ", and the silo may declare healthy silos dead")}."
         : null;
 
     private IEnumerable<KeyValuePair<string, (int Peers, long? ClockAhead, long At)>> ActiveSilos =>

@@ -217,6 +217,6 @@ internal sealed class TrustedSourceClient(
         ? problem : problem with
         {
             Text = IsAutoDetected ? "it is neither an op-node nor an execution client"
-                : $"it does not know {method}: if it is {other}, set sourceKind to {kind}",
+                : $"it does not support {method}: if it is {other}, set sourceKind to {kind}",
         };
 }

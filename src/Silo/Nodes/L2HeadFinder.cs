@@ -50,7 +50,7 @@ internal sealed class L2HeadFinder(
         while (true)
         {
             if (at.L1Origin is not { } origin)
-                return Impossible($"L2 block {at.Id.Number} does not say which L1 block it is of.");
+                return Impossible($"L2 block {at.Id.Number} has no L1 origin.");
             bool isL1Ahead = false;
             if (l1?.Id != origin)
             {
@@ -67,7 +67,7 @@ internal sealed class L2HeadFinder(
                 top = at;
                 if (origin.Number + (WindowsLostMax * chain.SequencingWindow) < OriginOf(latest))
                     return Impossible(
-                        $"L1 has left more than {WindowsLostMax} sequencing windows of its blocks. Is l1 the right network?");
+                        $"The L1 reorg is deeper than {WindowsLostMax} sequencing windows. Is l1 the right network?");
             }
 
             if (isL1Ahead) canonical = null;
@@ -86,7 +86,7 @@ internal sealed class L2HeadFinder(
             BlockId below = new(at.Id.Number - 1, at.ParentHash);
             if (await findL2(below).ConfigureAwait(false) is not { } parent)
                 return new NodeStepResult.Failed(
-                    new NodeRpcResponse(NodeStatusCode.Failed, $"it does not give its block {below.Number}"));
+                    new NodeRpcResponse(NodeStatusCode.Failed, $"it did not return its block {below.Number}"));
             if (FindBreak(at, parent, isCanonical ? l1 : null) is { } wrong) return Impossible(wrong);
             if (isNextSafe) return Found(parent);
             at = parent;
@@ -128,10 +128,10 @@ internal sealed class L2HeadFinder(
             return $"L2 block {child.Id.Number} has the sequence number {child.SequenceNumber} after {parent.SequenceNumber}.";
         if (isSame) return null;
         if (OriginOf(parent) + 1 != OriginOf(child))
-            return $"L2 block {child.Id.Number} is of L1 block {OriginOf(child)}, and the one before of {OriginOf(parent)}.";
+            return $"L2 block {child.Id.Number} has L1 origin {OriginOf(child)}, but its parent has {OriginOf(parent)}.";
         if (child.SequenceNumber != 0)
             return $"L2 block {child.Id.Number} begins an L1 block with the sequence number {child.SequenceNumber}.";
         return l1 is { } above && above.ParentHash != parent.L1Origin?.Hash
-            ? $"L2 block {parent.Id.Number} is of an L1 block that is not below that of block {child.Id.Number}." : null;
+            ? $"The L1 origin of L2 block {parent.Id.Number} is not the parent of that of block {child.Id.Number}." : null;
     }
 }

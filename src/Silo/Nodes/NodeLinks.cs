@@ -125,7 +125,7 @@ internal sealed class NodeLinks(
         {
             (NodeStep.Choose heads, EngineCalls engine) => engine.UpdateForkchoiceAsync(heads),
             (NodeStep.Reset, OpNodeCalls opNode) => opNode.ResetAsync(),
-            _ => throw new ArgumentOutOfRangeException(nameof(step), step, "Not for a link."),
+            _ => throw new ArgumentOutOfRangeException(nameof(step), step, "A node link cannot run this step."),
         };
 
         private ReadOnlyMemory<byte> Write(StoredBlock block)

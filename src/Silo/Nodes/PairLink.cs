@@ -41,7 +41,7 @@ internal sealed class PairLink(Func<PairSettings?> pair, HttpMessageHandler hand
         }
         catch (JsonException)
         {
-            return (null, "something else than OpSync answers there");
+            return (null, "the server at that URL is not OpSync");
         }
         catch (OperationCanceledException)
         {
@@ -58,10 +58,10 @@ internal sealed class PairLink(Func<PairSettings?> pair, HttpMessageHandler hand
     private static string ProblemOf(HttpStatusCode status) => status switch
     {
         HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden =>
-            "it does not take the token: name in pair.token the file of one with the scope admin there",
-        HttpStatusCode.Conflict => "its configuration has no pair: name this service there",
-        HttpStatusCode.NotFound => "it knows no pairs: run the same version there",
-        _ => $"it answers with HTTP status {(int)status}",
+            "it rejects the token: set pair.token to a file with an admin token of that instance",
+        HttpStatusCode.Conflict => "its configuration has no pair: set its pair.url to this instance",
+        HttpStatusCode.NotFound => "it does not support HA pairs: run the same version on both instances",
+        _ => $"it responds with HTTP status {(int)status}",
     };
 }
 

@@ -145,7 +145,7 @@ public sealed class StateFetcher
     {
         if (!_lookups.Remove(lookup.LookupId, out IReadOnlyList<Hash32>? keys)) return;
         if (lookup.AreStored.Count != keys.Count)
-            throw new ArgumentException($"{keys.Count} keys were to be looked up, not {lookup.AreStored.Count}.");
+            throw new ArgumentException($"Expected {keys.Count} lookup results, got {lookup.AreStored.Count}.");
         for (int i = 0; i < keys.Count; i++) _trie.OnLookupCompleted(keys[i], lookup.AreStored[i]);
     }
 

@@ -64,7 +64,7 @@ public sealed class StateWalk
     {
         ArgumentNullException.ThrowIfNull(found);
         if (found.Count != _keys.Count)
-            throw new ArgumentException($"{_keys.Count} keys were to be looked up, not {found.Count}.");
+            throw new ArgumentException($"Expected {_keys.Count} lookup results, got {found.Count}.");
         foreach ((int position, Step step) in _requested) step.Bytes = found[position];
         foreach ((int position, Step step) in _requested)
         {
