@@ -77,7 +77,7 @@ public sealed class ConnectionAbuseTests(Target target) : IAsyncLifetime
         Assert.True(during.Sockets <= 16 + 64, $"{during.Sockets} sockets while {crowd.Count} half-open connections wait");
         crowd.ForEach(static s => s.Dispose());
         await target.AssertUnharmedAsync(
-            $"While {crowd.Count} were half open: {connected:0.000} s (connected), {newcomer:0.000} s (newcomer), {during}");
+            $"While {crowd.Count} were half open: {connected:0.000} s (connected), {newcomer:0.000} s (new peer), {during}");
     }
 
     [Theory]
@@ -112,7 +112,7 @@ public sealed class ConnectionAbuseTests(Target target) : IAsyncLifetime
 
         double newcomer = await target.AskAsNewcomerAsync();
         slow.ForEach(static s => s.Dispose());
-        await target.AssertUnharmedAsync($"While {slow.Count} were slow: {newcomer:0.000} s (newcomer)");
+        await target.AssertUnharmedAsync($"While {slow.Count} were slow: {newcomer:0.000} s (new peer)");
     }
 
     [Fact]

@@ -150,7 +150,7 @@ public sealed class HttpAbuseTests(GatewayTarget target) : IClassFixture<Gateway
         for (int i = 0; i < count; i++)
             unread.Add(await target.ConnectAsync(GatewayTarget.Request("POST", target.Rpc, target.Reader, batch)));
 
-        await target.AssertServesAsync($"{count} batches of 100 blocks that nobody reads");
+        await target.AssertServesAsync($"{count} batches of 100 blocks that are never read");
         using (HttpClient same = target.NewClient(target.Reader))
         {
             // The same caller's cheap calls still succeed, and requests that are nested too deeply or too long get an error.

@@ -93,7 +93,7 @@ public sealed class StreamAbuseTests(Target target)
         ProcessStats during = target.Figures;
         strangers.ForEach(static s => s.Dispose());
         await target.AssertUnharmedAsync(
-            $"While {strangers.Count} did not read: {connected:0.000} s (connected), {newcomer:0.000} s (newcomer), {during}");
+            $"While {strangers.Count} did not read: {connected:0.000} s (connected), {newcomer:0.000} s (new peer), {during}");
     }
 
     [Fact]
@@ -111,7 +111,7 @@ public sealed class StreamAbuseTests(Target target)
         strangers.ForEach(static s => s.Dispose());
         await target.AssertUnharmedAsync(
             $"While {strangers.Count * 64:N0} requests were open: "
-            + $"{connected:0.000} s (connected), {newcomer:0.000} s (newcomer)");
+            + $"{connected:0.000} s (connected), {newcomer:0.000} s (new peer)");
     }
 
     [Fact]
@@ -165,7 +165,7 @@ public sealed class StreamAbuseTests(Target target)
         long[] bytes = await Task.WhenAll(readings).WaitAsync(TestTime.Max, Ct);
         await target.AssertUnharmedAsync(
             $"While {greedy.Count} of one address asked {greedy.Count * (id / 2):N0} times and got {bytes.Sum():N0} bytes: "
-            + $"{connected:0.000} s (connected), {newcomer:0.000} s (newcomer)");
+            + $"{connected:0.000} s (connected), {newcomer:0.000} s (new peer)");
     }
 
     private Task<RawLibp2pPeer> SecureAsync(int subnet, int host = 7) =>

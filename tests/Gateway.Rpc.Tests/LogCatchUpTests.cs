@@ -86,7 +86,7 @@ public sealed class LogCatchUpTests : IAsyncDisposable
         IReceiptReaderGrain away = StubProxy.Of<IReceiptReaderGrain>((_, _) =>
         {
             Interlocked.Increment(ref failures);
-            return Task.FromException<ReceiptsPage>(new StoreUnavailableException("The store is away."));
+            return Task.FromException<ReceiptsPage>(new StoreUnavailableException("The store is unavailable."));
         });
         await _host.StartAsync(5, over: grains => StubProxy.Over(
             grains, (method, _) => method.ReturnType == typeof(IReceiptReaderGrain) && Volatile.Read(ref isAway) ? away : null));
@@ -95,7 +95,7 @@ public sealed class LogCatchUpTests : IAsyncDisposable
         Volatile.Write(ref isAway, true);
         await _host.GrowAsync(6, 9);
         await TestTime.UntilAsync(
-            () => Task.FromResult(Volatile.Read(ref failures)), static f => f > 1, static _ => "Nobody reads receipts again.");
+            () => Task.FromResult(Volatile.Read(ref failures)), static f => f > 1, static _ => "The read was not retried.");
         Volatile.Write(ref isAway, false);
         string[] expected = Logs(s_left, 6, 9);
         Assert.Equal(expected, (await LogHost.HearAsync(client, id, expected.Length)).Select(KeyOf));

@@ -153,14 +153,14 @@ public sealed class ChainAndPeerTests
         await using TestGateway door = await TestGateway.OpenAsync();
         await door.PostAsync($"/v1/peers/{PeerId}/unblock", "", HttpStatusCode.NotFound);
         await door.PostAsync($"/v1/peers/{PeerId}/block", "", HttpStatusCode.OK);
-        await World.UntilAsync(async () => await CountAsync() == 1, "It is not kept out.");
+        await World.UntilAsync(async () => await CountAsync() == 1, "It is not blocked.");
         await door.World.KillAsync();
         await door.World.StartSiloAsync();
 
         Assert.Equal("blocked", (string)(await door.GetAsync($"/v1/peers/{PeerId}"))["state"]!);
         Assert.NotEqual(
             "blocked", (string)(await door.PostAsync($"/v1/peers/{PeerId}/unblock", "", HttpStatusCode.OK))["state"]!);
-        await World.UntilAsync(async () => await CountAsync() == 0, "It is still kept out.");
+        await World.UntilAsync(async () => await CountAsync() == 0, "It is still blocked.");
 
         async Task<int> CountAsync() => (await door.GetAsync("/v1/blocked"))["items"]!.AsArray().Count;
     }
@@ -196,7 +196,7 @@ public sealed class ChainAndPeerTests
         await using TestGateway door = await TestGateway.OpenAsync();
         await door.World.IntroduceAsync(ScriptedPeer.Honest(PeerId), configured: true);
         await World.UntilAsync(
-            async () => (await door.World.Chain.GetReport()).PeerIds.Contains(PeerId), "The chain does not hear of it.");
+            async () => (await door.World.Chain.GetReport()).PeerIds.Contains(PeerId), "The chain lacks the peer.");
 
         Assert.Equal(
             "peer-configured",

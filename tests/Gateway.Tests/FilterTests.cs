@@ -50,7 +50,7 @@ public sealed class FilterTests
         {
             tip.Grow(last == 200 ? 2 : last - 199, last);
             await World.UntilAsync(
-                () => Task.FromResult(feed.Log.Last == (long)last - 1), () => $"{feed.Log.Last} heads were told.");
+                () => Task.FromResult(feed.Log.Last == (long)last - 1), () => $"{feed.Log.Last} heads were published.");
         }
 
         feed.Leave();

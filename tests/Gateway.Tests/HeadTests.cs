@@ -27,7 +27,7 @@ public sealed class HeadTests
         heads.Say(r => r with
         {
             State = FollowState.Behind,
-            Text = "Nobody has block 7.",
+            Text = "No peer has block 7.",
             From = 3,
             Missing = 12,
             Unsafe = FakeChainTip.HeadAt(TestChain.Right, 20),
@@ -42,7 +42,7 @@ public sealed class HeadTests
         JsonNode detail = await door.GetAsync("/v1/chains/samples"), chain = detail["chain"]!;
 
         Assert.Equal(
-            ("behind", "Nobody has block 7.", 3, 12),
+            ("behind", "No peer has block 7.", 3, 12),
             ((string)chain["state"]!, (string)chain["note"]!, (int)chain["from"]!, (int)chain["missing"]!));
         Assert.Equal(
             (20, TestChain.Right.HashAt(20).ToString()), ((int)chain["unsafe"]!["number"]!, (string)chain["unsafe"]!["hash"]!));

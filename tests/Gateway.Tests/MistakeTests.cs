@@ -115,7 +115,7 @@ public sealed class MistakeTests
         await using TestGateway door = await TestGateway.OpenAsync();
         await door.PostAsync($"/v1/peers/{PeerId}/block", "", HttpStatusCode.OK);
         await World.UntilAsync(
-            async () => (await door.World.Chain.GetReport()).PeerIds.Contains(PeerId), "The chain does not hear of it.");
+            async () => (await door.World.Chain.GetReport()).PeerIds.Contains(PeerId), "The chain lacks the peer.");
 
         JsonNode unblocked = await door.PostAsync($"/v1/peers/{PeerId}/unblock", "", HttpStatusCode.OK);
 

@@ -59,7 +59,7 @@ public sealed class PairLinkTests
                 string text = await answer.Content.ReadAsStringAsync(Token);
                 return answer.IsSuccessStatusCode && text.Contains("\"state\":\"paused\"", StringComparison.Ordinal) == isPaused;
             },
-            $"The other one does not hear that it is {(isPaused ? "paused" : "resumed")}.");
+            $"The other instance does not show it as {(isPaused ? "paused" : "resumed")}.");
     }
 
     [Fact]

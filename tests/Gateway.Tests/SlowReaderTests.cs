@@ -34,7 +34,7 @@ public sealed class SlowReaderTests
             tip.Grow(last == 2 ? 2 : last - 199, last);
             await World.UntilAsync(
                 () => Task.FromResult(feed.Log.Last == (long)last - 1),
-                () => $"{feed.Log.Last} heads were told, not {last - 1}.");
+                () => $"{feed.Log.Last} heads were published, not {last - 1}.");
             if (last == 2) await socket.Stuck;
         }
 

@@ -43,7 +43,7 @@ public static class Figures
         world.Run(minute);
         double got = world.Records.Where(r => r.Plan.IsHonest).Sum(r => r.Blocks);
         return new Figure(
-            $"share of the permitted rate, {honest} honest op-node servers, a liar and a dead peer",
+            $"share of the permitted rate, {honest} honest op-node servers, a faulty and a dead peer",
             got / (honest * (15 + (4 * minute.TotalSeconds))), 0.95, IsLeast: true);
     }
 

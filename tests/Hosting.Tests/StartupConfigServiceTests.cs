@@ -62,7 +62,7 @@ public sealed class StartupConfigServiceTests
             if (method!.ReturnType.IsInterface) return Make(method.ReturnType, _posted);
             if (method.ReturnType == typeof(Task<string[]>)) return Task.FromResult<string[]>([]);
             if (arguments is [Anchor anchor]) _posted.TryWrite(anchor);
-            throw new IOException("The store is away.");
+            throw new IOException("The store is unavailable.");
         }
     }
 }

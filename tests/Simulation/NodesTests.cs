@@ -32,6 +32,6 @@ public sealed class NodesTests
     {
         NodePlan plan = NodePlan.FromSeed(1);
         string? fault = NodeRun.Fault(plan with { Clients = [.. plan.Clients.Select(static c => c with { IsClamped = true })] });
-        Assert.Contains("hears of", fault, StringComparison.Ordinal);
+        Assert.Contains("was sent", fault, StringComparison.Ordinal);
     }
 }

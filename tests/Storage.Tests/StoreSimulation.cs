@@ -161,7 +161,7 @@ internal sealed class StoreSimulation : IDisposable
             {
             }
 
-            if (_disk.HasCrashed) throw new IOException("The process died where a failure is not told.");
+            if (_disk.HasCrashed) throw new IOException("The process died where failures are not reported.");
         }
         catch (IOException)
         {

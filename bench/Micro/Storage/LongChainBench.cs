@@ -77,7 +77,7 @@ public static class LongChainBench
     private static async Task MeasureAsync(IBlockStore store, long blocks)
     {
         ulong tip = (ulong)blocks - 1;
-        await ReportAsync("first look", 1, _ => store.GetHeadAsync(TrustRank.Signed, default).AsTask());
+        await ReportAsync("first read", 1, _ => store.GetHeadAsync(TrustRank.Signed, default).AsTask());
         await ReportAsync("first look at everything", 1, _ => store.CountAsync(default).AsTask());
         await ReportAsync("islands", Rounds, _ => store.GetIslandsAsync(Everything, TrustRank.Caller, default).AsTask());
         await ReportAsync("islands of the last 1,000", Rounds, _ => store.GetIslandsAsync(

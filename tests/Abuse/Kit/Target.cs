@@ -130,7 +130,7 @@ public sealed class Target : IAsyncLifetime
             f => f.Sockets <= _base.Sockets + SocketsMore && f.Memory <= _base.Memory + MemoryLeftMax);
         TestContext.Current.TestOutputHelper!.WriteLine(string.Create(
             CultureInfo.InvariantCulture,
-            $"served after {connected:0.000} s (connected) and {newcomer:0.000} s (newcomer); at the start {_base}; "
+            $"served after {connected:0.000} s (connected) and {newcomer:0.000} s (new peer); at the start {_base}; "
                 + $"at the end of the abuse {before}; then {figures}. {during}"));
         Assert.True(figures.Sockets <= _base.Sockets + SocketsMore, $"{figures.Sockets} sockets, {_base.Sockets} at the start");
         Assert.True(

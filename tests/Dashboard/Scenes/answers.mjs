@@ -14,7 +14,7 @@ const hex = (seed, digits) => {
 export const hash = number => `0x${hex(number + 7, 64)}`;
 export const block = number => ({ number, hash: hash(number) });
 
-/** A text for a moment that many seconds before now. */
+/** Returns the timestamp that many seconds before now. */
 export const ago = (now, seconds) => new Date(now - seconds * 1000).toISOString();
 
 /** A chain in full. islands: [first, last] pairs, ascending. */
@@ -79,10 +79,10 @@ export function peer(now, given) {
 
 let lastId = 0;
 
-/** Counts incidents from the start: each request makes its scene anew, and the same incident must have the same id. */
+/** Resets the incident counter: each request rebuilds its scene, and an incident must keep its id. */
 export const countAnew = () => { lastId = 0; };
 
-/** began and ended count in seconds before now; ended is null while it is open. */
+/** began and ended are in seconds before now; ended is null while it is open. */
 export function incident(now, given) {
   const { began, ended = null, ...rest } = given;
   return {
@@ -92,7 +92,7 @@ export function incident(now, given) {
   };
 }
 
-/** delay: what is not where it should be yet, while nothing is wrong. */
+/** delay: the catch-up text, shown when there is no problem. */
 export function verdict(troubles, delay = null) {
   const order = { critical: 0, warning: 1, notice: 2 };
   const count = new Set(troubles.filter(t => t.level !== 'notice').map(t => t.cause ?? t.id)).size;
@@ -104,8 +104,8 @@ export function verdict(troubles, delay = null) {
 }
 
 /**
- * The last hours of a chain in 288 steps, once it is said how many. hours: how far back anything is known. bumps: what was
- * unusual, [{ from, to, lag, speed, node }], in seconds before now; without a node it was the chain's.
+ * Returns a function that builds a chain's history in 288 steps. hours: how far back data exists. bumps: the
+ * anomalies, [{ from, to, lag, speed, node }], in seconds before now; without a node, one applies to the chain.
  */
 export function history(now, { chainId = 10, hours = 24, speed = 0.5, lag = 2, nodes = [], bumps = [] }) {
   return { chainId, at: wanted => steps(now, wanted, { chainId, hours, speed, lag, nodes, bumps }) };

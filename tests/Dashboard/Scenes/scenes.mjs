@@ -1,4 +1,4 @@
-// The states in which a person can find the service, as the gateway would tell them. Each is made anew for each request.
+// Service states as the gateway would report them. Each scene is rebuilt for every request.
 
 import { ago, chain, day, hash, history, incident, node, peer, range, verdict } from './answers.mjs';
 
@@ -66,7 +66,7 @@ function healthy(now) {
   });
 }
 
-/** What the picture of the README shows. */
+/** The scene of the README screenshot. */
 function picture(now) {
   const names = ['reth-1', 'reth-2', 'reth-3', 'geth-1'], month = 12_960_000;   // blocks of Base, which makes five a second
   const quick = healthyBase(now, {
@@ -89,13 +89,13 @@ function picture(now) {
   };
 }
 
-/** Right after the first start: nobody to ask, nothing stored. */
+/** Right after the first start: no peers, nothing stored. */
 function empty(now) {
   return scene(now, {
     uptime: 40, chains: [chain(now, { name: 'my-chain', chainId: 901, state: 'waiting', note: 'No peer is known.', anchors: 0,
       signer: null })],
     histories: [history(now, { chainId: 901, hours: 0 })],
-    incidents: [incident(now, { code: 'noPeers', chainId: 901, text: 'Nobody can be asked for blocks.',
+    incidents: [incident(now, { code: 'noPeers', chainId: 901, text: 'No peer is available.',
       advice: 'Add a peer: opsync peers add ADDRESS.', began: 30 })],
   });
 }
@@ -125,7 +125,7 @@ function first(now) {
   });
 }
 
-/** 40 nodes on three chains, two of them in trouble. */
+/** 40 nodes on three chains, two of them unhealthy. */
 function forty(now) {
   const kinds = [[10, 'op', mainnet], [8453, 'base', base], [130, 'uni', unichain]];
   const nodes = Array.from({ length: 40 }, (_, i) => {
@@ -161,7 +161,7 @@ function forty(now) {
   });
 }
 
-/** The whole fleet is gone: the network between it and the service is. */
+/** The whole fleet is unreachable because of a network outage. */
 function cut(now) {
   const all = forty(now), text = 'It does not answer: no route to host.';
   for (const node of all.nodes) Object.assign(node, { state: 'unreachable', headAt: ago(now, 200) });
@@ -174,7 +174,7 @@ function cut(now) {
 function down(now) {
   const nodes = fleet(now);
   Object.assign(nodes[0], { state: 'stopped', headAt: ago(now, 7_300),
-    note: 'It called block 141,199,468 invalid. The other nodes go on. Look at its log, then resume it.' });
+    note: 'It returned INVALID for block 141,199,468. The other nodes continue. Check its log, then resume it.' });
   Object.assign(nodes[1], { state: 'unreachable', headAt: ago(now, 760),
     note: 'It does not answer: connection refused. Start it, or correct its address.' });
   return scene(now, {
@@ -196,15 +196,15 @@ function down(now) {
   });
 }
 
-/** Nobody has a newer block: the chain itself stands still. */
+/** No peer has a newer block: the chain has halted. */
 function silent(now) {
   const lag = 1_690, nodes = fleet(now).slice(0, 2).map(n => ({ ...n, state: 'waiting', headAt: ago(now, lag),
     note: 'It has all that there is; the chain makes no new blocks.' }));
   return scene(now, {
-    chains: [healthyMainnet(now, { state: 'caughtUp', lag, note: 'Nobody has a newer block: the sequencer may stand still.' })],
+    chains: [healthyMainnet(now, { state: 'caughtUp', lag, note: 'No newer block has arrived; the chain may have halted.' })],
       nodes, peers: peers(now),
-    incidents: [incident(now, { level: 'critical', code: 'chainSilent', text: 'Nobody has a newer block for 28 min.',
-      advice: 'The sequencer may stand still: look at the status page of the network.', began: lag })],
+    incidents: [incident(now, { level: 'critical', code: 'chainSilent', text: 'No new block has arrived for 28 min.',
+      advice: 'The sequencer may have halted: check the status page of the network.', began: lag })],
     histories: [history(now, { nodes: ['reth-1', 'reth-2'], bumps: [
       { from: lag, to: 0, lag: p => lag * p, speed: 0 }, ...nodes.map(n => ({ node: n.name, from: lag, to: 0,
         lag: p => lag * p }))] })],
@@ -244,7 +244,7 @@ function alone(now) {
     ranges: Array.from({ length: 16 }, (_, i) =>
       range(now, { first: mainnet - 1_599 + i * 100, last: mainnet - 1_500 + i * 100, stall })),
     peers: peers(now).slice(0, 2).map(p => ({ ...p, connected: false, state: 'does not answer' })),
-    incidents: [incident(now, { level: 'critical', code: 'noPeers', text: `Blocks are wanted, and nobody can be asked. ${text}`,
+    incidents: [incident(now, { level: 'critical', code: 'noPeers', text: `Blocks are missing, and no peer is usable. ${text}`,
       began: 300 })],
     histories: [history(now, { nodes: ['reth-1', 'reth-2'] })],
   });
@@ -304,13 +304,13 @@ function unread(now) {
   return scene(now, {
     chains: [healthyMainnet(now), { chain: lost }],
     incidents: [incident(now, { level: 'critical', code: 'unreadable', chainId: 8453,
-      text: 'It cannot be asked how it stands. The log says why.',
+      text: 'Status is unavailable. See the OpSync log for the cause.',
       began: 60 })],
     histories: [history(now, {})],
   });
 }
 
-/** Names as long as they may be, and texts of others that look like markup. */
+/** Names as long as they may be, and external texts that look like markup. */
 function odd(now) {
   const markup = '<img src=x onerror=alert(1)><b>bold</b> & “quotes”',
     long = 'replica-with-a-very-long-name-in-the-second-data-centre.example-1';
@@ -319,7 +319,7 @@ function odd(now) {
     nodes: [
       node(now, { name: long, number: mainnet,
         address: 'https://execution-client-17.internal.eu-central-1.compute.example.com:18551' }),
-      node(now, { name: 'x', number: null, lag: null, state: 'refusing', note: `It says: ${markup.repeat(3)}` }),
+      node(now, { name: 'x', number: null, lag: null, state: 'refusing', note: `Error: ${markup.repeat(3)}` }),
     ],
     peers: [peer(now, { agent: markup, addresses: [markup] }), peer(now, { seed: 2, state: markup, connected: false })],
     incidents: [

@@ -1,4 +1,4 @@
-// Serves the page with scripted answers, each scene below a path of its own: node tests/Dashboard/Scenes/server.mjs [PORT]
+// Serves the dashboard with scripted responses, one path per scene: node tests/Dashboard/Scenes/server.mjs [PORT]
 
 import { readFile } from 'node:fs/promises';
 import { createServer } from 'node:http';

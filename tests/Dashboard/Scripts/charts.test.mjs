@@ -1,4 +1,4 @@
-// Proportions of the pictures.
+// Chart proportions.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -30,7 +30,7 @@ test('A thousand runs are drawn as a few pieces that lose nothing', () => {
   assert.ok(Math.abs(drawn.reduce((sum, p) => sum + p.share, 0) - 1) < 1e-9);
 });
 
-test('What a range wants is told by how the range stands', () => {
+test('Missing blocks of a range are labeled by its status', () => {
   const stall = { code: 'x', text: 'No.' };
   const all = cover([[1_000, 1_099]], [{ first: 100, last: 999 }, { first: 500, last: 599, state: 'paused' }, { first: 1_100,
     last: 1_199, stall }, { first: 1, last: 5, state: 'complete' }]);
@@ -65,7 +65,7 @@ test('A line breaks where nothing is known', () => {
   assert.equal(summary([null]), null);
 });
 
-test('A usual lag lies at the foot, a day at the top, and all lags have one scale', () => {
+test('All lags share one scale, from a normal lag at the bottom to a day at the top', () => {
   assert.equal(lagHeight(2), 0);
   assert.equal(lagHeight(200_000), 1);
   assert.ok(lagHeight(600) > 0.4 && lagHeight(600) < 0.6);

@@ -1,4 +1,4 @@
-// Requests that follow from the forms, and what is said about faulty ones.
+// Requests built from the forms, and validation errors.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

@@ -1,4 +1,4 @@
-// How the page keeps its connection, and gives it back while nobody looks.
+// The dashboard keeps its connection open, and releases it while the tab is hidden.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -7,7 +7,7 @@ globalThis.document = { baseURI: 'http://service/' };
 globalThis.sessionStorage = globalThis.localStorage = { getItem: () => null };
 const { Live } = await import('../../../src/Gateway/Dashboard/Assets/gateway.js');
 
-/** A service whose streams say one event and stay open. */
+/** A service whose streams send one event and stay open. */
 function serve() {
   const opened = [];
   globalThis.fetch = async (url, { headers, signal }) => {
@@ -25,11 +25,11 @@ function serve() {
 
 const until = async condition => { while (!condition()) await new Promise(resolve => setImmediate(resolve)); };
 
-test('A page that nobody sees holds no connection, and goes on where it was', async () => {
-  const opened = serve(), heard = [], lost = [];
-  const live = new Live({ begin: async () => {}, open() {}, event: type => heard.push(type), lost: e => lost.push(e), refused() {} });
+test('A hidden tab holds no connection and resumes where it stopped', async () => {
+  const opened = serve(), events = [], lost = [];
+  const live = new Live({ begin: async () => {}, open() {}, event: type => events.push(type), lost: e => lost.push(e), refused() {} });
   const running = live.run();
-  await until(() => heard.length === 1);
+  await until(() => events.length === 1);
 
   live.rest(true);
   await until(() => opened[0].signal.aborted);
@@ -37,7 +37,7 @@ test('A page that nobody sees holds no connection, and goes on where it was', as
   assert.equal(opened.length, 1);
 
   live.rest(false);
-  await until(() => heard.length === 2);
+  await until(() => events.length === 2);
   assert.deepEqual(opened.map(o => o.last), [null, 'e-1']);
   assert.deepEqual(lost, []);
   live.close();

@@ -1,4 +1,4 @@
-// What the page says about answers of the service.
+// Dashboard labels for API responses.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -20,8 +20,8 @@ test('The head has the verdict of the service, its worst level, and how much of 
   assert.deepEqual(headline({ verdict: verdict([]), nodes, chains: chains(['a']) }, live), { tone: 'good', title: 'Healthy.',
     more: 'All 2 nodes are at the tip. a is live.' });
   nodes[1].state = 'unreachable';
-  const told = headline({ verdict: verdict([down]), nodes, chains: chains(['a', 'b', 'c']) }, live);
-  assert.deepEqual(told, { tone: 'bad', title: 'Unhealthy: 1 problem.',
+  const summary = headline({ verdict: verdict([down]), nodes, chains: chains(['a', 'b', 'c']) }, live);
+  assert.deepEqual(summary, { tone: 'bad', title: 'Unhealthy: 1 problem.',
     more: '1 of 2 nodes is at the tip. a, b and c are live.' });
   assert.equal(headline({ verdict: verdict([{ ...down, level: 'warning' }]), nodes, chains: [] }, live).tone, 'warn');
   assert.equal(headline({ verdict: verdict([{ ...down, level: 'notice' }]), nodes, chains: [] }, live).tone, 'good');
@@ -30,19 +30,19 @@ test('The head has the verdict of the service, its worst level, and how much of 
 test('Nodes that are ahead or paused are counted as what they are, and a busy one with a young block is at the tip', () => {
   const states = ['atTip', 'ahead', 'paused', 'syncing', 'waiting'], lags = [2, 0, 90, 3, 90];
   const nodes = states.map((state, i) => node(now, { name: `n${i}`, state, lag: lags[i] }));
-  const told = given => headline({ verdict: verdict([]), nodes: given, chains: [] }, live).more;
-  assert.equal(told(nodes), '2 of 5 nodes are at the tip, 1 is ahead, 1 is paused.');
-  assert.equal(told(nodes.slice(4)), 'The node is not at the tip.');
-  assert.equal(told(nodes.slice(1, 2)), 'The node is ahead.');
-  assert.equal(told([node(now, {}), node(now, { name: 'b', keptAt: '1h' })]), '1 of 2 nodes is at the tip, 1 is kept behind.');
+  const summary = given => headline({ verdict: verdict([]), nodes: given, chains: [] }, live).more;
+  assert.equal(summary(nodes), '2 of 5 nodes are at the tip, 1 is ahead, 1 is paused.');
+  assert.equal(summary(nodes.slice(4)), 'The node is not at the tip.');
+  assert.equal(summary(nodes.slice(1, 2)), 'The node is ahead.');
+  assert.equal(summary([node(now, {}), node(now, { name: 'b', keptAt: '1h' })]), '1 of 2 nodes is at the tip, 1 is kept behind.');
 });
 
-test('A second service for the same fleet has its say, unless nobody can tell it anything', () => {
-  const told = pair => headline({ verdict: { ...verdict([]), pair }, nodes: [], chains: [] }, live).more;
+test('The status of the other HA instance is shown unless it is unreachable', () => {
+  const summary = pair => headline({ verdict: { ...verdict([]), pair }, nodes: [], chains: [] }, live).more;
   const pair = { address: 'http://10.0.0.9:8645', problem: null, verdict: 'All is well.' };
-  assert.equal(told(pair), 'The other instance at http://10.0.0.9:8645 reports: All is well.');
-  assert.equal(told({ ...pair, problem: 'nobody listens there' }), '');   // the list of troubles has it
-  assert.equal(told({ ...pair, verdict: null }), '');
+  assert.equal(summary(pair), 'The other instance at http://10.0.0.9:8645 reports: All is well.');
+  assert.equal(summary({ ...pair, problem: 'connection refused' }), '');   // shown in the problem list
+  assert.equal(summary({ ...pair, verdict: null }), '');
 });
 
 test('What a node names, has executed, refuses and does not tell stand apart', () => {
@@ -52,15 +52,15 @@ test('What a node names, has executed, refuses and does not tell stand apart', (
   assert.deepEqual(known.slice(0, 2), [['Reported head', 'block 400'], ['Executed head', 'block 399']]);
   assert.match(known[2][1], /^block 400, wrong root, since /);
   assert.equal(known[3][1], null);
-  assert.ok(knownOf({}).every(([, text]) => !text));   // an older service tells none
+  assert.ok(knownOf({}).every(([, text]) => !text));   // an older service reports none
 });
 
-test('What catches up is neither well nor in trouble', () => {
-  const told = headline({ verdict: verdict([], 'Catching up: 9 blocks.'), nodes: [], chains: [] }, live);
-  assert.deepEqual([told.tone, told.title], ['busy', 'Catching up: 9 blocks.']);
+test('Catching up is neither healthy nor unhealthy', () => {
+  const summary = headline({ verdict: verdict([], 'Catching up: 9 blocks.'), nodes: [], chains: [] }, live);
+  assert.deepEqual([summary.tone, summary.title], ['busy', 'Catching up: 9 blocks.']);
 });
 
-test('What has one cause is one incident, whatever its words', () => {
+test('Problems with one cause are one incident, regardless of their text', () => {
   const one = (cause, text, given) => incident(now, { cause, text, began: 100, ...given });
   const groups = together(standingsOf([one(1, 'a'), one(1, 'b'), one(2, 'a'), one(1, 'a', { ended: 50 })], null));
   assert.deepEqual(groups.map(g => g.length), [2, 1, 1]);
@@ -76,7 +76,7 @@ test('The speed of a chain is that of the last seconds', () => {
   assert.equal(pace.at(100_000), 0);
 });
 
-test('A service that gives no verdict, or cannot be heard, is never called well', () => {
+test('A service that is unreachable or reports no status is never shown as healthy', () => {
   const nothing = { verdict: null, nodes: [], chains: [] }, well = { ...nothing, verdict: verdict([]) };
   assert.match(headline(nothing, live).title, /health status is unavailable/);
   assert.match(headline(well, { state: 'lost', since: '09:00:00', wait: 3 }).more, /from 09:00:00\. Retrying in 3 s/);
@@ -100,7 +100,7 @@ test('A thing is alarming only where the verdict says so', () => {
     'stalled']);
 });
 
-test('Every trusted source is told of, whether its word counts or not', () => {
+test('Every trusted source is listed, whether or not it is counted', () => {
   const [one, other, dead] = ['a:1', 'b:2', 'c:3'].map(host => ({ kind: 'opNode', host, problem: null }));
   dead.problem = 'it does not answer';
   const why = 'Source c:3 is ignored: it does not answer';
@@ -112,8 +112,8 @@ test('Every trusted source is told of, whether its word counts or not', () => {
 });
 
 test('A range that does not move says why, and one that ended how', () => {
-  const stall = { code: 'x', text: 'Nobody has it.' };
-  assert.deepEqual(rangeState(range(now, { first: 1, last: 2, stall })), ['warn', 'stalled', 'Nobody has it.']);
+  const stall = { code: 'x', text: 'No peer has it.' };
+  assert.deepEqual(rangeState(range(now, { first: 1, last: 2, stall })), ['warn', 'stalled', 'No peer has it.']);
   assert.deepEqual(rangeState(range(now, { first: 1, last: 2, state: 'complete' })).slice(0, 2), ['good', 'complete']);
   assert.deepEqual(rangeState(range(now, { first: 1, last: 2, state: 'doesNotAttach' })), ['bad', 'does not attach',
     'Ended: does not attach.']);
@@ -141,8 +141,8 @@ test('What happened comes from the service, newest first, with what ended and wh
   const ranges = [range(now, { first: 1, last: 2, state: 'complete', ended: 70 }), range(now, { first: 3, last: 4 })];
   const lie = { when: ago(now, 20), reason: 'HashMismatch', amount: -20 };
   const peers = [peer(now, { ledger: [lie, { ...lie, reason: 'Good', amount: 1 }] })];
-  const told = happenings({ incidents: standingsOf([late, down], null), details, ranges, peers });
-  assert.deepEqual(told.map(t => [t.who?.slice(0, 6) ?? null, t.text, t.length]), [
+  const summary = happenings({ incidents: standingsOf([late, down], null), details, ranges, peers });
+  assert.deepEqual(summary.map(t => [t.who?.slice(0, 6) ?? null, t.text, t.length]), [
     ['Peer 1', 'sent a wrong block.', ''],
     ['n', 'Down.', 'ongoing'],
     ['b', 'Reorg: blocks from 9 on were replaced.', ''],
@@ -151,7 +151,7 @@ test('What happened comes from the service, newest first, with what ended and wh
   ]);
 });
 
-test('What catches up happened only once it is over: until then the head of the page has it', () => {
+test('A catch-up is listed as an event only after it ends; until then the header shows it', () => {
   const happened = given => happenings({ details: [], ranges: [], peers: [],
     incidents: standingsOf([incident(now, { code: 'nodeCatchingUp', node: 'n', began: 100, ...given })], null) });
   assert.equal(happened({}).length, 0);
@@ -201,14 +201,14 @@ test('The worst node stands on top, and others in the order of their numbers', (
   assert.deepEqual(model.nodes.slice(0, 4).map(n => n.name), ['base-12', 'base-26', 'op-01', 'op-03']);
 });
 
-test('The age of a node’s newest block goes on, but not where the chain is not followed', () => {
+test('The age of a node’s newest block increases only if the chain is followed', () => {
   const model = new Model();
   assert.ok(model.lagOf({ headAt: ago(Date.now(), 100), lag: null }) >= 100);
   assert.equal(model.lagOf({ headAt: null, lag: 7 }), 7);
   assert.equal(model.lagOf({ headAt: null, lag: null }), null);
 });
 
-test('News that overtake an answer stay', async () => {
+test('Events that overtake a response are kept', async () => {
   const model = new Model(), old = node(now, { state: 'starting' });
   let give;
   const taken = model.answer(new Promise(resolve => { give = resolve; }), thing => model.setNode(thing));

@@ -1,10 +1,10 @@
-// Which of the tabs beside each other follow live events.
+// Selection of the browser tabs that follow live events.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Seats } from '../../../src/Gateway/Dashboard/Assets/tab-connections.js';
 
-/** Tabs of one browser that hear each other at once. */
+/** Tabs of one browser that receive each other's messages immediately. */
 function open(count) {
   const channels = [];
   const tabs = Array.from({ length: count }, () => {

@@ -39,7 +39,7 @@ public sealed class OtlpTests(SharedChains chains)
         {
             Assert.True(
                 collector.Units.TryGetValue(name, out string? told) && told == unit,
-                $"{name} has the unit '{told}'; heard: {string.Join(' ', collector.Units.Keys.Order())}");
+                $"{name} has the unit '{told}'; received: {string.Join(' ', collector.Units.Keys.Order())}");
         }
 
         OtlpReceiver.Span life = Assert.Single(collector.Spans, s => s.Name == "range");

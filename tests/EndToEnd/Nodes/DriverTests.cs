@@ -177,7 +177,7 @@ public sealed class DriverTests : IDisposable
     }
 
     private static void Report(string cause, StandstillWatch watch) =>
-        Report($"{cause}: the client stood still for {watch.TakeLongest().TotalSeconds:F1} s at most");
+        Report($"{cause}: the client stalled for {watch.TakeLongest().TotalSeconds:F1} s at most");
 
     private static void Report(FormattableString text) =>
         TestContext.Current.TestOutputHelper!.WriteLine(text.ToString(CultureInfo.InvariantCulture));

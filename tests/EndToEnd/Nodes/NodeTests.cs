@@ -254,7 +254,7 @@ public sealed class NodeTests : IDisposable
         {
             using HttpResponseMessage health = await TestTime.UntilAsync(
                 () => service.Http.GetAsync("/v1/nodes/a/health?maxBehind=1", Token), h => h.StatusCode == wanted,
-                static h => $"Balancers hear {h.StatusCode}.");
+                static h => $"The health check returns {h.StatusCode}.");
             return await health.Content.ReadAsStringAsync(Token);
         }
     }

@@ -64,7 +64,7 @@ internal sealed class MultiaddrBytesTarget : FuzzTarget
         if (address is null) return Verdict.Of(false, 0, input.Length);
         MultiaddrTextTarget.Check(address);
         if (!Encoding.Latin1.GetString(input).Contains(address.Host + ".", StringComparison.Ordinal))
-            FuzzFailure.UnlessSame(input, address.ToBytes(), "written anew it differs:");
+            FuzzFailure.UnlessSame(input, address.ToBytes(), "re-encoding differs:");
         return Verdict.Of(
             true, 64 + (int)address.HostKind * 4 + (address.TcpPort is null ? 0 : 1) + (address.PeerId is null ? 0 : 2));
     }

@@ -100,7 +100,7 @@ internal sealed class NoiseHandshakeTarget : FuzzTarget
         }
 
         if (verdict is not null) FuzzFailure.UnlessEqual(verdict, result.Verdict, "verdict:");
-        else FuzzFailure.Unless(!result.IsOk, "accepted a signature that nobody made");
+        else FuzzFailure.Unless(!result.IsOk, "accepted a forged signature");
     }
 
     /// <summary>The remote side, which responds when it is read from.</summary>

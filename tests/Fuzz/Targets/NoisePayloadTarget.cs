@@ -55,7 +55,7 @@ internal sealed class NoisePayloadTarget : FuzzTarget
 
         (NoiseVerdict? expected, byte[]? identity, List<string>? names) = Expect(input);
         if (expected is not null) FuzzFailure.UnlessEqual(expected, verdict, "verdict:");
-        else FuzzFailure.Unless(verdict != NoiseVerdict.Ok, "accepted a signature that nobody made");
+        else FuzzFailure.Unless(verdict != NoiseVerdict.Ok, "accepted a forged signature");
         if (key is null) return Verdict.Of(false, (int)verdict, input.Length / 16);
         FuzzFailure.UnlessSame(identity, key.Protobuf.Span, "identity:");
         FuzzFailure.Unless(names!.SequenceEqual(muxers), "muxers:", string.Join(' ', muxers));

@@ -69,7 +69,7 @@ internal sealed class RlpTarget : FuzzTarget
         FuzzFailure.UnlessEqual(expected is not null, actual is not null, "slow decoder and decoder disagree:");
         if (actual is null) return Verdict.Of(false, split ? 1 : 0, input.Length);
 
-        FuzzFailure.UnlessSame(input, SlowRlp.Encode(actual), "written anew it differs:");
+        FuzzFailure.UnlessSame(input, SlowRlp.Encode(actual), "re-encoding differs:");
         byte[] target = new byte[input.Length];
         RlpWriter writer = new(target);
         Write(ref writer, actual);

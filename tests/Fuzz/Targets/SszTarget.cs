@@ -55,7 +55,7 @@ internal sealed class SszTarget : FuzzTarget
         FuzzFailure.UnlessEqual(slow is not null, fault == PayloadFault.None, "slow decoder and decoder disagree:");
         if (slow is null) return Verdict.Of(false, (int)fault, ssz.Length / 256);
 
-        FuzzFailure.UnlessSame(ssz, ExecutionPayload.From(view).ToSsz((PayloadVersion)version), "written anew it differs:");
+        FuzzFailure.UnlessSame(ssz, ExecutionPayload.From(view).ToSsz((PayloadVersion)version), "re-encoding differs:");
         FuzzFailure.UnlessEqual(slow.Transactions.Count, view.Transactions.Count, "transactions:");
         for (int i = 0; i < slow.Transactions.Count; i++)
             FuzzFailure.UnlessSame(slow.Transactions[i], view.Transactions[i], "transaction:");

@@ -56,7 +56,7 @@ public sealed class StateDisk(EventScheduler agenda, FaultInjector chance)
         {
             bool isDone = fate is not (Fate.Refused or Fate.Lost) && change();
             if (fate is not (Fate.Usual or Fate.Late)) done.SetException(new OrleansException("The state cannot be written."));
-            else if (!isDone) done.SetException(new InconsistentStateException("Somebody else has written."));
+            else if (!isDone) done.SetException(new InconsistentStateException("Another writer changed the state."));
             else done.SetResult();
         });
         return done.Task;

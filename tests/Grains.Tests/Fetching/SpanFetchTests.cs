@@ -97,7 +97,7 @@ public sealed class SpanFetchTests
         PeerRequestSender asker = world.Service<PeerRequestSender>();
         RangeKey range = new(TestChain.Id, "some", 1);
         asker.Start(source, range, Items(10, 3), ReplyTimeout.Longest, CancellationToken.None);
-        await World.UntilAsync(() => Task.FromResult(source.IsAsked), "Nobody is asked.");
+        await World.UntilAsync(() => Task.FromResult(source.IsAsked), "No request was sent.");
 
         asker.Cancel(source.Key, range, [11]);
         Assert.Equal((2, false), (source.Open, source.IsEnded));
@@ -105,7 +105,7 @@ public sealed class SpanFetchTests
         Assert.Equal((1, false), (source.Open, source.IsEnded));
         asker.Cancel(source.Key, range, [10]);
 
-        await World.UntilAsync(() => Task.FromResult(source.IsEnded), "The stream goes on.");
+        await World.UntilAsync(() => Task.FromResult(source.IsEnded), "The stream did not end.");
         Assert.Equal(0, source.Open);
         await world.BudgetReturnsAsync();
     }
@@ -148,7 +148,7 @@ public sealed class SpanFetchTests
         long told = 0;
         await World.UntilAsync(
             async () => (told = value(await world.Peer(peer).GetReport())) >= expected,
-            () => $"{peer} is told {told}, not {expected}.");
+            () => $"{peer} received {told}, not {expected}.");
         return told;
     }
 

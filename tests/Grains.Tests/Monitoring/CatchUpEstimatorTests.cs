@@ -101,8 +101,8 @@ public sealed class CatchUpEstimatorTests
         ];
         Assert.Equal("Possible problem: 10.0.0.7:9545 does not answer.", CatchUpEstimator.Describe([s_behind], begun));
         Assert.Null(CatchUpEstimator.Describe([s_well], begun[..1]));
-        HealthFinding unknown = new(Conditions.TipUnknown, "No block of the tip was heard yet.") { IsDelay = true };
-        Assert.Equal("Possible problem: No block of the tip was heard yet.", CatchUpEstimator.Describe([s_well], [unknown]));
+        HealthFinding unknown = new(Conditions.TipUnknown, "No tip block was received yet.") { IsDelay = true };
+        Assert.Equal("Possible problem: No tip block was received yet.", CatchUpEstimator.Describe([s_well], [unknown]));
     }
 
     private static (string, HealthState, bool) Told(string? delay)

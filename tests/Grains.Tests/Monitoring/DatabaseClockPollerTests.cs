@@ -26,7 +26,7 @@ public sealed class DatabaseClockPollerTests
         using DatabaseClockPoller comparison = new(database, clock, time, NullLogger<DatabaseClockPoller>.Instance);
 
         await comparison.StartAsync(Token);
-        await World.UntilAsync(() => Task.FromResult(clock.Ahead is not null), "Nobody compares the clocks.");
+        await World.UntilAsync(() => Task.FromResult(clock.Ahead is not null), "The clocks were not compared.");
         await comparison.StopAsync(Token);
 
         Assert.True(clock.Ahead <= -60, $"{clock.Ahead}");
@@ -49,7 +49,7 @@ public sealed class DatabaseClockPollerTests
         using DatabaseClockPoller comparison = new(database, clock, time, log);
 
         await comparison.StartAsync(Token);
-        await World.UntilAsync(() => Task.FromResult(log.All.Length > 0), "Nobody says that it was refused.");
+        await World.UntilAsync(() => Task.FromResult(log.All.Length > 0), "The refusal was not logged.");
         await AllowAsync(true);
         await World.UntilAsync(
             () =>
@@ -57,7 +57,7 @@ public sealed class DatabaseClockPollerTests
                 time.AdvanceToNext();
                 return Task.FromResult(clock.Ahead is not null);
             },
-            "Nobody compares the clocks any more.");
+            "The clocks are no longer compared.");
         await comparison.StopAsync(Token);
 
         async Task AllowAsync(bool on)

@@ -25,7 +25,7 @@ public sealed class HealthMonitorGrainTests
 
         world.Store.Full = "The disk is full.";
         await World.UntilAsync(
-            async () => !(await world.Grains.GetHealthMonitor().Evaluate()).Ok, "Nobody sees that the disk is full.");
+            async () => !(await world.Grains.GetHealthMonitor().Evaluate()).Ok, "The full disk was not detected.");
         Incident full = Assert.Single((await world.Grains.GetHealthMonitor().Evaluate()).Troubles);
         Assert.Equal(("storeFull", "The disk is full.", TestChain.Id), (full.Code, full.Text, full.ChainId));
         Assert.Equal(full, Assert.Single(outlet.Published));
@@ -57,7 +57,7 @@ public sealed class HealthMonitorGrainTests
         await World.UntilAsync(
             async () =>
                 (await world.Grains.GetHealthMonitor().Evaluate()).Troubles is [{ Code: "certificateEnds", ChainId: null }],
-            "Nobody hears of the certificate.");
+            "The certificate was not reported.");
     }
 
     /// <summary>These nodes receive no blocks and belong to no monitored chain.</summary>
@@ -107,7 +107,7 @@ public sealed class HealthMonitorGrainTests
                 return (await world.Grains.GetHealthMonitor().Evaluate())
                     .Troubles.Any(static t => t is { Code: "nodeUnknown", Node: null });
             },
-            "Nobody is told.");
+            "No alert was sent.");
     }
 
     [Fact]
@@ -118,7 +118,7 @@ public sealed class HealthMonitorGrainTests
         await world.Grains.GetNode("away").Configure(
             new NodeSetup { ChainId = TestChain.Id, Kind = NodeKind.Engine, Url = "http://127.0.0.1:9" });
         await World.UntilAsync(
-            async () => (await world.Grains.GetHistory(TestChain.Id).Get(1)).Nodes is [{ Name: "away" }], "Nobody looks.");
+            async () => (await world.Grains.GetHistory(TestChain.Id).Get(1)).Nodes is [{ Name: "away" }], "No sample.");
         Assert.Equal(0, (await world.Grains.GetHistory(TestChain.Id).Get(1)).BlocksPerSecond[^1]);
     }
 

@@ -21,7 +21,7 @@ public sealed class HealthRulesTests
     private static readonly ChainSnapshot s_well = new(TestChain.Right.Spec) { Chain = s_chain, Heads = s_live };
 
     private static readonly ChainReport s_alone =
-        s_chain with { UsablePeerIds = [], PeerProblems = [new PeerProblem("a", "is away", true)] };
+        s_chain with { UsablePeerIds = [], PeerProblems = [new PeerProblem("a", "is unreachable", true)] };
 
     private static readonly RangeReport s_stalled = new()
     {
@@ -31,7 +31,7 @@ public sealed class HealthRulesTests
         Last = 2_000,
         State = RangeState.Running,
         Stall = StallReason.NoPeers,
-        StallText = "Nobody is there.",
+        StallText = "No peer is usable.",
     };
 
     private static readonly NodeReport s_node =
@@ -102,11 +102,11 @@ public sealed class HealthRulesTests
     {
         HealthFinding silent = Assert.Single(ChainHealthRules.Evaluate(
             s_well with { Chain = s_alone, Heads = s_live with { State = FollowState.Behind, Text = "It is old." } }, s_now));
-        Assert.Equal("It is old. The only peer is unusable: a is away.", silent.Text);
+        Assert.Equal("It is old. The only peer is unusable: a is unreachable.", silent.Text);
         HealthFinding wanted = Assert.Single(
             ChainHealthRules.Evaluate(s_well with { Chain = s_alone, Ranges = [s_stalled] }, s_now));
         Assert.Equal(("noPeers", Severity.Critical), (wanted.Code, wanted.Level));
-        Assert.EndsWith("a is away.", wanted.Text, StringComparison.Ordinal);
+        Assert.EndsWith("a is unreachable.", wanted.Text, StringComparison.Ordinal);
     }
 
     /// <summary>Without a signer, the unresponsive source is the reason that no new blocks arrive.</summary>
@@ -115,7 +115,7 @@ public sealed class HealthRulesTests
     [InlineData("0x1", "sourceSilent,chainSilent")]
     public void Unresponsive_source_that_is_the_only_block_source_is_reported_once(string? signer, string codes)
     {
-        SourceReport silent = new(SourceKind.OpNode, "http://n:9545", "It is away.", null, null, "sourceSilent");
+        SourceReport silent = new(SourceKind.OpNode, "http://n:9545", "It is unreachable.", null, null, "sourceSilent");
         HeadsReport heads = s_live with
         {
             State = FollowState.Behind,
@@ -132,10 +132,10 @@ public sealed class HealthRulesTests
     [Fact]
     public void Stalled_range_is_reported_unless_it_waits_for_another_range()
     {
-        RangeReport lacking = s_stalled with { Stall = StallReason.NobodyHasHeight, StallText = "Nobody has it." };
+        RangeReport lacking = s_stalled with { Stall = StallReason.NobodyHasHeight, StallText = "No peer has it." };
         RangeReport waiting = s_stalled with { Stall = StallReason.WaitingForOtherRange, StallText = "Another one does." };
         HealthFinding found = Assert.Single(ChainHealthRules.Evaluate(s_well with { Ranges = [lacking, waiting] }, s_now));
-        Assert.Equal("The range of blocks 1 to 2,000 is stalled. Nobody has it.", found.Text);
+        Assert.Equal("The range of blocks 1 to 2,000 is stalled. No peer has it.", found.Text);
         Assert.Equal(lacking.Id, found.Range);
     }
 
@@ -146,12 +146,12 @@ public sealed class HealthRulesTests
         [
             .. Enumerable.Range(0, 16).Select(static i => s_stalled with
             {
-                RangeId = $"r{i}", Stall = StallReason.NobodyHasHeight, StallText = $"Nobody has block {i}.",
+                RangeId = $"r{i}", Stall = StallReason.NobodyHasHeight, StallText = $"No peer has block {i}.",
             }),
             s_stalled with { Stall = StallReason.StoreSlow, StallText = "The store is slow." },
         ];
         HealthFinding found = Assert.Single(ChainHealthRules.Evaluate(s_well with { Ranges = many }, s_now));
-        Assert.Equal("17 ranges are stalled. Nobody has block 0.", found.Text);
+        Assert.Equal("17 ranges are stalled. No peer has block 0.", found.Text);
     }
 
     [Theory]

@@ -54,7 +54,7 @@ public sealed class DnsNodeDiscoveryTests
         second.IsUp = false;
         INodeGrain gone = world.Grains.GetNode("replicas-127.0.0.2");
         await World.UntilAsync(
-            async () => (await gone.GetReport())!.State == NodeState.Unreachable, "Nobody notices that it is away.");
+            async () => (await gone.GetReport())!.State == NodeState.Unreachable, "It is not reported unreachable.");
         for (int i = 0; i < 3; i++) await TellAsync("127.0.0.1");
         Assert.Equal(["replicas-127.0.0.1"], await world.Grains.GetNodeRegistry().List());
         Assert.Null(await gone.GetReport());

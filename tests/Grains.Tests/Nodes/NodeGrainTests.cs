@@ -373,7 +373,7 @@ public sealed class NodeGrainTests
         await node.Configure(setup with { Rpc = $"{ordinary.Url}" });
         await World.UntilAsync(
             async () => (await node.GetReport())?.ForkTimes?.Contains(Networks.OpMainnet.Forks[Fork.Lagoon]!.Value) == true,
-            "Nobody knows whether it knows the next upgrade.");
+            "Its hardfork readiness is unknown.");
     }
 
     [Theory]
@@ -411,7 +411,7 @@ public sealed class NodeGrainTests
         await node.Pause(true);
         await World.UntilAsync(
             () => Task.FromResult(claims.All.Any(static c => c is { Node: "good", Executed: not null, IsWitness: true })),
-            "The chain hears nothing of a paused client.");
+            "The chain got no report from a paused client.");
     }
 
     /// <summary>Initially, the silo that starts first hosts all nodes.</summary>
@@ -463,7 +463,7 @@ public sealed class NodeGrainTests
         int before = told;
         await TellAsync(old, 300, 250, 100);
         await World.UntilAsync(
-            async () => await old.Silos.CountActiveAsync<NodeGrain>() == 0, "The old activation goes on.");
+            async () => await old.Silos.CountActiveAsync<NodeGrain>() == 0, "The old activation remains.");
 
         Assert.Equal(before, told);
 

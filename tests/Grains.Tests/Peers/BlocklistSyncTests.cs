@@ -62,7 +62,7 @@ public sealed class BlocklistSyncTests : IAsyncLifetime
         for (ulong number = 1; number <= 3; number++)
             await _world.Peer(Peer.ToString()).ReportHashMismatch(PeerMessages.Lie(number));
 
-        await UntilAsync(list => !list.IsAllowed(Peer, s_elsewhere), "The liar is let in.");
+        await UntilAsync(list => !list.IsAllowed(Peer, s_elsewhere), "The faulty peer is allowed.");
         Assert.False(_list.IsAllowed(null, s_seen));
         Assert.True(_list.IsAllowed(null, s_elsewhere));
         Assert.False((await Cluster.List()).Entries.Single().ByOperator);
@@ -84,7 +84,7 @@ public sealed class BlocklistSyncTests : IAsyncLifetime
 
         await _world.Peer(Peer.ToString()).Unblock();
 
-        await UntilAsync(list => list.IsAllowed(Peer, s_seen), "The unblocked peer is kept out.");
+        await UntilAsync(list => list.IsAllowed(Peer, s_seen), "The peer is still blocked.");
         Assert.Empty((await Cluster.List()).Entries);
     }
 
@@ -127,7 +127,7 @@ public sealed class BlocklistSyncTests : IAsyncLifetime
         Assert.False(_list.IsAllowed(Peer, s_elsewhere) || _list.IsAllowed(null, s_blocked));
         await Cluster.UnblockNetwork("198.51.100.7");
         await _world.Peer(Peer.ToString()).Unblock();
-        await UntilAsync(list => list.IsAllowed(Peer, s_blocked), "They are kept out.");
+        await UntilAsync(list => list.IsAllowed(Peer, s_blocked), "They are blocked.");
     }
 
     [Fact]

@@ -68,7 +68,7 @@ public sealed class PeerGrainTests
 
         // Advance in small steps from here on, so that the cooldown does not simply expire.
         TimeSpan step = TimeSpan.FromMilliseconds(1);
-        await AdvanceUntilAsync(time, step, async () => (await world.Peer("peer").GetReport()).Timeouts == 3, "It is not told.");
+        await AdvanceUntilAsync(time, step, async () => (await world.Peer("peer").GetReport()).Timeouts == 3, "No timeouts.");
         PeerReport report = await world.Peer("peer").GetReport();
         Assert.Equal((1L, 0), (report.Ok, report.InFlight));
         DateTimeOffset rested = Assert.NotNull(report.RestingUntil);

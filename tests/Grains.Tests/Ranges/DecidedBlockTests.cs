@@ -58,7 +58,7 @@ public sealed class DecidedBlockTests
         // Enters a cooldown after its first request.
         await world.IntroduceAsync(ScriptedPeer.Following("liar", TestChain.Wrong));
 
-        await World.UntilAsync(async () => (await world.Peer("liar").GetReport()).Rejected > 0, "The liar was not charged.");
+        await World.UntilAsync(async () => (await world.Peer("liar").GetReport()).Rejected > 0, "No penalty was recorded.");
         Assert.Equal((0, 0), (world.Service<VerifierStats>().Decided, world.Service<StoreWriterStats>().Blocks));
         await world.BudgetReturnsAsync();
     }

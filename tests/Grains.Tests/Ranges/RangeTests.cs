@@ -101,7 +101,7 @@ public sealed class RangeTests
         string range = await world.PostAsync(First, Last);
         await World.UntilAsync(
             async () => await world.Peer("liar").GetReport() is { } told && told.Malformed + told.Rejected > 0,
-            "The liar was not named.");
+            "The faulty peer was not reported.");
 
         await world.AddAsync(honest);
         RangeReport report = await world.EndAsync(range);
@@ -120,7 +120,7 @@ public sealed class RangeTests
     {
         Exception Away()
         {
-            NpgsqlException away = new("It is away.", new IOException());
+            NpgsqlException away = new("It is unreachable.", new IOException());
             return told ? new StoreUnavailableException("The database does not answer.", away) : away;
         }
 

@@ -67,7 +67,7 @@ public sealed class RulesTests
 
         await world.AddAsync(ScriptedPeer.Honest("honest"));
         Assert.Equal(RangeState.Complete, (await world.EndAsync(range)).State);
-        await World.UntilAsync(async () => (await world.Peer("liar").GetReport()).Rejected > 0, "The liar is not charged.");
+        await World.UntilAsync(async () => (await world.Peer("liar").GetReport()).Rejected > 0, "No penalty was recorded.");
         Assert.NotNull((await world.Peer("liar").GetReport()).RestingUntil);
         Assert.Equal(0, (await world.Peer("honest").GetReport()).Rejected);
     }

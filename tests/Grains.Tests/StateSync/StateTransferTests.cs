@@ -83,7 +83,7 @@ public sealed class StateTransferTests
             () => report.ToString());
 
         Assert.Equal((StateSyncState.Complete, state.Items.Count), (report.State, report.Stored));
-        Assert.True(lies > 0, "The liar was not asked.");
+        Assert.True(lies > 0, "The faulty peer got no request.");
         ITrieStore store = (await taking.Chain.Tries!.FindAsync(create: false, Token))!;
         foreach (KeyValuePair<StateItemKey, byte[]>[] part in state.Items.Chunk(4_000))
             Assert.Equal(part.Select(i => i.Value), await store.GetAsync([.. part.Select(i => i.Key.StoreKey)], Token));

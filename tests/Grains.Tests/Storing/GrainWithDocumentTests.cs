@@ -71,7 +71,7 @@ public sealed class GrainWithDocumentTests
         await grain.Begin();
         await Assert.ThrowsAsync<InconsistentStateException>(() => old.Service<Script>().Done);
 
-        await World.UntilAsync(async () => await grain.Read() is ["its"], "The replaced activation goes on.");
+        await World.UntilAsync(async () => await grain.Read() is ["its"], "The replaced activation remains.");
     }
 
     private Task<World> StartAsync() => World.StartAsync(Options());

@@ -42,7 +42,7 @@ public sealed class PostgresOutageTests
             {
                 await server.FreezeAsync(on: true);
                 tap.Open(200);   // so that there are blocks to store
-                await World.UntilAsync(() => SaysSoAsync(world, range), "Nobody says that the database does not answer.");
+                await World.UntilAsync(() => SaysSoAsync(world, range), "The database outage was not reported.");
                 await server.FreezeAsync(on: false);
             }
             else

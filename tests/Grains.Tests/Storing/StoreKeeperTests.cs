@@ -151,13 +151,13 @@ public sealed class StoreKeeperTests
             Url = engine.Url.ToString(),
             JwtSecret = engine.JwtSecret,
         });
-        await World.UntilAsync(async () => (await node.GetReport())?.Head is not null, "The node does not say where it stands.");
+        await World.UntilAsync(async () => (await node.GetReport())?.Head is not null, "The node reports no head.");
         await FillAsync(world.Store);
         world.Store.Full = "No room.";
         await World.UntilAsync(
             async () => (await Keeper(world).Reconcile()).Problem!.Contains(
                 "node replica, which is at block 0", StringComparison.Ordinal),
-            "Nobody says why there is no room.");
+            "The cause of the full disk was not reported.");
         Assert.Equal(6_000, (await Keeper(world).Reconcile()).Blocks);
 
         await world.Grains.GetNodeRegistry().Remove("replica");

@@ -126,11 +126,11 @@ public sealed class StoreLanesTests : IAsyncLifetime
     {
         _broken.Broken = "The payload file is gone.";
         Enqueue(TestChain.Id, 1);
-        await World.UntilAsync(() => Task.FromResult(_budget.Used == 0), "They are held for ever.");
+        await World.UntilAsync(() => Task.FromResult(_budget.Used == 0), "They were never released.");
         Assert.False(_writer.IsQueued(TestChain.Id, TestChain.Right.HashAt(1)));
         _broken.Broken = null;
         Enqueue(TestChain.Id, 1);
-        await World.UntilAsync(() => Task.FromResult(_broken.Durable.Count == 1), "The writer does not go on.");
+        await World.UntilAsync(() => Task.FromResult(_broken.Durable.Count == 1), "The writer did not resume.");
     }
 
     private TestStore Open(ChainSpec chain)

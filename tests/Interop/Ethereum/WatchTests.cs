@@ -64,7 +64,7 @@ public sealed class WatchTests
         {
             Dictionary<string, JsonObject> read = await ReadAsync(watcher, library);
             if (read.Values.All(l => l.Any(e => (int)e.Value! > before))) return await FindHeightAsync(anvil) + 1;
-            Assert.True(tries < 1_200, $"Somebody hears of nothing: {JsonSerializer.Serialize(read)}");
+            Assert.True(tries < 1_200, $"A client received no events: {JsonSerializer.Serialize(read)}");
             await contract.MineAsync(1);
             await Task.Delay(200, Token);
         }

@@ -15,7 +15,7 @@ for (const block of blocks) {
   for (const transaction of block.prefetchedTransactions) {
     if (transaction.type === 0x7e) { deposits++; continue }
 
-    // The sender that it finds by itself, and the hash of what it encodes anew.
+    // The sender that ethers recovers, and the hash of its re-encoding.
     const { hash, from } = Transaction.from({ ...transaction.toJSON(), from: null, hash: null, signature: transaction.signature,
       gasPrice: transaction.type === 2 ? null : transaction.gasPrice })
     deepStrictEqual([hash, from], [transaction.hash, transaction.from])

@@ -30,7 +30,7 @@ await send({ type: 'legacy', gasPrice: 2_000_000_000n, to: other.address, value:
 await send({ type: 'eip2930', gasPrice: 2_000_000_000n, to: other.address, value: 0n, data: '0x00', accessList })
 await send({ type: 'eip1559', ...fees, to: other.address, value: 1n, data: '0x' + 'ab'.repeat(4_000) })
 
-// This viem writes an authorization's nonce 0 in a form that nobody reads, so the second account acts once before it signs one.
+// This viem writes an authorization's nonce 0 in an unreadable format, so the second account sends a transaction first.
 await second.sendTransaction({ type: 'eip1559', ...fees, gas: 21_000n, nonce: 0, to: account.address, value: 1n })
 blocks.push(await mine())
 await send({ type: 'eip1559', ...fees, data: initCode, accessList })

@@ -1,4 +1,4 @@
-// Reads blocks with viem from anvil and from us, and says whether it sees the same.
+// Reads blocks with viem from anvil and from us, and reports whether they match.
 import { createPublicClient, http } from 'viem'
 import { deepStrictEqual } from 'node:assert'
 
@@ -25,6 +25,6 @@ for (const number of numbers) {
   deepStrictEqual(await ours.getBlockTransactionCount({ blockNumber: BigInt(number) }), await anvil.getBlockTransactionCount({ blockNumber: BigInt(number) }))
 }
 
-// What is not here, viem has a name for.
+// viem has a specific error for missing data.
 await ours.getBlock({ blockNumber: 1_000_000n }).then(() => { throw new Error('a block that is not there was given') }, e => deepStrictEqual(e.name, 'BlockNotFoundError'))
 console.log(JSON.stringify({ transactions, chainId: await ours.getChainId() }))

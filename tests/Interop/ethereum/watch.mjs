@@ -11,10 +11,10 @@ const socketUrl = url.replace('http:', 'ws:')
 const transfer = 'event Transfer(address indexed from, address indexed to, uint256 value)'
 const event = parseAbiItem(transfer)
 const known = {}, faults = []
-console.log = console.error   // ethers writes there what it tries again
+console.log = console.error   // ethers logs its retries there
 process.on('uncaughtException', e => faults.push(`${e}`))   // one that gives up does not end the others
 
-// A log that was removed is none any more.
+// Drop removed logs.
 function take (name, log) {
   if (log.removed) known[name].delete(log.transactionHash)
   else known[name].set(log.transactionHash, Number(log.blockNumber))

@@ -1,4 +1,4 @@
-// Gossipsub as op-node has it: no signatures, ids from the content. Heartbeats are an hour apart, so that what happens is told by the tests.
+// Gossipsub as op-node has it: no signatures, ids from the content. Heartbeats are an hour apart, so the tests control events.
 import { createHash } from 'node:crypto'
 import { once } from 'node:events'
 import { gossipsub } from '@chainsafe/libp2p-gossipsub'
@@ -29,7 +29,7 @@ export function gossipCommands (node) {
     // Answers once a peer has subscribed and can be written to: only then is it grafted with the next subscription.
     async subscriber ({ topic, peer }) {
       while (!pubsub.getSubscribers(topic).some(p => p.toString() === peer)) await anyOf(pubsub, changes)
-      while (!pubsub.streamsOutbound.has(peer)) await new Promise(resolve => setImmediate(resolve))   // no event tells it
+      while (!pubsub.streamsOutbound.has(peer)) await new Promise(resolve => setImmediate(resolve))   // there is no event for this
       return {}
     },
     async publish ({ topic, size }) {
@@ -55,7 +55,7 @@ const describe = (data, { type } = {}) => ({ length: data.length, sha256: create
 
 const anyOf = (target, names) => Promise.race(names.map(name => once(target, name)))
 
-// A function that gives the events of one kind in turn, and waits for the next where none is left.
+// A function that returns the events of one kind in order, and waits for the next where none is left.
 function queueOf (target, name, read) {
   const events = []
   let wake = () => {}

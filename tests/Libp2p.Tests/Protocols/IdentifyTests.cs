@@ -92,13 +92,13 @@ public sealed class IdentifyTests
         await a.IdentifiedAsync(b.Id);
         for (int i = 0; i < 7; i++)
         {
-            Assert.True(await PushAsync(new IdentifyInfo { AgentVersion = $"news {i}", Protocols = ["/new/1"] }));
-            Assert.Equal($"news {i}", (await a.NewsAsync()).AgentVersion);
+            Assert.True(await PushAsync(new IdentifyInfo { AgentVersion = $"push {i}", Protocols = ["/new/1"] }));
+            Assert.Equal($"push {i}", (await a.NewsAsync()).AgentVersion);
         }
         IdentifyInfo known = await a.IdentifiedAsync(b.Id);
         Assert.True(await PushAsync(new IdentifyInfo { ProtocolVersion = "other/1" }));
         IdentifyInfo told = await a.NewsAsync();
-        Assert.Equal(("other/1", "news 6"), (told.ProtocolVersion, told.AgentVersion));
+        Assert.Equal(("other/1", "push 6"), (told.ProtocolVersion, told.AgentVersion));
         Assert.Equal(["/new/1"], told.Protocols);
         Assert.Equal(known.ListenAddresses, told.ListenAddresses);
         Assert.Equal("/new/1", a.Swarm.Find(b.Id, a.Swarm.Connections[0].Id)!.FirstSupported(["/old/1", "/new/1"]));

@@ -96,7 +96,7 @@ public sealed class HeadTests
         int tries = 0;
         _world.Store().Before = (call, _) =>
         {
-            if (call == nameof(IBlockStore.LowerRankAsync) && ++tries <= 3) throw new IOException("The store is away.");
+            if (call == nameof(IBlockStore.LowerRankAsync) && ++tries <= 3) throw new IOException("The store is unavailable.");
         };
 
         _world.Until(() =>

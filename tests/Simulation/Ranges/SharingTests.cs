@@ -139,7 +139,7 @@ public sealed class SharingTests
         World world = Start();
         string[] failing = [world.Post(Wish(1, 10)), world.Post(Wish(11, 20))];
         string other = world.Post(Wish(101, 150));
-        world.Store().Before = static (_, first) => _ = first < 50 ? throw new IOException("The store is away.") : "";
+        world.Store().Before = static (_, first) => _ = first < 50 ? throw new IOException("The store is unavailable.") : "";
         world.Restart();
         world.Add(Honest());
 

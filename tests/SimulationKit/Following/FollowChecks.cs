@@ -44,7 +44,7 @@ public sealed class FollowChecks(GossipWorld world, FollowNode node)
 
     /// <summary>Checks that a block that became canonical is trusted.</summary>
     public void OnPointed(BlockId block) =>
-        Unless(_vouched.Contains(block.Hash), $"made {block.Hash} canonical at {block.Number}, for which nobody vouches");
+        Unless(_vouched.Contains(block.Hash), $"made {block.Hash} canonical at {block.Number}, although it is not trusted");
 
     /// <summary>Records a block that was reported as finalized.</summary>
     public void OnFinal(BlockId block) => _final.Add(block);
@@ -111,7 +111,7 @@ public sealed class FollowChecks(GossipWorld world, FollowNode node)
         {
             if (root.Number <= record.Safe?.Id.Number) continue;   // the source may have returned to it
             bool isRead = node.Store.Find(root.Number) is { Rank: >= TrustRank.Signed } entry && entry.Hash == root.Hash;
-            Unless(!isRead, $"refuses {root}, and shows it all the same");
+            Unless(!isRead, $"rejects {root}, but it is still canonical");
         }
     }
 

@@ -66,7 +66,7 @@ public sealed class FollowClient : IFedChain, IFeedWorld
         foreach (BlockId? named in (BlockId?[])[heads.Safe, heads.Finalized])
         {
             if (named is { Number: > 0 } below && _world.Tree.Ancestor(head, below.Number).Id != below)
-                throw new SimulationException($"{this} hears of the head {heads.Head} and of {below}, which is not below");
+                throw new SimulationException($"{this} was sent the head {heads.Head} and {below}, not its ancestor");
         }
     }
 

@@ -33,7 +33,7 @@ internal sealed class FollowReader
         foreach ((ulong n, Hash32 hash) in _copy)
         {
             if (store.Find(n) is { Rank: >= TrustRank.Signed } entry && entry.Hash != hash)
-                throw new SimulationException($"told readers that block {n} is {hash}, and never that it is {entry.Hash} now");
+                throw new SimulationException($"announced block {n} as {hash}, but never its replacement {entry.Hash}");
         }
     }
 }

@@ -114,7 +114,7 @@ internal sealed class FleetClient : FleetMember
             return $"has the head {Head}, not that before {upgrade}";
         bool isNamed = Feed.Queue.Facts.Refused is not null && Feed.Queue.Status is { State: NodeState.Stopped } status
             && status.Text.Contains("upgrade it", StringComparison.Ordinal);
-        return isNamed ? null : "has to be upgraded, and nobody says so";
+        return isNamed ? null : "has to be upgraded, but that is not reported";
     }
 }
 

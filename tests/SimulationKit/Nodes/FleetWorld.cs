@@ -98,7 +98,7 @@ public sealed class FleetWorld : IFeedWorld
     void IFeedWorld.OnChoose(NodeStep.Choose heads, BlockId? said)
     {
         if (heads.Finalized is { } final && !Chain.IsBelow(final, Chain.TrueFinalized))
-            throw new SimulationException($"A client hears of {final} as final, which is dead");
+            throw new SimulationException($"A client was sent {final} as finalized, but it is non-canonical");
     }
 
     private void Produce()

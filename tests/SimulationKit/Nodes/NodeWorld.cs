@@ -67,17 +67,17 @@ public sealed class NodeWorld : IFeedWorld
     public void OnChoose(NodeStep.Choose heads, BlockId? said)
     {
         if (heads.Finalized is { } final && !Chain.IsBelow(final, Chain.TrueFinalized))
-            throw new SimulationException($"A client hears of {final} as final, which is dead");
+            throw new SimulationException($"A client was sent {final} as finalized, but it is non-canonical");
         if (heads.Safe is { } safe && !(said is { } word && Chain.IsBelow(safe, word)))
-            throw new SimulationException($"A client hears of {safe} as safe, and the trusted source said {said}");
+            throw new SimulationException($"A client was sent {safe} as safe, and the trusted source reported {said}");
         foreach (BlockId? named in (BlockId?[])[heads.Head, heads.Safe, heads.Finalized])
         {
             if (named is { } block && block != Chain.Genesis && Chain.At(block.Number)?.Hash != block.Hash)
-                throw new SimulationException($"A client hears of {block}, which the stored chain has left");
+                throw new SimulationException($"A client was sent {block}, which was reorged out");
         }
 
         if ((heads.Safe ?? heads.Finalized) is { } below && !Chain.IsBelow(below, heads.Head))
-            throw new SimulationException($"A client hears of the head {heads.Head} and of {below}, which is not below");
+            throw new SimulationException($"A client was sent the head {heads.Head} and {below}, not its ancestor");
     }
 
     public TimeSpan Short() => TimeSpan.FromMilliseconds(Random.Next(1, 50));

@@ -31,7 +31,7 @@ public sealed class PermittedRateTests(ITestOutputHelper output)
         double permitted = servers * (s_limits.PeerBurst + (s_limits.PeerRate * Length.TotalSeconds));
         double share = askers.Sum(a => a.Blocks) / permitted;
         output.WriteLine(
-            $"{servers} servers: {share:P1} of the permitted rate; liar: {liar.Lies} answers; dead: {dead.Asked} requests");
+            $"{servers} servers: {share:P1} of the permitted rate; faulty: {liar.Lies} answers; dead: {dead.Asked} requests");
         Assert.InRange(share, 0.95, 1);
         Assert.Equal(0, honest.Sum(s => s.Refused) + askers.Sum(a => a.TimedOut));
         Assert.InRange(liar.Lies, 1, 3);
@@ -60,7 +60,7 @@ public sealed class PermittedRateTests(ITestOutputHelper output)
             + $"most {askers.Max(a => a.Blocks)} blocks; {askers.Sum(a => a.TimedOut)} late; rates {string.Join(' ', rates)}");
         Assert.InRange(share, 0.95, 1);
         Assert.Equal(0, server.Refused);
-        Assert.True(askers.Min(a => a.Blocks) * 4 > askers.Max(a => a.Blocks), "Somebody starves.");
+        Assert.True(askers.Min(a => a.Blocks) * 4 > askers.Max(a => a.Blocks), "A requester starves.");
     }
 
     /// <summary>A higher limit, such as that of another OpSync, is discovered and not exceeded.</summary>

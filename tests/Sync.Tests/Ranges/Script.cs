@@ -105,7 +105,7 @@ internal sealed class Script
     public FetchReply Take(ulong number, FetchOutcome outcome, BlockRecord? block, string? peer = null)
     {
         (ulong Id, PeerKey Peer, BlockRequest Item)? open = FindOpen(number, peer);
-        Assert.True(open is not null, $"Nobody{(peer is null ? "" : $" ({peer})")} was asked for {number}.");
+        Assert.True(open is not null, $"No peer{(peer is null ? "" : $" ({peer})")} got a request for {number}.");
         Open.Remove(open.Value.Id);
         return new FetchReply(open.Value.Id, open.Value.Peer, number, outcome, block);
     }

@@ -101,7 +101,7 @@ internal sealed class FetchWorld
         StateFetchCommands todo = Core.Step(e, Now);
         _wakeAt = todo.WakeAt;
         bool isHasty = e is StateFetchEvent.Tick && _wakeAt <= Now;
-        Assert.False(isHasty, "It asks to be woken at once, for ever.");
+        Assert.False(isHasty, "It requests immediate wake-ups endlessly.");
         foreach (StateStoreLookup look in todo.Lookups)
         {
             Assert.InRange(look.Keys.Count, 1, 1_024);

@@ -149,7 +149,7 @@ public class TrieSyncTests
             Look(trie, store);
             List<StateItemKey> items = [];
             trie.TakeMissing(1_000, items);
-            Assert.True(items.Count > 0 || trie.NotDurable > 0, $"Nothing goes on: {shape}");
+            Assert.True(items.Count > 0 || trie.NotDurable > 0, $"No progress: {shape}");
             foreach (StateItemKey key in items)
                 Assert.Equal(TrieDeliveryResult.Processed, trie.Process(key.Hash, state.Items[key]));
             most = Math.Max(most, trie.Bytes);

@@ -197,9 +197,9 @@ internal sealed class ChoiceWorld
         ChainHeads heads = Look.Heads;
         if (_finals.Any(f => !IsOn(f, Tip))) faults.Add("a dead block is final");
         bool isNew = heads.ContiguousHead is { } whole && IsOn(whole, Tip) && whole.Number + 4 >= Tip.Id.Number;
-        if (!isNew) faults.Add("the head stands still");
-        if (HasSource && Lags(heads.Finalized, FinalOf(Tip))) faults.Add("final stands still");
-        if (HasSource && Lags(heads.Safe, SafeOf(Tip))) faults.Add("safe stands still");
+        if (!isNew) faults.Add("the head is stalled");
+        if (HasSource && Lags(heads.Finalized, FinalOf(Tip))) faults.Add("finalized is stalled");
+        if (HasSource && Lags(heads.Safe, SafeOf(Tip))) faults.Add("safe is stalled");
         if (heads.ContiguousHead is { } top && Rows.FindBreak(1, top) is { } gap) faults.Add(gap);
         return string.Join(", ", faults);
 
