@@ -121,7 +121,7 @@ public sealed class StateTests(Browser browser, DemoChain demo, StateTests.Idle 
         await tab.ShootAsync("broken");
         await tab.FillAsync("peer", ("address", "/ip4/127.0.0.1/tcp/1/p2p/x"));
         await tab.SendAsync();
-        await tab.SeeAsync("#wish-form .fault", "cannot be reached");
+        await tab.SeeAsync("#action-form .fault", "cannot be reached");
         await tab.Page.Keyboard.PressAsync("Escape");
 
         await using Service second = await demo.StartServiceAsync(temp["data"], first.EndPoint);
@@ -164,13 +164,13 @@ public sealed class StateTests(Browser browser, DemoChain demo, StateTests.Idle 
 
         // No anchor covers it.
         await tab.PostRangeAsync(demo.First, demo.Last, null, null);
-        await tab.SeeAsync("#wish-form .fault", "anchor");
+        await tab.SeeAsync("#action-form .fault", "anchor");
         await tab.Page.FillAsync("#w-hash", demo.LastHash[..20] + "…");
         await tab.SendAsync();
-        await tab.SeeAsync("#wish-form .fault", "cut short");
+        await tab.SeeAsync("#action-form .fault", "cut short");
         await tab.Page.FillAsync("#w-last", "the last");
         await tab.SendAsync();
-        await tab.SeeAsync("#wish-form .fault", "'the last'");
+        await tab.SeeAsync("#action-form .fault", "'the last'");
 
         await tab.Page.FillAsync("#w-last", $"{demo.Last:N0}");   // as the dashboard formats it
         await tab.Page.FillAsync("#w-hash", demo.LastHash);
@@ -200,10 +200,10 @@ public sealed class StateTests(Browser browser, DemoChain demo, StateTests.Idle 
 
         await tab.FillAsync("node", ("name", "replica 1"), ("url", $"http://127.0.0.1:{FreePort.Find()}"), ("jwtSecret", "12"));
         await tab.SendAsync();
-        await tab.SeeAsync("#wish-form .fault", "no spaces");
+        await tab.SeeAsync("#action-form .fault", "no spaces");
         await tab.Page.FillAsync("#w-name", "replica-1");
         await tab.SendAsync();
-        await tab.SeeAsync("#wish-form .fault", "64 hex digits");   // the gateway's error message
+        await tab.SeeAsync("#action-form .fault", "64 hex digits");   // the gateway's error message
         await tab.Page.FillAsync("#w-jwtSecret", new string('a', 64));
         await tab.SendAsync();
         const string node = "[data-node=replica-1]";
@@ -233,7 +233,7 @@ public sealed class StateTests(Browser browser, DemoChain demo, StateTests.Idle 
         {
             await tab.FillAsync(wish);
             await tab.SendAsync();
-            await tab.SeeAsync("#wish-form .fault", "safe");
+            await tab.SeeAsync("#action-form .fault", "safe");
             await tab.Page.Keyboard.PressAsync("Escape");
         }
 
@@ -264,7 +264,7 @@ public sealed class StateTests(Browser browser, DemoChain demo, StateTests.Idle 
         await tab.SeeAsync("#add-dialog");
         await tab.Page.Keyboard.PressAsync("Tab");
         await tab.Page.Keyboard.PressAsync("Enter");
-        await tab.SeeAsync("#wish-title", "Fetch a range");
+        await tab.SeeAsync("#action-title", "Fetch a range");
         Assert.Equal("w-first", await FocusedAsync(tab, "id"));
         await tab.Page.Keyboard.TypeAsync($"{demo.First}");
         await tab.Page.Keyboard.PressAsync("Tab");
@@ -274,7 +274,7 @@ public sealed class StateTests(Browser browser, DemoChain demo, StateTests.Idle 
         await tab.ShootAsync("dialog");
         await tab.Page.Keyboard.PressAsync("Enter");
         await tab.SeeAsync(".range .chip", "stalled");
-        await tab.SeeNotAsync("#wish-dialog");   // the event may arrive before the response, which closes the dialog
+        await tab.SeeNotAsync("#action-dialog");   // the event may arrive before the response, which closes the dialog
         Assert.Equal("open-add", await FocusedAsync(tab, "id"));
 
         await tab.Page.Keyboard.PressAsync("Enter");
@@ -331,7 +331,7 @@ public sealed class StateTests(Browser browser, DemoChain demo, StateTests.Idle 
         await tab.SeeAsync($"[data-peer='{nobody.Id}']", "cannot be reached");
 
         release.SetResult();
-        await tab.SeeNotAsync("#wish-dialog");
+        await tab.SeeNotAsync("#action-dialog");
         await tab.Page.EvaluateAsync("() => new Promise(drawn => requestAnimationFrame(() => requestAnimationFrame(drawn)))");
         Assert.Equal("trouble", await tab[$"[data-peer='{nobody.Id}']"].GetAttributeAsync("data-standing"));
 

@@ -36,7 +36,7 @@ public sealed class SyncTests(Browser browser, DemoChain demo)
 
         ulong middle = demo.Last - 399;
         await tab.PostRangeAsync(middle, demo.Last, demo.Last, demo.LastHash);
-        await tab.SeeNotAsync("#wish-dialog");
+        await tab.SeeNotAsync("#action-dialog");
         ILocator range = tab[".range"].First;
         await tab.WatchShiftsAsync();
         await tab.SeeAsync(".range .name", $"{middle:N0} – {demo.Last:N0}");

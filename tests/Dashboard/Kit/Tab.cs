@@ -54,7 +54,7 @@ internal sealed class Tab : IAsyncDisposable
     }
 
     /// <summary>Submits the open form.</summary>
-    public Task SendAsync() => Page.ClickAsync("#wish-form button.primary");
+    public Task SendAsync() => Page.ClickAsync("#action-form button.primary");
 
     /// <summary>Opens another tab in the same browser context. Both are visible and share its connections.</summary>
     public async Task<Tab> OpenAnotherAsync() => new(_context, await _context.NewPageAsync());
@@ -71,7 +71,7 @@ internal sealed class Tab : IAsyncDisposable
     {
         await FillAsync("peer", ("address", address));
         await SendAsync();
-        await SeeNotAsync("#wish-dialog");
+        await SeeNotAsync("#action-dialog");
     }
 
     /// <summary>Removes a peer.</summary>

@@ -2,12 +2,12 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { wishes } from '../../../src/Gateway/Dashboard/Assets/form-specs.js';
+import { formSpecs } from '../../../src/Gateway/Dashboard/Assets/form-specs.js';
 
 const hash = `0x${'ab'.repeat(32)}`;
-const range = given => wishes.range.read({ chain: 'a', first: '', last: '', hash: '', number: '', priority: '', peer: '',
+const range = given => formSpecs.range.read({ chain: 'a', first: '', last: '', hash: '', number: '', priority: '', peer: '',
   ...given });
-const node = given => wishes.node.read({ name: 'n-1', chain: 'a', kind: 'engine', url: 'http://10.0.0.1:8551', jwtSecret: '',
+const node = given => formSpecs.node.read({ name: 'n-1', chain: 'a', kind: 'engine', url: 'http://10.0.0.1:8551', jwtSecret: '',
   syncMode: 'consensus-layer', skip: false, ...given });
 
 test('A range takes numbers as people and the page write them, and NUMBER:HASH in one field', () => {
@@ -38,23 +38,23 @@ test('A node is an execution client or an op-node, never both', () => {
 });
 
 test('A pause has an end and a reason, or neither', () => {
-  const pause = given => wishes.pause.read({ node: 'n 1', seconds: '', why: '', ...given });
+  const pause = given => formSpecs.pause.read({ node: 'n 1', seconds: '', why: '', ...given });
   assert.deepEqual(pause({ why: 'left over' }), { path: 'v1/nodes/n%201/pause' });
   assert.equal(pause({ seconds: '600' }).path, 'v1/nodes/n%201/pause?seconds=600');
   assert.equal(pause({ seconds: '600', why: ' a & b ' }).path, 'v1/nodes/n%201/pause?seconds=600&why=a%20%26%20b');
 });
 
 test('Syncs, states, anchors, blocks of addresses and deletions go to their routes', () => {
-  assert.deepEqual(wishes.target.read({ chain: 'a b', to: 'safe', hash: '', number: '', first: '' }),
+  assert.deepEqual(formSpecs.target.read({ chain: 'a b', to: 'safe', hash: '', number: '', first: '' }),
     { path: 'v1/chains/a%20b/targets', body: { to: 'safe' } });
-  assert.deepEqual(wishes.target.read({ chain: 'a', to: 'hash', hash, number: '7', first: '3' }).body, { to: hash, number: 7,
+  assert.deepEqual(formSpecs.target.read({ chain: 'a', to: 'hash', hash, number: '7', first: '3' }).body, { to: hash, number: 7,
     first: 3 });
-  assert.deepEqual(wishes.state.read({ chain: 'a', of: 'safe' }).body, { block: 'safe' });
-  assert.deepEqual(wishes.state.read({ chain: 'a', of: 'hash', number: '', hash: `7:${hash}` }).body, { block: `7:${hash}` });
-  assert.deepEqual(wishes.anchor.read({ chain: 'a', number: '7', hash }), { path: 'v1/chains/a/anchors', body: { number: 7,
+  assert.deepEqual(formSpecs.state.read({ chain: 'a', of: 'safe' }).body, { block: 'safe' });
+  assert.deepEqual(formSpecs.state.read({ chain: 'a', of: 'hash', number: '', hash: `7:${hash}` }).body, { block: `7:${hash}` });
+  assert.deepEqual(formSpecs.anchor.read({ chain: 'a', number: '7', hash }), { path: 'v1/chains/a/anchors', body: { number: 7,
     hash } });
-  assert.deepEqual(wishes.blocked.read({ network: ' 192.0.2.0/24 ', hours: '2' }).body, { network: '192.0.2.0/24',
+  assert.deepEqual(formSpecs.blocked.read({ network: ' 192.0.2.0/24 ', hours: '2' }).body, { network: '192.0.2.0/24',
     seconds: 7_200 });
-  assert.deepEqual(wishes.prune.read({ chain: 'a', below: '5,000', force: true }), { path: 'v1/chains/a/prune',
+  assert.deepEqual(formSpecs.prune.read({ chain: 'a', below: '5,000', force: true }), { path: 'v1/chains/a/prune',
     body: { below: 5_000, force: true } });
 });

@@ -7,7 +7,7 @@ import { calm } from '../../../src/Gateway/Dashboard/Assets/format.js';
 import { happenings, latestOf, namesOf, remedyOf, standingsOf, subjectOf, together,
   whenWas } from '../../../src/Gateway/Dashboard/Assets/incidents.js';
 import { Pace } from '../../../src/Gateway/Dashboard/Assets/rate.js';
-import { chainState, headline, knownOf, nodeState, peerState, rangeState, sourcesTold,
+import { chainState, headline, knownOf, nodeState, peerState, rangeState, describeSources,
   withReasons } from '../../../src/Gateway/Dashboard/Assets/labels.js';
 import { ago, chain, incident, node, peer, range, verdict } from '../Scenes/answers.mjs';
 import { scenes } from '../Scenes/scenes.mjs';
@@ -104,11 +104,11 @@ test('Every trusted source is listed, whether or not it is counted', () => {
   const [one, other, dead] = ['a:1', 'b:2', 'c:3'].map(host => ({ kind: 'opNode', host, problem: null }));
   dead.problem = 'it does not answer';
   const why = 'Source c:3 is ignored: it does not answer';
-  assert.deepEqual(sourcesTold([one, dead, other]), ['2 of 3 trusted sources count: a:1, b:2.', why]);
-  assert.deepEqual(sourcesTold([one]), ['The trusted source is a:1.', '']);
-  assert.deepEqual(sourcesTold([dead]), ['', why]);
-  assert.deepEqual(sourcesTold([dead, dead])[0], '0 of 2 trusted sources count.');
-  assert.deepEqual(sourcesTold([]), ['', '']);
+  assert.deepEqual(describeSources([one, dead, other]), ['2 of 3 trusted sources count: a:1, b:2.', why]);
+  assert.deepEqual(describeSources([one]), ['The trusted source is a:1.', '']);
+  assert.deepEqual(describeSources([dead]), ['', why]);
+  assert.deepEqual(describeSources([dead, dead])[0], '0 of 2 trusted sources count.');
+  assert.deepEqual(describeSources([]), ['', '']);
 });
 
 test('A range that does not move says why, and one that ended how', () => {
@@ -123,7 +123,7 @@ test('Ranges that wait for the same say so once', () => {
   const stall = code => ({ code, text: 'Why.' }), stalled = ['a', 'a', 'b', 'a'].map((code, i) =>
     range(now, { first: i, last: i, stall: stall(code) }));
   const all = withReasons([...stalled, range(now, { first: 9, last: 9 }), range(now, { first: 8, last: 8 })]);
-  assert.deepEqual(all.map(item => item.isTold), [false, true, false, true, false, false]);
+  assert.deepEqual(all.map(item => item.isRepeat), [false, true, false, true, false, false]);
 });
 
 test('A peer that is out says until when', () => {
@@ -212,7 +212,7 @@ test('Events that overtake a response are kept', async () => {
   const model = new Model(), old = node(now, { state: 'starting' });
   let give;
   const taken = model.answer(new Promise(resolve => { give = resolve; }), thing => model.setNode(thing));
-  model.hear('node', { ...old, state: 'atTip' });
+  model.receive('node', { ...old, state: 'atTip' });
   give(old);
   await taken;
   assert.equal(model.nodes[0].state, 'atTip');

@@ -96,7 +96,7 @@ const namesOf = verdict => `${verdict?.state} ${verdict?.troubles.map(t => t.id)
 function take(type, data) {
   const hasChanged = type === 'verdict' && namesOf(data) !== namesOf(model.verdict);   // ignores changing numbers
   if (type === 'chain' || type === 'reorganisation') refresher.ask(data.name ?? data.chain);
-  else model.hear(type, data);
+  else model.receive(type, data);
   if (type === 'range') refresher.ask(model.nameOfChain(data.chainId));   // the chain panel shows its blocks
   if (hasChanged) {
     text(byId('announcer'), data.text);

@@ -6,7 +6,7 @@ import { about, bytes, count, plural, rate } from './format.js';
 import { lagPicture, speedPicture } from './charts.js';
 import { chip, showFacts, unfold } from './row.js';
 import { gapsOf, lacks, pieces, stretches } from './scale.js';
-import { chainState, isEnded, sourcesTold } from './labels.js';
+import { chainState, isEnded, describeSources } from './labels.js';
 
 const gapsListed = 20;
 const onlyMissing = /^(\S+ )?blocks? (is|are) missing up to block [0-9]+\.$/i;   // from FollowStatus.cs; the strip shows it
@@ -65,7 +65,7 @@ function headsView() {
           head && `${plural(Math.max(0, top - head.number), 'block')} below the newest one. ${head.hash}`,
         );
       });
-      const [counted, silent] = sourcesTold(sources);
+      const [counted, silent] = describeSources(sources);
       text(who, counted);
       const waiting = chain.safe && chain.localSafe ? chain.localSafe.number - chain.safe.number : 0;
       text(
@@ -186,7 +186,7 @@ export function chainView(act, model) {
       text(age, chain.unsafe ? `${about(now / 1000 - chain.unsafe.timestamp)} old` : chain.stored ? 'the highest stored' : '');
       age.hidden = !age.textContent;
       text(note, chain.problem ?? chain.note ?? '');
-      note.hidden = !note.textContent || onlyMissing.test(note.textContent) || known.isTold(note.textContent);
+      note.hidden = !note.textContent || onlyMissing.test(note.textContent) || known.isShown(note.textContent);
       newest.hidden = parts.hidden = more.hidden = Boolean(chain.problem);
       if (chain.problem) return;
       heads.update(detail);

@@ -23,7 +23,7 @@ function readBlock(number, hash, otherwise = null) {
  * Forms by name: title, why (description), verb (button label), fields, and read(values), which returns the path and
  * body or throws a validation error. Destructive forms also have a confirmation question.
  */
-export const wishes = {
+export const formSpecs = {
   node: {
     title: 'Add a node',
     why: 'An execution client or op-node that OpSync brings to the tip and keeps there.',

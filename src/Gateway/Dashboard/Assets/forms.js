@@ -2,7 +2,7 @@
 
 import { attribute, byId, make, text } from './dom.js';
 import { call, newKey, token } from './gateway.js';
-import { wishes } from './form-specs.js';
+import { formSpecs } from './form-specs.js';
 
 for (const box of document.querySelectorAll('dialog')) box.querySelector('.cancel')?.addEventListener('click', () => box.close());
 
@@ -61,8 +61,8 @@ function field(given, chains, change) {
 }
 
 /** The shared form, rebuilt for each spec. done(name, answer) receives the response promise; chains() lists the chains. */
-function wishForm({ chains, done }) {
-  const form = byId('wish-form'), place = byId('wish-fields'), box = byId('wish-dialog');
+function actionForm({ chains, done }) {
+  const form = byId('action-form'), place = byId('action-fields'), box = byId('action-dialog');
   let spec = null, name = null, fields = [], extra = null, key = '', sent = '';
 
   const values = () =>
@@ -94,14 +94,14 @@ function wishForm({ chains, done }) {
   });
 
   return (wanted, given = {}) => {
-    [spec, name] = [wishes[wanted], wanted];
+    [spec, name] = [formSpecs[wanted], wanted];
     fields = spec.fields.map(f => field(f, chains(), change));
     extra = make('details', {}, make('summary', {}, 'More'), ...fields.filter(f => f.given.isExtra).map(f => f.root));
     place.replaceChildren(...fields.filter(f => !f.given.isExtra).map(f => f.root), extra);
     for (const f of fields) if (given[f.given.name] !== undefined) f.input.value = given[f.given.name];
-    attribute(form, 'data-wish', wanted);
-    text(byId('wish-title'), spec.title);
-    text(byId('wish-why'), spec.why);
+    attribute(form, 'data-form', wanted);
+    text(byId('action-title'), spec.title);
+    text(byId('action-why'), spec.why);
     text(form.querySelector('button.primary'), spec.verb);
     text(form.querySelector('.fault'), '');
     change();
@@ -149,8 +149,8 @@ function accessForm(status, changed) {
 
 /** Returns open(name, values), which opens a form. hooks: chains(), status(), done(name, answer, values), tokenChanged(). */
 export function forms(hooks) {
-  const open = wishForm(hooks), menu = byId('add-dialog');
-  byId('choices').replaceChildren(...Object.entries(wishes).filter(([, spec]) => spec.inMenu).map(([name, spec]) => {
+  const open = actionForm(hooks), menu = byId('add-dialog');
+  byId('choices').replaceChildren(...Object.entries(formSpecs).filter(([, spec]) => spec.inMenu).map(([name, spec]) => {
     const button = make('button', { type: 'button' }, make('b', {}, spec.title), make('span.quiet', {}, spec.why));
     attribute(button, 'data-choose', name);
     button.addEventListener('click', () => {

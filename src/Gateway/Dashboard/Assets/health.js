@@ -6,15 +6,15 @@ import { isCatchingUp, namesOf, placeOf, remedyOf, together } from './incidents.
 import { shorten } from './row.js';
 import { headline, levelTone } from './labels.js';
 
-const troublesShown = 5;          // more would hide the fleet
+const problemsShown = 5;          // more would hide the fleet
 
 const remedies = { peer: 'Add a peer', prune: 'Delete old blocks', resume: 'Resume' };
 
 /** remedy(name, incident) does what a button offers; redraw() is called when the list is opened. */
 export function verdictView(remedy, redraw) {
   const root = byId('verdict'), title = byId('verdict-title'), more = byId('verdict-more');
-  const troubles = new Keyed(byId('troubles'), () => troubleView(remedy));
-  const few = shorten(byId('troubles-rest'), byId('troubles-all'), troublesShown, redraw);
+  const troubles = new Keyed(byId('troubles'), () => problemView(remedy));
+  const few = shorten(byId('troubles-rest'), byId('troubles-all'), problemsShown, redraw);
 
   return (model, connection) => {
     const summary = headline(
@@ -33,7 +33,7 @@ export function verdictView(remedy, redraw) {
 }
 
 /** A row for all nodes that have the same problem. */
-function troubleView(remedy) {
+function problemView(remedy) {
   let incident = null, named = '';
   const who = make('span.who'), what = make('span'), advice = make('p.quiet'), age = make('span.age');
   const button = make('button.small', { type: 'button' }), said = make('p', {}, who, what);

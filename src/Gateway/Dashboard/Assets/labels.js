@@ -49,14 +49,14 @@ const chainStates = {
 };
 
 /** An active problem sets the tone, so that each row agrees with the overall health status. */
-const withTrouble = ([tone, word], problem) => [problem && isTrouble(problem) ? levelTone[problem.level] : tone, word];
+const withProblem = ([tone, word], problem) => [problem && isTrouble(problem) ? levelTone[problem.level] : tone, word];
 
 /** Returns the tone and label of a node's state; unknown states are shown as is. problem: its active problem, if any. */
-export const nodeState = ({ state }, trouble) => withTrouble(nodeStates[state] ?? ['plain', words(state)], trouble);
+export const nodeState = ({ state }, trouble) => withProblem(nodeStates[state] ?? ['plain', words(state)], trouble);
 
 /** Returns the tone and label of a chain's state. */
 export const chainState = ({ state, problem }, trouble) =>
-  withTrouble(problem ? ['bad', 'unavailable'] : trouble?.code === 'chainSilent' ? ['bad', 'stalled']
+  withProblem(problem ? ['bad', 'unavailable'] : trouble?.code === 'chainSilent' ? ['bad', 'stalled']
     : chainStates[state] ?? ['plain', words(state ?? 'unknown')], trouble);
 
 /** Returns the tone, label and description of a range. */
@@ -82,9 +82,9 @@ export function rangeState(range) {
 export function withReasons(ranges) {
   const shown = new Set();
   return ranges.map(range => {
-    const reason = isStalled(range) ? `${range.chainId} ${range.stall.code}` : null, isTold = shown.has(reason);
+    const reason = isStalled(range) ? `${range.chainId} ${range.stall.code}` : null, isRepeat = shown.has(reason);
     if (reason) shown.add(reason);
-    return { range, isTold };
+    return { range, isRepeat };
   });
 }
 
@@ -151,7 +151,7 @@ export function wrongs(peer) {
 export const listed = names => names.length < 2 ? names.join('') : `${names.slice(0, -1).join(', ')} and ${names.at(-1)}`;
 
 /** Describes which trusted sources are counted for safe and finalized heads, and why the others are not. */
-export function sourcesTold(sources) {
+export function describeSources(sources) {
   const [good, bad] = [sources.filter(s => !s.problem), sources.filter(s => s.problem)];
   const hosts = good.map(s => s.host).join(', ');
   return [

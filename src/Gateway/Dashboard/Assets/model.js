@@ -116,7 +116,7 @@ export class Model {
   }
 
   /** True if the health status already contains this sentence, ignoring digits. */
-  isTold(sentence) {
+  isShown(sentence) {
     const bare = text => text.replace(/[0-9]/g, ''), { text = '', troubles = [] } = this.verdict ?? {};
     return [text, ...troubles.map(t => t.text)].some(shown => bare(shown).includes(bare(sentence)));
   }
@@ -148,7 +148,7 @@ export class Model {
   }
 
   /** Applies a live event. */
-  hear(type, data) {
+  receive(type, data) {
     const id = data.peerId ?? data.id ?? data.name;
     for (const updated of this.#questions) updated.add(id);
     switch (type) {

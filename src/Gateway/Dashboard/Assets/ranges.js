@@ -65,7 +65,7 @@ export function rangeView(act, model) {
       const ended = isEnded(range),
         done = percent(range.stored, range.total),
         [tone, state, reason] = rangeState(range),
-        sentence = item.isTold ? 'Stalled for the same reason.' : calm(reason),
+        sentence = item.isRepeat ? 'Stalled for the same reason.' : calm(reason),
         name = rangeName(range);
       attribute(this.root, 'id', `range-${range.id}`);
       attribute(this.root, 'data-range', range.id);

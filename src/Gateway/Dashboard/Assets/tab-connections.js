@@ -23,7 +23,7 @@ export class Seats {
   /** channel: a BroadcastChannel, or null if unsupported, in which case every tab may connect. */
   constructor(channel) {
     this.#channel = channel;
-    channel?.addEventListener('message', ({ data }) => this.#hear(data));
+    channel?.addEventListener('message', ({ data }) => this.#receive(data));
   }
 
   get hasOne() {
@@ -49,7 +49,7 @@ export class Seats {
     this.#channel?.postMessage({ id: this.#id, since: this.#since, asks });
   }
 
-  #hear({ id, since, asks }) {
+  #receive({ id, since, asks }) {
     const had = this.hasOne;
     if (since === null) this.#others.delete(id);
     else this.#others.set(id, { since, seenAt: Date.now() });
