@@ -48,7 +48,7 @@ public sealed class FailoverTests
         TimeSpan ready = TimeProvider.System.GetElapsedTime(moved);
 
         TestContext.Current.TestOutputHelper!.WriteLine(
-            $"detected after {told.TotalSeconds:F1} s; after the name moved, a block was stored after {stalled.TotalSeconds:F1} s, "
+            $"seen after {told.TotalSeconds:F1} s; after the name moved, a block was stored after {stalled.TotalSeconds:F1} s, "
             + $"and all was ready after {ready.TotalSeconds:F1} s");
         deployment.Hurry();
         Assert.Equal("complete", (string?)(await deployment.EndAsync(range))["state"]);

@@ -27,7 +27,8 @@ const until = async condition => { while (!condition()) await new Promise(resolv
 
 test('A hidden tab holds no connection and resumes where it stopped', async () => {
   const opened = serve(), events = [], lost = [];
-  const live = new Live({ begin: async () => {}, open() {}, event: type => events.push(type), lost: e => lost.push(e), refused() {} });
+  const live = new Live({ begin: async () => {}, open() {}, event: type => events.push(type),
+    lost: e => lost.push(e), refused() {} });
   const running = live.run();
   await until(() => events.length === 1);
 

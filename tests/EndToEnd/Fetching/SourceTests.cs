@@ -73,7 +73,7 @@ public sealed class SourceTests : IDisposable
             },
             static c => $"{c}");
         Assert.True(behindMax <= 12, $"The client was {behindMax} blocks behind.");
-        Assert.True(client.Model.Finalized!.Value.Number < split, $"{client.Model.Finalized} is dead, and final.");
+        Assert.True(client.Model.Finalized!.Value.Number < split, $"{client.Model.Finalized} is finalized but non-canonical.");
         Assert.Equal(source.At(client.Model.Head.Number).Id, client.Model.Head);
 
         source.LostFrom = null;

@@ -29,7 +29,7 @@ export function gossipCommands (node) {
     // Answers once a peer has subscribed and can be written to: only then is it grafted with the next subscription.
     async subscriber ({ topic, peer }) {
       while (!pubsub.getSubscribers(topic).some(p => p.toString() === peer)) await anyOf(pubsub, changes)
-      while (!pubsub.streamsOutbound.has(peer)) await new Promise(resolve => setImmediate(resolve))   // there is no event for this
+      while (!pubsub.streamsOutbound.has(peer)) await new Promise(resolve => setImmediate(resolve))   // no event exists
       return {}
     },
     async publish ({ topic, size }) {

@@ -92,7 +92,7 @@ public sealed class FollowChecks(GossipWorld world, FollowNode node)
     public void OnEnd(L2BlockRef tip)
     {
         foreach (BlockId final in _final)
-            Unless(world.Tree.Ancestor(tip, final.Number).Id == final, $"has called block {final} final, which is dead");
+            Unless(world.Tree.Ancestor(tip, final.Number).Id == final, $"finalized the non-canonical block {final}");
     }
 
     /// <summary>

@@ -183,7 +183,7 @@ public sealed class FollowNode
     private void Disturb()
     {
         Checks.OnTold(_look.Record.Inputs.Quorum);
-        if (_world.Roll(_world.Plan.Outages / 20)) throw new IOException("the store is away for a moment");
+        if (_world.Roll(_world.Plan.Outages / 20)) throw new IOException("transient store outage");
         if (_world.Roll(_world.Plan.Outages / 200)) _store.CallsLeft = 0;
         if (!_world.Plan.HasOthers || !_world.Roll(0.002)) return;
         _hasLooked = false;

@@ -47,7 +47,7 @@ public sealed class SimHeadStore : HeadStore, IHeadStore
     public void Call()
     {
         Calls++;
-        if (IsAway || CallsLeft == 0) throw new IOException("the store is away");
+        if (IsAway || CallsLeft == 0) throw new IOException("store unavailable");
         CallsLeft--;
         Meddle();
     }

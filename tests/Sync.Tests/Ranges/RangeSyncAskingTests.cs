@@ -279,9 +279,9 @@ public sealed class RangeSyncAskingTests
     [Fact]
     public void Reorged_anchor_ends_the_range_with_that_reason()
     {
-        Script script = new Script(1, 10).Peers("a").Good(10).Good(5).Step(new RangeEvent.AnchorLeft("The chain has left it."));
+        Script script = new Script(1, 10).Peers("a").Good(10).Good(5).Step(new RangeEvent.AnchorLeft("It was reorged out."));
         Assert.Equal(RangeResult.AnchorMismatch, script.Last.Finished);
-        Assert.Equal("The chain has left it.", script.Status.StallText);
+        Assert.Equal("It was reorged out.", script.Status.StallText);
         Assert.Equal([5], script.Rejected.Select(b => b.Number));
         Assert.Empty(script.Charges);
     }
