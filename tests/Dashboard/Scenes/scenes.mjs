@@ -181,7 +181,7 @@ function down(now) {
     chains: [healthyMainnet(now), healthyBase(now)], nodes, peers: peers(now),
     incidents: [
       incident(now, { level: 'critical', code: 'nodeStopped', node: 'reth-1',
-        text: 'It called block 141,199,468 invalid, and gets no more blocks.',
+        text: 'It returned INVALID for block 141,199,468 and receives no more blocks.',
         advice: 'Look at its log, then run: opsync nodes resume reth-1', began: 7_300 }),
       incident(now, { node: 'reth-2', text: 'It does not answer: connection refused.',
         advice: 'Start it, or correct its address.', began: 760 }),

@@ -73,14 +73,14 @@ test('All lags share one scale, from a normal lag at the bottom to a day at the 
   assert.equal(place(10, 20)(50), 1);
 });
 
-test('The first hours of a service have a picture of their own length', () => {
+test('The first hours of a service are charted at their actual length', () => {
   const history = { stepSeconds: 300, lag: [null, null, 1, 2], blocksPerSecond: [null, null, null, 1], nodes: [{ name: 'n',
     lag: [null, 1, 1, 1] }] };
   assert.equal(hoursKnown(history), 0.25);
   assert.equal(hoursKnown({ ...history, lag: [null], blocksPerSecond: [null], nodes: [] }), 0);
 });
 
-test('A small lag does not flicker, and a large one that is made up for is gone at once', () => {
+test('A small lag does not flicker, and a large one disappears as soon as the node catches up', () => {
   const steady = steadyLag();
   assert.deepEqual([steady(8, 0), steady(1, 500)], [8, 1]);   // the first is not kept
   assert.deepEqual([steady(2, 600), steady(1, 1_000), steady(3, 2_000), steady(0, 11_000), steady(0, 12_001)], [2, 2, 3, 3, 0]);

@@ -10,7 +10,7 @@ const range = given => formSpecs.range.read({ chain: 'a', first: '', last: '', h
 const node = given => formSpecs.node.read({ name: 'n-1', chain: 'a', kind: 'engine', url: 'http://10.0.0.1:8551', jwtSecret: '',
   syncMode: 'consensus-layer', skip: false, ...given });
 
-test('A range takes numbers as people and the page write them, and NUMBER:HASH in one field', () => {
+test('A range takes numbers with or without separators, and NUMBER:HASH in one field', () => {
   assert.deepEqual(range({ first: '1,000', last: '2 000', hash }).body, { chain: 'a', first: 1_000, last: 2_000,
     anchor: { number: 2_000, hash } });
   assert.deepEqual(range({ first: '1', hash: `2,005:${hash}`, priority: '−5', peer: ' p ' }).body,

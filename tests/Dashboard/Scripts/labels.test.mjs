@@ -15,7 +15,7 @@ import { scenes } from '../Scenes/scenes.mjs';
 const now = Date.parse('2026-12-01T09:00:00Z'), live = { state: 'live', since: null, wait: 0 };
 const chains = names => names.map((name, i) => chain(now, { name, chainId: i + 1 }).chain);
 
-test('The head has the verdict of the service, its worst level, and how much of the fleet is at the tip', () => {
+test('The header shows the health status, the highest severity, and how much of the fleet is at the tip', () => {
   const nodes = [node(now, {}), node(now, { name: 'b' })], down = incident(now, { level: 'critical', node: 'b', began: 60 });
   assert.deepEqual(headline({ verdict: verdict([]), nodes, chains: chains(['a']) }, live), { tone: 'good', title: 'Healthy.',
     more: 'All 2 nodes are at the tip. a is live.' });
@@ -45,7 +45,7 @@ test('The status of the other HA instance is shown unless it is unreachable', ()
   assert.equal(summary({ ...pair, verdict: null }), '');
 });
 
-test('What a node names, has executed, refuses and does not tell stand apart', () => {
+test('Reported head, executed head, invalid block and unavailable facts are listed separately', () => {
   const at = number => ({ block: { number }, since: '2026-12-01T09:00:00Z', note: null });
   const refused = { ...at(400), note: 'wrong root' };
   const known = knownOf({ facts: { named: at(400), executed: at(399), refused, untold: null } });
@@ -83,7 +83,7 @@ test('A service that is unreachable or reports no status is never shown as healt
   assert.equal(headline(well, { state: 'lost', since: null, wait: 0 }).title, 'The service is unreachable.');
 });
 
-test('The disk is spoken of only while its end is in sight', () => {
+test('Disk space is shown only when it is running out', () => {
   const lasting = daysLeft => headline({ verdict: verdict([]), nodes: [], chains: [{ ...chains(['a'])[0],
     store: { daysLeft } }] }, live).more;
   assert.equal(lasting(9.7), 'a is live. The disk will be full in 9 days.');
@@ -91,7 +91,7 @@ test('The disk is spoken of only while its end is in sight', () => {
   assert.equal(lasting(null), 'a is live.');
 });
 
-test('A thing is alarming only where the verdict says so', () => {
+test('An item is highlighted only if the health status reports it', () => {
   assert.deepEqual(nodeState({ state: 'waiting' }), ['busy', 'waiting']);
   assert.deepEqual(nodeState({ state: 'waiting' }, { level: 'warning' }), ['warn', 'waiting']);
   assert.deepEqual(nodeState({ state: 'syncing' }, { level: 'notice' }), ['busy', 'syncing']);
@@ -111,7 +111,7 @@ test('Every trusted source is listed, whether or not it is counted', () => {
   assert.deepEqual(describeSources([]), ['', '']);
 });
 
-test('A range that does not move says why, and one that ended how', () => {
+test('A stalled range shows the reason, and an ended range its result', () => {
   const stall = { code: 'x', text: 'No peer has it.' };
   assert.deepEqual(rangeState(range(now, { first: 1, last: 2, stall })), ['warn', 'stalled', 'No peer has it.']);
   assert.deepEqual(rangeState(range(now, { first: 1, last: 2, state: 'complete' })).slice(0, 2), ['good', 'complete']);
@@ -119,21 +119,21 @@ test('A range that does not move says why, and one that ended how', () => {
     'Ended: does not attach.']);
 });
 
-test('Ranges that wait for the same say so once', () => {
+test('A stall reason shared by several ranges is shown once', () => {
   const stall = code => ({ code, text: 'Why.' }), stalled = ['a', 'a', 'b', 'a'].map((code, i) =>
     range(now, { first: i, last: i, stall: stall(code) }));
   const all = withReasons([...stalled, range(now, { first: 9, last: 9 }), range(now, { first: 8, last: 8 })]);
   assert.deepEqual(all.map(item => item.isRepeat), [false, true, false, true, false, false]);
 });
 
-test('A peer that is out says until when', () => {
+test('A banned peer shows when the ban ends', () => {
   assert.deepEqual(peerState(peer(now, { state: 'banned', bannedUntil: ago(now, -7_200) }), now), ['bad', 'banned', 'for 2 h']);
   assert.deepEqual(peerState(peer(now, { state: 'blocked', bannedUntil: '9999-12-31T23:59:59Z' }), now), ['bad', 'blocked',
     'until lifted']);
   assert.deepEqual(peerState(peer(now, { connected: false }), now), ['plain', 'not connected', '']);
 });
 
-test('What happened comes from the service, newest first, with what ended and what did not', () => {
+test('Recent events are listed newest first, both ended and open', () => {
   const reorganisations = [{ chain: 'b', sequence: 1, first: 9, at: ago(now, 50) }];
   const details = [chain(now, { name: 'a', chainId: 1 }), chain(now, { name: 'b', chainId: 2, reorganisations })];
   const late = incident(now, { chainId: 2, text: 'Late.', began: 100, ended: 40 });
@@ -160,7 +160,7 @@ test('A catch-up is listed as an event only after it ends; until then the header
   assert.equal(latestOf(catching, 'n'), null);
 });
 
-test('An incident that is open counts before a later one that ended', () => {
+test('An open incident takes precedence over a later one that ended', () => {
   const both = [incident(now, { node: 'n', began: 100, ended: 50 }), incident(now, { node: 'n', began: 500 })];
   const [over, open] = standingsOf(both, verdict([both[1]]));
   assert.equal(latestOf([over, open], 'n'), open);
@@ -172,7 +172,7 @@ test('An incident that is open counts before a later one that ended', () => {
   assert.equal(remedyOf({ code: 'ofALaterVersion' }), null);
 });
 
-test('An incident that the verdict has dropped is over, though the service has not ended it yet', () => {
+test('An incident missing from the health status is shown as ended, though the service has not ended it yet', () => {
   const calm = incident(now, { node: 'n', began: 100 }), [seen] = standingsOf([calm], verdict([]));
   assert.equal(whenWas(seen, now), 'just resolved');
   assert.equal(whenWas(standingsOf([calm], verdict([calm]))[0], now), 'for 2 min now');
@@ -184,7 +184,7 @@ test('An incident that the verdict has dropped is over, though the service has n
   assert.equal(model.incidents[0].standing, 'over');
 });
 
-test('An outage of several nodes has one length, from the first begin to the last end', () => {
+test('An outage of several nodes has one length, from the first start to the last end', () => {
   const lost = (name, given) => incident(now, { node: name, text: 'No route.', cause: 1, began: 100, ...given });
   const model = { details: [], ranges: [], peers: [] };
   const [one] = happenings({ ...model,
@@ -194,7 +194,7 @@ test('An outage of several nodes has one length, from the first begin to the las
   assert.deepEqual(namesOf([...'abcde'].map(n => lost(n)), []), { names: ['a', 'b', 'c'], others: 2 });
 });
 
-test('The worst node stands on top, and others in the order of their numbers', () => {
+test('The least healthy node is listed first, and the others in numeric order', () => {
   const model = new Model(), scene = scenes.forty(now);
   model.load({ status: { now: new Date(now).toISOString(), verdict: scene.verdict }, details: scene.chains, ranges: [],
     peers: [], nodes: scene.nodes });

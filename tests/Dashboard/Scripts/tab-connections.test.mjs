@@ -20,7 +20,7 @@ function open(count) {
 
 const seated = tabs => tabs.map((tab, i) => tab.hasOne ? i : null).filter(i => i !== null);
 
-test('The three tabs that came into view first have a seat, and the next one takes that of who goes', t => {
+test('The first three visible tabs get a connection, and the next one takes a released slot', t => {
   t.mock.timers.enable({ apis: ['Date'], now: 1_000 });
   const tabs = open(5), lost = [];
   for (const tab of tabs) {
@@ -37,7 +37,7 @@ test('The three tabs that came into view first have a seat, and the next one tak
   assert.deepEqual(lost, []);
 });
 
-test('Of tabs that open at the same moment some give their seat up, and a tab that broke down is not waited for', t => {
+test('Tabs that open simultaneously release excess slots, and a crashed tab is not waited for', t => {
   t.mock.timers.enable({ apis: ['Date'], now: 1_000 });
   const tabs = open(5);
   let lost = 0;
@@ -58,7 +58,7 @@ test('Of tabs that open at the same moment some give their seat up, and a tab th
   assert.equal(seated(alive).length, 3);
 });
 
-test('Without a way to talk to others each tab has a seat', () => {
+test('Without a broadcast channel every tab gets a connection', () => {
   const tab = new Seats(null);
   tab.show(true);
   assert.ok(tab.hasOne);
