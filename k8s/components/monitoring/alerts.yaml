@@ -186,7 +186,7 @@ spec:
           expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="sourceForkMismatch"}[1m]))
           annotations:
             summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}A trusted source and OpSync have different hardfork times."
-            description: "Upgrade the source if its time is missing or wrong; from that time on, its safe and finalized heads need the sequencer's signature. Otherwise upgrade OpSync or update chains[].rollup."
+            description: "Upgrade the source if its time is missing or wrong; from that time on, its safe and finalized heads need the sequencer's signature. If the time has passed, resync the source's execution client first, because an upgrade keeps the dead branch. If the source's time is right, upgrade OpSync or update chains[].rollup."
         - alert: OpSyncFinalityHeld
           expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="finalityHeld"}[1m]))
           annotations:

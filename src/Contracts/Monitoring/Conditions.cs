@@ -166,7 +166,8 @@ public static class Conditions
     public static readonly Condition SourceForkMismatch = Add(new(
         "sourceForkMismatch", Warning, "A trusted source and OpSync have different hardfork times.",
         "Upgrade the source if its time is missing or wrong; from that time on, its safe and finalized heads need the "
-            + "sequencer's signature. Otherwise upgrade OpSync or update chains[].rollup.")
+            + "sequencer's signature. If the time has passed, resync the source's execution client first, because an upgrade "
+            + "keeps the dead branch. If the source's time is right, upgrade OpSync or update chains[].rollup.")
     { CriticalWhen = "the hardfork is less than 2 days away or has passed", IsShared = true });
 
     public static readonly Condition SourceForkUnknown = Add(new(

@@ -27,6 +27,9 @@ internal sealed class ForkChoiceStoreEntry
     /// <summary>Null in documents of 3a1ee15b and earlier.</summary>
     public bool? IsSupernode { get; set; }
 
+    /// <summary>Null in documents of 3a1ee15b and earlier.</summary>
+    public List<SourceRecord>? Sources { get; set; }
+
     public List<L2BlockRef> Named { get; set; } = [];
 
     public List<ClientObservation> Clients { get; set; } = [];
@@ -50,6 +53,7 @@ internal sealed class ForkChoiceStoreEntry
         Unsafe = store.Unsafe,
         Safe = store.Safe,
         IsSupernode = store.IsSupernode,
+        Sources = [.. store.Sources],
         Named = [.. store.SourceBlocks],
         Clients = [.. store.Clients.Values],
         Replaced = [.. store.Replaced],
@@ -83,6 +87,7 @@ internal sealed class ForkChoiceStoreEntry
         Unsafe = Unsafe,
         Safe = Safe,
         IsSupernode = IsSupernode ?? Replaced.Count > 0,
+        Sources = [.. Sources ?? []],
         SourceBlocks = [.. Named],
         Clients = Clients.ToImmutableDictionary(static c => c.Said.Node),
         Replaced = [.. Replaced],

@@ -180,6 +180,11 @@ internal sealed class HeadSourceState(FollowOptions options, SourceQuorum quorum
         SourceHealth.Diverged => (
             Conditions.SourceElsewhere.Code,
             "the source, or a node behind its URL, is on a different branch and is ignored: check whether it missed a hardfork"),
+        SourceHealth.Suspect => (
+            Conditions.SourceElsewhere.Code,
+            "the source derived blocks with different hardfork times and may still be on that branch, so its safe and finalized "
+                + "heads are ignored: resync its execution client, or, if you have verified its branch, set "
+                + "chains[].follow.onConflict to \"sources\" until the finalized head advances"),
         SourceHealth.WrongChain => (
             Conditions.SourceWrongChain.Code,
             "the trusted source is ignored because "

@@ -65,6 +65,9 @@ public enum SourceHealth : byte
 
     /// <summary>Its blocks do not fit the chain. It is excluded.</summary>
     WrongChain = 5,
+
+    /// <summary>Its hardfork times were corrected, but it is not known to have left the branch that it derived before.</summary>
+    Suspect = 6,
 }
 
 /// <summary>The result of the sources' vote. A head without a majority is null.</summary>

@@ -1,3 +1,5 @@
+using System.Security.Cryptography;
+using System.Text;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Sync.Heads.ForkChoice;
@@ -13,8 +15,9 @@ internal sealed class SourceHistory(string name, Instant start)
 
     private readonly List<(SourceHeads Heads, Instant At)> _reports = [];
     private readonly List<(ulong Height, Instant Since)> _missed = [];   // safe heights of others that it has not reached
+    private readonly string _id = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(name)), 0, 16);
     private Instant _movedAt = start, _derivedAt = start;
-    private bool _isWrongChain, _isFlapping;
+    private bool _isWrongChain, _isFlapping, _isOnSuspectBranch;
 
     public string Name => name;
 
@@ -23,6 +26,12 @@ internal sealed class SourceHistory(string name, Instant start)
 
     /// <summary>True once a poll has succeeded or failed.</summary>
     public bool IsPolled { get; private set; }
+
+    /// <summary>True once it has reported a safe head.</summary>
+    public bool HasReportedSafe { get; private set; }
+
+    /// <summary>Its persisted record, as updated by the last <see cref="Select"/>.</summary>
+    public SourceRecord Record { get; private set; } = new("");
 
     public bool IsOutvoted { get; set; }
 
@@ -43,6 +52,7 @@ internal sealed class SourceHistory(string name, Instant start)
             return false;
         }
 
+        HasReportedSafe |= heads.Safe is not null;
         SourceHeads? last = _reports is [.., var (previous, _)] ? previous : null;
         bool hasDerived = (last?.Safe, last?.L1) != (heads.Safe, heads.L1), hasMoved = hasDerived || last?.Unsafe != heads.Unsafe;
         if (hasDerived) _derivedAt = now;
@@ -66,6 +76,7 @@ internal sealed class SourceHistory(string name, Instant start)
     {
         if (_isWrongChain) return SourceHealth.WrongChain;
         if (_reports is not [.., var (last, at)] || now - at >= Timeouts.ReportLifetime) return SourceHealth.Unresponsive;
+        if (_isOnSuspectBranch) return SourceHealth.Suspect;
         if (IsOutvoted || _isFlapping) return SourceHealth.Diverged;
 
         // A source that has lost L1 may still receive new blocks.
@@ -80,6 +91,12 @@ internal sealed class SourceHistory(string name, Instant start)
     public SourceBallot? Select(ForkChoiceContext context, bool isSigned)
     {
         AncestryIndex ancestry = context.Ancestry;
+        Record = context.Inputs.Sources.Find(r => r.Id == _id) ?? new SourceRecord(_id);
+        if (_reports.Exists(static r => r.Heads.IsSupernode)) Record = Record with { IsSupernode = true };
+
+        // Once that height is finalized, the finalized head itself excludes a dead branch.
+        if (context.Options.FollowsSourcesInConflict || Record.Suspect?.Number <= context.Inputs.Finalized?.Id.Number)
+            Record = Record with { Suspect = null };
         if (_reports is not [.., var (newest, at)]
             || context.Now - at >= (IsInTie ? Timeouts.MissingVote : Timeouts.ReportLifetime))
             return null;
@@ -90,6 +107,9 @@ internal sealed class SourceHistory(string name, Instant start)
             .Where(h => ancestry.Relate(h.Safe?.Id, h.Finalized?.Id) != Ancestry.Diverged)
             .Select(h => ToBallot(h, h.TrustedBefore ?? newest.TrustedBefore, context))];
         if (ballots is not [.., var latest]) return null;
+        BlockId? untrusted = latest.Heads.Safe is null ? newest.Safe?.Id : null;
+        _isOnSuspectBranch = untrusted is not null && newest.TrustedBefore is null && Record.Suspect is not null;
+        if (newest.TrustedBefore is not null) Record = Record with { Suspect = Record.Suspect ?? untrusted };
         SourceBallot[] voting = [.. ballots.Where(static b => b.Heads.Safe is not null)];
         _isFlapping = voting.Zip(voting.Skip(1)).Count(static p => p.First.IsOffChain != p.Second.IsOffChain) > 1;
         if (voting is not [.., var last]) return latest;
@@ -119,10 +139,15 @@ internal sealed class SourceHistory(string name, Instant start)
     private SourceBallot ToBallot(SourceHeads heads, ulong? trustedBefore, ForkChoiceContext context)
     {
         if (heads.Safe?.Id is not { } safe) return new SourceBallot(this, heads, Ancestry.Unknown);
-        bool isTrusted = trustedBefore is not { } limit || context.Chain.TimestampOf(safe.Number) < limit
-            || context.Ancestry.Descends(context.Inputs.HighestSigned, safe);
-        return isTrusted
-            ? new SourceBallot(this, heads, context.Ancestry.Relate(context.CanonicalHead, safe, heads.Unsafe?.Id))
+        AncestryIndex ancestry = context.Ancestry;
+        Ancestry relation = ancestry.Relate(context.CanonicalHead, safe, heads.Unsafe?.Id);
+        bool isPastMismatch = trustedBefore is { } limit && context.Chain.TimestampOf(safe.Number) >= limit;
+
+        // Leaving the suspect block is not enough: it may have come from a healthy node behind the same URL.
+        bool isSuspect = Record.Suspect is { } suspect
+            && (relation != Ancestry.SameBranch || ancestry.Relate(safe, suspect) != Ancestry.Diverged);
+        return !(isPastMismatch || isSuspect) || ancestry.Descends(context.Inputs.HighestSigned, safe)
+            ? new SourceBallot(this, heads, relation)
             : new SourceBallot(this, heads with { Safe = null, Finalized = null }, Ancestry.Unknown);
     }
 }

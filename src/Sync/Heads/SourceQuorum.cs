@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using OpSync.Codec.OpStack;
 using OpSync.Sync.Heads.ForkChoice;
 
@@ -28,6 +29,9 @@ public sealed class SourceQuorum(ChainSpec chain, Instant start)
 
     /// <summary>The undecided disagreement found by the last vote, or null.</summary>
     public SourceSplit? Split { get; private set; }
+
+    /// <summary>The sources' records after the last vote, to be persisted; null if no vote was taken.</summary>
+    public ImmutableList<SourceRecord>? Records { get; private set; }
 
     /// <param name="groupOf">Returns the name of the source that another duplicates, or its own name.</param>
     public void SetSources(IReadOnlyCollection<string> names, Func<string, string>? groupOf = null)
@@ -63,17 +67,19 @@ public sealed class SourceQuorum(ChainSpec chain, Instant start)
 
         // After a start, the first source to respond may be the faulty one.
         bool isStarting = now - _start < Timeouts.ReportLifetime;
+        Records = null;
         if (isStarting && _sources.Values.Any(static s => !s.IsPolled)) return default;
         bool isSigned = context.IsSequencerSigning
             && ancestry.Relate(context.CanonicalHead, context.Inputs.HighestSigned) != Ancestry.Diverged;
         SourceBallot[] responding = [.. _sources.Values.Select(s => s.Select(context, isSigned)).OfType<SourceBallot>()];
 
-        // Only an op-supernode knows which blocks interop has replaced.
-        if (responding.Any(static b => b.Heads.IsSupernode)
+        // Only an op-supernode knows which blocks interop has replaced. While none responds, the others move only the safe head.
+        if (_sources.Values.Any(static s => s.Record.IsSupernode)
             && Networks.HasInterop(chain.ChainId, now.TimeOfDay(context.Inputs.ClockAdjustment)))
         {
-            responding = Array.ConvertAll(
-                responding, static b => b.Heads.IsSupernode ? b : b with { Heads = b.Heads with { Safe = null } });
+            bool hasSupernode = responding.Any(static b => b.Heads.IsSupernode);
+            responding = Array.ConvertAll(responding, b => b.Heads.IsSupernode ? b
+                : b with { Heads = b.Heads with { Safe = hasSupernode ? null : b.Heads.Safe, Finalized = null } });
         }
 
         SourceBallot[] all = [.. responding.Where(static b => b.Heads.Safe is not null)];
@@ -84,7 +90,12 @@ public sealed class SourceQuorum(ChainSpec chain, Instant start)
         SourceBallot[] voters = all.Any(b => b.IsOnChain && !IsSlow(b)) ? [.. all.Where(b => !b.IsOnChain || !IsSlow(b))] : all;
         int opposed = CountVotes(voters, static b => b.IsOffChain), total = CountVotes(voters, static _ => true);
         if (isSigned && 2 * opposed <= total) voters = [.. voters.Where(static b => !b.IsOffChain)];
-        int majority = (CountVotes(voters, static _ => true) / 2) + 1;
+
+        // Reports are not persisted, so a source that was in a tie before the start counts as a vote against.
+        int awaited = isSigned || now - _start >= Timeouts.MissingVote ? 0 : _sources.Values
+            .Where(static s => s.Record.IsInTie && !s.HasReportedSafe).Select(static s => s.Group)
+            .Except(all.Select(static b => b.Source.Group)).Count();
+        int majority = ((CountVotes(voters, static _ => true) + (awaited * Vote)) / 2) + 1;
         SourceBallot? winner = voters.OrderByDescending(static b => b.Safe.Number)
             .FirstOrDefault(c => CountVotes(voters, b => b.HasReached(c, ancestry)) >= majority);
 
@@ -96,6 +107,11 @@ public sealed class SourceQuorum(ChainSpec chain, Instant start)
             ballot.Source.IsOutvoted = winner is not null
                 && ((ballot.IsOffChain && winner.IsOnChain) || ancestry.Relate(ballot.Safe, winner.Safe) == Ancestry.Diverged);
         }
+
+        Records = _sources.Count == 0 ? null : [.. _sources.Values.Select(s => s.Record with
+        {
+            IsInTie = (s.Record.IsInTie && winner is null) || (isTie && all.Any(b => b.Source == s)),
+        })];
 
         // The unsafe head does not depend on the vote. A source whose safe head counts is less likely to be on a dead branch.
         L2BlockRef? tip = responding

@@ -24,7 +24,7 @@ public sealed record ForkChoiceContext(
         && Silence < ForkChoiceTimeouts.Default.SequencerSilence + (Chain.TimeOf(tip + 1) - Chain.TimeOf(tip));
 
     /// <summary>True after hours without a signature.</summary>
-    public bool IsSequencerAbsent => Silence >= ForkChoiceTimeouts.Default.SequencerAbsence;
+    public bool IsSequencerAbsent => Inputs.IsSequencerAbsent(Now);
 
     /// <summary>True if finality requires a signed descendant.</summary>
     public bool IsSignatureExpected => Inputs.HasSeenSignature ? !IsSequencerAbsent

@@ -16,6 +16,9 @@ public sealed record ForkChoiceStore
     /// <summary>When a recent signed block was last received, or when this process started.</summary>
     public Instant LastSignedAt { get; init; }
 
+    /// <summary>When the highest signed block was received, recent or not. Not persisted.</summary>
+    public Instant HighestSignedAt { get; init; }
+
     /// <summary>Total adjustment of the wall clock since the monotonic clock started.</summary>
     public TimeSpan ClockAdjustment { get; init; }
 
@@ -27,6 +30,9 @@ public sealed record ForkChoiceStore
 
     /// <summary>The result of the sources' last vote. Not persisted.</summary>
     public QuorumHeads Quorum { get; init; }
+
+    /// <summary>What is remembered about each configured source.</summary>
+    public ImmutableList<SourceRecord> Sources { get; init; } = [];
 
     /// <summary>The last unsafe head that the sources reported.</summary>
     public L2BlockRef? Unsafe { get; init; }
@@ -73,6 +79,7 @@ public sealed record ForkChoiceStore
     public ForkChoiceStore Restore(Instant now) => this with
     {
         LastSignedAt = IsSequencerInactive ? now - Timeouts.SequencerAbsence : now,
+        HighestSignedAt = default,
         ClockAdjustment = default,
         Signed = [.. Signed.Select(s => s with { HeardAt = Earlier(s.HeardAt, now) })],
         Clients = Clients.ToImmutableDictionary(static c => c.Key, c => c.Value with
@@ -87,6 +94,10 @@ public sealed record ForkChoiceStore
     public bool IsRecent(DateTimeOffset blockTime, Instant now) =>
         now.TimeOfDay(ClockAdjustment) - blockTime <= Timeouts.SignatureAge;
 
+    /// <summary>True after hours without a new signed block. Late ones count too, because our clock may be ahead.</summary>
+    public bool IsSequencerAbsent(Instant now) =>
+        now - (HighestSignedAt > LastSignedAt ? HighestSignedAt : LastSignedAt) >= Timeouts.SequencerAbsence;
+
     /// <summary>Adds a signed block, which replaces its parent as the tip of its branch.</summary>
     public ForkChoiceStore WithSignedBlock(L2BlockRef block, bool isRecent, Instant now)
     {
@@ -97,6 +108,7 @@ public sealed record ForkChoiceStore
             .Add(new SignedBranch(block, now));
         return updated with
         {
+            HighestSignedAt = block.Id.Number <= HighestSigned?.Number ? HighestSignedAt : now,
             Signed = signed.Count <= SignedMax ? signed : signed.Remove(signed.MinBy(static s => s.Tip.Id.Number)!),
         };
     }
@@ -179,7 +191,7 @@ public sealed record ForkChoiceStore
         return this with
         {
             Finalized = final,
-            IsSequencerInactive = now - LastSignedAt >= Timeouts.SequencerAbsence,
+            IsSequencerInactive = IsSequencerAbsent(now),
             DivergedAt = choice.Divergence.Since,
             Disputed = choice.Divergence.Confirmed > settled ? choice.Divergence.Confirmed : null,
             Replaced = [.. choice.Replaced.Where(r => r.Number > settled).TakeLast(ReplacedMax)],

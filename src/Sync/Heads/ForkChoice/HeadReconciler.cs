@@ -256,6 +256,8 @@ public sealed class HeadReconciler(
         _sourcesSeen = Sources.Version;
         QuorumHeads quorum = await _stored.ComputeAsync(() => Sources.Compute(context));
         if (!quorum.IsEmpty && !_stored.IsBudgetExhausted) Record = Record with { Inputs = Record.Inputs.WithQuorum(quorum) };
+        if (Sources.Records is { } records && !_stored.IsBudgetExhausted)
+            Record = Record with { Inputs = Record.Inputs with { Sources = records } };
         return await _stored.ComputeAsync(() => ForkChoiceResult.Compute(context with { Inputs = Record.Inputs }));
     }
 

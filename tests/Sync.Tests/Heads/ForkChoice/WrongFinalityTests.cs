@@ -1,0 +1,164 @@
+using OpSync.Codec.OpStack;
+using OpSync.Codec.Primitives;
+using OpSync.SimulationKit.Following;
+using OpSync.Sync.Heads;
+using OpSync.Sync.Heads.ForkChoice;
+
+namespace OpSync.Sync.Tests.Heads.ForkChoice;
+
+/// <summary>Situations in which a trusted source reports a dead branch as finalized, and no client rejects it.</summary>
+public sealed class WrongFinalityTests
+{
+    /// <summary>The first height of the dead branch.</summary>
+    private const int ForkAt = 200;
+
+    /// <summary>OP Sepolia, at a time when it has interop.</summary>
+    private readonly ChainSpec _chain = new(
+        11_155_420, new BlockId(0, new Hash32([.. Enumerable.Repeat((byte)1, 32)])), 1_900_000_000, default,
+        ForkSchedule.FromGenesis(Fork.Lagoon), new BlockTime(0, 2_000));
+
+    private readonly StoredChain _rows = new();
+    private readonly BlockTree _tree;
+    private readonly SimHeadStore _store;
+    private readonly SimHeadRanges _ranges;
+    private readonly List<L2BlockRef> _canonical, _dead;
+    private FollowOptions _options = new() { Depth = FollowOptions.All };
+    private PersistedHeadState _disk = new();
+    private HeadReconciler _reconciler = null!;
+    private string[] _names = [];
+    private TimeSpan _clockAhead;
+    private bool _hasGossip;
+    private int _now = 100, _forkAt = ForkAt;
+
+    public WrongFinalityTests()
+    {
+        _tree = new BlockTree(_chain);
+        _store = new SimHeadStore(_rows, _tree, new HashSet<Hash32>());
+        _ranges = new SimHeadRanges(_rows, _tree.Find, _store.Call);
+        _canonical = [new L2BlockRef(_chain.Genesis, default, _chain.GenesisTime, null, 0)];
+        _dead = [.. _canonical];
+    }
+
+    private Instant Clock => (Instant)_chain.TimeOf((ulong)_now) + _clockAhead;
+
+    [Theory]
+    [InlineData("resync")]
+    [InlineData("signature")]
+    [InlineData("override")]
+    public async Task Source_upgraded_after_a_missed_hardfork_finalizes_nothing_until(string remedy)
+    {
+        Start("a");
+        await RunAsync(200, () => [Heads(_dead) with { TrustedBefore = _chain.TimestampOf(ForkAt) }]);
+        Start("a");
+        await RunAsync(100, () => [Heads(_dead)]);
+        Assert.InRange(_reconciler.Heads.Finalized!.Value.Id.Number, 1UL, ForkAt - 1UL);
+        Assert.NotEqual(SourceHealth.Healthy, _reconciler.Sources.HealthOf("a", Clock));
+
+        // With a signature or the override, the source's branch turns out to be the canonical one.
+        if (remedy != "resync")
+        {
+            _canonical.Clear();
+            _canonical.AddRange(_dead);
+        }
+
+        _hasGossip = remedy == "signature";
+        _options = _options with { FollowsSourcesInConflict = remedy == "override" };
+        Start("a");
+        await RunAsync(60, () => [Heads(_canonical)]);
+        AssertFinalityIsCurrent();
+        Assert.Equal(SourceHealth.Healthy, _reconciler.Sources.HealthOf("a", Clock));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Plain_op_node_finalizes_nothing_while_the_supernode_is_down_and_configured(bool isRestarted)
+    {
+        Start("plain", "supernode");
+        await RunAsync(80, () => [Heads(_dead), Heads(_canonical) with { IsSupernode = true }]);
+        if (isRestarted) Start("plain", "supernode");
+        await RunAsync(100, () => [Heads(_dead), null]);
+        Assert.InRange(_reconciler.Heads.Finalized!.Value.Id.Number, 1UL, ForkAt - 1UL);
+
+        Start("plain");
+        await RunAsync(60, () => [Heads(_canonical)]);
+        AssertFinalityIsCurrent();
+    }
+
+    [Fact]
+    public async Task Tie_with_one_side_down_after_a_restart_stays_undecided_for_an_hour()
+    {
+        Start("a", "b");
+        await RunAsync(200, () => [Heads(_canonical), Heads(_dead)]);
+        for (int restarts = 0; restarts < 2; restarts++)
+        {
+            Start("a", "b");
+            await RunAsync(100, () => [null, Heads(_dead)]);
+            Assert.InRange(_reconciler.Heads.Finalized!.Value.Id.Number, 1UL, ForkAt - 1UL);
+        }
+
+        _clockAhead = ForkChoiceTimeouts.Default.MissingVote;
+        await RunAsync(20, () => [null, Heads(_dead)]);
+        Assert.Equal(Heads(_dead).Finalized?.Id, _reconciler.Heads.Finalized?.Id);
+    }
+
+    [Fact]
+    public async Task Sequencer_with_our_clock_ahead_for_hours_still_prevents_finality_of_another_branch()
+    {
+        (_hasGossip, _forkAt) = (true, 5_700);
+        Start("a");
+        await RunAsync(20, () => [Heads(_dead)]);
+        _clockAhead = TimeSpan.FromSeconds(45);
+        await RunAsync(_forkAt - _now - 20, () => [Heads(_dead)], interval: 100);
+        await RunAsync(80, () => [Heads(_dead)]);
+        BlockId finalized = _reconciler.Heads.Finalized!.Value.Id;
+        Assert.Equal(_canonical[(int)finalized.Number].Id, finalized);
+        Assert.Equal(_canonical[_now].Id, _reconciler.Heads.ContiguousHead);
+    }
+
+    private void Start(params string[] sources)
+    {
+        _names = sources;
+        _reconciler = new HeadReconciler(_chain, _options, _store, _ranges, WriteAsync, _disk, Clock);
+        _reconciler.Sources.SetSources(sources);
+    }
+
+    private ValueTask WriteAsync(PersistedHeadState record)
+    {
+        _disk = record;
+        return default;
+    }
+
+    /// <param name="poll">Returns the response of each source; null for one that is down.</param>
+    /// <param name="interval">Blocks per poll and reconcile pass.</param>
+    private async Task RunAsync(int blocks, Func<SourceHeads?[]> poll, int interval = 1)
+    {
+        for (; blocks > 0; blocks--)
+        {
+            for (_now++; _canonical.Count <= _now;)
+            {
+                _canonical.Add(_tree.Extend(_canonical[^1].Id));
+                _dead.Add(_dead.Count < _forkAt ? _canonical[^1] : _tree.Extend(_dead[^1].Id));
+            }
+
+            if (_hasGossip)
+            {
+                _rows.Append(_canonical[_now].Id, _canonical[_now].ParentHash, TrustRank.Signed);
+                await _reconciler.OnSignedBlockAsync(_canonical[_now], Clock);
+            }
+
+            if (_now % interval != 0) continue;
+            foreach ((string name, SourceHeads? heads) in _names.Zip(poll())) _reconciler.Sources.OnResponse(name, heads, Clock);
+            for (int pass = 0; pass < 2; pass++)
+            {
+                await _reconciler.TickAsync(Clock);
+                _ranges.Advance();
+                _reconciler.Wake();   // as the grain does when a range is complete
+            }
+        }
+    }
+
+    private SourceHeads Heads(List<L2BlockRef> branch) => new(branch[_now], branch[_now - 10], branch[_now - 30]);
+
+    private void AssertFinalityIsCurrent() => Assert.Equal(Heads(_canonical).Finalized?.Id, _reconciler.Heads.Finalized?.Id);
+}
