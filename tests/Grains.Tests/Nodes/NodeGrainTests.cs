@@ -139,7 +139,12 @@ public sealed class NodeGrainTests
     {
         await using World world = await StartAsync(300);
         await TellAsync(world, 300, 200, 100);
-        await world.Grains.GetHeads(TestChain.Id).ReportSourceHeads(new SourceUpdate(null, null, null, null));
+        IHeadGrain heads = world.Grains.GetHeads(TestChain.Id);
+        await World.UntilAsync(async () => (await heads.GetReport()).Finalized is not null, "No block was finalized.");
+
+        // A recent report still counts, so simulate the outage by a restart, which keeps the heads and loses the reports.
+        await world.Silos.DeactivateAsync(heads);
+        await heads.ReportSourceHeads(new SourceUpdate(null, null, null, null));
         await using ScriptedEngine engine = new(TestChain.Right.Spec);
         await FeedAsync(world, engine, "http");
         await World.UntilAsync(() => Task.FromResult(engine.Model.Finalized is not null), () => $"{engine.Model.Head}");
