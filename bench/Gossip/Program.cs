@@ -49,10 +49,11 @@ static async Task<int> MeasureAsync(string part, Load load, bool failsOver)
     TextWriter? plain = part == "post" ? input : null;
     try
     {
-        string? told = await silo.StandardOutput.ReadLineAsync();
+        string? outputLine = await silo.StandardOutput.ReadLineAsync();
         if (plain is null)
         {
-            if (!Multiaddr.TryParse(told ?? "", out Multiaddr? address)) throw new IOException($"The silo said: {told}");
+            if (!Multiaddr.TryParse(outputLine ?? "", out Multiaddr? address))
+                throw new IOException($"The silo said: {outputLine}");
             foreach (MeshPeer peer in peers) await peer.DialAsync(address);
         }
 

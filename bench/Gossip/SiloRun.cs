@@ -76,7 +76,7 @@ internal static class SiloRun
             });
 
         await Task.Delay(load.WarmUp);
-        Say($"{Measuring}");
+        PrintLine($"{Measuring}");
         foreach (List<double> durations in s_durations.Values)
         {
             lock (durations) durations.Clear();
@@ -89,18 +89,18 @@ internal static class SiloRun
         Print(load, took);
         NodeReport?[] reports = await Task.WhenAll(
             Enumerable.Range(0, load.Clients).Select(i => grains.GetNode($"client-{i}").GetReport()));
-        if (reports.Length > 0) Say($"clients that failed over: {reports.Count(static r => r?.Failover is not null)}");
+        if (reports.Length > 0) PrintLine($"clients that failed over: {reports.Count(static r => r?.Failover is not null)}");
 
         // Measure the silo's idle load, such as timers, to subtract it from the cost per block.
-        Say($"{Quiet}");
+        PrintLine($"{Quiet}");
         await Task.Delay(IdleTime);
         before = Refreshed(self).TotalProcessorTime;
         await Task.Delay(IdleTime);
         double idle = (Refreshed(self).TotalProcessorTime - before) / IdleTime;
         double blocks = took.TotalMilliseconds / load.BlockMilliseconds * load.Chains;
-        Say($"processor: {100 * (used / took):0.0} % of a core, {100 * idle:0.0} % without blocks");
-        Say($"processor time a block: {(used - (idle * took)).TotalMilliseconds / blocks:0.00} ms");
-        Say($"resident memory: {self.WorkingSet64 >> 20} MiB, at most {self.PeakWorkingSet64 >> 20} MiB");
+        PrintLine($"processor: {100 * (used / took):0.0} % of a core, {100 * idle:0.0} % without blocks");
+        PrintLine($"processor time a block: {(used - (idle * took)).TotalMilliseconds / blocks:0.00} ms");
+        PrintLine($"resident memory: {self.WorkingSet64 >> 20} MiB, at most {self.PeakWorkingSet64 >> 20} MiB");
         await host.StopAsync();
         foreach (DataDirectory store in stores) await store.DisposeAsync();
         return 0;
@@ -114,12 +114,12 @@ internal static class SiloRun
             lock (durations) sorted = [.. durations.Order()];
             if (sorted.Length == 0) continue;
             double At(double share) => 1_000 * sorted[Math.Min(sorted.Length - 1, (int)(share * sorted.Length))];
-            Say($"{name}: p50 {At(0.5):0.00} ms, p99 {At(0.99):0.00} ms, {sorted.Length} blocks");
+            PrintLine($"{name}: p50 {At(0.5):0.00} ms, p99 {At(0.99):0.00} ms, {sorted.Length} blocks");
         }
 
         int blocks = s_durations["opsync.gossip.store.duration"].Count;
         double due = took.TotalMilliseconds / load.BlockMilliseconds * load.Chains;
-        Say($"blocks stored: {blocks} of {due:0}");
+        PrintLine($"blocks stored: {blocks} of {due:0}");
     }
 
     private static MeterListener Listen()
@@ -146,5 +146,5 @@ internal static class SiloRun
         return process;
     }
 
-    private static void Say(FormattableString line) => Console.WriteLine(line.ToString(CultureInfo.InvariantCulture));
+    private static void PrintLine(FormattableString line) => Console.WriteLine(line.ToString(CultureInfo.InvariantCulture));
 }

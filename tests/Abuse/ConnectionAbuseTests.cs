@@ -47,11 +47,11 @@ public sealed class ConnectionAbuseTests(Target target) : IAsyncLifetime
         int closed = 0;
         await ForEachAsync(Rounds.Of(200, 2_000), 16, async i =>
         {
-            using RawLibp2pPeer? stranger = await RawLibp2pPeer.ConnectAsync(target.EndPoint, Source(i % 50, 1 + (i % 9)), Ct);
-            if (stranger is not null && await stranger.TrySendAsync(junk[i % junk.Length], Ct))
+            using RawLibp2pPeer? untrusted = await RawLibp2pPeer.ConnectAsync(target.EndPoint, Source(i % 50, 1 + (i % 9)), Ct);
+            if (untrusted is not null && await untrusted.TrySendAsync(junk[i % junk.Length], Ct))
             {
-                stranger.Socket.Shutdown(SocketShutdown.Send);
-                await stranger.DrainAsync(Ct);
+                untrusted.Socket.Shutdown(SocketShutdown.Send);
+                await untrusted.DrainAsync(Ct);
             }
 
             Interlocked.Increment(ref closed);
@@ -67,17 +67,18 @@ public sealed class ConnectionAbuseTests(Target target) : IAsyncLifetime
         List<RawLibp2pPeer> crowd = [];
         for (int i = 0; i < Rounds.Of(400, 2_000); i++)
         {
-            if (await RawLibp2pPeer.ConnectAsync(target.EndPoint, Source(i % 200, 1 + (i / 200)), Ct) is { } stranger)
-                crowd.Add(stranger);
+            if (await RawLibp2pPeer.ConnectAsync(target.EndPoint, Source(i % 200, 1 + (i / 200)), Ct) is { } untrusted)
+                crowd.Add(untrusted);
         }
 
-        double connected = await target.AskAsConnectedAsync(), newcomer = await target.AskAsNewcomerAsync();
+        double connected = await target.AskAsConnectedAsync(), newPeerSeconds = await target.RequestAsNewPeerAsync();
         // rejected sockets are closed slightly later
         ProcessStats during = await target.WhenAsync(static f => f.Sockets <= 16 + 64);
         Assert.True(during.Sockets <= 16 + 64, $"{during.Sockets} sockets while {crowd.Count} half-open connections wait");
         crowd.ForEach(static s => s.Dispose());
         await target.AssertUnharmedAsync(
-            $"While {crowd.Count} were half open: {connected:0.000} s (connected), {newcomer:0.000} s (new peer), {during}");
+            $"While {crowd.Count} were half open: "
+            + $"{connected:0.000} s (connected), {newPeerSeconds:0.000} s (new peer), {during}");
     }
 
     [Theory]
@@ -89,30 +90,30 @@ public sealed class ConnectionAbuseTests(Target target) : IAsyncLifetime
         List<RawLibp2pPeer> slow = [];
         for (int i = 0; i < 24; i++)
         {
-            RawLibp2pPeer? stranger = phase == "yamux"
+            RawLibp2pPeer? untrusted = phase == "yamux"
                 ? await target.LetInAsync(Source(i))
                 : await RawLibp2pPeer.ConnectAsync(target.EndPoint, Source(i), Ct);
-            Assert.NotNull(stranger);
-            slow.Add(stranger);
+            Assert.NotNull(untrusted);
+            slow.Add(untrusted);
             byte[] start = phase switch
             {
                 "multistream" => [0x13, (byte)'/'],
                 "noise" => [.. "\x13/multistream/1.0.0\n\x07/noise\n"u8, 0x00, 0x20, 0x01],
                 _ => [0, 0, 0],
             };
-            Assert.True(await stranger.TrySendAsync(start, Ct));
+            Assert.True(await untrusted.TrySendAsync(start, Ct));
         }
 
         for (int i = 0; i < 5; i++)
         {
             // senders that time out are disconnected
-            foreach (RawLibp2pPeer stranger in slow) await stranger.TrySendAsync(new byte[] { (byte)"/mult"[i] }, Ct);
+            foreach (RawLibp2pPeer untrusted in slow) await untrusted.TrySendAsync(new byte[] { (byte)"/mult"[i] }, Ct);
             await target.AskAsConnectedAsync();
         }
 
-        double newcomer = await target.AskAsNewcomerAsync();
+        double newPeerSeconds = await target.RequestAsNewPeerAsync();
         slow.ForEach(static s => s.Dispose());
-        await target.AssertUnharmedAsync($"While {slow.Count} were slow: {newcomer:0.000} s (new peer)");
+        await target.AssertUnharmedAsync($"While {slow.Count} were slow: {newPeerSeconds:0.000} s (new peer)");
     }
 
     [Fact]
@@ -121,8 +122,8 @@ public sealed class ConnectionAbuseTests(Target target) : IAsyncLifetime
         int made = 0;
         await ForEachAsync(Rounds.Of(400, 1_500), 8, async i =>
         {
-            using RawLibp2pPeer? stranger = await RawLibp2pPeer.SecureAsync(target.EndPoint, Source(i), Ct);
-            if (stranger is not null) Interlocked.Increment(ref made);
+            using RawLibp2pPeer? untrusted = await RawLibp2pPeer.SecureAsync(target.EndPoint, Source(i), Ct);
+            if (untrusted is not null) Interlocked.Increment(ref made);
         });
 
         Assert.True(made > 50, $"{made} connections were made");
@@ -151,8 +152,8 @@ public sealed class ConnectionAbuseTests(Target target) : IAsyncLifetime
         {
             for (int i = 0; i < count; i++)
             {
-                if (await RawLibp2pPeer.SecureAsync(target.EndPoint, source(i), Ct) is { } stranger)
-                    made.Add((stranger, stranger.DrainAsync(Ct)));
+                if (await RawLibp2pPeer.SecureAsync(target.EndPoint, source(i), Ct) is { } untrusted)
+                    made.Add((untrusted, untrusted.DrainAsync(Ct)));
             }
 
             await target.WhenAsync(_ => Connected() <= max);
@@ -169,8 +170,8 @@ public sealed class ConnectionAbuseTests(Target target) : IAsyncLifetime
         int let = 0;
         await ForEachAsync(Rounds.Of(3_000, 10_000), 32, async i =>
         {
-            using RawLibp2pPeer? stranger = await RawLibp2pPeer.ConnectAsync(target.EndPoint, Source(i % SubnetsOfTest), Ct);
-            if (stranger is not null) Interlocked.Increment(ref let);
+            using RawLibp2pPeer? untrusted = await RawLibp2pPeer.ConnectAsync(target.EndPoint, Source(i % SubnetsOfTest), Ct);
+            if (untrusted is not null) Interlocked.Increment(ref let);
         });
         await target.AssertUnharmedAsync($"{let} connects reached the system");
     }

@@ -38,10 +38,10 @@ public sealed class DiscoveryAbuseTests(Target target) : IAsyncLifetime
     public async ValueTask InitializeAsync()
     {
         // The only bootnode is unreachable, so the process queries no other node.
-        string nobody = (target.Enode with { Host = "127.0.0.1", TcpPort = 1, UdpPort = 1 }).ToString();
+        string unreachable = (target.Enode with { Host = "127.0.0.1", TcpPort = 1, UdpPort = 1 }).ToString();
         _process = Opsync.Start(
             "up", "--rollup", target.Rollup, "--data-dir", _temp["data"], "--p2p-listen", "/ip4/127.0.0.1/tcp/0",
-            "--http-listen", "127.0.0.1:0", "--p2p-discovery", "true", "--p2p-bootnodes", nobody, "--log-level", "error");
+            "--http-listen", "127.0.0.1:0", "--p2p-discovery", "true", "--p2p-bootnodes", unreachable, "--log-level", "error");
         string? line;
         do line = await _process.StandardOutput.ReadLineAsync(CancellationToken.None).AsTask().WaitAsync(s_patience);
         while (line?.StartsWith("enr:", StringComparison.Ordinal) == false);
@@ -66,13 +66,13 @@ public sealed class DiscoveryAbuseTests(Target target) : IAsyncLifetime
         int forged = 0;
         for (int host = 2; host < 200; host++)
         {
-            using Socket stranger = Open(host);
+            using Socket untrusted = Open(host);
             using ScriptedPeer peer = new(host, _record);
-            await stranger.SendAsync(peer.Write(s_ping), Ct);
-            if (await ReceiveAsync(stranger) is not { } challenge) continue;
+            await untrusted.SendAsync(peer.Write(s_ping), Ct);
+            if (await ReceiveAsync(untrusted) is not { } challenge) continue;
             byte[] handshake = peer.Write(s_ping, peer.Read(challenge));
             handshake[SignatureOffset] ^= 1;
-            await stranger.SendAsync(handshake, Ct);
+            await untrusted.SendAsync(handshake, Ct);
             forged++;
         }
 
@@ -96,13 +96,13 @@ public sealed class DiscoveryAbuseTests(Target target) : IAsyncLifetime
         long started = Stopwatch.GetTimestamp();
         using Socket socket = Open(host);
         using ScriptedPeer peer = new(number, _record);
-        Heard? heard = null;
+        ReceivedPacket? received = null;
         while (true)
         {
-            await socket.SendAsync(peer.Write(s_ping, heard), Ct);
-            heard = await ReceiveAsync(socket) is { } packet ? peer.Read(packet) : null;
-            if (heard is { Flag: PacketFlag.Message, Type: MessageType.Pong }) return;
-            if (heard?.Flag != PacketFlag.WhoAreYou) heard = null;
+            await socket.SendAsync(peer.Write(s_ping, received), Ct);
+            received = await ReceiveAsync(socket) is { } packet ? peer.Read(packet) : null;
+            if (received is { Flag: PacketFlag.Message, Type: MessageType.Pong }) return;
+            if (received?.Flag != PacketFlag.WhoAreYou) received = null;
             Assert.True(Stopwatch.GetElapsedTime(started) < s_patience, "An honest node got no answer.");
         }
     }
@@ -119,11 +119,11 @@ public sealed class DiscoveryAbuseTests(Target target) : IAsyncLifetime
     private static async Task<byte[]?> ReceiveAsync(Socket socket)
     {
         byte[] packet = new byte[Packet.SizeMax];
-        using CancellationTokenSource patience = CancellationTokenSource.CreateLinkedTokenSource(Ct);
-        patience.CancelAfter(s_answerTime);
+        using CancellationTokenSource timeout = CancellationTokenSource.CreateLinkedTokenSource(Ct);
+        timeout.CancelAfter(s_answerTime);
         try
         {
-            return packet[..await socket.ReceiveAsync(packet, patience.Token)];
+            return packet[..await socket.ReceiveAsync(packet, timeout.Token)];
         }
         catch (OperationCanceledException) when (!Ct.IsCancellationRequested)
         {

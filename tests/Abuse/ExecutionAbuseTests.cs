@@ -25,15 +25,15 @@ public sealed class ExecutionAbuseTests(Target target)
         List<RawLibp2pPeer> slow = [];
         for (int i = 0; i < 96; i++)
         {
-            if (await RawLibp2pPeer.ConnectAsync(target.EndPoint, Source(0, 1 + (i / 32)), Ct) is not { } stranger) continue;
-            slow.Add(stranger);
-            await stranger.TrySendAsync(new byte[] { 1 }, Ct);   // the first byte of a handshake
+            if (await RawLibp2pPeer.ConnectAsync(target.EndPoint, Source(0, 1 + (i / 32)), Ct) is not { } untrusted) continue;
+            slow.Add(untrusted);
+            await untrusted.TrySendAsync(new byte[] { 1 }, Ct);   // the first byte of a handshake
         }
 
-        foreach (RawLibp2pPeer stranger in slow) await stranger.TrySendAsync(new byte[] { 0xb3 }, Ct);
-        double newcomer = await AskAsync(Source(1));
+        foreach (RawLibp2pPeer untrusted in slow) await untrusted.TrySendAsync(new byte[] { 0xb3 }, Ct);
+        double newPeerSeconds = await AskAsync(Source(1));
         slow.ForEach(static s => s.Dispose());
-        await target.AssertUnharmedAsync($"While {slow.Count} handshakes were open: {newcomer:0.000} s (execution client)");
+        await target.AssertUnharmedAsync($"While {slow.Count} handshakes were open: {newPeerSeconds:0.000} s (execution client)");
     }
 
     [Theory]
@@ -45,27 +45,27 @@ public sealed class ExecutionAbuseTests(Target target)
     {
         for (int i = 0; i < 20; i++)
         {
-            using RawDevp2pPeer stranger = await JoinAsync(Source(2));
+            using RawDevp2pPeer untrusted = await JoinAsync(Source(2));
             switch (kind)
             {
                 case "noise after the handshake":
-                    await stranger.Script.SendRawAsync([.. Enumerable.Range(0, 1_000).Select(static n => (byte)(n * 7))]);
+                    await untrusted.Script.SendRawAsync([.. Enumerable.Range(0, 1_000).Select(static n => (byte)(n * 7))]);
                     break;
                 case "frame of 16 MiB":
                     const int Size = 0xffffff;
                     byte[] frame = new byte[FrameCodec.HeadSize + FrameCodec.SealedSize(Size)];
-                    stranger.Script.Codec.Seal(frame, Size);
-                    await stranger.Script.SendRawAsync(frame[..FrameCodec.HeadSize]);
+                    untrusted.Script.Codec.Seal(frame, Size);
+                    await untrusted.Script.SendRawAsync(frame[..FrameCodec.HeadSize]);
                     break;
                 case "message that unpacks to 10 MiB":
-                    await stranger.SendAsync(EthMessageId.Transactions, new byte[EthProtocol.MessageSizeMax]);
+                    await untrusted.SendAsync(EthMessageId.Transactions, new byte[EthProtocol.MessageSizeMax]);
                     break;
                 default:
-                    await stranger.Script.SendAsync(0x12, "ffffffffff", isCompressed: false);
+                    await untrusted.Script.SendAsync(0x12, "ffffffffff", isCompressed: false);
                     break;
             }
 
-            Assert.Equal(DisconnectReason.BreachOfProtocol, await stranger.Script.ReadReasonAsync());
+            Assert.Equal(DisconnectReason.BreachOfProtocol, await untrusted.Script.ReadReasonAsync());
         }
 
         await target.AssertUnharmedAsync($"{await AskAsync(Source(3)):0.000} s (execution client)");
@@ -77,13 +77,13 @@ public sealed class ExecutionAbuseTests(Target target)
         List<RawDevp2pPeer> joined = [];
         for (int i = 0; i < 100; i++)
         {
-            if (await RawDevp2pPeer.JoinAsync(target, Source(7)) is { } stranger) joined.Add(stranger);
+            if (await RawDevp2pPeer.JoinAsync(target, Source(7)) is { } untrusted) joined.Add(untrusted);
         }
 
-        double newcomer = await AskAsync(Source(8));
+        double newPeerSeconds = await AskAsync(Source(8));
         Assert.Equal(new EthNodeOptions().InboundPerHostMax, joined.Count);
         joined.ForEach(static s => s.Dispose());
-        await target.AssertUnharmedAsync($"Meanwhile: {newcomer:0.000} s (execution client)");
+        await target.AssertUnharmedAsync($"Meanwhile: {newPeerSeconds:0.000} s (execution client)");
     }
 
     /// <summary>Each client requests 64 MB, far more than the socket buffers hold.</summary>
@@ -97,14 +97,14 @@ public sealed class ExecutionAbuseTests(Target target)
         List<RawDevp2pPeer> greedy = [];
         for (int i = 0; i < 30; i++)
         {
-            RawDevp2pPeer stranger = await JoinAsync(Source(11 + (i / 10)));
-            greedy.Add(stranger);
-            for (int question = 0; question < 32; question++) await stranger.AskForBodiesAsync(twice);
+            RawDevp2pPeer untrusted = await JoinAsync(Source(11 + (i / 10)));
+            greedy.Add(untrusted);
+            for (int question = 0; question < 32; question++) await untrusted.AskForBodiesAsync(twice);
         }
 
         long started = Stopwatch.GetTimestamp();
-        using RawDevp2pPeer newcomer = await JoinAsync(Source(14));
-        foreach (RawDevp2pPeer honest in new[] { first, newcomer })
+        using RawDevp2pPeer newPeerSeconds = await JoinAsync(Source(14));
+        foreach (RawDevp2pPeer honest in new[] { first, newPeerSeconds })
         {
             for (int got = 0; got < hashes.Length;)   // responses are shorter under load
             {
@@ -131,7 +131,7 @@ public sealed class ExecutionAbuseTests(Target target)
         long started = Stopwatch.GetTimestamp();
         while (true)
         {
-            if (await RawDevp2pPeer.JoinAsync(target, source) is { } stranger) return stranger;
+            if (await RawDevp2pPeer.JoinAsync(target, source) is { } untrusted) return untrusted;
             Assert.True(Stopwatch.GetElapsedTime(started) < s_patience, $"{source} was not let in.");
             await Task.Delay(TimeSpan.FromMilliseconds(50), Ct);
         }

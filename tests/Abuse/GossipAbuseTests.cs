@@ -48,10 +48,10 @@ public sealed class GossipAbuseTests(Target target)
     private static async Task<RawLibp2pPeer> JoinAsync(IPEndPoint door, IPAddress source) => (await TestTime.UntilAsync(
         async () =>
         {
-            if (await RawLibp2pPeer.SecureAsync(door, source, Ct) is not { } stranger) return null;
-            if (await stranger.TryGossipAsync(Ct).WaitAsync(TestTime.Max, Ct)) return stranger;
-            stranger.Dispose();
+            if (await RawLibp2pPeer.SecureAsync(door, source, Ct) is not { } untrusted) return null;
+            if (await untrusted.TryGossipAsync(Ct).WaitAsync(TestTime.Max, Ct)) return untrusted;
+            untrusted.Dispose();
             return null;
         },
-        static stranger => stranger is not null, _ => $"{source} was not let in."))!;
+        static untrusted => untrusted is not null, _ => $"{source} was not let in."))!;
 }

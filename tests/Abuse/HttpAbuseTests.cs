@@ -26,20 +26,21 @@ public sealed class HttpAbuseTests(GatewayTarget target) : IClassFixture<Gateway
             $"Bearer {target.Admin}x", $"Bearer {target.Admin[..^1]}", $"Basic {target.Admin}",
             target.Admin, "Bearer eyJhbGciOiJub25lIn0.eyJpYXQiOjF9.", $"Bearer {new string('x', 8_000)}",
         ];
-        using HttpClient nobody = target.NewClient(null), reader = target.NewClient(target.Reader);
+        using HttpClient anonymous = target.NewClient(null), reader = target.NewClient(target.Reader);
         List<(string Method, string Path)> changing =
             [.. (await target.RoutesAsync()).Where(static r => r.Method is not ("GET" or "HEAD"))];
         Assert.True(changing.Count >= 11, $"Only {changing.Count} changing routes were found.");
         foreach ((string method, string path) in changing)
         {
             foreach (string header in wrong)
-                Assert.Equal((HttpStatusCode.Unauthorized, "unauthorized"), await CodeAsync(nobody, method, path, "{}", header));
+                Assert.Equal(
+                    (HttpStatusCode.Unauthorized, "unauthorized"), await CodeAsync(anonymous, method, path, "{}", header));
             Assert.Equal((HttpStatusCode.Forbidden, "forbidden"), await CodeAsync(reader, method, path, "{}"));
         }
 
         const string post = """{"jsonrpc":"2.0","id":1,"method":"admin_postUnsafePayload","params":[{}]}""";
         foreach (string header in wrong)
-            Assert.Equal(HttpStatusCode.Unauthorized, (await SendAsync(nobody, "POST", target.Rpc, post, header)).Status);
+            Assert.Equal(HttpStatusCode.Unauthorized, (await SendAsync(anonymous, "POST", target.Rpc, post, header)).Status);
         foreach (string token in (string[])[target.Reader, target.Syncer])
         {
             using HttpClient client = target.NewClient(token);

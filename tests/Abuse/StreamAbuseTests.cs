@@ -14,8 +14,8 @@ public sealed class StreamAbuseTests(Target target)
     [Fact]
     public async Task Opening_and_resetting_streams_in_a_loop_closes_the_connection()
     {
-        using RawLibp2pPeer stranger = await SecureAsync(0);
-        Task<long> reading = stranger.DrainAsync(Ct);
+        using RawLibp2pPeer untrusted = await SecureAsync(0);
+        Task<long> reading = untrusted.DrainAsync(Ct);
         uint id = 1;
         bool open = true;
         for (int round = 0; round < 2_000 && open && !reading.IsCompleted; round++)
@@ -27,7 +27,7 @@ public sealed class StreamAbuseTests(Target target)
                 frames.Add(new YamuxHeader(YamuxType.WindowUpdate, YamuxFlags.Rst, id, 0));
             }
 
-            open = await stranger.TrySendAsync(frames, Ct);
+            open = await untrusted.TrySendAsync(frames, Ct);
         }
 
         await reading.WaitAsync(TestTime.Max, Ct);   // closed by the server
@@ -44,8 +44,8 @@ public sealed class StreamAbuseTests(Target target)
     [InlineData("frames of unknown streams")]
     public async Task Yamux_protocol_violation_closes_the_connection(string breach)
     {
-        using RawLibp2pPeer stranger = await SecureAsync(1);
-        Task<long> reading = stranger.DrainAsync(Ct);
+        using RawLibp2pPeer untrusted = await SecureAsync(1);
+        Task<long> reading = untrusted.DrainAsync(Ct);
         byte[] raw = breach switch
         {
             "data beyond the window" =>
@@ -71,7 +71,7 @@ public sealed class StreamAbuseTests(Target target)
             ],
         };
         int sent = 0;
-        while (sent < 400 && !reading.IsCompleted && await stranger.TrySendAsync(raw, Ct)) sent++;
+        while (sent < 400 && !reading.IsCompleted && await untrusted.TrySendAsync(raw, Ct)) sent++;
 
         await reading.WaitAsync(TestTime.Max, Ct);
         await target.AssertUnharmedAsync($"the connection ended after {sent} times {raw.Length:N0} bytes");
@@ -80,38 +80,39 @@ public sealed class StreamAbuseTests(Target target)
     [Fact]
     public async Task Unread_responses_are_bounded_and_do_not_block_other_peers()
     {
-        List<RawLibp2pPeer> strangers = [];
+        List<RawLibp2pPeer> untrustedPeers = [];
         for (int s = 0; s < 16; s++)
         {
-            RawLibp2pPeer stranger = await SecureAsync(10 + s);
-            strangers.Add(stranger);
+            RawLibp2pPeer untrusted = await SecureAsync(10 + s);
+            untrustedPeers.Add(untrusted);
             for (uint i = 0; i < 60; i++)
-                Assert.True(await stranger.TryOpenAsync((2 * i) + 1, target.Protocol, [1 + 3, 0, 0, 0, 0, 0, 0, 0], Ct));
+                Assert.True(await untrusted.TryOpenAsync((2 * i) + 1, target.Protocol, [1 + 3, 0, 0, 0, 0, 0, 0, 0], Ct));
         }
 
-        double connected = await target.AskAsConnectedAsync(), newcomer = await target.AskAsNewcomerAsync();
+        double connected = await target.AskAsConnectedAsync(), newPeerSeconds = await target.RequestAsNewPeerAsync();
         ProcessStats during = target.Figures;
-        strangers.ForEach(static s => s.Dispose());
+        untrustedPeers.ForEach(static s => s.Dispose());
         await target.AssertUnharmedAsync(
-            $"While {strangers.Count} did not read: {connected:0.000} s (connected), {newcomer:0.000} s (new peer), {during}");
+            $"While {untrustedPeers.Count} did not read: "
+            + $"{connected:0.000} s (connected), {newPeerSeconds:0.000} s (new peer), {during}");
     }
 
     [Fact]
     public async Task Incomplete_requests_on_all_available_streams_do_not_block_other_peers()
     {
-        List<RawLibp2pPeer> strangers = [];
+        List<RawLibp2pPeer> untrustedPeers = [];
         for (int s = 0; s < 48; s++)
         {
-            RawLibp2pPeer stranger = await SecureAsync(40 + s);
-            strangers.Add(stranger);
-            for (uint i = 0; i < 64; i++) await stranger.TryOpenAsync((2 * i) + 1, target.Protocol, [1, 0, 0], Ct);
+            RawLibp2pPeer untrusted = await SecureAsync(40 + s);
+            untrustedPeers.Add(untrusted);
+            for (uint i = 0; i < 64; i++) await untrusted.TryOpenAsync((2 * i) + 1, target.Protocol, [1, 0, 0], Ct);
         }
 
-        double connected = await target.AskAsConnectedAsync(), newcomer = await target.AskAsNewcomerAsync();
-        strangers.ForEach(static s => s.Dispose());
+        double connected = await target.AskAsConnectedAsync(), newPeerSeconds = await target.RequestAsNewPeerAsync();
+        untrustedPeers.ForEach(static s => s.Dispose());
         await target.AssertUnharmedAsync(
-            $"While {strangers.Count * 64:N0} requests were open: "
-            + $"{connected:0.000} s (connected), {newcomer:0.000} s (new peer)");
+            $"While {untrustedPeers.Count * 64:N0} requests were open: "
+            + $"{connected:0.000} s (connected), {newPeerSeconds:0.000} s (new peer)");
     }
 
     [Fact]
@@ -121,20 +122,20 @@ public sealed class StreamAbuseTests(Target target)
         ProcessStats peak = default;
         for (int s = 0; s < Rounds.Of(8, 40); s++)
         {
-            using RawLibp2pPeer stranger = await SecureAsync(90 + s);
-            Task<long> reading = stranger.DrainAsync(Ct);
+            using RawLibp2pPeer untrusted = await SecureAsync(90 + s);
+            Task<long> reading = untrusted.DrainAsync(Ct);
             for (uint id = 1; id < 128; id += 2)
             {
-                if (!await stranger.TryOpenAsync(id, target.Protocol, [1, 0, 0, 0, 0, 0, 0, 0], Ct)) break;
+                if (!await untrusted.TryOpenAsync(id, target.Protocol, [1, 0, 0, 0, 0, 0, 0, 0], Ct)) break;
                 for (int i = 0; i < 4; i++)
                 {
-                    await stranger.TrySendAsync(
+                    await untrusted.TrySendAsync(
                         (byte[])[.. Frame(YamuxType.Data, YamuxFlags.None, id, (uint)body.Length), .. body], Ct);
                 }
             }
 
             peak = target.Figures;
-            stranger.Dispose();
+            untrusted.Dispose();
             await reading.WaitAsync(TestTime.Max, Ct);
         }
 
@@ -148,24 +149,24 @@ public sealed class StreamAbuseTests(Target target)
         List<Task<long>> readings = [];
         for (int s = 0; s < 24; s++)
         {
-            RawLibp2pPeer stranger = await SecureAsync(150, host: 1);
-            greedy.Add(stranger);
-            readings.Add(stranger.DrainAsync(Ct));
+            RawLibp2pPeer untrusted = await SecureAsync(150, host: 1);
+            greedy.Add(untrusted);
+            readings.Add(untrusted.DrainAsync(Ct));
         }
 
         uint id = 1;
         for (int round = 0; round < Rounds.Of(40, 400); round++, id += 2)
         {
-            foreach (RawLibp2pPeer stranger in greedy)
-                await stranger.TryOpenAsync(id, target.Protocol, [5, 0, 0, 0, 0, 0, 0, 0], Ct);
+            foreach (RawLibp2pPeer untrusted in greedy)
+                await untrusted.TryOpenAsync(id, target.Protocol, [5, 0, 0, 0, 0, 0, 0, 0], Ct);
         }
 
-        double connected = await target.AskAsConnectedAsync(), newcomer = await target.AskAsNewcomerAsync();
+        double connected = await target.AskAsConnectedAsync(), newPeerSeconds = await target.RequestAsNewPeerAsync();
         greedy.ForEach(static s => s.Dispose());
         long[] bytes = await Task.WhenAll(readings).WaitAsync(TestTime.Max, Ct);
         await target.AssertUnharmedAsync(
             $"While {greedy.Count} of one address asked {greedy.Count * (id / 2):N0} times and got {bytes.Sum():N0} bytes: "
-            + $"{connected:0.000} s (connected), {newcomer:0.000} s (new peer)");
+            + $"{connected:0.000} s (connected), {newPeerSeconds:0.000} s (new peer)");
     }
 
     private Task<RawLibp2pPeer> SecureAsync(int subnet, int host = 7) =>

@@ -67,11 +67,11 @@ public sealed class StatusTests
         (StatusJson status, NodeReport[] nodes) = Read(Unreachable);
         ChainDetailJson detail = Answer(GatewayJson.Default.ChainDetailJson, "GET /v1/chains/samples");
 
-        IReadOnlyList<CheckResult> trials = ServiceChecks.Evaluate(status, nodes, [detail]);
+        IReadOnlyList<CheckResult> checks = ServiceChecks.Evaluate(status, nodes, [detail]);
 
-        Assert.Equal(("node node-2", Severity.Critical), (trials[0].About, trials[0].Level));
-        Assert.Contains(trials, static t => t is { About: "node engine-1", Level: null });
-        Assert.Single(trials, static t => t.About.Contains("node-2", StringComparison.Ordinal));
+        Assert.Equal(("node node-2", Severity.Critical), (checks[0].About, checks[0].Level));
+        Assert.Contains(checks, static t => t is { About: "node engine-1", Level: null });
+        Assert.Single(checks, static t => t.About.Contains("node-2", StringComparison.Ordinal));
     }
 
     /// <summary>The source kind is not an error, so it is reported as a notice. It is irrelevant before Lagoon.</summary>
@@ -110,15 +110,15 @@ public sealed class StatusTests
         Assert.Matches("^[0-9]{2}:[0-9]{2}:[0-9]{2}  warning: The source does not answer\n$", output.ToString());
     }
 
-    private static IReadOnlyList<string> Draw(int? width, params Incident[] troubles)
+    private static IReadOnlyList<string> Draw(int? width, params Incident[] incidents)
     {
-        (StatusJson status, NodeReport[] nodes) = Read(troubles);
+        (StatusJson status, NodeReport[] nodes) = Read(incidents);
         return StatusView.Draw(status, nodes, width, isColored: false);
     }
 
-    private static (StatusJson, NodeReport[]) Read(params Incident[] troubles)
+    private static (StatusJson, NodeReport[]) Read(params Incident[] incidents)
     {
-        HealthSummary verdict = new() { Count = troubles.Count(static t => t.Level > Severity.Notice), Troubles = troubles };
+        HealthSummary verdict = new() { Count = incidents.Count(static t => t.Level > Severity.Notice), Troubles = incidents };
         return (
             Answer(GatewayJson.Default.StatusJson, "GET /v1/status") with { Verdict = verdict, Now = Now },
             Answer(GatewayJson.Default.NodePage, "GET /v1/nodes").Items);

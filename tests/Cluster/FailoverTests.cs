@@ -15,7 +15,7 @@ public sealed class FailoverTests
     private const int Blocks = 3_000, Silos = 2;
 
     /// <summary>Deadline for the gateway and a silo to report that storage is read-only, even with other tests running.</summary>
-    private static readonly TimeSpan s_told = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan s_reportDeadline = TimeSpan.FromSeconds(20);
 
     [Fact]
     public async Task Range_resumes_automatically_once_the_host_name_resolves_to_the_new_primary()
@@ -37,7 +37,7 @@ public sealed class FailoverTests
         name.LeadTo(old);
         long readOnly = TimeProvider.System.GetTimestamp();
         await deployment.SaysAsync("/readyz", "does not accept writes");
-        TimeSpan told = TimeProvider.System.GetElapsedTime(readOnly);
+        TimeSpan reportedAfter = TimeProvider.System.GetElapsedTime(readOnly);
         Assert.False(await deployment.IsReadyAsync(0));
 
         long stored = await deployment.CountAsync(), moved = TimeProvider.System.GetTimestamp();
@@ -48,12 +48,13 @@ public sealed class FailoverTests
         TimeSpan ready = TimeProvider.System.GetElapsedTime(moved);
 
         TestContext.Current.TestOutputHelper!.WriteLine(
-            $"seen after {told.TotalSeconds:F1} s; after the name moved, a block was stored after {stalled.TotalSeconds:F1} s, "
+            $"seen after {reportedAfter.TotalSeconds:F1} s; "
+            + $"after the name moved, a block was stored after {stalled.TotalSeconds:F1} s, "
             + $"and all was ready after {ready.TotalSeconds:F1} s");
         deployment.Hurry();
         Assert.Equal("complete", (string?)(await deployment.EndAsync(range))["state"]);
         await deployment.AssertCompleteAsync();
-        Assert.InRange(told, TimeSpan.Zero, s_told);
+        Assert.InRange(reportedAfter, TimeSpan.Zero, s_reportDeadline);
     }
 
     private static async Task SetSynchronousAsync(PostgresServer server)

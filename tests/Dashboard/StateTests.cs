@@ -229,9 +229,9 @@ public sealed class StateTests(Browser browser, DemoChain demo, StateTests.Idle 
     {
         await using Tab tab = await browser.OpenAsync();
         await tab.Page.GotoAsync(idle.Address);
-        foreach (string wish in (string[])["target", "state"])
+        foreach (string form in (string[])["target", "state"])
         {
-            await tab.FillAsync(wish);
+            await tab.FillAsync(form);
             await tab.SendAsync();
             await tab.SeeAsync("#action-form .fault", "safe");
             await tab.Page.Keyboard.PressAsync("Escape");
@@ -287,7 +287,7 @@ public sealed class StateTests(Browser browser, DemoChain demo, StateTests.Idle 
     public async Task Peer_supplied_text_is_not_rendered_as_html()
     {
         const string agent = "<img src=x onerror=alert(1)><b>agent</b>";
-        using PeerIdentity nobody = PeerIdentity.Create(KeyType.Secp256k1);
+        using PeerIdentity absentPeer = PeerIdentity.Create(KeyType.Secp256k1);
         await using Tab tab = await browser.OpenAsync();
         await tab.Page.RouteAsync("**/v1/events", static route =>
             route.FulfillAsync(new RouteFulfillOptions { Status = 200, ContentType = "text/event-stream", Body = "" }));
@@ -300,20 +300,20 @@ public sealed class StateTests(Browser browser, DemoChain demo, StateTests.Idle 
         });
         await tab.Page.GotoAsync(idle.Address);
         await tab.SeeAsync("body[data-state=ready]");
-        await tab.AddPeerAsync($"/ip4/127.0.0.1/tcp/1/p2p/{nobody.Id}");
+        await tab.AddPeerAsync($"/ip4/127.0.0.1/tcp/1/p2p/{absentPeer.Id}");
         await tab.Page.ReloadAsync();
 
-        await tab.SeeAsync($"[data-peer='{nobody.Id}']", agent);
+        await tab.SeeAsync($"[data-peer='{absentPeer.Id}']", agent);
         Assert.Equal(0, await tab["#peers img, #peers b"].CountAsync());
 
         // Other tests expect this service to have no peers.
-        await tab.RemovePeerAsync(nobody.Id);
+        await tab.RemovePeerAsync(absentPeer.Id);
     }
 
     [Fact]
     public async Task Stale_response_does_not_overwrite_a_newer_event()
     {
-        using PeerIdentity nobody = PeerIdentity.Create(KeyType.Secp256k1);
+        using PeerIdentity absentPeer = PeerIdentity.Create(KeyType.Secp256k1);
         TaskCompletionSource release = new(TaskCreationOptions.RunContinuationsAsynchronously);
         await using Tab tab = await browser.OpenAsync();
         await tab.Page.RouteAsync("**/v1/peers", async route =>
@@ -326,17 +326,17 @@ public sealed class StateTests(Browser browser, DemoChain demo, StateTests.Idle 
         });
         await tab.Page.GotoAsync(idle.Address);
         await tab.SeeAsync("#link-text", "connected");
-        await tab.FillAsync("peer", ("address", $"/ip4/127.0.0.1/tcp/1/p2p/{nobody.Id}"));
+        await tab.FillAsync("peer", ("address", $"/ip4/127.0.0.1/tcp/1/p2p/{absentPeer.Id}"));
         await tab.SendAsync();
-        await tab.SeeAsync($"[data-peer='{nobody.Id}']", "cannot be reached");
+        await tab.SeeAsync($"[data-peer='{absentPeer.Id}']", "cannot be reached");
 
         release.SetResult();
         await tab.SeeNotAsync("#action-dialog");
         await tab.Page.EvaluateAsync("() => new Promise(drawn => requestAnimationFrame(() => requestAnimationFrame(drawn)))");
-        Assert.Equal("trouble", await tab[$"[data-peer='{nobody.Id}']"].GetAttributeAsync("data-standing"));
+        Assert.Equal("trouble", await tab[$"[data-peer='{absentPeer.Id}']"].GetAttributeAsync("data-standing"));
 
         await tab.Page.UnrouteAllAsync();
-        await tab.RemovePeerAsync(nobody.Id);
+        await tab.RemovePeerAsync(absentPeer.Id);
         Assert.Empty(tab.Complaints);
     }
 

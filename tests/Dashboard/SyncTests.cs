@@ -50,9 +50,9 @@ public sealed class SyncTests(Browser browser, DemoChain demo)
         Assert.InRange(await tab.ShiftsAsync(), 0, 0.05);
         await tab.ShootAsync("complete");
 
-        Server liar = servers[2];
-        await tab.AddPeerAsync(liar.Address);
-        await tab.SeeAsync($"[data-peer='{liar.PeerId}']");
+        Server malicious = servers[2];
+        await tab.AddPeerAsync(malicious.Address);
+        await tab.SeeAsync($"[data-peer='{malicious.PeerId}']");
 
         // This leaves a gap between the two ranges, which one click fills.
         await tab.PostRangeAsync(demo.First, middle - 101, null, await demo.HashAsync(middle - 101));
@@ -63,23 +63,23 @@ public sealed class SyncTests(Browser browser, DemoChain demo)
         await tab.Page.ClickAsync(".gaps li:first-child button");
         await tab.SeeAsync(".chain .whole", $"{DemoChain.Blocks:N0} blocks without a gap");
         await tab.ShootAsync("filled");
-        await ShootOthersAsync(service, liar);
+        await ShootOthersAsync(service, malicious);
         Assert.Empty(tab.Complaints);
     }
 
     /// <summary>Repeats the screenshots in dark mode and at phone size, and checks for horizontal overflow.</summary>
-    private async Task ShootOthersAsync(Service service, Server liar)
+    private async Task ShootOthersAsync(Service service, Server malicious)
     {
         await using Tab dark = await browser.OpenAsync(dark: true);
         await dark.Page.GotoAsync(service.Address);
-        await dark.SeeAsync($"[data-peer='{liar.PeerId}']");
+        await dark.SeeAsync($"[data-peer='{malicious.PeerId}']");
         await dark.ShootAsync("dark");
 
         await using Tab phone = await browser.OpenAsync(390, 844);
         await phone.Page.GotoAsync(service.Address);
-        await phone.SeeAsync($"[data-peer='{liar.PeerId}']");
+        await phone.SeeAsync($"[data-peer='{malicious.PeerId}']");
         await phone.ShootAsync("phone");
-        await phone.Page.ClickAsync($"[data-peer='{liar.PeerId}'] .unfold");
+        await phone.Page.ClickAsync($"[data-peer='{malicious.PeerId}'] .unfold");
         foreach (int width in (int[])[320, 390, 600, 737, 960, 1_400])
         {
             await phone.Page.SetViewportSizeAsync(width, 900);

@@ -82,7 +82,7 @@ public sealed class BlockTurnTests
     [Fact]
     public async Task Caller_without_a_slot_gets_an_error_for_a_block_and_null_for_the_head()
     {
-        using World world = new(places: 1, patience: TimeSpan.FromMilliseconds(1));
+        using World world = new(places: 1, timeout: TimeSpan.FromMilliseconds(1));
         world.Reader.Read = Page;
         using IDisposable taken = await world.Blocks.EnterAsync(world.CallOf(2));
 
@@ -101,13 +101,13 @@ public sealed class BlockTurnTests
         private readonly GatewaySettings _settings;
         private readonly CallerMetrics _metrics = new();
 
-        public World(int places, TimeSpan? patience = null)
+        public World(int places, TimeSpan? timeout = null)
         {
             _settings = Samples.Settings(limits: new RpcLimits
             {
                 BlocksMax = places,
                 CallerBlocksMax = places,
-                TurnTimeout = patience ?? TestTime.Max,
+                TurnTimeout = timeout ?? TestTime.Max,
             });
             IGrainFactory grains = DispatchProxy.Create<IGrainFactory, Reader>();
             Reader = (Reader)grains;

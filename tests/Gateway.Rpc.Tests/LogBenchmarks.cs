@@ -79,7 +79,7 @@ public sealed class LogBenchmarks(ITestOutputHelper output)
                     some, JsonNode.Parse(body)!.AsArray().Select(static r => (string)r!["result"]!["transactionHash"]!));
             }
 
-            Tell(what, taken);
+            PrintTimings(what, taken);
         }
 
         async Task MeasureAsync(string what, string method, string parameters, int expected)
@@ -91,7 +91,7 @@ public sealed class LogBenchmarks(ITestOutputHelper output)
                 Assert.Equal(expected, result!.AsArray().Count);
             }
 
-            Tell(what, taken);
+            PrintTimings(what, taken);
         }
     }
 
@@ -106,7 +106,7 @@ public sealed class LogBenchmarks(ITestOutputHelper output)
         return result;
     }
 
-    private void Tell(string what, List<(double Time, double Processor)> taken) => output.WriteLine(string.Create(
+    private void PrintTimings(string what, List<(double Time, double Processor)> taken) => output.WriteLine(string.Create(
         CultureInfo.InvariantCulture,
         $"{what}: first {taken[0].Time:0} ms, median {taken.Select(static t => t.Time).Order().ElementAt(Runs / 2):0} ms, "
         + $"processor time {taken.Select(static t => t.Processor).Order().ElementAt(Runs / 2):0} ms"));

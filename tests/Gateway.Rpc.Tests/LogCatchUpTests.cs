@@ -33,7 +33,7 @@ public sealed class LogCatchUpTests : IAsyncDisposable
         await _host.GrowAsync(6, Last);
         string[] expected = Logs(s_left, 6, Last);
         Assert.Equal(expected, (await _host.ReadAsync(filter, expected.Length)).Select(KeyOf));
-        Assert.Equal(expected, (await LogHost.HearAsync(client, id, expected.Length)).Select(KeyOf));
+        Assert.Equal(expected, (await LogHost.ReceiveLogsAsync(client, id, expected.Length)).Select(KeyOf));
         Assert.Empty(await _host.ChangesAsync(filter));
     }
 
@@ -98,7 +98,7 @@ public sealed class LogCatchUpTests : IAsyncDisposable
             () => Task.FromResult(Volatile.Read(ref failures)), static f => f > 1, static _ => "The read was not retried.");
         Volatile.Write(ref isAway, false);
         string[] expected = Logs(s_left, 6, 9);
-        Assert.Equal(expected, (await LogHost.HearAsync(client, id, expected.Length)).Select(KeyOf));
+        Assert.Equal(expected, (await LogHost.ReceiveLogsAsync(client, id, expected.Length)).Select(KeyOf));
     }
 
     private static string[] Logs(LoggedChain chain, ulong first, ulong last) =>

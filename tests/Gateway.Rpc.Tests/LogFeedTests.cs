@@ -63,12 +63,12 @@ public sealed class LogFeedTests : IAsyncDisposable
         using SocketClient open = client;
 
         await _host.GrowAsync(6, 9);
-        AssertAre(s_left, 6, 9, await LogHost.HearAsync(client, id, Count(s_left, 6, 9)));
+        AssertAre(s_left, 6, 9, await LogHost.ReceiveLogsAsync(client, id, Count(s_left, 6, 9)));
         await _host.ReplaceAsync(10);
-        List<JsonNode> removed = await LogHost.HearAsync(client, id, Count(s_left, SplitAt, 9));
+        List<JsonNode> removed = await LogHost.ReceiveLogsAsync(client, id, Count(s_left, SplitAt, 9));
         Assert.All(removed, static l => Assert.True((bool)l["removed"]!));
         AssertAre(s_left, SplitAt, 9, removed, isRemoved: true);
-        AssertAre(s_taken, SplitAt, 10, await LogHost.HearAsync(client, id, Count(s_taken, SplitAt, 10)));
+        AssertAre(s_taken, SplitAt, 10, await LogHost.ReceiveLogsAsync(client, id, Count(s_taken, SplitAt, 10)));
     }
 
     /// <summary>Execution clients serve a block's receipts only while it is canonical.</summary>

@@ -35,10 +35,10 @@ public sealed class SourceTests
     {
         FakeHeads heads = new(Chain);
         await using RpcHost host = await RpcHost.StartAsync(Samples.Settings(), over: heads.Over);
-        JsonObject told = Status(safe: 4, finalized: 2, unsafeHead: 5);
-        Tell(heads, told, safe: 4, finalized: 2);
+        JsonObject reported = Status(safe: 4, finalized: 2, unsafeHead: 5);
+        ReportHeads(heads, reported, safe: 4, finalized: 2);
         JsonNode status = (await host.ResultAsync(Chain, "optimism_syncStatus"))!;
-        Assert.True(JsonNode.DeepEquals(told, status), status.ToJsonString());
+        Assert.True(JsonNode.DeepEquals(reported, status), status.ToJsonString());
 
         for (ulong number = 1; number <= 7; number++)
             await host.ResultAsync(Chain, "admin_postUnsafePayload", Samples.Post(number), RpcHost.AdminToken);
@@ -62,7 +62,7 @@ public sealed class SourceTests
         foreach (string key in (string[])["cross_unsafe_l2", "local_safe_l2", "current_l1_finalized"]) status.Remove(key);
         FakeHeads heads = new(Chain);
         await using RpcHost host = await RpcHost.StartAsync(Samples.Settings(), over: heads.Over);
-        Tell(heads, status, safe: 4, finalized: 2);
+        ReportHeads(heads, status, safe: 4, finalized: 2);
         JsonNode answer = (await host.ResultAsync(Chain, "optimism_syncStatus"))!;
         Assert.True(JsonNode.DeepEquals(Status(safe: 4, finalized: 2, unsafeHead: 5), answer), answer.ToJsonString());
     }
@@ -72,7 +72,7 @@ public sealed class SourceTests
     {
         FakeHeads heads = new(Chain);
         await using RpcHost host = await RpcHost.StartAsync(Samples.Settings(), over: heads.Over);
-        Tell(heads, status: null, safe: 3, finalized: 3);
+        ReportHeads(heads, status: null, safe: 3, finalized: 3);
         await host.ResultAsync(Chain, "admin_postUnsafePayload", Samples.Post(3), RpcHost.AdminToken);
         Assert.Equal("0x3", (string?)(await host.ResultAsync(Chain, "eth_getBlockByNumber", "[\"safe\",true]"))!["number"]);
         Assert.Contains(
@@ -87,7 +87,7 @@ public sealed class SourceTests
     {
         FakeHeads heads = new(Chain);
         await using RpcHost host = await RpcHost.StartAsync(Samples.Settings(), over: heads.Over);
-        Tell(heads, Status(safe: 4, finalized: 2, unsafeHead: 5, wrong: true), safe: 4, finalized: 2, wrong: true);
+        ReportHeads(heads, Status(safe: 4, finalized: 2, unsafeHead: 5, wrong: true), safe: 4, finalized: 2, wrong: true);
         foreach (string method in (string[])["eth_getBlockByNumber", "eth_getBlockTransactionCountByNumber"])
         {
             string text = (await host.ErrorAsync(Chain, method, $"[\"{tag}\",true]")).Message;
@@ -109,7 +109,7 @@ public sealed class SourceTests
     {
         FakeHeads heads = new(Chain);
         await using RpcHost host = await RpcHost.StartAsync(Samples.Settings(), over: heads.Over);
-        Tell(heads, status: null, safe: 3, finalized: null);
+        ReportHeads(heads, status: null, safe: 3, finalized: null);
         Assert.Contains(
             "none is confirmed yet", (
                 await host.ErrorAsync(Chain, "eth_getBlockByNumber", "[\"finalized\",false]")).Message, StringComparison.Ordinal);
@@ -121,7 +121,7 @@ public sealed class SourceTests
         FakeHeads heads = new(Chain);
         await using RpcHost host = await RpcHost.StartAsync(Samples.Settings(), over: heads.Over);
         const string reason = "the trusted source of this chain has not answered for 60 s: no answer within 10 s";
-        heads.Say(r => r with
+        heads.Update(r => r with
         {
             Safe = HeadAt(4, wrong: false),
             Source = new SourceReport(SourceKind.OpNode, "node.example:9545", reason, null),
@@ -171,7 +171,7 @@ public sealed class SourceTests
         FakeHeads heads = new(Chain);
         await using RpcHost host = await RpcHost.StartAsync(Samples.Settings(), over: heads.Over);
         Head tip = HeadAt(19, wrong: false);
-        heads.Say(r => r with { State = FollowState.Behind, From = 3, Stored = Samples.Facts(7).Id, Unsafe = tip });
+        heads.Update(r => r with { State = FollowState.Behind, From = 3, Stored = Samples.Facts(7).Id, Unsafe = tip });
         JsonNode syncing = (await host.ResultAsync(Chain, "eth_syncing"))!;
         Assert.Equal("""{"startingBlock":"0x3","currentBlock":"0x7","highestBlock":"0x13"}""", syncing.ToJsonString());
     }
@@ -184,7 +184,7 @@ public sealed class SourceTests
     {
         FakeHeads heads = new(Chain);
         await using RpcHost host = await RpcHost.StartAsync(Samples.Settings(), over: heads.Over);
-        heads.Say(r => r with { State = state, From = 3, Stored = Samples.Facts(9).Id, Unsafe = HeadAt(9, wrong: false) });
+        heads.Update(r => r with { State = state, From = 3, Stored = Samples.Facts(9).Id, Unsafe = HeadAt(9, wrong: false) });
         RangePostResult posted = await host.Grains.GetChain(Chain).PostRange(
             new RangePost(2, 10, Samples.Facts(10).Id, TrustRank.Configured, null, 0));
         Assert.Null(posted.Refusal);
@@ -219,8 +219,8 @@ public sealed class SourceTests
     }
 
     /// <summary>Sets the heads reported by the trusted source, which is an op-node if a status is given.</summary>
-    private static void Tell(FakeHeads heads, JsonObject? status, ulong safe, ulong? finalized, bool wrong = false) =>
-        heads.Say(r => r with
+    private static void ReportHeads(FakeHeads heads, JsonObject? status, ulong safe, ulong? finalized, bool wrong = false) =>
+        heads.Update(r => r with
         {
             Safe = HeadAt(safe, wrong),
             Finalized = finalized is { } number ? HeadAt(number, wrong) : null,

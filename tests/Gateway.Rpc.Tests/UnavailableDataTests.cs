@@ -211,7 +211,7 @@ public sealed class UnavailableDataTests : IAsyncDisposable
     {
         await _host.StartAsync(Last);
         await _host.PruneAsync(10);
-        _host.Heads.Say(static r => r with
+        _host.Heads.Update(static r => r with
         {
             Finalized = HeadAt(3),
             Safe = HeadAt(6),
@@ -230,7 +230,7 @@ public sealed class UnavailableDataTests : IAsyncDisposable
     {
         await _host.StartAsync(Last);
         Head other = new(new L2BlockRef(Samples.Facts(3).Id, default, 0, null, 0), HeadSource.TrustedSource, default);
-        _host.Heads.Say(r => r with
+        _host.Heads.Update(r => r with
         {
             Finalized = other,
             Safe = other,

@@ -22,7 +22,7 @@ public sealed class BrowserTests
     public async Task Cross_origin_request_is_allowed_only_for_configured_origins(string? named, string origin, string? allowed)
     {
         await using TestGateway door = await TestGateway.OpenAsync(cors: named is null ? null : [named]);
-        using HttpClient nobody = door.NewClient();
+        using HttpClient anonymous = door.NewClient();
         using HttpRequestMessage preflight = new(HttpMethod.Options, s_rpc)
         {
             Headers =
@@ -32,7 +32,7 @@ public sealed class BrowserTests
                 { "Access-Control-Request-Headers", "authorization,content-type" }
             },
         };
-        using HttpResponseMessage asked = await nobody.SendAsync(preflight, Token);
+        using HttpResponseMessage asked = await anonymous.SendAsync(preflight, Token);
         Assert.Equal(named is null ? HttpStatusCode.MethodNotAllowed : HttpStatusCode.NoContent, asked.StatusCode);
         Assert.Equal(allowed, Allowed(asked));
         if (allowed is not null)

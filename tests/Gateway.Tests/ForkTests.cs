@@ -30,10 +30,10 @@ public sealed class ForkTests
         door.World.Lose("old");
         old.IsReachable = false;
         await door.World.AddAsync(ScriptedPeer.Following("new", TestChain.Fork));
-        await HearAsync(door, TestChain.Fork, 304);
+        await GossipAsync(door, TestChain.Fork, 304);
 
-        JsonNode told = JsonNode.Parse((await lines.ReadLineAsync(Token))!)!["reorganisation"]!;
-        Assert.Equal((300, 302), ((int)told["first"]!, (int)told["left"]!["number"]!));
+        JsonNode notification = JsonNode.Parse((await lines.ReadLineAsync(Token))!)!["reorganisation"]!;
+        Assert.Equal((300, 302), ((int)notification["first"]!, (int)notification["left"]!["number"]!));
         for (ulong number = 300; number <= 304; number++)
         {
             Assert.Equal(TestChain.Fork.IdAt(number), await NextAsync(lines));
@@ -54,8 +54,8 @@ public sealed class ForkTests
         Assert.True(await door.World.Store.SetCanonicalAsync(
             [TestChain.Fork.IdAt(300), TestChain.Fork.IdAt(301)], TrustRank.Configured, Token));
 
-        JsonNode told = JsonNode.Parse((await lines.ReadLineAsync(Token))!)!["reorganisation"]!;
-        Assert.Equal((300, 302), ((int)told["first"]!, (int)told["left"]!["number"]!));
+        JsonNode notification = JsonNode.Parse((await lines.ReadLineAsync(Token))!)!["reorganisation"]!;
+        Assert.Equal((300, 302), ((int)notification["first"]!, (int)notification["left"]!["number"]!));
         for (ulong number = 300; number <= 301; number++)
         {
             Assert.Equal(TestChain.Fork.IdAt(number), await NextAsync(lines));
@@ -69,8 +69,8 @@ public sealed class ForkTests
         TestGateway door = await TestGateway.OpenAsync(
             world: new WorldOptions { Following = new FollowOptions { Signer = Signer } });
         await door.World.AddAsync(peer);
-        await HearAsync(door, TestChain.Right, 298);
-        await HearAsync(door, TestChain.Right, 302);
+        await GossipAsync(door, TestChain.Right, 298);
+        await GossipAsync(door, TestChain.Right, 302);
         BlockId tip = TestChain.Right.IdAt(302);
         await World.UntilAsync(async () => (await HeadsOf(door).GetReport()).Stored == tip, "The gap stays.");
         return door;
@@ -90,15 +90,15 @@ public sealed class ForkTests
     private static IHeadGrain HeadsOf(TestGateway door) => door.World.Grains.GetHeads(TestChain.Id);
 
     /// <summary>Simulates a signed block from gossip: stores it and notifies the head grain.</summary>
-    private static async Task HearAsync(TestGateway door, TestChain chain, ulong number)
+    private static async Task GossipAsync(TestGateway door, TestChain chain, ulong number)
     {
         BlockInfo facts = chain[number];
         byte[] signature = new byte[BlockSignature.Size];
         StoredBlock block = new(number, facts.Hash, facts.ParentHash, facts.Timestamp, chain.WireAt(number), signature);
         AppendResult result = Assert.Single(await door.World.Store.AppendAsync([new AppendItem(block, TrustRank.Signed)], Token));
-        L2BlockRef heard = new(facts.Id, facts.ParentHash, facts.Timestamp, null, 0);
+        L2BlockRef gossiped = new(facts.Id, facts.ParentHash, facts.Timestamp, null, 0);
         await HeadsOf(door)
-            .ReportGossip(new GossipedBlocks([new GossipedBlock(heard, true, result.Conflict is null)], 1, "silo"));
+            .ReportGossip(new GossipedBlocks([new GossipedBlock(gossiped, true, result.Conflict is null)], 1, "silo"));
     }
 
     private static async Task<BlockId> NextAsync(StreamReader lines)

@@ -24,7 +24,7 @@ public sealed class HeadTests
         FakeHeads heads = new(TestChain.Id);
         await using TestGateway door = await TestGateway.OpenAsync(grains: heads.Over);
         DateTimeOffset read = new(2026, 12, 1, 0, 0, 0, TimeSpan.Zero);
-        heads.Say(r => r with
+        heads.Update(r => r with
         {
             State = FollowState.Behind,
             Text = "No peer has block 7.",
@@ -92,10 +92,11 @@ public sealed class HeadTests
             Assert.Equal($"{TestChain.Right.HashAt(number)}", HashOf(await NextAsync(lines)));
         tip.Reorganise(301, 304);
 
-        JsonNode told = (await NextAsync(lines))["reorganisation"]!;
+        JsonNode notification = (await NextAsync(lines))["reorganisation"]!;
         Assert.Equal(
             ("samples", 301, 303, 304),
-            ((string)told["chain"]!, (int)told["first"]!, (int)told["left"]!["number"]!, (int)told["taken"]!["number"]!));
+            ((string)notification["chain"]!, (int)notification["first"]!,
+                (int)notification["left"]!["number"]!, (int)notification["taken"]!["number"]!));
         for (ulong number = 301; number <= 304; number++)
             Assert.Equal($"{TestChain.Fork.HashAt(number)}", HashOf(await NextAsync(lines)));
     }

@@ -60,9 +60,9 @@ public sealed class LiveTests
         Assert.DoesNotContain(again.Seen, e => e.Type == "range" && (string)e.Data["id"]! == first);
 
         // An ID from an earlier run of the service is ignored, so the full state is sent.
-        await using Subscriber stranger = await Subscriber.OpenAsync(door, "/v1/events", "0-5");
-        await stranger.UntilAsync("range", r => (string)r["id"]! == second);
-        Assert.Contains(stranger.Seen, e => e.Type == "range" && (string)e.Data["id"]! == first);
+        await using Subscriber foreignSubscriber = await Subscriber.OpenAsync(door, "/v1/events", "0-5");
+        await foreignSubscriber.UntilAsync("range", r => (string)r["id"]! == second);
+        Assert.Contains(foreignSubscriber.Seen, e => e.Type == "range" && (string)e.Data["id"]! == first);
     }
 
     [Theory]

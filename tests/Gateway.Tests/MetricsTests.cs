@@ -38,8 +38,8 @@ public sealed class MetricsTests
         Assert.All(
             text.TrimEnd().Split('\n').Where(l => l[0] != '#'),
             line => Assert.Matches("^[a-z0-9_]+\\{([A-Za-z0-9_]+=\"[^\"]*\",?)*\\} (-?[0-9.E+-]+|NaN)$", line));
-        using HttpClient nobody = door.NewClient();
-        Assert.Equal(HttpStatusCode.Unauthorized, (await nobody.GetAsync("/metrics", Token)).StatusCode);
+        using HttpClient anonymous = door.NewClient();
+        Assert.Equal(HttpStatusCode.Unauthorized, (await anonymous.GetAsync("/metrics", Token)).StatusCode);
         using HttpResponseMessage head = await door.Client.SendAsync(new HttpRequestMessage(HttpMethod.Head, "/metrics"), Token);
         Assert.Equal((HttpStatusCode.OK, "text/plain"), (head.StatusCode, head.Content.Headers.ContentType?.MediaType));
     }

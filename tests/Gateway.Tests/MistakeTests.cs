@@ -24,9 +24,9 @@ public sealed class MistakeTests
         string method, string path, string? type, int status, string code)
     {
         TestGateway door = await SharedTestGateway.GetAsync();
-        using HttpClient nobody = door.NewClient(), reader = door.NewClient(TestGateway.Reader),
+        using HttpClient anonymous = door.NewClient(), reader = door.NewClient(TestGateway.Reader),
             syncer = door.NewClient(TestGateway.Syncer);
-        foreach (HttpClient client in new[] { nobody, reader, syncer, door.Client })
+        foreach (HttpClient client in new[] { anonymous, reader, syncer, door.Client })
         {
             using HttpRequestMessage request = new(new HttpMethod(method), path);
             if (type is not null) request.Content = new StringContent("{}", new MediaTypeHeaderValue(type));

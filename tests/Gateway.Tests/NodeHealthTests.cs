@@ -31,10 +31,10 @@ public sealed class NodeHealthTests
         await ExpectAsync("nobody/health", HttpStatusCode.NotFound);
 
         // An unauthorized caller cannot learn which nodes exist.
-        using HttpClient stranger = door.NewClient();
+        using HttpClient anonymous = door.NewClient();
         string[] answers = await Task.WhenAll(((string[])["engine-1", "nobody"]).Select(async node =>
         {
-            using HttpResponseMessage answer = await stranger.GetAsync($"/v1/nodes/{node}/health", Token);
+            using HttpResponseMessage answer = await anonymous.GetAsync($"/v1/nodes/{node}/health", Token);
             return $"{answer.StatusCode} {await answer.Content.ReadAsStringAsync(Token)}";
         }));
         Assert.StartsWith("Unauthorized", answers[0], StringComparison.Ordinal);

@@ -16,11 +16,11 @@ public sealed partial class PageTests
     public async Task Dashboard_is_public_and_its_content_security_policy_allows_only_its_own_files()
     {
         await using TestGateway door = await TestGateway.OpenAsync();
-        using HttpClient stranger = door.NewClient();
+        using HttpClient anonymous = door.NewClient();
 
         foreach (string path in DashboardAssets.All.Keys.Select(n => "/page/" + n).Prepend("/"))
         {
-            using HttpResponseMessage response = await stranger.GetAsync(path, Token);
+            using HttpResponseMessage response = await anonymous.GetAsync(path, Token);
             Assert.Equal(HttpStatusCode.OK, response.StatusCode);
             string policy = Assert.Single(response.Headers.GetValues("Content-Security-Policy"));
             Assert.StartsWith("default-src 'none'; script-src 'self'; style-src 'self';", policy, StringComparison.Ordinal);

@@ -66,15 +66,15 @@ public sealed class PairLinkTests
     public async Task Unusable_pair_partner_is_reported_with_the_specific_reason()
     {
         TestGateway door = await SharedTestGateway.GetAsync();
-        using NamedServer stranger = new("127.0.0.1", 0, "no OpSync");
-        Assert.Contains("has no pair", await TellAsync(door.Address, TestGateway.Admin.Token), StringComparison.Ordinal);
-        Assert.Contains("rejects the token", await TellAsync(door.Address, null), StringComparison.Ordinal);
+        using NamedServer otherServer = new("127.0.0.1", 0, "no OpSync");
+        Assert.Contains("has no pair", await SendSyncAsync(door.Address, TestGateway.Admin.Token), StringComparison.Ordinal);
+        Assert.Contains("rejects the token", await SendSyncAsync(door.Address, null), StringComparison.Ordinal);
         Assert.Contains(
-            "is not OpSync", await TellAsync(new Uri($"http://127.0.0.1:{stranger.Port}"), null),
+            "is not OpSync", await SendSyncAsync(new Uri($"http://127.0.0.1:{otherServer.Port}"), null),
             StringComparison.Ordinal);
     }
 
-    private static async Task<string?> TellAsync(Uri url, string? token)
+    private static async Task<string?> SendSyncAsync(Uri url, string? token)
     {
         using OutboundHttpHandler outlet = new(TimeProvider.System);
         using PairLink link = new(() => new PairSettings(url, token), outlet, TimeProvider.System);

@@ -21,20 +21,20 @@ public sealed class PathKeyTests
     public async Task Read_only_path_token_grants_access_to_JSON_RPC_and_node_health()
     {
         TestGateway door = await SharedTestGateway.GetAsync();
-        using HttpClient nobody = door.NewClient();
+        using HttpClient anonymous = door.NewClient();
         string key = TestGateway.Reader.Token;
 
         JsonNode answer = await TestGateway.ReadAsync(
-            await nobody.PostAsync($"/rpc/samples/{key}", Json(Call), Token), HttpStatusCode.OK);
+            await anonymous.PostAsync($"/rpc/samples/{key}", Json(Call), Token), HttpStatusCode.OK);
         Assert.Equal($"0x{TestChain.Id:x}", (string)answer["result"]!);
         using SocketClient socket = await SocketClient.OpenAsync(door, $"/rpc/samples/{key}", token: null);
         Assert.NotNull((await socket.CallAsync(Call))["result"]);
 
         // The node does not exist, which an unauthorized caller must not learn.
-        Assert.Equal(HttpStatusCode.Unauthorized, (await nobody.GetAsync("/v1/nodes/n/health", Token)).StatusCode);
+        Assert.Equal(HttpStatusCode.Unauthorized, (await anonymous.GetAsync("/v1/nodes/n/health", Token)).StatusCode);
         JsonNode noNode =
             await TestGateway.ReadAsync(
-                await nobody.GetAsync($"/v1/nodes/n/health/{key}?maxLag=5", Token), HttpStatusCode.NotFound);
+                await anonymous.GetAsync($"/v1/nodes/n/health/{key}?maxLag=5", Token), HttpStatusCode.NotFound);
         Assert.Equal("no-such-node", (string)noNode["code"]!);
 
         string measured = await door.Client.GetStringAsync("/metrics", Token);
@@ -46,12 +46,12 @@ public sealed class PathKeyTests
     public async Task Path_token_that_is_unknown_or_not_read_only_is_rejected_with_the_reason()
     {
         TestGateway door = await SharedTestGateway.GetAsync();
-        using HttpClient nobody = door.NewClient();
+        using HttpClient anonymous = door.NewClient();
         foreach ((string key, string reason) in
             ((string, string)[])[(TestGateway.Admin.Token, "--scope read"), ("opsync_x", "not known")])
         {
             JsonNode refusal = await TestGateway.ReadAsync(
-                await nobody.PostAsync($"/rpc/samples/{key}", Json(Call), Token), HttpStatusCode.Unauthorized);
+                await anonymous.PostAsync($"/rpc/samples/{key}", Json(Call), Token), HttpStatusCode.Unauthorized);
             Assert.Contains(reason, (string)refusal["detail"]!, StringComparison.Ordinal);
             Assert.DoesNotContain(key, refusal.ToJsonString(), StringComparison.Ordinal);
         }

@@ -16,7 +16,7 @@ public sealed partial class RecordedAnswersTests
     private const string Chain = $"/v1/chains/{TestGateway.ChainName}", Peer = $"/v1/peers/{StubGrains.Peer}";
 
     /// <summary>Number of events that these stub grains produce.</summary>
-    private const int EventsTold = 9;
+    private const int ExpectedEvents = 9;
 
     private static readonly string s_range = $"/v1/ranges/{TestChain.Id}-{StubGrains.Full}";
 
@@ -62,13 +62,13 @@ public sealed partial class RecordedAnswersTests
         }
 
         using StreamReader events = new(await door.Client.GetStreamAsync("/v1/events", Token));
-        for (int told = 0; told <= EventsTold;)
+        for (int eventCount = 0; eventCount <= ExpectedEvents;)
         {
             string line = (await events.ReadLineAsync(Token).AsTask().WaitAsync(TestTime.Max, Token))!;
             if (line.StartsWith("event: ", StringComparison.Ordinal)) lines.Add(line);
             if (!line.StartsWith("data: ", StringComparison.Ordinal)) continue;
             lines.Add(line["data: ".Length..]);
-            told++;
+            eventCount++;
         }
 
         string[] now =

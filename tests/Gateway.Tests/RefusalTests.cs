@@ -32,7 +32,7 @@ public sealed partial class RefusalTests
                 AnonymousRate = 1,
                 BodyBytesMax = 1_024
             });
-        using HttpClient other = door.NewClient(TestGateway.Reader), nobody = door.NewClient();
+        using HttpClient other = door.NewClient(TestGateway.Reader), anonymous = door.NewClient();
         foreach (string path in (string[])[Events, Stream])
         {
             using HttpResponseMessage open = await door.Client.GetAsync(path, HttpCompletionOption.ResponseHeadersRead, Token);
@@ -43,7 +43,7 @@ public sealed partial class RefusalTests
         await door.PostAsync("/v1/ranges", new string(' ', 2_000), HttpStatusCode.RequestEntityTooLarge);
         // concurrently, because the rate limiter uses the real clock
         HttpResponseMessage[] answers = await Task.WhenAll(
-            Enumerable.Range(0, 20).Select(_ => nobody.GetAsync("/v1/status", Token)));
+            Enumerable.Range(0, 20).Select(_ => anonymous.GetAsync("/v1/status", Token)));
         int refused = answers.Count(static a => a.StatusCode == HttpStatusCode.TooManyRequests);
 
         Assert.InRange(refused, 1, 20);

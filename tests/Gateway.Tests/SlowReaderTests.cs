@@ -13,7 +13,7 @@ namespace OpSync.Gateway.Tests;
 /// <summary>WebSockets whose other end does not read.</summary>
 public sealed class SlowReaderTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan WriteTimeout = TimeSpan.FromSeconds(30);
 
     [Fact]
     public async Task Subscriber_with_too_many_unread_heads_is_closed_with_the_reason()
@@ -24,7 +24,7 @@ public sealed class SlowReaderTests
         HeadFeeds feeds = door.Services.GetRequiredService<HeadFeeds>();
         GatewayChain chain = new(TestGateway.ChainName, TestChain.Right.Spec);
         using StuckSocket socket = new();
-        using SocketWriter writer = new(socket, Patience, TimeProvider.System);
+        using SocketWriter writer = new(socket, WriteTimeout, TimeProvider.System);
         await using Subscriptions subscriptions = new(feeds, writer, countMax: 1, TimeProvider.System, NullLogger.Instance);
         subscriptions.Start([(await subscriptions.AddAsync(chain))!]);
 
@@ -49,10 +49,10 @@ public sealed class SlowReaderTests
     {
         FakeTime time = new();
         using StuckSocket socket = new();
-        using SocketWriter writer = new(socket, Patience, time);
+        using SocketWriter writer = new(socket, WriteTimeout, time);
         Task sending = writer.SendAsync("{}"u8.ToArray());
         await socket.Stuck;
-        time.Advance(Patience);
+        time.Advance(WriteTimeout);
         Assert.True(SocketWriter.IsEnd(await Assert.ThrowsAnyAsync<Exception>(() => sending)));
     }
 

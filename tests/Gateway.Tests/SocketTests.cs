@@ -87,15 +87,15 @@ public sealed class SocketTests
         foreach (SocketClient client in clients)
         {
             string[] ids = [.. open.Where(o => o.Client == client).Select(o => o.Id)];
-            Dictionary<string, List<ulong>> heard = ids.ToDictionary(i => i, _ => new List<ulong>());
+            Dictionary<string, List<ulong>> received = ids.ToDictionary(i => i, _ => new List<ulong>());
             for (int i = 0; i < 2 * HeadFeed.ReplayHeadsMin; i++)
             {
-                JsonNode told = (await client.ReadAsync())["params"]!;
-                heard[(string)told["subscription"]!].Add(Convert.ToUInt64((string)told["result"]!["number"]!, 16));
+                JsonNode notified = (await client.ReadAsync())["params"]!;
+                received[(string)notified["subscription"]!].Add(Convert.ToUInt64((string)notified["result"]!["number"]!, 16));
             }
 
             Assert.All(
-                heard.Values,
+                received.Values,
                 numbers => Assert.Equal(Enumerable.Range(345, HeadFeed.ReplayHeadsMin).Select(n => (ulong)n), numbers));
             client.Dispose();
         }
@@ -180,8 +180,8 @@ public sealed class SocketTests
     [InlineData(2_000, 256)]
     [InlineData(200, 2_400)]   // Base: still 8 minutes of blocks
     [InlineData(1, 2_500)]
-    public void Faster_chain_gets_a_larger_head_catch_up_limit(int blockTime, int told) =>
-        Assert.Equal(told, HeadFeed.ReplayLimitOf(new ChainSpec(
+    public void Faster_chain_gets_a_larger_head_catch_up_limit(int blockTime, int notified) =>
+        Assert.Equal(notified, HeadFeed.ReplayLimitOf(new ChainSpec(
             1, default, 0, default, ForkSchedule.FromGenesis(Fork.Jovian), new BlockTime(0, (ulong)blockTime))));
 
     private static async Task<HttpStatusCode> RefusalAsync(Task<SocketClient> opening) =>

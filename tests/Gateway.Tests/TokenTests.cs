@@ -28,7 +28,7 @@ public sealed class TokenTests
     public async Task Mutating_route_rejects_calls_without_a_sufficient_token()
     {
         await using TestGateway door = await TestGateway.OpenAsync(openRead: true);
-        using HttpClient nobody = door.NewClient(), reader = door.NewClient(TestGateway.Reader);
+        using HttpClient anonymous = door.NewClient(), reader = door.NewClient(TestGateway.Reader);
         string[] wrong =
         [
             "Bearer " + TokenRegistry.Create().Token, "Bearer", "Bearer ",
@@ -42,10 +42,10 @@ public sealed class TokenTests
             .Where(static r => r.Method is not ("GET" or "HEAD") && r.Endpoint.Metadata.GetMetadata<RpcReadsByPost>() is null))
         {
             checkedRoutes++;
-            Assert.Equal(HttpStatusCode.Unauthorized, await StatusAsync(nobody, method, path));
+            Assert.Equal(HttpStatusCode.Unauthorized, await StatusAsync(anonymous, method, path));
             Assert.Equal(HttpStatusCode.Forbidden, await StatusAsync(reader, method, path));
             foreach (string header in wrong)
-                Assert.Equal(HttpStatusCode.Unauthorized, await StatusAsync(nobody, method, path, header));
+                Assert.Equal(HttpStatusCode.Unauthorized, await StatusAsync(anonymous, method, path, header));
         }
 
         Assert.True(checkedRoutes >= 11, $"Only {checkedRoutes} changing routes were found.");
@@ -54,7 +54,7 @@ public sealed class TokenTests
         const string post = """{"jsonrpc":"2.0","id":1,"method":"admin_postUnsafePayload","params":[{}]}""";
         foreach (string rpc in (string[])[$"/rpc/{TestChain.Id}", "/rpc", "/"])
         {
-            foreach (HttpClient client in new[] { nobody, reader })
+            foreach (HttpClient client in new[] { anonymous, reader })
             {
                 using HttpResponseMessage refused = await client.PostAsync(
                     rpc, new StringContent(post, new MediaTypeHeaderValue("application/json")), Token);
@@ -62,7 +62,7 @@ public sealed class TokenTests
             }
 
             foreach (string header in wrong)
-                Assert.Equal(HttpStatusCode.Unauthorized, await StatusAsync(nobody, "POST", rpc, header, post));
+                Assert.Equal(HttpStatusCode.Unauthorized, await StatusAsync(anonymous, "POST", rpc, header, post));
         }
     }
 
@@ -70,12 +70,12 @@ public sealed class TokenTests
     public async Task Read_route_requires_a_token_unless_reads_are_open()
     {
         await using TestGateway closed = await TestGateway.OpenAsync();
-        using HttpClient nobody = closed.NewClient();
+        using HttpClient anonymous = closed.NewClient();
         foreach ((string method, string path, Endpoint endpoint) in Routes(closed))
         {
             if (Unprotected.Contains(((RouteEndpoint)endpoint).RoutePattern.RawText)) continue;
             Assert.Null(endpoint.Metadata.GetMetadata<IAllowAnonymous>());
-            Assert.Equal(HttpStatusCode.Unauthorized, await StatusAsync(nobody, method, path));
+            Assert.Equal(HttpStatusCode.Unauthorized, await StatusAsync(anonymous, method, path));
         }
 
         await using TestGateway open = await TestGateway.OpenAsync(openRead: true);

@@ -138,8 +138,8 @@ public static class Figures
         ];
         World world = new(Plan(crowd, 20_000, blocks: 600));
         world.Run();
-        PeerRecord liar = world.Record("liar");
-        return new Figure($"bad answers of a peer ({manner}) until it is isolated", liar.BadUntilAside, 3);
+        PeerRecord malicious = world.Record("liar");
+        return new Figure($"bad answers of a peer ({manner}) until it is isolated", malicious.BadUntilAside, 3);
     }
 
     private static WorldPlan Plan(IReadOnlyList<PeerPlan> crowd, int size, int blocks) => new()

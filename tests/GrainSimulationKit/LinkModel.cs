@@ -70,7 +70,7 @@ public sealed class LinkModel(World world, PeerRecord record)
         _isStale = _isDialled;
         if (_isTelling) return;
         _isTelling = true;
-        world.Agenda.After(TimeSpan.Zero, () => _ = TellStateAsync());
+        world.Agenda.After(TimeSpan.Zero, () => _ = ReportStateAsync());
     }
 
     /// <summary>Starts requests.</summary>
@@ -118,12 +118,12 @@ public sealed class LinkModel(World world, PeerRecord record)
         foreach (Request request in _requests.ToArray()) End(request, outcome);
     }
 
-    private async Task TellStateAsync()
+    private async Task ReportStateAsync()
     {
-        while (_isStale) await world.TryAsync(TellOnceAsync, TimeSpan.FromSeconds(1));
+        while (_isStale) await world.TryAsync(ReportOnceAsync, TimeSpan.FromSeconds(1));
         _isTelling = false;
 
-        Task TellOnceAsync()
+        Task ReportOnceAsync()
         {
             _isStale = false;
             PeerPlan plan = record.Plan;
@@ -246,7 +246,7 @@ public sealed class LinkModel(World world, PeerRecord record)
         _late++;
         Open--;
         request.IsLate = true;
-        Tell(request, FetchOutcome.Timeout, null, 0, request.Timeout, late: false);
+        ReportOutcome(request, FetchOutcome.Timeout, null, 0, request.Timeout, late: false);
     }
 
     private void Complete(Request request, Answer answer)
@@ -298,11 +298,11 @@ public sealed class LinkModel(World world, PeerRecord record)
             new StoreJob(range.ChainId, new AppendItem(SimChain.ToStored(block), item.Rank), range, paid));
         if (!isQueued && !await HoldAsync(range.ChainId, block, paid))
         {
-            Tell(request, FetchOutcome.OurFault, null, block.Size, elapsed, request.IsLate);
+            ReportOutcome(request, FetchOutcome.OurFault, null, block.Size, elapsed, request.IsLate);
             return;
         }
 
-        Tell(request, FetchOutcome.Good, block, block.Size, elapsed, request.IsLate, isQueued: isQueued);
+        ReportOutcome(request, FetchOutcome.Good, block, block.Size, elapsed, request.IsLate, isQueued: isQueued);
     }
 
     /// <summary>
@@ -324,7 +324,7 @@ public sealed class LinkModel(World world, PeerRecord record)
         request.StopWaiting?.Invoke();
         GiveBack(request);
         if (request.IsLate && outcome != FetchOutcome.Malformed) return;
-        Tell(
+        ReportOutcome(
             request, outcome, null, 0,
             request.SentAt > TimeSpan.Zero ? world.Agenda.Now - request.SentAt : TimeSpan.Zero, request.IsLate, gap);
     }
@@ -337,7 +337,7 @@ public sealed class LinkModel(World world, PeerRecord record)
         else Open--;
     }
 
-    private void Tell(
+    private void ReportOutcome(
         Request request, FetchOutcome outcome, BlockRecord? block, int bytes,
         TimeSpan elapsed, bool late, ChainRulesMismatch? gap = null, bool isQueued = false)
     {

@@ -14,12 +14,12 @@ public static class Plans
     private static readonly DisturbanceKind[] Losses =
         [DisturbanceKind.LoseRange, DisturbanceKind.LoseChain, DisturbanceKind.LosePeers, DisturbanceKind.LoseQuarantine];
 
-    public static bool IsCalm(int seed) => seed % 3 == 0;
+    public static bool IsFaultFree(int seed) => seed % 3 == 0;
 
     public static WorldPlan FromSeed(int seed)
     {
         Random random = new(seed);
-        bool calm = IsCalm(seed);
+        bool calm = IsFaultFree(seed);
         List<SimChain> chains = [];
         for (int i = random.Next(4) == 0 ? 2 : 1; i > 0; i--)
             chains.Add(new SimChain((ulong)(10 * i), Sizes(random), (ulong)random.Next(3) * 550));
@@ -96,7 +96,7 @@ public static class Plans
         for (int i = 0; i < honest; i++)
         {
             ulong half = (ulong)i % 2;
-            PeerPlan peer = Anybody(random, $"honest{i}") with
+            PeerPlan peer = RandomPeer(random, $"honest{i}") with
             {
                 BytesPerSecond = random.Next(5) == 0 ? 1e6 : 20e6,
                 Background = random.Next(3) == 0 ? random.Next(1, 12) : 0,
@@ -110,7 +110,7 @@ public static class Plans
         {
             PeerBehavior manner = (PeerBehavior)random.Next(1, (int)PeerBehavior.HalfFork + 1);
             if (manner == PeerBehavior.WrongNumber && newerForks) manner = PeerBehavior.NewerFork;
-            PeerPlan peer = Anybody(random, $"{manner}{i}") with
+            PeerPlan peer = RandomPeer(random, $"{manner}{i}") with
             {
                 Manner = manner,
                 Fork = (ulong)random.Next(1, 4),
@@ -126,7 +126,7 @@ public static class Plans
         return peers;
     }
 
-    private static PeerPlan Anybody(Random random, string name) => new()
+    private static PeerPlan RandomPeer(Random random, string name) => new()
     {
         Name = name,
         Latency = TimeSpan.FromMilliseconds(random.Next(5, random.Next(4) == 0 ? 400 : 80)),

@@ -33,10 +33,10 @@ public sealed class SimBudget(long capacity, EventScheduler agenda) : IByteBudge
     /// <param name="bytes">Number of bytes.</param>
     /// <param name="urgent">Whether the request may use the reserve.</param>
     /// <param name="priority">The range's priority.</param>
-    /// <param name="patience">Timeout for the wait.</param>
+    /// <param name="timeout">Timeout for the wait.</param>
     /// <param name="done">Called with whether the bytes were reserved; immediately if they are available.</param>
     /// <returns>An action that cancels the wait, or null if no wait was needed.</returns>
-    public Action? Take(long bytes, bool urgent, int priority, TimeSpan patience, Action<bool> done)
+    public Action? Take(long bytes, bool urgent, int priority, TimeSpan timeout, Action<bool> done)
     {
         if (TryTake(bytes, urgent))
         {
@@ -50,7 +50,7 @@ public sealed class SimBudget(long capacity, EventScheduler agenda) : IByteBudge
         Waiter waiter = new(bytes, _budget.TakeAsync(bytes, urgent, priority, source.Token).AsTask(), source, done);
         _waiters.Add(waiter);
         Settle(_budget.Used - before);
-        agenda.After(patience, () => GiveUp(waiter));
+        agenda.After(timeout, () => GiveUp(waiter));
         return () => GiveUp(waiter);
     }
 

@@ -65,12 +65,12 @@ public sealed class SimWriter(World world) : IStoreQueue
 
         foreach (IGrouping<RangeKey, StoreAck> some in acks.GroupBy(static a => a.Range, static a => a.Ack))
             _ = grains.GetRange(some.Key).Acknowledge(new AckBatch([.. some]));
-        foreach (RangeKey range in _stalled) _ = TellGoingOnAsync(range);
+        foreach (RangeKey range in _stalled) _ = NotifyStoreRecoveredAsync(range);
         if (_queue.Count > 0) world.Agenda.After(world.Plan.CommitTime, Commit);
     }
 
     /// <summary>Notifies a range that the store has recovered. If the call fails, the next commit retries it.</summary>
-    private async Task TellGoingOnAsync(RangeKey range)
+    private async Task NotifyStoreRecoveredAsync(RangeKey range)
     {
         await world.Silo.Grains.GetRange(range).StoreChanged(null);
         _stalled.Remove(range);

@@ -83,7 +83,7 @@ public static class WorldRun
     /// Returns whether a range may end with an anchor mismatch, because peers agree on another block at the anchor and the honest
     /// ones do not respond in time.
     /// </summary>
-    private static bool MayDoubtAnchors(WorldPlan plan) => !Plans.IsCalm(plan.Seed)
+    private static bool MayDoubtAnchors(WorldPlan plan) => !Plans.IsFaultFree(plan.Seed)
         && plan.Peers.Any(
             static p => p.Manner is PeerBehavior.Fork or PeerBehavior.HalfFork or PeerBehavior.Garbage or PeerBehavior.NewerFork);
 

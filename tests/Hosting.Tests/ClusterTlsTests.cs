@@ -58,15 +58,15 @@ public sealed class ClusterTlsTests : IDisposable
     [Theory]
     [InlineData(5, true)]
     [InlineData(600, false)]
-    public async Task Expiring_member_certificate_is_reported_to_the_health_monitor(int minutes, bool isTold)
+    public async Task Expiring_member_certificate_is_reported_to_the_health_monitor(int minutes, bool isReported)
     {
         _certificates.Renew(_temp["own"], validFor: TimeSpan.FromMinutes(minutes));
         TlsFiles files = new(_temp["own/tls.crt"], _temp["own/tls.key"], _temp["own/ca.crt"]);
         Assert.True(ClusterTls.TryOpen(files, out ClusterTls? tls, out _));
-        TaskCompletionSource<ExpiringCertificate[]> told = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        TaskCompletionSource<ExpiringCertificate[]> reported = new(TaskCreationOptions.RunContinuationsAsynchronously);
         IHealthMonitorGrain grain = StubProxy.Of<IHealthMonitorGrain>((_, args) =>
         {
-            told.TrySetResult((ExpiringCertificate[])args[0]!);
+            reported.TrySetResult((ExpiringCertificate[])args[0]!);
             return Task.CompletedTask;
         });
 
@@ -77,9 +77,9 @@ public sealed class ClusterTlsTests : IDisposable
         using CertificateExpiryReporter watch = new(
             tls, book, StubProxy.Of<IGrainFactory>((_, _) => grain), time, NullLogger<CertificateExpiryReporter>.Instance);
         await watch.StartAsync(TestContext.Current.CancellationToken);
-        ExpiringCertificate[] ending = await told.Task.WaitAsync(TestTime.Max, TestContext.Current.CancellationToken);
+        ExpiringCertificate[] ending = await reported.Task.WaitAsync(TestTime.Max, TestContext.Current.CancellationToken);
         await watch.StopAsync(TestContext.Current.CancellationToken);
-        Assert.Equal(isTold, ending.Any(static e => e.Subject.Contains("cluster.tls.certificate", StringComparison.Ordinal)));
+        Assert.Equal(isReported, ending.Any(static e => e.Subject.Contains("cluster.tls.certificate", StringComparison.Ordinal)));
     }
 
     [Theory]

@@ -139,7 +139,7 @@ public sealed class DeferredStoreProxyTests : IDisposable
     /// <summary>
     /// Asserts that the first chain is served, and that the second reports a problem until its store is repaired.
     /// </summary>
-    private static async Task AssertComesAsync(ServerStores stores, Func<Task> mend)
+    private static async Task AssertComesAsync(ServerStores stores, Func<Task> repair)
     {
         Assert.Equal(OpMainnet, stores.Chains[0].Spec.ChainId);
         Assert.Null((await stores.Chains[0].Store.GetUsageAsync(Token)).Problem);
@@ -147,7 +147,7 @@ public sealed class DeferredStoreProxyTests : IDisposable
         Assert.NotNull((await late.Store.GetUsageAsync(Token)).Problem);
         await Assert.ThrowsAsync<StoreUnavailableException>(async () => await late.Tries!.FindAsync(create: true, Token));
 
-        await mend();
+        await repair();
         await TestTime.UntilAsync(async () => (await late.Store.GetUsageAsync(Token)).Problem, static p => p is null);
         Assert.Empty(await (await late.Tries!.FindAsync(create: true, Token))!.GetRootsAsync(Token));
     }

@@ -81,10 +81,10 @@ public sealed class InvalidConfigTests
 
         Assert.Null(new ServiceConfigParser(values, Role.Up).Parse());
 
-        string[] told = [.. values.FormatErrors()];
-        Assert.Equal(21, told.Length);
-        Assert.Contains("line 10 of the file", string.Join('\n', told), StringComparison.Ordinal);
-        Assert.Equal($"There are {101_000 - 20} more errors like these.", told[^1]);
+        string[] reported = [.. values.FormatErrors()];
+        Assert.Equal(21, reported.Length);
+        Assert.Contains("line 10 of the file", string.Join('\n', reported), StringComparison.Ordinal);
+        Assert.Equal($"There are {101_000 - 20} more errors like these.", reported[^1]);
     }
 
     [Theory]
@@ -164,7 +164,7 @@ public sealed class InvalidConfigTests
     [InlineData("http://127.0.0.1:9545,http://localhost:9545,http://127.0.0.1:9546", 1)]
     [InlineData("https://opt.g.alchemy.com/v2/a,https://opt.g.alchemy.com/v2/b", 1)]
     [InlineData("https://127.0.0.1/,https://127.0.0.2/", 0)]
-    public void Duplicate_sources_cause_a_warning_and_are_kept(string sources, int told)
+    public void Duplicate_sources_cause_a_warning_and_are_kept(string sources, int reported)
     {
         SettingValues values = new();
         values.AddText("chains[0].network", "op-mainnet", "test");
@@ -173,8 +173,9 @@ public sealed class InvalidConfigTests
         ServiceConfig plan = new ServiceConfigParser(values, Role.Up).Parse()!;
 
         Assert.Equal(sources.Split(',').Length, plan.Chains[0].Gateway.Sources.Count);
-        Assert.Equal(told, plan.Chains[0].Following.Sources.Count(s => s.DuplicateOf == plan.Chains[0].Following.Sources[0].Key));
-        Assert.Equal(told, values.Warnings.Count(static w => w.Text.Contains("is a duplicate of", StringComparison.Ordinal)));
+        Assert.Equal(
+            reported, plan.Chains[0].Following.Sources.Count(s => s.DuplicateOf == plan.Chains[0].Following.Sources[0].Key));
+        Assert.Equal(reported, values.Warnings.Count(static w => w.Text.Contains("is a duplicate of", StringComparison.Ordinal)));
     }
 
     [Fact]

@@ -43,9 +43,9 @@ public sealed class GossipsubTests
             byte[] data = new byte[size];
             new Random(size).NextBytes(data);
             Assert.True(await member.Gossip.PublishAsync(Topic, data, Token));
-            JsonNode heard = await js.CallAsync(new { op = "message" });
-            Assert.Equal((size, "unsigned"), ((int)heard["length"]!, (string?)heard["type"]));
-            Assert.Equal(Convert.ToHexStringLower(SHA256.HashData(data)), (string?)heard["sha256"]);
+            JsonNode gossiped = await js.CallAsync(new { op = "message" });
+            Assert.Equal((size, "unsigned"), ((int)gossiped["length"]!, (string?)gossiped["type"]));
+            Assert.Equal(Convert.ToHexStringLower(SHA256.HashData(data)), (string?)gossiped["sha256"]);
 
             JsonNode sent = await js.CallAsync(new { op = "publish", topic = Topic, size });
             Assert.Equal([member.Id], sent["recipients"]!.AsArray().Select(static p => (string?)p));

@@ -118,10 +118,10 @@ public sealed class PayloadByNumberTests : IDisposable
         await swarm.ListenAsync(Multiaddr.FromEndPoint(new IPEndPoint(IPAddress.Loopback, 0)), Token);
         await js.CallAsync(new { op = "dial", address = swarm.ListenAddresses[0].ToString() });
 
-        JsonNode told = await js.CallAsync(new { op = "identify", peer = swarm.LocalPeer.ToString() });
+        JsonNode reported = await js.CallAsync(new { op = "identify", peer = swarm.LocalPeer.ToString() });
 
-        Assert.StartsWith("opsync/", (string?)told["agent"], StringComparison.Ordinal);
-        Assert.NotEmpty(told["protocols"]!.AsArray());
+        Assert.StartsWith("opsync/", (string?)reported["agent"], StringComparison.Ordinal);
+        Assert.NotEmpty(reported["protocols"]!.AsArray());
     }
 
     [Fact]
@@ -138,15 +138,15 @@ public sealed class PayloadByNumberTests : IDisposable
         Assert.Equal(swarm.LocalPeer.ToString(), (string?)dialled["peer"]);
         Assert.Equal("/yamux/1.0.0", (string?)dialled["muxer"]);
 
-        JsonNode told = await js.CallAsync(new { op = "identify", peer = swarm.LocalPeer.ToString() });
-        Assert.StartsWith("opsync/", (string?)told["agent"], StringComparison.Ordinal);
-        Assert.Contains(id, told["protocols"]!.AsArray().Select(p => (string?)p));
+        JsonNode reported = await js.CallAsync(new { op = "identify", peer = swarm.LocalPeer.ToString() });
+        Assert.StartsWith("opsync/", (string?)reported["agent"], StringComparison.Ordinal);
+        Assert.Contains(id, reported["protocols"]!.AsArray().Select(p => (string?)p));
         JsonNode pong = await js.CallAsync(new { op = "ping", peer = swarm.LocalPeer.ToString() });
         Assert.InRange((int)pong["milliseconds"]!, 0, 60_000);
 
         Assert.True(PeerId.TryParse(js.PeerId, out PeerId? peer));
         Assert.True(await Ping.TryAsync(swarm, peer, Token));
-        (PeerId who, IdentifyInfo info) = await observer.Told.Task.WaitAsync(TestTime.Max, Token);
+        (PeerId who, IdentifyInfo info) = await observer.IdentifyResult.Task.WaitAsync(TestTime.Max, Token);
         Assert.Equal(peer, who);
         Assert.Contains(PingProtocol.ProtocolId, info.Protocols);
         Assert.StartsWith("js-libp2p/", info.AgentVersion, StringComparison.Ordinal);
@@ -203,7 +203,7 @@ public sealed class PayloadByNumberTests : IDisposable
 
     private sealed class Observer : ISwarmObserver
     {
-        public TaskCompletionSource<(PeerId, IdentifyInfo)> Told { get; } = new(
+        public TaskCompletionSource<(PeerId, IdentifyInfo)> IdentifyResult { get; } = new(
             TaskCreationOptions.RunContinuationsAsynchronously);
 
         public void Connected(ConnectionInfo connection)
@@ -214,6 +214,6 @@ public sealed class PayloadByNumberTests : IDisposable
         {
         }
 
-        public void Identified(PeerId peer, IdentifyInfo info) => Told.TrySetResult((peer, info));
+        public void Identified(PeerId peer, IdentifyInfo info) => IdentifyResult.TrySetResult((peer, info));
     }
 }

@@ -29,7 +29,7 @@ public sealed class SequencerTests : IDisposable
     public async Task Two_services_store_the_canonical_chain_despite_bad_gossip()
     {
         ChainSpec spec = Chain().Spec;
-        using SampleSequencer sequencer = new(SampleChainOptions.DefaultChainId), stranger = new(
+        using SampleSequencer sequencer = new(SampleChainOptions.DefaultChainId), untrusted = new(
             SampleChainOptions.DefaultChainId, seed: 2);
         string rollup = Path.Combine(_directory, "rollup.json");
         string blocks = Directory.CreateDirectory(Path.Combine(_directory, "blocks")).FullName;
@@ -63,7 +63,7 @@ public sealed class SequencerTests : IDisposable
             await File.WriteAllBytesAsync(Path.Combine(blocks, $"{number}.bin"), block.ToWire(), Token);
             bool isForked = number == forkAt || number == forkAt + 1;
             if (isForked) await SendAsync(js, sequencer.ToMessage(left[number - 1]));
-            await SendAsync(forger, stranger.ToMessage(taken[number]));
+            await SendAsync(forger, untrusted.ToMessage(taken[number]));
             await SendAsync(js, sequencer.ToMessage(early[number + 300]));   // too early, even if this loop is delayed
             await SendAsync(js, sequencer.ToMessage(taken[number - 80]));    // more than a minute old
             // Duplicate or late.

@@ -31,7 +31,7 @@ internal sealed class FakeHeads
     public int Waiting;
 
     /// <summary>Updates the report and wakes the waiting calls.</summary>
-    public void Say(Func<HeadsReport, HeadsReport> change)
+    public void Update(Func<HeadsReport, HeadsReport> change)
     {
         TaskCompletionSource changed;
         lock (_lock)

@@ -29,7 +29,7 @@ internal sealed class ScriptedPeerLinks(
         crowd.NoteLink(peer, "connect");
         if (crowd.Find(peer) is not { } scripted) return;
         if (scripted.IsReachable) _connected[peer] = scripted;
-        Tell(peer);
+        ReportState(peer);
     }
 
     public IReadOnlyList<string> Block(PeerKey peer, DateTimeOffset? until, IReadOnlyList<string> knownFrom)
@@ -86,11 +86,11 @@ internal sealed class ScriptedPeerLinks(
     public void Lose(PeerKey peer)
     {
         _connected.TryRemove(peer, out _);
-        Tell(peer);
+        ReportState(peer);
     }
 
     /// <summary>Notifies the peer grain of the link's state.</summary>
-    private void Tell(PeerKey peer) => DetachedWork.Run(() => TellAsync(peer));
+    private void ReportState(PeerKey peer) => DetachedWork.Run(() => ReportStateAsync(peer));
 
     public void Dispose() => _stopping.Cancel();
 
@@ -105,7 +105,7 @@ internal sealed class ScriptedPeerLinks(
         }
     }
 
-    private async Task TellAsync(PeerKey peer)
+    private async Task ReportStateAsync(PeerKey peer)
     {
         ulong[]? chains = crowd.Find(peer) is null ? null : [TestChain.Id];
         bool headers = crowd.Find(peer)?.Headers is not null;

@@ -32,7 +32,7 @@ namespace OpSync.SiloKit;
 internal sealed class World : IAsyncDisposable
 {
     /// <summary>Long enough that a late response on a busy machine causes no retry in tests that count requests.</summary>
-    private static readonly TimeSpan CallPatience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan GrainCallTimeout = TimeSpan.FromSeconds(10);
 
     private static readonly TimeSpan PollPeriod = TimeSpan.FromMilliseconds(10);
 
@@ -273,7 +273,7 @@ internal sealed class World : IAsyncDisposable
             Identity = _identity,
             SecretKeys = [_options.SecretKey],
             Peers = _options.Peers,
-            Ranges = _options.Ranges with { CallTimeout = CallPatience },
+            Ranges = _options.Ranges with { CallTimeout = GrainCallTimeout },
             Writer = _options.Writer,
             Access = _options.Access,
             Links = _options.RepliesTimeOut ? new PeerLinkOptions() : new PeerLinkOptions { ReadTimeout = TimeSpan.Zero },

@@ -177,15 +177,15 @@ public sealed class PoolTests
     public void Waits_for_a_server_limit_are_reported_as_rate_limits_not_faults()
     {
         World world = new(Scenario.Plan([Scenario.Honest("a")]));
-        HashSet<StallReason> told = [];
+        HashSet<StallReason> reported = [];
         for (int second = 1; !world.Poster.IsDone; second++)
         {
             world.Run(TimeSpan.FromSeconds(second));
-            told.Add(world.Range().Stall);
+            reported.Add(world.Range().Stall);
         }
 
         world.IsComplete();
         world.NobodySuffers();
-        Assert.Subset(new HashSet<StallReason> { StallReason.None, StallReason.RateLimited }, told);
+        Assert.Subset(new HashSet<StallReason> { StallReason.None, StallReason.RateLimited }, reported);
     }
 }

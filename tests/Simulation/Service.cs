@@ -36,7 +36,7 @@ internal static class Service
     public static BlockId Id(ulong number, ulong fork = 0) => Chain.IdAt(number, fork);
 
     /// <summary>A range that is anchored at its last block.</summary>
-    public static RangePost Wish(ulong first, ulong last, TrustRank rank = TrustRank.Configured, ulong fork = 0) =>
+    public static RangePost NewRangePost(ulong first, ulong last, TrustRank rank = TrustRank.Configured, ulong fork = 0) =>
         new(first, last, Id(last, fork), rank, null, 0);
 
     extension(World world)

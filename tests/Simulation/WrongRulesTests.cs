@@ -35,7 +35,7 @@ public sealed class WrongRulesTests
     [Fact]
     public void Three_peers_in_one_subnet_that_fake_a_newer_hardfork_are_banned()
     {
-        PeerPlan[] peers = [Scenario.Honest("a"), .. Liars(3)];
+        PeerPlan[] peers = [Scenario.Honest("a"), .. MaliciousPeers(3)];
         World world = Scenario.Plan(peers, 1_000, 1_200).Run();
         world.IsComplete();
         world.RunOn(TimeSpan.FromSeconds(10));
@@ -46,7 +46,7 @@ public sealed class WrongRulesTests
     [Fact]
     public void Three_colluders_in_one_subnet_fail_no_range_and_are_penalized_once_an_honest_peer_joins()
     {
-        PeerPlan[] peers = [Scenario.Honest("a"), .. Liars(3)];
+        PeerPlan[] peers = [Scenario.Honest("a"), .. MaliciousPeers(3)];
         World world = new(Scenario.Plan(
             peers, 1_000, 1_040, Scenario.At(0, DisturbanceKind.Disconnect, "a"),
             Scenario.At(60, DisturbanceKind.Reconnect, "a")));
@@ -58,7 +58,7 @@ public sealed class WrongRulesTests
         Assert.All(peers.Where(p => p.IsLiar), p => Assert.True(world.Peer(p.Name).Score < 0));
     }
 
-    private static IEnumerable<PeerPlan> Liars(int count) =>
+    private static IEnumerable<PeerPlan> MaliciousPeers(int count) =>
         Enumerable.Range(0, count)
             .Select(i => Scenario.Bad($"liar{i}", PeerBehavior.NewerFork) with { Fork = 4, Site = "192.0.2.0" });
 }

@@ -64,7 +64,7 @@ public sealed class CrashTests : IDisposable
     [Fact]
     public async Task Files_torn_since_their_last_sync_keep_what_was_acknowledged()
     {
-        const int groups = 40, trials = 3;
+        const int groups = 40, checks = 3;
         Random random = new(11);
         string live = _temp.File("live"), torn = _temp.File("torn");
         int logTorn = 0, copiesTorn = 0, groupsTorn = 0;
@@ -87,7 +87,7 @@ public sealed class CrashTests : IDisposable
             await directory.Blocks.AppendAsync(_chain.Items(first, last), Token);
             Image after = Image.Take(live);
             last = first - 1;
-            for (int trial = 0; trial < trials; trial++)
+            for (int trial = 0; trial < checks; trial++)
             {
                 await AssertKeptAsync(after with { Log = TearLog(synced.Log, after.Log, random) }, first, first);
                 logTorn++;

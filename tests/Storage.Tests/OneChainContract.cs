@@ -174,7 +174,7 @@ public abstract class OneChainContract : IAsyncLifetime
                 if (await Store.GetAsync(n, TrustRank.Signed, Token) is not { } block) continue;
                 if (read.TryGetValue(n - 1, out Hash32 below)) Assert.Equal(below, block.ParentHash);
                 read[n] = block.Hash;
-                if (copy.TryGetValue(n, out Hash32 told)) Assert.Equal(told, block.Hash);
+                if (copy.TryGetValue(n, out Hash32 reported)) Assert.Equal(reported, block.Hash);
                 copy[n] = block.Hash;
             }
         }

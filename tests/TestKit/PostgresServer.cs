@@ -15,7 +15,7 @@ public sealed class PostgresServer : IAsyncDisposable
     /// </summary>
     public const string Variable = "OPSYNC_TEST_POSTGRES";
 
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(4);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromMinutes(4);
     private static readonly TimeSpan PollPeriod = TimeSpan.FromMilliseconds(20);
 
     private readonly string _binaries, _data;
@@ -86,7 +86,7 @@ public sealed class PostgresServer : IAsyncDisposable
         long started = TimeProvider.System.GetTimestamp();
         while (!await SucceedsAsync(Path.Combine(_binaries, "pg_isready"), "-q", "-h", Directory))
         {
-            if (_guard.HasExited || TimeProvider.System.GetElapsedTime(started) > Patience)
+            if (_guard.HasExited || TimeProvider.System.GetElapsedTime(started) > WaitTimeout)
                 throw new InvalidOperationException("PostgreSQL did not start.");
             await Task.Delay(PollPeriod);   // each poll starts a process that competes with the server for CPU
         }
@@ -98,7 +98,7 @@ public sealed class PostgresServer : IAsyncDisposable
     {
         if (_guard is not { } guard) return;
         await guard.StandardInput.WriteLineAsync(crash ? "QUIT" : "INT");
-        await guard.WaitForExitAsync().WaitAsync(Patience);
+        await guard.WaitForExitAsync().WaitAsync(WaitTimeout);
         guard.Dispose();
         _guard = null;
     }

@@ -55,9 +55,10 @@ internal sealed class SocketClient(ClientWebSocket socket) : IDisposable
 
     public async Task<BlockId> NextHeadAsync(string id)
     {
-        JsonNode told = await ReadAsync();
-        Assert.Equal(("eth_subscription", id), ((string)told["method"]!, (string)told["params"]!["subscription"]!));
-        JsonNode head = told["params"]!["result"]!;
+        JsonNode notification = await ReadAsync();
+        Assert.Equal(
+            ("eth_subscription", id), ((string)notification["method"]!, (string)notification["params"]!["subscription"]!));
+        JsonNode head = notification["params"]!["result"]!;
         Assert.True(Hash32.TryParse((string)head["hash"]!, out Hash32 hash));
         return new BlockId(Convert.ToUInt64((string)head["number"]!, 16), hash);
     }

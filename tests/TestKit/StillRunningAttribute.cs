@@ -38,7 +38,7 @@ internal sealed class StillRunningAttribute : BeforeAfterTestAttribute
             _ =>
             {
                 TimeSpan passed = TimeProvider.System.GetElapsedTime(started);
-                Say(output, passed);
+                Print(output, passed);
                 if (passed > s_max) context.CancelCurrentTest();
             },
             null,
@@ -52,7 +52,7 @@ internal sealed class StillRunningAttribute : BeforeAfterTestAttribute
         if (_timers.TryRemove(test.UniqueID, out ITimer? timer)) timer.Dispose();
     }
 
-    private static void Say(Xunit.ITestOutputHelper output, TimeSpan passed)
+    private static void Print(Xunit.ITestOutputHelper output, TimeSpan passed)
     {
         try
         {

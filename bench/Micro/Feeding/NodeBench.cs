@@ -62,7 +62,7 @@ internal static class NodeBench
         using IHost host = builder.Build();
         await host.StartAsync();
         IGrainFactory grains = host.Services.GetRequiredService<IGrainFactory>();
-        await HearAsync(grains, chain, blocks[count - 1]);
+        await GossipAsync(grains, chain, blocks[count - 1]);
 
         Dictionary<string, BlockId> byHash = blocks.ToDictionary(static b => b.Hash.ToString(), static b => b.Id);
         string tip = blocks[count - 1].Hash.ToString();
@@ -77,7 +77,7 @@ internal static class NodeBench
         await ConfigureAsync(grains, chain, "first", first);
         await atTip.Task;
         double rate = count / Stopwatch.GetElapsedTime(began).TotalSeconds;
-        Say($"to the tip: {rate:F0} blocks/s of {blocks.Average(static b => b.Wire.Length) / 1_000:F0} kB");
+        Print($"to the tip: {rate:F0} blocks/s of {blocks.Average(static b => b.Wire.Length) / 1_000:F0} kB");
 
         long before = GC.GetTotalMemory(forceFullCollection: true);
         string last = blocks[^1].Hash.ToString();
@@ -96,12 +96,12 @@ internal static class NodeBench
         foreach (StoredBlock block in blocks.AsEnumerable().Skip(count))
         {
             await AppendAsync(store, [block]);
-            await HearAsync(grains, chain, block);
+            await GossipAsync(grains, chain, block);
         }
 
         haveAll.Wait();
         long after = GC.GetTotalMemory(forceFullCollection: true);
-        Say($"memory of {nodes - 1} more nodes: {(after - before) / 1e6:F1} MB of heap");
+        Print($"memory of {nodes - 1} more nodes: {(after - before) / 1e6:F1} MB of heap");
         await host.StopAsync();
         foreach (QuickEngine engine in others) engine.Dispose();
     }
@@ -112,10 +112,10 @@ internal static class NodeBench
     private static async Task AppendAsync(DataDirectory store, StoredBlock[] blocks) => await store.Blocks.AppendAsync(
         [.. blocks.Select(static b => new AppendItem(b, TrustRank.Signed))], CancellationToken.None);
 
-    private static Task HearAsync(IGrainFactory grains, ChainSpec chain, StoredBlock block) =>
+    private static Task GossipAsync(IGrainFactory grains, ChainSpec chain, StoredBlock block) =>
         grains.GetHeads(chain.ChainId).ReportGossip(
         new GossipedBlocks(
             [new GossipedBlock(new L2BlockRef(block.Id, block.ParentHash, block.Timestamp, null, 0), true, true)], 1, "bench"));
 
-    private static void Say(FormattableString line) => Console.WriteLine(line.ToString(CultureInfo.InvariantCulture));
+    private static void Print(FormattableString line) => Console.WriteLine(line.ToString(CultureInfo.InvariantCulture));
 }

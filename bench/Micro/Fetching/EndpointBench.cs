@@ -43,16 +43,16 @@ internal static class EndpointBench
             (last, bytes) = (block.Facts.Id, bytes + json.Length);
         }
 
-        Say($"{blocks} blocks of {bytes / blocks / 1_000} kB in JSON, answers after {delay.TotalMilliseconds} ms");
+        Print($"{blocks} blocks of {bytes / blocks / 1_000} kB in JSON, answers after {delay.TotalMilliseconds} ms");
         await using RpcEndpoint endpoint = new(chain.Spec.ChainId, answers.GetValueOrDefault) { Delay = () => Task.Delay(delay) };
         double single = await OneByOneAsync(endpoint.Url, chain.Spec);
         double many = await FetchAsync(endpoint.Url, chain, last);
-        Say($"one at a time: {single:F1} blocks/s");
-        Say($"silo: {many:F0} blocks/s, stored, {many / single:F0} times as many");
+        Print($"one at a time: {single:F1} blocks/s");
+        Print($"silo: {many:F0} blocks/s, stored, {many / single:F0} times as many");
         return 0;
     }
 
-    private static void Say(FormattableString line) => Console.WriteLine(line.ToString(CultureInfo.InvariantCulture));
+    private static void Print(FormattableString line) => Console.WriteLine(line.ToString(CultureInfo.InvariantCulture));
 
     private static byte[] ToJson(SampleBlock block)
     {

@@ -67,7 +67,7 @@ internal static class ExecutionBench
         }
     }
 
-    private static void Say(FormattableString line) => Console.WriteLine(line.ToString(CultureInfo.InvariantCulture));
+    private static void Print(FormattableString line) => Console.WriteLine(line.ToString(CultureInfo.InvariantCulture));
 
     private static async Task<BlockId> FillAsync(DataDirectory store, SampleChain chain, int blocks)
     {
@@ -89,7 +89,7 @@ internal static class ExecutionBench
             last = group[^1].Facts.Id;
         }
 
-        Say($"{blocks} blocks made; the store alone takes {blocks / storing.TotalSeconds:F0} blocks/s");
+        Print($"{blocks} blocks made; the store alone takes {blocks / storing.TotalSeconds:F0} blocks/s");
         return last;
     }
 
@@ -122,7 +122,7 @@ internal static class ExecutionBench
         }
 
         double rate = headers / Stopwatch.GetElapsedTime(began).TotalSeconds;
-        Say($"served: {rate:F0} headers/s, {HeadersAtOnce} at a time, the slowest in {longest.TotalMilliseconds:F0} ms");
+        Print($"served: {rate:F0} headers/s, {HeadersAtOnce} at a time, the slowest in {longest.TotalMilliseconds:F0} ms");
     }
 
     private static async Task FetchAsync(DataDirectory store, SampleChain chain, BlockId last, string enode)
@@ -146,9 +146,9 @@ internal static class ExecutionBench
         double rate = last.Number / Stopwatch.GetElapsedTime(began).TotalSeconds;
         worked = Environment.CpuUsage.TotalTime - worked;
         allocated = GC.GetTotalAllocatedBytes() - allocated;
-        Say($"{last.Number} blocks fetched by a silo: {rate:F0} blocks/s, stored");
+        Print($"{last.Number} blocks fetched by a silo: {rate:F0} blocks/s, stored");
         double time = worked.TotalMicroseconds / last.Number;
-        Say($"a block: {time:F0} µs CPU, {allocated / (long)last.Number} bytes of heap, both sides");
+        Print($"a block: {time:F0} µs CPU, {allocated / (long)last.Number} bytes of heap, both sides");
         await host.StopAsync();
     }
 

@@ -23,7 +23,7 @@ internal static class StateBench
         if (args is [TakingRun.Name, .. string[] rest]) return await TakingRun.RunAsync(rest);
         int leaves = args.Length > 0 ? int.Parse(args[0], CultureInfo.InvariantCulture) : 1_000_000;
         double less = await MeasureAsync(leaves / Less), all = await MeasureAsync(leaves);
-        Say($"time beside that of a {Less}th: {all / less:F1}");
+        Print($"time beside that of a {Less}th: {all / less:F1}");
         return 0;
     }
 
@@ -33,15 +33,15 @@ internal static class StateBench
         try
         {
             SampleState state = new(leaves);
-            Say($"{state.Accounts:N0} accounts, {state.Slots:N0} slots");
+            Print($"{state.Accounts:N0} accounts, {state.Slots:N0} slots");
             await using GivingSide giving = await GivingSide.StartAsync(Path.Combine(root, "giving"), state);
             string taking = Path.Combine(root, "taking");
             (double seconds, double processor, long items, long bytes, long memory) = await TakingRun.StartAsync(taking, giving);
             await VerifyAsync(taking, giving.Root.Root, state);
-            Say($"  {items:N0} nodes and codes, {bytes / 1e6:F0} MB, in {seconds:F1} s: {items / seconds:N0}/s");
-            Say($"  processor time of the fetching process: {1e6 * processor / items:F1} µs each");
-            Say($"  bytes fetched over bytes used: {(double)giving.Given / bytes:F3}; {giving.Forged:N0} were forged");
-            Say($"  peak resident memory of the fetching process: {memory / 1e6:F0} MB");
+            Print($"  {items:N0} nodes and codes, {bytes / 1e6:F0} MB, in {seconds:F1} s: {items / seconds:N0}/s");
+            Print($"  processor time of the fetching process: {1e6 * processor / items:F1} µs each");
+            Print($"  bytes fetched over bytes used: {(double)giving.Given / bytes:F3}; {giving.Forged:N0} were forged");
+            Print($"  peak resident memory of the fetching process: {memory / 1e6:F0} MB");
             return seconds;
         }
         finally
@@ -70,5 +70,5 @@ internal static class StateBench
             throw new InvalidOperationException($"{walk.Fault} There are {leaves} accounts and slots.");
     }
 
-    private static void Say(FormattableString line) => Console.WriteLine(line.ToString(CultureInfo.InvariantCulture));
+    private static void Print(FormattableString line) => Console.WriteLine(line.ToString(CultureInfo.InvariantCulture));
 }

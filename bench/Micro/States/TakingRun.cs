@@ -36,10 +36,11 @@ internal static class TakingRun
             RedirectStandardOutput = true,
         };
         using Process process = Process.Start(start)!;
-        string[] told = (await process.StandardOutput.ReadToEndAsync()).Split(' ');
+        string[] outputFields = (await process.StandardOutput.ReadToEndAsync()).Split(' ');
         await process.WaitForExitAsync();
-        if (process.ExitCode != 0) throw new InvalidOperationException($"The state did not come: {string.Join(' ', told)}");
-        long[] numbers = [.. told.Select(static t => long.Parse(t, CultureInfo.InvariantCulture))];
+        if (process.ExitCode != 0)
+            throw new InvalidOperationException($"The state did not come: {string.Join(' ', outputFields)}");
+        long[] numbers = [.. outputFields.Select(static t => long.Parse(t, CultureInfo.InvariantCulture))];
         return (numbers[0] / 1_000.0, numbers[1] / 1_000.0, numbers[2], numbers[3], numbers[4]);
     }
 

@@ -152,11 +152,11 @@ public sealed class GatewayTarget : IAsyncLifetime
     {
         long started = Stopwatch.GetTimestamp();
         using HttpClient client = NewClient(Admin);
-        using CancellationTokenSource patience = CancellationTokenSource.CreateLinkedTokenSource(Ct);
-        patience.CancelAfter(TestTime.Max);
+        using CancellationTokenSource timeout = CancellationTokenSource.CreateLinkedTokenSource(Ct);
+        timeout.CancelAfter(TestTime.Max);
         foreach (string path in (string[])["/v1/status", "/v1/chains/demo/blocks/3", "/readyz"])
         {
-            using HttpResponseMessage response = await client.GetAsync(path, patience.Token);
+            using HttpResponseMessage response = await client.GetAsync(path, timeout.Token);
             Assert.True(
                 response.IsSuccessStatusCode,
                 $"{path}: {(int)response.StatusCode} {await response.Content.ReadAsStringAsync(Ct)}");
@@ -165,7 +165,7 @@ public sealed class GatewayTarget : IAsyncLifetime
         using StringContent call = new(
             """{"jsonrpc":"2.0","id":1,"method":"eth_getBlockByNumber","params":["0x3",true]}""",
             new MediaTypeHeaderValue("application/json"));
-        using HttpResponseMessage answer = await client.PostAsync(Rpc, call, patience.Token);
+        using HttpResponseMessage answer = await client.PostAsync(Rpc, call, timeout.Token);
         Assert.Equal("0x3", (string?)JsonNode.Parse(await answer.Content.ReadAsStringAsync(Ct))!["result"]!["number"]);
         return Stopwatch.GetElapsedTime(started).TotalSeconds;
     }

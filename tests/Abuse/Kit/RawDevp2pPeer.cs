@@ -53,18 +53,18 @@ internal sealed class RawDevp2pPeer : IDisposable
     /// <summary>Connects and becomes a peer, as a client that has only genesis. Returns null if the target rejects it.</summary>
     public static async Task<RawDevp2pPeer?> JoinAsync(Target target, IPAddress source)
     {
-        if (await ConnectAsync(target, source) is not { } stranger) return null;
+        if (await ConnectAsync(target, source) is not { } untrusted) return null;
         try
         {
-            if (await stranger.Script.TryGreetAsync(s_eth) is not null)
+            if (await untrusted.Script.TryGreetAsync(s_eth) is not null)
             {
                 byte[] rollup = await File.ReadAllBytesAsync(target.Rollup, Ct);
                 Assert.True(RollupConfig.TryRead(rollup, out ChainSpec? chain, out string? error), error);
                 Assert.True(ForkList.TryCreate(chain, out ForkList? forks));
                 EthStatus status = new EthChain(chain.ChainId, forks).StatusOf(
                     new ServedBlockRange(chain.Genesis.Number, chain.Genesis.Number, chain.Genesis.Hash, chain.GenesisTime));
-                await stranger.SendAsync(EthMessageId.Status, status.ToRlp());
-                if ((await stranger.Script.ReadAsync()).Id == FirstId) return stranger;
+                await untrusted.SendAsync(EthMessageId.Status, status.ToRlp());
+                if ((await untrusted.Script.ReadAsync()).Id == FirstId) return untrusted;
             }
         }
         catch (Exception e) when (e is IOException or InvalidOperationException)
@@ -72,7 +72,7 @@ internal sealed class RawDevp2pPeer : IDisposable
             // The target closed the connection.
         }
 
-        stranger.Dispose();
+        untrusted.Dispose();
         return null;
     }
 

@@ -53,20 +53,20 @@ internal sealed class RawLibp2pPeer : IDisposable
     /// </summary>
     public static async Task<RawLibp2pPeer?> SecureAsync(IPEndPoint target, IPAddress source, CancellationToken cancellationToken)
     {
-        if (await ConnectAsync(target, source, cancellationToken) is not { } stranger) return null;
-        NetworkStream transport = new(stranger._socket, ownsSocket: false);
+        if (await ConnectAsync(target, source, cancellationToken) is not { } untrusted) return null;
+        NetworkStream transport = new(untrusted._socket, ownsSocket: false);
         if ((await MultistreamSelect.DialAsync(transport, [NoiseUpgrade.ProtocolId], cancellationToken)).IsSelected)
         {
             NoiseResult noise = await NoiseUpgrade.DialAsync(
-                transport, stranger._identity, null, [YamuxSession.ProtocolId], cancellationToken);
+                transport, untrusted._identity, null, [YamuxSession.ProtocolId], cancellationToken);
             if (noise.IsOk)
             {
-                stranger._channel = noise.Channel;
-                return stranger;
+                untrusted._channel = noise.Channel;
+                return untrusted;
             }
         }
 
-        stranger.Dispose();
+        untrusted.Dispose();
         return null;
     }
 
@@ -113,10 +113,10 @@ internal sealed class RawLibp2pPeer : IDisposable
     /// <returns>True once the target has announced its topics; false if it closes the connection first.</returns>
     public async Task<bool> TryGossipAsync(CancellationToken cancellationToken)
     {
-        TaskCompletionSource<bool> heard = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        TaskCompletionSource<bool> received = new(TaskCreationOptions.RunContinuationsAsynchronously);
         if (!await TryOpenAsync(1, "/meshsub/1.2.0", [], cancellationToken)) return false;
-        _ = ListenAsync(heard, cancellationToken);
-        return await heard.Task;
+        _ = ListenAsync(received, cancellationToken);
+        return await received.Task;
     }
 
     /// <summary>Reads and discards data until the target closes the connection. Returns the number of bytes read.</summary>
@@ -148,7 +148,7 @@ internal sealed class RawLibp2pPeer : IDisposable
         _identity.Dispose();
     }
 
-    private async Task ListenAsync(TaskCompletionSource<bool> heard, CancellationToken cancellationToken)
+    private async Task ListenAsync(TaskCompletionSource<bool> received, CancellationToken cancellationToken)
     {
         byte[] rest = [];
         try
@@ -160,7 +160,7 @@ internal sealed class RawLibp2pPeer : IDisposable
                 {
                     int end = YamuxHeader.Size + (frame.Type == YamuxType.Data ? (int)frame.Length : 0);
                     if (rest.Length < end) break;
-                    if (rest.AsSpan(..end).IndexOf("/optimism/"u8) >= 0) heard.TrySetResult(true);
+                    if (rest.AsSpan(..end).IndexOf("/optimism/"u8) >= 0) received.TrySetResult(true);
                     else if (AnswerTo(frame, rest[..end]) is { } answer) await TrySendAsync(answer, cancellationToken);
                     rest = rest[end..];
                 }
@@ -172,7 +172,7 @@ internal sealed class RawLibp2pPeer : IDisposable
         }
         finally
         {
-            heard.TrySetResult(false);
+            received.TrySetResult(false);
         }
     }
 

@@ -89,9 +89,9 @@ public sealed class Target : IAsyncLifetime
         await AskAsync(_honest, 1);
         int open;
         using (PeerIdentity identity = PeerIdentity.Create(KeyType.Ed25519))
-        await using (Swarm newcomer = NewSwarm(identity))
+        await using (Swarm newPeer = NewSwarm(identity))
         {
-            await AskAsync(newcomer, 9);
+            await AskAsync(newPeer, 9);
             open = Figures.Sockets;
         }
 
@@ -112,7 +112,7 @@ public sealed class Target : IAsyncLifetime
     internal Task<double> AskAsConnectedAsync() => AskAsync(_honest, 7);
 
     /// <summary>Fails unless a new peer connects and gets a block. Returns the elapsed seconds.</summary>
-    internal async Task<double> AskAsNewcomerAsync()
+    internal async Task<double> RequestAsNewPeerAsync()
     {
         using PeerIdentity identity = PeerIdentity.Create(KeyType.Ed25519);
         await using Swarm swarm = NewSwarm(identity);
@@ -124,13 +124,13 @@ public sealed class Target : IAsyncLifetime
     /// </summary>
     internal async Task AssertUnharmedAsync(string during = "")
     {
-        double connected = await AskAsConnectedAsync(), newcomer = await AskAsNewcomerAsync();
+        double connected = await AskAsConnectedAsync(), newPeer = await RequestAsNewPeerAsync();
         ProcessStats before = Figures;
         ProcessStats figures = await WhenAsync(
             f => f.Sockets <= _base.Sockets + SocketsMore && f.Memory <= _base.Memory + MemoryLeftMax);
         TestContext.Current.TestOutputHelper!.WriteLine(string.Create(
             CultureInfo.InvariantCulture,
-            $"served after {connected:0.000} s (connected) and {newcomer:0.000} s (new peer); at the start {_base}; "
+            $"served after {connected:0.000} s (connected) and {newPeer:0.000} s (new peer); at the start {_base}; "
                 + $"at the end of the abuse {before}; then {figures}. {during}"));
         Assert.True(figures.Sockets <= _base.Sockets + SocketsMore, $"{figures.Sockets} sockets, {_base.Sockets} at the start");
         Assert.True(
@@ -170,7 +170,7 @@ public sealed class Target : IAsyncLifetime
         long started = Stopwatch.GetTimestamp();
         while (true)
         {
-            if (await RawLibp2pPeer.SecureAsync(EndPoint, source, Ct) is { } stranger) return stranger;
+            if (await RawLibp2pPeer.SecureAsync(EndPoint, source, Ct) is { } untrusted) return untrusted;
             Assert.True(Stopwatch.GetElapsedTime(started) < TestTime.Max, $"{source} was not let in.");
             await Task.Delay(TimeSpan.FromMilliseconds(50), Ct);
         }

@@ -50,13 +50,13 @@ public sealed class LaterFieldsTests
     [InlineData("7dcb0102c8c4018213 88c20207", false)]   // for another block
     [InlineData("7dcb0201c8c4018213 88c20207", false)]   // unknown version
     [InlineData("7dc0", false)]
-    public void Receipts_include_the_sequencer_gas_refund(string last, bool isTold)
+    public void Receipts_include_the_sequencer_gas_refund(string last, bool isReported)
     {
         byte[] refunds = Convert.FromHexString(last.Replace(" ", "", StringComparison.Ordinal));
         Write(null, refunds, out JsonArray receipts, out _);
         Assert.True(receipts.Count > 3);
         Assert.Equal(
-            isTold ? [null, "0x1388", "0x7", null] : new string?[4],
+            isReported ? [null, "0x1388", "0x7", null] : new string?[4],
             receipts.Take(4).Select(static r => (string?)r!["opGasRefund"]));
     }
 

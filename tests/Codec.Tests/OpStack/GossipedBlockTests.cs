@@ -58,34 +58,34 @@ public sealed class GossipedBlockTests
     public void Message_is_valid_from_five_seconds_early_to_one_minute_late()
     {
         byte[] message = Sequencer.ToMessage(Block);
-        Assert.Equal(GossipRule.None, Judge(message, Now + 60));
-        Assert.Equal(GossipRule.TooOld, Judge(message, Now + 61));
-        Assert.Equal(GossipRule.None, Judge(message, Now - 5));
-        Assert.Equal(GossipRule.TooEarly, Judge(message, Now - 6));
+        Assert.Equal(GossipRule.None, Validate(message, Now + 60));
+        Assert.Equal(GossipRule.TooOld, Validate(message, Now + 61));
+        Assert.Equal(GossipRule.None, Validate(message, Now - 5));
+        Assert.Equal(GossipRule.TooEarly, Validate(message, Now - 6));
     }
 
     [Fact]
     public void First_violated_rule_is_reported()
     {
         byte[] ssz = Block.Ssz, signature = Sequencer.Sign(ssz);
-        Assert.Equal(GossipRule.BadLength, Judge([], Now));
-        Assert.Equal(GossipRule.BadLength, Judge([0xff, 0xff, 0xff, 0xff, 0xff, 0xff], Now));
-        Assert.Equal(GossipRule.TooLarge, Judge(Compress(new byte[PayloadByNumber.SizeMax + 1]), Now));
-        Assert.Equal(GossipRule.TooShort, Judge(Compress(new byte[BlockSignature.Size]), Now));
+        Assert.Equal(GossipRule.BadLength, Validate([], Now));
+        Assert.Equal(GossipRule.BadLength, Validate([0xff, 0xff, 0xff, 0xff, 0xff, 0xff], Now));
+        Assert.Equal(GossipRule.TooLarge, Validate(Compress(new byte[PayloadByNumber.SizeMax + 1]), Now));
+        Assert.Equal(GossipRule.TooShort, Validate(Compress(new byte[BlockSignature.Size]), Now));
         byte[] cut = Sequencer.ToMessage(Block);
-        Assert.Equal(GossipRule.BadSnappy, Judge(cut[..^3], Now));
+        Assert.Equal(GossipRule.BadSnappy, Validate(cut[..^3], Now));
         Assert.Equal(
             GossipRule.NoSigner, new GossipedBlockReader(Chain.Spec).Read(
                 Sequencer.ToMessage(Block), Block.Facts.Version, default, Now, out _, out _));
-        using SampleSequencer stranger = new(SampleChainOptions.DefaultChainId, seed: 2), elsewhere = new(10);
-        Assert.Equal(GossipRule.WrongSigner, Judge(stranger.ToMessage(Block), Now));
-        Assert.Equal(GossipRule.WrongSigner, Judge(elsewhere.ToMessage(Block), Now));
-        Assert.Equal(GossipRule.BadPayload, Judge(Sign(ssz[..200]), Now));
+        using SampleSequencer otherSigner = new(SampleChainOptions.DefaultChainId, seed: 2), elsewhere = new(10);
+        Assert.Equal(GossipRule.WrongSigner, Validate(otherSigner.ToMessage(Block), Now));
+        Assert.Equal(GossipRule.WrongSigner, Validate(elsewhere.ToMessage(Block), Now));
+        Assert.Equal(GossipRule.BadPayload, Validate(Sign(ssz[..200]), Now));
 
         byte[] forged = [.. ssz];
         forged[32 + 60] ^= 1;   // the state root
-        Assert.Equal(GossipRule.WrongHash, Judge(Sign(forged), Now));
-        Assert.Equal(GossipRule.None, Judge(SampleSequencer.Pack(signature, ssz), Now));
+        Assert.Equal(GossipRule.WrongHash, Validate(Sign(forged), Now));
+        Assert.Equal(GossipRule.None, Validate(SampleSequencer.Pack(signature, ssz), Now));
     }
 
     /// <summary>Jovian may be active on the chain but missing from our configuration.</summary>
@@ -124,7 +124,8 @@ public sealed class GossipedBlockTests
     public void Every_truncation_of_a_message_is_rejected()
     {
         byte[] message = Sequencer.ToMessage(Block);
-        for (int length = 0; length < message.Length; length++) Assert.NotEqual(GossipRule.None, Judge(message[..length], Now));
+        for (int length = 0; length < message.Length; length++)
+            Assert.NotEqual(GossipRule.None, Validate(message[..length], Now));
     }
 
     [Fact]
@@ -149,7 +150,7 @@ public sealed class GossipedBlockTests
         Assert.Equal(raw[..GossipedBlockReader.IdSize], IdOf("a", [0xff, 0xff]));
     }
 
-    private static GossipRule Judge(byte[] data, long now) =>
+    private static GossipRule Validate(byte[] data, long now) =>
         new GossipedBlockReader(Chain.Spec).Read(data, Block.Facts.Version, Signers, now, out _, out _);
 
     private static byte[] Sign(byte[] ssz) => SampleSequencer.Pack(Sequencer.Sign(ssz), ssz);

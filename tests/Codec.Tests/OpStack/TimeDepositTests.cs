@@ -46,9 +46,9 @@ public sealed class TimeDepositTests
     [Fact]
     public void Block_is_accepted_if_its_second_transaction_carries_its_time()
     {
-        for (ulong number = 1; number < FirstOfDenim; number++) Assert.Equal(GossipRule.None, Judge(number));
+        for (ulong number = 1; number < FirstOfDenim; number++) Assert.Equal(GossipRule.None, Validate(number));
         for (ulong number = FirstOfDenim; number < 20; number++)
-            Assert.Equal(GossipRule.None, Judge(number, Deposit(number, (int)((number - FirstOfDenim) % 5 * 200))));
+            Assert.Equal(GossipRule.None, Validate(number, Deposit(number, (int)((number - FirstOfDenim) % 5 * 200))));
     }
 
     [Fact]
@@ -56,31 +56,31 @@ public sealed class TimeDepositTests
     {
         const ulong number = FirstOfDenim + 7;   // 1.4 s after the first one
         byte[] right = Deposit(number, 400), user = [2, 0xc0];
-        Assert.Equal(GossipRule.None, Judge(number, right, user));
-        Assert.Equal(GossipRule.TimeDeposit, Judge(number));
-        Assert.Equal(GossipRule.TimeDeposit, Judge(number, user, right));
-        Assert.Equal(GossipRule.TimeDeposit, Judge(number, right, right));
-        Assert.Equal(GossipRule.TimeDeposit, Judge(number, Deposit(number, 600)));
-        Assert.Equal(GossipRule.TimeDeposit, Judge(number, Deposit(number + 5, 400)));
-        Assert.Equal(GossipRule.TimeDeposit, Judge(FirstOfDenim - 1, Deposit(FirstOfDenim - 1, 0)));
+        Assert.Equal(GossipRule.None, Validate(number, right, user));
+        Assert.Equal(GossipRule.TimeDeposit, Validate(number));
+        Assert.Equal(GossipRule.TimeDeposit, Validate(number, user, right));
+        Assert.Equal(GossipRule.TimeDeposit, Validate(number, right, right));
+        Assert.Equal(GossipRule.TimeDeposit, Validate(number, Deposit(number, 600)));
+        Assert.Equal(GossipRule.TimeDeposit, Validate(number, Deposit(number + 5, 400)));
+        Assert.Equal(GossipRule.TimeDeposit, Validate(FirstOfDenim - 1, Deposit(FirstOfDenim - 1, 0)));
         for (int i = 0; i < right.Length; i++)
         {
             byte[] changed = [.. right];
             changed[i] ^= 1;
-            Assert.Equal(GossipRule.TimeDeposit, Judge(number, changed));
+            Assert.Equal(GossipRule.TimeDeposit, Validate(number, changed));
         }
     }
 
     [Fact]
     public void Block_whose_timestamp_does_not_match_its_height_is_rejected() => Assert.Equal(
-        GossipRule.TimeDeposit, Judge(Chain, FirstOfDenim, Chain.TimestampOf(FirstOfDenim) + 1, Deposit(FirstOfDenim, 0)));
+        GossipRule.TimeDeposit, Validate(Chain, FirstOfDenim, Chain.TimestampOf(FirstOfDenim) + 1, Deposit(FirstOfDenim, 0)));
 
     [Fact]
     public void Other_chains_may_have_any_deposits()
     {
         ChainSpec other = new(
             Chain.ChainId, Chain.Genesis, Genesis, default, ForkSchedule.FromGenesis(Fork.Lagoon), new BlockTime(0, 2_000));
-        Assert.Equal(GossipRule.None, Judge(other, 3, Genesis + 6, Deposit(3, 0), Deposit(3, 0)));
+        Assert.Equal(GossipRule.None, Validate(other, 3, Genesis + 6, Deposit(3, 0), Deposit(3, 0)));
     }
 
     private static byte[] Deposit(ulong number, int milliseconds)
@@ -90,10 +90,10 @@ public sealed class TimeDepositTests
         return deposit;
     }
 
-    private static GossipRule Judge(ulong number, params byte[][] behindTheFirst) =>
-        Judge(Chain, number, Chain.TimestampOf(number), behindTheFirst);
+    private static GossipRule Validate(ulong number, params byte[][] behindTheFirst) =>
+        Validate(Chain, number, Chain.TimestampOf(number), behindTheFirst);
 
-    private static GossipRule Judge(ChainSpec chain, ulong number, ulong timestamp, params byte[][] behindTheFirst)
+    private static GossipRule Validate(ChainSpec chain, ulong number, ulong timestamp, params byte[][] behindTheFirst)
     {
         ExecutionPayload payload = new() { BlockNumber = number, Timestamp = timestamp };
         payload.Transactions.Add(new byte[] { L1Attributes.DepositType });

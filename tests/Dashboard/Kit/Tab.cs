@@ -41,10 +41,10 @@ internal sealed class Tab : IAsyncDisposable
         new LocatorAssertionsToBeHiddenOptions { Timeout = Browser.PatienceMs });
 
     /// <summary>Opens a form and fills its fields, by their names.</summary>
-    public async Task FillAsync(string wish, params (string Name, string? Value)[] fields)
+    public async Task FillAsync(string form, params (string Name, string? Value)[] fields)
     {
         await Page.ClickAsync("#open-add");
-        await Page.ClickAsync($"[data-choose={wish}]");
+        await Page.ClickAsync($"[data-choose={form}]");
         foreach ((string name, string? value) in fields)
         {
             ILocator field = Page.Locator($"#w-{name}");

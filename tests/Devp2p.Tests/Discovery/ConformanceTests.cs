@@ -29,7 +29,7 @@ public sealed class ConformanceTests : IDisposable
     public void Ping_with_a_request_id_of_nine_bytes_is_not_answered()
     {
         using ScriptedPeer peer = new(2, _node.Record);
-        Heard challenge = Assert.Single(Send(peer, "127.0.0.1:4000", Ping(Id)));
+        ReceivedPacket challenge = Assert.Single(Send(peer, "127.0.0.1:4000", Ping(Id)));
         Assert.Empty(Send(peer, "127.0.0.1:4000", [1, 0xcb, 0x89, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1], challenge));
     }
 
@@ -39,7 +39,7 @@ public sealed class ConformanceTests : IDisposable
         using ScriptedPeer peer = new(2, _node.Record);
         CheckPong(Request(peer, "127.0.0.1:4000", Ping(Id)), "127.0.0.1:4000");
 
-        Heard challenge = Assert.Single(Send(peer, "127.0.0.2:4000", Ping(Id)));
+        ReceivedPacket challenge = Assert.Single(Send(peer, "127.0.0.2:4000", Ping(Id)));
         Assert.Equal(PacketFlag.WhoAreYou, challenge.Flag);
         CheckPong(Assert.Single(Send(peer, "127.0.0.2:4000", Ping(Id), challenge)), "127.0.0.2:4000");
 
@@ -51,8 +51,8 @@ public sealed class ConformanceTests : IDisposable
     public void Pending_challenge_is_repeated_and_an_expired_one_is_replaced()
     {
         using ScriptedPeer peer = new(2, _node.Record);
-        Heard first = Assert.Single(Send(peer, "127.0.0.1:4000", Ping(Id)));
-        Heard second = Assert.Single(Send(peer, "127.0.0.1:4000", Ping(Id)));
+        ReceivedPacket first = Assert.Single(Send(peer, "127.0.0.1:4000", Ping(Id)));
+        ReceivedPacket second = Assert.Single(Send(peer, "127.0.0.1:4000", Ping(Id)));
         Assert.Equal(first.Head, second.Head);
         Assert.Equal(first.Nonce, second.Nonce);
 
@@ -69,7 +69,7 @@ public sealed class ConformanceTests : IDisposable
         {
             byte[] start = Convert.FromHexString(id == default ? "05d0808d" : "05d484000000078d");
             byte[] request = [.. start, .. "test-protocol"u8, 0x80];
-            Heard answer = Request(peer, "127.0.0.1:4000", request);
+            ReceivedPacket answer = Request(peer, "127.0.0.1:4000", request);
             Assert.Equal((MessageType.TalkResponse, id), (answer.Type, answer.Open().Id));
             Assert.Equal(0x80, answer.Message[^1]);
         }
@@ -120,7 +120,7 @@ public sealed class ConformanceTests : IDisposable
 
     private static byte[] FindNode(params int[] distances) => MessageWriter.FindNode(Id, distances);
 
-    private static void CheckPong(Heard answer, string address)
+    private static void CheckPong(ReceivedPacket answer, string address)
     {
         MessageReader pong = answer.Open();
         Assert.Equal((MessageType.Pong, Id), (pong.Type, pong.Id));
@@ -129,7 +129,7 @@ public sealed class ConformanceTests : IDisposable
         Assert.Equal(address, seen.ToString());
     }
 
-    private static List<string> Records(Heard answer)
+    private static List<string> Records(ReceivedPacket answer)
     {
         MessageReader nodes = answer.Open();
         Assert.Equal(MessageType.Nodes, nodes.Type);
@@ -148,13 +148,13 @@ public sealed class ConformanceTests : IDisposable
     }
 
     /// <summary>Sends a request, performs a handshake if challenged, and returns the response.</summary>
-    private Heard Request(ScriptedPeer peer, string from, byte[] message)
+    private ReceivedPacket Request(ScriptedPeer peer, string from, byte[] message)
     {
-        Heard answer = Assert.Single(Send(peer, from, message));
+        ReceivedPacket answer = Assert.Single(Send(peer, from, message));
         return answer.Flag == PacketFlag.WhoAreYou ? Assert.Single(Send(peer, from, message, answer)) : answer;
     }
 
-    private Heard[] Send(ScriptedPeer peer, string from, byte[] message, Heard? challenge = null)
+    private ReceivedPacket[] Send(ScriptedPeer peer, string from, byte[] message, ReceivedPacket? challenge = null)
     {
         UdpAddress address = UdpAddress.From(IPEndPoint.Parse(from));
         List<Datagram> sent = _node.Receive(new Datagram(address, _node.Address, peer.Write(message, challenge)), _now);

@@ -114,23 +114,23 @@ public class DecisionTests
     [Fact]
     public void New_blocks_are_announced_periodically_and_removed_blocks_immediately()
     {
-        EthRange told = new(100, 1_000, Node(1));
-        RangeUpdateSchedule news = new(told, 0);
+        EthRange announced = new(100, 1_000, Node(1));
+        RangeUpdateSchedule schedule = new(announced, 0);
         TimeSpan little = TimeSpan.FromSeconds(1), some = TimeSpan.FromSeconds(10), long_ = TimeSpan.FromMinutes(2);
-        Assert.False(news.ShouldSend(told, TimeSpan.FromDays(1)));
-        Assert.False(news.ShouldSend(told with { Latest = 1_031 }, some));
-        Assert.True(news.ShouldSend(told with { Latest = 1_031 }, long_));
-        Assert.False(news.ShouldSend(told with { Latest = 9_000 }, little));
-        Assert.True(news.ShouldSend(told with { Latest = 1_032 }, some));
-        Assert.True(news.ShouldSend(told with { Latest = 999 }, default));
-        Assert.True(news.ShouldSend(told with { LatestHash = Node(2) }, default));
-        Assert.False(news.ShouldSend(told with { Earliest = 101, Latest = 1_001 }, some));
-        Assert.True(news.ShouldSend(told with { Earliest = 140 }, some));
-        Assert.False(news.ShouldSend(told with { Earliest = 0 }, some));   // more than announced
+        Assert.False(schedule.ShouldSend(announced, TimeSpan.FromDays(1)));
+        Assert.False(schedule.ShouldSend(announced with { Latest = 1_031 }, some));
+        Assert.True(schedule.ShouldSend(announced with { Latest = 1_031 }, long_));
+        Assert.False(schedule.ShouldSend(announced with { Latest = 9_000 }, little));
+        Assert.True(schedule.ShouldSend(announced with { Latest = 1_032 }, some));
+        Assert.True(schedule.ShouldSend(announced with { Latest = 999 }, default));
+        Assert.True(schedule.ShouldSend(announced with { LatestHash = Node(2) }, default));
+        Assert.False(schedule.ShouldSend(announced with { Earliest = 101, Latest = 1_001 }, some));
+        Assert.True(schedule.ShouldSend(announced with { Earliest = 140 }, some));
+        Assert.False(schedule.ShouldSend(announced with { Earliest = 0 }, some));   // more than announced
 
-        news.MarkSent(told with { Latest = 1_032 }, 5);
-        Assert.False(news.ShouldSend(told with { Latest = 1_032 }, long_));
-        Assert.Equal(5, news.SentAt);
+        schedule.MarkSent(announced with { Latest = 1_032 }, 5);
+        Assert.False(schedule.ShouldSend(announced with { Latest = 1_032 }, long_));
+        Assert.Equal(5, schedule.SentAt);
     }
 
     [Theory]

@@ -40,7 +40,7 @@ internal sealed class NodeRig : IEthObserver, IAsyncDisposable
     public EthNode Node { get; }
 
     /// <summary>Observer notifications: a connected peer, or how a connection ended.</summary>
-    public ConcurrentQueue<object> Told { get; } = [];
+    public ConcurrentQueue<object> Notifications { get; } = [];
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
@@ -96,9 +96,9 @@ internal sealed class NodeRig : IEthObserver, IAsyncDisposable
         return (requestId, [.. items]);
     }
 
-    public void Connected(EthPeer peer) => Told.Enqueue(peer);
+    public void Connected(EthPeer peer) => Notifications.Enqueue(peer);
 
-    public void Ended(EthPeer peer, ConnectionEnd end) => Told.Enqueue(end);
+    public void Ended(EthPeer peer, ConnectionEnd end) => Notifications.Enqueue(end);
 
     public async ValueTask DisposeAsync()
     {

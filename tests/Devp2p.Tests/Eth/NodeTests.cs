@@ -43,7 +43,7 @@ public class NodeTests
         }
 
         Assert.Equal(DevnetBlocks.Last, bodies.Items.Count);
-        Assert.Same(peer, client.Told.First());
+        Assert.Same(peer, client.Notifications.First());
     }
 
     [Fact]
@@ -120,7 +120,7 @@ public class NodeTests
         await server.Node.DisposeAsync();
         await client.Node.DisposeAsync();
         Assert.Equal(new ConnectionEnd(EndCause.Disconnected, DisconnectReason.ClientQuitting), peer.End);
-        Assert.Equal([peer, peer.End!], client.Told);
+        Assert.Equal([peer, peer.End!], client.Notifications);
         Assert.Equal(client.Time.GetUtcNow().AddSeconds(35), client.Node.FindDialRecord(server.Key.PublicKey.Id)!.DialAfter);
     }
 
@@ -152,7 +152,7 @@ public class NodeTests
         Assert.Equal((1, DisconnectReason.SubprotocolError), (id, DisconnectMessage.Read(reason)));
         script.HangUp();
         Assert.Equal(expected, (await accepting).End!.Cause);
-        Assert.Empty(rig.Told);
+        Assert.Empty(rig.Notifications);
     }
 
     [Theory]
@@ -280,9 +280,9 @@ public class NodeTests
         Assert.Equal(EthOutcome.Ended, (await asking).Outcome);
         Assert.Equal(EndCause.HungUp, peer.End!.Cause);
 
-        (ScriptedPeer stranger, peer) = await rig.ConnectAsync();
-        await stranger.SendAsync(NodeRig.FirstId + (int)EthMessageId.Transactions, large);
-        Assert.Equal(DisconnectReason.BreachOfProtocol, await stranger.ReadReasonAsync());
+        (ScriptedPeer untrusted, peer) = await rig.ConnectAsync();
+        await untrusted.SendAsync(NodeRig.FirstId + (int)EthMessageId.Transactions, large);
+        Assert.Equal(DisconnectReason.BreachOfProtocol, await untrusted.ReadReasonAsync());
         Assert.Equal(EndCause.TooLarge, peer.End!.Cause);
     }
 

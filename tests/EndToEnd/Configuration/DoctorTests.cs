@@ -25,21 +25,21 @@ public sealed class DoctorTests : IDisposable
         Assert.True(RollupConfig.TryRead(await File.ReadAllBytesAsync(DevnetBlocks.Rollup, Token), out ChainSpec? chain, out _));
         await using RpcEndpoint source = new(DevnetBlocks.ChainId, DevnetBlocks.Find) { Method = DevnetOpNode.AnswerClosed };
         await using ScriptedEngine locked = new(chain), foreign = new(chain, chainId: 10);
-        string nobody = $"/ip4/127.0.0.1/tcp/{FreePort.Find()}/p2p/16Uiu2HAm26wEWvZ2veJ1wz7PqcWs4HhAfBXKsj7YQCuLsYvVcsSR";
+        string unreachable = $"/ip4/127.0.0.1/tcp/{FreePort.Find()}/p2p/16Uiu2HAm26wEWvZ2veJ1wz7PqcWs4HhAfBXKsj7YQCuLsYvVcsSR";
         await File.WriteAllTextAsync(_temp["wrong.hex"], new string('1', 64), Token);
         await File.WriteAllTextAsync(_temp["jwt.hex"], Convert.ToHexStringLower(foreign.JwtSecret), Token);
         SettingValues values = await ReadAsync($$"""
             { "dataDir": "/proc/opsync", "alerts": {
                 "webhook": "http://127.0.0.1:{{FreePort.Find()}}/SECRET",
                 "heartbeat": "http://127.0.0.1:{{FreePort.Find()}}/SECRET" },
-              "chains": [ { "rollup": "{{DevnetBlocks.Rollup}}", "source": "{{source.Url}}", "peers": [ "{{nobody}}" ] } ],
+              "chains": [ { "rollup": "{{DevnetBlocks.Rollup}}", "source": "{{source.Url}}", "peers": [ "{{unreachable}}" ] } ],
               "http": { "listen": "127.0.0.1:0" }, "p2p": { "listen": "none" }, "nodes": [
               { "name": "closed", "opNode": "{{source.Url}}" }, { "name": "copied", "opNode": "{{source.Url}}" },
               { "name": "locked", "engine": "{{locked.Url}}", "jwtSecret": "wrong.hex" },
               { "name": "foreign", "engine": "{{foreign.Url}}", "jwtSecret": "jwt.hex" } ] }
             """);
 
-        IReadOnlyList<CheckResult> trials = await DoctorCommand.RunChecksAsync(
+        IReadOnlyList<CheckResult> checkResults = await DoctorCommand.RunChecksAsync(
             values, TimeProvider.System, TimeSpan.Zero, sendsAlert: false, Token);
 
         Assert.Contains("--rpc.enable-admin", Of("node closed").FullText, StringComparison.Ordinal);
@@ -52,11 +52,11 @@ public sealed class DoctorTests : IDisposable
         Assert.Contains("connection refused", Of("webhook 127.0.0.1").FullText, StringComparison.Ordinal);
         Assert.Contains("connection refused", Of("heartbeat 127.0.0.1").FullText, StringComparison.Ordinal);
         const string twin = "'copied' is skipped: it has the same URL as 'closed'";
-        Assert.Contains(trials, static t => t.Text.Contains(twin, StringComparison.Ordinal));
-        Assert.DoesNotContain(trials, static t => t.FullText.Contains("SECRET", StringComparison.Ordinal));
-        Assert.All(trials.Where(static t => t.About is "clock" or "ports"), static t => Assert.Null(t.Level));
+        Assert.Contains(checkResults, static t => t.Text.Contains(twin, StringComparison.Ordinal));
+        Assert.DoesNotContain(checkResults, static t => t.FullText.Contains("SECRET", StringComparison.Ordinal));
+        Assert.All(checkResults.Where(static t => t.About is "clock" or "ports"), static t => Assert.Null(t.Level));
 
-        CheckResult Of(string about) => Assert.Single(trials, t => t.About == about && t.NeedsAction);
+        CheckResult Of(string about) => Assert.Single(checkResults, t => t.About == about && t.NeedsAction);
     }
 
     /// <summary>
@@ -76,12 +76,12 @@ public sealed class DoctorTests : IDisposable
               "chains": [ { "rollup": "{{DevnetBlocks.Rollup}}", "endpoints": [ "{{endpoint.Url}}" ] } ] }
             """);
 
-        IReadOnlyList<CheckResult> trials = await DoctorCommand.RunChecksAsync(
+        IReadOnlyList<CheckResult> checkResults = await DoctorCommand.RunChecksAsync(
             values, TimeProvider.System, TimeSpan.Zero, sendsAlert: true, Token);
 
-        CheckResult trial = Assert.Single(trials, static t => t.About.StartsWith("endpoint", StringComparison.Ordinal));
+        CheckResult trial = Assert.Single(checkResults, static t => t.About.StartsWith("endpoint", StringComparison.Ordinal));
         Assert.Contains("client is at block ", trial.Text, StringComparison.Ordinal);
-        Assert.Contains(trials, static t => t is { Level: null, Text: "Test notification delivered." });
+        Assert.Contains(checkResults, static t => t is { Level: null, Text: "Test notification delivered." });
         Assert.Equal(1, chat.Requests);
     }
 
@@ -100,12 +100,12 @@ public sealed class DoctorTests : IDisposable
               "nodes": [ { "name": "a", "opNode": "{{proxyd.Url}}" } ] }
             """);
 
-        IReadOnlyList<CheckResult> trials = await DoctorCommand.RunChecksAsync(
+        IReadOnlyList<CheckResult> checkResults = await DoctorCommand.RunChecksAsync(
             values, TimeProvider.System, TimeSpan.Zero, sendsAlert: false, Token);
 
-        CheckResult source = Assert.Single(trials, static t => t.About.StartsWith("source of", StringComparison.Ordinal));
+        CheckResult source = Assert.Single(checkResults, static t => t.About.StartsWith("source of", StringComparison.Ordinal));
         Assert.Contains($"op-node is at block {DevnetOpNode.Head}", source.Text, StringComparison.Ordinal);
-        CheckResult node = Assert.Single(trials, static t => t.About == "node a");
+        CheckResult node = Assert.Single(checkResults, static t => t.About == "node a");
         Assert.Contains("Allow optimism_rollupConfig in the proxy", node.Text, StringComparison.Ordinal);
     }
 
@@ -114,7 +114,7 @@ public sealed class DoctorTests : IDisposable
     [InlineData(1_301, false, true)]
     [InlineData(1_301, true, false)]
     [InlineData(901, false, false)]
-    public async Task Source_that_is_not_a_supernode_is_reported_on_an_interop_chain(ulong id, bool isSupernode, bool isTold)
+    public async Task Source_that_is_not_a_supernode_is_reported_on_an_interop_chain(ulong id, bool isSupernode, bool isReported)
     {
         string Of(string text) => Regex.Replace(text, "(?<=\"l2_chain_id\": ?)901", $"{id}");
         await using RpcEndpoint source = new(id, DevnetBlocks.Find)
@@ -128,18 +128,18 @@ public sealed class DoctorTests : IDisposable
               "chains": [ { "rollup": "rollup.json", "source": "{{source.Url}}" } ] }
             """);
 
-        IReadOnlyList<CheckResult> trials = await DoctorCommand.RunChecksAsync(
+        IReadOnlyList<CheckResult> checkResults = await DoctorCommand.RunChecksAsync(
             values, TimeProvider.System, TimeSpan.Zero, sendsAlert: false, Token);
 
-        CheckResult trial = Assert.Single(trials, static t => t.About.StartsWith("source of", StringComparison.Ordinal));
+        CheckResult trial = Assert.Single(checkResults, static t => t.About.StartsWith("source of", StringComparison.Ordinal));
         Assert.Contains("op-node v", trial.Text, StringComparison.Ordinal);
-        Assert.Equal(isTold, trial.FullText.Contains("Use an op-supernode", StringComparison.Ordinal));
+        Assert.Equal(isReported, trial.FullText.Contains("Use an op-supernode", StringComparison.Ordinal));
     }
 
     [Theory]
     [InlineData("", true)]
     [InlineData(""", "driver": "op-supernode" """, false)]
-    public async Task Client_with_a_supernode_source_is_reported_until_its_driver_is_configured(string driver, bool isTold)
+    public async Task Client_with_a_supernode_source_is_reported_until_its_driver_is_configured(string driver, bool isReported)
     {
         await using RpcEndpoint source = new(901, DevnetBlocks.Find)
         {
@@ -151,10 +151,10 @@ public sealed class DoctorTests : IDisposable
               "nodes": [ { "name": "a", "engine": "http://127.0.0.1:{{FreePort.Find()}}"{{driver}} } ] }
             """);
 
-        IReadOnlyList<CheckResult> trials = await DoctorCommand.RunChecksAsync(
+        IReadOnlyList<CheckResult> checkResults = await DoctorCommand.RunChecksAsync(
             values, TimeProvider.System, TimeSpan.Zero, sendsAlert: false, Token);
 
-        Assert.Equal(isTold, trials.Any(static t => t.Text.Contains("op-supernode", StringComparison.Ordinal)));
+        Assert.Equal(isReported, checkResults.Any(static t => t.Text.Contains("op-supernode", StringComparison.Ordinal)));
     }
 
     [Fact]
@@ -205,11 +205,11 @@ public sealed class DoctorTests : IDisposable
         ProbedNode node =
             new(new Uri("http://10.0.0.7:9545"), ProbedNodeKind.OpNode) { ChainId = 10, Head = (100, now.AddHours(-1)) };
 
-        Assert.Null(Judge(node with { Head = (100, now.AddSeconds(-2)) }, null));
-        Assert.Equal(Severity.Notice, Judge(node, node with { Head = (900, now.AddMinutes(-30)) }));
-        Assert.Equal(Severity.Warning, Judge(node, node));
+        Assert.Null(SeverityOf(node with { Head = (100, now.AddSeconds(-2)) }, null));
+        Assert.Equal(Severity.Notice, SeverityOf(node, node with { Head = (900, now.AddMinutes(-30)) }));
+        Assert.Equal(Severity.Warning, SeverityOf(node, node));
 
-        Severity? Judge(ProbedNode first, ProbedNode? later) =>
+        Severity? SeverityOf(ProbedNode first, ProbedNode? later) =>
             NodeChecks.Evaluate("x", first, later, 10, isDriven: false, now).Level;
     }
 

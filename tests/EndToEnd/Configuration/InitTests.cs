@@ -189,11 +189,12 @@ public sealed class InitTests : IDisposable
     public async Task Unreachable_node_is_reported_and_nothing_is_written()
     {
         await using RpcEndpoint opNode = OpNode();
-        string nobody = $"http://127.0.0.1:{FreePort.Find()}";
+        string unreachable = $"http://127.0.0.1:{FreePort.Find()}";
 
-        Opsync.Result result = (await Opsync.RunAsync("init", opNode.Url.ToString(), nobody, "--config", Config)).ExpectExit(1);
+        Opsync.Result result =
+            (await Opsync.RunAsync("init", opNode.Url.ToString(), unreachable, "--config", Config)).ExpectExit(1);
 
-        Assert.Contains($"{nobody}  Node is unreachable: connection refused", result.Output, StringComparison.Ordinal);
+        Assert.Contains($"{unreachable}  Node is unreachable: connection refused", result.Output, StringComparison.Ordinal);
         Assert.Empty(Directory.GetFiles(_temp.Path));
     }
 
@@ -218,17 +219,17 @@ public sealed class InitTests : IDisposable
     public void Known_network_needs_no_rollup_file_and_leaves_other_peers_to_discovery()
     {
         const string self = "/ip4/10.0.0.7/tcp/9222/p2p/16Uiu2HAm26wEWvZ2veJ1wz7PqcWs4HhAfBXKsj7YQCuLsYvVcsSR";
-        const string stranger = "/ip4/8.8.4.4/tcp/9222/p2p/16Uiu2HAmTF9Wt4qBDXoN5sYobrtJSSuxzy3GBS8hpyTvQ2HKkv2h";
+        const string publicPeer = "/ip4/8.8.4.4/tcp/9222/p2p/16Uiu2HAmTF9Wt4qBDXoN5sYobrtJSSuxzy3GBS8hpyTvQ2HKkv2h";
         InitChain chain = new(10, "op-mainnet", "op-mainnet", null);
         ProbedNode node = new(new Uri("http://10.0.0.7:9545"), ProbedNodeKind.OpNode)
         {
             ChainId = 10,
             Peer = self,
-            ConnectedPeers = [stranger],
+            ConnectedPeers = [publicPeer],
         };
 
         Assert.Equal([self], InitConfigBuilder.PeersOf(chain, [node]));
-        Assert.Equal([self, stranger], InitConfigBuilder.PeersOf(chain with { Network = null }, [node]));
+        Assert.Equal([self, publicPeer], InitConfigBuilder.PeersOf(chain with { Network = null }, [node]));
         string json = InitConfigBuilder.Build(
             [chain with { Sources = [node] }], [node], new HashSet<string> { self }, null, _temp.Path).Json;
         JsonNode written = JsonNode.Parse(json)!["chains"]![0]!;

@@ -37,9 +37,9 @@ public sealed class RollupWarningsTests
     {
         JsonObject json = JsonNode.Parse(File.ReadAllText(Rollup))!.AsObject();
         Remove(json, "karst_time", "interop_time");
-        byte[] told = Encoding.UTF8.GetBytes(json.ToJsonString());
-        Assert.True(RollupConfig.TryRead(told, out ChainSpec? chain, out _));
-        Assert.Empty(RollupWarnings.Find(RollupWarnings.NameUnplanned(told, chain), chain));
+        byte[] body = Encoding.UTF8.GetBytes(json.ToJsonString());
+        Assert.True(RollupConfig.TryRead(body, out ChainSpec? chain, out _));
+        Assert.Empty(RollupWarnings.Find(RollupWarnings.NameUnplanned(body, chain), chain));
     }
 
     [Fact]
@@ -86,7 +86,7 @@ public sealed class RollupWarningsTests
     [InlineData(902, """{ "denim": null }""", false)]
     [InlineData(8453, """{ "denim": 1797611999 }""", false)]
     [InlineData(902, null, false)]
-    public void Base_chain_without_a_Denim_time_gets_a_warning(int chain, string? forks, bool isTold)
+    public void Base_chain_without_a_Denim_time_gets_a_warning(int chain, string? forks, bool expectsWarning)
     {
         string[] notes = Notes(json =>
         {
@@ -94,7 +94,7 @@ public sealed class RollupWarningsTests
             json["l2_chain_id"] = chain;
             if (forks is not null) json["base"] = JsonNode.Parse(forks);
         });
-        Assert.Equal(isTold ? ["No time is set for Denim"] : [], notes.Select(static n => n.Split(',')[0]));
+        Assert.Equal(expectsWarning ? ["No time is set for Denim"] : [], notes.Select(static n => n.Split(',')[0]));
     }
 
     [Theory]

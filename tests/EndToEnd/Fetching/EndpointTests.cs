@@ -64,7 +64,7 @@ public sealed class EndpointTests : IDisposable
     public async Task Range_completes_with_a_faulty_and_a_throttling_endpoint_and_only_the_first_is_penalized()
     {
         await using RpcEndpoint honest = new(DevnetBlocks.ChainId, DevnetBlocks.Find) { BatchMax = 10 };
-        await using RpcEndpoint liar = new(
+        await using RpcEndpoint malicious = new(
             DevnetBlocks.ChainId, static b => DevnetBlocks.Find(b) is { } block
                 ? Encoding.UTF8.GetBytes(
                     Encoding.UTF8.GetString(block).Replace("\"gasUsed\":\"0x", "\"gasUsed\":\"0x1", StringComparison.Ordinal))
@@ -73,12 +73,12 @@ public sealed class EndpointTests : IDisposable
         {
             Refusal = static n => n > 2 && n % 3 != 0 ? (429, "{}", n % 2) : null,
         };
-        Opsync.Result result = (await SyncAsync(honest.Url, liar.Url, limiter.Url)).ExpectExit(0);
+        Opsync.Result result = (await SyncAsync(honest.Url, malicious.Url, limiter.Url)).ExpectExit(0);
         Assert.Equal(("complete", DevnetBlocks.Last), ((string?)result.Json["result"], (int)result.Json["stored"]!));
         JsonNode Of(RpcEndpoint endpoint) => Assert.Single(
             result.Json["peers"]!.AsArray(), p =>
                 ((string)p!["peerId"]!).EndsWith($":{endpoint.Url.Port}", StringComparison.Ordinal))!;
-        Assert.True((int)Of(liar)["malformed"]! > 0 && (double)Of(liar)["score"]! < 0, result.Output);
+        Assert.True((int)Of(malicious)["malformed"]! > 0 && (double)Of(malicious)["score"]! < 0, result.Output);
         foreach (RpcEndpoint endpoint in (RpcEndpoint[])[honest, limiter])
             Assert.True((int)Of(endpoint)["malformed"]! == 0 && (double)Of(endpoint)["score"]! >= 0, result.Output);
         Assert.True((int)Of(limiter)["rateLimited"]! > 0, result.Output);
@@ -96,8 +96,8 @@ public sealed class EndpointTests : IDisposable
         JsonObject json = await Opsync.RunUntilAsync(
             static j => ((string)j["reason"]!).Contains("Is there a newer version of OpSync?", StringComparison.Ordinal),
             SyncArguments(endpoint.Url));
-        JsonNode told = Assert.Single(json["peers"]!.AsArray())!;
-        Assert.Equal((0, 0, 0.0), ((int)told["malformed"]!, (int)told["rejected"]!, (double)told["score"]!));
+        JsonNode reported = Assert.Single(json["peers"]!.AsArray())!;
+        Assert.Equal((0, 0, 0.0), ((int)reported["malformed"]!, (int)reported["rejected"]!, (double)reported["score"]!));
     }
 
     [Long]

@@ -19,9 +19,9 @@ public sealed class HeadersTests(SharedChains chains)
     {
         ServedChain chain = await chains.SmallAsync();
         using TempDirectory temp = new();
-        await using Server liar = await Server.StartLyingAsync([.. chain.Names, "--data-dir", chain.DataDir]);
+        await using Server malicious = await Server.StartLyingAsync([.. chain.Names, "--data-dir", chain.DataDir]);
 
-        JsonObject json = (await Opsync.RunAsync([.. chain.Sync(temp["target"]), .. Rate, "--peer", liar.Address]))
+        JsonObject json = (await Opsync.RunAsync([.. chain.Sync(temp["target"]), .. Rate, "--peer", malicious.Address]))
             .ExpectExit(0).Json;
 
         Assert.True((long)json["headersLinked"]! > 0, json.ToJsonString());

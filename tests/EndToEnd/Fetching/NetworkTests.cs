@@ -52,8 +52,8 @@ public sealed class NetworkTests(SharedChains chains) : IDisposable
             [.. chain.Names, "--p2p-listen", "/ip4/127.0.0.1/tcp/0", "--http-listen", "127.0.0.1:0", "--p2p-discovery", "true"];
 
         // The first service starts without peers, because its bootnode on port 1 is unreachable.
-        string nobody = chain.Server.Enode![..chain.Server.Enode!.IndexOf('@')] + "@127.0.0.1:1";
-        using Process known = Opsync.Start(["up", .. common, "--data-dir", _temp["known"], "--p2p-bootnodes", nobody]);
+        string unreachable = chain.Server.Enode![..chain.Server.Enode!.IndexOf('@')] + "@127.0.0.1:1";
+        using Process known = Opsync.Start(["up", .. common, "--data-dir", _temp["known"], "--p2p-bootnodes", unreachable]);
         try
         {
             string[] said = await ReadUntilAsync(known, "enode:");
@@ -62,7 +62,7 @@ public sealed class NetworkTests(SharedChains chains) : IDisposable
             await FindAsync([.. common, "--data-dir", _temp["new"], "--p2p-bootnodes", record], id);
 
             // No reachable bootnode this time, so the peer must come from persisted state.
-            await FindAsync([.. common, "--data-dir", _temp["new"], "--p2p-bootnodes", nobody], id);
+            await FindAsync([.. common, "--data-dir", _temp["new"], "--p2p-bootnodes", unreachable], id);
         }
         finally
         {
@@ -79,17 +79,17 @@ public sealed class NetworkTests(SharedChains chains) : IDisposable
             string gateway = (await ReadUntilAsync(service, "enode:"))[0];
             using HttpClient http = new() { BaseAddress = new Uri(gateway) };
             using PeriodicTimer timer = new(TimeSpan.FromMilliseconds(100));
-            using CancellationTokenSource patience = new(TestTime.Max);
+            using CancellationTokenSource timeout = new(TestTime.Max);
             while (true)
             {
                 JsonArray peers = JsonNode.Parse(
                     await http.GetStringAsync(new Uri("/v1/peers", UriKind.Relative), Token))!["items"]!.AsArray();
                 if (peers.Any(p => (string)p!["peerId"]! == id && (bool)p["connected"]!)) break;
-                await timer.WaitForNextTickAsync(patience.Token);
+                await timer.WaitForNextTickAsync(timeout.Token);
             }
 
             await Opsync.SignalAsync(service, "-TERM");
-            await service.WaitForExitAsync(patience.Token);
+            await service.WaitForExitAsync(timeout.Token);
             Assert.Equal(0, service.ExitCode);
         }
         finally

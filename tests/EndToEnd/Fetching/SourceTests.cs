@@ -77,11 +77,11 @@ public sealed class SourceTests : IDisposable
         Assert.Equal(source.At(client.Model.Head.Number).Id, client.Model.Head);
 
         source.LostFrom = null;
-        long mended = TimeProvider.System.GetTimestamp();
+        long repairedAt = TimeProvider.System.GetTimestamp();
         await UntilAsync(service, static codes => codes.Length == 0);
         await TestTime.UntilAsync(
             () => Task.FromResult(client.Model.Safe), safe => safe?.Number > split + 40, static safe => $"safe is {safe}");
-        Assert.True(TimeProvider.System.GetElapsedTime(mended) < TimeSpan.FromSeconds(60));
+        Assert.True(TimeProvider.System.GetElapsedTime(repairedAt) < TimeSpan.FromSeconds(60));
         await TestTime.UntilAsync(
             async () => (await service.Http.GetFromJsonAsync<JsonNode>("/v1/chains", Token))!["items"]![0]!,
             static chain => (int)chain["openRanges"]! == 0, static chain => $"Ranges are left over: {chain}");
@@ -97,9 +97,9 @@ public sealed class SourceTests : IDisposable
         await using Service service = await sequencer.FollowAsync(
             Path.Combine(_directory.Path, "service"), "--source", source.Url);
         JsonNode verdict = await UntilAsync(service, static codes => codes.Length > 0);
-        JsonNode trouble = Assert.Single(verdict["troubles"]!.AsArray())!;
-        Assert.Equal(("clockOff", false), ((string)trouble["code"]!, (bool)verdict["ok"]!));
-        Assert.Matches("this machine is about (299|300) s behind", (string)trouble["text"]!);
+        JsonNode incident = Assert.Single(verdict["troubles"]!.AsArray())!;
+        Assert.Equal(("clockOff", false), ((string)incident["code"]!, (bool)verdict["ok"]!));
+        Assert.Matches("this machine is about (299|300) s behind", (string)incident["text"]!);
 
         source.ClockAhead = default;
         await UntilAsync(service, static codes => codes.Length == 0);

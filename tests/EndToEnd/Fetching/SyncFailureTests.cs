@@ -90,8 +90,8 @@ public sealed class SyncFailureTests(SharedChains chains) : IAsyncLifetime
             "--anchor", sepolia.Anchor, "--data-dir", other["data"]))
             .ExpectExit(0);
         await using Server otherChain = await Server.StartAsync("--network", "op-sepolia", "--data-dir", other["data"]);
-        string stranger = NewKey().PeerId, unreachableId = NewKey(KeyType.Ed25519).PeerId;
-        string wrongId = _chain.Server.Address.Replace(_chain.Server.PeerId, stranger, StringComparison.Ordinal);
+        string unknownId = NewKey().PeerId, unreachableId = NewKey(KeyType.Ed25519).PeerId;
+        string wrongId = _chain.Server.Address.Replace(_chain.Server.PeerId, unknownId, StringComparison.Ordinal);
 
         string[] useless =
         [
@@ -103,7 +103,7 @@ public sealed class SyncFailureTests(SharedChains chains) : IAsyncLifetime
         await Opsync.RunUntilAsync(
             j => new[]
             {
-                $"{stranger} has a different peer id", $"{unreachableId} cannot be reached",
+                $"{unknownId} has a different peer id", $"{unreachableId} cannot be reached",
                 $"{otherChain.PeerId} does not serve this chain", ", reconnecting"
             }
                 .All(text => ((string)j["reason"]!).Contains(text, StringComparison.Ordinal)),
@@ -113,7 +113,7 @@ public sealed class SyncFailureTests(SharedChains chains) : IAsyncLifetime
 
         Dictionary<string, JsonNode> peers = json["peers"]!.AsArray().ToDictionary(p => (string)p!["peerId"]!, p => p!);
         Assert.Equal((long)(_chain.Last - _chain.First + 1), (long)peers[_chain.Server.PeerId]["ok"]!);
-        Assert.Contains("has a different peer id", (string?)peers[stranger]["problem"], StringComparison.Ordinal);
+        Assert.Contains("has a different peer id", (string?)peers[unknownId]["problem"], StringComparison.Ordinal);
         Assert.Contains("cannot be reached", (string?)peers[unreachableId]["problem"], StringComparison.Ordinal);
         Assert.Equal(0, (long)peers[otherChain.PeerId]["ok"]!);
         Assert.All(peers.Values, p => Assert.Equal((0L, 0L), ((long)p["rejected"]!, (long)p["malformed"]!)));

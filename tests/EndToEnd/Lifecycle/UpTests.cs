@@ -63,12 +63,13 @@ public sealed class UpTests(SharedChains chains) : IDisposable
             Assert.Equal(
                 chain.Server.PeerId,
                 (string)(await Opsync.RunAsync(["peers", "list", .. remote])).ExpectExit(0).Json["items"]![0]!["peerId"]!);
-            const string nobody = "16Uiu2HAmTF9Wt4qBDXoN5sYobrtJSSuxzy3GBS8hpyTvQ2HKkv2h";
+            const string absentPeer = "16Uiu2HAmTF9Wt4qBDXoN5sYobrtJSSuxzy3GBS8hpyTvQ2HKkv2h";
             Opsync.Result added = (await Opsync.RunAsync(
-                ["peers", "add", $"/ip4/127.0.0.1/tcp/1/p2p/{nobody}", "--chain", "op-mainnet", .. remote])).ExpectExit(0);
-            Assert.Equal(nobody, (string)added.Json["peerId"]!);
+                ["peers", "add", $"/ip4/127.0.0.1/tcp/1/p2p/{absentPeer}", "--chain", "op-mainnet", .. remote])).ExpectExit(0);
+            Assert.Equal(absentPeer, (string)added.Json["peerId"]!);
             Assert.Equal(
-                nobody, (string)(await Opsync.RunAsync(["peers", "remove", nobody, .. remote])).ExpectExit(0).Json["id"]!);
+                absentPeer,
+                (string)(await Opsync.RunAsync(["peers", "remove", absentPeer, .. remote])).ExpectExit(0).Json["id"]!);
             Assert.Single((await Opsync.RunAsync(["peers", "list", .. remote])).ExpectExit(0).Json["items"]!.AsArray());
             Assert.Equal(
                 "subnet",

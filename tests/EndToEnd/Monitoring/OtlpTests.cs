@@ -38,8 +38,8 @@ public sealed class OtlpTests(SharedChains chains)
         })
         {
             Assert.True(
-                collector.Units.TryGetValue(name, out string? told) && told == unit,
-                $"{name} has the unit '{told}'; received: {string.Join(' ', collector.Units.Keys.Order())}");
+                collector.Units.TryGetValue(name, out string? reported) && reported == unit,
+                $"{name} has the unit '{reported}'; received: {string.Join(' ', collector.Units.Keys.Order())}");
         }
 
         OtlpReceiver.Span life = Assert.Single(collector.Spans, s => s.Name == "range");

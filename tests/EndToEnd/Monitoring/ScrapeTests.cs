@@ -11,7 +11,7 @@ namespace OpSync.EndToEnd.Monitoring;
 /// <summary>Metrics keep the names, labels and bucket bounds that users' dashboards depend on.</summary>
 public sealed class ScrapeTests(SharedChains chains)
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60), Period = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(60), Period = TimeSpan.FromMilliseconds(100);
 
     /// <summary>
     /// Metrics that may be absent: the first appears only after an exception, and the second is obsolete because no metrics are
@@ -54,7 +54,7 @@ public sealed class ScrapeTests(SharedChains chains)
         HashSet<string> shape;
         do shape = Scrape.Shape(await service.Http.GetStringAsync("/metrics", Token));
         while (Scrape.Missing(recorded, shape).Length > 0
-            && TimeProvider.System.GetElapsedTime(started) < Patience && await timer.WaitForNextTickAsync(Token));
+            && TimeProvider.System.GetElapsedTime(started) < WaitTimeout && await timer.WaitForNextTickAsync(Token));
 
         if (Surface.IsRecording) await Surface.RecordAsync("metrics.txt", await service.Http.GetStringAsync("/metrics", Token));
         Assert.True(recorded.Length > 100);

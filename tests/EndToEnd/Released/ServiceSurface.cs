@@ -95,12 +95,12 @@ internal static partial class ServiceSurface
 
     /// <summary>Collects live event types until all wanted types have arrived or the timeout expires.</summary>
     public static async Task<HashSet<string>> EventsAsync(
-        HttpClient service, IReadOnlyCollection<string> wanted, TimeSpan patience)
+        HttpClient service, IReadOnlyCollection<string> wanted, TimeSpan timeout)
     {
         const string field = "event: ";
         HashSet<string> found = [];
         using CancellationTokenSource end = CancellationTokenSource.CreateLinkedTokenSource(Token);
-        end.CancelAfter(patience);
+        end.CancelAfter(timeout);
         try
         {
             using StreamReader stream = new(await service.GetStreamAsync("/v1/events", end.Token));

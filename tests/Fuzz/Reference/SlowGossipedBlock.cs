@@ -26,7 +26,7 @@ internal sealed record SlowGossipedBlock(GossipRule Rule, byte[]? Signer = null,
         if (signer is null || !signers.Any(signer.SequenceEqual)) return new(GossipRule.WrongSigner, signer);
         if (SlowPayload.Decode(ssz, version) is not { } payload || payload.Transactions.Any(t => t.Length == 0))
             return new(GossipRule.BadPayload, signer);
-        return new(Judge(payload, unixSeconds), signer, payload, ssz);
+        return new(Validate(payload, unixSeconds), signer, payload, ssz);
     }
 
     /// <summary>What a sequencer signs: keccak of a domain of zeros, the chain's id and the keccak of the block.</summary>
@@ -41,7 +41,7 @@ internal sealed record SlowGossipedBlock(GossipRule Rule, byte[]? Signer = null,
         return SHA256.HashData([content is null ? (byte)0 : (byte)1, 0, 0, 0, .. size, .. name, .. content ?? data])[..20];
     }
 
-    private static GossipRule Judge(SlowPayload payload, long unixSeconds)
+    private static GossipRule Validate(SlowPayload payload, long unixSeconds)
     {
         BigInteger age = unixSeconds - (BigInteger)payload.Timestamp;
         if (age > 60) return GossipRule.TooOld;

@@ -107,8 +107,8 @@ internal sealed class SlowYamux
 
         if (length == 0)
         {
-            bool isNews = (flags & ~stream.Told) != 0;
-            stream.Told |= flags;
+            bool isNews = (flags & ~stream.SeenFlags) != 0;
+            stream.SeenFlags |= flags;
             return isNews ? YamuxEnd.None : Annoy(1);
         }
 
@@ -142,6 +142,6 @@ internal sealed class SlowYamux
         public bool IsFinished { get; set; }
 
         /// <summary>Flags of frames without content.</summary>
-        public int Told { get; set; }
+        public int SeenFlags { get; set; }
     }
 }

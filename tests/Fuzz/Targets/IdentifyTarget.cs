@@ -83,15 +83,16 @@ internal sealed class IdentifyTarget : FuzzTarget
         bound.End(64 * 1024 + 64 * input.Length);
         FuzzFailure.Unless(Enum.IsDefined(verdict), "unknown verdict:", $"{verdict}");
 
-        (IdentifyVerdict[] expected, IdentifyInfo told) = Expect(input);
+        (IdentifyVerdict[] expected, IdentifyInfo expectedInfo) = Expect(input);
         FuzzFailure.Unless(expected.Contains(verdict), "verdict:", $"{verdict}, expected {string.Join(" or ", expected)}");
         if (verdict != IdentifyVerdict.Ok) return Verdict.Of(false, (int)verdict, input.Length / 32);
-        FuzzFailure.UnlessEqual(told.ProtocolVersion, info.ProtocolVersion, "protocol version:");
-        FuzzFailure.UnlessEqual(told.AgentVersion, info.AgentVersion, "agent:");
-        FuzzFailure.UnlessEqual(told.ObservedAddress, info.ObservedAddress, "observed address:");
-        FuzzFailure.Unless(told.Protocols.SequenceEqual(info.Protocols), "protocols:", string.Join(' ', info.Protocols));
+        FuzzFailure.UnlessEqual(expectedInfo.ProtocolVersion, info.ProtocolVersion, "protocol version:");
+        FuzzFailure.UnlessEqual(expectedInfo.AgentVersion, info.AgentVersion, "agent:");
+        FuzzFailure.UnlessEqual(expectedInfo.ObservedAddress, info.ObservedAddress, "observed address:");
+        FuzzFailure.Unless(expectedInfo.Protocols.SequenceEqual(info.Protocols), "protocols:", string.Join(' ', info.Protocols));
         FuzzFailure.Unless(
-            told.ListenAddresses.SequenceEqual(info.ListenAddresses), "addresses:", string.Join(' ', info.ListenAddresses));
+            expectedInfo.ListenAddresses.SequenceEqual(info.ListenAddresses),
+            "addresses:", string.Join(' ', info.ListenAddresses));
         return Verdict.Of(true, 8 + info.ListenAddresses.Count, info.Protocols.Count);
     }
 
@@ -99,7 +100,7 @@ internal sealed class IdentifyTarget : FuzzTarget
     {
         List<string> protocols = [];
         List<Multiaddr> addresses = [];
-        IdentifyInfo told = new();
+        IdentifyInfo expectedInfo = new();
         int at = 0, parts = 0;
         while (true)
         {
@@ -109,19 +110,19 @@ internal sealed class IdentifyTarget : FuzzTarget
             if (SlowProtobuf.Varint(input, ref at) is not { } length
                 || at > start + 1 && input[at - 1] == 0 || length > (ulong)(input.Length - at))
                 break;
-            if (++parts > PartsMax) return ([IdentifyVerdict.TooLarge], told);
+            if (++parts > PartsMax) return ([IdentifyVerdict.TooLarge], expectedInfo);
             var fields = SlowProtobuf.Fields(input[at..(at + (int)length)]);
             at += (int)length;
 
             // A wrong key may already have been read before the point where a part is malformed.
-            if (fields is null) return ([IdentifyVerdict.Malformed, IdentifyVerdict.WrongKey], told);
+            if (fields is null) return ([IdentifyVerdict.Malformed, IdentifyVerdict.WrongKey], expectedInfo);
             foreach ((int field, int wire, _, byte[] bytes) in fields)
             {
                 if (wire != 2) continue;
                 switch (field)
                 {
                     case 1 when !bytes.AsSpan().SequenceEqual(Identities.All[0].PublicKey.Protobuf.Span):
-                        return ([IdentifyVerdict.WrongKey], told);
+                        return ([IdentifyVerdict.WrongKey], expectedInfo);
                     case 2 when addresses.Count < AddressesMax && Multiaddr.TryRead(bytes, out Multiaddr? address):
                         addresses.Add(address);
                         break;
@@ -130,13 +131,13 @@ internal sealed class IdentifyTarget : FuzzTarget
                         protocols.Add(Encoding.ASCII.GetString(bytes));
                         break;
                     case 4 when Multiaddr.TryRead(bytes, out Multiaddr? observed):
-                        told = told with { ObservedAddress = observed };
+                        expectedInfo = expectedInfo with { ObservedAddress = observed };
                         break;
                     case 5:
-                        told = told with { ProtocolVersion = Printable(bytes) };
+                        expectedInfo = expectedInfo with { ProtocolVersion = Printable(bytes) };
                         break;
                     case 6:
-                        told = told with { AgentVersion = Printable(bytes) };
+                        expectedInfo = expectedInfo with { AgentVersion = Printable(bytes) };
                         break;
                 }
             }
@@ -144,7 +145,7 @@ internal sealed class IdentifyTarget : FuzzTarget
 
         return (
             [parts == 0 ? IdentifyVerdict.Empty : IdentifyVerdict.Ok],
-            told with { Protocols = protocols, ListenAddresses = addresses });
+            expectedInfo with { Protocols = protocols, ListenAddresses = addresses });
     }
 
     private static string Printable(byte[] text) =>

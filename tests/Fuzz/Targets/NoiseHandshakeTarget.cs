@@ -73,10 +73,10 @@ internal sealed class NoiseHandshakeTarget : FuzzTarget
 
         // Both directions carry data.
         remote.Finish("hello"u8);
-        byte[] heard = Completed.Get(result.Channel.ReadAsync(CancellationToken.None)).ToArray();
-        FuzzFailure.UnlessSame("hello"u8, heard, "first bytes on the channel:");
+        byte[] plaintext = Completed.Get(result.Channel.ReadAsync(CancellationToken.None)).ToArray();
+        FuzzFailure.UnlessSame("hello"u8, plaintext, "first bytes on the channel:");
         Completed.Check(result.Channel.WriteAsync("world"u8.ToArray(), default, CancellationToken.None));
-        FuzzFailure.UnlessSame("world"u8, remote.Hear(), "answer on the channel:");
+        FuzzFailure.UnlessSame("world"u8, remote.ReadPlaintext(), "answer on the channel:");
         result.Channel.Abort();
         return Verdict.Of(true, 64 | (dials ? 1 : 0) | (result.Muxer is null ? 0 : 2));
     }
@@ -109,9 +109,9 @@ internal sealed class NoiseHandshakeTarget : FuzzTarget
         private const int MessageMax = 4_096;
 
         private readonly XxHandshake _handshake = new(isInitiator, Identities.Static, DhKeyPair.Create());
-        private readonly List<byte> _heard = [];
-        private byte[] _said = [];
-        private int _saidAt;
+        private readonly List<byte> _received = [];
+        private byte[] _outgoing = [];
+        private int _outgoingOffset;
         private int _message;
         private bool _isBroken;
         private (CipherState Send, CipherState Receive) _ciphers;
@@ -133,16 +133,16 @@ internal sealed class NoiseHandshakeTarget : FuzzTarget
 
         public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
         {
-            if (_saidAt == _said.Length) Speak();
-            int count = Math.Min(buffer.Length, _said.Length - _saidAt);
-            _said.AsSpan(_saidAt, count).CopyTo(buffer.Span);
-            _saidAt += count;
+            if (_outgoingOffset == _outgoing.Length) Speak();
+            int count = Math.Min(buffer.Length, _outgoing.Length - _outgoingOffset);
+            _outgoing.AsSpan(_outgoingOffset, count).CopyTo(buffer.Span);
+            _outgoingOffset += count;
             return ValueTask.FromResult(count);
         }
 
         public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
         {
-            _heard.AddRange(buffer.Span);
+            _received.AddRange(buffer.Span);
             return default;
         }
 
@@ -154,14 +154,14 @@ internal sealed class NoiseHandshakeTarget : FuzzTarget
             byte[] frame = new byte[2 + text.Length + CipherState.TagSize];
             BinaryPrimitives.WriteUInt16BigEndian(frame, (ushort)(frame.Length - 2));
             _ciphers.Send.TryEncrypt(text, frame.AsSpan(2));
-            (_said, _saidAt) = (frame, 0);
+            (_outgoing, _outgoingOffset) = (frame, 0);
         }
 
         /// <summary>Returns the plaintext of the received frame.</summary>
-        public byte[] Hear()
+        public byte[] ReadPlaintext()
         {
-            byte[] plain = new byte[_heard.Count - 2 - CipherState.TagSize];
-            FuzzFailure.Unless(_ciphers.Receive.TryDecrypt([.. _heard[2..]], plain), "the other side's frame does not open");
+            byte[] plain = new byte[_received.Count - 2 - CipherState.TagSize];
+            FuzzFailure.Unless(_ciphers.Receive.TryDecrypt([.. _received[2..]], plain), "the other side's frame does not open");
             return plain;
         }
 
@@ -188,9 +188,9 @@ internal sealed class NoiseHandshakeTarget : FuzzTarget
         /// <summary>Processes the message that the other side sent.</summary>
         private void Listen()
         {
-            if (_isBroken || _heard.Count < 2) return;
-            byte[] message = [.. _heard[2..]];
-            _heard.Clear();
+            if (_isBroken || _received.Count < 2) return;
+            byte[] message = [.. _received[2..]];
+            _received.Clear();
             _isBroken = !_handshake.TryRead(message, new byte[message.Length], out _);
             _message++;
         }
@@ -207,7 +207,7 @@ internal sealed class NoiseHandshakeTarget : FuzzTarget
             byte[] honest = buffer[..(2 + size)];
             byte[] sent = Edit(honest);
             HasTampered |= !sent.AsSpan().SequenceEqual(honest);
-            (_said, _saidAt) = (sent, 0);
+            (_outgoing, _outgoingOffset) = (sent, 0);
             _message++;
         }
 

@@ -19,7 +19,7 @@ internal sealed class LogHost(LoggedChain left, LoggedChain taken, ulong splitAt
     private const ulong Chain = Samples.ChainId;
 
     private readonly FakeHeads _heads = new(Chain);
-    private int _reorganisations;
+    private int _reorgCount;
 
     public Client Client { get; } = new(
         Chain, number => number.Length < 66 ? left.BlockJsonAt(Convert.ToUInt64(number, 16), isFull: true) : null)
@@ -53,14 +53,14 @@ internal sealed class LogHost(LoggedChain left, LoggedChain taken, ulong splitAt
     public async Task GrowAsync(ulong first, ulong last)
     {
         await left.StoreAsync(Rpc.Directory.Blocks, Token, (int)(first - 1)..(int)last);
-        _heads.Say(r => r with { State = FollowState.Live, From = 1, Stored = left.Blocks[(int)last - 1].Facts.Id });
+        _heads.Update(r => r with { State = FollowState.Live, From = 1, Stored = left.Blocks[(int)last - 1].Facts.Id });
     }
 
     /// <summary>Deletes the blocks below a height, as the retention policy does.</summary>
     public async Task PruneAsync(ulong below)
     {
         await Rpc.Directory.Blocks.PruneBelowAsync(below, Token);
-        _heads.Say(r => r with { From = below });
+        _heads.Update(r => r with { From = below });
     }
 
     /// <summary>Reorgs the chain to the second branch.</summary>
@@ -69,11 +69,11 @@ internal sealed class LogHost(LoggedChain left, LoggedChain taken, ulong splitAt
         await taken.StoreAsync(Rpc.Directory.Blocks, Token, (int)(splitAt - 1)..(int)last, TrustRank.Caller);
         BlockId[] blocks = [.. taken.Blocks[(int)(splitAt - 1)..(int)last].Select(static b => b.Facts.Id)];
         Assert.True(await Rpc.Directory.Blocks.SetCanonicalAsync(blocks, TrustRank.Configured, Token));
-        _heads.Say(r => r with
+        _heads.Update(r => r with
         {
             Stored = blocks[^1],
             Reorganisations =
-                [new Reorg(++_reorganisations, splitAt, r.Stored!.Value, blocks[^1], DateTimeOffset.UnixEpoch)],
+                [new Reorg(++_reorgCount, splitAt, r.Stored!.Value, blocks[^1], DateTimeOffset.UnixEpoch)],
         });
     }
 
@@ -110,14 +110,14 @@ internal sealed class LogHost(LoggedChain left, LoggedChain taken, ulong splitAt
     }
 
     /// <summary>The next logs of a subscription.</summary>
-    public static async Task<List<JsonNode>> HearAsync(SocketClient client, string id, int count)
+    public static async Task<List<JsonNode>> ReceiveLogsAsync(SocketClient client, string id, int count)
     {
         List<JsonNode> logs = [];
         while (logs.Count < count)
         {
-            JsonNode told = (await client.ReadAsync())["params"]!;
-            Assert.Equal(id, (string)told["subscription"]!);
-            logs.Add(told["result"]!);
+            JsonNode notification = (await client.ReadAsync())["params"]!;
+            Assert.Equal(id, (string)notification["subscription"]!);
+            logs.Add(notification["result"]!);
         }
 
         return logs;

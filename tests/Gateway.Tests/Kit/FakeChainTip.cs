@@ -29,7 +29,7 @@ internal sealed class FakeChainTip
     public void Grow(ulong first, ulong last)
     {
         Store(TestChain.Right, first, last);
-        Heads.Say(r => r with
+        Heads.Update(r => r with
         {
             State = FollowState.Live,
             From = r.From ?? first,
@@ -49,7 +49,7 @@ internal sealed class FakeChainTip
         }
 
         Store(TestChain.Fork, first, last);
-        Heads.Say(r => r with
+        Heads.Update(r => r with
         {
             Stored = TestChain.Fork.IdAt(last),
             Unsafe = HeadAt(TestChain.Fork, last),

@@ -48,8 +48,8 @@ public sealed class SpanFetchTests
 
         await UntilToldAsync(world, "lacking", r => r.NotFound, 1);
         await UntilToldAsync(world, "lacking", r => r.Ok, (long)Last - 1);
-        PeerReport told = await world.Peer("lacking").GetReport();
-        Assert.Equal((0, 0, 0, (long)Last - 1), (told.Failed, told.Malformed, told.Timeouts, told.Ok));
+        PeerReport reported = await world.Peer("lacking").GetReport();
+        Assert.Equal((0, 0, 0, (long)Last - 1), (reported.Failed, reported.Malformed, reported.Timeouts, reported.Ok));
         Assert.Equal([60UL], world.Crowd.AskedOf("honest").Select(a => a.Number));
         await AssertNothingOpenAsync(world, "lacking");
     }
@@ -66,9 +66,9 @@ public sealed class SpanFetchTests
         Assert.Equal(RangeState.Complete, (await world.EndAsync(await world.PostAsync(First, Last))).State);
 
         await UntilToldAsync(world, "torn", r => r.Failed, 1);
-        PeerReport told = await world.Peer("torn").GetReport();
-        Assert.Equal(1, told.Failed);
-        Assert.Equal((0, 0, 0), (told.Malformed, told.Timeouts, told.Rejected));
+        PeerReport reported = await world.Peer("torn").GetReport();
+        Assert.Equal(1, reported.Failed);
+        Assert.Equal((0, 0, 0), (reported.Malformed, reported.Timeouts, reported.Rejected));
         await AssertNothingOpenAsync(world, "torn");
     }
 
@@ -145,11 +145,11 @@ public sealed class SpanFetchTests
 
     private static async Task<long> UntilToldAsync(World world, string peer, Func<PeerReport, long> value, long expected)
     {
-        long told = 0;
+        long reported = 0;
         await World.UntilAsync(
-            async () => (told = value(await world.Peer(peer).GetReport())) >= expected,
-            () => $"{peer} received {told}, not {expected}.");
-        return told;
+            async () => (reported = value(await world.Peer(peer).GetReport())) >= expected,
+            () => $"{peer} received {reported}, not {expected}.");
+        return reported;
     }
 
     private static async Task AssertNothingOpenAsync(World world, string peer)

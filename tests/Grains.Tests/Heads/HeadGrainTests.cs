@@ -29,8 +29,8 @@ public sealed class HeadGrainTests
     {
         await using World world = await World.StartAsync(Signed with { Silos = 2 });
         await world.AddAsync(ScriptedPeer.Honest("honest"));
-        await HearAsync(world, TestChain.Right, 100);
-        await HearAsync(world, TestChain.Right, 400);
+        await GossipAsync(world, TestChain.Right, 100);
+        await GossipAsync(world, TestChain.Right, 400);
         await UntilStoredAsync(world, TestChain.Right.IdAt(400));
         await world.AssertHoldsAsync(100, 400, TrustRank.Signed);
         HeadsReport report = await Heads(world).GetReport();
@@ -55,8 +55,8 @@ public sealed class HeadGrainTests
     {
         await using World world = await World.StartAsync(Signed);
         await world.AddAsync(ScriptedPeer.Honest("old"));
-        await HearAsync(world, TestChain.Right, 250);
-        await HearAsync(world, TestChain.Right, 400);
+        await GossipAsync(world, TestChain.Right, 250);
+        await GossipAsync(world, TestChain.Right, 400);
         await UntilStoredAsync(world, TestChain.Right.IdAt(400));
         world.ExpectFaults();
         await world.KillAsync();
@@ -102,14 +102,15 @@ public sealed class HeadGrainTests
     private static IHeadGrain Heads(World world) => world.Grains.GetHeads(TestChain.Id);
 
     /// <summary>Simulates a signed block from gossip: stores it and notifies the head grain.</summary>
-    private static async Task HearAsync(World world, TestChain chain, ulong number)
+    private static async Task GossipAsync(World world, TestChain chain, ulong number)
     {
         BlockInfo facts = chain[number];
         StoredBlock block = new(
             number, facts.Hash, facts.ParentHash, facts.Timestamp, chain.WireAt(number), new byte[BlockSignature.Size]);
         AppendResult result = Assert.Single(await world.Store.AppendAsync([new AppendItem(block, TrustRank.Signed)], Token));
-        L2BlockRef heard = new(facts.Id, facts.ParentHash, facts.Timestamp, null, 0);
-        await Heads(world).ReportGossip(new GossipedBlocks([new GossipedBlock(heard, true, result.Conflict is null)], 1, "silo"));
+        L2BlockRef gossiped = new(facts.Id, facts.ParentHash, facts.Timestamp, null, 0);
+        await Heads(world)
+            .ReportGossip(new GossipedBlocks([new GossipedBlock(gossiped, true, result.Conflict is null)], 1, "silo"));
     }
 
     private static Task UntilStoredAsync(World world, BlockId head) => UntilAsync(world, r => r.Stored == head);

@@ -44,12 +44,12 @@ public sealed class TrustedSourceClientTests : IDisposable
         _endpoint.Answer = answer;
         foreach (SourceKind kind in Enum.GetValues<SourceKind>())
         {
-            (SourceUpdate news, CallProblem? problem) = await Poll(kind).PollAsync(null, Token);
-            Assert.Null(news.Safe);
-            Assert.Equal(problem!.Text, news.Problem);
+            (SourceUpdate sourceUpdate, CallProblem? problem) = await Poll(kind).PollAsync(null, Token);
+            Assert.Null(sourceUpdate.Safe);
+            Assert.Equal(problem!.Text, sourceUpdate.Problem);
             foreach (string phrase in (string[])["not found", "unknown block"])
                 // op-node would treat it as a missing block
-                Assert.DoesNotContain(phrase, news.Problem, StringComparison.OrdinalIgnoreCase);
+                Assert.DoesNotContain(phrase, sourceUpdate.Problem, StringComparison.OrdinalIgnoreCase);
         }
     }
 
@@ -101,8 +101,8 @@ public sealed class TrustedSourceClientTests : IDisposable
             ["timestamp"] = "0x64",
         })
             _endpoint.Result![key] = value!.DeepClone();
-        SourceUpdate news = (await Poll(null).PollAsync(null, Token)).News;
-        Assert.Equal((null, kind, path), (news.Problem, news.Kind, _endpoint.Path));
+        SourceUpdate sourceUpdate = (await Poll(null).PollAsync(null, Token)).News;
+        Assert.Equal((null, kind, path), (sourceUpdate.Problem, sourceUpdate.Kind, _endpoint.Path));
     }
 
     [Theory]
@@ -115,8 +115,8 @@ public sealed class TrustedSourceClientTests : IDisposable
         _endpoint.Result = Status(5, 4, 2);
         foreach (string key in (string[])["number", "timestamp"]) _endpoint.Result[key] = "0x3";
         foreach (string key in (string[])["hash", "parentHash"]) _endpoint.Result[key] = Hash(3).ToString();
-        SourceUpdate news = (await Poll(SourceKind.Supernode).PollAsync(null, Token)).News;
-        Assert.Equal((null, SourceKind.Supernode, path), (news.Problem, news.Kind, _endpoint.Path));
+        SourceUpdate sourceUpdate = (await Poll(SourceKind.Supernode).PollAsync(null, Token)).News;
+        Assert.Equal((null, SourceKind.Supernode, path), (sourceUpdate.Problem, sourceUpdate.Kind, _endpoint.Path));
     }
 
     [Theory]
@@ -181,8 +181,8 @@ public sealed class TrustedSourceClientTests : IDisposable
             status["finalized_l1"]!["number"] = l1;
             if (!isKnown) status["finalized_l1"] = Status(0, 0, 0, isKnown: false)["finalized_l1"]!.DeepClone();
             _endpoint.Result = status;
-            SourceUpdate news = (await poll.PollAsync(null, Token)).News;
-            return (news.Safe?.Id.Number, news.LocalSafe?.Id.Number, news.Finalized?.Id.Number);
+            SourceUpdate sourceUpdate = (await poll.PollAsync(null, Token)).News;
+            return (sourceUpdate.Safe?.Id.Number, sourceUpdate.LocalSafe?.Id.Number, sourceUpdate.Finalized?.Id.Number);
         }
 
         Assert.Equal((null, null, null), await AskAsync(safe: 90, finalized: 90, l1: 11));
@@ -225,8 +225,8 @@ public sealed class TrustedSourceClientTests : IDisposable
 
         static async Task<(int?, int?)> AskAsync(TrustedSourceClient poll)
         {
-            SourceUpdate news = (await poll.PollAsync(null, Token)).News;
-            return ((int?)news.Safe?.Id.Number, (int?)news.Finalized?.Id.Number);
+            SourceUpdate sourceUpdate = (await poll.PollAsync(null, Token)).News;
+            return ((int?)sourceUpdate.Safe?.Id.Number, (int?)sourceUpdate.Finalized?.Id.Number);
         }
     }
 
@@ -240,11 +240,11 @@ public sealed class TrustedSourceClientTests : IDisposable
             ["parentHash"] = Hash(2).ToString(),
             ["timestamp"] = "0x64",
         };
-        SourceUpdate news = (await Poll(SourceKind.Execution).PollAsync(null, Token)).News;
+        SourceUpdate sourceUpdate = (await Poll(SourceKind.Execution).PollAsync(null, Token)).News;
         Assert.Equal(
             (new BlockId(3, Hash(3)), Hash(2), 100UL), (
-                news.Unsafe!.Value.Id, news.Safe!.Value.ParentHash, news.Safe.Value.Timestamp));
-        Assert.Null(news.StatusJson);
+                sourceUpdate.Unsafe!.Value.Id, sourceUpdate.Safe!.Value.ParentHash, sourceUpdate.Safe.Value.Timestamp));
+        Assert.Null(sourceUpdate.StatusJson);
     }
 
     [Fact]
@@ -272,9 +272,9 @@ public sealed class TrustedSourceClientTests : IDisposable
     {
         _endpoint.Result = slot;
         Assert.True(Address.TryParse("0x000000000000000000000000000000000000005c", out Address contract));
-        (SignerUpdate news, CallProblem? problem) = await L1SignerReader.ReadAsync(
+        (SignerUpdate sourceUpdate, CallProblem? problem) = await L1SignerReader.ReadAsync(
             _client, new Uri("http://l1.example"), contract, Token);
-        Assert.Equal(signer, news.Signer);
+        Assert.Equal(signer, sourceUpdate.Signer);
         Assert.Equal(signer is null, problem is not null);
         Assert.Contains("eth_getStorageAt", _endpoint.Asked, StringComparison.Ordinal);
     }

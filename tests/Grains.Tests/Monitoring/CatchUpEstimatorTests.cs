@@ -30,7 +30,7 @@ public sealed class CatchUpEstimatorTests
             [s_well with { Nodes = [NodeOf("a", NodeState.Paused), NodeOf("b", NodeState.Ahead)] }], []));
         Assert.Null(
             CatchUpEstimator.Describe([s_well with { Nodes = [NodeOf("a", NodeState.Syncing) with { LagSeconds = 3 }] }], []));
-        Assert.Equal(("All is well.", HealthState.Well, true), Told(null));
+        Assert.Equal(("All is well.", HealthState.Well, true), Summarize(null));
     }
 
     [Fact]
@@ -38,7 +38,7 @@ public sealed class CatchUpEstimatorTests
     {
         Assert.Equal("Catching up: 1,250 blocks, about a minute.", CatchUpEstimator.Describe([s_well, s_behind], []));
         Assert.Equal("Catching up: 1,250 blocks.", CatchUpEstimator.Describe([s_behind with { Ranges = [] }], []));
-        Assert.Equal(("Catching up: 9 blocks.", HealthState.CatchingUp, true), Told("Catching up: 9 blocks."));
+        Assert.Equal(("Catching up: 9 blocks.", HealthState.CatchingUp, true), Summarize("Catching up: 9 blocks."));
     }
 
     /// <summary>The tip advances while a node catches up.</summary>
@@ -105,7 +105,7 @@ public sealed class CatchUpEstimatorTests
         Assert.Equal("Possible problem: No tip block was received yet.", CatchUpEstimator.Describe([s_well], [unknown]));
     }
 
-    private static (string, HealthState, bool) Told(string? delay)
+    private static (string, HealthState, bool) Summarize(string? delay)
     {
         HealthSummary verdict = new() { Delay = delay };
         return (verdict.Text, verdict.State, verdict.Ok);

@@ -15,21 +15,21 @@ public sealed class HardforkReadinessRulesTests
     {
         NodeReport[] fleet = [.. Enumerable.Range(1, 40).Select(
             static n => Node($"replica-{n}", n is 7 or 9 or 12 ? [1] : [1, s_lagoon]))];
-        HealthFinding found = Judge(fleet, daysBefore: 14)!;
+        HealthFinding found = Evaluate(fleet, daysBefore: 14)!;
         Assert.Equal((Severity.Warning, "forkUnknown"), (found.Level, found.Code));
         Assert.Equal(
             "Lagoon activates in 14 days. 37 of 40 nodes are ready; replica-7, replica-9 and replica-12 are not.",
             found.Text);
-        Assert.Equal(Severity.Critical, Judge(fleet, daysBefore: 1)!.Level);
-        Assert.Null(Judge(fleet, daysBefore: 60));
-        Assert.Null(Judge(fleet, daysBefore: -1));
-        Assert.Null(Judge([Node("replica-1", [s_lagoon])], daysBefore: 1));
+        Assert.Equal(Severity.Critical, Evaluate(fleet, daysBefore: 1)!.Level);
+        Assert.Null(Evaluate(fleet, daysBefore: 60));
+        Assert.Null(Evaluate(fleet, daysBefore: -1));
+        Assert.Null(Evaluate([Node("replica-1", [s_lagoon])], daysBefore: 1));
     }
 
     [Fact]
     public void Nodes_that_do_not_report_their_hardforks_cause_a_notice()
     {
-        HealthFinding found = Judge([Node("replica-1", [s_lagoon]), Node("replica-2", null)], daysBefore: 14)!;
+        HealthFinding found = Evaluate([Node("replica-1", [s_lagoon]), Node("replica-2", null)], daysBefore: 14)!;
         Assert.Equal((Severity.Notice, "forkUnasked"), (found.Level, found.Code));
         Assert.Contains("readiness of replica-2 is unknown", found.Text, StringComparison.Ordinal);
     }
@@ -43,7 +43,7 @@ public sealed class HardforkReadinessRulesTests
         string version, ulong? known, bool hasRpc, string expected)
     {
         NodeReport node = Node("replica-1", known is { } one ? [one] : null) with { Version = version, HasRpc = hasRpc };
-        Assert.Equal(expected, Judge([node], daysBefore: 14)!.Code);
+        Assert.Equal(expected, Evaluate([node], daysBefore: 14)!.Code);
     }
 
     [Fact]
@@ -51,10 +51,10 @@ public sealed class HardforkReadinessRulesTests
     {
         ulong time = s_lagoon - 86_400;
         NodeReport node = Node("replica-1", [1, s_lagoon, time]) with { Announced = [new AnnouncedUpgrade("Everest", time)] };
-        Assert.Null(Judge([node], daysBefore: 14));
+        Assert.Null(Evaluate([node], daysBefore: 14));
         Assert.Equal(
             "Everest activates in 13 days. 1 of 2 nodes are ready; replica-2 is not.",
-            Judge([node, Node("replica-2", [1, s_lagoon])], daysBefore: 14)!.Text);
+            Evaluate([node, Node("replica-2", [1, s_lagoon])], daysBefore: 14)!.Text);
     }
 
     [Theory]
@@ -65,16 +65,16 @@ public sealed class HardforkReadinessRulesTests
     public void Node_with_another_hardfork_time_is_named_with_that_time(int hoursOff, int daysBefore, Severity level)
     {
         ulong own = (ulong)((long)s_lagoon + hoursOff * 3_600L);
-        HealthFinding found = Judge([Node("replica-1", [1, s_lagoon]), Node("replica-2", [1, own])], daysBefore)!;
+        HealthFinding found = Evaluate([Node("replica-1", [1, s_lagoon]), Node("replica-2", [1, own])], daysBefore)!;
         Assert.Equal(("forkTimeMismatch", level), (found.Code, found.Level));
         Assert.Matches($@"^replica-2 plans a hardfork at [-\d]+ [:\d]+ UTC \({own}\)\. The chain", found.Text);
     }
 
     [Fact]
     public void Hardfork_times_that_are_distant_or_mean_never_are_not_reported() =>
-        Assert.Null(Judge([Node("replica-1", [s_lagoon, s_lagoon + 90 * 86_400, ulong.MaxValue])], daysBefore: 1));
+        Assert.Null(Evaluate([Node("replica-1", [s_lagoon, s_lagoon + 90 * 86_400, ulong.MaxValue])], daysBefore: 1));
 
-    private static HealthFinding? Judge(NodeReport[] nodes, int daysBefore) => HardforkReadinessRules.Evaluate(
+    private static HealthFinding? Evaluate(NodeReport[] nodes, int daysBefore) => HardforkReadinessRules.Evaluate(
         Networks.OpMainnet, nodes, DateTimeOffset.FromUnixTimeSeconds((long)s_lagoon).AddDays(-daysBefore)).SingleOrDefault();
 
     private static NodeReport Node(string name, ulong[]? forks) => new()

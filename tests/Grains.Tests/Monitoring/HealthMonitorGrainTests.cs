@@ -40,16 +40,16 @@ public sealed class HealthMonitorGrainTests
     public async Task Expiring_certificate_is_reported_until_it_is_no_longer_observed()
     {
         FakeTime time = new(new DateTimeOffset(2026, 12, 1, 0, 0, 0, TimeSpan.Zero));
-        CertificateExpiryRules judge = new();
-        Assert.Empty(judge.Evaluate(time.GetUtcNow(), time.Elapsed));
-        judge.Record(
+        CertificateExpiryRules rules = new();
+        Assert.Empty(rules.Evaluate(time.GetUtcNow(), time.Elapsed));
+        rules.Record(
             [new("rpc.example", time.GetUtcNow().AddDays(20)), new("node.example", time.GetUtcNow().AddDays(-1))], time.Elapsed);
-        HealthFinding found = Assert.Single(judge.Evaluate(time.GetUtcNow(), time.Elapsed));
+        HealthFinding found = Assert.Single(rules.Evaluate(time.GetUtcNow(), time.Elapsed));
         Assert.Equal(
             (Severity.Critical, "2 certificates need renewal: node.example expired on 2026-11-30; "
                 + "rpc.example expires on 2026-12-21."), (found.Level, found.Text));
         time.Advance(TimeSpan.FromMinutes(5));
-        Assert.Empty(judge.Evaluate(time.GetUtcNow(), time.Elapsed));
+        Assert.Empty(rules.Evaluate(time.GetUtcNow(), time.Elapsed));
 
         await using World world = await World.StartAsync();
         await world.Grains.GetHealthMonitor().ReportCertificates(
@@ -69,16 +69,16 @@ public sealed class HealthMonitorGrainTests
         foreach (string name in (string[])["left", "lost"]) await world.Grains.GetNodeRegistry().Add(name);
         await world.Grains.GetNode("left").Configure(
             new NodeSetup { ChainId = 999, Kind = NodeKind.Engine, Url = "http://127.0.0.1:9" });
-        string told = "";
+        string reported = "";
         await World.UntilAsync(
             async () =>
             {
                 time.Skip(TimeSpan.FromSeconds(31));
                 HealthSummary verdict = await world.Grains.GetHealthMonitor().Evaluate();
-                told = string.Join(", ", verdict.Troubles.Select(static t => $"{t.Node} {t.Code} {t.ChainId}").Order());
-                return !verdict.Ok && told == "left nodeStopped , lost nodeUnknown ";
+                reported = string.Join(", ", verdict.Troubles.Select(static t => $"{t.Node} {t.Code} {t.ChainId}").Order());
+                return !verdict.Ok && reported == "left nodeStopped , lost nodeUnknown ";
             },
-            () => told);
+            () => reported);
     }
 
     [Fact]

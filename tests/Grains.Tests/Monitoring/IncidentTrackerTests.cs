@@ -25,18 +25,18 @@ public sealed class IncidentTrackerTests
     public void Persistent_finding_is_reported_once_when_it_starts_and_once_when_it_ends()
     {
         IncidentTracker book = new(_document);
-        List<Incident> news = [];
+        List<Incident> updates = [];
         for (int second = 0; second <= 600; second += 5)
         {
             // The finding disappears for 30 seconds in between.
-            news.AddRange(Take(book, second, second is < 200 or > 230 and <= 400 ? [Symptom("late")] : []));
+            updates.AddRange(Take(book, second, second is < 200 or > 230 and <= 400 ? [Symptom("late")] : []));
             if (second == 215) Assert.True(book.Summary.Ok);
             if (second == 300) Assert.Equal("Unhealthy: 1 problem.", book.Summary.Text);
         }
 
-        Assert.Equal([null, s_start.AddSeconds(400)], news.Select(static i => i.Ended));
-        Assert.All(news, static i => Assert.Equal((1, s_start), (i.Id, i.Began)));
-        Assert.Equal(news[1], Assert.Single(_document.Incidents));
+        Assert.Equal([null, s_start.AddSeconds(400)], updates.Select(static i => i.Ended));
+        Assert.All(updates, static i => Assert.Equal((1, s_start), (i.Id, i.Began)));
+        Assert.Equal(updates[1], Assert.Single(_document.Incidents));
     }
 
     [Fact]
@@ -161,16 +161,16 @@ public sealed class IncidentTrackerTests
     public void Incident_starts_and_ends_correctly_across_wall_clock_jumps(int jump)
     {
         IncidentTracker book = new(_document);
-        List<Incident> news = [];
+        List<Incident> updates = [];
         for (int second = 0; second <= 300; second += 5)
         {
             DateTimeOffset now = s_start.AddSeconds(second >= 20 ? second + jump : second);
-            news.AddRange(book.Update(second < 120 ? [Symptom("late")] : [], now, TimeSpan.FromSeconds(second)));
+            updates.AddRange(book.Update(second < 120 ? [Symptom("late")] : [], now, TimeSpan.FromSeconds(second)));
             Assert.Equal(second is < 30 or >= 120, book.Summary.Ok);
         }
 
-        Assert.Equal(2, news.Count);
-        Assert.True(news[1].Ended >= news[1].Began);
+        Assert.Equal(2, updates.Count);
+        Assert.True(updates[1].Ended >= updates[1].Began);
     }
 
     [Fact]

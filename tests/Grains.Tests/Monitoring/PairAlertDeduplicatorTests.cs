@@ -88,6 +88,6 @@ public sealed class PairAlertDeduplicatorTests
         Assert.Empty(_duty.Suppressed);
     }
 
-    private List<Incident> Take(Incident[] news, PairReport? other, int second) =>
-        _duty.Filter(news, other, TimeSpan.FromSeconds(second));
+    private List<Incident> Take(Incident[] changes, PairReport? other, int second) =>
+        _duty.Filter(changes, other, TimeSpan.FromSeconds(second));
 }

@@ -13,11 +13,11 @@ public sealed class SlowNodeRulesTests
     public void Node_slower_than_the_others_is_reported()
     {
         NodeReport[] fleet = [Node("replica-1", 0.06), Node("replica-2", 0.05), Node("replica-9", 0.41), Node("replica-3", 0.07)];
-        HealthFinding found = Assert.Single(Judge(fleet));
+        HealthFinding found = Assert.Single(Evaluate(fleet));
         Assert.Equal(("nodeSlow", "replica-9"), (found.Code, found.Node));
         Assert.Equal("Block execution takes 410 ms; other nodes take 60 ms.", found.Text);
-        Assert.Empty(Judge([Node("replica-1", 0.41)]));
-        Assert.Empty(Judge([Node("replica-1", 0.06), Node("replica-2", 0.15), Node("replica-3", null)]));
+        Assert.Empty(Evaluate([Node("replica-1", 0.41)]));
+        Assert.Empty(Evaluate([Node("replica-1", 0.06), Node("replica-2", 0.15), Node("replica-3", null)]));
     }
 
     [Fact]
@@ -25,16 +25,16 @@ public sealed class SlowNodeRulesTests
     {
         NodeReport[] fleet =
             [Node("a", 0.06, "Geth 1"), Node("b", 0.07, "Geth 1"), Node("c", 0.41, "Geth 2"), Node("d", 0.5, "Geth 2")];
-        HealthFinding[] found = Judge(fleet);
+        HealthFinding[] found = Evaluate(fleet);
         Assert.Equal(["c", "d"], found.Select(static f => f.Node));
         Assert.All(found, static f => Assert.Contains("as on all nodes with Geth 2", f.Text, StringComparison.Ordinal));
-        Assert.Single(Judge([.. fleet[..3], Node("d", 0.06, "Geth 2")]));
+        Assert.Single(Evaluate([.. fleet[..3], Node("d", 0.06, "Geth 2")]));
     }
 
     [Fact]
     public void Client_that_cannot_keep_up_with_the_chain_is_a_warning()
     {
-        HealthFinding found = Assert.Single(Judge([Node("a", 2.4)]));
+        HealthFinding found = Assert.Single(Evaluate([Node("a", 2.4)]));
         Assert.Equal((Severity.Warning, "nodeTooSlow"), (found.Level, found.Code));
         Assert.Equal("Block execution takes 2.4 s, but the block time is 2 s: the client cannot keep up.", found.Text);
     }
@@ -51,7 +51,7 @@ public sealed class SlowNodeRulesTests
         Assert.Equal(0.05, pace.Seconds!.Value, 3);
     }
 
-    private static HealthFinding[] Judge(NodeReport[] nodes) => [.. SlowNodeRules.Evaluate(Networks.OpMainnet, nodes)];
+    private static HealthFinding[] Evaluate(NodeReport[] nodes) => [.. SlowNodeRules.Evaluate(Networks.OpMainnet, nodes)];
 
     private static NodeReport Node(string name, double? seconds, string? version = null) => new()
     {

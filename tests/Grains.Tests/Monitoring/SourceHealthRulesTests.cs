@@ -46,17 +46,17 @@ public sealed class SourceHealthRulesTests
     {
         for (int second = 0; second < 300; second++) Assert.Empty(LookAfterASecond(Manner.Good));
 
-        int patience = 0;
-        Incident[] troubles = [];
-        while (troubles.Length == 0 && patience++ < 600) troubles = LookAfterASecond(Enum.Parse<Manner>(manner));
+        int elapsedSeconds = 0;
+        Incident[] incidents = [];
+        while (incidents.Length == 0 && elapsedSeconds++ < 600) incidents = LookAfterASecond(Enum.Parse<Manner>(manner));
 
-        Incident trouble = Assert.Single(troubles);
-        Assert.Equal((code, Severity.Warning), (trouble.Code, trouble.Level));
-        Assert.Contains("10.0.0.7:9545", trouble.Text, StringComparison.Ordinal);
-        Assert.InRange(patience, 55, 75);
+        Incident incident = Assert.Single(incidents);
+        Assert.Equal((code, Severity.Warning), (incident.Code, incident.Level));
+        Assert.Contains("10.0.0.7:9545", incident.Text, StringComparison.Ordinal);
+        Assert.InRange(elapsedSeconds, 55, 75);
 
-        for (int second = 0; second < 12; second++) troubles = LookAfterASecond(Manner.Good);
-        Assert.Empty(troubles);
+        for (int second = 0; second < 12; second++) incidents = LookAfterASecond(Manner.Good);
+        Assert.Empty(incidents);
     }
 
     [Fact]

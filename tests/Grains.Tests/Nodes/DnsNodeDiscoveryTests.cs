@@ -41,21 +41,21 @@ public sealed class DnsNodeDiscoveryTests
 
         // Two silos run discovery concurrently.
         await using Name name = new(group, world.Grains), other = new(group, world.Grains);
-        await TellAsync(null);
+        await ResolveToAsync(null);
         Assert.Equal(["replicas"], await world.Grains.GetNodeRegistry().List());   // a placeholder shows that no node is driven
 
-        await TellAsync("127.0.0.1");
+        await ResolveToAsync("127.0.0.1");
         await UntilAtTipAsync(first);
-        await TellAsync("127.0.0.1", "127.0.0.2");
+        await ResolveToAsync("127.0.0.1", "127.0.0.2");
         await UntilAtTipAsync(second);
-        for (int i = 0; i < 5; i++) await TellAsync(null);
+        for (int i = 0; i < 5; i++) await ResolveToAsync(null);
         Assert.Equal(["replicas-127.0.0.1", "replicas-127.0.0.2"], await world.Grains.GetNodeRegistry().List());
 
         second.IsUp = false;
         INodeGrain gone = world.Grains.GetNode("replicas-127.0.0.2");
         await World.UntilAsync(
             async () => (await gone.GetReport())!.State == NodeState.Unreachable, "It is not reported unreachable.");
-        for (int i = 0; i < 3; i++) await TellAsync("127.0.0.1");
+        for (int i = 0; i < 3; i++) await ResolveToAsync("127.0.0.1");
         Assert.Equal(["replicas-127.0.0.1"], await world.Grains.GetNodeRegistry().List());
         Assert.Null(await gone.GetReport());
         Assert.Empty(first.Model.Mistakes);
@@ -63,7 +63,8 @@ public sealed class DnsNodeDiscoveryTests
         ScriptedEngine EngineAt(string address) =>
             new(TestChain.Right.Spec, endPoint: new IPEndPoint(IPAddress.Parse(address), port));
 
-        Task TellAsync(params string[]? addresses) => Task.WhenAll(name.TellAsync(addresses), other.TellAsync(addresses));
+        Task ResolveToAsync(params string[]? addresses) =>
+            Task.WhenAll(name.ResolveToAsync(addresses), other.ResolveToAsync(addresses));
 
         Task UntilAtTipAsync(ScriptedEngine engine) => World.UntilAsync(
             () => Task.FromResult(engine.Head == 60), () => $"{engine.Url} stays at {engine.Head}.");
@@ -153,7 +154,7 @@ public sealed class DnsNodeDiscoveryTests
 
         /// <summary>Supplies one DNS response and waits until it has been processed.</summary>
         /// <param name="addresses">Null if the name cannot be resolved.</param>
-        public async Task TellAsync(string[]? addresses)
+        public async Task ResolveToAsync(string[]? addresses)
         {
             await TestTime.UntilAsync(() => Task.FromResult(Volatile.Read(ref _asked)), static n => n > 0);
             int before = Volatile.Read(ref _asked);

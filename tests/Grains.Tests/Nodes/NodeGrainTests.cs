@@ -30,7 +30,7 @@ public sealed class NodeGrainTests
     {
         await using World world = await StartAsync(300);
         await using ScriptedEngine engine = new(TestChain.Right.Spec);
-        await TellAsync(world, 300, 200, 100);
+        await ReportHeadsAsync(world, 300, 200, 100);
         INodeGrain node = await FeedAsync(world, engine, scheme);
         await World.UntilAsync(
             async () => HasAll(await node.GetReport()) && engine.Model.Safe is not null,
@@ -53,7 +53,7 @@ public sealed class NodeGrainTests
             model.NewPayload(TestChain.Right.IdAt(1), TestChain.Right.IdAt(0).Hash);
             model.Choose(TestChain.Right.IdAt(1), null, null);
         });
-        await TellAsync(world, 300, 200, 100);
+        await ReportHeadsAsync(world, 300, 200, 100);
         await FeedAsync(world, engine, "http");
         await World.UntilAsync(
             () => Task.FromResult(engine.Model.Safe == TestChain.Right.IdAt(200)), () => $"{engine.Model.Head}");
@@ -70,7 +70,7 @@ public sealed class NodeGrainTests
             for (ulong n = 1; n <= 200; n++) model.NewPayload(TestChain.Right.IdAt(n), TestChain.Right.IdAt(n - 1).Hash);
             model.Choose(TestChain.Right.IdAt(200), null, null);
         });
-        await TellAsync(world, 300, 90, 80);
+        await ReportHeadsAsync(world, 300, 90, 80);
         INodeGrain node = await FeedAsync(world, engine, "http");
         await World.UntilAsync(async () => HasAll(await node.GetReport()) && engine.Head == 300, () => $"{engine.Model.Head}");
         Assert.Equal(TestChain.Right.IdAt(100), (await world.Grains.GetHeads(TestChain.Id).GetReport()).Stored);
@@ -81,11 +81,11 @@ public sealed class NodeGrainTests
     {
         await using World world = await StartAsync(300);
         await using ScriptedEngine good = new(TestChain.Right.Spec), foreign = new(TestChain.Right.Spec, chainId: 10);
-        await TellAsync(world, 300, 200, 100);
+        await ReportHeadsAsync(world, 300, 200, 100);
         INodeGrain first = await FeedAsync(world, good, "http"), second = await FeedAsync(world, foreign, "http", "foreign");
         await World.UntilAsync(async () => HasAll(await first.GetReport()), () => $"{good.Model.Head}");
         await world.Store.AppendAsync(TestChain.Right.ItemsOf(301, 310, TrustRank.Signed), Token);
-        await TellAsync(world, 310, 200, 100);
+        await ReportHeadsAsync(world, 310, 200, 100);
         await World.UntilAsync(async () => (await first.GetReport())!.Newest == 310, () => $"{good.Model.Head}");
         Assert.Equal(310UL, (await second.GetReport())!.Newest);
     }
@@ -102,7 +102,7 @@ public sealed class NodeGrainTests
         });
         await using ScriptedEngine engine = new(TestChain.Right.Spec, kind: ClientKind.Reth);
         await using ScriptedOpNode opNode = new(TestChain.Right.Spec);
-        await TellAsync(world, 300, 200, 100);
+        await ReportHeadsAsync(world, 300, 200, 100);
         await world.Grains.GetNode("rollup").Configure(
             new NodeSetup { ChainId = TestChain.Id, Kind = NodeKind.OpNode, Url = opNode.Url.ToString() });
         INodeGrain node = await FeedAsync(world, engine, "http", isSoleDriver: isSoleDriverInPair);
@@ -138,7 +138,7 @@ public sealed class NodeGrainTests
     public async Task Client_receives_no_safe_head_that_the_trusted_source_does_not_currently_report()
     {
         await using World world = await StartAsync(300);
-        await TellAsync(world, 300, 200, 100);
+        await ReportHeadsAsync(world, 300, 200, 100);
         IHeadGrain heads = world.Grains.GetHeads(TestChain.Id);
         await World.UntilAsync(async () => (await heads.GetReport()).Finalized is not null, "No block was finalized.");
 
@@ -180,7 +180,7 @@ public sealed class NodeGrainTests
         Task UntilSafeAsync(ulong tip, ulong safe, ulong finalized, TestChain chain) => World.UntilAsync(
             async () =>
             {
-                await TellAsync(world, tip, safe, finalized, chain);
+                await ReportHeadsAsync(world, tip, safe, finalized, chain);
                 return engine.Model.Safe == chain.IdAt(safe);
             },
             () => $"{engine.Model.Head}, safe {engine.Model.Safe}, not {chain.IdAt(safe)}");
@@ -191,15 +191,15 @@ public sealed class NodeGrainTests
     public async Task Client_at_the_tip_gets_a_signed_block_once_and_before_it_is_stored()
     {
         await using World world = await StartAsync(300);
-        await TellAsync(world, 300, 200, 100);
+        await ReportHeadsAsync(world, 300, 200, 100);
         await using ScriptedEngine engine = new(TestChain.Right.Spec);
         await FeedAsync(world, engine, "http");
         AppendItem[] next = TestChain.Right.ItemsOf(301, 301, TrustRank.Signed);
-        await HearAsync(world, engine, next[0].Block);
+        await GossipAsync(world, engine, next[0].Block);
         (BlockId head, int payloads) = (engine.Model.Head, engine.Model.Payloads);
 
         await world.Store.AppendAsync(next, Token);
-        await TellAsync(world, 301, 200, 100);
+        await ReportHeadsAsync(world, 301, 200, 100);
 
         await World.UntilAsync(() => Task.FromResult(engine.Head == 301), () => $"{engine.Model.Head}");
         Assert.Equal((TestChain.Right.IdAt(300), payloads), (head, engine.Model.Payloads));
@@ -209,13 +209,13 @@ public sealed class NodeGrainTests
     public async Task Client_that_got_a_block_early_follows_the_chain_to_a_competing_block()
     {
         await using World world = await StartAsync(299);
-        await TellAsync(world, 299, 200, 100);
+        await ReportHeadsAsync(world, 299, 200, 100);
         await using ScriptedEngine engine = new(TestChain.Right.Spec);
         await FeedAsync(world, engine, "http");
-        await HearAsync(world, engine, TestChain.Right.ItemsOf(300, 300, TrustRank.Signed)[0].Block);
+        await GossipAsync(world, engine, TestChain.Right.ItemsOf(300, 300, TrustRank.Signed)[0].Block);
 
         await world.Store.AppendAsync(TestChain.Fork.ItemsOf(300, 300, TrustRank.Signed), Token);
-        await TellAsync(world, 300, 200, 100, TestChain.Fork);
+        await ReportHeadsAsync(world, 300, 200, 100, TestChain.Fork);
 
         await World.UntilAsync(() => Task.FromResult(engine.Head == 300), () => $"{engine.Model.Head}");
         Assert.Equal(TestChain.Fork.IdAt(300), engine.Model.Head);
@@ -229,7 +229,7 @@ public sealed class NodeGrainTests
     {
         await using World world = await StartAsync(300);
         await using ScriptedEngine engine = new(TestChain.Right.Spec);
-        await TellAsync(world, 300, 200, 100);
+        await ReportHeadsAsync(world, 300, 200, 100);
         await World.UntilAsync(
             async () => (await world.Grains.GetHeads(TestChain.Id).GetReport()).Safe?.Id.Number == 200, "The chain has no head.");
         INodeGrain node = await FeedAsync(world, engine, "http", head: head);
@@ -246,7 +246,7 @@ public sealed class NodeGrainTests
         Assert.Equal(first, engine.Head);
 
         await world.Store.AppendAsync(TestChain.Right.ItemsOf(301, 320, TrustRank.Signed), Token);
-        await TellAsync(world, 320, 250, 150);
+        await ReportHeadsAsync(world, 320, 250, 150);
         await World.UntilAsync(() => Task.FromResult(engine.Head == then), () => $"{engine.Model.Head}");
         await node.Pause(true);   // no call may reach the client while its history is read
         Assert.All(engine.Model.Named, b => Assert.InRange(b.Number, 0UL, then));
@@ -259,11 +259,11 @@ public sealed class NodeGrainTests
     public async Task Client_with_another_driver_is_polled_but_not_driven(bool hasSupernode, NodeState state)
     {
         await using World world = await StartAsync(300);
-        await TellAsync(world, 300, 200, 100);
+        await ReportHeadsAsync(world, 300, 200, 100);
         await using ScriptedEngine engine = new(TestChain.Right.Spec);
         INodeGrain node = await FeedAsync(world, engine, "http", hasSupernode: hasSupernode);
         if (!hasSupernode) await node.Pause(true);
-        int told = engine.Orders;
+        int callCount = engine.Orders;
         ulong newest = engine.Head + 5;
         engine.Do(m =>
         {
@@ -281,7 +281,7 @@ public sealed class NodeGrainTests
 
         engine.IsUp = false;
         await World.UntilAsync(async () => (last = await node.GetReport())!.IsSilent, () => $"{last}");
-        Assert.Equal((hasSupernode ? NodeState.Unreachable : state, told), (last!.State, engine.Orders));
+        Assert.Equal((hasSupernode ? NodeState.Unreachable : state, callCount), (last!.State, engine.Orders));
     }
 
     /// <summary>The client rejects JWTs that are off by an hour, and there is a backoff between attempts.</summary>
@@ -315,7 +315,7 @@ public sealed class NodeGrainTests
     {
         await using World world = await StartAsync(300);
         await using ScriptedOpNode opNode = new(TestChain.Right.Spec, kind: kind);
-        await TellAsync(world, 300, 200, 100);
+        await ReportHeadsAsync(world, 300, 200, 100);
         INodeGrain node = world.Grains.GetNode("replica");
         await node.Configure(new NodeSetup { ChainId = TestChain.Id, Kind = NodeKind.OpNode, Url = opNode.Url.ToString() });
         for (int start = 0; start < 2; start++)
@@ -399,7 +399,7 @@ public sealed class NodeGrainTests
         await using World world = await StartAsync(300, claims);
         await using ScriptedEngine good = new(TestChain.Right.Spec), bad = new(TestChain.Right.Spec);
         bad.Model.Bad.Add(TestChain.Right.HashAt(250));
-        await TellAsync(world, 300, 200, 100);
+        await ReportHeadsAsync(world, 300, 200, 100);
         INodeGrain stopped = await FeedAsync(world, bad, "http", "bad"), node = await FeedAsync(world, good, "http", "good");
         await World.UntilAsync(
             async () => (await stopped.GetReport())?.State == NodeState.Stopped
@@ -446,7 +446,7 @@ public sealed class NodeGrainTests
     [Fact]
     public async Task Frozen_silo_that_resumes_after_being_replaced_sends_nothing_to_the_client()
     {
-        int told = 0;
+        int callCount = 0;
         ShiftedTime time = new();
         WorldOptions options = new() { Following = new FollowOptions { Depth = FollowOptions.All } };
         await using World old = await StartAsync(300, options: options with
@@ -454,23 +454,24 @@ public sealed class NodeGrainTests
             Time = time,
             Services = services => services.AddSingleton<INodeLinks>(s => StubProxy.Over<INodeLinks>(
                 ActivatorUtilities.CreateInstance<NodeLinks>(s),
-                (method, _) => method.Name == nameof(INodeLinks.DoAsync) && Interlocked.Increment(ref told) < 0 ? method : null)),
+                (method, _) =>
+                    method.Name == nameof(INodeLinks.DoAsync) && Interlocked.Increment(ref callCount) < 0 ? method : null)),
         });
         await using ScriptedEngine engine = new(TestChain.Right.Spec);
-        await TellAsync(old, 299, 200, 100);
+        await ReportHeadsAsync(old, 299, 200, 100);
         await UntilAtTipAsync(await FeedAsync(old, engine, "http"));
         await using World successor = await old.StartBesideAsync(options);
-        await TellAsync(successor, 299, 200, 100);
+        await ReportHeadsAsync(successor, 299, 200, 100);
         await successor.Grains.GetNode("replica").Poke();
         await UntilAtTipAsync(successor.Grains.GetNode("replica"));
 
         time.Skip(TimeSpan.FromSeconds(6));
-        int before = told;
-        await TellAsync(old, 300, 250, 100);
+        int before = callCount;
+        await ReportHeadsAsync(old, 300, 250, 100);
         await World.UntilAsync(
             async () => await old.Silos.CountActiveAsync<NodeGrain>() == 0, "The old activation remains.");
 
-        Assert.Equal(before, told);
+        Assert.Equal(before, callCount);
 
         static Task UntilAtTipAsync(INodeGrain node) => World.UntilAsync(
             async () => HasAll(await node.GetReport()), "The node is not at the tip.");
@@ -517,7 +518,7 @@ public sealed class NodeGrainTests
     /// <summary>
     /// Delivers a signed block to the silo repeatedly until the client has it, because the driver may not be waiting for it yet.
     /// </summary>
-    private static Task HearAsync(World world, ScriptedEngine engine, StoredBlock block) => World.UntilAsync(
+    private static Task GossipAsync(World world, ScriptedEngine engine, StoredBlock block) => World.UntilAsync(
         () =>
         {
             world.Service<RecentPayloadCache>().OnSignedBlock(TestChain.Right.Spec, block);
@@ -525,7 +526,7 @@ public sealed class NodeGrainTests
         },
         () => $"{engine.Model.Head}");
 
-    private static async Task TellAsync(World world, ulong tip, ulong safe, ulong finalized, TestChain? chain = null)
+    private static async Task ReportHeadsAsync(World world, ulong tip, ulong safe, ulong finalized, TestChain? chain = null)
     {
         TestChain of = chain ?? TestChain.Right;
         L2BlockRef Ref(ulong n) => new(of.IdAt(n), of[n].ParentHash, of[n].Timestamp, null, 0);

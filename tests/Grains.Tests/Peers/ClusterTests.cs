@@ -40,8 +40,8 @@ public sealed class ClusterTests
         Assert.Equal(2, world.Silos.Services.Count);
         foreach (ScriptedPeer peer in crowd)
         {
-            PeerReport told = await world.Peer(peer.Id).GetReport();
-            Assert.Equal((0L, 0L, null), (told.Malformed, told.Rejected, told.BannedUntil));
+            PeerReport reported = await world.Peer(peer.Id).GetReport();
+            Assert.Equal((0L, 0L, null), (reported.Malformed, reported.Rejected, reported.BannedUntil));
         }
     }
 
@@ -113,7 +113,7 @@ public sealed class ClusterTests
                 return;
             ISyncRangeGrain range = (ISyncRangeGrain)context.Grain;
             object? batch = context.Request.GetArgument(0);
-            lock (_lock) _said.Add(SayAsync(range, batch, _said.Count));
+            lock (_lock) _said.Add(RedeliverAsync(range, batch, _said.Count));
         }
 
         public Task SaidAsync()
@@ -121,7 +121,7 @@ public sealed class ClusterTests
             lock (_lock) return Task.WhenAll(_said);
         }
 
-        private static async Task SayAsync(ISyncRangeGrain range, object? batch, int count)
+        private static async Task RedeliverAsync(ISyncRangeGrain range, object? batch, int count)
         {
             s_again.Value = true;
             await Task.Delay(TimeSpan.FromMilliseconds(20 + (count * 37 % 200)));

@@ -88,11 +88,12 @@ public sealed class ExecutionSourceTests : IAsyncLifetime
         await host.StartAsync(Token);
         IGrainFactory grains = host.Services.GetRequiredService<IGrainFactory>();
         IChainGrain chain = grains.GetChain(TestChain.Id);
-        ExecutionClient[] liars = [unlinked, otherChain, otherBodies], unlucky = [forgetful, silent, leaving];
-        foreach (ExecutionClient client in (ExecutionClient[])[.. liars, .. unlucky]) await AddAsync(client);
+        ExecutionClient[] maliciousPeers = [unlinked, otherChain, otherBodies], unlucky = [forgetful, silent, leaving];
+        foreach (ExecutionClient client in (ExecutionClient[])[.. maliciousPeers, .. unlucky]) await AddAsync(client);
         RangePostResult posted = await chain.PostRange(
             new RangePost(1, Last, TestChain.Right.IdAt(Last), TrustRank.Finalized, null, 0));
-        await Task.WhenAll([.. liars.Select(static c => c.Asked), .. unlucky.Select(static c => c.Asked)]).WaitAsync(Token);
+        await Task.WhenAll([.. maliciousPeers.Select(static c => c.Asked), .. unlucky.Select(static c => c.Asked)])
+            .WaitAsync(Token);
         await AddAsync(honest);
 
         ISyncRangeGrain range = grains.GetRange(TestChain.Id, posted.RangeId!);
@@ -101,8 +102,8 @@ public sealed class ExecutionSourceTests : IAsyncLifetime
             async () => (report = await range.GetReport()).State == RangeState.Complete,
             () => $"{report.State}, {report.Stored} stored, {report.StallText}");
         Assert.Equal(Last, (ulong)await _filled.Blocks.CountAsync(Token));
-        foreach (ExecutionClient liar in liars)
-            await World.UntilAsync(async () => await LiesOfAsync(liar) > 0, "A lie was not charged.");
+        foreach (ExecutionClient malicious in maliciousPeers)
+            await World.UntilAsync(async () => await LiesOfAsync(malicious) > 0, "A lie was not charged.");
         foreach (ExecutionClient client in (ExecutionClient[])[.. unlucky, honest]) Assert.Equal(0, await LiesOfAsync(client));
         await host.StopAsync(Token);
 
@@ -115,8 +116,8 @@ public sealed class ExecutionSourceTests : IAsyncLifetime
 
         async Task<long> LiesOfAsync(ExecutionClient client)
         {
-            PeerReport told = await grains.GetPeer(client.Id).GetReport();
-            return told.Malformed + told.Rejected;
+            PeerReport reported = await grains.GetPeer(client.Id).GetReport();
+            return reported.Malformed + reported.Rejected;
         }
     }
 
@@ -149,8 +150,8 @@ public sealed class ExecutionSourceTests : IAsyncLifetime
             async () => (why = (await grains.GetRange(TestChain.Id, posted.RangeId!).GetReport()).StallText).Contains(
                 "a fork that this OpSync does not know. Is there a newer version of OpSync?", StringComparison.Ordinal),
             () => why);
-        PeerReport told = await grains.GetPeer(client.Id).GetReport();
-        Assert.Equal((0, 0), (told.Malformed, told.Rejected));
+        PeerReport reported = await grains.GetPeer(client.Id).GetReport();
+        Assert.Equal((0, 0), (reported.Malformed, reported.Rejected));
         await host.StopAsync(Token);
     }
 

@@ -20,7 +20,7 @@ public sealed class SwarmBlocklistTests
     private readonly FakeTime _time = new();
     private readonly AccessList _access;
     private readonly SwarmBlocklist _exclusions;
-    private readonly PeerId _liar = NewId(), _other = NewId();
+    private readonly PeerId _malicious = NewId(), _other = NewId();
 
     public SwarmBlocklistTests()
     {
@@ -32,13 +32,13 @@ public sealed class SwarmBlocklistTests
     public void Peer_and_its_public_address_are_banned_until_expiry()
     {
         IReadOnlyList<IPAddress> closed = _exclusions.Exclude(
-            _liar, _time.GetUtcNow() + TimeSpan.FromHours(1), [s_public.MapToIPv6()], s_nobody);
+            _malicious, _time.GetUtcNow() + TimeSpan.FromHours(1), [s_public.MapToIPv6()], s_nobody);
 
         Assert.Equal([s_public], closed);
         Assert.False(_access.IsAllowed(null, s_public));
-        Assert.False(_access.IsAllowed(_liar, IPAddress.Parse("203.0.113.1")));
+        Assert.False(_access.IsAllowed(_malicious, IPAddress.Parse("203.0.113.1")));
         _time.Advance(TimeSpan.FromHours(1));
-        Assert.True(_access.IsAllowed(_liar, s_public));
+        Assert.True(_access.IsAllowed(_malicious, s_public));
     }
 
     [Theory]
@@ -54,30 +54,30 @@ public sealed class SwarmBlocklistTests
     [InlineData("::ffff:10.0.0.1")]
     public void Private_or_shared_address_is_not_banned(string address)
     {
-        Assert.Empty(_exclusions.Exclude(_liar, null, [IPAddress.Parse(address)], s_nobody));
+        Assert.Empty(_exclusions.Exclude(_malicious, null, [IPAddress.Parse(address)], s_nobody));
         Assert.True(_access.IsAllowed(null, IPAddress.Parse(address)));
-        Assert.False(_access.IsAllowed(_liar, IPAddress.Parse(address)));
+        Assert.False(_access.IsAllowed(_malicious, IPAddress.Parse(address)));
     }
 
     [Fact]
     public void Address_of_a_wanted_peer_is_not_banned_or_is_unbanned()
     {
-        Assert.Empty(_exclusions.Exclude(_liar, null, [s_public], s_public.Equals));
+        Assert.Empty(_exclusions.Exclude(_malicious, null, [s_public], s_public.Equals));
         Assert.True(_access.IsAllowed(_other, s_public));
 
-        _exclusions.Exclude(_liar, null, [s_public], s_nobody);
+        _exclusions.Exclude(_malicious, null, [s_public], s_nobody);
         Assert.False(_access.IsAllowed(_other, s_public));
         _exclusions.ExemptAddress(s_public);
         Assert.True(_access.IsAllowed(_other, s_public));
-        Assert.False(_access.IsAllowed(_liar, s_public));
+        Assert.False(_access.IsAllowed(_malicious, s_public));
     }
 
     [Fact]
     public void Address_of_two_banned_peers_is_unbanned_once_both_are_readmitted()
     {
-        _exclusions.Exclude(_liar, _time.GetUtcNow() + TimeSpan.FromHours(2), [s_public], s_nobody);
+        _exclusions.Exclude(_malicious, _time.GetUtcNow() + TimeSpan.FromHours(2), [s_public], s_nobody);
         _exclusions.Exclude(_other, _time.GetUtcNow() + TimeSpan.FromHours(1), [s_public], s_nobody);
-        _exclusions.Readmit(_liar);
+        _exclusions.Readmit(_malicious);
         Assert.False(_access.IsAllowed(null, s_public));
         _exclusions.Readmit(_other);
         Assert.True(_access.IsAllowed(_other, s_public));
@@ -88,16 +88,16 @@ public sealed class SwarmBlocklistTests
     public void Operator_blocks_persist_when_bans_expire_and_wanted_peers_connect()
     {
         IPNetwork network = new(s_public, 32);
-        _access.BlockPeer(_liar, null);
+        _access.BlockPeer(_malicious, null);
         _access.BlockNetwork(network, null);
 
         _exclusions.ExemptAddress(s_public);
-        _exclusions.Exclude(_liar, _time.GetUtcNow() + TimeSpan.FromHours(1), [s_public], s_nobody);
-        _exclusions.Readmit(_liar);
+        _exclusions.Exclude(_malicious, _time.GetUtcNow() + TimeSpan.FromHours(1), [s_public], s_nobody);
+        _exclusions.Readmit(_malicious);
         _time.Advance(TimeSpan.FromHours(2));
 
         Assert.False(_access.IsAllowed(null, s_public));
-        Assert.False(_access.IsAllowed(_liar, IPAddress.Parse("203.0.113.1")));
+        Assert.False(_access.IsAllowed(_malicious, IPAddress.Parse("203.0.113.1")));
         Assert.Equal(2, _access.List().Length);
     }
 
@@ -105,17 +105,17 @@ public sealed class SwarmBlocklistTests
     public void Address_that_is_blocked_and_banned_is_rejected_until_both_end()
     {
         IPNetwork address = new(s_public, 32);
-        _exclusions.Exclude(_liar, _time.GetUtcNow() + TimeSpan.FromHours(1), [s_public], s_nobody);
+        _exclusions.Exclude(_malicious, _time.GetUtcNow() + TimeSpan.FromHours(1), [s_public], s_nobody);
         _exclusions.Block(address, null);
         _exclusions.ExemptAddress(s_public);
-        _exclusions.Readmit(_liar);
+        _exclusions.Readmit(_malicious);
         Assert.False(_access.IsAllowed(null, s_public));
 
-        _exclusions.Exclude(_liar, _time.GetUtcNow() + TimeSpan.FromHours(1), [s_public], s_nobody);
+        _exclusions.Exclude(_malicious, _time.GetUtcNow() + TimeSpan.FromHours(1), [s_public], s_nobody);
         _exclusions.Unblock(address);
         Assert.False(_access.IsAllowed(null, s_public));
         _time.Advance(TimeSpan.FromHours(1));
-        Assert.True(_access.IsAllowed(_liar, s_public));
+        Assert.True(_access.IsAllowed(_malicious, s_public));
         _exclusions.RemoveExpired(_time.GetUtcNow());
 
         _exclusions.Block(new IPNetwork(IPAddress.Parse("198.51.100.0"), 24), _time.GetUtcNow() + TimeSpan.FromHours(1));
@@ -138,7 +138,7 @@ public sealed class SwarmBlocklistTests
             Options.Create(new PeerLinkOptions()), TimeProvider.System,
             NullLogger<PeerLinks>.Instance);
         await using Swarm swarm = new(new SwarmOptions(), ours, NullLogger.Instance, TimeProvider.System, links, access);
-        await using Swarm liar = new(new SwarmOptions(), theirs, NullLogger.Instance, TimeProvider.System);
+        await using Swarm malicious = new(new SwarmOptions(), theirs, NullLogger.Instance, TimeProvider.System);
         Assert.True(Multiaddr.TryParse("/ip4/127.0.0.1/tcp/0", out Multiaddr? anyPort));
         await swarm.ListenAsync(anyPort, TestContext.Current.CancellationToken);
         holder.Set(swarm);
@@ -148,7 +148,7 @@ public sealed class SwarmBlocklistTests
         Assert.Empty(links.Block(key, null, []));
 
         await OpSync.SiloKit.World.UntilAsync(() => Task.FromResult(!swarm.IsConnected(theirs.Id)), "It is still connected.");
-        await OpSync.SiloKit.World.UntilAsync(() => Task.FromResult(!liar.IsConnected(ours.Id)), "It does not notice.");
+        await OpSync.SiloKit.World.UntilAsync(() => Task.FromResult(!malicious.IsConnected(ours.Id)), "It does not notice.");
         await DialAsync();   // the dialer may finish the handshake before the other side disconnects
         Assert.False(swarm.IsConnected(theirs.Id));
         Assert.Equal(["198.51.100.7"], links.Block(key, null, ["198.51.100.7", "127.0.0.1", "junk"]));
@@ -159,7 +159,7 @@ public sealed class SwarmBlocklistTests
             async () => (await DialAsync()).IsConnected && swarm.IsConnected(theirs.Id), "It cannot come back.");
 
         ValueTask<DialResult> DialAsync() =>
-            liar.DialAsync(ours.Id, swarm.ListenAddresses, TestContext.Current.CancellationToken);
+            malicious.DialAsync(ours.Id, swarm.ListenAddresses, TestContext.Current.CancellationToken);
     }
 
     [Theory]
@@ -172,8 +172,8 @@ public sealed class SwarmBlocklistTests
     {
         Assert.Equal(network is not null, AccessEntry.TryParse(text, out AccessEntry? entry));
         Assert.Equal(network, entry?.Network?.ToString());
-        Assert.True(AccessEntry.TryParse(_liar.ToString(), out entry));
-        Assert.Equal(_liar, entry.Peer);
+        Assert.True(AccessEntry.TryParse(_malicious.ToString(), out entry));
+        Assert.Equal(_malicious, entry.Peer);
     }
 
     private static PeerId NewId()

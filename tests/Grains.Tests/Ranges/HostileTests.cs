@@ -39,8 +39,8 @@ public sealed class HostileTests
             ScriptedPeer.Honest("honest-1"), ScriptedPeer.Honest("honest-2"),
             ScriptedPeer.Lacking("lacking", static number => number % 3 == 0)
         ];
-        ScriptedPeer[] liars = [ScriptedPeer.Malformed("malformed"), ScriptedPeer.Wrong("wrong")];
-        foreach (ScriptedPeer peer in innocent.Concat(liars)) await world.IntroduceAsync(peer);
+        ScriptedPeer[] maliciousPeers = [ScriptedPeer.Malformed("malformed"), ScriptedPeer.Wrong("wrong")];
+        foreach (ScriptedPeer peer in innocent.Concat(maliciousPeers)) await world.IntroduceAsync(peer);
 
         RangeReport report = await world.EndAsync(await world.PostAsync(First, Last));
 
@@ -50,8 +50,8 @@ public sealed class HostileTests
         Assert.All(world.Crowd.Log, asked => Assert.InRange(asked.Number, First, Last));
         foreach (ScriptedPeer peer in innocent)
         {
-            PeerReport told = await world.Peer(peer.Id).GetReport();
-            Assert.Equal((0, 0), (told.Malformed, told.Rejected));
+            PeerReport reported = await world.Peer(peer.Id).GetReport();
+            Assert.Equal((0, 0), (reported.Malformed, reported.Rejected));
         }
 
         // Blocks orphaned in a quarantine are released after its idle timeout.

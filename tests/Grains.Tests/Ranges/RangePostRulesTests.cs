@@ -43,12 +43,12 @@ public sealed class RangePostRulesTests
     [InlineData(256, 0, null, "256 ranges of this chain are already open; cancel one or wait.")]
     [InlineData(256, 511, "head", null)]
     [InlineData(0, 512, "head", "512 ranges of this chain are already open; cancel one or wait.")]
-    public void Operator_and_internal_ranges_have_separate_limits(int ordered, int own, string? wish, string? refusal)
+    public void Operator_and_internal_ranges_have_separate_limits(int ordered, int own, string? purpose, string? refusal)
     {
         IEnumerable<ChainDocument.OpenRange> open = Enumerable.Repeat(new ChainDocument.OpenRange(), ordered)
             .Concat(Enumerable.Repeat(new ChainDocument.OpenRange { Wish = "node" }, own));
 
-        Assert.Equal(refusal, RangePostRules.CheckCapacity(Post(1, 9, 9) with { Purpose = wish }, open));
+        Assert.Equal(refusal, RangePostRules.CheckCapacity(Post(1, 9, 9) with { Purpose = purpose }, open));
     }
 
     private static RangePost Post(ulong first, ulong last, ulong anchor) =>

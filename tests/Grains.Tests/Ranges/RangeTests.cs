@@ -24,9 +24,9 @@ public sealed class RangeTests
             ScriptedPeer.Slow("slow", TimeSpan.FromMilliseconds(30)),
             ScriptedPeer.Silent("silent"), ScriptedPeer.Lacking("lacking", static number => number % 3 == 0),
         ];
-        ScriptedPeer[] liars =
+        ScriptedPeer[] maliciousPeers =
             [ScriptedPeer.Malformed("malformed"), ScriptedPeer.Wrong("wrong"), ScriptedPeer.Following("fork", TestChain.Fork)];
-        await world.AddAsync([.. innocent, .. liars]);
+        await world.AddAsync([.. innocent, .. maliciousPeers]);
 
         // All peers get equal load from the highest height down, so each malicious peer's first request is above the fork point.
         string range = await world.PostAsync(First, Last, TrustRank.Finalized);
@@ -38,9 +38,9 @@ public sealed class RangeTests
 
         foreach (ScriptedPeer peer in innocent)
         {
-            PeerReport told = await world.Peer(peer.Id).GetReport();
-            Assert.Equal((0, 0), (told.Malformed, told.Rejected));
-            Assert.True(told.Score >= -9 && told.BannedUntil is null, $"{peer.Id}: {told.Score}");
+            PeerReport reported = await world.Peer(peer.Id).GetReport();
+            Assert.Equal((0, 0), (reported.Malformed, reported.Rejected));
+            Assert.True(reported.Score >= -9 && reported.BannedUntil is null, $"{peer.Id}: {reported.Score}");
         }
 
         await World.UntilAsync(async () => (await world.Peer("wrong").GetReport()).Rejected > 0, "wrong was not charged.");
@@ -48,10 +48,10 @@ public sealed class RangeTests
         await World.UntilAsync(
             async () => (await world.Peer("malformed").GetReport()).Malformed > 0, "malformed was not charged.");
         Assert.Equal(0, (await world.Peer("malformed").GetReport()).Rejected);
-        foreach (ScriptedPeer peer in liars) Assert.True((await world.Peer(peer.Id).GetReport()).Score < 0, peer.Id);
+        foreach (ScriptedPeer peer in maliciousPeers) Assert.True((await world.Peer(peer.Id).GetReport()).Score < 0, peer.Id);
 
         Assert.All(world.Crowd.Log, asked => Assert.InRange(asked.Number, First, Last));
-        Assert.All(innocent.Concat(liars), peer => Assert.InRange(peer.InFlightMost, 1, 16));
+        Assert.All(innocent.Concat(maliciousPeers), peer => Assert.InRange(peer.InFlightMost, 1, 16));
     }
 
     [Fact]
@@ -95,12 +95,12 @@ public sealed class RangeTests
     public async Task Malicious_header_source_is_penalized_and_replaced_by_an_honest_one()
     {
         await using World world = await World.StartAsync();
-        ScriptedPeer liar = ScriptedPeer.Lacking("liar", static _ => true), honest = ScriptedPeer.Honest("honest");
-        (liar.Headers, honest.Headers) = (TestChain.Wrong, TestChain.Right);
-        await world.AddAsync(liar);
+        ScriptedPeer malicious = ScriptedPeer.Lacking("liar", static _ => true), honest = ScriptedPeer.Honest("honest");
+        (malicious.Headers, honest.Headers) = (TestChain.Wrong, TestChain.Right);
+        await world.AddAsync(malicious);
         string range = await world.PostAsync(First, Last);
         await World.UntilAsync(
-            async () => await world.Peer("liar").GetReport() is { } told && told.Malformed + told.Rejected > 0,
+            async () => await world.Peer("liar").GetReport() is { } reported && reported.Malformed + reported.Rejected > 0,
             "The faulty peer was not reported.");
 
         await world.AddAsync(honest);
@@ -116,12 +116,12 @@ public sealed class RangeTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Ranges_with_database_failures_block_no_other_range_and_resume_later(bool told)
+    public async Task Ranges_with_database_failures_block_no_other_range_and_resume_later(bool reported)
     {
         Exception Away()
         {
             NpgsqlException away = new("It is unreachable.", new IOException());
-            return told ? new StoreUnavailableException("The database does not answer.", away) : away;
+            return reported ? new StoreUnavailableException("The database does not answer.", away) : away;
         }
 
         await using World world = await World.StartAsync();

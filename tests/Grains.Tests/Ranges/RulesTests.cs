@@ -57,8 +57,8 @@ public sealed class RulesTests
         SampleChain older = new(
             new SampleChainOptions { Profile = SampleProfile.Small, Fork = Fork.Holocene, SplitAt = 1, SplitSeed = 5 });
         byte[][] wires = [older.Genesis.ToWire(), .. older.Blocks(20).Select(b => b.ToWire())];
-        ScriptedPeer liar = new("liar", (number, _) => Task.FromResult(new PeerAnswer(wires[number])));
-        await world.AddAsync(liar);
+        ScriptedPeer malicious = new("liar", (number, _) => Task.FromResult(new PeerAnswer(wires[number])));
+        await world.AddAsync(malicious);
         string range = await world.PostAsync(1, 20, TrustRank.Finalized);
         RangeReport alone = await world.UntilAsync(
             range, r => r.Contradictions.Length + r.StallText.Length > 0 && world.Crowd.AskedOf("liar").Any());

@@ -80,7 +80,7 @@ internal static class ContractRecord
     }
 
     /// <summary>Returns the lines that are not recorded yet.</summary>
-    public static string[] News(IReadOnlyCollection<string> recorded, IEnumerable<string> now) => [.. now.Except(recorded)];
+    public static string[] Additions(IReadOnlyCollection<string> recorded, IEnumerable<string> now) => [.. now.Except(recorded)];
 
     public static bool IsGrainInterface(Type type) =>
         type.IsInterface && type != typeof(IAddressable) && typeof(IAddressable).IsAssignableFrom(type);

@@ -46,12 +46,12 @@ public sealed class ContractRecordTests
         string[] now = ContractRecord.Of(s_application);
         string[] recorded = await File.ReadAllLinesAsync(s_path, TestContext.Current.CancellationToken);
         Assert.Equal([], ContractRecord.Breaks(recorded, now));
-        string[] news = ContractRecord.News(recorded, now);
-        if (news.Length == 0) return;
+        string[] additions = ContractRecord.Additions(recorded, now);
+        if (additions.Length == 0) return;
         if (Environment.GetEnvironmentVariable("OPSYNC_WRITE_DOCS") != "1")
-            Assert.Fail($"New, and to be recorded by a run with OPSYNC_WRITE_DOCS=1:\n{string.Join('\n', news)}");
+            Assert.Fail($"New, and to be recorded by a run with OPSYNC_WRITE_DOCS=1:\n{string.Join('\n', additions)}");
         await File.WriteAllLinesAsync(
-            s_path, recorded.Concat(news).Order(StringComparer.Ordinal), TestContext.Current.CancellationToken);
+            s_path, recorded.Concat(additions).Order(StringComparer.Ordinal), TestContext.Current.CancellationToken);
     }
 
     /// <summary>

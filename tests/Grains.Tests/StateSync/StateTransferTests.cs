@@ -56,7 +56,7 @@ public sealed class StateTransferTests
         using PeerIdentity liarId = PeerIdentity.Create(KeyType.Ed25519), ownId = PeerIdentity.Create(KeyType.Ed25519);
         await using ServeNode honest = await ServeAsync(giving.Chain, honestId, Quick);
         await using ServeNode slow = await ServeAsync(giving.Chain, slowId, Slow);
-        await using ServeNode liar = await ServeAsync(
+        await using ServeNode malicious = await ServeAsync(
             new ServedChain(giving.Chain.Spec, giving.Chain.Store)
             {
                 Tries = new StateTries((_, _) => Task.FromResult<ITrieStore?>(lying))
@@ -68,7 +68,7 @@ public sealed class StateTransferTests
         using IHost host = builder.Build();
         await host.StartAsync(Token);
         IGrainFactory grains = host.Services.GetRequiredService<IGrainFactory>();
-        foreach ((PeerIdentity id, ServeNode node) in new[] { (honestId, honest), (slowId, slow), (liarId, liar) })
+        foreach ((PeerIdentity id, ServeNode node) in new[] { (honestId, honest), (slowId, slow), (liarId, malicious) })
         {
             await grains.GetChain(TestChain.Id).AddPeer(
                 id.Id.ToString(), [.. node.Addresses.Select(a => a.ToString())], configured: true);

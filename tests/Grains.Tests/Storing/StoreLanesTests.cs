@@ -50,10 +50,10 @@ public sealed class StoreLanesTests : IAsyncLifetime
     [InlineData("full")]
     [InlineData("slow")]
     [InlineData("broken")]
-    public async Task Failing_store_does_not_block_other_chains(string trouble)
+    public async Task Failing_store_does_not_block_other_chains(string failure)
     {
-        if (trouble == "full") _broken.Full = "The disk is full.";
-        else if (trouble == "slow") _broken.Hold();
+        if (failure == "full") _broken.Full = "The disk is full.";
+        else if (failure == "slow") _broken.Hold();
         else _broken.Broken = "The payload file is gone.";
         Enqueue(TestChain.Id, 1);
         await World.UntilAsync(() => Task.FromResult(_broken.AppendsTried > 0), "The writer does not begin.");

@@ -29,7 +29,7 @@ internal sealed class Cable : IAsyncDisposable
         foreach (TcpClient client in _open.Keys) client.Dispose();
     }
 
-    public void Mend() => _isCut = false;
+    public void Reconnect() => _isCut = false;
 
     public async ValueTask DisposeAsync()
     {

@@ -58,7 +58,7 @@ internal sealed class Outages : IAsyncDisposable
         await Contract.MineAsync(blocks);
         await Anvil.ReplaceAsync(5);
         await Contract.MineAsync(2);
-        _cable.Mend();
+        _cable.Reconnect();
     }
 
     /// <summary>

@@ -38,8 +38,8 @@ public sealed class ReceiptTests : IDisposable
 
         foreach (int number in numbers)
         {
-            JsonNode told = (await host.ResultAsync(DevnetBlocks.ChainId, "eth_getBlockReceipts", $"[\"0x{number:x}\"]"))!;
-            Assert.Null(ReceiptJson.Read(JsonSerializer.SerializeToElement(told), out Receipt[] read));
+            JsonNode reported = (await host.ResultAsync(DevnetBlocks.ChainId, "eth_getBlockReceipts", $"[\"0x{number:x}\"]"))!;
+            Assert.Null(ReceiptJson.Read(JsonSerializer.SerializeToElement(reported), out Receipt[] read));
             Assert.Equal(ReceiptList.Write(DevnetReceipts.Of(number)!), ReceiptList.Write(read));
 
             // With its deposit nonces, a block matches op-geth's response in every field.

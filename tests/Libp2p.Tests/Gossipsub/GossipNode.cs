@@ -52,7 +52,7 @@ internal sealed class GossipNode : IGossipHandler, ISwarmObserver, IAsyncDisposa
     public ConcurrentQueue<(PeerId Peer, GossipFault Fault)> Faults { get; } = [];
 
     /// <summary>Validates messages. Accepts all by default.</summary>
-    public Func<GossipMessage, CancellationToken, ValueTask<GossipVerdict>> Judge { get; set; } =
+    public Func<GossipMessage, CancellationToken, ValueTask<GossipVerdict>> Validator { get; set; } =
         static (_, _) => ValueTask.FromResult(GossipVerdict.Accept);
 
     /// <summary>Starts a listening node.</summary>
@@ -117,7 +117,7 @@ internal sealed class GossipNode : IGossipHandler, ISwarmObserver, IAsyncDisposa
 
     async ValueTask<GossipVerdict> IGossipHandler.ValidateAsync(GossipMessage message, CancellationToken cancellationToken)
     {
-        GossipVerdict verdict = await Judge(message, cancellationToken);
+        GossipVerdict verdict = await Validator(message, cancellationToken);
         if (verdict == GossipVerdict.Accept) _received.Writer.TryWrite((message.From, message.Data.ToArray()));
         return verdict;
     }

@@ -18,13 +18,13 @@ public sealed class GossipStreamTests
     {
         await using GossipNode node = await GossipNode.StartAsync();
         await using ScriptedGossip peer = await ScriptedGossip.StartAsync(node);
-        await peer.HearAsync(static rpc => rpc.Subscriptions.Contains((GossipNode.Topic, true)));
+        await peer.ReceiveAsync(static rpc => rpc.Subscriptions.Contains((GossipNode.Topic, true)));
         await using Libp2pStream first = await peer.OpenAsync(node);
         await GossipNode.UntilAsync(() => node.Gossip.StatusOf(GossipNode.Topic).Subscribers.Contains(peer.Id));
 
         await using Libp2pStream second = await peer.OpenAsync(node);
         await ScriptedGossip.WhenResetAsync(first);
-        await peer.HearAsync(static rpc => rpc.Subscriptions.Contains((GossipNode.Topic, true)));
+        await peer.ReceiveAsync(static rpc => rpc.Subscriptions.Contains((GossipNode.Topic, true)));
         await GossipNode.UntilAsync(() => node.Gossip.StatusOf(GossipNode.Topic).Subscribers.Contains(peer.Id));
         await second.WriteAsync(GossipFrame.Create(default, GossipNode.Topic, "hello"u8).Bytes, Ct);
         Assert.Equal("hello", await node.NextTextAsync());
@@ -131,20 +131,20 @@ public sealed class GossipStreamTests
         await using ScriptedGossip peer = await ScriptedGossip.StartAsync(node);
         await using Libp2pStream stream = await peer.OpenAsync(node);
         TaskCompletionSource<GossipVerdict> verdict = new();
-        int judged = 0;
-        node.Judge = (_, _) =>
+        int validated = 0;
+        node.Validator = (_, _) =>
         {
-            Interlocked.Increment(ref judged);
+            Interlocked.Increment(ref validated);
             return new ValueTask<GossipVerdict>(verdict.Task);
         };
         await SendAsync("first");
-        await GossipNode.UntilAsync(() => Volatile.Read(ref judged) == 1);
+        await GossipNode.UntilAsync(() => Volatile.Read(ref validated) == 1);
         await SendAsync("second");
         await ScriptedGossip.SendAsync(stream, new GossipCommand.Graft(node.Id, GossipNode.Topic));   // read after it
         await GossipNode.UntilAsync(() => node.Gossip.StatusOf(GossipNode.Topic).Mesh.Contains(peer.Id));
         verdict.SetResult(GossipVerdict.Accept);
         Assert.Equal("first", await node.NextTextAsync());
-        Assert.Equal(1, judged);
+        Assert.Equal(1, validated);
         ILimitSource limits = node.Gossip;
         await GossipNode.UntilAsync(() => limits.Measure().Single(static u => u.Limit == "ValidationsMax").Used == 0);
         await SendAsync("second");

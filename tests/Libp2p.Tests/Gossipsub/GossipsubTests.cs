@@ -114,8 +114,8 @@ public sealed class GossipsubTests
         await b.ConnectAsync(c);
         await a.MeshAsync(b);
         await b.MeshAsync(c);
-        int judged = 0;
-        b.Judge = (message, _) => (Interlocked.Increment(ref judged), message.Data.Span[0]) switch
+        int validated = 0;
+        b.Validator = (message, _) => (Interlocked.Increment(ref validated), message.Data.Span[0]) switch
         {
             (_, (byte)'i') => ValueTask.FromResult(GossipVerdict.Ignore),
             (_, (byte)'r') => ValueTask.FromResult(GossipVerdict.Reject),
@@ -123,7 +123,7 @@ public sealed class GossipsubTests
             _ => ValueTask.FromResult(GossipVerdict.Accept),
         };
         foreach (string text in (string[])["ignored", "rejected", "thrown"]) await a.PublishAsync(text);
-        await GossipNode.UntilAsync(() => Volatile.Read(ref judged) == 3);
+        await GossipNode.UntilAsync(() => Volatile.Read(ref validated) == 3);
         await a.PublishAsync("good");
         Assert.Equal("good", await c.NextTextAsync());
         Assert.Empty(b.Faults);

@@ -85,7 +85,7 @@ public sealed class MeshTests
         harness.Router.Subscribe(Topic, harness.Now);
         harness.Connect([1]);
         harness.Beat();
-        harness.Hear(1, static rpc => rpc.Prunes.Add((Topic, TimeSpan.FromSeconds(20))));
+        harness.Deliver(1, static rpc => rpc.Prunes.Add((Topic, TimeSpan.FromSeconds(20))));
         Assert.Empty(harness.Mesh);
         harness.Beat(41);
         Assert.Empty(harness.Mesh);
@@ -98,7 +98,7 @@ public sealed class MeshTests
         RouterHarness harness = new();
         harness.Router.Subscribe(Topic, harness.Now);
         harness.Connect([1]);
-        harness.Hear(1, static rpc => rpc.Prunes.Add((Topic, TimeSpan.Zero)));
+        harness.Deliver(1, static rpc => rpc.Prunes.Add((Topic, TimeSpan.Zero)));
         harness.Router.Disconnect(Peer(1), harness.Now);
         harness.Beat(10);
         harness.Connect([1]);
@@ -159,7 +159,7 @@ public sealed class MeshTests
         Assert.Equal([1], ToldBy<GossipCommand.Graft>(harness.Beat()));
         Assert.Equal([1], ToldBy<GossipCommand.Subscription>(harness.Router.Restart(Peer(1), isInbound: true)));
         Assert.Empty(ToldBy<GossipCommand.Graft>(harness.Beat()));   // its subscriptions were cleared
-        harness.Hear(1, static rpc => rpc.Subscriptions.Add((Topic, true)));
+        harness.Deliver(1, static rpc => rpc.Subscriptions.Add((Topic, true)));
         Assert.Equal([1], ToldBy<GossipCommand.Graft>(harness.Beat()));
     }
 

@@ -90,11 +90,11 @@ public sealed class MessageTests
     [Theory]
     [InlineData(20, 6)]
     [InlineData(40, 10)]
-    public void Announcements_go_to_a_quarter_of_non_mesh_peers_but_at_least_six(int others, int told)
+    public void Announcements_go_to_a_quarter_of_non_mesh_peers_but_at_least_six(int others, int reported)
     {
         RouterHarness harness = Meshed(others);
         harness.Pass(1, Message(1));
-        Assert.Equal(told, ToldBy<GossipCommand.IHave>(harness.Beat()).Length);
+        Assert.Equal(reported, ToldBy<GossipCommand.IHave>(harness.Beat()).Length);
     }
 
     [Fact]
@@ -109,7 +109,7 @@ public sealed class MessageTests
         harness.Beat();
         Assert.Empty(Ask(10));
 
-        IReadOnlyList<GossipCommand> Ask(int peer) => harness.Hear(peer, static rpc => rpc.IWants.Add(IdOf(1)));
+        IReadOnlyList<GossipCommand> Ask(int peer) => harness.Deliver(peer, static rpc => rpc.IWants.Add(IdOf(1)));
     }
 
     [Fact]
@@ -119,7 +119,7 @@ public sealed class MessageTests
         harness.Pass(1, Message(1));
         GossipCommand.IWant want = Assert.IsType<GossipCommand.IWant>(Assert.Single(Announce(harness, 9, 1, 2, 3, 2)));
         Assert.Equal([IdOf(2), IdOf(3)], want.Ids);
-        Assert.Empty(harness.Hear(9, static rpc => rpc.IHaves.Add(("/other", [IdOf(4)]))));
+        Assert.Empty(harness.Deliver(9, static rpc => rpc.IHaves.Add(("/other", [IdOf(4)]))));
     }
 
     [Fact]
@@ -175,7 +175,7 @@ public sealed class MessageTests
     public void Idontwant_suppresses_a_message_for_three_heartbeats()
     {
         RouterHarness harness = Meshed();
-        harness.Hear(2, static rpc => rpc.IDontWants.AddRange([IdOf(1), IdOf(2)]));
+        harness.Deliver(2, static rpc => rpc.IDontWants.AddRange([IdOf(1), IdOf(2)]));
         Assert.Equal([3, 4, 5, 6, 7, 8], harness.Pass(1, Message(1)));
         Assert.False(harness.Router.Wants(Peer(2), IdOf(2)));
         harness.Beat(3);
@@ -244,5 +244,5 @@ public sealed class MessageTests
     }
 
     private static IReadOnlyList<GossipCommand> Announce(RouterHarness harness, int peer, params int[] messages) =>
-        harness.Hear(peer, rpc => rpc.IHaves.Add((Topic, [.. messages.Select(IdOf)])));
+        harness.Deliver(peer, rpc => rpc.IHaves.Add((Topic, [.. messages.Select(IdOf)])));
 }

@@ -48,19 +48,19 @@ internal sealed class RouterHarness(GossipsubOptions? options = null, int seed =
         foreach (int peer in peers)
         {
             Router.Connect(Peer(peer), version, isOutbound);
-            Hear(peer, rpc => rpc.Subscriptions.Add((Topic, true)));
+            Deliver(peer, rpc => rpc.Subscriptions.Add((Topic, true)));
         }
     }
 
     /// <summary>Delivers an RPC from a peer.</summary>
-    public IReadOnlyList<GossipCommand> Hear(int peer, Action<GossipRpc> say)
+    public IReadOnlyList<GossipCommand> Deliver(int peer, Action<GossipRpc> build)
     {
         GossipRpc rpc = new();
-        say(rpc);
+        build(rpc);
         return Router.Receive(Peer(peer), rpc, Now);
     }
 
-    public IReadOnlyList<GossipCommand> Graft(int peer) => Hear(peer, static rpc => rpc.Grafts.Add(Topic));
+    public IReadOnlyList<GossipCommand> Graft(int peer) => Deliver(peer, static rpc => rpc.Grafts.Add(Topic));
 
     /// <summary>Advances the clock one heartbeat at a time and returns the last heartbeat's commands.</summary>
     public IReadOnlyList<GossipCommand> Beat(int times = 1)

@@ -113,7 +113,7 @@ public sealed class RouterStormTests
                     if (arrival == GossipArrival.New) _judging.Add(message);
                     return commands;
                 default:
-                    return Connected.Contains(peer) ? _harness.Hear(peer, rpc => Fill(rpc, topic)) : [];
+                    return Connected.Contains(peer) ? _harness.Deliver(peer, rpc => Fill(rpc, topic)) : [];
             }
         }
 

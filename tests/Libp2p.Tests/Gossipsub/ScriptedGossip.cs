@@ -16,7 +16,7 @@ internal sealed class ScriptedGossip : IAsyncDisposable
     public const string Protocol = "/meshsub/1.2.0";
 
     private readonly Node _node;
-    private readonly Channel<GossipRpc> _heard = Channel.CreateBounded<GossipRpc>(1_000);
+    private readonly Channel<GossipRpc> _received = Channel.CreateBounded<GossipRpc>(1_000);
     private readonly PeerId _other;
 
     private ScriptedGossip(Node node, PeerId other) => (_node, _other) = (node, other);
@@ -51,10 +51,10 @@ internal sealed class ScriptedGossip : IAsyncDisposable
     }
 
     /// <summary>Returns the next frame that matches a predicate.</summary>
-    public async Task<GossipRpc> HearAsync(Func<GossipRpc, bool> isIt)
+    public async Task<GossipRpc> ReceiveAsync(Func<GossipRpc, bool> isIt)
     {
         GossipRpc rpc;
-        do rpc = await _heard.Reader.ReadAsync(Ct);
+        do rpc = await _received.Reader.ReadAsync(Ct);
         while (!isIt(rpc));
         return rpc;
     }
@@ -81,7 +81,7 @@ internal sealed class ScriptedGossip : IAsyncDisposable
             byte[] body = new byte[length];
             await request.Stream.ReadExactlyAsync(body, cancellationToken);
             Assert.Equal(GossipRpcVerdict.Ok, GossipRpcReader.Read(body, out GossipRpc rpc));
-            _heard.Writer.TryWrite(rpc);
+            _received.Writer.TryWrite(rpc);
         }
     }
 }

@@ -80,7 +80,8 @@ public sealed class SimulationTests
             // Subscriptions, grafts and prunes are never lost and stay in order. Other messages may be reordered.
             int at = random.Next(2) == 0 ? 0 : random.Next(underWay.Count);
             Parcel parcel = underWay[at];
-            bool mayBeLost = parcel.Rpc is not { } told || told.Subscriptions.Count + told.Grafts.Count + told.Prunes.Count == 0;
+            bool mayBeLost = parcel.Rpc is not { } reported
+                || reported.Subscriptions.Count + reported.Grafts.Count + reported.Prunes.Count == 0;
             if (!mayBeLost)
             {
                 at = underWay.FindIndex(p => p.Rpc is not null && p.From == parcel.From && p.To == parcel.To);

@@ -56,9 +56,9 @@ public sealed class ExchangeTests
         (Node client, Node server) = await PairAsync();
         await using Node _ = client, __ = server;
         Assert.Equal(ExchangeOutcome.Unsupported, (await AskAsync(client, server)).Outcome);
-        using var stranger = PeerIdentity.Create(KeyType.Ed25519);
+        using var otherIdentity = PeerIdentity.Create(KeyType.Ed25519);
         ExchangeResult result = await Exchange.RequestAsync(
-            client.Swarm, stranger.Id, s_echo, new byte[8], new ExchangeLimits(), Ct);
+            client.Swarm, otherIdentity.Id, s_echo, new byte[8], new ExchangeLimits(), Ct);
         Assert.Equal(ExchangeOutcome.NotConnected, result.Outcome);
     }
 

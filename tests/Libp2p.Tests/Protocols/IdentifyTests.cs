@@ -93,14 +93,14 @@ public sealed class IdentifyTests
         for (int i = 0; i < 7; i++)
         {
             Assert.True(await PushAsync(new IdentifyInfo { AgentVersion = $"push {i}", Protocols = ["/new/1"] }));
-            Assert.Equal($"push {i}", (await a.NewsAsync()).AgentVersion);
+            Assert.Equal($"push {i}", (await a.NextIdentifyAsync()).AgentVersion);
         }
         IdentifyInfo known = await a.IdentifiedAsync(b.Id);
         Assert.True(await PushAsync(new IdentifyInfo { ProtocolVersion = "other/1" }));
-        IdentifyInfo told = await a.NewsAsync();
-        Assert.Equal(("other/1", "push 6"), (told.ProtocolVersion, told.AgentVersion));
-        Assert.Equal(["/new/1"], told.Protocols);
-        Assert.Equal(known.ListenAddresses, told.ListenAddresses);
+        IdentifyInfo reported = await a.NextIdentifyAsync();
+        Assert.Equal(("other/1", "push 6"), (reported.ProtocolVersion, reported.AgentVersion));
+        Assert.Equal(["/new/1"], reported.Protocols);
+        Assert.Equal(known.ListenAddresses, reported.ListenAddresses);
         Assert.Equal("/new/1", a.Swarm.Find(b.Id, a.Swarm.Connections[0].Id)!.FirstSupported(["/old/1", "/new/1"]));
 
         int sent = 0;

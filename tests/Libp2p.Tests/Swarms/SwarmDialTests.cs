@@ -73,8 +73,8 @@ public sealed class SwarmDialTests
         Assert.Equal(DialOutcome.SelfDial, (await a.DialAsync(a)).Outcome);
         Assert.Equal(DialOutcome.SelfDial, (await a.Swarm.DialAsync(null, [a.Address.WithoutPeerId()], Ct)).Outcome);
 
-        Assert.True(Multiaddr.TryParse("/ip4/127.0.0.1/tcp/1", out Multiaddr? nobody));
-        Assert.Equal(DialOutcome.Unreachable, (await a.Swarm.DialAsync(null, [nobody], Ct)).Outcome);
+        Assert.True(Multiaddr.TryParse("/ip4/127.0.0.1/tcp/1", out Multiaddr? unreachable));
+        Assert.Equal(DialOutcome.Unreachable, (await a.Swarm.DialAsync(null, [unreachable], Ct)).Outcome);
         Assert.Equal(DialOutcome.Unreachable, (await a.Swarm.DialAsync(null, [], Ct)).Outcome);
         Assert.True(Multiaddr.TryParse("/dns4/no-such-host.invalid/tcp/1", out Multiaddr? unknown));
         Assert.Equal(DialOutcome.Unreachable, (await a.Swarm.DialAsync(null, [unknown], Ct)).Outcome);
@@ -99,13 +99,13 @@ public sealed class SwarmDialTests
         await using Node a = await Node.StartAsync(options, time: time);
         await using Node b = await Node.StartAsync();
         using TcpAcceptor silent = new(new IPEndPoint(IPAddress.Loopback, 0), 4);
-        var nobody = Multiaddr.FromEndPoint(silent.EndPoint);
-        Task<DialResult> alone = a.Swarm.DialAsync(null, [nobody], Ct).AsTask();
+        var unreachable = Multiaddr.FromEndPoint(silent.EndPoint);
+        Task<DialResult> alone = a.Swarm.DialAsync(null, [unreachable], Ct).AsTask();
         using Socket first = await silent.AcceptAsync(Ct);
         time.Advance(options.DialTimeout);
         Assert.Equal(DialOutcome.Timeout, (await alone).Outcome);
 
-        Task<DialResult> either = a.Swarm.DialAsync(b.Id, [nobody, b.Address], Ct).AsTask();
+        Task<DialResult> either = a.Swarm.DialAsync(b.Id, [unreachable, b.Address], Ct).AsTask();
         using Socket second = await silent.AcceptAsync(Ct);
         await second.ReceiveAsync(new byte[1], Ct);   // its timeout starts with the handshake
         time.Advance(options.DialTimeout / 2);

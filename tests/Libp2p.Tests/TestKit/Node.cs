@@ -17,7 +17,7 @@ internal sealed class Node : ISwarmObserver, IAsyncDisposable
     private readonly PeerIdentity _identity;
     private readonly ConcurrentDictionary<PeerId, TaskCompletionSource<IdentifyInfo>> _identified = [];
     private readonly ConcurrentDictionary<PeerId, TaskCompletionSource<string>> _gone = [];
-    private readonly Channel<IdentifyInfo> _news = Channel.CreateBounded<IdentifyInfo>(100);
+    private readonly Channel<IdentifyInfo> _updates = Channel.CreateBounded<IdentifyInfo>(100);
 
     private Node(SwarmOptions? options, KeyType keyType, TimeProvider? time)
     {
@@ -68,11 +68,11 @@ internal sealed class Node : ISwarmObserver, IAsyncDisposable
     void ISwarmObserver.Identified(PeerId peer, IdentifyInfo info)
     {
         if (!Entry(_identified, peer).TrySetResult(info))
-            _news.Writer.TryWrite(info);
+            _updates.Writer.TryWrite(info);
     }
 
     /// <summary>The next identify update after the first.</summary>
-    public ValueTask<IdentifyInfo> NewsAsync() => _news.Reader.ReadAsync(TestContext.Current.CancellationToken);
+    public ValueTask<IdentifyInfo> NextIdentifyAsync() => _updates.Reader.ReadAsync(TestContext.Current.CancellationToken);
 
     public async ValueTask DisposeAsync()
     {

@@ -10,7 +10,7 @@ using Xunit;
 namespace OpSync.PeerKit.Discovery;
 
 /// <summary>What a peer read: a message, or a WHOAREYOU.</summary>
-internal sealed record Heard(PacketFlag Flag, byte[] Nonce, byte[] Head, byte[] Message)
+internal sealed record ReceivedPacket(PacketFlag Flag, byte[] Nonce, byte[] Head, byte[] Message)
 {
     public MessageType Type => (MessageType)Message[0];
 
@@ -47,10 +47,10 @@ internal sealed class ScriptedPeer : IDisposable
     public NodeRecord Record { get; }
 
     /// <summary>Writes a packet: encrypted with the current keys, as a handshake for a challenge, or as random bytes.</summary>
-    public byte[] Write(ReadOnlySpan<byte> message, Heard? challenge = null) => Write(message, challenge, out _);
+    public byte[] Write(ReadOnlySpan<byte> message, ReceivedPacket? challenge = null) => Write(message, challenge, out _);
 
-    /// <inheritdoc cref="Write(ReadOnlySpan{byte}, Heard)"/>
-    public byte[] Write(ReadOnlySpan<byte> message, Heard? challenge, out byte[] nonce)
+    /// <inheritdoc cref="Write(ReadOnlySpan{byte}, ReceivedPacket)"/>
+    public byte[] Write(ReadOnlySpan<byte> message, ReceivedPacket? challenge, out byte[] nonce)
     {
         byte[] authData = Id.ToArray(), filler = new byte[20];
         PacketFlag flag = PacketFlag.Message;
@@ -76,12 +76,12 @@ internal sealed class ScriptedPeer : IDisposable
     }
 
     /// <summary>Reads a packet, which must be readable.</summary>
-    public Heard Read(byte[] datagram)
+    public ReceivedPacket Read(byte[] datagram)
     {
         Assert.True(Packet.TryRead([.. datagram], _mask, "discv5"u8, out Packet packet));
         byte[]? message = packet.Flag == PacketFlag.WhoAreYou ? [] : _session!.Open(packet);
         Assert.NotNull(message);
-        return new Heard(packet.Flag, packet.Nonce.ToArray(), packet.Head.ToArray(), message);
+        return new ReceivedPacket(packet.Flag, packet.Nonce.ToArray(), packet.Head.ToArray(), message);
     }
 
     public void Dispose()

@@ -16,7 +16,7 @@ namespace OpSync.Silo.Tests.Fetching;
 public sealed class EndpointLinkTests : IAsyncDisposable
 {
     private readonly FakeTime _time = new();
-    private readonly Channel<LinkState> _told = Channel.CreateBounded<LinkState>(64);
+    private readonly Channel<LinkState> _reported = Channel.CreateBounded<LinkState>(64);
     private readonly RpcEndpoint _endpoint;
     private readonly JsonRpcClient _rpc;
     private readonly EndpointLink _link;
@@ -33,7 +33,7 @@ public sealed class EndpointLinkTests : IAsyncDisposable
         BlockEndpoint endpoint = new(_endpoint.Url, PeerPreference.Usual, []);
         IPeerGrain peer = StubProxy.Of<IPeerGrain>((_, args) =>
         {
-            _told.Writer.TryWrite((LinkState)args[0]!);
+            _reported.Writer.TryWrite((LinkState)args[0]!);
             return Task.FromResult(0L);
         });
         _link = new EndpointLink(
@@ -101,7 +101,7 @@ public sealed class EndpointLinkTests : IAsyncDisposable
     {
         while (true)
         {
-            LinkState state = await _told.Reader.ReadAsync(Token).AsTask().WaitAsync(TimeSpan.FromSeconds(20), Token);
+            LinkState state = await _reported.Reader.ReadAsync(Token).AsTask().WaitAsync(TimeSpan.FromSeconds(20), Token);
             if (state.Connected == isConnected) return state;
         }
     }

@@ -41,10 +41,10 @@ public sealed class PeerRequestTests
     public void Block_of_another_branch_or_an_unreadable_block_is_not_misbehavior()
     {
         byte[] wire = TestChain.Right.WireAt(7);
-        Assert.Equal(FetchOutcome.Good, Judge(new GetBlockRequest(7, TestChain.Right.HashAt(7)), wire));
-        Assert.Equal(FetchOutcome.NotFound, Judge(new GetBlockRequest(7, TestChain.Wrong.HashAt(7)), wire));
-        Assert.Equal(FetchOutcome.Failed, Judge(new GetBlockRequest(8), wire));
-        Assert.Equal(FetchOutcome.NotFound, Judge(new GetBlockRequest(7), [1]));
+        Assert.Equal(FetchOutcome.Good, OutcomeOf(new GetBlockRequest(7, TestChain.Right.HashAt(7)), wire));
+        Assert.Equal(FetchOutcome.NotFound, OutcomeOf(new GetBlockRequest(7, TestChain.Wrong.HashAt(7)), wire));
+        Assert.Equal(FetchOutcome.Failed, OutcomeOf(new GetBlockRequest(8), wire));
+        Assert.Equal(FetchOutcome.NotFound, OutcomeOf(new GetBlockRequest(7), [1]));
     }
 
     [Fact]
@@ -87,10 +87,10 @@ public sealed class PeerRequestTests
 
         void AssertFound(FetchOutcome outcome, string places, params byte[][] answer)
         {
-            PeerResponse judged = FetchOutcomes.From(question.Check(answer.Select(static l => (ReadOnlyMemory<byte>)l)));
-            byte[]?[] found = (judged.Value as ReceiptsResponse)?.Lists ?? [];
+            PeerResponse response = FetchOutcomes.From(question.Check(answer.Select(static l => (ReadOnlyMemory<byte>)l)));
+            byte[]?[] found = (response.Value as ReceiptsResponse)?.Lists ?? [];
             string given = string.Concat(Enumerable.Range(0, found.Length).Where(i => found[i] is not null));
-            Assert.Equal((outcome, places), (judged.Outcome, given));
+            Assert.Equal((outcome, places), (response.Outcome, given));
         }
 
         static Hash32 RootOf(int number)
@@ -100,7 +100,7 @@ public sealed class PeerRequestTests
         }
     }
 
-    private static FetchOutcome Judge(PeerRequest question, byte[] answer) =>
+    private static FetchOutcome OutcomeOf(PeerRequest question, byte[] answer) =>
         FetchOutcomes.From(question.Check(answer, TestChain.Right.Spec)).Outcome;
 
     private static StateItemKey Key(byte[] bytes, bool isCode) => new(Keccak256.Hash(bytes), isCode);

@@ -24,7 +24,7 @@ public sealed class ChainGossipTests : IDisposable
     private static readonly string Topic = BlockTopic.Name(SampleChainOptions.DefaultChainId, PayloadVersion.V4);
 
     private readonly SampleSequencer _sequencer = new(SampleChainOptions.DefaultChainId);
-    private readonly SampleSequencer _stranger = new(SampleChainOptions.DefaultChainId, seed: 2);
+    private readonly SampleSequencer _otherSigner = new(SampleChainOptions.DefaultChainId, seed: 2);
     private readonly PeerIdentity[] _peers = [.. Enumerable.Range(0, 3).Select(_ => PeerIdentity.Create(KeyType.Ed25519))];
     private readonly ShiftedTime _time = new();
     private readonly SignerDirectory _signers = new();
@@ -45,8 +45,8 @@ public sealed class ChainGossipTests : IDisposable
     [Fact]
     public void Valid_block_is_accepted_once_stored_with_its_signature_and_reported()
     {
-        Assert.Equal(GossipRule.None, Judge(_sequencer.ToMessage(Blocks[10])));
-        Assert.Equal(GossipRule.Seen, Judge(_sequencer.ToMessage(Blocks[10]), peer: 1));
+        Assert.Equal(GossipRule.None, Validate(_sequencer.ToMessage(Blocks[10])));
+        Assert.Equal(GossipRule.Seen, Validate(_sequencer.ToMessage(Blocks[10]), peer: 1));
         StoreJob job = Assert.Single(_store.Jobs);
         Assert.Equal((Blocks[10].Facts.Id, TrustRank.Signed), (job.Item.Block.Id, job.Item.Rank));
         Assert.True(
@@ -57,8 +57,8 @@ public sealed class ChainGossipTests : IDisposable
         Assert.Equal(Blocks[10].ToWire(), job.Item.Block.Wire);
         Assert.Empty(_gossip.DrainReceived(1, "silo").Blocks);
         job.Done!(new AppendResult(job.Item.Block.Id, true, null, null));
-        GossipedBlock heard = Assert.Single(_gossip.DrainReceived(1, "silo").Blocks);
-        Assert.True(heard is { IsStored: true, IsCanonical: true });
+        GossipedBlock gossiped = Assert.Single(_gossip.DrainReceived(1, "silo").Blocks);
+        Assert.True(gossiped is { IsStored: true, IsCanonical: true });
         Assert.Empty(_blamed);
     }
 
@@ -71,7 +71,7 @@ public sealed class ChainGossipTests : IDisposable
             (GossipRule.BadLength, [], true, true),
             (GossipRule.BadSnappy, good[..^5], true, true),
             (GossipRule.TooShort, SampleSequencer.Pack([], new byte[65]), true, true),
-            (GossipRule.WrongSigner, _stranger.ToMessage(Blocks[10]), true, false),
+            (GossipRule.WrongSigner, _otherSigner.ToMessage(Blocks[10]), true, false),
             (GossipRule.TooOld, _sequencer.ToMessage(Blocks[0]), true, false),
             (GossipRule.TooEarly, _sequencer.ToMessage(Blocks[15]), true, false),
         ];
@@ -79,35 +79,35 @@ public sealed class ChainGossipTests : IDisposable
         {
             _blamed.Clear();
             if (rule == GossipRule.TooOld) _time.SkipWall(TimeSpan.FromSeconds(50));
-            Assert.Equal((rule, isRejected, isBlamed), (Judge(data), rule.IsRejected(), _blamed.Count > 0));
+            Assert.Equal((rule, isRejected, isBlamed), (Validate(data), rule.IsRejected(), _blamed.Count > 0));
             if (rule == GossipRule.TooOld) _time.SkipWall(-TimeSpan.FromSeconds(50));
         }
 
         // The known signer keeps signing, so the other signature was invalid and the peer is penalized once.
         _blamed.Clear();
-        Judge(_stranger.ToMessage(Blocks[11]));
+        Validate(_otherSigner.ToMessage(Blocks[11]));
         At(Blocks[15]);
-        Assert.Equal(GossipRule.None, Judge(_sequencer.ToMessage(Blocks[15])));
+        Assert.Equal(GossipRule.None, Validate(_sequencer.ToMessage(Blocks[15])));
         Assert.Single(_blamed);
     }
 
     [Fact]
     public void Peers_that_learned_of_a_new_signer_first_are_not_penalized()
     {
-        Assert.Equal(GossipRule.None, Judge(_sequencer.ToMessage(Blocks[10])));
-        Assert.Equal(GossipRule.WrongSigner, Judge(_stranger.ToMessage(Blocks[11])));
+        Assert.Equal(GossipRule.None, Validate(_sequencer.ToMessage(Blocks[10])));
+        Assert.Equal(GossipRule.WrongSigner, Validate(_otherSigner.ToMessage(Blocks[11])));
         _signers.Set(
-            SampleChainOptions.DefaultChainId, new SignerSet(_stranger.Address.ToString(), _sequencer.Address.ToString()));
+            SampleChainOptions.DefaultChainId, new SignerSet(_otherSigner.Address.ToString(), _sequencer.Address.ToString()));
         At(Blocks[15]);
-        Assert.Equal(GossipRule.None, Judge(_stranger.ToMessage(Blocks[15])));
+        Assert.Equal(GossipRule.None, Validate(_otherSigner.ToMessage(Blocks[15])));
         Assert.Empty(_blamed);
     }
 
     [Fact]
     public void Unknown_signer_relayed_by_several_peers_is_reported_without_penalties()
     {
-        for (int i = 0; i < 3; i++) Assert.Equal(GossipRule.WrongSigner, Judge(_stranger.ToMessage(Blocks[10]), i));
-        Assert.Equal(_stranger.Address.ToString(), _gossip.DrainReceived(3, "silo").UnknownSigner);
+        for (int i = 0; i < 3; i++) Assert.Equal(GossipRule.WrongSigner, Validate(_otherSigner.ToMessage(Blocks[10]), i));
+        Assert.Equal(_otherSigner.Address.ToString(), _gossip.DrainReceived(3, "silo").UnknownSigner);
         Assert.Empty(_blamed);
     }
 
@@ -115,7 +115,7 @@ public sealed class ChainGossipTests : IDisposable
     public void Block_is_reported_even_when_the_store_queue_is_full()
     {
         _store.IsFull = true;
-        Assert.Equal(GossipRule.None, Judge(_sequencer.ToMessage(Blocks[10])));
+        Assert.Equal(GossipRule.None, Validate(_sequencer.ToMessage(Blocks[10])));
         Assert.False(Assert.Single(_gossip.DrainReceived(1, "silo").Blocks).IsStored);
         Assert.Equal(0, _budget.Used);
     }
@@ -161,10 +161,10 @@ public sealed class ChainGossipTests : IDisposable
     public void Clock_skew_is_reported_when_every_new_block_seems_early()
     {
         _time.SkipWall(TimeSpan.FromSeconds(-20));
-        for (int n = 10; n < 13; n++) Assert.Equal(GossipRule.TooEarly, Judge(_sequencer.ToMessage(Blocks[n])));
+        for (int n = 10; n < 13; n++) Assert.Equal(GossipRule.TooEarly, Validate(_sequencer.ToMessage(Blocks[n])));
         Assert.InRange(_gossip.DrainReceived(1, "silo").ClockAhead ?? 0, 20, 30);
         At(Blocks[13]);
-        Assert.Equal(GossipRule.None, Judge(_sequencer.ToMessage(Blocks[13])));
+        Assert.Equal(GossipRule.None, Validate(_sequencer.ToMessage(Blocks[13])));
         Assert.Null(_gossip.DrainReceived(1, "silo").ClockAhead);
     }
 
@@ -183,7 +183,7 @@ public sealed class ChainGossipTests : IDisposable
     public void Dispose()
     {
         _sequencer.Dispose();
-        _stranger.Dispose();
+        _otherSigner.Dispose();
         foreach (PeerIdentity peer in _peers) peer.Dispose();
     }
 
@@ -195,7 +195,7 @@ public sealed class ChainGossipTests : IDisposable
     private void At(SampleBlock block) =>
         _time.SkipWall(DateTimeOffset.FromUnixTimeSeconds((long)block.Facts.Timestamp) - _time.GetUtcNow());
 
-    private GossipRule Judge(byte[] data, int peer = 0)
+    private GossipRule Validate(byte[] data, int peer = 0)
     {
         ValueTask<GossipRule> judging = _gossip.ValidateAsync(
             new GossipMessage(Topic, data, _gossip.IdOf(Topic, data), _peers[peer].Id, _time.GetTimestamp()));

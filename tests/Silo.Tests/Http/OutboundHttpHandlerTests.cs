@@ -110,7 +110,7 @@ public sealed class OutboundHttpHandlerTests
     [InlineData(-60, 29, false)]   // a 90-day certificate is renewed automatically at about this time
     [InlineData(-80, 10, true)]
     [InlineData(-300, -1, true)]
-    public async Task Expiring_certificate_is_recorded(int begins, int ends, bool isTold)
+    public async Task Expiring_certificate_is_recorded(int begins, int ends, bool isReported)
     {
         DateTimeOffset now = TimeProvider.System.GetUtcNow();
         CertificateExpiryTracker book = new(TimeProvider.System);
@@ -119,7 +119,7 @@ public sealed class OutboundHttpHandlerTests
         using JsonRpcClient rpc = new(TimeProvider.System, handler: new OutboundHttpHandler(
             TimeProvider.System, book, static (_, _) => Task.FromResult(Parse("127.0.0.1"))));
         await AskAsync(rpc, $"https://client.example:{server.Port}");
-        Assert.Equal(isTold ? ["client.example"] : [], book.Expiring.Select(static e => e.Whose));
+        Assert.Equal(isReported ? ["client.example"] : [], book.Expiring.Select(static e => e.Whose));
     }
 
     /// <summary>Simulates replicas behind one host name, one of which was not renewed.</summary>

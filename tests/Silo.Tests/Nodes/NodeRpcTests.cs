@@ -67,9 +67,9 @@ public sealed class NodeRpcTests
     {
         using JsonRpcClient client = new(
             TimeProvider.System, null, new Answers(static _ => Task.FromResult(""), (HttpStatusCode)status, body));
-        (_, NodeRpcResponse? trouble) = await new NodeRpc(client, Node, TimeProvider.System, Token).CallAsync("any", "[]");
-        Assert.Equal(expected, trouble?.Status);
-        Assert.Contains(words, trouble!.Text, StringComparison.Ordinal);
+        (_, NodeRpcResponse? failure) = await new NodeRpc(client, Node, TimeProvider.System, Token).CallAsync("any", "[]");
+        Assert.Equal(expected, failure?.Status);
+        Assert.Contains(words, failure!.Text, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -145,7 +145,7 @@ public sealed class NodeRpcTests
         NodeRpc rpc = new(client, Node, TimeProvider.System, Token);
         NodeCalls calls = kind == NodeKind.Engine
             ? new EngineCalls(rpc, TestChain.Right.Spec) : new OpNodeCalls(rpc, TestChain.Right.Spec, Node.Url, new());
-        Assert.Equal((null, expected), await calls.BlockAsync(5) is var (block, trouble) ? (block, trouble?.Status) : default);
+        Assert.Equal((null, expected), await calls.BlockAsync(5) is var (block, failure) ? (block, failure?.Status) : default);
     }
 
     [Theory]

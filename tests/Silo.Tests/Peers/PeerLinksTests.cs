@@ -22,9 +22,9 @@ namespace OpSync.Silo.Tests.Peers;
 public sealed class PeerLinksTests : IAsyncLifetime, ISwarmObserver
 {
     private readonly PeerIdentity _own = PeerIdentity.Create(KeyType.Ed25519);
-    private readonly PeerIdentity _stranger = PeerIdentity.Create(KeyType.Ed25519);
-    private readonly Channel<string> _news = Channel.CreateBounded<string>(64);
-    private readonly Channel<LinkState> _told = Channel.CreateBounded<LinkState>(64);
+    private readonly PeerIdentity _unknownPeer = PeerIdentity.Create(KeyType.Ed25519);
+    private readonly Channel<string> _updates = Channel.CreateBounded<string>(64);
+    private readonly Channel<LinkState> _reported = Channel.CreateBounded<LinkState>(64);
     private readonly SwarmHolder _holder = new();
     private readonly PeerLinks _links;
 
@@ -32,7 +32,7 @@ public sealed class PeerLinksTests : IAsyncLifetime, ISwarmObserver
     {
         IPeerGrain peer = StubProxy.Of<IPeerGrain>((_, args) =>
         {
-            _told.Writer.TryWrite((LinkState)args[0]!);
+            _reported.Writer.TryWrite((LinkState)args[0]!);
             return Task.FromResult(1L);
         });
         FakeTime time = new();
@@ -56,7 +56,7 @@ public sealed class PeerLinksTests : IAsyncLifetime, ISwarmObserver
         _links.Stop();
         await _holder.Value.DisposeAsync();
         _own.Dispose();
-        _stranger.Dispose();
+        _unknownPeer.Dispose();
     }
 
     /// <summary>Configured peers cannot be removed; all others can.</summary>
@@ -68,16 +68,16 @@ public sealed class PeerLinksTests : IAsyncLifetime, ISwarmObserver
             _holder, new ChainRegistry([chain]), [], null!, new SwarmBlocklist(new AccessList(new FakeTime())), new PeerEpochs(),
             new ClusterPeerIds(), sender: null!, reports: null!, Options.Create(new PeerLinkOptions()), new FakeTime(),
             NullLogger<PeerLinks>.Instance);
-        Assert.Equal((false, true), (links.IsGone(new PeerKey("named")), links.IsGone(new PeerKey(_stranger.Id.ToString()))));
+        Assert.Equal((false, true), (links.IsGone(new PeerKey("named")), links.IsGone(new PeerKey(_unknownPeer.Id.ToString()))));
     }
 
     [Fact]
     public async Task Identify_messages_that_arrive_after_a_disconnect_occupy_no_slots()
     {
         IdentifyInfo info = new() { AgentVersion = "gone" };
-        for (int i = 0; i < PeerLinks.IdentifyCacheMax; i++) _links.Identified(Stranger(i), info);
+        for (int i = 0; i < PeerLinks.IdentifyCacheMax; i++) _links.Identified(UnknownPeer(i), info);
 
-        await using Swarm stranger = await DialAsync();
+        await using Swarm unknownPeer = await DialAsync();
         await UntilAsync("identified");
         await AssertIsKnownAsync();
     }
@@ -99,16 +99,16 @@ public sealed class PeerLinksTests : IAsyncLifetime, ISwarmObserver
     void ISwarmObserver.Disconnected(ConnectionInfo connection, string reason)
     {
         _links.Disconnected(connection, reason);
-        _news.Writer.TryWrite("disconnected");
+        _updates.Writer.TryWrite("disconnected");
     }
 
     void ISwarmObserver.Identified(PeerId peer, IdentifyInfo info)
     {
         _links.Identified(peer, info);
-        _news.Writer.TryWrite("identified");
+        _updates.Writer.TryWrite("identified");
     }
 
-    private static PeerId Stranger(int number)
+    private static PeerId UnknownPeer(int number)
     {
         Assert.True(PeerId.TryFromBytes([0, 4, .. BitConverter.GetBytes(number)], out PeerId? id));
         return id;
@@ -116,32 +116,32 @@ public sealed class PeerLinksTests : IAsyncLifetime, ISwarmObserver
 
     private async Task<Swarm> DialAsync()
     {
-        Swarm stranger = new(new SwarmOptions(), _stranger, NullLogger.Instance, TimeProvider.System);
-        Assert.True((await stranger.DialAsync(_own.Id, _holder.Value.ListenAddresses, Token)).IsConnected);
-        return stranger;
+        Swarm unknownPeer = new(new SwarmOptions(), _unknownPeer, NullLogger.Instance, TimeProvider.System);
+        Assert.True((await unknownPeer.DialAsync(_own.Id, _holder.Value.ListenAddresses, Token)).IsConnected);
+        return unknownPeer;
     }
 
-    private async Task UntilAsync(string news)
+    private async Task UntilAsync(string expectedUpdate)
     {
-        using CancellationTokenSource patience = Patience();
-        while (await _news.Reader.ReadAsync(patience.Token) != news)
+        using CancellationTokenSource timeout = NewTimeout();
+        while (await _updates.Reader.ReadAsync(timeout.Token) != expectedUpdate)
         {
         }
     }
 
-    private static CancellationTokenSource Patience()
+    private static CancellationTokenSource NewTimeout()
     {
-        CancellationTokenSource patience = CancellationTokenSource.CreateLinkedTokenSource(Token);
-        patience.CancelAfter(TimeSpan.FromSeconds(60));
-        return patience;
+        CancellationTokenSource timeout = CancellationTokenSource.CreateLinkedTokenSource(Token);
+        timeout.CancelAfter(TimeSpan.FromSeconds(60));
+        return timeout;
     }
 
     /// <summary>Makes the unknown peer a data source and asserts that its grain receives its identify data.</summary>
     private async Task AssertIsKnownAsync()
     {
-        _links.Connect(new PeerKey(_stranger.Id.ToString()), [], epoch: 1);
-        using CancellationTokenSource patience = Patience();
-        while (!(await _told.Reader.ReadAsync(patience.Token)).Identified)
+        _links.Connect(new PeerKey(_unknownPeer.Id.ToString()), [], epoch: 1);
+        using CancellationTokenSource timeout = NewTimeout();
+        while (!(await _reported.Reader.ReadAsync(timeout.Token)).Identified)
         {
         }
     }

@@ -137,9 +137,9 @@ public sealed class ServeThrottleTests
             [null, null, "HostFactor", "HostFactor"],
             Enumerable.Range(0, 4).Select(_ => throttle.Admit(NewPeer(), s_here).Refusal));
 
-        IPAddress neighbour = IPAddress.Parse("127.0.0.2"), stranger = IPAddress.Parse("127.0.1.1");
+        IPAddress neighbour = IPAddress.Parse("127.0.0.2"), untrusted = IPAddress.Parse("127.0.1.1");
         Assert.Equal([null, "SubnetFactor"], Enumerable.Range(0, 2).Select(_ => throttle.Admit(NewPeer(), neighbour).Refusal));
-        Assert.Null(throttle.Admit(NewPeer(), stranger).Refusal);
+        Assert.Null(throttle.Admit(NewPeer(), untrusted).Refusal);
     }
 
     [Fact]

@@ -28,8 +28,8 @@ public sealed class HeadTests
     public void Gap_below_a_signed_block_is_backfilled_even_after_a_kill()
     {
         _world.Add(Honest("half") with { HoldsFrom = 300 });
-        Hear(100);
-        Hear(600);
+        ReceiveGossip(100);
+        ReceiveGossip(600);
         _world.Until(() => _world.Store().Appended.Count > 300);
 
         _world.Restart();
@@ -46,7 +46,7 @@ public sealed class HeadTests
         FillUpTo(350);
         _world.Record("honest").Plan = Forked("honest");
 
-        Hear(360, Other);
+        ReceiveGossip(360, Other);
 
         Reorg change = Assert.Single(Until(static r => r.Stored == Id(360, Other)).Reorganisations);
         Assert.Equal((300UL, Id(350), Id(change.Taken.Number, Other)), (change.First, change.Left, change.Taken));
@@ -61,7 +61,7 @@ public sealed class HeadTests
         _world.Anchor(340, Configured);
         _world.Add(Forked());
 
-        Hear(360, Other);
+        ReceiveGossip(360, Other);
 
         Until(static r => r.Text.Contains("of rank configured is canonical there", StringComparison.Ordinal));
         _world.Holds(250, 340, Configured);
@@ -115,12 +115,12 @@ public sealed class HeadTests
     {
         FillUpTo(300);
         _world.Wait(Heads.OfferSource(s_source));
-        Tell(400, 350, 330);
+        ReportHeads(400, 350, 330);
         Assert.Null(Until(static r => r.Safe?.Id == Id(350)).Finalized);
 
         _world.Time.Slept += TimeSpan.FromHours(4);
         _world.Wait(Heads.ReportGossip(new GossipedBlocks([], 1, "silo")));
-        Tell(400, 350, 330);
+        ReportHeads(400, 350, 330);
 
         Until(static r => r.Finalized?.Id == Id(330));
     }
@@ -135,7 +135,7 @@ public sealed class HeadTests
 
         for (ulong n = 300; n <= 305; n++)
         {
-            Tell(n, n - 100, n - 200);
+            ReportHeads(n, n - 100, n - 200);
             Until(r => r.Stored == Id(n));
         }
 
@@ -150,14 +150,14 @@ public sealed class HeadTests
         GatewaySourceConfig[] offers =
             [.. Enumerable.Range(1, 3).Select(static i => s_source with { Url = $"http://127.0.0.1:{i}/" })];
         _world.Wait(Heads.OfferSource(offers[0] with { Others = offers[1..2] }));
-        Tell(330, 320, 310, source: offers[0].Url);
-        Tell(330, 320, 310, Other, offers[1].Url);
+        ReportHeads(330, 320, 310, source: offers[0].Url);
+        ReportHeads(330, 320, 310, Other, offers[1].Url);
         _world.Pass(1);
         Assert.Contains("127.0.0.1:1 against 127.0.0.1:2", Report.Dispute, StringComparison.Ordinal);
         Assert.Equal((null, null), (Report.Safe, Report.Finalized));
 
         _world.Wait(Heads.OfferSource(offers[0] with { Others = offers[1..] }));
-        Tell(330, 320, 310, source: offers[2].Url);
+        ReportHeads(330, 320, 310, source: offers[2].Url);
 
         Assert.Null(Until(static r => r.Safe?.Id == Id(320)).Dispute);
         Assert.Equal([null, "sourceElsewhere", null], Report.Sources.Select(static s => s.Trouble));
@@ -166,7 +166,7 @@ public sealed class HeadTests
     [Fact]
     public void Status_reports_clock_skew_and_an_unresponsive_source()
     {
-        Hear(100);
+        ReceiveGossip(100);
         _world.Wait(Heads.OfferSource(s_source));
         _world.Wait(Heads.ReportSourceHeads(new SourceUpdate(null, null, null, null, "the connection fails")));
         _world.Wait(Heads.ReportGossip(new GossipedBlocks([], 1, "silo", ClockAhead: 20)));
@@ -184,7 +184,7 @@ public sealed class HeadTests
         _world = Follow(new FollowOptions());
         _world.Store().Import(100, 100, Signed);
         _world.Wait(Heads.OfferSource(s_source));
-        Tell(100, 90, 80);
+        ReportHeads(100, 90, 80);
         Assert.DoesNotContain("not responding", Until(static r => r.Stored == Id(100)).Text, StringComparison.Ordinal);
 
         _world.Wait(Heads.ReportSourceHeads(new SourceUpdate(null, null, null, null, "connection refused")));
@@ -217,20 +217,20 @@ public sealed class HeadTests
     private void FillUpTo(ulong number)
     {
         _world.Add(Honest());
-        Hear(250);
-        Hear(number);
+        ReceiveGossip(250);
+        ReceiveGossip(number);
         Until(r => r.Stored == Id(number));
     }
 
     /// <summary>Simulates a signed block from gossip: stores it and notifies the head grain.</summary>
-    private void Hear(ulong number, ulong fork = 0)
+    private void ReceiveGossip(ulong number, ulong fork = 0)
     {
         AppendResult result = _world.Store().Append(new AppendItem(SimChain.ToStored(Chain.Block(number, fork)), Signed));
-        GossipedBlock heard = new(RefOf(number, fork), true, result.Conflict is null);
-        _world.Wait(Heads.ReportGossip(new GossipedBlocks([heard], 1, "silo")));
+        GossipedBlock gossiped = new(RefOf(number, fork), true, result.Conflict is null);
+        _world.Wait(Heads.ReportGossip(new GossipedBlocks([gossiped], 1, "silo")));
     }
 
-    private void Tell(ulong tip, ulong safe, ulong finalized, ulong fork = 0, string? source = null) => _world.Wait(
+    private void ReportHeads(ulong tip, ulong safe, ulong finalized, ulong fork = 0, string? source = null) => _world.Wait(
         Heads.ReportSourceHeads(
             new SourceUpdate(RefOf(tip, fork), RefOf(safe, fork), RefOf(finalized, fork), null, Source: source)));
 

@@ -51,6 +51,6 @@ internal sealed class PairLine : IPairLink
 
     public string? Address => "http://other";
 
-    public async Task<(PairSyncMessage? Answer, string? Problem)> SendAsync(PairSyncMessage news) =>
-        IsCut || To is not { } other ? (null, "cut") : (await other.Grains.GetPair().Exchange(news), null);
+    public async Task<(PairSyncMessage? Answer, string? Problem)> SendAsync(PairSyncMessage message) =>
+        IsCut || To is not { } other ? (null, "cut") : (await other.Grains.GetPair().Exchange(message), null);
 }

@@ -153,13 +153,13 @@ public sealed class PairTests
         IsCut = true;
         _one.AddNode("a");
         PairEntry pause = new() { Key = "pause/a", Value = "paused ", Own = 1, Others = 0 };
-        PairSyncMessage news = new() { Run = "1", Decisions = [pause] };
+        PairSyncMessage message = new() { Run = "1", Decisions = [pause] };
 
         _one.Disk.Unwritable.Add("pair");
-        Assert.ThrowsAny<Exception>(() => _one.Wait(_one.Grains.GetPair().Exchange(news)));
+        Assert.ThrowsAny<Exception>(() => _one.Wait(_one.Grains.GetPair().Exchange(message)));
         Assert.False(_one.IsPaused("a"));
         _one.Disk.Unwritable.Clear();
-        _one.Wait(_one.Grains.GetPair().Exchange(news));
+        _one.Wait(_one.Grains.GetPair().Exchange(message));
         Assert.True(_one.IsPaused("a"));
     }
 

@@ -118,7 +118,7 @@ public sealed class AskingTests
         if (isChainGone) world.Deactivate(world.ChainGrain);
         world.Record("peer").IsReachable = true;
 
-        world.Completes(world.Post(Wish(1, 50)));
+        world.Completes(world.Post(NewRangePost(1, 50)));
     }
 
     [Fact]
@@ -131,7 +131,7 @@ public sealed class AskingTests
 
         world.Restart();
 
-        world.Completes(world.Post(Wish(1, 50)));
+        world.Completes(world.Post(NewRangePost(1, 50)));
     }
 
     [Fact]
@@ -148,7 +148,7 @@ public sealed class AskingTests
 
         world.Restart();
 
-        world.Completes(world.Post(Wish(1, 50)));
+        world.Completes(world.Post(NewRangePost(1, 50)));
     }
 
     [Fact]

@@ -192,7 +192,7 @@ public sealed class BanTests
     public void Unblocked_peer_is_used_immediately_by_a_waiting_range(bool isBanned, string reason)
     {
         _world = Start(Forked("peer") with { Manner = PeerBehavior.HalfFork });
-        string range = _world.Post(Wish(318, 320, Finalized));
+        string range = _world.Post(NewRangePost(318, 320, Finalized));
         _world.Until(() => Report.RestingUntil is not null);
         if (isBanned) Lie(3);
         Assert.Matches(reason, _world.Until(range, r => r.StallText.Contains(reason[..10], StringComparison.Ordinal)).StallText);

@@ -34,7 +34,7 @@ public sealed class AnchorTests
     {
         World world = Start(Honest());
         if (isAnchorFirst) world.Anchor(40, Safe);
-        world.Completes(world.Post(Wish(1, 60, Caller)));
+        world.Completes(world.Post(NewRangePost(1, 60, Caller)));
         if (!isAnchorFirst)
         {
             Assert.Equal(Caller, world.Store().At(40)?.Rank);
@@ -79,7 +79,7 @@ public sealed class AnchorTests
     {
         World world = Start([.. Enumerable.Range(1, peers).Select(static n => Honest($"honest-{n}"))]);
 
-        RangeReport report = world.End(world.Post(Wish(300, 400, rank, Nobodys)));
+        RangeReport report = world.End(world.Post(NewRangePost(300, 400, rank, Nobodys)));
 
         Assert.Equal((RangeState.AnchorMismatch, 0UL), (report.State, report.Stored));
         HashConflict found = Assert.Single(report.Contradictions);
@@ -98,7 +98,7 @@ public sealed class AnchorTests
     {
         World world = Start(Honest());
 
-        RangeReport report = world.End(world.Post(Wish(400, 500) with { LowerLink = Id(399, fork), Priority = 4 }));
+        RangeReport report = world.End(world.Post(NewRangePost(400, 500) with { LowerLink = Id(399, fork), Priority = 4 }));
 
         Assert.Equal((end, 101UL), (report.State, report.Stored));
         Assert.Equal(
@@ -119,7 +119,7 @@ public sealed class AnchorTests
     public void No_peer_is_penalized_under_a_caller_anchor()
     {
         World world = Start(Honest(), Forked());
-        world.Completes(world.Post(Wish(290, 400, Caller)));
+        world.Completes(world.Post(NewRangePost(290, 400, Caller)));
         Assert.NotEmpty(world.Record("forked").Lies);
         world.NobodySuffers();
     }
@@ -136,7 +136,7 @@ public sealed class AnchorTests
         World world = Start(Forked());
         world.Store().Import(290, 360, stands);
 
-        RangeReport report = world.End(world.Post(Wish(290, 360, rank, Other)));
+        RangeReport report = world.End(world.Post(NewRangePost(290, 360, rank, Other)));
 
         Assert.Equal((RangeState.Complete, 71UL, advice is null), (report.State, report.Stored, report.StallText.Length == 0));
         Assert.Contains(advice ?? "", report.StallText, StringComparison.Ordinal);
@@ -167,10 +167,10 @@ public sealed class AnchorTests
     [Theory]
     [InlineData(Configured, null)]
     [InlineData(Signed, "node/a")]
-    public void Range_whose_explicit_anchor_is_reorged_out_fails_with_the_reason(TrustRank rank, string? wish)
+    public void Range_whose_explicit_anchor_is_reorged_out_fails_with_the_reason(TrustRank rank, string? purpose)
     {
         World world = StartBelowHead();
-        string range = world.Post(Wish(280, 600, rank) with { Purpose = wish });
+        string range = world.Post(NewRangePost(280, 600, rank) with { Purpose = purpose });
         world.Pass(3);
 
         world.Replace(600);

@@ -14,7 +14,7 @@ public sealed class HeaderTests
     public void Blocks_below_an_unavailable_height_are_still_stored()
     {
         World world = Start(s_headers with { Lacks = static n => n == Last - 10 });
-        string range = world.Post(Wish(First, Last));
+        string range = world.Post(NewRangePost(First, Last));
 
         RangeReport report = world.Until(range, static r => r.Stored == Last - First);
 
@@ -31,7 +31,7 @@ public sealed class HeaderTests
     public void Malicious_peer_is_penalized_for_its_first_invalid_body_at_any_height()
     {
         World world = Start(s_headers);
-        string range = world.Post(Wish(First, Last, TrustRank.Finalized));
+        string range = world.Post(NewRangePost(First, Last, TrustRank.Finalized));
         world.Until(range, static r => r.HeadersLinked == (long)(Last - First));
 
         world.Add(Forked("liar") with { HoldsTo = Last - 1 });
@@ -51,7 +51,7 @@ public sealed class HeaderTests
         PeerBehavior manner, int most)
     {
         World world = Start(s_headers with { Name = "poor", Manner = manner, HeadersMax = most });
-        string range = world.Post(Wish(First, Last));
+        string range = world.Post(NewRangePost(First, Last));
         world.Pass(10);
         Assert.InRange(world.Record("poor").Questions.Count, 1, 10);
 
@@ -64,7 +64,7 @@ public sealed class HeaderTests
     public void Killed_silo_resumes_with_headers_and_non_contiguous_stored_blocks()
     {
         World world = Start(s_headers with { Lacks = static n => n % 50 == 0 });
-        string range = world.Post(Wish(First, Last));
+        string range = world.Post(NewRangePost(First, Last));
         world.Until(range, static r => r.Stored == Last - First + 1 - 14);
 
         world.Restart();

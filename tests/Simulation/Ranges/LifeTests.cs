@@ -13,7 +13,7 @@ public sealed class LifeTests
     public void Range_state_survives_a_kill_right_after_the_acknowledgment(RangeState state)
     {
         World world = Start();
-        string range = world.Post(Wish(1, 50));
+        string range = world.Post(NewRangePost(1, 50));
         if (state == RangeState.Paused) Assert.True(world.Wait(world.ChainGrain.PauseRange(range, on: true)));
 
         world.Restart();
@@ -33,7 +33,7 @@ public sealed class LifeTests
     {
         World world = Start();
         world.Disk.Unwritable.Add("syncrange");
-        Assert.ThrowsAny<OrleansException>(() => world.Offer(Wish(1, 50)));
+        Assert.ThrowsAny<OrleansException>(() => world.Offer(NewRangePost(1, 50)));
         world.Restart();
         string range = Assert.Single(world.ChainReport.RangeIds);
         world.Disk.Unwritable.Clear();
@@ -49,7 +49,7 @@ public sealed class LifeTests
     public void Range_running_after_a_failed_resume_is_not_paused_again_by_a_kill()
     {
         World world = Start();
-        string range = world.Post(Wish(1, 50));
+        string range = world.Post(NewRangePost(1, 50));
         world.Wait(world.ChainGrain.PauseRange(range, on: true));
         world.Disk.Unwritable.Add("syncrange");
         Assert.ThrowsAny<OrleansException>(() => world.Wait(world.ChainGrain.PauseRange(range, on: false)));
@@ -66,7 +66,7 @@ public sealed class LifeTests
     public void Canceled_range_leaves_nothing_in_quarantine()
     {
         World world = Start(Honest() with { HoldsTo = 299 });
-        string range = world.Post(Wish(1, 300));
+        string range = world.Post(NewRangePost(1, 300));
         world.Until(range, static r => r.Quarantined == 299);
 
         Assert.True(world.Wait(world.ChainGrain.CancelRange(range)));
@@ -80,7 +80,7 @@ public sealed class LifeTests
     public void Deactivated_range_can_be_canceled()
     {
         World world = Start();
-        string range = world.Post(Wish(1, 300));
+        string range = world.Post(NewRangePost(1, 300));
         world.Deactivate(world.Grains.GetRange(Scenario.ChainId, range));
 
         Assert.True(world.Wait(world.ChainGrain.CancelRange(range)));
@@ -93,7 +93,7 @@ public sealed class LifeTests
     public void Deadline_ends_the_range_and_the_reason_survives_a_restart()
     {
         World world = Start(Honest() with { Lacks = static n => n == 105 });
-        string range = world.Post(Wish(100, 109) with { Deadline = world.Now.AddMinutes(1) });
+        string range = world.Post(NewRangePost(100, 109) with { Deadline = world.Now.AddMinutes(1) });
         world.Pass(30);
         world.Restart();
 
@@ -111,7 +111,7 @@ public sealed class LifeTests
     public void Late_duplicate_or_unknown_range_message_changes_nothing()
     {
         World world = Start(Honest());
-        string ended = world.Post(Wish(1, 20)), open = world.Post(Wish(5_000, 50_000));
+        string ended = world.Post(NewRangePost(1, 20)), open = world.Post(NewRangePost(5_000, 50_000));
         world.Completes(ended);
         world.Pass(1);
 
@@ -126,7 +126,7 @@ public sealed class LifeTests
     public void Chain_updates_are_accepted_after_reactivation_on_a_silo_with_a_slow_clock()
     {
         World world = Start();
-        string range = world.Post(Wish(1, 20));
+        string range = world.Post(NewRangePost(1, 20));
         world.Deactivate(world.ChainGrain);
         world.Time.Set = TimeSpan.FromHours(-1);
         world.Add(Honest());
@@ -138,7 +138,7 @@ public sealed class LifeTests
     public void Range_resumes_after_all_grains_are_deactivated()
     {
         World world = Start(Honest());
-        world.Post(Wish(1, 3_000));
+        world.Post(NewRangePost(1, 3_000));
         world.Silo.Deactivate(static _ => true);
         world.Until(() => world.Store().Appended.Count == 3_000);
     }
@@ -157,7 +157,7 @@ public sealed class LifeTests
     {
         World world = Start(Scenario.Bad("silent", PeerBehavior.Silent), Honest());
 
-        RangeReport report = world.End(world.Post(Wish(100, 100) with { PreferredPeer = "silent" }));
+        RangeReport report = world.End(world.Post(NewRangePost(100, 100) with { PreferredPeer = "silent" }));
 
         Assert.Equal((RangeState.Complete, 2), (report.State, report.Requests));
         world.Pass(1);
@@ -169,7 +169,7 @@ public sealed class LifeTests
     public void Stall_message_suggests_a_wrong_rollup_config_when_no_peer_serves_the_chain()
     {
         World world = Start(Honest("a") with { Chains = [11] }, Honest("b") with { Chains = [11] });
-        RangeReport report = world.Until(world.Post(Wish(1, 20)), static r => r.IsStalled);
+        RangeReport report = world.Until(world.Post(NewRangePost(1, 20)), static r => r.IsStalled);
         Assert.EndsWith("check that rollup.json is for the right chain: its `l2_chain_id` is 10.", report.StallText);
     }
 }

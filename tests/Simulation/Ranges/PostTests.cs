@@ -11,13 +11,15 @@ public sealed class PostTests
     /// <summary>One case per rejection path in the grain. Boundary values are in <c>RangePostRulesTests</c>.</summary>
     public static TheoryData<RangePost, string> Refused => new()
     {
-        { Wish(9, 8), "The first height 9 is above the last 8." },
-        { Wish(1, 9) with { Anchor = null, Last = RangePost.ToHead }, "No block of this chain is trusted yet" },
-        { Wish(1, 9) with { Anchor = null }, "The chain has no anchor at the last height or up to 8,192 blocks above it" },
-        { Wish(1, 9, (TrustRank)31), "Invalid anchor rank 31." },
-        { Wish(1, 9) with { PreferredPeer = new string('x', 1_000) }, "The preferred peer is not a valid peer id." },
+        { NewRangePost(9, 8), "The first height 9 is above the last 8." },
+        { NewRangePost(1, 9) with { Anchor = null, Last = RangePost.ToHead }, "No block of this chain is trusted yet" },
         {
-            Wish(1, 20_000_000),
+            NewRangePost(1, 9) with { Anchor = null }, "The chain has no anchor at the last height or up to 8,192 blocks above it"
+        },
+        { NewRangePost(1, 9, (TrustRank)31), "Invalid anchor rank 31." },
+        { NewRangePost(1, 9) with { PreferredPeer = new string('x', 1_000) }, "The preferred peer is not a valid peer id." },
+        {
+            NewRangePost(1, 20_000_000),
             "Block 20000000 cannot exist yet: by the system clock and the chain's block time, 14000030 is the highest"
         },
     };
@@ -39,7 +41,7 @@ public sealed class PostTests
     public void Range_for_a_chain_without_a_store_is_rejected()
     {
         World world = Start();
-        RangePostResult posted = world.Wait(world.Grains.GetChain(11).PostRange(Wish(1, 9)));
+        RangePostResult posted = world.Wait(world.Grains.GetChain(11).PostRange(NewRangePost(1, 9)));
         Assert.Equal((null, "Chain 11 is not followed here; add it to the configuration."), (posted.RangeId, posted.Refusal));
     }
 
@@ -49,7 +51,7 @@ public sealed class PostTests
     {
         World world = Start();
         world.Anchor(20_000_100, Safe);
-        world.Post(Wish(19_999_990, 20_000_000));
+        world.Post(NewRangePost(19_999_990, 20_000_000));
     }
 
     [Theory]
@@ -63,7 +65,7 @@ public sealed class PostTests
         World world = Start();
         world.Anchor(400, own);
         string refusal = $"The chain's own anchor at height 400 is {Id(400).Hash}, of equal or higher rank than the one given.";
-        Assert.Equal(isRefused ? refusal : null, world.Offer(Wish(390, 400, given, Other)).Refusal);
+        Assert.Equal(isRefused ? refusal : null, world.Offer(NewRangePost(390, 400, given, Other)).Refusal);
     }
 
     [Theory]
@@ -83,8 +85,8 @@ public sealed class PostTests
         TrustRank open, TrustRank second, string other, bool isSame)
     {
         World world = Start();
-        string first = world.Post(Wish(390, 400, open));
-        RangePost post = Wish(390, 400, second);
+        string first = world.Post(NewRangePost(390, 400, open));
+        RangePost post = NewRangePost(390, 400, second);
         RangePostResult posted = world.Offer(other switch
         {
             "peer" => post with { PreferredPeer = "mine" },
@@ -126,11 +128,11 @@ public sealed class PostTests
     public void Reposting_an_open_range_updates_and_persists_its_priority_and_preferred_peer()
     {
         World world = Start();
-        string id = world.Post(Wish(100, 102) with { Priority = 3, PreferredPeer = "other" });
-        world.Post(Wish(100, 102) with { AnyPriority = true });
+        string id = world.Post(NewRangePost(100, 102) with { Priority = 3, PreferredPeer = "other" });
+        world.Post(NewRangePost(100, 102) with { AnyPriority = true });
         Assert.Equal(3, world.Range(id).Priority);
 
-        world.Post(Wish(100, 102) with { Priority = 9, PreferredPeer = "mine" });
+        world.Post(NewRangePost(100, 102) with { Priority = 9, PreferredPeer = "mine" });
         Assert.Equal(9, world.Range(id).Priority);
         world.Restart();
         world.Until(id, static r => r.Priority == 9);
@@ -148,19 +150,20 @@ public sealed class PostTests
     public void Range_over_the_limit_is_rejected_until_another_ends()
     {
         World world = Start();
-        string[] open = [.. Enumerable.Range(1, 256).Select(n => world.Post(Wish((ulong)n, (ulong)n)))];
+        string[] open = [.. Enumerable.Range(1, 256).Select(n => world.Post(NewRangePost((ulong)n, (ulong)n)))];
 
-        Assert.Equal("256 ranges of this chain are already open; cancel one or wait.", world.Offer(Wish(300, 300)).Refusal);
-        world.Post(Wish(300, 300, Signed) with { Purpose = "head/Chain" });   // internal ranges have a separate limit
+        Assert.Equal(
+            "256 ranges of this chain are already open; cancel one or wait.", world.Offer(NewRangePost(300, 300)).Refusal);
+        world.Post(NewRangePost(300, 300, Signed) with { Purpose = "head/Chain" });   // internal ranges have a separate limit
         world.Wait(world.ChainGrain.CancelRange(open[^1]));
-        world.Post(Wish(300, 300));
+        world.Post(NewRangePost(300, 300));
     }
 
     [Fact]
     public void Internal_request_has_one_range_that_is_not_listed_among_user_ranges()
     {
         World world = Start();
-        string ordered = world.Post(Wish(1, 40)), former = Want(40, "head/Chain"), other = Want(40, "node/a");
+        string ordered = world.Post(NewRangePost(1, 40)), former = Want(40, "head/Chain"), other = Want(40, "node/a");
         Assert.Equal(former, Want(40, "head/Chain"));
 
         string now = Want(60, "head/Chain");
@@ -178,7 +181,7 @@ public sealed class PostTests
         world.Pass(1);
         Assert.Equal((RangeState.Unknown, RangeState.Complete), (world.Range(now).State, world.Range(ordered).State));
 
-        string Want(ulong last, string wish) => world.Post(Wish(1, last, Signed) with { Purpose = wish });
+        string Want(ulong last, string purpose) => world.Post(NewRangePost(1, last, Signed) with { Purpose = purpose });
     }
 
     [Fact]
@@ -186,7 +189,7 @@ public sealed class PostTests
     {
         World world = Start(Honest());
         world.Disk.Unwritable.Add("chain");
-        Assert.ThrowsAny<Exception>(() => world.Offer(Wish(1, 40)));
+        Assert.ThrowsAny<Exception>(() => world.Offer(NewRangePost(1, 40)));
         world.Disk.Unwritable.Clear();
         world.Pass(10);
         Assert.Equal((0, 0), (world.ChainReport.RangeIds.Length, world.Requests));
@@ -203,7 +206,7 @@ public sealed class PostTests
     {
         World world = end == RangeState.Complete ? Start(Honest()) : Start();
         DateTimeOffset? deadline = end == RangeState.DeadlinePassed ? world.Now.AddSeconds(1) : null;
-        string range = world.Post(Wish(1, 40) with { Deadline = deadline });
+        string range = world.Post(NewRangePost(1, 40) with { Deadline = deadline });
         world.Disk.Unwritable.Add("syncrange");
 
         if (end == RangeState.Cancelled) Assert.ThrowsAny<OrleansException>(Cancel);
@@ -228,7 +231,7 @@ public sealed class PostTests
         world.Store().Import(1, 40, Signed);
         TaskCompletionSource raised = new();
         world.Store().Raising = raised.Task;
-        string range = world.Post(Wish(1, 40));
+        string range = world.Post(NewRangePost(1, 40));
         world.Pass(1);
 
         world.Wait(world.ChainGrain.CancelRange(range));

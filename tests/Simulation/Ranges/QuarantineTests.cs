@@ -114,7 +114,7 @@ public sealed class QuarantineTests
     [Fact]
     public void Block_delivered_after_its_range_ended_and_a_restart_is_released_from_quarantine()
     {
-        string range = _world.Post(Wish(390, 410));
+        string range = _world.Post(NewRangePost(390, 410));
         _world.Wait(_world.ChainGrain.CancelRange(range));
         _world.Pass(1);
         _world.Restart();

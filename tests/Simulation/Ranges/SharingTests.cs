@@ -8,9 +8,9 @@ namespace OpSync.Simulation.Ranges;
 public sealed class SharingTests
 {
     public static TheoryData<RangePost[]> Overlapping => new(
-        [Wish(1, 400), Wish(200, 600), Wish(100, 500)],
-        [Wish(1, 600), Wish(100, 600, Caller)],   // the same anchor, from different origins
-        (RangePost[])[Wish(100, 600, Caller), Wish(1, 600)]);
+        [NewRangePost(1, 400), NewRangePost(200, 600), NewRangePost(100, 500)],
+        [NewRangePost(1, 600), NewRangePost(100, 600, Caller)],   // the same anchor, from different origins
+        (RangePost[])[NewRangePost(100, 600, Caller), NewRangePost(1, 600)]);
 
     [Theory]
     [MemberData(nameof(Overlapping), DisableDiscoveryEnumeration = true)]
@@ -35,7 +35,7 @@ public sealed class SharingTests
     {
         World world = Start(Honest());
         world.Store().Import(1, 400, Configured);
-        world.Completes(world.Post(Wish(200, 600)), world.Post(Wish(100, 500)));
+        world.Completes(world.Post(NewRangePost(200, 600)), world.Post(NewRangePost(100, 500)));
         Assert.Equal(200, world.Requests);
     }
 
@@ -43,9 +43,9 @@ public sealed class SharingTests
     public void Caller_range_completes_when_another_range_takes_over_its_heights_midway()
     {
         World world = Start(Honest("lacking") with { Lacks = static n => n == 300 });
-        string caller = world.Post(Wish(1, 400, Caller));
+        string caller = world.Post(NewRangePost(1, 400, Caller));
         world.Until(caller, static r => r.InFlight > 0);
-        string chain = world.Post(Wish(1, 400));
+        string chain = world.Post(NewRangePost(1, 400));
         world.Until(chain, static r => r.Cursor == 300);
 
         world.Add(Honest());
@@ -58,8 +58,8 @@ public sealed class SharingTests
     public void Range_with_its_own_anchor_does_not_wait_for_a_range_stalled_above_it()
     {
         World world = Start(Honest("behind") with { HoldsTo = 300 });
-        string owner = world.Post(Wish(1, 400));
-        world.Completes(world.Post(Wish(100, 300)));
+        string owner = world.Post(NewRangePost(1, 400));
+        world.Completes(world.Post(NewRangePost(100, 300)));
 
         Assert.Equal((RangeState.Running, 400UL), (world.Range(owner).State, world.Range(owner).Cursor));
         world.Add(Honest());
@@ -72,8 +72,8 @@ public sealed class SharingTests
     public void Range_completes_alongside_40_overlapping_ranges_with_unknown_anchors()
     {
         World world = Start(Honest());
-        for (ulong fork = 10; fork < 50; fork++) world.Post(Wish(1, 300, Configured, fork));
-        world.Completes(world.Post(Wish(1, 300)));
+        for (ulong fork = 10; fork < 50; fork++) world.Post(NewRangePost(1, 300, Configured, fork));
+        world.Completes(world.Post(NewRangePost(1, 300)));
         Assert.InRange(world.Seconds(), 0, 30);
     }
 
@@ -82,9 +82,10 @@ public sealed class SharingTests
     {
         World world = Start(Forked("sequencer"));
         world.Store().Import(311, 320, Signed);
-        world.Until(world.Post(Wish(290, 320)), static r => r.Stall == StallReason.HashMismatch);
+        world.Until(world.Post(NewRangePost(290, 320)), static r => r.Stall == StallReason.HashMismatch);
 
-        RangeReport own = world.End(world.Post(Wish(290, 310, Signed, Other) with { Priority = 1, Purpose = "head/Chain" }));
+        RangeReport own = world.End(
+            world.Post(NewRangePost(290, 310, Signed, Other) with { Priority = 1, Purpose = "head/Chain" }));
 
         Assert.Equal((RangeState.Complete, 21UL), (own.State, own.Stored));
         world.NobodySuffers();
@@ -96,7 +97,7 @@ public sealed class SharingTests
     public void Range_takes_over_from_a_paused_or_canceled_range(RangeState state)
     {
         World world = Start(Honest());
-        string owner = world.Post(Wish(1, 300)), waiting = world.Post(Wish(100, 300));
+        string owner = world.Post(NewRangePost(1, 300)), waiting = world.Post(NewRangePost(100, 300));
         world.Until(waiting, static r => r.Stall == StallReason.WaitingForOtherRange);
 
         bool isPause = state == RangeState.Paused;
@@ -112,13 +113,13 @@ public sealed class SharingTests
     public void No_range_waits_for_a_paused_range_that_failed_to_resume()
     {
         World world = Start(Honest());
-        string paused = world.Post(Wish(1, 300));
+        string paused = world.Post(NewRangePost(1, 300));
         world.Wait(world.ChainGrain.PauseRange(paused, on: true));
         world.Disk.Unwritable.Add("chain");
         Assert.ThrowsAny<OrleansException>(() => world.Wait(world.ChainGrain.PauseRange(paused, on: false)));
         world.Disk.Unwritable.Clear();
 
-        world.Completes(world.Post(Wish(100, 300)));
+        world.Completes(world.Post(NewRangePost(100, 300)));
 
         Assert.Equal(RangeState.Paused, world.Range(paused).State);
     }
@@ -127,7 +128,7 @@ public sealed class SharingTests
     public void Range_inherits_the_priority_of_an_urgent_range_that_waits_for_it()
     {
         World world = Start();
-        string backfill = world.Post(Wish(1, 500)), urgent = world.Post(Wish(400, 450) with { Priority = 7 });
+        string backfill = world.Post(NewRangePost(1, 500)), urgent = world.Post(NewRangePost(400, 450) with { Priority = 7 });
         Assert.Equal((7, 7), (world.Range(urgent).Priority, world.Range(backfill).Priority));
         world.Wait(world.ChainGrain.CancelRange(urgent));
         Assert.Equal(0, world.Range(backfill).Priority);
@@ -137,8 +138,8 @@ public sealed class SharingTests
     public void Ranges_hit_by_store_errors_do_not_block_others_and_resume_later()
     {
         World world = Start();
-        string[] failing = [world.Post(Wish(1, 10)), world.Post(Wish(11, 20))];
-        string other = world.Post(Wish(101, 150));
+        string[] failing = [world.Post(NewRangePost(1, 10)), world.Post(NewRangePost(11, 20))];
+        string other = world.Post(NewRangePost(101, 150));
         world.Store().Before = static (_, first) => _ = first < 50 ? throw new IOException("The store is unavailable.") : "";
         world.Restart();
         world.Add(Honest());

@@ -7,7 +7,7 @@ namespace OpSync.SimulationKit.Following;
 /// <summary>Invariants for one service, checked at every step and independent of the fork choice logic.</summary>
 public sealed class FollowChecks(GossipWorld world, FollowNode node)
 {
-    private readonly HashSet<Hash32> _vouched = [];
+    private readonly HashSet<Hash32> _trusted = [];
     private readonly List<(Address Signer, DateTimeOffset At)> _signers = [];
     private readonly HashSet<BlockId> _final = [];
     private BlockId? _whole;
@@ -28,23 +28,23 @@ public sealed class FollowChecks(GossipWorld world, FollowNode node)
             || (_signers.Count > 1 && _signers[^2].Signer == message.Signer
                 && node.Now - _signers[^1].At < SignerRotation.Grace);
         Unless(counts, $"took block {message.Block.Id.Number} of {message.Signer}, whose signature does not count");
-        Vouch(message.Block.Id.Hash);
+        MarkTrusted(message.Block.Id.Hash);
     }
 
-    public void OnTold(in QuorumHeads told)
+    public void OnReported(in QuorumHeads reported)
     {
-        foreach (L2BlockRef? head in (L2BlockRef?[])[told.Unsafe, told.Safe, told.Finalized])
+        foreach (L2BlockRef? head in (L2BlockRef?[])[reported.Unsafe, reported.Safe, reported.Finalized])
         {
-            if (head is { } block) Vouch(block.Id.Hash);
+            if (head is { } block) MarkTrusted(block.Id.Hash);
         }
     }
 
     /// <summary>Records a block that an operator specified as trusted.</summary>
-    public void OnOrdered(BlockId block) => Vouch(block.Hash);
+    public void OnOrdered(BlockId block) => MarkTrusted(block.Hash);
 
     /// <summary>Checks that a block that became canonical is trusted.</summary>
     public void OnPointed(BlockId block) =>
-        Unless(_vouched.Contains(block.Hash), $"made {block.Hash} canonical at {block.Number}, although it is not trusted");
+        Unless(_trusted.Contains(block.Hash), $"made {block.Hash} canonical at {block.Number}, although it is not trusted");
 
     /// <summary>Records a block that was reported as finalized.</summary>
     public void OnFinal(BlockId block) => _final.Add(block);
@@ -115,9 +115,9 @@ public sealed class FollowChecks(GossipWorld world, FollowNode node)
         }
     }
 
-    private void Vouch(Hash32 hash)
+    private void MarkTrusted(Hash32 hash)
     {
-        while (_vouched.Add(hash) && world.Tree.Find(hash) is { } block) hash = block.ParentHash;
+        while (_trusted.Add(hash) && world.Tree.Find(hash) is { } block) hash = block.ParentHash;
     }
 
     private void Unless(bool condition, string fault)

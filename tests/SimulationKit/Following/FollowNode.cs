@@ -112,9 +112,9 @@ public sealed class FollowNode
     }
 
     /// <summary>Receives a gossiped block.</summary>
-    public void Hear(SignedBlock message)
+    public void ReceiveGossip(SignedBlock message)
     {
-        if (!IsUp || Judge(message) != GossipRule.None) return;
+        if (!IsUp || Validate(message) != GossipRule.None) return;
         Checks.OnAccepted(message);
         _world.Gossip(message, this);
         L2BlockRef block = message.Block;
@@ -182,7 +182,7 @@ public sealed class FollowNode
     /// <summary>Injects faults before each store call.</summary>
     private void Disturb()
     {
-        Checks.OnTold(_look.Record.Inputs.Quorum);
+        Checks.OnReported(_look.Record.Inputs.Quorum);
         if (_world.Roll(_world.Plan.Outages / 20)) throw new IOException("transient store outage");
         if (_world.Roll(_world.Plan.Outages / 200)) _store.CallsLeft = 0;
         if (!_world.Plan.HasOthers || !_world.Roll(0.002)) return;
@@ -214,7 +214,7 @@ public sealed class FollowNode
             _world.Trace.Add(
                 _world.Agenda.Now, $"{Name} is whole up to {EventText.Of(Record.ContiguousHead)} below "
                     + $"{EventText.Of(Record.Unsafe?.Id)}, safe {EventText.Of(Record.Safe?.Id)}");
-            foreach (FollowClient client in Clients) client.Feed.Hear();
+            foreach (FollowClient client in Clients) client.Feed.Notify();
         }
 
         if (before.Finalized?.Id != Record.Finalized?.Id)
@@ -225,14 +225,14 @@ public sealed class FollowNode
     /// <summary>Checks the invariants after an event.</summary>
     private void Check()
     {
-        _reader.Hear(Record, Store);
+        _reader.OnUpdate(Record, Store);
         Checks.OnStepped(isDone: _world.Agenda.Now - _failedAt > TimeSpan.FromSeconds(12));
         if (Record.ContiguousHead is not { } whole || whole == _solid) return;
         Came(whole, whole.Number - Math.Min(whole.Number, _solid?.Number ?? whole.Number));
         _solid = whole;
     }
 
-    private GossipRule Judge(SignedBlock message)
+    private GossipRule Validate(SignedBlock message)
     {
         BlockSigners signers = _signers.At(Now);
         if (signers.Current is null) return GossipRule.NoSigner;
@@ -254,7 +254,7 @@ public sealed class FollowNode
         ulong? ask = _look.Heads.ForkChoice?.QueryHeight;
         foreach (SimSource source in Sources)
         {
-            SourceHeads? heads = _world.Roll(_world.Plan.Outages) ? null : source.Say(ask);
+            SourceHeads? heads = _world.Roll(_world.Plan.Outages) ? null : source.Poll(ask);
             _look.Sources.OnResponse(source.Name, heads, Steady);
             if (heads is null) continue;
             _world.Trace.Add(
@@ -262,13 +262,13 @@ public sealed class FollowNode
                     + $"final {EventText.Of(heads.Finalized?.Id)}, at {EventText.Of(heads.At?.Id)}");
         }
 
-        After(TimeSpan.FromSeconds(_world.IsCalm ? 2 : 12), AskSources);
+        After(TimeSpan.FromSeconds(_world.IsFaultFree ? 2 : 12), AskSources);
     }
 
     /// <summary>Simulates another process writing to the store.</summary>
     private void Meddle()
     {
-        if (_world.IsCalm) return;
+        if (_world.IsFaultFree) return;
         _world.Others.Act(this);
         After(_world.Others.Pause(), Meddle);
     }

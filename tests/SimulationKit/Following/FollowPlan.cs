@@ -78,7 +78,7 @@ public sealed record FollowPlan
 
         // The new signer must sign the last blocks, because a service that was down during the change knows no other signer.
         int rotated = random.Next(blocks);
-        bool isHeard = (blocks - rotated) * blockTime > GossipWorld.SignerDelay + TimeSpan.FromSeconds(10);
+        bool isSignerLearned = (blocks - rotated) * blockTime > GossipWorld.SignerDelay + TimeSpan.FromSeconds(10);
         return new FollowPlan
         {
             Seed = seed,
@@ -93,7 +93,7 @@ public sealed record FollowPlan
             ReorganisedMax = random.Next(3) switch { 0 => 2, 1 => 20, _ => 400 },
             Outages = Share(0.1),
             DisturbedEvery = isRough ? random.Next(10, 100) : int.MaxValue,
-            RotatedAfter = random.Next(2) == 0 && isHeard ? rotated : null,
+            RotatedAfter = random.Next(2) == 0 && isSignerLearned ? rotated : null,
             UpgradeAt = random.Next(2) == 0 ? (ulong)(before + 1 + random.Next(blocks)) : null,
             HasLiars = random.Next(2) == 0,
             HasGhosts = random.Next(3) == 0,

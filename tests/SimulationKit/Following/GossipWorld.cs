@@ -19,7 +19,7 @@ public sealed class GossipWorld
     private const int LastBlocks = 3;
 
     /// <summary>Number of messages kept for malicious peers to replay.</summary>
-    private const int HeardMax = 64;
+    private const int ReplayBufferMax = 64;
 
     /// <summary>Time within which every service must be fully synced after the sequencer stops.</summary>
     private static readonly TimeSpan SettleMax = TimeSpan.FromMinutes(20);
@@ -30,7 +30,7 @@ public sealed class GossipWorld
     private static readonly Address s_stranger = Named(0xee);
 
     private readonly List<L2BlockRef> _tips = [];   // the sequencer's head after each step
-    private readonly List<SignedBlock> _heard = [];
+    private readonly List<SignedBlock> _received = [];
     private L2BlockRef _tip;
     private L2BlockRef? _ghost;   // head of a replaced branch that the sequencer still extends
     private int _ghostBlocks;
@@ -86,7 +86,7 @@ public sealed class GossipWorld
     public Address Signer { get; private set; } = Named(1);
 
     /// <summary>True once message loss and partitions have ended.</summary>
-    public bool IsCalm { get; private set; }
+    public bool IsFaultFree { get; private set; }
 
     /// <summary>Runs to completion.</summary>
     /// <exception cref="SimulationException">An invariant was violated, or a service is not fully synced at the end.</exception>
@@ -106,7 +106,7 @@ public sealed class GossipWorld
         foreach (FollowNode node in Nodes) node.Checks.OnEnd(_tip);
     }
 
-    public bool Roll(double share) => !IsCalm && share > 0 && Random.NextDouble() < share;
+    public bool Roll(double share) => !IsFaultFree && share > 0 && Random.NextDouble() < share;
 
     /// <summary>Returns a random duration for a call or a commit.</summary>
     public TimeSpan Short() => TimeSpan.FromMilliseconds(Random.Next(1, 60));
@@ -123,7 +123,7 @@ public sealed class GossipWorld
             {
                 if (Roll(Plan.Loss)) continue;
                 TimeSpan delay = Roll(Plan.Late) ? TimeSpan.FromSeconds(30 * Random.NextDouble()) : Short();
-                Agenda.AfterAnyway(delay, () => node.Hear(message));
+                Agenda.AfterAnyway(delay, () => node.ReceiveGossip(message));
             }
         }
     }
@@ -140,7 +140,7 @@ public sealed class GossipWorld
     public (L2BlockRef Head, QuorumHeads Told)? SeenBySource(FollowerPlan plan, bool isElsewhere)
     {
         if (plan.SourceLag is not { } lag || _tips.Count == 0) return null;
-        int behind = IsCalm ? 0 : Roll(0.05) ? lag * 5 : lag;   // sometimes a different, freshly started node responds
+        int behind = IsFaultFree ? 0 : Roll(0.05) ? lag * 5 : lag;   // sometimes a different, freshly started node responds
         L2BlockRef head = _tips[Math.Max(0, _tips.Count - 1 - behind)];
         if (isElsewhere) head = Tree.Ancestor(ExtendLost(), head.Id.Number);
         L2BlockRef At(int below) => Tree.Ancestor(head, head.Id.Number - Math.Min(head.Id.Number - 1, (ulong)below));
@@ -201,12 +201,12 @@ public sealed class GossipWorld
         {
             _tip = Tree.Extend(_tip.Id);
             SignedBlock message = new(_tip, signer);
-            _heard.Add(message);
-            if (_heard.Count > HeardMax) _heard.RemoveAt(0);
+            _received.Add(message);
+            if (_received.Count > ReplayBufferMax) _received.RemoveAt(0);
             Gossip(message, from: null);
         }
 
-        if (_ghost is { } ghost && _ghostBlocks-- > 0 && !IsCalm)
+        if (_ghost is { } ghost && _ghostBlocks-- > 0 && !IsFaultFree)
         {
             _ghost = Tree.Extend(ghost.Id);
             Gossip(new SignedBlock(_ghost.Value, signer), from: null);
@@ -215,8 +215,8 @@ public sealed class GossipWorld
         if (Plan.HasInvalid && Roll(0.01))
             CallInvalid(Tree.Ancestor(_tip, _tip.Id.Number - 3).Id, "reth", "reth");   // clients with the same bug
         _tips.Add(_tip);
-        if (made >= Plan.Blocks && !IsCalm) Calm();
-        if (!IsCalm && Random.Next(Plan.DisturbedEvery) == 0) Disturb();
+        if (made >= Plan.Blocks && !IsFaultFree) Calm();
+        if (!IsFaultFree && Random.Next(Plan.DisturbedEvery) == 0) Disturb();
         int pause = Roll(0.01) ? Random.Next(1, 50) : 1;
         if (_tip.Id.Number < _lastAt) Agenda.AfterAnyway(Plan.BlockTime * pause, Produce);
     }
@@ -236,7 +236,7 @@ public sealed class GossipWorld
 
     private void Calm()
     {
-        IsCalm = true;
+        IsFaultFree = true;
         _lastAt = _tip.Id.Number + LastBlocks;
         Trace.Add(Agenda.Now, "the network is whole");
         foreach (FollowNode node in Nodes)
@@ -291,13 +291,13 @@ public sealed class GossipWorld
         // The replaced signer's key is stolen, and anything it signs is accepted during the grace period. By the end it must be
         // rejected, allowing for a service that was down during the change and learns of it up to an hour later.
         bool isStolen = Signer != Named(1)
-            && (!IsCalm || Agenda.Wall - _rotatedAt > SignerRotation.Grace + TimeSpan.FromMinutes(75));
+            && (!IsFaultFree || Agenda.Wall - _rotatedAt > SignerRotation.Grace + TimeSpan.FromMinutes(75));
         L2BlockRef parent = Tree.Ancestor(_tip, _tip.Id.Number - (ulong)Random.Next((int)Math.Min(5, _tip.Id.Number)));
         BlockId below = Random.Next(3) == 0 ? new BlockId((ulong)Random.NextInt64(), parent.Id.Hash) : parent.Id;
         L2BlockRef forged = Tree.Extend(below) with { Timestamp = (ulong)Agenda.Wall.ToUnixTimeSeconds() };
-        SignedBlock message = Random.Next(3) == 0 && _heard.Count > 0
-            ? _heard[Random.Next(_heard.Count)] : new SignedBlock(forged, isStolen ? Named(1) : s_stranger);
-        foreach (FollowNode node in Nodes) Agenda.AfterAnyway(Short(), () => node.Hear(message));
+        SignedBlock message = Random.Next(3) == 0 && _received.Count > 0
+            ? _received[Random.Next(_received.Count)] : new SignedBlock(forged, isStolen ? Named(1) : s_stranger);
+        foreach (FollowNode node in Nodes) Agenda.AfterAnyway(Short(), () => node.ReceiveGossip(message));
         Agenda.AfterAnyway(Plan.BlockTime * Random.Next(1, 6), Lie);
     }
 

@@ -30,9 +30,9 @@ public sealed class SimSource(GossipWorld world, FollowerPlan plan, string name)
 
     /// <summary>Returns the source's response.</summary>
     /// <param name="ask">A height whose block is requested, or null.</param>
-    public SourceHeads? Say(ulong? ask)
+    public SourceHeads? Poll(ulong? ask)
     {
-        if (world.IsCalm) _mood = Mood.Well;
+        if (world.IsFaultFree) _mood = Mood.Well;
         else if (world.Plan.HasWrongSources && world.Agenda.Now >= _until)
         {
             _mood = world.Random.Next(2) == 0 ? Mood.Well : (Mood)world.Random.Next(1, 5);

@@ -19,7 +19,8 @@ public sealed class ClientFeed : SimFeed
         Calls = new SimEngineCalls(model)
         {
             Server = new ResolvedNodeEndpoint(name, 8551),
-            Hears = heads => world.OnChoose(plan.IsClamped ? heads with { Safe = heads.Safe ?? heads.Head } : heads, NamedSafe),
+            OnForkchoiceUpdate =
+                heads => world.OnChoose(plan.IsClamped ? heads with { Safe = heads.Safe ?? heads.Head } : heads, NamedSafe),
         };
     }
 

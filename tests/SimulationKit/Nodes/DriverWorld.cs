@@ -97,7 +97,7 @@ public sealed class DriverWorld
         if (_random.Next(20) == 0) _chain.Derive();
         _chain.AskSource();
         while (_chain.Stored != _chain.Tip) _chain.Follow();
-        foreach (Seat service in _services) Agenda.AfterAnyway(Short(300), service.Feed.Hear);
+        foreach (Seat service in _services) Agenda.AfterAnyway(Short(300), service.Feed.Notify);
         if (_isOpNodeUp) Agenda.AfterAnyway(Short(500), DriveByOpNode);
         if (_isOpNodeUp && _isOpNodeConfigured)
         {

@@ -10,7 +10,7 @@ namespace OpSync.SimulationKit.Nodes;
 public sealed class FleetWorld : IFeedWorld
 {
     /// <summary>Time after the last event within which every node must be at the tip.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan ConvergenceTimeout = TimeSpan.FromSeconds(60);
 
     /// <summary>Lag within which a node counts as at the tip, because the latest blocks are still in flight.</summary>
     private static readonly TimeSpan Late = TimeSpan.FromSeconds(4);
@@ -76,7 +76,7 @@ public sealed class FleetWorld : IFeedWorld
     /// <exception cref="SimulationException">A node is neither at the tip nor reported as needing an upgrade.</exception>
     public void Run()
     {
-        while (Agenda.TryStep(_calmAt + Patience))
+        while (Agenda.TryStep(_calmAt + ConvergenceTimeout))
         {
         }
 
@@ -114,7 +114,7 @@ public sealed class FleetWorld : IFeedWorld
         Chain.AskSource();
         if (Chain.Follow())
         {
-            foreach (FleetMember member in _members) member.Feed.Hear();
+            foreach (FleetMember member in _members) member.Feed.Notify();
         }
 
         Agenda.AfterAnyway(Random.Next(4) == 0 ? Short() * 10 : Short(), Follow);

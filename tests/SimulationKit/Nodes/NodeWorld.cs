@@ -44,13 +44,13 @@ public sealed class NodeWorld : IFeedWorld
     public IReadOnlyList<FedClient> Clients { get; }
 
     /// <summary>True once faults have stopped.</summary>
-    public bool IsCalm { get; private set; }
+    public bool IsFaultFree { get; private set; }
 
     /// <summary>Runs to completion.</summary>
     /// <exception cref="SimulationException">An invariant was violated, or a client is not at the tip at the end.</exception>
     public void Run()
     {
-        while (!IsCalm && Agenda.TryStep(TimeSpan.MaxValue)) { }
+        while (!IsFaultFree && Agenda.TryStep(TimeSpan.MaxValue)) { }
         TimeSpan limit = Agenda.Now + SettleMax;
         while (Clients.FirstOrDefault(c => FindLack(c) is not null) is { } client)
         {
@@ -96,11 +96,11 @@ public sealed class NodeWorld : IFeedWorld
     {
         // After a reorg, the sequencer catches up faster than real time.
         int due = Plan.BlocksBefore + (int)((Agenda.Now - _start) / Plan.BlockTime);
-        if (!IsCalm && due > Plan.BlocksBefore + Plan.Blocks) Calm();
-        if (IsCalm && due > Plan.BlocksBefore + Plan.Blocks + 100) return;   // the sequencer stops
+        if (!IsFaultFree && due > Plan.BlocksBefore + Plan.Blocks) Calm();
+        if (IsFaultFree && due > Plan.BlocksBefore + Plan.Blocks + 100) return;   // the sequencer stops
         Chain.Produce(Math.Clamp(due - (int)Chain.Tip.Number, 0, 10));
         if (Random.Next(10) == 0) Chain.Derive();
-        if (!IsCalm && Random.Next(Plan.DisturbedEvery) == 0) Disturb();
+        if (!IsFaultFree && Random.Next(Plan.DisturbedEvery) == 0) Disturb();
         Agenda.AfterAnyway(Plan.BlockTime, Produce);
     }
 
@@ -110,7 +110,7 @@ public sealed class NodeWorld : IFeedWorld
         {
             (BlockId?, BlockId?) before = (Chain.Safe, Chain.Finalized);
             Chain.AskSource();
-            if (before != (Chain.Safe, Chain.Finalized)) Tell();
+            if (before != (Chain.Safe, Chain.Finalized)) NotifyFeeds();
         }
 
         Agenda.AfterAnyway(SourcePeriod, AskSource);
@@ -118,18 +118,18 @@ public sealed class NodeWorld : IFeedWorld
 
     private void Follow()
     {
-        if (_isUp && Chain.Follow()) Tell();
+        if (_isUp && Chain.Follow()) NotifyFeeds();
         Agenda.AfterAnyway(Random.Next(4) == 0 ? Short() * 20 : Short(), Follow);
     }
 
-    private void Tell()
+    private void NotifyFeeds()
     {
-        foreach (FedClient client in Clients) client.Feed.Hear();
+        foreach (FedClient client in Clients) client.Feed.Notify();
     }
 
     private void Calm()
     {
-        IsCalm = true;
+        IsFaultFree = true;
         Trace.Add(Agenda.Now, "calm");
         foreach (FedClient client in Clients)
         {

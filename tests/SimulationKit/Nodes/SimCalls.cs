@@ -73,7 +73,7 @@ public sealed class SimEngineCalls(ClientModel model) : SimCalls
     public ResolvedNodeEndpoint? Server { get; init; }
 
     /// <summary>Called with the heads before each forkchoice update.</summary>
-    public Action<NodeStep.Choose> Hears { get; init; } = static _ => { };
+    public Action<NodeStep.Choose> OnForkchoiceUpdate { get; init; } = static _ => { };
 
     /// <summary>True if queries for the safe and finalized blocks fail.</summary>
     public bool FailsTagQueries { get; init; }
@@ -98,7 +98,7 @@ public sealed class SimEngineCalls(ClientModel model) : SimCalls
     protected override (NodeStepResult Reply, TimeSpan Work) Do(NodeStep step)
     {
         NodeStep.Choose heads = (NodeStep.Choose)step;
-        Hears(heads);
+        OnForkchoiceUpdate(heads);
         (BlockId? safe, BlockId? finalized) = heads.Tags;
         return (new NodeStepResult.Chosen(model.Choose(heads.Head, safe, finalized)), model.Replaced * s_replacing);
     }

@@ -12,7 +12,7 @@ internal sealed class SimClient
     private readonly TimeSpan _lives;       // mean time between failures
     private readonly int _phase;
     private double _behind;
-    private DateTimeOffset _toldAt;
+    private DateTimeOffset _observedAt;
     private DateTimeOffset _upAt;
     private DateTimeOffset? _hungAt;
 
@@ -21,13 +21,13 @@ internal sealed class SimClient
         (Name, _phase) = (name, random.Next(5));
         _pace = random.Next(10) == 0 ? 1 + random.NextDouble() : random.Next(5, 200);
         _lives = lives;
-        Told = new FleetNode(name, 10);
+        Observed = new FleetNode(name, 10);
     }
 
     public string Name { get; }
 
     /// <summary>The status that OpSync last observed.</summary>
-    public FleetNode Told { get; private set; }
+    public FleetNode Observed { get; private set; }
 
     /// <summary>When the client was last at the tip.</summary>
     public DateTimeOffset TipAt { get; private set; }
@@ -67,11 +67,11 @@ internal sealed class SimClient
             else _upAt = now + TimeSpan.FromSeconds(random.Next(5, 1_200));
         }
 
-        if (random.Next(3) > 0 && now - _toldAt < TimeSpan.FromSeconds(4)) return;
-        _toldAt = now;
+        if (random.Next(3) > 0 && now - _observedAt < TimeSpan.FromSeconds(4)) return;
+        _observedAt = now;
         ulong tip = (ulong)(now.ToUnixTimeSeconds() * BlocksPerSecond);
         ulong behind = (ulong)Math.Ceiling(_behind);
-        Told = new FleetNode(Name, 10)
+        Observed = new FleetNode(Name, 10)
         {
             IsAtTip = TipAt == now,
             IsStuck = isUp && now - _hungAt > TimeSpan.FromMinutes(5),
@@ -100,7 +100,7 @@ internal sealed class SimClient
     public void Restart(DateTimeOffset now, Random random) =>
         (_upAt, _hungAt, Failures) = (now + TimeSpan.FromSeconds(random.Next(2, 90)), null, 0);
 
-    public void Mend(DateTimeOffset now, Random random)
+    public void Repair(DateTimeOffset now, Random random)
     {
         IsBroken = false;
         Restart(now, random);

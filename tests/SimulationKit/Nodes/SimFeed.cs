@@ -66,7 +66,7 @@ public abstract class SimFeed(IFedChain chain, IFeedWorld world, string name, Ti
     public void Stop() => _awaited = null;
 
     /// <summary>Notifies the driver of a chain update.</summary>
-    public void Hear()
+    public void Notify()
     {
         if (_isListening) Continue(_awaited);
     }

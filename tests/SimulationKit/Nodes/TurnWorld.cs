@@ -89,7 +89,7 @@ public sealed class TurnWorld
     private TimeSpan LivesIn(int count) =>
         count > 10 && _random.Next(10) > 0 ? TimeSpan.FromDays(30) : TimeSpan.FromHours(_random.Next(2, 48));
 
-    private FleetNode[] Fleet => [.. _clients.Select(static c => c.Told)];
+    private FleetNode[] Fleet => [.. _clients.Select(static c => c.Observed)];
 
     /// <summary>Nodes whose scripts run.</summary>
     private string[] Running => [.. _scripts.Where(static s => s.Value is null).Select(static s => s.Key)];
@@ -154,7 +154,7 @@ public sealed class TurnWorld
     private void Check(string name, string what)
     {
         Trace.Add(Agenda.Now, what, name);
-        if (!Find(name).Told.IsAtTarget) return;   // it serves no traffic
+        if (!Find(name).Observed.IsAtTarget) return;   // it serves no traffic
         int there = _clients.Count(c => c.Name != name && !_turn!.Out.Contains(c.Name) && Now - c.TipAt <= ReportAgeMax);
         if (there < _least) throw new SimulationException($"{name} {what} while {there} others are at the tip, of {_least}");
     }
@@ -164,7 +164,7 @@ public sealed class TurnWorld
     {
         foreach (SimClient client in _clients.Where(c => c.MustProbe(Now)))
         {
-            if (!client.Told.IsStuck && client.Failures == 0 && client.Name != _restarted) continue;   // saves time
+            if (!client.Observed.IsStuck && client.Failures == 0 && client.Name != _restarted) continue;   // saves time
             bool isFree = !_turn!.Out.Any();
             if (!_stuck!.ShouldRestart(client.Name, Fleet, isFree, Agenda.Steady))
             {
@@ -192,12 +192,12 @@ public sealed class TurnWorld
     {
         if (_holder is null && _turn is not null)
         {
-            foreach (SimClient client in _clients.Where(static c => c.IsBroken)) client.Mend(Now, _random);
-            RollingRestartSpec wish = new($"command {++_calls}", null, _rules);
-            string? refusal = _turn.Begin(wish, Fleet, Agenda.Steady);
+            foreach (SimClient client in _clients.Where(static c => c.IsBroken)) client.Repair(Now, _random);
+            RollingRestartSpec spec = new($"command {++_calls}", null, _rules);
+            string? refusal = _turn.Begin(spec, Fleet, Agenda.Steady);
             Store();
-            Trace.Add(Agenda.Now, "calls", wish.Holder, 0, refusal);
-            if (refusal is null) _holder = wish.Holder;
+            Trace.Add(Agenda.Now, "calls", spec.Holder, 0, refusal);
+            if (refusal is null) _holder = spec.Holder;
         }
 
         Agenda.AfterAnyway(TimeSpan.FromMinutes(_random.Next(2, 40)), CallCommand);

@@ -22,10 +22,10 @@ public sealed class BlockTimeTests
         FollowSnapshot facts = new(
             new LegacyFollowState { Unsafe = new Head(block, HeadSource.Signature, default), ContiguousHead = head });
 
-        Assert.Equal(FollowState.Live, Judge(age));
-        Assert.NotEqual(FollowState.Live, Judge(age + 1));
+        Assert.Equal(FollowState.Live, StateAfter(age));
+        Assert.NotEqual(FollowState.Live, StateAfter(age + 1));
 
-        FollowState Judge(int milliseconds)
+        FollowState StateAfter(int milliseconds)
         {
             DateTimeOffset now = chain.TimeOf(7).AddMilliseconds(milliseconds);
             return FollowStatus.Evaluate(chain, facts, new CatchUpDetector(TimeSpan.FromSeconds(30)), true, false, now).State;

@@ -11,7 +11,7 @@ public sealed class FollowTests
     public void Consecutive_blocks_need_no_backfill()
     {
         FollowWorld world = new();
-        for (ulong n = 100; n <= 130; n++) At(world, n, () => world.Hear(world.Block(n)));
+        for (ulong n = 100; n <= 130; n++) At(world, n, () => world.ReceiveGossip(world.Block(n)));
         Assert.Empty(world.Asked);
         Assert.Equal(
             (100UL, world.Block(130).Id, FollowState.Live), (
@@ -22,9 +22,9 @@ public sealed class FollowTests
     public void Missed_blocks_are_requested_once_anchored_at_the_parent_hash_of_the_next()
     {
         FollowWorld world = new();
-        At(world, 100, () => world.Hear(world.Block(100)));
-        At(world, 105, () => world.Hear(world.Block(105)));
-        At(world, 106, () => world.Hear(world.Block(106)));
+        At(world, 100, () => world.ReceiveGossip(world.Block(100)));
+        At(world, 105, () => world.ReceiveGossip(world.Block(105)));
+        At(world, 106, () => world.ReceiveGossip(world.Block(106)));
         Gap gap = Assert.Single(world.Asked);
         Assert.Equal(new Gap(new BlockRange(101, 104), world.Block(104).Id.Hash, world.Block(100).Id), gap);
         world.FillAll();
@@ -36,16 +36,16 @@ public sealed class FollowTests
     public void Chain_is_behind_after_an_hour_offline_and_live_again_after_the_backfill()
     {
         FollowWorld world = new();
-        At(world, 100, () => world.Hear(world.Block(100)));
+        At(world, 100, () => world.ReceiveGossip(world.Block(100)));
         world.IsOnline = false;
         At(world, 1_900, () => world.Tick());
         Assert.Equal(FollowState.Behind, world.Verdict.State);
         world.IsOnline = true;
-        At(world, 1_900, () => world.Hear(world.Block(1_900)));
+        At(world, 1_900, () => world.ReceiveGossip(world.Block(1_900)));
         Assert.Equal((FollowState.Behind, 1_799UL), (world.Verdict.State, world.Heads.Missing));
         world.FillAll();
         world.AssertWhole(100, world.Block(1_900).Id);
-        At(world, 1_901, () => world.Hear(world.Block(1_901)));
+        At(world, 1_901, () => world.ReceiveGossip(world.Block(1_901)));
         Assert.Equal(FollowState.Live, world.Verdict.State);
         Assert.Single(world.Asked);
     }
@@ -54,7 +54,7 @@ public sealed class FollowTests
     public void Stalled_chain_is_reported_as_caught_up_after_a_while()
     {
         FollowWorld world = new();
-        for (ulong n = 100; n <= 120; n++) At(world, n, () => world.Hear(world.Block(n)));
+        for (ulong n = 100; n <= 120; n++) At(world, n, () => world.ReceiveGossip(world.Block(n)));
         Assert.Equal(FollowState.Live, world.Verdict.State);
         At(world, 500, () => world.Tick());
         Assert.Equal(FollowState.CaughtUp, world.Verdict.State);
@@ -64,7 +64,7 @@ public sealed class FollowTests
     public void Depth_sets_the_lowest_backfilled_height()
     {
         FollowWorld all = new(FollowOptions.All), some = new(depth: 30);
-        foreach (FollowWorld world in (FollowWorld[])[all, some]) At(world, 100, () => world.Hear(world.Block(100)));
+        foreach (FollowWorld world in (FollowWorld[])[all, some]) At(world, 100, () => world.ReceiveGossip(world.Block(100)));
         Assert.Equal((1UL, 70UL), (all.Record.From, some.Record.From));
         all.FillAll();
         all.AssertWhole(1, all.Block(100).Id);
@@ -72,7 +72,7 @@ public sealed class FollowTests
         // The depth is increased across a restart. Stored blocks are not requested again.
         some.FillAll();
         some.Restart(FollowOptions.All);
-        At(some, 101, () => some.Hear(some.Block(101)));
+        At(some, 101, () => some.ReceiveGossip(some.Block(101)));
         Assert.Equal(1UL, some.Record.From);
         some.FillAll();
         some.AssertWhole(1, some.Block(101).Id);
@@ -83,10 +83,10 @@ public sealed class FollowTests
     public void Child_block_decides_between_two_blocks_at_one_height()
     {
         FollowWorld world = new();
-        for (ulong n = 100; n <= 110; n++) At(world, n, () => world.Hear(world.Block(n)));
-        world.Hear(world.Block(110, fork: 1, splitAt: 110));
+        for (ulong n = 100; n <= 110; n++) At(world, n, () => world.ReceiveGossip(world.Block(n)));
+        world.ReceiveGossip(world.Block(110, fork: 1, splitAt: 110));
         Assert.Equal(world.Block(110).Id, world.Record.ContiguousHead);
-        At(world, 111, () => world.Hear(world.Block(111, fork: 1, splitAt: 110)));
+        At(world, 111, () => world.ReceiveGossip(world.Block(111, fork: 1, splitAt: 110)));
         world.AssertWhole(100, world.Block(111, 1, 110).Id);
         Reorg change = Assert.Single(world.Record.Reorgs);
         Assert.Equal(
@@ -101,9 +101,9 @@ public sealed class FollowTests
     public void Branch_missed_by_gossip_is_fetched_down_to_the_common_ancestor(ulong depth)
     {
         FollowWorld world = new();
-        for (ulong n = 1_000; n <= 2_000; n++) At(world, n, () => world.Hear(world.Block(n)));
+        for (ulong n = 1_000; n <= 2_000; n++) At(world, n, () => world.ReceiveGossip(world.Block(n)));
         ulong split = 2_001 - depth;
-        At(world, 2_001, () => world.Hear(world.Block(2_001, fork: 1, splitAt: split)));
+        At(world, 2_001, () => world.ReceiveGossip(world.Block(2_001, fork: 1, splitAt: split)));
         world.FillAll();
         world.AssertWhole(1_000, world.Block(2_001, 1, split).Id);
         Assert.Equal(split, world.Record.Reorgs.Min(static r => r.First));
@@ -113,15 +113,15 @@ public sealed class FollowTests
     public void Trusted_source_moves_safe_and_finalized_and_they_become_anchors()
     {
         FollowWorld world = new();
-        for (ulong n = 100; n <= 120; n++) At(world, n, () => world.Hear(world.Block(n)));
-        world.Tell(world.Block(118), world.Block(110), world.Block(102));
+        for (ulong n = 100; n <= 120; n++) At(world, n, () => world.ReceiveGossip(world.Block(n)));
+        world.ReportHeads(world.Block(118), world.Block(110), world.Block(102));
         Assert.Equal((120UL, 110UL, 102UL), Heads(world));
         Assert.Equal((TrustRank.Safe, TrustRank.Finalized), (world.RankAt(110), world.RankAt(102)));
 
         // A source that has just started is behind, but the finalized head never moves back.
-        world.Tell(world.Block(90), null, world.Block(80));
+        world.ReportHeads(world.Block(90), null, world.Block(80));
         Assert.Equal((120UL, 110UL, 102UL), Heads(world));
-        world.Tell(null, null, world.Block(102, fork: 3));
+        world.ReportHeads(null, null, world.Block(102, fork: 3));
         Assert.Equal((120UL, 110UL, 102UL), Heads(world));
     }
 
@@ -129,14 +129,14 @@ public sealed class FollowTests
     public void Safe_block_on_another_branch_overrides_signed_blocks()
     {
         FollowWorld world = new();
-        for (ulong n = 100; n <= 120; n++) At(world, n, () => world.Hear(world.Block(n)));
-        world.Tell(null, world.Block(115, fork: 1, splitAt: 113), null);
+        for (ulong n = 100; n <= 120; n++) At(world, n, () => world.ReceiveGossip(world.Block(n)));
+        world.ReportHeads(null, world.Block(115, fork: 1, splitAt: 113), null);
         world.FillAll();
         world.AssertWhole(100, world.Block(115, 1, 113).Id);
         Assert.Equal(world.Block(115, 1, 113).Id, world.Record.Safe?.Id);
 
         // The sequencer continues on that branch.
-        At(world, 121, () => world.Hear(world.Block(121, fork: 1, splitAt: 113)));
+        At(world, 121, () => world.ReceiveGossip(world.Block(121, fork: 1, splitAt: 113)));
         world.FillAll();
         world.AssertWhole(100, world.Block(121, 1, 113).Id);
     }
@@ -163,12 +163,12 @@ public sealed class FollowTests
     public void Late_notification_of_a_superseded_block_is_ignored()
     {
         FollowWorld world = new();
-        for (ulong n = 100; n <= 109; n++) At(world, n, () => world.Hear(world.Block(n)));
+        for (ulong n = 100; n <= 109; n++) At(world, n, () => world.ReceiveGossip(world.Block(n)));
         L2BlockRef first = world.Block(110), second = world.Block(110, fork: 1, splitAt: 110);
         world.Append(first, TrustRank.Signed);
-        At(world, 110, () => world.Hear(second));
-        world.Hear(first, isStored: false);
-        At(world, 111, () => world.Hear(world.Block(111)));
+        At(world, 110, () => world.ReceiveGossip(second));
+        world.ReceiveGossip(first, isStored: false);
+        At(world, 111, () => world.ReceiveGossip(world.Block(111)));
         world.AssertWhole(100, world.Record.ContiguousHead!.Value);
         Assert.Equal(world.Block(111).Id, world.Record.ContiguousHead);
     }
@@ -177,14 +177,14 @@ public sealed class FollowTests
     public void Signed_block_too_high_for_its_timestamp_does_not_become_the_head()
     {
         FollowWorld world = new();
-        At(world, 100, () => world.Hear(world.Block(100)));
+        At(world, 100, () => world.ReceiveGossip(world.Block(100)));
         L2BlockRef high = world.Block(101) with { Id = new BlockId(1UL << 60, world.Block(7, fork: 9).Id.Hash) };
-        At(world, 101, () => world.Hear(high, isStored: false));
+        At(world, 101, () => world.ReceiveGossip(high, isStored: false));
         Assert.Equal((world.Block(100).Id, (1UL << 60, 101UL)), (world.Record.Unsafe?.Id, world.Heads.Impossible));
         Assert.Empty(world.Asked);
         Assert.Contains("check the genesis and block time", Advice(world.Spec), StringComparison.Ordinal);
         Assert.Contains("op-mainnet is outdated, pass --rollup", Advice(Networks.OpMainnet), StringComparison.Ordinal);
-        At(world, 101, () => world.Hear(world.Block(101)));
+        At(world, 101, () => world.ReceiveGossip(world.Block(101)));
         Assert.Equal((world.Block(101).Id, null), (world.Record.ContiguousHead, world.Heads.Impossible));
 
         string Advice(ChainSpec chain) =>
@@ -201,7 +201,7 @@ public sealed class FollowTests
     {
         FollowWorld world = new(depth);
         for (ulong n = 40; n > 0; n--) world.Append(world.Block(n), rank);
-        for (ulong n = 41; n <= 44; n++) At(world, n, () => world.Hear(world.Block(n, fork: 1, splitAt: 21)));
+        for (ulong n = 41; n <= 44; n++) At(world, n, () => world.ReceiveGossip(world.Block(n, fork: 1, splitAt: 21)));
         world.FillAll();
         world.FillAll();
         world.AssertWhole(1, world.Block(44, 1, 21).Id);
@@ -213,7 +213,7 @@ public sealed class FollowTests
     {
         FollowWorld world = new();
         for (ulong n = 40; n > 0; n--) world.Append(world.Block(n), TrustRank.Signed);
-        for (ulong n = 41; n <= 60; n++) At(world, n, () => world.Hear(world.Block(n, fork: 1, splitAt: 21)));
+        for (ulong n = 41; n <= 60; n++) At(world, n, () => world.ReceiveGossip(world.Block(n, fork: 1, splitAt: 21)));
         for (ulong n = 61; n <= 70; n++) At(world, n, () => world.Tick());
         Assert.Equal(world.Block(60, 1, 21).Id, world.Record.ContiguousHead);
         Assert.Equal(world.Block(40, 1, 21).Id, world.Facts.Broken);
@@ -238,10 +238,10 @@ public sealed class FollowTests
             world.Now = DateTimeOffset.FromUnixTimeSeconds((long)world.Spec.TimestampOf(head));
             int fate = random.Next(10);
             if (fate == 0) late.Add(tip);
-            else if (fate > 1) world.Hear(tip, isStored: fate != 2);
+            else if (fate > 1) world.ReceiveGossip(tip, isStored: fate != 2);
             if (late.Count > 0 && random.Next(5) == 0)
             {
-                world.Hear(late[^1]);
+                world.ReceiveGossip(late[^1]);
                 late.RemoveAt(late.Count - 1);
             }
 
@@ -250,7 +250,7 @@ public sealed class FollowTests
             Assert.True((world.Record.ContiguousHead?.Number ?? 0) <= (world.Record.Unsafe?.Id.Number ?? 0));
         }
 
-        world.Hear(tip = Member(world, head + 13, fork, splitAt));
+        world.ReceiveGossip(tip = Member(world, head + 13, fork, splitAt));
         world.FillAll();
         world.AssertWhole(world.Record.From!.Value, tip.Id);
         Assert.Equal(tip.Id, world.Record.ContiguousHead);
@@ -263,10 +263,10 @@ public sealed class FollowTests
     private static FollowWorld Forked(out L2BlockRef safe)
     {
         FollowWorld world = new();
-        for (ulong n = 100; n <= 110; n++) At(world, n, () => world.Hear(world.Block(n)));
-        world.Tell(null, world.Block(108), null);
-        L2BlockRef told = safe = world.Block(120, fork: 1, splitAt: 105);
-        At(world, 120, () => world.Tell(told, told, null));
+        for (ulong n = 100; n <= 110; n++) At(world, n, () => world.ReceiveGossip(world.Block(n)));
+        world.ReportHeads(null, world.Block(108), null);
+        L2BlockRef reported = safe = world.Block(120, fork: 1, splitAt: 105);
+        At(world, 120, () => world.ReportHeads(reported, reported, null));
         return world;
     }
 

@@ -100,7 +100,7 @@ internal sealed class FollowWorld
     public TrustRank? RankAt(ulong number) => _rows.Find(number)?.Rank;
 
     /// <summary>Delivers a signed block by gossip.</summary>
-    public void Hear(L2BlockRef block, bool isStored = true)
+    public void ReceiveGossip(L2BlockRef block, bool isStored = true)
     {
         if (isStored) Append(block, TrustRank.Signed);
         Wait(_look.OnSignedBlockAsync(block, (Instant)Now));
@@ -108,14 +108,14 @@ internal sealed class FollowWorld
     }
 
     /// <summary>Delivers the heads reported by the trusted sources.</summary>
-    public void Tell(L2BlockRef? head, L2BlockRef? safe, L2BlockRef? finalized, L2BlockRef? at = null)
+    public void ReportHeads(L2BlockRef? head, L2BlockRef? safe, L2BlockRef? finalized, L2BlockRef? at = null)
     {
         _look.Report(new SourceHeads(head, safe, finalized, at) { IsSupernode = true }, (Instant)Now);
         Tick();
     }
 
     /// <summary>Delivers an execution client's status report.</summary>
-    public void Say(
+    public void ReportClientStatus(
         string node, string client, BlockId? refused, BlockId? executed = null, string run = "", string machine = "",
         bool isWitness = false)
     {

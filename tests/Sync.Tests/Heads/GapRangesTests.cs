@@ -11,12 +11,12 @@ public sealed class GapRangesTests
     public void Minute_long_conflict_between_source_and_sequencer_leaves_no_open_ranges()
     {
         FollowWorld world = new();
-        for (ulong n = 100; n <= 400; n++) At(world, n, () => world.Hear(world.Block(n)));
-        Tell(world, 400, fork: 0);
+        for (ulong n = 100; n <= 400; n++) At(world, n, () => world.ReceiveGossip(world.Block(n)));
+        ReportHeads(world, 400, fork: 0);
         for (ulong n = 401; n <= 430; n++)
         {
-            At(world, n, () => world.Hear(world.Block(n)));
-            if (n % 3 == 0) Tell(world, n, fork: 1);
+            At(world, n, () => world.ReceiveGossip(world.Block(n)));
+            if (n % 3 == 0) ReportHeads(world, n, fork: 1);
             world.Tick();
             AssertOrderly(world);
         }
@@ -24,8 +24,8 @@ public sealed class GapRangesTests
         // The source recovers, and so does the rest of the state.
         for (ulong n = 431; n <= 440; n++)
         {
-            At(world, n, () => world.Hear(world.Block(n)));
-            Tell(world, n, fork: 0);
+            At(world, n, () => world.ReceiveGossip(world.Block(n)));
+            ReportHeads(world, n, fork: 0);
             world.FillAll();
             AssertOrderly(world);
         }
@@ -40,11 +40,11 @@ public sealed class GapRangesTests
     public void Head_that_advances_during_a_backfill_does_not_create_a_range_each_time()
     {
         FollowWorld world = new();
-        At(world, 100, () => Tell(world, 100, fork: 0));
+        At(world, 100, () => ReportHeads(world, 100, fork: 0));
         world.FillAll();
         for (ulong n = 5_000; n <= 5_060; n += 2)
         {
-            At(world, n, () => Tell(world, n, fork: 0));
+            At(world, n, () => ReportHeads(world, n, fork: 0));
             AssertOrderly(world);
         }
 
@@ -56,10 +56,10 @@ public sealed class GapRangesTests
 
     private static void At(FollowWorld world, ulong number, Action act) => world.At(number, act);
 
-    private static void Tell(FollowWorld world, ulong head, ulong fork)
+    private static void ReportHeads(FollowWorld world, ulong head, ulong fork)
     {
         L2BlockRef Of(ulong number) => world.Block(number, fork, fork == 0 ? 0UL : 401);
-        world.Tell(Of(head), Of(head - 2), null);
+        world.ReportHeads(Of(head), Of(head - 2), null);
     }
 
     /// <summary>Asserts that no height is in two open ranges or counted twice as missing.</summary>

@@ -10,16 +10,16 @@ public sealed class RefusedBranchTests
     public void Safe_head_after_30_s_of_lower_reports_decreases_and_the_blocks_above_lose_their_rank()
     {
         FollowWorld world = Signed(100, 110);
-        world.Tell(null, world.Block(108), world.Block(101));
-        world.Tell(null, world.Block(102), null);
+        world.ReportHeads(null, world.Block(108), world.Block(101));
+        world.ReportHeads(null, world.Block(102), null);
         Assert.Equal(world.Block(108).Id, world.Record.Safe?.Id);
-        world.At(125, () => world.Tell(null, world.Block(102), null));
+        world.At(125, () => world.ReportHeads(null, world.Block(102), null));
         Assert.Equal(world.Block(102).Id, world.Record.Safe?.Id);
         Assert.Equal((TrustRank.Safe, TrustRank.Signed), (world.RankAt(102), world.RankAt(103)));
 
         // The sequencer builds on the new L1 chain, and its signature is sufficient.
         L2BlockRef tip = world.Block(126, fork: 1, splitAt: 105);
-        world.At(126, () => world.Hear(tip));
+        world.At(126, () => world.ReceiveGossip(tip));
         world.FillAll();
         world.AssertWhole(100, tip.Id);
         Assert.Null(world.Heads.Obstacle);
@@ -29,8 +29,8 @@ public sealed class RefusedBranchTests
     public void Safe_head_never_moves_below_the_finalized_head()
     {
         FollowWorld world = Signed(100, 110);
-        world.Tell(null, world.Block(108), world.Block(104));
-        world.At(125, () => world.Tell(null, world.Block(103), world.Block(90)));
+        world.ReportHeads(null, world.Block(108), world.Block(104));
+        world.At(125, () => world.ReportHeads(null, world.Block(103), world.Block(90)));
         Assert.Equal(
             (world.Block(104).Id, world.Block(104).Id),
             (world.Record.Safe?.Id, world.Record.Finalized?.Id));
@@ -43,10 +43,10 @@ public sealed class RefusedBranchTests
     public void Replaced_branch_is_rejected_despite_new_signatures_until_finality_passes_it()
     {
         FollowWorld world = Signed(1_000, 2_600);
-        world.Tell(null, world.Block(1_050), world.Block(1_040));
+        world.ReportHeads(null, world.Block(1_050), world.Block(1_040));
         L2BlockRef safe = world.Block(1_120, fork: 1, splitAt: 1_101);
         world.Replace(world.Block(1_101), world.Block(1_101, fork: 1, splitAt: 1_101));
-        world.Tell(null, safe, null);
+        world.ReportHeads(null, safe, null);
 
         // The replaced blocks are removed as soon as the replacement has been fetched and inspected.
         Assert.Equal(world.Block(2_600).Id, world.Record.ContiguousHead);
@@ -56,22 +56,22 @@ public sealed class RefusedBranchTests
         world.AssertWhole(1_000, safe.Id);
         Assert.Equal(safe.Id, world.Record.Unsafe?.Id);
 
-        for (ulong n = 2_601; n < 2_604; n++) world.At(n, () => world.Hear(world.Block(n)));
-        world.At(2_605, () => world.Hear(world.Block(2_605)));   // after a missed block
+        for (ulong n = 2_601; n < 2_604; n++) world.At(n, () => world.ReceiveGossip(world.Block(n)));
+        world.At(2_605, () => world.ReceiveGossip(world.Block(2_605)));   // after a missed block
         world.FillAll();
         Assert.Equal((safe.Id, safe.Id), (world.Record.ContiguousHead, world.Record.Unsafe?.Id));
         for (ulong n = 2_600; n <= 2_605; n++) Assert.True(world.RankAt(n) < TrustRank.Signed, $"Block {n} can be read.");
 
         // The new branch arrives from the source across a gap, then block by block by gossip.
         L2BlockRef tip = world.Block(2_640, fork: 1, splitAt: 1_101);
-        world.Tell(tip, safe, null);
+        world.ReportHeads(tip, safe, null);
         world.FillAll();
         world.AssertWhole(1_000, tip.Id);
-        for (ulong n = 2_641; n < 2_650; n++) world.At(n, () => world.Hear(world.Block(n, 1, 1_101)));
+        for (ulong n = 2_641; n < 2_650; n++) world.At(n, () => world.ReceiveGossip(world.Block(n, 1, 1_101)));
         world.AssertWhole(1_000, world.Block(2_649, 1, 1_101).Id);
         Assert.Equal(world.Block(2_649, 1, 1_101).Id, world.Record.ContiguousHead);
 
-        world.Tell(null, tip, world.Block(2_640, 1, 1_101));
+        world.ReportHeads(null, tip, world.Block(2_640, 1, 1_101));
         Assert.Empty(world.Record.Refused);
     }
 
@@ -80,10 +80,10 @@ public sealed class RefusedBranchTests
     {
         FollowWorld world = Signed(100, 200);
         L2BlockRef safe = world.Block(150, fork: 1, splitAt: 141);
-        world.Tell(null, safe, null);
+        world.ReportHeads(null, safe, null);
         world.FillAll();
         world.Restart();
-        world.At(201, () => world.Hear(world.Block(201)));
+        world.At(201, () => world.ReceiveGossip(world.Block(201)));
         world.FillAll();
         Assert.Equal(safe.Id, world.Record.Unsafe?.Id);
         world.AssertWhole(100, safe.Id);
@@ -93,12 +93,12 @@ public sealed class RefusedBranchTests
     public void Source_that_returns_to_the_rejected_branch_is_followed()
     {
         FollowWorld world = Signed(100, 200);
-        world.Tell(null, world.Block(150, fork: 1, splitAt: 141), null);
+        world.ReportHeads(null, world.Block(150, fork: 1, splitAt: 141), null);
         world.FillAll();
-        for (int poll = 0; poll < 2; poll++) world.Tell(null, world.Block(160), null);
+        for (int poll = 0; poll < 2; poll++) world.ReportHeads(null, world.Block(160), null);
         world.FillAll();
         world.AssertWhole(100, world.Block(160).Id);
-        world.At(201, () => world.Hear(world.Block(201)));
+        world.At(201, () => world.ReceiveGossip(world.Block(201)));
         world.FillAll();
         world.AssertWhole(100, world.Block(201).Id);
         Assert.Equal(world.Block(201).Id, world.Record.ContiguousHead);
@@ -109,16 +109,16 @@ public sealed class RefusedBranchTests
     {
         FollowWorld world = Signed(100, 110);
         BlockId bad = world.Block(108).Id;
-        world.Say("reth", "reth", bad);
-        world.Say("reth", "reth", bad);
+        world.ReportClientStatus("reth", "reth", bad);
+        world.ReportClientStatus("reth", "reth", bad);
         Assert.Equal(world.Block(110).Id, world.Record.ContiguousHead);
-        world.Say("Geth", "Geth", bad);
+        world.ReportClientStatus("Geth", "Geth", bad);
         world.At(113, () => world.Tick());   // grace period for other clients to execute it
         Assert.Equal(world.Block(107).Id, world.Record.ContiguousHead);
         Assert.Equal((TrustRank.Signed, TrustRank.None), (world.RankAt(107), world.RankAt(108)));
-        world.At(114, () => world.Hear(world.Block(111)));   // still on the invalid branch
+        world.At(114, () => world.ReceiveGossip(world.Block(111)));   // still on the invalid branch
         Assert.Equal(world.Block(107).Id, world.Record.ContiguousHead);
-        for (ulong n = 108; n <= 112; n++) world.At(115, () => world.Hear(world.Block(n, fork: 1, splitAt: 108)));
+        for (ulong n = 108; n <= 112; n++) world.At(115, () => world.ReceiveGossip(world.Block(n, fork: 1, splitAt: 108)));
         Assert.Equal(world.Block(112, 1, 108).Id, world.Record.ContiguousHead);
         world.AssertWhole(100, world.Block(112, 1, 108).Id);
         Assert.Empty(world.Asked);
@@ -138,9 +138,9 @@ public sealed class RefusedBranchTests
         FollowWorld world = Signed(100, 110);
         BlockId bad = world.Block(108).Id;
         foreach (string machine in (string[])["10.0.0.7", second])
-            world.At(110, () => world.Say(machine, "reth", bad, machine: machine));
+            world.At(110, () => world.ReportClientStatus(machine, "reth", bad, machine: machine));
         Assert.Equal(world.Block(110).Id, world.Record.ContiguousHead);
-        world.Tell(world.Block(sourceHead), null, null);
+        world.ReportHeads(world.Block(sourceHead), null, null);
         for (ulong later = 111; later < 116; later++) world.At(later, () => world.Tick());
         Assert.Equal(world.Block(expected).Id, world.Record.ContiguousHead);
     }
@@ -153,14 +153,14 @@ public sealed class RefusedBranchTests
     {
         FollowWorld world = Signed(100, 110);
         BlockId first = world.Block(108).Id;
-        world.Say("a", "reth", first);
-        world.Say("b", "Geth", first);
-        if (!isLate) world.Say("c", "Geth", null, executed: world.Block(109).Id);
+        world.ReportClientStatus("a", "reth", first);
+        world.ReportClientStatus("b", "Geth", first);
+        if (!isLate) world.ReportClientStatus("c", "Geth", null, executed: world.Block(109).Id);
         world.At(113, () => world.Tick());
         Assert.Equal(world.Block(isLate ? 107UL : 110).Id, world.Record.ContiguousHead);
 
-        world.Say("c", "Geth", null, executed: world.Block(109).Id);
-        for (ulong n = 114; n < 120; n++) world.At(n, () => world.Hear(world.Block(n)));
+        world.ReportClientStatus("c", "Geth", null, executed: world.Block(109).Id);
+        for (ulong n = 114; n < 120; n++) world.At(n, () => world.ReceiveGossip(world.Block(n)));
         world.FillAll();
         Assert.Equal((false, world.Block(119).Id), (world.Record.Refused.Count > 0, world.Record.ContiguousHead));
         world.AssertWhole(100, world.Block(119).Id);
@@ -174,10 +174,10 @@ public sealed class RefusedBranchTests
         bool isWitness, ulong expected)
     {
         FollowWorld world = Signed(100, 107);
-        world.Say("c", "Geth", null, executed: world.Block(107).Id, isWitness: isWitness);
+        world.ReportClientStatus("c", "Geth", null, executed: world.Block(107).Id, isWitness: isWitness);
         world.Now += TimeSpan.FromHours(2);
-        for (ulong n = 108; n <= 110; n++) world.Hear(world.Block(n));
-        foreach (string client in (string[])["reth", "Geth"]) world.Say(client, client, world.Block(108).Id);
+        for (ulong n = 108; n <= 110; n++) world.ReceiveGossip(world.Block(n));
+        foreach (string client in (string[])["reth", "Geth"]) world.ReportClientStatus(client, client, world.Block(108).Id);
         world.Now += TimeSpan.FromSeconds(10);
         world.Tick();
         Assert.Equal(world.Block(expected).Id, world.Record.ContiguousHead);
@@ -190,10 +190,10 @@ public sealed class RefusedBranchTests
     {
         FollowWorld world = Signed(100, 110);
         BlockId bad = world.Block(108).Id;
-        world.Say("faulty", "reth", null, executed: world.Block(110).Id);
-        world.Say("sound", "Geth", bad);
-        world.Say(isPaused ? "other" : "faulty", "reth", bad, executed: world.Block(107).Id, run: "mended");
-        if (isPaused) world.Say("faulty", "reth", null, executed: world.Block(107).Id, isWitness: true);
+        world.ReportClientStatus("faulty", "reth", null, executed: world.Block(110).Id);
+        world.ReportClientStatus("sound", "Geth", bad);
+        world.ReportClientStatus(isPaused ? "other" : "faulty", "reth", bad, executed: world.Block(107).Id, run: "mended");
+        if (isPaused) world.ReportClientStatus("faulty", "reth", null, executed: world.Block(107).Id, isWitness: true);
         world.At(120, () => world.Tick());
         Assert.Equal(world.Block(107).Id, world.Record.ContiguousHead);
     }
@@ -204,9 +204,9 @@ public sealed class RefusedBranchTests
     {
         FollowWorld world = Signed(100, 107);
         L2BlockRef parent = world.Block(107, fork: 1, splitAt: 107), bad = world.Block(108, fork: 1, splitAt: 107);
-        foreach (string client in (string[])["reth", "Geth"]) world.Say(client, client, bad.Id);
-        world.At(120, () => world.Hear(parent));
-        world.Hear(bad);
+        foreach (string client in (string[])["reth", "Geth"]) world.ReportClientStatus(client, client, bad.Id);
+        world.At(120, () => world.ReceiveGossip(parent));
+        world.ReceiveGossip(bad);
         world.FillAll();
         Assert.Equal(parent.Id, world.Record.ContiguousHead);
     }
@@ -215,9 +215,9 @@ public sealed class RefusedBranchTests
     public void Client_confirms_a_block_below_its_highest_previous_head()
     {
         FollowWorld world = Signed(100, 110);
-        world.Say("c", "Geth", null, executed: world.Block(150, fork: 1, splitAt: 105).Id);
-        world.Say("c", "Geth", null, executed: world.Block(109).Id);
-        foreach (string client in (string[])["reth", "Geth"]) world.Say(client, client, world.Block(108).Id);
+        world.ReportClientStatus("c", "Geth", null, executed: world.Block(150, fork: 1, splitAt: 105).Id);
+        world.ReportClientStatus("c", "Geth", null, executed: world.Block(109).Id);
+        foreach (string client in (string[])["reth", "Geth"]) world.ReportClientStatus(client, client, world.Block(108).Id);
         world.At(120, () => world.Tick());
         Assert.Equal(world.Block(110).Id, world.Record.ContiguousHead);
     }
@@ -232,17 +232,17 @@ public sealed class RefusedBranchTests
         BlockId first = world.Block(108).Id;
         for (ulong n = 111; n <= 200; n++)
         {
-            world.At(n, () => world.Hear(world.Block(n)));
-            world.Say("a", "reth", first);
-            world.Say("b", "Geth", first);
+            world.At(n, () => world.ReceiveGossip(world.Block(n)));
+            world.ReportClientStatus("a", "reth", first);
+            world.ReportClientStatus("b", "Geth", first);
         }
 
         Assert.Equal(world.Block(107).Id, world.Record.ContiguousHead);
-        world.Say("a", "reth", null);   // the block was reorged out, so this is not a retraction
+        world.ReportClientStatus("a", "reth", null);   // the block was reorged out, so this is not a retraction
         world.At(201, () => world.Tick());
         Assert.Equal(world.Block(107).Id, world.Record.ContiguousHead);
         if (isRestarted) world.Restart();
-        world.Say("a", "reth", null, run: "resumed");
+        world.ReportClientStatus("a", "reth", null, run: "resumed");
         for (ulong n = 201; n <= 270; n++) world.At(n, () => world.Tick());
         world.FillAll();
         Assert.Equal((false, world.Block(200).Id), (world.Record.Refused.Count > 0, world.Record.ContiguousHead));
@@ -253,9 +253,9 @@ public sealed class RefusedBranchTests
     public void Block_that_the_source_reports_as_safe_is_valid_even_if_clients_reject_it()
     {
         FollowWorld world = Signed(100, 110);
-        world.Tell(null, world.Block(108), null);
+        world.ReportHeads(null, world.Block(108), null);
         foreach (string client in (string[])["reth", "Geth", "Nethermind"])
-            world.Say(client, client, world.Block(108).Id);
+            world.ReportClientStatus(client, client, world.Block(108).Id);
         world.At(115, () => world.Tick());
         Assert.Equal(world.Block(110).Id, world.Record.ContiguousHead);
         Assert.Equal(TrustRank.Safe, world.RankAt(108));
@@ -265,24 +265,24 @@ public sealed class RefusedBranchTests
     public void Source_that_contradicts_its_own_finalized_block_is_distrusted_and_reported()
     {
         FollowWorld world = Signed(100, 120);
-        world.Tell(null, world.Block(110), world.Block(105));
+        world.ReportHeads(null, world.Block(110), world.Block(105));
         L2BlockRef other = world.Block(112, fork: 1, splitAt: 103);
-        for (int poll = 0; poll < 2; poll++) world.Tell(null, other, null);
+        for (int poll = 0; poll < 2; poll++) world.ReportHeads(null, other, null);
         world.FillAll();
         Assert.Equal((world.Block(105).Id, other.Id), (world.Record.Safe?.Id, world.Facts.ConflictingSafe));
-        world.At(121, () => world.Hear(world.Block(121)));
+        world.At(121, () => world.ReceiveGossip(world.Block(121)));
         world.FillAll();
         world.AssertWhole(100, world.Block(121).Id);
         string text = world.Verdict.Text;
         Assert.Contains("contradicts the finalized block", text, StringComparison.Ordinal);
-        world.Tell(null, world.Block(111), null);
+        world.ReportHeads(null, world.Block(111), null);
         Assert.Equal((world.Block(111).Id, null), (world.Record.Safe?.Id, world.Facts.ConflictingSafe));
     }
 
     private static FollowWorld Signed(ulong first, ulong last)
     {
         FollowWorld world = new();
-        for (ulong n = first; n <= last; n++) world.At(n, () => world.Hear(world.Block(n)));
+        for (ulong n = first; n <= last; n++) world.At(n, () => world.ReceiveGossip(world.Block(n)));
         return world;
     }
 }

@@ -21,9 +21,9 @@ public sealed class SourceDisputeTests
         Begin();
         for (ulong n = 201; n <= 209; n++)
         {
-            Tell(n, isLost: true);
+            ReportHeads(n, isLost: true);
             if (isServed) _world.FillAll();   // peers also serve the wrong branch
-            Hear(n);
+            ReceiveGossip(n);
         }
 
         // Eight blocks later, the sequencer is still on its own branch.
@@ -37,15 +37,15 @@ public sealed class SourceDisputeTests
         // The source is queried until the fork point is known.
         for (ulong n = 210; n <= 330; n++)
         {
-            Hear(n);
-            Tell(n, isLost: true);
+            ReceiveGossip(n);
+            ReportHeads(n, isLost: true);
             Assert.Equal(Good(n).Id, Record.ContiguousHead);
         }
 
         Assert.Equal((SplitAt, Good(SplitAt - 1).Id), (Record.Dispute!.First, Record.Safe?.Id));
         Assert.Equal(Record.Safe?.Id, Record.Finalized?.Id);   // shared ancestors of the source's finalized block are finalized
 
-        Tell(331, isLost: false);
+        ReportHeads(331, isLost: false);
         Settle();
         Assert.Equal((null, Good(281).Id), (Record.Dispute, Record.Safe?.Id));
         Assert.Empty(_world.Open);
@@ -58,10 +58,10 @@ public sealed class SourceDisputeTests
     public void Elapsed_time_alone_starts_no_dispute()
     {
         Begin();
-        Tell(201, isLost: true);
-        Hear(201);
+        ReportHeads(201, isLost: true);
+        ReceiveGossip(201);
         _world.Now += TimeSpan.FromMinutes(1);
-        _world.Hear(Good(202));
+        _world.ReceiveGossip(Good(202));
         Assert.Null(Record.Dispute);
         Assert.Equal(Lost(151).Id, Record.Unsafe?.Id);
     }
@@ -72,14 +72,14 @@ public sealed class SourceDisputeTests
         Begin();
         for (ulong n = 201; n <= 210; n++)
         {
-            Tell(n, isLost: true);
-            Hear(n);
+            ReportHeads(n, isLost: true);
+            ReceiveGossip(n);
         }
 
         Settle();
         _world.Restart();
-        Tell(211, isLost: true);
-        Hear(211);
+        ReportHeads(211, isLost: true);
+        ReceiveGossip(211);
         Settle();
         Assert.Equal(Good(211).Id, Record.ContiguousHead);
         Assert.NotNull(Record.Dispute);
@@ -93,7 +93,7 @@ public sealed class SourceDisputeTests
         Dispute();
         for (ulong n = 6_000; n < 6_003; n++)   // three hours later
         {
-            Tell(n, isLost: true);
+            ReportHeads(n, isLost: true);
             Settle();
         }
 
@@ -107,9 +107,9 @@ public sealed class SourceDisputeTests
     public void Source_that_rewinds_below_its_fork_point_is_disputed_as_soon_as_it_diverges_again()
     {
         Dispute();
-        Hear(231);
-        _world.Tell(null, Good(125), Good(110));
-        Tell(232, isLost: true);
+        ReceiveGossip(231);
+        _world.ReportHeads(null, Good(125), Good(110));
+        ReportHeads(232, isLost: true);
         Assert.NotNull(Record.Dispute);
         Assert.Equal(Good(231).Id, Record.ContiguousHead);
     }
@@ -118,13 +118,13 @@ public sealed class SourceDisputeTests
     public void Disputed_branch_is_not_finalized_when_the_source_rewinds_while_no_blocks_are_signed()
     {
         Dispute();
-        _world.At(6_000, () => _world.Tell(Lost(6_000), Good(135), Good(110)));   // three hours later
+        _world.At(6_000, () => _world.ReportHeads(Lost(6_000), Good(135), Good(110)));   // three hours later
         Settle();
         Assert.Equal(Good(230).Id, Record.ContiguousHead);
         _world.Restart();
         for (ulong n = 6_020; n < 6_023; n++)
         {
-            Tell(n, isLost: true);
+            ReportHeads(n, isLost: true);
             Settle();
         }
 
@@ -138,7 +138,7 @@ public sealed class SourceDisputeTests
         Dispute();
         for (ulong n = 6_000; n < 6_020; n++)
         {
-            Tell(n, isLost: false);
+            ReportHeads(n, isLost: false);
             Settle();
         }
 
@@ -149,11 +149,11 @@ public sealed class SourceDisputeTests
     public void One_response_from_a_fixed_node_does_not_finalize_the_branch_of_its_load_balanced_peer()
     {
         Dispute();
-        for (ulong n = 6_000; n < 6_003; n++) Tell(n, isLost: true);
-        Tell(6_003, isLost: false);
+        for (ulong n = 6_000; n < 6_003; n++) ReportHeads(n, isLost: true);
+        ReportHeads(6_003, isLost: false);
         for (ulong n = 6_004; n < 6_010; n++)
         {
-            Tell(n, isLost: true);
+            ReportHeads(n, isLost: true);
             Settle();
         }
 
@@ -165,9 +165,9 @@ public sealed class SourceDisputeTests
     public void Fork_point_is_found_when_the_source_is_ahead_of_a_silent_sequencer()
     {
         Begin();
-        _world.Tell(null, Lost(190), Good(110));
-        for (ulong n = 201; n <= 230; n++) Hear(n);
-        for (ulong n = 400; n < 410; n++) Tell(n, isLost: true);
+        _world.ReportHeads(null, Lost(190), Good(110));
+        for (ulong n = 201; n <= 230; n++) ReceiveGossip(n);
+        for (ulong n = 400; n < 410; n++) ReportHeads(n, isLost: true);
         Assert.Equal((SplitAt, Good(SplitAt - 1).Id), (Record.Dispute?.First, Record.Safe?.Id));
     }
 
@@ -175,8 +175,8 @@ public sealed class SourceDisputeTests
     public void Block_from_a_source_without_a_safe_head_does_not_end_a_dispute()
     {
         Dispute();
-        _world.At(6_000, () => _world.Tell(null, Lost(5_950), Lost(5_910)));
-        _world.Tell(null, null, null, Good(SplitAt));   // the source is resyncing
+        _world.At(6_000, () => _world.ReportHeads(null, Lost(5_950), Lost(5_910)));
+        _world.ReportHeads(null, null, null, Good(SplitAt));   // the source is resyncing
         Assert.Equal(Good(SplitAt - 1).Id, Record.Safe?.Id);
     }
 
@@ -184,10 +184,10 @@ public sealed class SourceDisputeTests
     public void Dispute_ends_when_clients_reject_the_disputed_block()
     {
         Dispute();
-        foreach (string client in (string[])["reth", "geth"]) _world.Say(client, client, Good(SplitAt).Id);
+        foreach (string client in (string[])["reth", "geth"]) _world.ReportClientStatus(client, client, Good(SplitAt).Id);
         for (ulong n = 250; n < 253; n++)
         {
-            Tell(n, isLost: true);
+            ReportHeads(n, isLost: true);
             Settle();
         }
 
@@ -200,14 +200,14 @@ public sealed class SourceDisputeTests
         Begin();
         for (ulong n = 201; n <= 210; n++)
         {
-            Tell(n, isLost: true);
-            Hear(n);
+            ReportHeads(n, isLost: true);
+            ReceiveGossip(n);
         }
 
         Assert.NotNull(Record.Dispute);
-        for (ulong n = 211; n <= 220; n++) _world.At(n, () => _world.Hear(Lost(n)));
+        for (ulong n = 211; n <= 220; n++) _world.At(n, () => _world.ReceiveGossip(Lost(n)));
         Settle();
-        Tell(221, isLost: true);
+        ReportHeads(221, isLost: true);
         Settle();
         Assert.Equal((null, Lost(171).Id, Lost(220).Id), (Record.Dispute, Record.Safe?.Id, Record.ContiguousHead));
     }
@@ -216,17 +216,17 @@ public sealed class SourceDisputeTests
     public void Finalized_block_that_the_sequencer_never_signed_is_not_accepted()
     {
         Begin();
-        _world.Tell(Lost(200), Lost(180), Lost(170));
+        _world.ReportHeads(Lost(200), Lost(180), Lost(170));
         Assert.Equal(Good(110).Id, Record.Finalized?.Id);
 
         // The same holds for a service that has just started, with only the source and one signed block.
         FollowWorld young = new();
-        young.Hear(young.Block(200));
+        young.ReceiveGossip(young.Block(200));
         L2BlockRef LostAt(ulong number) => young.Block(number, fork: 1, splitAt: SplitAt);
-        young.Tell(LostAt(200), LostAt(180), LostAt(170));
+        young.ReportHeads(LostAt(200), LostAt(180), LostAt(170));
         Assert.Null(young.Record.Finalized);
-        for (ulong n = 201; n <= 220; n++) young.At(n, () => young.Hear(young.Block(n)));
-        young.Tell(young.Block(220), young.Block(210), young.Block(170));
+        for (ulong n = 201; n <= 220; n++) young.At(n, () => young.ReceiveGossip(young.Block(n)));
+        young.ReportHeads(young.Block(220), young.Block(210), young.Block(170));
         Assert.Equal(young.Block(170).Id, young.Record.Finalized?.Id);
     }
 
@@ -236,17 +236,17 @@ public sealed class SourceDisputeTests
     {
         FollowWorld world = new(depth: FollowOptions.All, isSigned: false);
         L2BlockRef LostAt(ulong number) => world.Block(number, fork: 1, splitAt: 500);
-        world.At(1_210, () => world.Tell(world.Block(1_210), world.Block(900), world.Block(600)));
+        world.At(1_210, () => world.ReportHeads(world.Block(1_210), world.Block(900), world.Block(600)));
         world.FillAll();
         Assert.Equal(world.Block(600).Id, world.Record.Finalized?.Id);
         for (ulong n = 1_211; n <= 1_300; n++)
         {
-            world.At(n, () => world.Tell(LostAt(n), LostAt(n - 30), LostAt(n - 110)));
+            world.At(n, () => world.ReportHeads(LostAt(n), LostAt(n - 30), LostAt(n - 110)));
             world.Fetch();
             Assert.Equal(world.Block(600).Id, world.Record.Finalized?.Id);
         }
 
-        world.At(1_301, () => world.Tell(world.Block(1_301), world.Block(1_000), world.Block(700)));
+        world.At(1_301, () => world.ReportHeads(world.Block(1_301), world.Block(1_000), world.Block(700)));
         world.FillAll();
         Assert.Equal((world.Block(1_301).Id, world.Block(700).Id), (world.Record.ContiguousHead, world.Record.Finalized?.Id));
     }
@@ -260,8 +260,8 @@ public sealed class SourceDisputeTests
         _world.Replace(hasMessage ? Good(SplitAt) : Good(SplitAt + 1), Lost(SplitAt));
         for (ulong n = 201; n <= 230; n++)
         {
-            Hear(n);
-            _world.Tell(Lost(SplitAt), Lost(SplitAt), Good(110));
+            ReceiveGossip(n);
+            _world.ReportHeads(Lost(SplitAt), Lost(SplitAt), Good(110));
             _world.FetchWithoutDelay();
             Assert.Equal(hasMessage ? Lost(SplitAt).Id : Good(n).Id, Record.ContiguousHead);
         }
@@ -277,8 +277,8 @@ public sealed class SourceDisputeTests
         _world.Restart(followsSources: true);
         for (ulong n = 250; n <= 260; n++)
         {
-            Hear(n);
-            Tell(n, isLost: true);
+            ReceiveGossip(n);
+            ReportHeads(n, isLost: true);
             _world.FetchWithoutDelay();
         }
 
@@ -289,18 +289,18 @@ public sealed class SourceDisputeTests
     public void Finality_without_signatures_is_held_below_a_rejected_block_until_that_client_executes_it()
     {
         FollowWorld world = new(depth: FollowOptions.All, isSigned: false);
-        world.At(200, () => world.Tell(world.Block(200), world.Block(130), world.Block(110)));
+        world.At(200, () => world.ReportHeads(world.Block(200), world.Block(130), world.Block(110)));
         world.FillAll();
-        world.Say("old", "Geth", null, executed: world.Block(200).Id);
-        world.Say("new", "reth", world.Block(141).Id, executed: world.Block(140).Id);
-        world.Say("new", "reth", null, run: "restarted");
+        world.ReportClientStatus("old", "Geth", null, executed: world.Block(200).Id);
+        world.ReportClientStatus("new", "reth", world.Block(141).Id, executed: world.Block(140).Id);
+        world.ReportClientStatus("new", "reth", null, run: "restarted");
         world.FillAll();
         world.Restart(FollowOptions.All);
-        world.Tell(world.Block(200), world.Block(190), world.Block(180));
+        world.ReportHeads(world.Block(200), world.Block(190), world.Block(180));
         Assert.Equal((world.Block(140).Id, "new"), (world.Record.Finalized?.Id, world.Heads.ForkChoice!.Hold?.Node));
 
-        world.Say("new", "reth", null, executed: world.Block(200).Id, run: "restarted");
-        world.Tell(world.Block(200), world.Block(190), world.Block(180));
+        world.ReportClientStatus("new", "reth", null, executed: world.Block(200).Id, run: "restarted");
+        world.ReportHeads(world.Block(200), world.Block(190), world.Block(180));
         Assert.Equal((world.Block(180).Id, null), (world.Record.Finalized?.Id, world.Heads.ForkChoice!.Hold));
     }
 
@@ -320,8 +320,8 @@ public sealed class SourceDisputeTests
 
     private void Begin()
     {
-        for (ulong n = 100; n <= 200; n++) Hear(n);
-        _world.Tell(null, Good(130), Good(110));
+        for (ulong n = 100; n <= 200; n++) ReceiveGossip(n);
+        _world.ReportHeads(null, Good(130), Good(110));
     }
 
     /// <summary>Lets the sequencer continue to block 230 while the source diverges.</summary>
@@ -330,21 +330,21 @@ public sealed class SourceDisputeTests
         Begin();
         for (ulong n = 201; n <= 230; n++)
         {
-            Tell(n, isLost: true);
-            Hear(n);
+            ReportHeads(n, isLost: true);
+            ReceiveGossip(n);
         }
 
         Settle();
     }
 
-    private void Hear(ulong number) => _world.At(number, () => _world.Hear(Good(number)));
+    private void ReceiveGossip(ulong number) => _world.At(number, () => _world.ReceiveGossip(Good(number)));
 
     /// <summary>Delivers the source's heads and its block at the requested height.</summary>
-    private void Tell(ulong tip, bool isLost)
+    private void ReportHeads(ulong tip, bool isLost)
     {
         L2BlockRef At(ulong n) => isLost ? Lost(n) : Good(n);
         L2BlockRef? at = _world.Ask is { } ask ? At(ask) : null;
-        _world.At(tip, () => _world.Tell(null, At(tip - 50), At(tip - 90), at));
+        _world.At(tip, () => _world.ReportHeads(null, At(tip - 50), At(tip - 90), at));
     }
 
     /// <summary>Fills the ranges and advances time.</summary>

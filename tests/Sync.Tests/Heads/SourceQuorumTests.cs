@@ -45,7 +45,7 @@ public sealed class SourceQuorumTests
             for (int i = 0; i < bad * names; i++)
                 world.Sources[i].Manner = i % names == 0 ? (Manner)random.Next(1, 7) : world.Sources[i - 1].Manner;
             Assert.True(world.Run(rounds: 100) <= 40, $"seed {seed}: safe is late");
-            L2BlockRef? dead = world.Told.Cast<L2BlockRef?>().FirstOrDefault(
+            L2BlockRef? dead = world.Reported.Cast<L2BlockRef?>().FirstOrDefault(
                 static b => b!.Value.Id != Block(b.Value.Id.Number, isOther: false).Id);
             string manners = string.Join(' ', world.Sources.Select(static s => s.Manner));
             Assert.True(dead is null, $"seed {seed}: misled by {manners} to {dead}");
@@ -61,7 +61,7 @@ public sealed class SourceQuorumTests
         world.Sources[1].Manner = Manner.Elsewhere;
         world.Run(rounds: 100);
         Assert.Equal(["0", "1"], world.Votes.Split!.Sides.SelectMany(static s => s).Order());
-        Assert.All(world.Told, static b => Assert.True(b.Id.Number < SplitAt));
+        Assert.All(world.Reported, static b => Assert.True(b.Id.Number < SplitAt));
 
         // Once fixed, the source causes no further lag.
         world.Sources[1].Manner = Manner.Good;
@@ -80,7 +80,7 @@ public sealed class SourceQuorumTests
         Assert.Equal(
             [SourceHealth.Unresponsive, SourceHealth.Diverged, SourceHealth.Healthy],
             Enumerable.Range(0, 3).Select(i => world.Votes.HealthOf($"{i}", world.Now)));
-        Assert.All(world.Told, static b => Assert.Equal(Block(b.Id.Number, isOther: false).Id, b.Id));
+        Assert.All(world.Reported, static b => Assert.Equal(Block(b.Id.Number, isOther: false).Id, b.Id));
     }
 
     [Theory]
@@ -92,7 +92,7 @@ public sealed class SourceQuorumTests
         Assert.True(world.Run(rounds: 20) <= 40);
         world.Sources[0].Manner = world.Sources[1].Manner = Manner.Elsewhere;
         ulong late = world.Run(rounds: 200);
-        Assert.All(world.Told, static b => Assert.Equal(Block(b.Id.Number, isOther: false).Id, b.Id));
+        Assert.All(world.Reported, static b => Assert.Equal(Block(b.Id.Number, isOther: false).Id, b.Id));
         Assert.Equal(SourceHealth.Healthy, world.Votes.HealthOf("2", world.Now));
         if (isSigned) Assert.True(late <= 40);
         else Assert.Equal(["0 1", "2"], world.Votes.Split!.Sides.Select(static s => string.Join(' ', s.Order())).Order());
@@ -151,7 +151,7 @@ public sealed class SourceQuorumTests
         world.Run(rounds: 100);
         world.Sources[0].Manner = Manner.Silent;
         world.Run(rounds: 50);
-        Assert.All(world.Told, static b => Assert.True(b.Id.Number < SplitAt));
+        Assert.All(world.Reported, static b => Assert.True(b.Id.Number < SplitAt));
     }
 
     [Theory]
@@ -227,7 +227,7 @@ public sealed class SourceQuorumTests
         public bool IsSigned { get; init; }
 
         /// <summary>Every block reported as safe or finalized.</summary>
-        public List<L2BlockRef> Told { get; } = [];
+        public List<L2BlockRef> Reported { get; } = [];
 
         /// <summary>Polls all sources for a number of rounds.</summary>
         /// <returns>The lag of the agreed safe head, in blocks.</returns>
@@ -238,9 +238,9 @@ public sealed class SourceQuorumTests
             {
                 Now += Period;
                 Safe += (ulong)_random.Next(0, 20);
-                foreach ((int i, Source source) in Sources.Index()) Votes.OnResponse($"{i}", Say(source), Now);
+                foreach ((int i, Source source) in Sources.Index()) Votes.OnResponse($"{i}", HeadsOf(source), Now);
                 QuorumHeads agreed = Vote();
-                Told.AddRange(((L2BlockRef?[])[agreed.Safe, agreed.Finalized]).OfType<L2BlockRef>());
+                Reported.AddRange(((L2BlockRef?[])[agreed.Safe, agreed.Finalized]).OfType<L2BlockRef>());
                 safe = agreed.Safe?.Id.Number ?? safe;
             }
 
@@ -255,7 +255,7 @@ public sealed class SourceQuorumTests
                 new ForkChoiceContext(inputs, _ancestry, Chain, new FollowOptions(), Now) { CanonicalHead = tip.Id });
         }
 
-        private SourceHeads? Say(Source source)
+        private SourceHeads? HeadsOf(Source source)
         {
             if (source.Manner == Manner.Silent) return null;
             if (source.Manner == Manner.Restarting && _random.Next(3) == 0) return null;

@@ -13,8 +13,8 @@ public sealed class BootTimeTests
         Skip.UnlessLinux();
         TimeProvider time = BootTime.Of(TimeProvider.System);
         TimeSpan before = time.GetElapsedTime(0);
-        string told = File.ReadAllText("/proc/uptime").Split(' ')[0];
-        TimeSpan uptime = TimeSpan.FromSeconds(double.Parse(told, CultureInfo.InvariantCulture));
+        string uptimeText = File.ReadAllText("/proc/uptime").Split(' ')[0];
+        TimeSpan uptime = TimeSpan.FromSeconds(double.Parse(uptimeText, CultureInfo.InvariantCulture));
         Assert.InRange(uptime, before - TimeSpan.FromMilliseconds(10), time.GetElapsedTime(0));
     }
 

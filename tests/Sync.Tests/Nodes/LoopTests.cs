@@ -14,11 +14,12 @@ public sealed class LoopTests
     {
         FakeTime time = new();
         using CancellationTokenSource stop = new();
-        List<Exception> told = [];
+        List<Exception> reported = [];
         int count = 0;
         Task loop = Loop.RunPeriodicAsync(
             s_pause, time,
-            _ => ++count is 1 or 3 ? throw (Exception)Activator.CreateInstance(type)! : Task.CompletedTask, told.Add, stop.Token);
+            _ => ++count is 1 or 3 ? throw (Exception)Activator.CreateInstance(type)! : Task.CompletedTask,
+            reported.Add, stop.Token);
         for (int i = 1; i < 4; i++)
         {
             while (Volatile.Read(ref count) < i) await Task.Yield();
@@ -29,8 +30,8 @@ public sealed class LoopTests
 
         await stop.CancelAsync();
         await loop;
-        Assert.Equal(2, told.Count);
-        Assert.All(told, e => Assert.IsType(type, e));
+        Assert.Equal(2, reported.Count);
+        Assert.All(reported, e => Assert.IsType(type, e));
     }
 
     [Fact]

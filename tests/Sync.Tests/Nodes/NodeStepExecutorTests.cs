@@ -29,15 +29,16 @@ public sealed class NodeStepExecutorTests
     [InlineData(30, 20, 10, 10, false)]
     [InlineData(30, 20, 0, 0, false)]
     public void Forkchoice_update_is_sent_only_if_each_head_matches_the_stored_hash_and_rank(
-        int head, int? safe, int? final, int? dead, bool hears)
+        int head, int? safe, int? final, int? dead, bool isNotified)
     {
-        List<NodeStep.Choose> heard = [];
+        List<NodeStep.Choose> received = [];
         NodeStep.Choose heads = new(Id(head)!.Value, Id(safe), Id(final));
 
-        NodeStepResult reply = _store.Do(heads, new SimEngineCalls(new ClientModel(_store.Genesis)) { Hears = heard.Add });
+        NodeStepResult reply = _store.Do(
+            heads, new SimEngineCalls(new ClientModel(_store.Genesis)) { OnForkchoiceUpdate = received.Add });
 
-        Assert.Equal(hears ? [heads] : [], heard);
-        Assert.Equal(hears, reply is not NodeStepResult.Outdated);
+        Assert.Equal(isNotified ? [heads] : [], received);
+        Assert.Equal(isNotified, reply is not NodeStepResult.Outdated);
 
         BlockId? Id(int? number) => number is not { } n ? null : n == dead ? new BlockId((ulong)n, default) : _store.Chain[n];
     }

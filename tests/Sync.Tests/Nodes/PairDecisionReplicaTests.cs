@@ -86,8 +86,8 @@ public sealed class PairDecisionReplicaTests
             int pause = random.Next(60);
             _a.Pass(pause);
             _b.Pass(pause);
-            if (random.Next(2) == 0) _a.Tell(_b);
-            if (random.Next(2) == 0) _b.Tell(_a);
+            if (random.Next(2) == 0) _a.SyncTo(_b);
+            if (random.Next(2) == 0) _b.SyncTo(_a);
         }
 
         Meet();
@@ -106,8 +106,8 @@ public sealed class PairDecisionReplicaTests
 
     private void Meet()
     {
-        _a.Tell(_b);
-        _b.Tell(_a);
+        _a.SyncTo(_b);
+        _b.SyncTo(_a);
     }
 
     private sealed class Service(TimeSpan clock)
@@ -130,7 +130,7 @@ public sealed class PairDecisionReplicaTests
             Look(seconds is { } length ? Now + TimeSpan.FromSeconds(length) : null);
         }
 
-        public void Tell(Service other)
+        public void SyncTo(Service other)
         {
             other.Look();
             if (_book.Find("n") is not { } mine) return;

@@ -18,13 +18,13 @@ public sealed class ClusterBlocklistTests
         Assert.True(_book.TryBlockPeer(Ban("p", 60), s_now));
         long second = _book.Version;
 
-        Assert.Equal((false, "a p"), Hear(0));
-        Assert.Equal((false, "p"), Hear(first));
-        Assert.Equal((false, ""), Hear(second));
+        Assert.Equal((false, "a p"), ChangesSince(0));
+        Assert.Equal((false, "p"), ChangesSince(first));
+        Assert.Equal((false, ""), ChangesSince(second));
 
         Assert.True(_book.UnblockNetwork("a", s_now));
-        Assert.Equal((true, "p"), Hear(second));
-        Assert.Equal((false, ""), Hear(_book.Version));
+        Assert.Equal((true, "p"), ChangesSince(second));
+        Assert.Equal((false, ""), ChangesSince(_book.Version));
         Assert.False(_book.UnblockNetwork("a", s_now));
         Assert.False(_book.UnblockNetwork("p", s_now));
     }
@@ -42,7 +42,7 @@ public sealed class ClusterBlocklistTests
         Assert.Equal(version, _book.Version);
 
         Assert.True(_book.TryBlockNetwork("a", s_now.AddMinutes(1), s_now));
-        Assert.Equal((false, "a"), Hear(version));
+        Assert.Equal((false, "a"), ChangesSince(version));
     }
 
     [Fact]
@@ -70,7 +70,7 @@ public sealed class ClusterBlocklistTests
         Assert.True(_book.TryBlockPeer(Ban("s", null), s_now));
         Assert.Equal("q s", Names(_book.Entries));
         Assert.True(_book.TryBlockNetwork("a", null, s_now));
-        Assert.True(Hear(1).IsWhole);
+        Assert.True(ChangesSince(1).IsWhole);
     }
 
     [Fact]
@@ -118,7 +118,7 @@ public sealed class ClusterBlocklistTests
     private static string Names(IEnumerable<BlocklistEntry> entries) =>
         string.Join(' ', entries.Select(e => e.Subject).Order(StringComparer.Ordinal));
 
-    private (bool IsWhole, string Names) Hear(long known)
+    private (bool IsWhole, string Names) ChangesSince(long known)
     {
         (bool isWhole, IReadOnlyList<BlocklistEntry> entries) = _book.Since(known, s_now);
         return (isWhole, Names(entries));

@@ -23,7 +23,7 @@ public sealed class PermittedRateTests(ITestOutputHelper output)
         VirtualNetwork net = new(servers);
         OpNodeServer[] honest = [.. Enumerable.Range(0, servers).Select(_ => NewServer())];
         VirtualAsker[] askers = [.. honest.Select((server, i) => Ask(net, server, "us", RoundTrip(i)))];
-        VirtualAsker liar = new(net, Policy(), RoundTrip(3), now => (now + Lookup, FetchOutcome.Malformed));
+        VirtualAsker malicious = new(net, Policy(), RoundTrip(3), now => (now + Lookup, FetchOutcome.Malformed));
         VirtualAsker dead = new(net, Policy(), RoundTrip(4), _ => null);
 
         net.RunUntil(Length);
@@ -31,10 +31,11 @@ public sealed class PermittedRateTests(ITestOutputHelper output)
         double permitted = servers * (s_limits.PeerBurst + (s_limits.PeerRate * Length.TotalSeconds));
         double share = askers.Sum(a => a.Blocks) / permitted;
         output.WriteLine(
-            $"{servers} servers: {share:P1} of the permitted rate; faulty: {liar.Lies} answers; dead: {dead.Asked} requests");
+            $"{servers} servers: {share:P1} of the permitted rate; faulty: {malicious.Lies} answers; "
+            + $"dead: {dead.Asked} requests");
         Assert.InRange(share, 0.95, 1);
         Assert.Equal(0, honest.Sum(s => s.Refused) + askers.Sum(a => a.TimedOut));
-        Assert.InRange(liar.Lies, 1, 3);
+        Assert.InRange(malicious.Lies, 1, 3);
         Assert.True(dead.Asked < Length.TotalSeconds, $"{dead.Asked} requests went to a dead peer.");
     }
 

@@ -56,7 +56,7 @@ internal sealed class VirtualAsker
         Policy = policy;
         _serve = serve;
         _roundTrip = roundTrip;
-        net.At(net.Now, Wish);
+        net.At(net.Now, RequestGrants);
     }
 
     public PeerPolicy Policy { get; }
@@ -73,14 +73,14 @@ internal sealed class VirtualAsker
 
     private DateTimeOffset Wall => Epoch + _net.Now;
 
-    private void Wish()
+    private void RequestGrants()
     {
         RequestGrant admission = Policy.Admit(BatchMax, _net.Now, Wall);
         for (int i = 0; i < admission.Granted; i++) Send();
         TimeSpan pause = admission.RetryAfter > TimeSpan.FromMilliseconds(1)
             ? admission.RetryAfter
             : TimeSpan.FromMilliseconds(1);
-        if (pause < TimeSpan.FromHours(12)) _net.At(_net.Now + pause, Wish);
+        if (pause < TimeSpan.FromHours(12)) _net.At(_net.Now + pause, RequestGrants);
     }
 
     private void Send()

@@ -180,10 +180,10 @@ public sealed class RangeSyncAnchorTests
     [Fact]
     public void Many_forged_hashes_do_not_hide_the_agreement_of_other_peers()
     {
-        string[] liars = ["1", "2", "3", "4", "5", "6"];
-        Script script = new Script(10, 12).Peers(liars);
-        foreach (string _ in liars) AnswerAs(script, honestFork: 0);
-        script.Peers([.. liars, "a", "b"]).Good(12, fork: 9, peer: "a").Good(12, fork: 9, peer: "b");
+        string[] maliciousPeers = ["1", "2", "3", "4", "5", "6"];
+        Script script = new Script(10, 12).Peers(maliciousPeers);
+        foreach (string _ in maliciousPeers) AnswerAs(script, honestFork: 0);
+        script.Peers([.. maliciousPeers, "a", "b"]).Good(12, fork: 9, peer: "a").Good(12, fork: 9, peer: "b");
 
         RunUntil(script, s_silence, s => AnswerAs(s, honestFork: 9));
         Assert.Equal(RangeResult.AnchorMismatch, script.Core.Result);
@@ -193,11 +193,11 @@ public sealed class RangeSyncAnchorTests
     [Fact]
     public void Each_malicious_peer_is_penalized_however_many_hashes_they_send()
     {
-        string[] liars = ["1", "2", "3", "4", "5", "6"];
-        Script script = new Script(10, 12).Peers(liars);
-        foreach (string _ in liars) AnswerAs(script, honestFork: 0);
-        script.Peers([.. liars, "a"]).Good(12, peer: "a");
-        Assert.Equal(liars, script.Charges.Select(c => c.Peer.Value).Order());
+        string[] maliciousPeers = ["1", "2", "3", "4", "5", "6"];
+        Script script = new Script(10, 12).Peers(maliciousPeers);
+        foreach (string _ in maliciousPeers) AnswerAs(script, honestFork: 0);
+        script.Peers([.. maliciousPeers, "a"]).Good(12, peer: "a");
+        Assert.Equal(maliciousPeers, script.Charges.Select(c => c.Peer.Value).Order());
     }
 
     [Fact]

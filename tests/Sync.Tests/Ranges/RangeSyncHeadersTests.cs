@@ -37,12 +37,12 @@ public class RangeSyncHeadersTests
     {
         Script script = new Script(1, 20).Peers("a", "b");
         script.Step(Known(19, 19));
-        string liar = script.WhoWasAsked(3)[0];
+        string malicious = script.WhoWasAsked(3)[0];
 
         script.Good(3, fork: 9);
 
         MisbehaviorReport charge = Assert.Single(script.Charges);
-        Assert.Equal((liar, TestChain.Hash(3, 9), TestChain.Hash(3)), (charge.Peer.Value, charge.Sent.Hash, charge.Trusted));
+        Assert.Equal((malicious, TestChain.Hash(3, 9), TestChain.Hash(3)), (charge.Peer.Value, charge.Sent.Hash, charge.Trusted));
         Assert.Equal([new BlockId(3, TestChain.Hash(3, 9))], script.Rejected);
         Assert.Equal(2, script.WhoWasAsked(3).Distinct().Count());
     }
@@ -62,13 +62,13 @@ public class RangeSyncHeadersTests
     {
         Script script = new Script(1, 20).Peers("a", "b");
         script.Good(7).Good(8, fork: 9);
-        string liar = script.WhoWasAsked(8)[0];
+        string malicious = script.WhoWasAsked(8)[0];
         Assert.Empty(script.Promoted);
 
         script.Step(Known(19, 19));
 
         Assert.Equal(7UL, Assert.Single(script.Promoted).Number);
-        Assert.Equal(liar, Assert.Single(script.Charges).Peer.Value);
+        Assert.Equal(malicious, Assert.Single(script.Charges).Peer.Value);
         Assert.Equal(1_000, script.Status.QuarantinedBytes);
     }
 

@@ -63,10 +63,10 @@ public sealed class RangeSyncHedgingTests
         Script script = Hedging(10, 11).Peers("a", "b", "c");
         script.Good(11);
         script.Wait(s_options.HedgeAfterMax);
-        string liar = script.FindOpen(10)!.Value.Peer.Value;
-        script.Good(10, fork: 3, peer: liar);
-        Assert.Equal(liar, Assert.Single(script.Charges).Peer.Value);
-        Assert.DoesNotContain(script.Open.Values, o => o.Peer.Value == liar);
+        string malicious = script.FindOpen(10)!.Value.Peer.Value;
+        script.Good(10, fork: 3, peer: malicious);
+        Assert.Equal(malicious, Assert.Single(script.Charges).Peer.Value);
+        Assert.DoesNotContain(script.Open.Values, o => o.Peer.Value == malicious);
         script.Good(10);
         Assert.Equal(2, script.Promoted.Distinct().Count());
     }

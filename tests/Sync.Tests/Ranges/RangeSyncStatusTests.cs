@@ -11,14 +11,14 @@ public sealed class RangeSyncStatusTests
         for (int seed = 0; seed < 5; seed++)
         {
             Latency world = new(seed, peers: 4, inFlight: 8, slowOneIn: 0, slowFactor: 1);
-            List<(TimeSpan At, TimeLeft Left, ulong Stored)> told = [];
+            List<(TimeSpan At, TimeLeft Left, ulong Stored)> reported = [];
             world.Run(10_000, (core, now) =>
             {
                 RangeStatus status = core.GetStatus(now);
-                if (told.Count == 0 || now - told[^1].At > TimeSpan.FromSeconds(1))
-                    told.Add((now, status.TimeLeft, status.Stored));
+                if (reported.Count == 0 || now - reported[^1].At > TimeSpan.FromSeconds(1))
+                    reported.Add((now, status.TimeLeft, status.Stored));
             });
-            foreach ((TimeSpan at, TimeLeft left, _) in told.Where(t => t.Stored is > 1_000 and < 9_000))
+            foreach ((TimeSpan at, TimeLeft left, _) in reported.Where(t => t.Stored is > 1_000 and < 9_000))
             {
                 double truth = (world.Now - at).TotalSeconds;
                 Assert.True(

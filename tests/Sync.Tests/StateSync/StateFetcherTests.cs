@@ -231,17 +231,17 @@ public class StateFetcherTests
     {
         FetchWorld world = new(10, new TestState(10, 20_000, 0), new StateFetchOptions { ItemsMax = 32 }, "honest", "honest");
         TimeSpan begin = world.Now;
-        List<(TimeSpan At, TimeLeft Left)> told = [];
+        List<(TimeSpan At, TimeLeft Left)> reported = [];
         world.Run(() =>
         {
-            bool isDue = told.Count == 0 || world.Now - told[^1].At > TimeSpan.FromSeconds(2);
+            bool isDue = reported.Count == 0 || world.Now - reported[^1].At > TimeSpan.FromSeconds(2);
             if (isDue && world.Now > begin + TimeSpan.FromSeconds(4) && world.Core.Status.ShareDone > 0.1)
-                told.Add((world.Now, world.Core.Status.TimeLeft));
+                reported.Add((world.Now, world.Core.Status.TimeLeft));
             return false;
         });
-        Assert.True(told.Count > 3, $"{told.Count} in {world.Now - begin}");
-        Assert.All(told, t => Assert.True(t.Left.Low is not null && t.Left.High is not null, t.Left.Unknown));
-        Assert.All(told, t => Assert.InRange(
+        Assert.True(reported.Count > 3, $"{reported.Count} in {world.Now - begin}");
+        Assert.All(reported, t => Assert.True(t.Left.Low is not null && t.Left.High is not null, t.Left.Unknown));
+        Assert.All(reported, t => Assert.InRange(
             (world.Now - t.At).TotalSeconds,
             (t.Left.Low!.Value.TotalSeconds * 0.67) - 1,
             (t.Left.High!.Value.TotalSeconds * 1.33) + 1));

@@ -42,7 +42,7 @@ public sealed class ChoiceCases
         var old = w.Tip;
         w.Replace(0, stand: 120);
         await w.RunAsync(26);
-        w.Hear(w.Extend(old.Id));
+        w.ReceiveGossip(w.Extend(old.Id));
         await w.RunAsync(150);
     });
 

@@ -19,7 +19,7 @@ internal sealed class ChoiceWorld
     private readonly Dictionary<Hash32, int> _madeAt = [];
     private readonly HashSet<Hash32> _quick = [];          // derived blocks, which are safe immediately
     private readonly HashSet<Hash32> _replacements = [];   // deposit-only blocks
-    private readonly List<(int At, L2BlockRef Safe)> _told = [];
+    private readonly List<(int At, L2BlockRef Safe)> _reportedSafe = [];
     private readonly HashSet<BlockId> _finals = [];
     private readonly SimHeadStore _store;
     private readonly SimHeadRanges _ranges;
@@ -175,7 +175,7 @@ internal sealed class ChoiceWorld
         Look.OnClientStatus(new ClientHeadStatus(machine, client, machine, null, null, "new", IsKept: true), Clock);
 
     /// <summary>Delivers a signed block to the service: the silo stores it and queues a notification.</summary>
-    public void Hear(L2BlockRef block)
+    public void ReceiveGossip(L2BlockRef block)
     {
         if (!IsGossiping || Now < DownUntil) return;
         if (Now >= AwayUntil)
@@ -185,10 +185,10 @@ internal sealed class ChoiceWorld
             if (isLinked || !Look.RequiresAncestryCheck) Rows.Append(block.Id, block.ParentHash, TrustRank.Signed);
         }
 
-        _heard.Enqueue(block);
+        _received.Enqueue(block);
     }
 
-    private readonly Queue<L2BlockRef> _heard = [];
+    private readonly Queue<L2BlockRef> _received = [];
 
     /// <summary>Returns the invariant violations that remain after a long quiet period.</summary>
     public string Faults()
@@ -229,7 +229,7 @@ internal sealed class ChoiceWorld
 
     private async Task ServeAsync()
     {
-        while (_heard.TryDequeue(out L2BlockRef block)) await TryAsync(() => Look.OnSignedBlockAsync(block, Clock));
+        while (_received.TryDequeue(out L2BlockRef block)) await TryAsync(() => Look.OnSignedBlockAsync(block, Clock));
         await TryAsync(async () =>
         {
             await Look.TickAsync(Clock);
@@ -263,15 +263,15 @@ internal sealed class ChoiceWorld
         for (int i = 0; i < 4 && _source is null && Tip.Id.Number < due; i++)
         {
             Tip = Extend(Tip.Id);
-            if ((int)Tip.Id.Number * BlockSeconds > Now - GossipAgeMax) Say(Tip);
+            if ((int)Tip.Id.Number * BlockSeconds > Now - GossipAgeMax) Publish(Tip);
         }
 
         if (_ghost is not { } ghost || Now >= _ghostUntil || ghost.Id.Number >= due) return;
         _ghost = Extend(ghost.Id);
-        Say(_ghost.Value);
+        Publish(_ghost.Value);
     }
 
-    private void Say(L2BlockRef block) => (Gossip ?? Hear)(block);
+    private void Publish(L2BlockRef block) => (Gossip ?? ReceiveGossip)(block);
 
     /// <summary>Polls the source and, like the silo, drops implausible finalized heads before fork choice sees them.</summary>
     private void Poll(SourceNode node)
@@ -303,7 +303,7 @@ internal sealed class ChoiceWorld
         if (node.Mode == SourceMode.JustSynced) safe = final = top;
         else if (node.Mode is not (SourceMode.Lost or SourceMode.Empty or SourceMode.Shared))
             _finalMax = Math.Max(_finalMax, final.Id.Number);
-        if (node.Mode is SourceMode.Well or SourceMode.Reset && safe.Id.Number > 0) _told.Add((Now, safe));
+        if (node.Mode is SourceMode.Well or SourceMode.Reset && safe.Id.Number > 0) _reportedSafe.Add((Now, safe));
 
         bool isFinal = _madeAt.GetValueOrDefault(final.Id.Hash) <= Now - FinalLag;
         L2BlockRef? at = Look.Heads.ForkChoice?.QueryHeight is { } ask && ask <= top.Id.Number ? Tree.Ancestor(top, ask) : null;
@@ -330,8 +330,8 @@ internal sealed class ChoiceWorld
     {
         if (Look.Heads.Finalized is { } final) _finals.Add(final.Id);
         if (Look.Heads.ContiguousHead is not { } whole) return;
-        L2BlockRef told = Tree.Find(whole.Hash)!.Value, top = Truth;
-        if (_last is { } last && !IsOn(last, told))
+        L2BlockRef contiguous = Tree.Find(whole.Hash)!.Value, top = Truth;
+        if (_last is { } last && !IsOn(last, contiguous))
         {
             Swings++;
             Note("nodes lose blocks");
@@ -339,10 +339,10 @@ internal sealed class ChoiceWorld
 
         if (_last != whole && IsTracing) Note("");
         _last = whole;
-        if (IsOn(whole, top) || IsOn(top.Id, told)) return;
+        if (IsOn(whole, top) || IsOn(top.Id, contiguous)) return;
         if (_servedAt < Now) return;   // the store failed, so the service could not read the blocks to send
-        bool isToldBetter = _told.Any(t => Now - t.At > 12 && t.Safe.Id.Number <= whole.Number
-            && IsOn(t.Safe.Id, top) && !IsOn(t.Safe.Id, told));
+        bool isToldBetter = _reportedSafe.Any(t => Now - t.At > 12 && t.Safe.Id.Number <= whole.Number
+            && IsOn(t.Safe.Id, top) && !IsOn(t.Safe.Id, contiguous));
         if (!isToldBetter) return;
         Dead++;
         Note("dead blocks");

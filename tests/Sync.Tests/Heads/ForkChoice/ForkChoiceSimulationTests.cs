@@ -21,17 +21,17 @@ public sealed class ForkChoiceSimulationTests
     [Fact]
     public void Fork_choice_invariants_hold_whatever_the_seed()
     {
-        bool isTold = Environment.GetEnvironmentVariable(SeedRun.SeedVariable) is not null;
+        bool isTracing = Environment.GetEnvironmentVariable(SeedRun.SeedVariable) is not null;
         // Completes synchronously.
-        string faults = SeedRun.Play(usual: 150, seed => PlayAsync(seed, isTold).GetAwaiter().GetResult());
+        string faults = SeedRun.Play(usual: 150, seed => PlayAsync(seed, isTracing).GetAwaiter().GetResult());
         Assert.True(faults.Length == 0, faults);
     }
 
-    private static async Task<string?> PlayAsync(int seed, bool isTold)
+    private static async Task<string?> PlayAsync(int seed, bool isTracing)
     {
         Random random = new(seed);
         string[] kinds = Environment.GetEnvironmentVariable("OPSYNC_BROKEN") == "1" ? [.. Ordinary, .. Broken] : Ordinary;
-        ChoiceWorld world = new() { IsTracing = isTold };
+        ChoiceWorld world = new() { IsTracing = isTracing };
         await world.RunAsync(130);
         (world.Dead, world.Swings) = (0, 0);
         WorldEvents events = new(world, random);
@@ -41,7 +41,7 @@ public sealed class ForkChoiceSimulationTests
         {
             string kind = kinds[random.Next(kinds.Length)];
             happened.Add($"{world.Now} {kind}");
-            if (isTold) world.Trace.Add($"{world.Now,4} == {kind}");
+            if (isTracing) world.Trace.Add($"{world.Now,4} == {kind}");
             until = Math.Max(until, world.Now + events.Begin(kind));
             await world.RunAsync(random.Next(1, 31));
         }
@@ -52,8 +52,8 @@ public sealed class ForkChoiceSimulationTests
         string faults = world.Faults();
         if (world.Dead > 0) faults += $" dead blocks for {world.Dead} s";
         if (world.Swings > (2 * count) + 1 + events.Taken) faults += $" nodes lost blocks {world.Swings} times";
-        return faults.Length == 0 && !isTold ? null
-            : $"seed {seed} ({string.Join(", ", happened)}): {faults}{(isTold ? "\n" + string.Join('\n', world.Trace) : "")}";
+        return faults.Length == 0 && !isTracing ? null
+            : $"seed {seed} ({string.Join(", ", happened)}): {faults}{(isTracing ? "\n" + string.Join('\n', world.Trace) : "")}";
     }
 }
 
@@ -70,8 +70,8 @@ internal sealed class WorldEvents
         world.Gossip = block =>
         {
             if (world.Now < _lossUntil && random.NextDouble() < 0.4) return;
-            if (world.Now < _holdUntil) world.Later.Add((world.Now + random.Next(1, 51), () => world.Hear(block)));
-            else world.Hear(block);
+            if (world.Now < _holdUntil) world.Later.Add((world.Now + random.Next(1, 51), () => world.ReceiveGossip(block)));
+            else world.ReceiveGossip(block);
         };
     }
 
@@ -136,7 +136,7 @@ internal sealed class WorldEvents
                 return During(time, () => _world.Store.Meddle = static () => { });
             case "repeat":
                 L2BlockRef old = _world.Tree.Ancestor(_world.Tip, _world.Tip.Id.Number - (ulong)_random.Next(1, 40));
-                _world.Hear(old);
+                _world.ReceiveGossip(old);
                 return 0;
             case "late":
                 _holdUntil = now + (2 * _random.Next(1, 4));
