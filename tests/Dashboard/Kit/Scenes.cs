@@ -26,7 +26,8 @@ public sealed class Scenes : IAsyncLifetime
     {
         if (Skip.FindTool("node") is null) return;
         _server = Run("Scenes/server.mjs");
-        Address = await _server.StandardOutput.ReadLineAsync().WaitAsync(TestTime.Max);
+        Address = await _server.StandardOutput.ReadLineAsync().WaitAsync(TestTime.Max)
+            ?? throw new InvalidOperationException("Scenes/server.mjs exited before it printed its address.");
     }
 
     public async ValueTask DisposeAsync()

@@ -11,7 +11,7 @@ const types = { html: 'text/html; charset=utf-8', css: 'text/css; charset=utf-8'
   svg: 'image/svg+xml' };
 
 // The policy of the gateway itself, so that what breaks it there breaks it here.
-const endpoints = await readFile(new URL('PageEndpoints.cs', source), 'utf8');
+const endpoints = await readFile(new URL('DashboardEndpoints.cs', source), 'utf8');
 const policy = [...endpoints.match(/ContentPolicy =.*?";\n/s)[0].matchAll(/"([^"]*)"/g)].map(m => m[1]).join('');
 
 async function file(response, name) {

@@ -69,7 +69,7 @@ public sealed class BackgroundServiceTests : IDisposable
 
         // Components shared with 'opsync up' are covered by the previous test.
         int ended = await EndEachAsync(
-            values, Role.Silo, static p => p.GetType().Name == "DatabaseClock", () => AtTipAsync(engine));
+            values, Role.Silo, static p => p.GetType().Name == "DatabaseClockPoller", () => AtTipAsync(engine));
         Assert.Equal(1, ended);
 
         await using Running silo = await Running.StartAsync(values, Role.Silo);

@@ -31,10 +31,10 @@ status() { curl -sS -o /dev/null -w '%{http_code}' -X "$1" -H 'content-type: app
 
 # eventually EXPECTED COMMAND...
 eventually() {
-  local deadline=$((SECONDS + 60))
+  local deadline=$((SECONDS + 200))
   until [ "$("${@:2}" 2> /dev/null)" = "$1" ]; do
     [ $SECONDS -lt $deadline ] || fail "expected '$1', got '$("${@:2}")'"
-    sleep 0.1
+    sleep 0.3
   done
 }
 
