@@ -63,6 +63,7 @@ public sealed record RollingRestartNodeReport
     [Id(3), JsonIgnore] public bool IsAlone { get; init; }
 
     /// <summary>True from the start of draining until the node has recovered.</summary>
-    [JsonIgnore] public bool IsOut =>
+    [JsonIgnore]
+    public bool IsOut =>
         Stage is RollingRestartStage.Leaving or RollingRestartStage.Away or RollingRestartStage.Returning;
 }

@@ -35,7 +35,9 @@ public sealed class ClientTagTests
     {
         EngineWorld world = new()
         {
-            Top = 119, SafeLag = 16, RankAt = static n => n > 100 ? TrustRank.Safe : TrustRank.Finalized,
+            Top = 119,
+            SafeLag = 16,
+            RankAt = static n => n > 100 ? TrustRank.Safe : TrustRank.Finalized,
         };
         world.RunUntilTip();
         world.Engine.OutdatedFrom = 120;
