@@ -19,7 +19,7 @@ jobs:
       options: --privileged --init
       volumes: [/tmp]
     steps:
-      - run: apt-get update -q && apt-get install -y -q --no-install-recommends ca-certificates curl git libicu76 procps
+      - run: apt-get update -q && apt-get install -y -q --no-install-recommends ca-certificates curl git jq libicu76 procps
       - uses: actions/checkout@v4
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/setup-dotnet@v4
