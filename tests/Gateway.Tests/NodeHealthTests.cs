@@ -24,15 +24,15 @@ public sealed class NodeHealthTests
         await ExpectAsync(
             "node-2/alive", HttpStatusCode.ServiceUnavailable,
             "The client is stuck on a block that others have passed: restart it.\n");
-        await ExpectAsync("nobody/alive", HttpStatusCode.NotFound);
+        await ExpectAsync("missing/alive", HttpStatusCode.NotFound);
         await ExpectAsync("engine-1/health?maxLag=soon", HttpStatusCode.BadRequest);
         await ExpectAsync("engine-1/health?maxLag=-1", HttpStatusCode.BadRequest);
         await ExpectAsync("engine-1/health?maxAge=1", HttpStatusCode.BadRequest);
-        await ExpectAsync("nobody/health", HttpStatusCode.NotFound);
+        await ExpectAsync("missing/health", HttpStatusCode.NotFound);
 
         // An unauthorized caller cannot learn which nodes exist.
         using HttpClient anonymous = door.NewClient();
-        string[] answers = await Task.WhenAll(((string[])["engine-1", "nobody"]).Select(async node =>
+        string[] answers = await Task.WhenAll(((string[])["engine-1", "missing"]).Select(async node =>
         {
             using HttpResponseMessage answer = await anonymous.GetAsync($"/v1/nodes/{node}/health", Token);
             return $"{answer.StatusCode} {await answer.Content.ReadAsStringAsync(Token)}";

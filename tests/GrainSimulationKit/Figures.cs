@@ -37,7 +37,7 @@ public static class Figures
             .. Enumerable.Range(0, honest)
                 .Select(i => new PeerPlan { Name = $"honest{i}", Latency = TimeSpan.FromMilliseconds(20 + (i * 7)) })
         ];
-        crowd.Add(new PeerPlan { Name = "liar", Manner = PeerBehavior.Fork, Limits = ServerLimits.None });
+        crowd.Add(new PeerPlan { Name = "lying", Manner = PeerBehavior.Fork, Limits = ServerLimits.None });
         crowd.Add(new PeerPlan { Name = "dead", Manner = PeerBehavior.Silent });
         World world = new(Plan(crowd, 20_000, blocks: honest * 300));
         world.Run(minute);
@@ -94,7 +94,7 @@ public static class Figures
         [
             .. Enumerable.Range(0, 6).Select(
                 i => new PeerPlan { Name = $"honest{i}", Latency = TimeSpan.FromMilliseconds(20 + (i * 15)), SlowShare = 0.05 }),
-            new PeerPlan { Name = "half liar", Manner = PeerBehavior.HalfFork },
+            new PeerPlan { Name = "half lying", Manner = PeerBehavior.HalfFork },
             new PeerPlan { Name = "silent", Manner = PeerBehavior.Silent },
             new PeerPlan { Name = "failing", Manner = PeerBehavior.Failing },
         ];
@@ -134,11 +134,11 @@ public static class Figures
         List<PeerPlan> crowd =
         [
             .. Enumerable.Range(0, 3).Select(i => new PeerPlan { Name = $"honest{i}" }),
-            new PeerPlan { Name = "liar", Manner = manner, Latency = TimeSpan.FromMilliseconds(5), Limits = ServerLimits.None },
+            new PeerPlan { Name = "lying", Manner = manner, Latency = TimeSpan.FromMilliseconds(5), Limits = ServerLimits.None },
         ];
         World world = new(Plan(crowd, 20_000, blocks: 600));
         world.Run();
-        PeerRecord malicious = world.Record("liar");
+        PeerRecord malicious = world.Record("lying");
         return new Figure($"bad answers of a peer ({manner}) until it is isolated", malicious.BadUntilAside, 3);
     }
 

@@ -68,12 +68,12 @@ public sealed class PoolTests
     public void Peer_that_appends_forged_blocks_is_the_only_one_penalized()
     {
         SimChain chain = new(Scenario.ChainId, _ => 20_000, forkPoint: 1_095);
-        World world = (Scenario.Plan([Scenario.Honest("a"), Scenario.Honest("b"), Scenario.Bad("liar", PeerBehavior.Fork)]) with
+        World world = (Scenario.Plan([Scenario.Honest("a"), Scenario.Honest("b"), Scenario.Bad("lying", PeerBehavior.Fork)]) with
         {
             Chains = [chain]
         }).Run();
         world.IsComplete();
-        Assert.True(world.Record("liar").Charges > 0);
+        Assert.True(world.Record("lying").Charges > 0);
         Assert.Equal(0, world.Record("a").Charges + world.Record("b").Charges);
     }
 
@@ -144,7 +144,7 @@ public sealed class PoolTests
     public void Cancel_in_each_phase_leaks_no_requests_memory_or_timers(double seconds)
     {
         PeerPlan[] peers =
-            [Scenario.Honest("a"), Scenario.Bad("silent", PeerBehavior.Silent), Scenario.Bad("liar", PeerBehavior.HalfFork)];
+            [Scenario.Honest("a"), Scenario.Bad("silent", PeerBehavior.Silent), Scenario.Bad("lying", PeerBehavior.HalfFork)];
         WorldPlan plan = Scenario.Plan(peers, 1_000, 1_200, Scenario.At(seconds, DisturbanceKind.Cancel, "r0"));
         World world = plan.Run();
         Assert.Equal(RangeState.Cancelled, world.Range().State);

@@ -57,9 +57,9 @@ public sealed class RetrieverTests
     [InlineData(PeerBehavior.HalfFork)]
     public void Invalid_response_is_penalized_and_the_next_peer_is_queried(PeerBehavior manner)
     {
-        World world = Scenario.Plan([Scenario.Bad("liar", manner), Scenario.Honest("a")], 1_000, 1_100).Run();
+        World world = Scenario.Plan([Scenario.Bad("lying", manner), Scenario.Honest("a")], 1_000, 1_100).Run();
         world.IsComplete();
-        Assert.True(world.Peer("liar").Score < 0);
+        Assert.True(world.Peer("lying").Score < 0);
         Assert.Equal(0, world.Record("a").Charges);
     }
 

@@ -41,10 +41,10 @@ public sealed class ScoreTests
     [Fact]
     public void Batch_refetched_with_different_content_penalizes_the_sender_of_the_invalid_one()
     {
-        PeerPlan[] peers = [Scenario.Honest("a"), Scenario.Honest("b"), Scenario.Bad("liar", PeerBehavior.HalfFork)];
+        PeerPlan[] peers = [Scenario.Honest("a"), Scenario.Honest("b"), Scenario.Bad("lying", PeerBehavior.HalfFork)];
         World world = Scenario.Plan(peers, 1_000, 1_100, Scenario.At(1, DisturbanceKind.LoseQuarantine)).Run();
         world.IsComplete();
-        Assert.True(world.Record("liar").Charges > 0);
+        Assert.True(world.Record("lying").Charges > 0);
         Assert.Equal(0, world.Record("a").Charges + world.Record("b").Charges);
     }
 
@@ -65,7 +65,7 @@ public sealed class ScoreTests
     [Fact]
     public void Ban_of_a_malicious_peer_survives_restarts_and_later_ranges_complete()
     {
-        WorldPlan plan = Scenario.Plan([Scenario.Honest("a"), Scenario.Bad("liar", PeerBehavior.Fork)], 1_000, 1_200);
+        WorldPlan plan = Scenario.Plan([Scenario.Honest("a"), Scenario.Bad("lying", PeerBehavior.Fork)], 1_000, 1_200);
         RangePlan[] later =
         [
             .. Enumerable.Range(1, 9).Select(i => plan.Ranges[0] with
@@ -83,12 +83,12 @@ public sealed class ScoreTests
             Limit = TimeSpan.FromHours(3)
         });
         world.Run(TimeSpan.FromMinutes(45));
-        PeerReport snapshot = world.Peer("liar");
+        PeerReport snapshot = world.Peer("lying");
         Assert.NotNull(snapshot.BannedUntil);
-        long asked = world.Record("liar").Granted;
+        long asked = world.Record("lying").Granted;
         world.Run(TimeSpan.FromMinutes(60));
-        Assert.Equal(asked, world.Record("liar").Granted);
-        Assert.NotNull(world.Peer("liar").BannedUntil);
+        Assert.Equal(asked, world.Record("lying").Granted);
+        Assert.NotNull(world.Peer("lying").BannedUntil);
         world.Run();
         Assert.Equal(10, world.Poster.Ranges.Count(r => world.Range(r.Plan.Id).State == RangeState.Complete));
         Assert.Equal(0, world.Record("a").Charges);
@@ -146,7 +146,7 @@ public sealed class ScoreTests
         PeerPlan[] peers =
         [
             Scenario.Honest("a", 0.2),
-            .. Enumerable.Range(0, 8).Select(i => Scenario.Bad($"liar{i}", PeerBehavior.Fork) with { Fork = 4 })
+            .. Enumerable.Range(0, 8).Select(i => Scenario.Bad($"lying{i}", PeerBehavior.Fork) with { Fork = 4 })
         ];
         World world = Scenario.Plan(peers, 1_000, 1_080).Run();
         world.IsComplete();
@@ -159,7 +159,7 @@ public sealed class ScoreTests
         PeerPlan[] peers =
         [
             Scenario.Honest("a"),
-            .. Enumerable.Range(0, 2).Select(i => Scenario.Bad($"liar{i}", PeerBehavior.Fork) with { Fork = 4 })
+            .. Enumerable.Range(0, 2).Select(i => Scenario.Bad($"lying{i}", PeerBehavior.Fork) with { Fork = 4 })
         ];
         World world = Scenario.Plan(
             peers, 1_000, 1_040, Scenario.At(0, DisturbanceKind.Disconnect, "a"), Scenario.At(60, DisturbanceKind.Reconnect, "a"))

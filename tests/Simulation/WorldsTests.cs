@@ -45,7 +45,7 @@ public sealed class WorldsTests
     {
         WorldPlan plan = Plans.FromSeed(6) with
         {
-            Peers = [new PeerPlan { Name = "liar", Manner = PeerBehavior.Fork }],
+            Peers = [new PeerPlan { Name = "lying", Manner = PeerBehavior.Fork }],
             Limit = TimeSpan.FromMinutes(2)
         };
         string? fault = WorldRun.Run(plan, out _);

@@ -60,5 +60,5 @@ public sealed class WrongRulesTests
 
     private static IEnumerable<PeerPlan> MaliciousPeers(int count) =>
         Enumerable.Range(0, count)
-            .Select(i => Scenario.Bad($"liar{i}", PeerBehavior.NewerFork) with { Fork = 4, Site = "192.0.2.0" });
+            .Select(i => Scenario.Bad($"lying{i}", PeerBehavior.NewerFork) with { Fork = 4, Site = "192.0.2.0" });
 }

@@ -25,7 +25,7 @@ spec:
             - { name: OPSYNC_HTTP_TOKENS_2_NAME, value: pair }
             - { name: OPSYNC_HTTP_TOKENS_2_SCOPES, value: "read,admin" }
             - { name: OPSYNC_HTTP_TOKENS_2_HASH_FILE, value: /etc/opsync-pair/hash }
-            # The other instance also drives the replicas, so each instance must detect it and go on standby.
+            # The other instance also drives the replicas, so each instance must detect it and switch to standby.
             - { name: OPSYNC_NODES_0_DRIVER, $patch: delete }
           volumeMounts:
             - { name: pair, mountPath: /etc/opsync-pair, readOnly: true }

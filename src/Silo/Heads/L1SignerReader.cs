@@ -12,7 +12,7 @@ internal static class L1SignerReader
     /// <summary>Storage slot of the signer: keccak256("systemconfig.unsafeblocksigner") (op-node/node/runcfg).</summary>
     private const string Slot = "0x65a7ed542fb37fe237fdfbdd70b31598523fe5b32879e307bae27a0bd9581c08";
 
-    public static async Task<(SignerUpdate News, CallProblem? Problem)> ReadAsync(
+    public static async Task<(SignerUpdate Update, CallProblem? Problem)> ReadAsync(
         JsonRpcClient client, Uri l1, Address systemConfig, CancellationToken cancellationToken)
     {
         SourceEndpoint endpoint = new(l1, SourceKind.Execution, []);

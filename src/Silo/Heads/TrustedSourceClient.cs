@@ -42,7 +42,7 @@ internal sealed class TrustedSourceClient(
 
     /// <summary>Polls the source once.</summary>
     /// <param name="height">Also request the source's block at this height.</param>
-    public async Task<(SourceUpdate News, CallProblem? Problem)> PollAsync(ulong? height, CancellationToken cancellationToken)
+    public async Task<(SourceUpdate Update, CallProblem? Problem)> PollAsync(ulong? height, CancellationToken cancellationToken)
     {
         bool isProbeDue = _config.IsPending || _probedAt is not { } probed || time.GetElapsedTime(probed) >= ProbePeriod;
 

@@ -252,7 +252,7 @@ function alone(now) {
 
 /** Gaps large and small, a stalled, a paused and an ended range, a target and a state. */
 function gaps(now) {
-  const from = mainnet - 3_037, nobody = { code: 'nobodyHasHeight',
+  const from = mainnet - 3_037, unserved = { code: 'nobodyHasHeight',
     text: 'None of 3 peers has block 141,202,080. Add one that has it.' };
   return scene(now, {
     chains: [chain(now, {
@@ -267,7 +267,7 @@ function gaps(now) {
         [base - 39_000, base]], from: base - 9_000_000,
     })],
     ranges: [
-      range(now, { first: mainnet - 1_518, last: mainnet - 519, stored: 0, cursor: mainnet - 1_038, stall: nobody,
+      range(now, { first: mainnet - 1_518, last: mainnet - 519, stored: 0, cursor: mainnet - 1_038, stall: unserved,
         missing: [mainnet - 1_038], began: 900 }),
       range(now, { first: from + 519, last: mainnet - 1_519, state: 'paused' }),
       range(now, { first: 1_000, last: 2_000, state: 'anchorMismatch', stored: 0, ended: 400, stall: { code: 'anchorMismatch',
@@ -281,7 +281,7 @@ function gaps(now) {
         amount: 0 }],
     })],
     blocked: [{ subject: '198.51.100.0/24', kind: 'subnet', byOperator: true, until: null }],
-    incidents: [incident(now, { code: 'rangeStalled', range: 'x', text: nobody.text, began: 880 })],
+    incidents: [incident(now, { code: 'rangeStalled', range: 'x', text: unserved.text, began: 880 })],
     histories: [history(now, { hours: 3 }), history(now, { chainId: 8453 })],
     targets: { 10: [{ hash: hash(9), number: mainnet - 74, state: 'running', asked: [], range: null, began: ago(now, 60),
       ended: null, deadline: null, note: null }] },

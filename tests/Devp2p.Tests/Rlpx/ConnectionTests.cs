@@ -260,7 +260,7 @@ public sealed class ConnectionTests : IDisposable
         Task<ScriptedPeer> dialling = ScriptedPeer.DialAsync(duplex.Right, _ours.PublicKey);
         RlpxConnection connection = (await RlpxHandshake.AcceptAsync(duplex.Left, _ours, _options, _time, Token)).Connection!;
         using ScriptedPeer peer = await dialling;
-        await peer.SendAsync(0, new HelloMessage("liar", [], 0, _theirs.PublicKey.Point.ToArray()).ToRlp());
+        await peer.SendAsync(0, new HelloMessage("lying", [], 0, _theirs.PublicKey.Point.ToArray()).ToRlp());
         Assert.Null(await connection.ExchangeHelloAsync(Hello(_ours), Token));
         Assert.Equal(new ConnectionEnd(EndCause.BadHandshake, DisconnectReason.UnexpectedIdentity), connection.End);
         peer.HangUp();

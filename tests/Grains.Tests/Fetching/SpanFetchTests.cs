@@ -76,17 +76,17 @@ public sealed class SpanFetchTests
     public async Task Malformed_response_is_penalized_once_regardless_of_its_block_count()
     {
         await using World world = await World.StartAsync();
-        await world.AddAsync(Giving("liar", static _ => SpanPart.Malformed));
+        await world.AddAsync(Giving("lying", static _ => SpanPart.Malformed));
         string range = await world.PostAsync(First, Last);
-        await UntilToldAsync(world, "liar", r => r.Malformed, 1);
+        await UntilToldAsync(world, "lying", r => r.Malformed, 1);
         await world.AddAsync(ScriptedPeer.Honest("honest"));
 
         Assert.Equal(RangeState.Complete, (await world.EndAsync(range)).State);
 
         // Each request that was in flight before the first failure is penalized separately.
         int spans = world.Crowd.Spans.Length;
-        Assert.Equal(spans, await UntilToldAsync(world, "liar", r => r.Malformed, spans));
-        await AssertNothingOpenAsync(world, "liar");
+        Assert.Equal(spans, await UntilToldAsync(world, "lying", r => r.Malformed, spans));
+        await AssertNothingOpenAsync(world, "lying");
     }
 
     [Fact]

@@ -59,7 +59,7 @@ public sealed class TrustedSourceClientTests : IDisposable
     public async Task Source_of_the_wrong_kind_is_reported_with_the_setting_to_change(SourceKind kind, string advice)
     {
         _endpoint.Answer = """{"jsonrpc":"2.0","id":1,"error":{"code":-32601,"message":"the method does not exist"}}""";
-        Assert.Contains(advice, (await Poll(kind).PollAsync(null, Token)).News.Problem, StringComparison.Ordinal);
+        Assert.Contains(advice, (await Poll(kind).PollAsync(null, Token)).Update.Problem, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -68,10 +68,10 @@ public sealed class TrustedSourceClientTests : IDisposable
         TrustedSourceClient poll = Poll(SourceKind.OpNode);
         _endpoint.Result = Status(0, 0, 0, isKnown: false);
         Assert.Contains(
-            "does not know its heads yet", (await poll.PollAsync(null, Token)).News.Problem, StringComparison.Ordinal);
+            "does not know its heads yet", (await poll.PollAsync(null, Token)).Update.Problem, StringComparison.Ordinal);
 
         _endpoint.Result = Status(5, 4, 2);
-        SourceUpdate known = (await poll.PollAsync(null, Token)).News;
+        SourceUpdate known = (await poll.PollAsync(null, Token)).Update;
         Assert.Equal(
             (5UL, 4UL, 2UL), (known.Unsafe!.Value.Id.Number, known.Safe!.Value.Id.Number, known.Finalized!.Value.Id.Number));
         Assert.True(JsonNode.DeepEquals(_endpoint.Result, JsonNode.Parse(known.StatusJson)));
@@ -79,7 +79,7 @@ public sealed class TrustedSourceClientTests : IDisposable
         JsonObject partly = Status(7, 6, 2);
         partly["finalized_l2"] = Status(0, 0, 0, isKnown: false)["finalized_l2"]!.DeepClone();
         _endpoint.Result = partly;
-        SourceUpdate later = (await poll.PollAsync(null, Token)).News;
+        SourceUpdate later = (await poll.PollAsync(null, Token)).Update;
         Assert.Equal((6UL, null), (later.Safe!.Value.Id.Number, later.Finalized));   // it may be on another branch now
         Assert.Equal(2UL, (ulong)JsonNode.Parse(later.StatusJson)!["finalized_l2"]!["number"]!);
     }
@@ -101,7 +101,7 @@ public sealed class TrustedSourceClientTests : IDisposable
             ["timestamp"] = "0x64",
         })
             _endpoint.Result![key] = value!.DeepClone();
-        SourceUpdate sourceUpdate = (await Poll(null).PollAsync(null, Token)).News;
+        SourceUpdate sourceUpdate = (await Poll(null).PollAsync(null, Token)).Update;
         Assert.Equal((null, kind, path), (sourceUpdate.Problem, sourceUpdate.Kind, _endpoint.Path));
     }
 
@@ -115,7 +115,7 @@ public sealed class TrustedSourceClientTests : IDisposable
         _endpoint.Result = Status(5, 4, 2);
         foreach (string key in (string[])["number", "timestamp"]) _endpoint.Result[key] = "0x3";
         foreach (string key in (string[])["hash", "parentHash"]) _endpoint.Result[key] = Hash(3).ToString();
-        SourceUpdate sourceUpdate = (await Poll(SourceKind.Supernode).PollAsync(null, Token)).News;
+        SourceUpdate sourceUpdate = (await Poll(SourceKind.Supernode).PollAsync(null, Token)).Update;
         Assert.Equal((null, SourceKind.Supernode, path), (sourceUpdate.Problem, sourceUpdate.Kind, _endpoint.Path));
     }
 
@@ -181,7 +181,7 @@ public sealed class TrustedSourceClientTests : IDisposable
             status["finalized_l1"]!["number"] = l1;
             if (!isKnown) status["finalized_l1"] = Status(0, 0, 0, isKnown: false)["finalized_l1"]!.DeepClone();
             _endpoint.Result = status;
-            SourceUpdate sourceUpdate = (await poll.PollAsync(null, Token)).News;
+            SourceUpdate sourceUpdate = (await poll.PollAsync(null, Token)).Update;
             return (sourceUpdate.Safe?.Id.Number, sourceUpdate.LocalSafe?.Id.Number, sourceUpdate.Finalized?.Id.Number);
         }
 
@@ -225,7 +225,7 @@ public sealed class TrustedSourceClientTests : IDisposable
 
         static async Task<(int?, int?)> AskAsync(TrustedSourceClient poll)
         {
-            SourceUpdate sourceUpdate = (await poll.PollAsync(null, Token)).News;
+            SourceUpdate sourceUpdate = (await poll.PollAsync(null, Token)).Update;
             return ((int?)sourceUpdate.Safe?.Id.Number, (int?)sourceUpdate.Finalized?.Id.Number);
         }
     }
@@ -240,7 +240,7 @@ public sealed class TrustedSourceClientTests : IDisposable
             ["parentHash"] = Hash(2).ToString(),
             ["timestamp"] = "0x64",
         };
-        SourceUpdate sourceUpdate = (await Poll(SourceKind.Execution).PollAsync(null, Token)).News;
+        SourceUpdate sourceUpdate = (await Poll(SourceKind.Execution).PollAsync(null, Token)).Update;
         Assert.Equal(
             (new BlockId(3, Hash(3)), Hash(2), 100UL), (
                 sourceUpdate.Unsafe!.Value.Id, sourceUpdate.Safe!.Value.ParentHash, sourceUpdate.Safe.Value.Timestamp));
@@ -284,10 +284,10 @@ public sealed class TrustedSourceClientTests : IDisposable
     {
         TrustedSourceClient poll = Poll(null);
         (_endpoint.Known, _endpoint.Result) = (["/ optimism_syncStatus"], Status(5, 4, 2));
-        Assert.Equal(SourceKind.OpNode, (await poll.PollAsync(null, Token)).News.Kind);
+        Assert.Equal(SourceKind.OpNode, (await poll.PollAsync(null, Token)).Update.Kind);
         _endpoint.Known = ["/ optimism_syncStatus", "/ supernode_syncStatus"];
         _time.Advance(TimeSpan.FromSeconds(30));
-        Assert.Equal(SourceKind.Supernode, (await poll.PollAsync(null, Token)).News.Kind);
+        Assert.Equal(SourceKind.Supernode, (await poll.PollAsync(null, Token)).Update.Kind);
     }
 
     /// <summary>Another OpSync serves blocks, and fails optimism_syncStatus while its own source is down.</summary>
@@ -307,7 +307,7 @@ public sealed class TrustedSourceClientTests : IDisposable
         {
             _endpoint.FailingMethod = failing;
             _time.Advance(TimeSpan.FromSeconds(30));
-            return (await poll.PollAsync(null, Token)).News.Kind;
+            return (await poll.PollAsync(null, Token)).Update.Kind;
         }
     }
 
@@ -321,7 +321,7 @@ public sealed class TrustedSourceClientTests : IDisposable
         long lagoon = (long)Networks.OpMainnet.Forks[Fork.Lagoon]!.Value;
         (_endpoint.Result, _endpoint.Config) = (Status(5, 4, 2), JsonNode.Parse(RollupConfig.Write(Networks.OpMainnet)));
         _endpoint.Config![key] = lagoon + offset;
-        SourceUpdate update = (await Poll(SourceKind.OpNode).PollAsync(null, Token)).News;
+        SourceUpdate update = (await Poll(SourceKind.OpNode).PollAsync(null, Token)).Update;
         Assert.Equal((isReported, false), (update.HardforkMismatch is not null, update.LacksHardforkTimes));
         Assert.Equal(isLimited ? (ulong)(lagoon + (offset ?? 0)) : null, update.TrustedBefore);
     }
@@ -334,7 +334,7 @@ public sealed class TrustedSourceClientTests : IDisposable
         _endpoint.Config!["lagoon_time"] = null;
         for (int probe = 0; probe <= 10; probe++)
         {
-            Assert.Equal(probe < 10, (await poll.PollAsync(null, Token)).News.TrustedBefore is not null);
+            Assert.Equal(probe < 10, (await poll.PollAsync(null, Token)).Update.TrustedBefore is not null);
             _endpoint.Config = JsonNode.Parse(RollupConfig.Write(Networks.OpMainnet));
             _time.Advance(TimeSpan.FromSeconds(30));
         }
@@ -350,14 +350,14 @@ public sealed class TrustedSourceClientTests : IDisposable
         (_endpoint.Answer, _endpoint.FailingMethod) = (null, "optimism_rollupConfig");
         _endpoint.Result = Status(5, 4, 2);
         for (int attempt = 1; attempt <= 3; attempt++)
-            Assert.Equal(attempt == 3, (await poll.PollAsync(null, Token)).News.Finalized is not null);
+            Assert.Equal(attempt == 3, (await poll.PollAsync(null, Token)).Update.Finalized is not null);
     }
 
     [Fact]
     public async Task Source_with_another_genesis_reports_no_heads()
     {
         (_endpoint.Result, _endpoint.Config) = (Status(5, 4, 2), JsonNode.Parse(RollupConfig.Write(Networks.OpSepolia)));
-        SourceUpdate update = (await Poll(SourceKind.OpNode).PollAsync(null, Token)).News;
+        SourceUpdate update = (await Poll(SourceKind.OpNode).PollAsync(null, Token)).Update;
         Assert.Equal((true, null, null), (update.IsWrongChain, update.Unsafe, update.Safe));
     }
 

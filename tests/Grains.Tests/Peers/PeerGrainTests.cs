@@ -17,18 +17,19 @@ public sealed class PeerGrainTests
     public async Task Ban_is_enforced_after_a_restart_before_the_peer_grain_is_called()
     {
         await using World world = await World.StartAsync();
-        await world.AddAsync(ScriptedPeer.Honest("liar"), ScriptedPeer.Honest("friend"));
-        for (ulong number = 1; number <= 3; number++) await world.Peer("liar").ReportHashMismatch(PeerMessages.Lie(number));
-        await UntilBannedAsync(world, "liar");
+        await world.AddAsync(ScriptedPeer.Honest("lying"), ScriptedPeer.Honest("friend"));
+        for (ulong number = 1; number <= 3; number++) await world.Peer("lying").ReportHashMismatch(PeerMessages.Lie(number));
+        await UntilBannedAsync(world, "lying");
         int before = world.Crowd.Links.Length;
 
         await world.KillAsync();
         await world.StartSiloAsync();
 
         await World.UntilAsync(
-            () => Task.FromResult(world.Crowd.Links[before..].Contains(("liar", "banned"))), "The links do not know of the ban.");
+            () => Task.FromResult(world.Crowd.Links[before..].Contains(("lying", "banned"))),
+            "The links do not know of the ban.");
         Assert.DoesNotContain(world.Crowd.Links[before..], l => l.Peer == "friend");
-        PeerReport report = await world.Peer("liar").GetReport();
+        PeerReport report = await world.Peer("lying").GetReport();
         Assert.Equal((true, false, "banned"), (report.BannedUntil is not null, report.Connected, report.Problem));
     }
 

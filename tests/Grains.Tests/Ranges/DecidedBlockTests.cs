@@ -56,9 +56,9 @@ public sealed class DecidedBlockTests
         await world.UntilAsync(range, r => r.HeadersLinked == (long)(Last - First));
 
         // Enters a cooldown after its first request.
-        await world.IntroduceAsync(ScriptedPeer.Following("liar", TestChain.Wrong));
+        await world.IntroduceAsync(ScriptedPeer.Following("lying", TestChain.Wrong));
 
-        await World.UntilAsync(async () => (await world.Peer("liar").GetReport()).Rejected > 0, "No penalty was recorded.");
+        await World.UntilAsync(async () => (await world.Peer("lying").GetReport()).Rejected > 0, "No penalty was recorded.");
         Assert.Equal((0, 0), (world.Service<VerifierStats>().Decided, world.Service<StoreWriterStats>().Blocks));
         await world.BudgetReturnsAsync();
     }

@@ -95,12 +95,12 @@ public sealed class RangeTests
     public async Task Malicious_header_source_is_penalized_and_replaced_by_an_honest_one()
     {
         await using World world = await World.StartAsync();
-        ScriptedPeer malicious = ScriptedPeer.Lacking("liar", static _ => true), honest = ScriptedPeer.Honest("honest");
+        ScriptedPeer malicious = ScriptedPeer.Lacking("lying", static _ => true), honest = ScriptedPeer.Honest("honest");
         (malicious.Headers, honest.Headers) = (TestChain.Wrong, TestChain.Right);
         await world.AddAsync(malicious);
         string range = await world.PostAsync(First, Last);
         await World.UntilAsync(
-            async () => await world.Peer("liar").GetReport() is { } reported && reported.Malformed + reported.Rejected > 0,
+            async () => await world.Peer("lying").GetReport() is { } reported && reported.Malformed + reported.Rejected > 0,
             "The faulty peer was not reported.");
 
         await world.AddAsync(honest);

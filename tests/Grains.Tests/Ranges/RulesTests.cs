@@ -57,18 +57,18 @@ public sealed class RulesTests
         SampleChain older = new(
             new SampleChainOptions { Profile = SampleProfile.Small, Fork = Fork.Holocene, SplitAt = 1, SplitSeed = 5 });
         byte[][] wires = [older.Genesis.ToWire(), .. older.Blocks(20).Select(b => b.ToWire())];
-        ScriptedPeer malicious = new("liar", (number, _) => Task.FromResult(new PeerAnswer(wires[number])));
+        ScriptedPeer malicious = new("lying", (number, _) => Task.FromResult(new PeerAnswer(wires[number])));
         await world.AddAsync(malicious);
         string range = await world.PostAsync(1, 20, TrustRank.Finalized);
         RangeReport alone = await world.UntilAsync(
-            range, r => r.Contradictions.Length + r.StallText.Length > 0 && world.Crowd.AskedOf("liar").Any());
+            range, r => r.Contradictions.Length + r.StallText.Length > 0 && world.Crowd.AskedOf("lying").Any());
         Assert.NotEqual(RangeState.Complete, alone.State);
-        Assert.Equal(0, (await world.Peer("liar").GetReport()).Rejected);
+        Assert.Equal(0, (await world.Peer("lying").GetReport()).Rejected);
 
         await world.AddAsync(ScriptedPeer.Honest("honest"));
         Assert.Equal(RangeState.Complete, (await world.EndAsync(range)).State);
-        await World.UntilAsync(async () => (await world.Peer("liar").GetReport()).Rejected > 0, "No penalty was recorded.");
-        Assert.NotNull((await world.Peer("liar").GetReport()).RestingUntil);
+        await World.UntilAsync(async () => (await world.Peer("lying").GetReport()).Rejected > 0, "No penalty was recorded.");
+        Assert.NotNull((await world.Peer("lying").GetReport()).RestingUntil);
         Assert.Equal(0, (await world.Peer("honest").GetReport()).Rejected);
     }
 

@@ -69,7 +69,7 @@ public sealed class ReceiptProviderTests : IAsyncDisposable
         _lacking.Add(4);
         ReceiptsPage page = await ReadAsync(desk, 3, 4);
         Assert.Equal([ListOf(3), null], page.Lists);
-        Assert.Equal("nobody", page.Problem);
+        Assert.Equal("no source", page.Problem);
         _lacking.Clear();
         Assert.Equal([ListOf(3), ListOf(4)], (await ReadAsync(desk, 3, 4)).Lists);
         Assert.Equal([[3, 4], [4]], _asked);
@@ -143,7 +143,7 @@ public sealed class ReceiptProviderTests : IAsyncDisposable
         lock (_asked) _asked.Add([.. places.Select(static p => p.Block.Number)]);
         await _answer;
         byte[]?[] lists = [.. places.Select(p => _lacking.Contains(p.Block.Number) ? null : ListOf(p.Block.Number))];
-        return new ReceiptsPage(lists, lists.Contains(null) ? "nobody" : "");
+        return new ReceiptsPage(lists, lists.Contains(null) ? "no source" : "");
     }
 
     private async Task StoreAsync(TestChain chain, ulong first, ulong last, TrustRank rank = TrustRank.Configured)

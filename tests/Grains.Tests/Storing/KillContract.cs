@@ -28,19 +28,19 @@ public abstract class KillContract
     {
         ShiftedTime time = new();
         await using World world = await StartAsync(new WorldOptions { Time = time });
-        await world.AddAsync(ScriptedPeer.Honest("liar"));
-        for (ulong number = 1; number <= 3; number++) await world.Peer("liar").ReportHashMismatch(PeerMessages.Lie(number));
-        PeerReport before = await world.Peer("liar").GetReport();
+        await world.AddAsync(ScriptedPeer.Honest("lying"));
+        for (ulong number = 1; number <= 3; number++) await world.Peer("lying").ReportHashMismatch(PeerMessages.Lie(number));
+        PeerReport before = await world.Peer("lying").GetReport();
         Assert.NotNull(before.BannedUntil);
 
         await world.KillAsync();
         int dials = world.Crowd.Links.Count(l => l.What == "connect");
         await world.StartSiloAsync();
-        PeerReport after = await world.Peer("liar").GetReport();
+        PeerReport after = await world.Peer("lying").GetReport();
         Assert.Equal(before.BannedUntil!.Value, after.BannedUntil!.Value, TimeSpan.FromMilliseconds(1));
         Assert.Equal((3L, false), (after.Rejected, after.Connected));
         Assert.Equal(-60, after.Score, 0.1);
-        Assert.Equal(RefusalReason.Banned, (await world.Peer("liar").Fetch(PeerMessages.Order(1))).Reason);
+        Assert.Equal(RefusalReason.Banned, (await world.Peer("lying").Fetch(PeerMessages.Order(1))).Reason);
 
         // A banned peer is not dialed.
         Assert.Equal(dials, world.Crowd.Links.Count(l => l.What == "connect"));
@@ -48,7 +48,7 @@ public abstract class KillContract
         await world.KillAsync();
         time.Skip(TimeSpan.FromHours(6));
         await world.StartSiloAsync();
-        PeerReport later = await world.Peer("liar").GetReport();
+        PeerReport later = await world.Peer("lying").GetReport();
         Assert.Null(later.BannedUntil);
         Assert.Equal(-30, later.Score, 0.1);
     }

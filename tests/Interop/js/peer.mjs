@@ -58,8 +58,8 @@ const commands = {
   },
   async identify ({ peer }) {
     const connection = node.getConnections().find(c => c.remotePeer.toString() === peer)
-    const told = await node.services.identify.identify(connection)
-    return { agent: told.agentVersion, version: told.protocolVersion, protocols: told.protocols, observed: told.observedAddr?.toString() }
+    const identity = await node.services.identify.identify(connection)
+    return { agent: identity.agentVersion, version: identity.protocolVersion, protocols: identity.protocols, observed: identity.observedAddr?.toString() }
   },
   async peers () {
     return { peers: node.getConnections().map(c => c.remotePeer.toString()) }

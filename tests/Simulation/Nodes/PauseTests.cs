@@ -60,7 +60,7 @@ public sealed class PauseTests
 
         _world.Pause("a", true);
         Assert.Null(_world.Wait(Node.PauseUntil(end, ""))!.Note);
-        Assert.Null(_world.Wait(_world.Grains.GetNode("nobody").PauseUntil(end, "")));
+        Assert.Null(_world.Wait(_world.Grains.GetNode("missing").PauseUntil(end, "")));
     }
 
     [Theory]

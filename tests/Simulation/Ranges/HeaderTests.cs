@@ -34,9 +34,9 @@ public sealed class HeaderTests
         string range = world.Post(NewRangePost(First, Last, TrustRank.Finalized));
         world.Until(range, static r => r.HeadersLinked == (long)(Last - First));
 
-        world.Add(Forked("liar") with { HoldsTo = Last - 1 });
+        world.Add(Forked("lying") with { HoldsTo = Last - 1 });
 
-        world.Until(() => world.Peer("liar").Rejected > 0);
+        world.Until(() => world.Peer("lying").Rejected > 0);
         Assert.Empty(world.Store().Appended);
         world.Add(Honest());
         world.Completes(range);

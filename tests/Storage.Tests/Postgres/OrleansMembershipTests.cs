@@ -45,7 +45,7 @@ public sealed class OrleansMembershipTests : IAsyncLifetime
         Assert.Equal(Columns, row.Keys.Order(StringComparer.Ordinal));
         Assert.Equal(("d", 0), (row["DeploymentId"], row["Version"]));
         Assert.All(Columns.Except(["DeploymentId", "Version"]), c => Assert.Null(row[c]));
-        Assert.Empty(await ReadAllAsync("nobody"));
+        Assert.Empty(await ReadAllAsync("missing"));
     }
 
     [Fact]
@@ -65,7 +65,7 @@ public sealed class OrleansMembershipTests : IAsyncLifetime
                 (DateTime)row["StartTime"]!, (DateTime)row["IAmAliveTime"]!));
         Assert.Equal(1, await InsertAsync(2, version: 1));
         Assert.Equal([2, 2], (await ReadAllAsync("d")).Select(r => (int)r["Version"]!));
-        Assert.Equal(0, await ValueOfInsertAsync("nobody", 1, 0, null));
+        Assert.Equal(0, await ValueOfInsertAsync("missing", 1, 0, null));
     }
 
     [Fact]
@@ -135,7 +135,7 @@ public sealed class OrleansMembershipTests : IAsyncLifetime
         Assert.Equal(("silo-2", 2), (row["SiloName"], row["Version"]));
         row = Assert.Single(await _database.QueryAsync("MembershipReadRowKey", Silo("d", 3)));
         Assert.Equal((null, 2), (row["Address"], row["Version"]));
-        Assert.Empty(await _database.QueryAsync("MembershipReadRowKey", Silo("nobody", 1)));
+        Assert.Empty(await _database.QueryAsync("MembershipReadRowKey", Silo("missing", 1)));
     }
 
     [Fact]

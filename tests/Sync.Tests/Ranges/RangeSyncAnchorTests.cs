@@ -204,7 +204,7 @@ public sealed class RangeSyncAnchorTests
     public void Peer_that_reports_a_different_hash_each_time_has_one_vote()
     {
         AnchorMismatchVotes evidence = new();
-        for (ulong fork = 1; fork <= 1_000; fork++) evidence.Add(TestChain.Hash(12, fork), new PeerKey("liar"), TimeSpan.Zero);
+        for (ulong fork = 1; fork <= 1_000; fork++) evidence.Add(TestChain.Hash(12, fork), new PeerKey("lying"), TimeSpan.Zero);
         evidence.Add(TestChain.Hash(12, 1), new PeerKey("a"), TimeSpan.Zero);
         Assert.Equal([TestChain.Hash(12, 1_000), TestChain.Hash(12, 1)], evidence.Votes.Select(a => a.Hash));
         Assert.All(evidence.Votes, a => Assert.Single(a.Senders));

@@ -64,22 +64,22 @@ public sealed class RangeSyncLinkingTests
     [Fact]
     public void Self_consistent_fork_penalizes_only_its_sender()
     {
-        Script script = new Script(10, 19).Peers(5, "liar", "honest");
+        Script script = new Script(10, 19).Peers(5, "lying", "honest");
         foreach (ulong number in Enumerable.Range(10, 10).Select(n => (ulong)n))
         {
             (_, PeerKey peer, _) = script.FindOpen(number)!.Value;
-            if (peer.Value == "liar" && number != 19) script.Good(number, fork: 1);
+            if (peer.Value == "lying" && number != 19) script.Good(number, fork: 1);
         }
 
         Assert.Empty(script.Charges);
         for (ulong number = 19; number >= 10; number--)
         {
-            if (script.FindOpen(number) is { Peer.Value: "liar" }) script.Fail(number, FetchOutcome.Timeout, "liar");
+            if (script.FindOpen(number) is { Peer.Value: "lying" }) script.Fail(number, FetchOutcome.Timeout, "lying");
             script.Good(number, peer: "honest");
         }
 
         MisbehaviorReport charge = Assert.Single(script.Charges);
-        Assert.Equal("liar", charge.Peer.Value);
+        Assert.Equal("lying", charge.Peer.Value);
         Assert.Equal(TestChain.Hash(charge.Sent.Number, 1), charge.Sent.Hash);
         Assert.All(script.Rejected, block => Assert.Equal(TestChain.Hash(block.Number, 1), block.Hash));
         Assert.Equal(10, script.Promoted.Count);

@@ -157,10 +157,10 @@ public sealed class RangeSyncStatusTests
     [Fact]
     public void Mismatch_reports_the_height_and_both_hashes()
     {
-        Script script = new Script(10, 11).Peers("liar").Good(11).Good(10, fork: 1);
+        Script script = new Script(10, 11).Peers("lying").Good(11).Good(10, fork: 1);
         Assert.Equal(StallReason.HashMismatch, script.Status.Stall);
         Assert.Contains(TestChain.Hash(10).ToString(), script.Status.StallText);
         Assert.Contains(TestChain.Hash(10, 1).ToString(), script.Status.StallText);
-        Assert.Contains("liar", script.Status.StallText);
+        Assert.Contains("lying", script.Status.StallText);
     }
 }

@@ -134,7 +134,7 @@ internal sealed class FetchWorld
             case "empty":
                 Reply(FetchOutcome.Good, 0, ask.Items.Count, Ms(30));
                 return;
-            case "liar":
+            case "lying":
                 Reply(FetchOutcome.HashMismatch, _random.Next(ask.Items.Count), 0, Ms(30));
                 return;
             case "flaky" when _random.Next(2) == 0:

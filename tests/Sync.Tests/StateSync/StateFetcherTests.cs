@@ -11,7 +11,7 @@ public class StateFetcherTests
     private static readonly TimeSpan Begin = TimeSpan.FromSeconds(100);
 
     private static readonly string[] Manners =
-        ["silent", "empty", "liar", "flaky", "limited", "partial", "slow", "holey", "honest", "fast"];
+        ["silent", "empty", "lying", "flaky", "limited", "partial", "slow", "holey", "honest", "fast"];
 
     [Fact]
     public void One_honest_source_completes_the_state_despite_crashes_and_root_changes()
@@ -62,7 +62,7 @@ public class StateFetcherTests
     {
         TestState state = new(2, 3_000, 30);
         FetchWorld calm = new FetchWorld(2, state, null, "honest").Run();
-        FetchWorld world = new FetchWorld(2, state, null, "honest", "liar", "slow").Run();
+        FetchWorld world = new FetchWorld(2, state, null, "honest", "lying", "slow").Run();
         Assert.Equal(StateFetchResult.Complete, world.Core.Result);
         Assert.InRange(world.Given, state.Items.Count, state.Items.Count * 1.05);
         Assert.InRange(world.Now, TimeSpan.Zero, calm.Now * 1.05);

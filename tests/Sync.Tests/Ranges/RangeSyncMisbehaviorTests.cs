@@ -2,7 +2,7 @@ using OpSync.Sync.Ranges;
 
 namespace OpSync.Sync.Tests.Ranges;
 
-public sealed class RangeSyncLiarTests
+public sealed class RangeSyncMisbehaviorTests
 {
     /// <summary>
     /// A malicious peer and an honest one share a range. The malicious peer has sent forged blocks for the lowest 8 of its
@@ -10,10 +10,10 @@ public sealed class RangeSyncLiarTests
     /// </summary>
     private static Script WithForgeries(TrustRank rank = TrustRank.Finalized)
     {
-        Script script = new Script(10, 29, rank).Peers(10, "liar", "honest");
-        foreach (ulong number in script.Open.Values.Where(o => o.Peer.Value == "liar")
+        Script script = new Script(10, 29, rank).Peers(10, "lying", "honest");
+        foreach (ulong number in script.Open.Values.Where(o => o.Peer.Value == "lying")
             .Select(o => o.Item.Number).Order().Take(8).ToArray())
-            script.Good(number, fork: 1, peer: "liar");
+            script.Good(number, fork: 1, peer: "lying");
         return script;
     }
 
@@ -22,7 +22,7 @@ public sealed class RangeSyncLiarTests
         for (ulong number = 29; script.Charges.Count == 0 && number >= 10; number--)
         {
             if (script.FindOpen(number, "honest") is not null) script.Good(number, peer: "honest");
-            else if (script.FindOpen(number, "liar") is not null) script.Good(number, peer: "liar");
+            else if (script.FindOpen(number, "lying") is not null) script.Good(number, peer: "lying");
         }
     }
 
@@ -35,7 +35,7 @@ public sealed class RangeSyncLiarTests
         Assert.Single(script.Charges);
         Assert.Equal(8, script.Rejected.Count);
         Assert.Equal(8, script.Rejected.Distinct().Count());
-        script.Peers(20, "liar", "honest");
+        script.Peers(20, "lying", "honest");
         ulong[] holes = [.. script.Rejected.Select(b => b.Number)];
         Assert.All(holes, number => Assert.NotNull(script.FindOpen(number, "honest")));
     }
@@ -43,51 +43,51 @@ public sealed class RangeSyncLiarTests
     [Fact]
     public void Senders_are_credited_only_for_verified_and_stored_blocks()
     {
-        Script script = new Script(10, 12, TrustRank.Configured).Peers(10, "liar", "first", "second");
+        Script script = new Script(10, 12, TrustRank.Configured).Peers(10, "lying", "first", "second");
         FetchReply Reply(string peer, ulong number, ulong fork) =>
             new(0, new PeerKey(peer), number, FetchOutcome.Good, TestChain.Block(number, fork));
-        script.Reply(Reply("liar", 11, 1), Reply("first", 11, 0), Reply("second", 11, 0), Reply("first", 12, 0));
+        script.Reply(Reply("lying", 11, 1), Reply("first", 11, 0), Reply("second", 11, 0), Reply("first", 12, 0));
         Assert.Contains(script.Promoted, b => b.Number == 11);
         Assert.Empty(script.Proven);   // the store does not have them yet
 
         script.Ack(11);
         Assert.Equal(["first", "second"], script.Proven.Select(static p => p.Value));
-        script.Reply(Reply("liar", 11, 1), Reply("second", 11, 0));
+        script.Reply(Reply("lying", 11, 1), Reply("second", 11, 0));
         Assert.Equal(["first", "second", "second"], script.Proven.Select(static p => p.Value));
     }
 
     [Fact]
     public void Requests_in_flight_to_a_malicious_peer_are_canceled_and_sent_elsewhere()
     {
-        Script script = new Script(10, 29).Peers(10, "liar", "honest");
-        script.Peers(30, "liar", "honest");
+        Script script = new Script(10, 29).Peers(10, "lying", "honest");
+        script.Peers(30, "lying", "honest");
         script.Good(29);
         ulong cursor = script.Status.Cursor!.Value;
-        while (script.FindOpen(cursor, "liar") is null)
+        while (script.FindOpen(cursor, "lying") is null)
         {
             script.Good(cursor);
             cursor = script.Status.Cursor!.Value;
         }
 
         ulong[] atLiar =
-            [.. script.Open.Values.Where(o => o.Peer.Value == "liar" && o.Item.Number < cursor).Select(o => o.Item.Number)];
-        script.Good(cursor, fork: 1, peer: "liar");
+            [.. script.Open.Values.Where(o => o.Peer.Value == "lying" && o.Item.Number < cursor).Select(o => o.Item.Number)];
+        script.Good(cursor, fork: 1, peer: "lying");
         Assert.NotEmpty(atLiar);
         Assert.Equal(atLiar.Length, script.Cancelled.Count);
-        Assert.All(script.Cancelled, c => Assert.Equal("liar", c.Peer.Value));
+        Assert.All(script.Cancelled, c => Assert.Equal("lying", c.Peer.Value));
         Assert.All(atLiar, number => Assert.NotNull(script.FindOpen(number, "honest")));
     }
 
     [Fact]
     public void Candidate_also_sent_by_an_honest_peer_is_kept()
     {
-        Script script = new Script(10, 13).Peers(10, "liar", "honest");
+        Script script = new Script(10, 13).Peers(10, "lying", "honest");
         FetchReply Reply(string peer, ulong number, ulong fork) =>
             new(0, new PeerKey(peer), number, FetchOutcome.Good, TestChain.Block(number, fork));
-        script.Reply(Reply("liar", 11, 0), Reply("honest", 11, 0), Reply("liar", 10, 1));
-        script.Good(13).Reply(Reply("liar", 12, 1));
+        script.Reply(Reply("lying", 11, 0), Reply("honest", 11, 0), Reply("lying", 10, 1));
+        script.Good(13).Reply(Reply("lying", 12, 1));
 
-        Assert.Equal("liar", Assert.Single(script.Charges).Peer.Value);
+        Assert.Equal("lying", Assert.Single(script.Charges).Peer.Value);
         Assert.Equal([12UL, 10UL], script.Rejected.Select(b => b.Number));
         script.Good(12);
         Assert.Contains(script.Promoted, b => b.Number == 11);
@@ -98,12 +98,12 @@ public sealed class RangeSyncLiarTests
     {
         Script script = WithForgeries();
         ProveLie(script);
-        int asked = script.Asked.Count(a => a.Peer.Value == "liar");
-        script.Peers("liar");
+        int asked = script.Asked.Count(a => a.Peer.Value == "lying");
+        script.Peers("lying");
         script.Wait(RangeSyncOptions.MisbehaviorCooldown - TimeSpan.FromTicks(1));
-        Assert.Equal(asked, script.Asked.Count(a => a.Peer.Value == "liar"));
+        Assert.Equal(asked, script.Asked.Count(a => a.Peer.Value == "lying"));
         script.Wait(TimeSpan.FromTicks(1));
-        Assert.True(script.Asked.Count(a => a.Peer.Value == "liar") > asked);
+        Assert.True(script.Asked.Count(a => a.Peer.Value == "lying") > asked);
     }
 
     [Fact]
@@ -113,10 +113,10 @@ public sealed class RangeSyncLiarTests
         ProveLie(script);
         ulong cursor = script.Status.Cursor!.Value;
         script.Rejected.Clear();
-        script.Reply(new FetchReply(0, new PeerKey("liar"), cursor - 1, FetchOutcome.Good, TestChain.Block(cursor - 1, 1)));
+        script.Reply(new FetchReply(0, new PeerKey("lying"), cursor - 1, FetchOutcome.Good, TestChain.Block(cursor - 1, 1)));
         Assert.Equal([cursor - 1], script.Rejected.Select(b => b.Number));
         Assert.Single(script.Charges);
-        script.Reply(new FetchReply(0, new PeerKey("liar"), cursor, FetchOutcome.Good, TestChain.Block(cursor)));
+        script.Reply(new FetchReply(0, new PeerKey("lying"), cursor, FetchOutcome.Good, TestChain.Block(cursor)));
         Assert.Contains(script.Promoted, b => b.Number == cursor);
     }
 
@@ -129,13 +129,13 @@ public sealed class RangeSyncLiarTests
             if (script.FindOpen(number) is not null) script.Good(number);
         }
 
-        int asked = script.Asked.Count(a => a.Peer.Value == "liar");
+        int asked = script.Asked.Count(a => a.Peer.Value == "lying");
         Assert.Equal(8, script.Rejected.Count);
-        script.Peers("liar");
+        script.Peers("lying");
         script.Wait(RangeSyncOptions.MismatchCooldown - TimeSpan.FromTicks(1));
-        Assert.Equal(asked, script.Asked.Count(a => a.Peer.Value == "liar"));
+        Assert.Equal(asked, script.Asked.Count(a => a.Peer.Value == "lying"));
         script.Wait(TimeSpan.FromTicks(1));
-        Assert.True(script.Asked.Count(a => a.Peer.Value == "liar") > asked);
+        Assert.True(script.Asked.Count(a => a.Peer.Value == "lying") > asked);
         Assert.Empty(script.Charges);
     }
 
@@ -148,12 +148,12 @@ public sealed class RangeSyncLiarTests
     public void Peer_that_resends_a_conflicting_block_gets_a_new_cooldown_and_at_most_one_penalty(
         TrustRank rank, int restSeconds, int charges)
     {
-        Script script = new Script(10, 12, rank).Peers(1, "honest").Good(12).Peers(1, "liar");
+        Script script = new Script(10, 12, rank).Peers(1, "honest").Good(12).Peers(1, "lying");
         for (int round = 0; round < 3; round++)
         {
-            script.Good(11, fork: 1, peer: "liar").Wait(TimeSpan.FromSeconds(restSeconds) - TimeSpan.FromTicks(1));
-            Assert.Null(script.FindOpen(11, "liar"));
-            for (int i = 0; i < 10 && script.FindOpen(11, "liar") is null; i++) script.Wait(TimeSpan.FromSeconds(10));
+            script.Good(11, fork: 1, peer: "lying").Wait(TimeSpan.FromSeconds(restSeconds) - TimeSpan.FromTicks(1));
+            Assert.Null(script.FindOpen(11, "lying"));
+            for (int i = 0; i < 10 && script.FindOpen(11, "lying") is null; i++) script.Wait(TimeSpan.FromSeconds(10));
         }
 
         Assert.Equal(charges, script.Charges.Count);
