@@ -15,7 +15,7 @@ public sealed partial class LogMessageTests
         Assert.DoesNotContain(ids.CountBy(static id => id), static id => id.Value > 1);
     }
 
-    /// <summary>The standard names are Reason, Node, ChainId, PeerId and RangeId.</summary>
+    /// <summary>The standard names are Reason, Node, ChainId, PeerId and RangeId. Chain is the name beside a ChainId.</summary>
     [Fact]
     public void Fields_have_no_synonyms() => Assert.DoesNotContain(Declarations(), static d => Synonym().IsMatch(d));
 
@@ -36,7 +36,7 @@ public sealed partial class LogMessageTests
     [GeneratedRegex(@"\[LoggerMessage\(.*?partial void [^;]+;", RegexOptions.Singleline)]
     private static partial Regex Declaration();
 
-    [GeneratedRegex(@"\{(?:Problem|Fault|Error|Failure|Cause|Why|NodeName|Chain|ChainName|Peer|Range)[}:]")]
+    [GeneratedRegex(@"\{(?:Problem|Fault|Error|Failure|Cause|Why|NodeName|Chain(?!\} \(\{ChainId)|ChainName|Peer|Range)[}:]")]
     private static partial Regex Synonym();
 
     [GeneratedRegex(@"\[LoggerMessage\(\s*(?:EventId = )?(\d+)")]
