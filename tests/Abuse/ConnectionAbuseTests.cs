@@ -165,7 +165,7 @@ public sealed class ConnectionAbuseTests(Target target) : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Thousands_of_connection_attempts_from_many_subnets_are_rejected_cheaply()
+    public async Task Server_still_serves_and_leaks_nothing_after_thousands_of_connects_from_many_subnets()
     {
         int let = 0;
         await ForEachAsync(Rounds.Of(3_000, 10_000), 32, async i =>

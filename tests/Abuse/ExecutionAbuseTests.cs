@@ -72,7 +72,7 @@ public sealed class ExecutionAbuseTests(Target target)
     }
 
     [Fact]
-    public async Task Many_identities_from_one_address_are_limited_to_the_per_host_slots()
+    public async Task Inbound_devp2p_peers_from_one_IP_address_are_capped_at_InboundPerHostMax()
     {
         List<RawDevp2pPeer> joined = [];
         for (int i = 0; i < 100; i++)

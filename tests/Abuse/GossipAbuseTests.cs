@@ -19,7 +19,7 @@ public sealed class GossipAbuseTests(Target target)
     private static CancellationToken Ct => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Idle_gossip_peers_in_all_slots_do_not_block_a_new_peer()
+    public async Task New_peer_is_accepted_when_idle_gossip_peers_hold_every_inbound_connection_slot()
     {
         using TempDirectory temp = new();
         IPEndPoint door = new(IPAddress.Loopback, FreePort.Find());

@@ -55,7 +55,7 @@ public sealed class HttpAbuseTests(GatewayTarget target) : IClassFixture<Gateway
     }
 
     [Fact]
-    public async Task Oversized_and_malformed_bodies_return_clear_errors_on_every_route()
+    public async Task Oversized_and_malformed_bodies_get_4xx_errors_and_mutated_bodies_never_cause_a_5xx()
     {
         using HttpClient admin = target.NewClient(target.Admin), reader = target.NewClient(target.Reader);
         string oversize = "{\"chain\":\"" + new string('x', 300_000) + "\"}";
@@ -142,7 +142,7 @@ public sealed class HttpAbuseTests(GatewayTarget target) : IClassFixture<Gateway
     }
 
     [Fact]
-    public async Task Large_unread_batches_stay_within_the_callers_quota()
+    public async Task Unread_RPC_batch_responses_block_neither_other_callers_nor_the_same_callers_cheap_calls()
     {
         string call(int i) => $$"""{"jsonrpc":"2.0","id":{{i}},"method":"eth_getBlockByNumber","params":["0x{{(i % GatewayTarget.Blocks) + 1:x}}",true]}""";
         string batch = $"[{string.Join(',', Enumerable.Range(0, 100).Select(call))}]";

@@ -78,7 +78,7 @@ public sealed class StreamAbuseTests(Target target)
     }
 
     [Fact]
-    public async Task Unread_responses_are_bounded_and_do_not_block_other_peers()
+    public async Task Peers_that_never_read_their_responses_do_not_block_other_peers()
     {
         List<RawLibp2pPeer> untrustedPeers = [];
         for (int s = 0; s < 16; s++)
@@ -116,7 +116,7 @@ public sealed class StreamAbuseTests(Target target)
     }
 
     [Fact]
-    public async Task Oversized_requests_are_dropped_unread()
+    public async Task Server_still_serves_and_leaks_nothing_after_oversized_requests()
     {
         byte[] body = new byte[60_000];
         ProcessStats peak = default;
@@ -143,7 +143,7 @@ public sealed class StreamAbuseTests(Target target)
     }
 
     [Fact]
-    public async Task Identities_of_one_address_share_its_rate_limit_without_affecting_other_peers()
+    public async Task Request_flood_from_many_peer_IDs_at_one_IP_address_does_not_block_other_peers()
     {
         List<RawLibp2pPeer> greedy = [];
         List<Task<long>> readings = [];

@@ -44,7 +44,7 @@ public sealed partial class DocumentationExampleTests
         minimum: 4, FindConfigErrors);
 
     [Fact]
-    public void Command_reference_lists_every_visible_command()
+    public void Command_reference_lists_every_visible_top_level_command()
     {
         string page = s_pages.Single(static p => p.Name == "cli.md").Text;
 
@@ -54,7 +54,7 @@ public sealed partial class DocumentationExampleTests
     }
 
     [Fact]
-    public void Checks_given_invalid_examples_report_errors()
+    public void Documentation_checkers_detect_invalid_commands_settings_and_configs()
     {
         Assert.NotEmpty(FindCommandErrors("nodes restart", isComplete: false));
         Assert.NotEmpty(FindCommandErrors("nodes pause --until", isComplete: false));

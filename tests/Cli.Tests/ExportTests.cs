@@ -23,7 +23,7 @@ public sealed class ExportTests : IDisposable
 
     /// <summary>Pages from different branches would produce a file that cannot be imported.</summary>
     [Fact]
-    public async Task Reorg_between_two_pages_aborts_the_export()
+    public async Task Reading_blocks_for_export_fails_if_a_reorg_happens_between_two_batches()
     {
         await using DataDirectory directory = DataDirectory.OpenWriter(_temp["data"], ChainIdentity.Of(Chain));
         await directory.Blocks.AppendAsync([.. Branch(1, 1, Last)], Token);

@@ -29,7 +29,7 @@ public sealed class GatewayProbeTests
     }
 
     [Fact]
-    public async Task Status_with_an_expired_certificate_reports_the_expiry_date()
+    public async Task Status_command_reports_the_expiry_date_of_an_expired_gateway_certificate()
     {
         using ECDsa key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         DateTimeOffset expiry = new(2020, 2, 3, 12, 0, 0, TimeSpan.Zero);

@@ -40,7 +40,7 @@ public sealed class HelpTests
     }
 
     [Fact]
-    public async Task Every_command_has_examples_that_parse()
+    public async Task Every_top_level_command_except_help_and_version_has_examples_that_parse()
     {
         RootCommand root = Program.CreateRoot();
         string[] small = ["help", "version"];

@@ -34,8 +34,9 @@ public sealed class JsonMergeTests
     [InlineData("{\n  \"b\": 2 // two\n}", "{\n  \"b\": 2, // two\n  \"a\": 1\n}")]
     [InlineData("{\n  \"b\": 2, /* x\n */ // two\n}", "{\n  \"b\": 2, /* x\n */ // two\n  \"a\": 1\n}")]
     [InlineData("{ \"a\": 7 /* seven */ }", "{ \"a\": 1 /* seven */ }")]
-    public void Member_is_added_or_replaced_and_the_rest_is_preserved(string text, string expected) => Assert.Equal(
-        expected, JsonMerge.Apply(Encoding.UTF8.GetBytes(text), new JsonObject { ["a"] = 1 }, static (_, _) => false));
+    public void JSON_property_is_added_or_replaced_and_comments_and_layout_are_preserved(string text, string expected) =>
+        Assert.Equal(
+            expected, JsonMerge.Apply(Encoding.UTF8.GetBytes(text), new JsonObject { ["a"] = 1 }, static (_, _) => false));
 
     [Fact]
     public void Node_is_appended_after_the_existing_nodes()

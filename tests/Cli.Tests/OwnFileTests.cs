@@ -88,7 +88,7 @@ public sealed class OwnFileTests : IDisposable
     }
 
     [Fact]
-    public async Task Full_disk_leaves_the_file_unchanged()
+    public async Task Saving_a_node_on_a_full_disk_fails_and_leaves_the_config_file_unchanged()
     {
         await using SmallDisk disk = await SmallDisk.MountAsync(_temp["etc"], 1);
         string file = _temp["etc/opsync.json"], page = Written.PadLeft(Environment.SystemPageSize);
@@ -100,7 +100,7 @@ public sealed class OwnFileTests : IDisposable
 
     /// <summary>The port cannot be read from the file, and another service may be using the default port.</summary>
     [Fact]
-    public async Task Mutating_request_is_not_sent_to_a_guessed_address_while_the_file_is_invalid_JSON()
+    public async Task Gateway_client_refuses_to_send_a_POST_while_the_local_config_file_is_invalid_JSON()
     {
         Assert.Null(LocalService.Of(Values()).ConfigError);
         await File.WriteAllTextAsync(Config, Written[..^5], Token);

@@ -23,7 +23,7 @@ public sealed class ParseErrorMessagesTests
         "See 'opsync sync --help'.")]
     [InlineData("version please", "Unrecognized command or argument 'please'.", "See 'opsync version --help'.")]
     [InlineData("quite-another-thing", "Unknown command 'quite-another-thing' for 'opsync'.", "See 'opsync --help'.")]
-    public void Command_line_error_is_reported_with_a_suggestion(string typed, params string[] expected) =>
+    public void Parse_error_points_to_help_and_suggests_a_similar_name_if_there_is_one(string typed, params string[] expected) =>
         Assert.Equal(expected, ParseErrorMessages.Format(Program.CreateRoot().Parse(typed.Split(' '))));
 
     [Fact]

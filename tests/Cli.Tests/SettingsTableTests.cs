@@ -35,7 +35,7 @@ public sealed class SettingsTableTests
     [InlineData("http.openRead", "--http-open-read", "OPSYNC_HTTP_OPEN_READ")]
     [InlineData("dataDir", "--data-dir", "OPSYNC_DATA_DIR")]
     [InlineData("memoryBudgetMib", "--memory-budget-mib", "OPSYNC_MEMORY_BUDGET_MIB")]
-    public void A_setting_has_a_flag_and_a_variable(string path, string flag, string variable)
+    public void Flag_and_environment_variable_names_are_derived_from_the_setting_path(string path, string flag, string variable)
     {
         Setting setting = SettingTable.Find(path)!;
 
@@ -82,7 +82,7 @@ public sealed class SettingsTableTests
     }
 
     [Fact]
-    public void Silo_uses_the_key_file_of_its_ordinal_and_never_creates_it()
+    public void Silo_with_a_key_directory_selects_the_key_file_by_the_ordinal_in_its_name()
     {
         SettingValues values = new();
         values.AddText("chains[0].network", "op-mainnet", "test");
@@ -104,7 +104,8 @@ public sealed class SettingsTableTests
     [InlineData("X-Api-Key: sécret", "", "line 1")]   // the HTTP client would reject this value
     [InlineData("\uFEFFX-Api-Key: k1", "X-Api-Key=k1", null)]
     [InlineData(null, "", "does not exist")]
-    public async Task Source_headers_are_read_from_a_file(string? content, string expected, string? fault)
+    public async Task Source_headers_file_is_parsed_and_an_invalid_line_is_reported_without_its_content(
+        string? content, string expected, string? fault)
     {
         using TempDirectory temp = new();
         if (content is not null) await File.WriteAllTextAsync(temp["headers"], content, TestContext.Current.CancellationToken);
@@ -159,7 +160,7 @@ public sealed class SettingsTableTests
     [InlineData("prod\r", "prod")]         // a Windows line ending
     [InlineData("\"a\" b \"c\"", "\"a\" b \"c\"")]
     [InlineData("\"", "\"")]
-    public void Environment_variables_are_unquoted_as_in_a_shell(string given, string expected)
+    public void Environment_variable_is_stripped_of_enclosing_quotes_and_a_trailing_CR(string given, string expected)
     {
         SettingValues values = new();
         values.AddEnvironment(new Dictionary<string, string> { ["OPSYNC_CLUSTER_ID"] = given, ["OPSYNC_P2P_KEY"] = given });
@@ -201,7 +202,7 @@ public sealed class SettingsTableTests
     }
 
     [Fact]
-    public void Later_settings_source_wins_and_unknown_settings_are_reported()
+    public void Flag_overrides_a_variable_and_a_misspelled_variable_or_invalid_value_is_reported()
     {
         SettingValues values = new();
         values.AddEnvironment(new Dictionary<string, string>

@@ -16,7 +16,7 @@ public sealed class StateImporterTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Import_interrupted_after_any_commit_completes_when_rerun()
+    public async Task Repeatedly_interrupted_state_import_stays_incomplete_until_a_rerun_finishes_it()
     {
         using TempDirectory temp = new();
         await DevnetStore.MakeAsync(temp.Path);
@@ -57,7 +57,7 @@ public sealed class StateImporterTests
     [InlineData("pages", null)]
     [InlineData("lost page", "HashedAccounts lacks")]
     [InlineData("lost code", "Bytecodes lacks the code")]
-    public async Task Op_reth_tables_produce_the_state_root_of_their_block(string what, string? fault)
+    public async Task Op_reth_table_dumps_import_to_the_state_root_unless_accounts_or_code_are_missing(string what, string? fault)
     {
         string Read(string table) => DevnetDump.Unpack(RepositoryRoot.Combine("tests", "Vectors", "op-reth", table + ".json.gz"));
         List<string> tables = [Read("HashedStorages"), Read("Bytecodes"), Read("HashedAccounts")];

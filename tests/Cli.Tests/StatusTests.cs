@@ -59,7 +59,7 @@ public sealed class StatusTests
     }
 
     [Fact]
-    public void Healthy_status_is_the_last_line() => Assert.Equal("Healthy.", Draw(80, Behind)[^1]);
+    public void Status_ends_with_Healthy_when_the_only_incident_is_a_notice() => Assert.Equal("Healthy.", Draw(80, Behind)[^1]);
 
     [Fact]
     public void Doctor_reports_the_services_problems_and_its_healthy_checks()
@@ -80,7 +80,7 @@ public sealed class StatusTests
     [InlineData(10, "opNode", 0, null)]
     [InlineData(10, "supernode", 60, null)]
     [InlineData(901, "opNode", 60, null)]
-    public void Doctor_reports_a_source_that_cannot_validate_cross_chain_messages(
+    public void Doctor_advises_an_op_supernode_for_an_op_node_source_only_once_interop_is_active(
         ulong chainId, string kind, int days, Severity? level)
     {
         (StatusJson status, NodeReport[] nodes) = Read();

@@ -69,7 +69,7 @@ public sealed class TextTableTests
     [InlineData(252, "4 min 12 s")]
     [InlineData(11_100, "3 h 5 min")]
     [InlineData(864_000, "10 days")]
-    public void Durations_are_formatted_as_on_the_dashboard(double seconds, string expected) =>
+    public void Duration_is_formatted_with_at_most_two_units(double seconds, string expected) =>
         Assert.Equal(expected, DisplayFormat.Duration(seconds));
 
     [Fact]

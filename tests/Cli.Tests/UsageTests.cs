@@ -92,7 +92,7 @@ public sealed class UsageTests
     }
 
     [Fact]
-    public async Task Every_command_accepts_comma_separated_lists()
+    public async Task Scope_and_listen_options_accept_comma_separated_lists_and_validate_each_item()
     {
         Opsync.Result token = await Opsync.RunAsync("token", "new", "--scope", "read,sync");
         Opsync.Result wrong = await Opsync.RunAsync("token", "new", "--scope", "read,write");
@@ -109,7 +109,7 @@ public sealed class UsageTests
     [InlineData("{ \"peers\": \"ONE, TWO/\" }")]
     [InlineData("{ \"peers\": [ \"ONE,TWO\" ] }")]
     [InlineData("{ \"peers\": [ \"ONE/\", \" TWO \" ] }")]
-    public void Settings_accept_lists_and_addresses_in_every_format(string chain)
+    public void List_settings_accept_strings_or_arrays_and_ignore_trailing_slashes_and_dots(string chain)
     {
         const string a = "/dns4/a.example/tcp/9222/p2p/16Uiu2HAmTF9Wt4qBDXoN5sYobrtJSSuxzy3GBS8hpyTvQ2HKkv2h",
             b = "/dnsaddr/b.example/p2p/16Uiu2HAmTF9Wt4qBDXoN5sYobrtJSSuxzy3GBS8hpyTvQ2HKkv2h";

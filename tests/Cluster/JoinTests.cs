@@ -62,7 +62,7 @@ public sealed class JoinTests(ClusterFixture fixture) : IDisposable
     }
 
     [Fact]
-    public async Task Silo_that_fails_to_start_leaves_the_cluster_gracefully()
+    public async Task Silo_that_fails_to_start_after_joining_marks_itself_dead_in_the_membership_table()
     {
         string connection = await MigrateAsync(), twice = $"/ip4/127.0.0.1/tcp/{FreePort.Find()}";
 

@@ -31,7 +31,7 @@ public sealed class LostSilosTests(ClusterFixture fixture)
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Last_of_three_silos_continues_alone_without_repeatedly_fetching_blocks()
+    public async Task Last_of_three_silos_takes_over_with_at_most_10_requests_per_block_during_failover()
     {
         await using Deployment deployment = await Deployment.StartAsync(
             fixture.Postgres, new SampleBlocks(Blocks), peers: 3, Silos, isFast: false);
@@ -57,7 +57,7 @@ public sealed class LostSilosTests(ClusterFixture fixture)
     }
 
     [Fact]
-    public async Task Rejoining_silo_does_not_delay_callers()
+    public async Task Gateway_callers_wait_at_most_10_seconds_while_a_silo_rejoins()
     {
         SampleBlocks blocks = new(Silos * 100);
         await using Deployment deployment = await Deployment.StartAsync(fixture.Postgres, blocks, peers: 1, Silos, isFast: false);

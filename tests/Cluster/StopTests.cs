@@ -15,7 +15,7 @@ public sealed class StopTests(ClusterFixture fixture)
     private const int AgainMax = 8;
 
     [Fact]
-    public async Task Stopped_process_stores_in_flight_blocks_and_the_next_process_does_not_refetch_them()
+    public async Task Process_restarted_after_SIGTERM_during_a_sync_refetches_at_most_8_blocks()
     {
         const int step = 300;
         int stops = Rounds.Of(2, 4), blocks = 1_250 * stops;   // enough blocks even if the stops come late

@@ -26,7 +26,7 @@ public sealed class SceneTests(Browser browser, Scenes scenes) : IClassFixture<S
     [InlineData("odd", "Unhealthy: 1 problem.", "[data-node=x]", "<img src=x onerror=alert(1)>")]
     [InlineData("old", "status is unavailable", "#nodes", "reth-1")]
     [InlineData("lost", "The connection is lost.", "#link-text", "no connection")]
-    public async Task Every_state_is_displayed_fits_the_viewport_and_has_enough_contrast(
+    public async Task Each_mocked_service_status_is_displayed_fits_the_viewport_and_has_enough_contrast(
         string scene, string verdict, string place, string text)
     {
         Skip.Unless(scenes.Address is not null, "'node' is not installed.");

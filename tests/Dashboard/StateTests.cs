@@ -225,7 +225,7 @@ public sealed class StateTests(Browser browser, DemoChain demo, StateTests.Idle 
     }
 
     [Fact]
-    public async Task Premature_requests_are_rejected_with_a_reason_and_an_address_can_be_blocked()
+    public async Task Target_and_state_forms_fail_without_a_safe_head_and_a_subnet_is_blocked_and_unblocked()
     {
         await using Tab tab = await browser.OpenAsync();
         await tab.Page.GotoAsync(idle.Address);
@@ -246,7 +246,7 @@ public sealed class StateTests(Browser browser, DemoChain demo, StateTests.Idle 
     }
 
     [Fact]
-    public async Task Everything_is_reachable_by_keyboard_with_visible_focus()
+    public async Task Range_can_be_posted_by_keyboard_alone_and_focus_returns_to_the_add_button()
     {
         await using Tab tab = await browser.OpenAsync();
         await tab.Page.GotoAsync(idle.Address);

@@ -9,5 +9,5 @@ namespace OpSync.Fuzz;
 public class GossipTests
 {
     [Fact]
-    public void Gossiped_block_mutated_agrees_with_the_slow_reader() => Fuzzer.Run(new GossipedBlockTarget());
+    public void Gossiped_block_mutated_agrees_with_the_reference_decoder() => Fuzzer.Run(new GossipedBlockTarget());
 }

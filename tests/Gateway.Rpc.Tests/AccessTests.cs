@@ -65,7 +65,8 @@ public sealed class AccessTests
     [Theory]
     [InlineData("Addr", "\"192.0.2.7\"", "IP address")]
     [InlineData("Subnet", V4Subnet, "subnet")]
-    public async Task Blocking_requires_the_admin_scope_and_a_valid_address_or_subnet(string kind, string right, string word)
+    public async Task Opp2p_block_and_unblock_require_the_admin_scope_and_a_valid_IP_address_or_subnet(
+        string kind, string right, string word)
     {
         await using RpcHost host = await RpcHost.StartAsync(Samples.Settings());
         string[] wrong =

@@ -72,7 +72,7 @@ public sealed class BlockTests(PlainHost plain) : IClassFixture<PlainHost>
     }
 
     [Fact]
-    public async Task Empty_chain_returns_null_for_blocks_and_an_error_for_the_head()
+    public async Task Empty_chain_returns_null_for_blocks_including_latest_and_an_error_for_eth_blockNumber()
     {
         foreach (string height in (string[])["0x5", "latest", "earliest"])
             Assert.Null(await plain.Host.ResultAsync(Chain, "eth_getBlockByNumber", $"[\"{height}\",true]"));
@@ -146,7 +146,7 @@ public sealed class BlockTests(PlainHost plain) : IClassFixture<PlainHost>
     }
 
     [Fact]
-    public async Task Rejected_payload_returns_an_error()
+    public async Task Posting_a_malformed_bad_hash_or_conflicting_payload_fails_but_a_duplicate_succeeds()
     {
         await using RpcHost host = await RpcHost.StartAsync(Samples.Settings());
         string changed = Samples.Post(3).Replace("\"gasUsed\":\"0x", "\"gasUsed\":\"0x1", StringComparison.Ordinal);
@@ -176,7 +176,7 @@ public sealed class BlockTests(PlainHost plain) : IClassFixture<PlainHost>
     }
 
     [Fact]
-    public async Task Anchor_block_and_its_ancestors_are_stored()
+    public async Task Untrusted_posted_blocks_are_served_if_they_are_an_anchor_or_its_ancestors()
     {
         await using RpcHost host = await RpcHost.StartAsync(Samples.Settings(trustPosts: false));
         await host.Grains.GetChain(Chain).PostAnchor(new Anchor(Samples.Facts(4).Id, TrustRank.Finalized));
@@ -189,7 +189,7 @@ public sealed class BlockTests(PlainHost plain) : IClassFixture<PlainHost>
     }
 
     [Fact]
-    public async Task Genesis_of_another_chain_is_rejected()
+    public async Task Posted_genesis_block_is_accepted_only_if_it_has_the_configured_genesis_hash()
     {
         await using RpcHost host = await RpcHost.StartAsync(Samples.Settings());
         ExecutionPayload payload =
@@ -206,7 +206,7 @@ public sealed class BlockTests(PlainHost plain) : IClassFixture<PlainHost>
     }
 
     [Fact]
-    public async Task Open_range_counts_as_syncing()
+    public async Task Eth_syncing_reports_the_first_and_last_block_of_an_open_sync_range()
     {
         await using RpcHost host = await RpcHost.StartAsync(Samples.Settings());
         RangePostResult posted = await host.Grains.GetChain(Chain)

@@ -58,7 +58,7 @@ public sealed class BlockTurnTests
 
     /// <summary>Blocks can be large, and there can be many calls.</summary>
     [Fact]
-    public async Task Block_is_not_read_before_a_slot_is_available()
+    public async Task Blocks_held_in_memory_by_concurrent_calls_never_outnumber_the_decode_slots()
     {
         const int places = 2;
         using World world = new(places);
@@ -80,7 +80,7 @@ public sealed class BlockTurnTests
 
     /// <summary>The sync status comes from the trusted source and uses the stored head only if it is newer.</summary>
     [Fact]
-    public async Task Caller_without_a_slot_gets_an_error_for_a_block_and_null_for_the_head()
+    public async Task With_all_decode_slots_taken_a_block_read_fails_as_busy_and_a_head_read_returns_null()
     {
         using World world = new(places: 1, timeout: TimeSpan.FromMilliseconds(1));
         world.Reader.Read = Page;

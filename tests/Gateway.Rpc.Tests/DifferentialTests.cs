@@ -46,7 +46,7 @@ public sealed class DifferentialTests : IAsyncDisposable
 
     [Theory]
     [MemberData(nameof(Numbers))]
-    public async Task Read_methods_equal_the_reference_or_fail(int number)
+    public async Task Read_methods_match_a_reference_node_or_return_an_expected_error_under_random_faults(int number)
     {
         Random random = Seeds.Create(number);
         ScriptProvider(new Random(random.Next()));

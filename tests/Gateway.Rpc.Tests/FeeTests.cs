@@ -46,7 +46,7 @@ public sealed class FeeTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Unavailable_fee_history_returns_a_specific_error()
+    public async Task Eth_feeHistory_has_distinct_errors_for_missing_receipts_a_future_block_and_bad_parameters()
     {
         _host.Client.Method = static method =>
             method == "eth_getBlockReceipts" ? "\"error\":{\"code\":-32000,\"message\":\"pruned\"}" : null;

@@ -41,7 +41,7 @@ public sealed class LogCatchUpTests : IAsyncDisposable
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task No_log_is_missed_while_execution_clients_are_unavailable(bool isReplaced)
+    public async Task Log_filter_catches_up_on_all_canonical_logs_after_receipts_were_unavailable(bool isReplaced)
     {
         await _host.StartAsync(5);
         string filter = await _host.NewFilterAsync(Query);
@@ -62,7 +62,7 @@ public sealed class LogCatchUpTests : IAsyncDisposable
 
     /// <summary>More heads arrive before the filter's first poll than the head buffer retains.</summary>
     [Fact]
-    public async Task Filter_that_has_not_been_polled_yet_misses_no_log()
+    public async Task Log_filter_first_polled_after_600_new_blocks_returns_all_their_logs()
     {
         await _host.StartAsync(5);
         string filter = await _host.NewFilterAsync(Query);

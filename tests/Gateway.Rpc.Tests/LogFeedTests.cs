@@ -113,7 +113,7 @@ public sealed class LogFeedTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Logs_that_exceed_the_response_budget_are_returned_by_the_next_poll()
+    public async Task Filter_poll_that_fails_for_lack_of_response_memory_loses_no_logs()
     {
         const long room = 1 << 20;
         await _host.StartAsync(

@@ -59,7 +59,7 @@ public sealed class MemoryTests
     }
 
     [Fact]
-    public async Task Unfinished_bodies_exhaust_their_callers_budget_but_small_and_other_requests_succeed()
+    public async Task Unfinished_request_bodies_block_neither_the_callers_small_requests_nor_other_callers()
     {
         RpcLimits limits =
             new() { BodiesBytesMax = 256 << 10, CallerBodiesBytesMax = 128 << 10, BodyTimeout = TimeSpan.FromSeconds(3) };
@@ -94,7 +94,7 @@ public sealed class MemoryTests
     [InlineData(100)]
     [InlineData(9_000)]
     [InlineData(200_000)]
-    public async Task Output_that_exceeds_the_budget_is_measured_and_written_once_memory_is_available(int length)
+    public async Task Response_buffer_over_budget_reports_the_required_size_and_succeeds_once_it_is_reserved(int length)
     {
         CallerBudget budget = new(2 << 20, 2 << 20);
         Caller caller = new(1);

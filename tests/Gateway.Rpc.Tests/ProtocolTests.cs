@@ -68,7 +68,7 @@ public sealed class ProtocolTests(PlainHost plain) : IClassFixture<PlainHost>
     [Theory]
     [InlineData("""{"jsonrpc":"2.0","method":"eth_chainId"}""")]
     [InlineData("""[{"jsonrpc":"2.0","method":"eth_chainId"},{"jsonrpc":"2.0","method":"nothing"}]""")]
-    public async Task Notifications_get_no_response(string body)
+    public async Task Requests_without_an_id_get_204_and_an_empty_body(string body)
     {
         Assert.Equal((HttpStatusCode.NoContent, ""), await plain.Host.SendAsync(Chain, body));
     }
@@ -86,7 +86,7 @@ public sealed class ProtocolTests(PlainHost plain) : IClassFixture<PlainHost>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Large_body_is_rejected_unless_the_caller_has_the_admin_scope(bool chunked)
+    public async Task Body_above_the_size_limit_gets_413_and_admin_callers_have_a_higher_limit(bool chunked)
     {
         RpcLimits limits = new() { BodyBytesMax = 1_000, PostBodyBytesMax = 5_000 };
         await using RpcHost host = await RpcHost.StartAsync(Samples.Settings(limits: limits));
@@ -118,7 +118,7 @@ public sealed class ProtocolTests(PlainHost plain) : IClassFixture<PlainHost>
     [InlineData(3_000)]
     [InlineData(20_000)]
     [InlineData(100_000)]
-    public async Task Full_block_above_the_response_limit_is_an_error_but_its_hash_only_form_succeeds(int limit)
+    public async Task Full_block_above_the_response_limit_fails_and_succeeds_with_transaction_hashes_if_it_fits(int limit)
     {
         RealBlock block = RealBlock.Load("op-sepolia-26207962");
         await using RpcHost host = await RpcHost.StartAsync(new GatewaySettings
@@ -163,7 +163,7 @@ public sealed class ProtocolTests(PlainHost plain) : IClassFixture<PlainHost>
     [InlineData("optimism_version", "[]")]
     [InlineData("optimism_syncStatus", "[]")]
     [InlineData("opp2p_peers", "[false]")]
-    public async Task Response_never_contains_a_null_error(string method, string parameters)
+    public async Task Response_never_has_an_error_field_with_the_value_null(string method, string parameters)
     {
         string call = $$"""{"jsonrpc":"2.0","id":1,"method":"{{method}}","params":{{parameters}}}""";
         foreach (string body in (string[])[call, $"[{call},{call}]"])

@@ -23,11 +23,11 @@ public sealed class ReaderTests : IAsyncDisposable
 
     /// <summary>Some clients parse an ID as a number.</summary>
     [Fact]
-    public void Ids_have_no_leading_zero() =>
+    public void Filter_and_subscription_ids_are_32_hex_digits_without_a_leading_zero() =>
         Assert.All(Enumerable.Range(0, 1_000), static _ => Assert.Matches("^0x[1-9a-f][0-9a-f]{31}$", SecretId.New()));
 
     [Fact]
-    public async Task Receipts_of_a_block_that_is_still_executing_are_awaited()
+    public async Task Receipts_of_the_latest_block_are_requested_again_when_the_client_first_returns_null()
     {
         int asked = 0;
         _host.Client.Receipts = hash => Interlocked.Increment(ref asked) > 1 ? s_chain.FindReceipts(hash) : null;
@@ -66,7 +66,7 @@ public sealed class ReaderTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Small_call_does_not_wait_behind_a_search_on_its_socket()
+    public async Task Pending_eth_getLogs_does_not_delay_another_call_on_the_same_WebSocket()
     {
         TaskCompletionSource<LogCandidateBlocks> found = new(TaskCreationOptions.RunContinuationsAsynchronously);
         IReceiptReaderGrain slow = StubProxy.Of<IReceiptReaderGrain>((_, _) => found.Task);
@@ -80,7 +80,7 @@ public sealed class ReaderTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Lookups_of_unknown_hashes_are_limited_to_five_upstream_requests_per_second()
+    public async Task Upstream_lookups_of_unknown_transactions_are_limited_to_5_per_second_after_a_burst_of_1000()
     {
         FakeTime time = new();
         int asked = 0;

@@ -29,7 +29,7 @@ public sealed class ReceiptTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Receipts_match_the_clients_and_are_requested_once()
+    public async Task Receipts_equal_those_of_the_execution_client_and_are_fetched_from_it_once_per_block()
     {
         int calls = 0;
         await using Client client = new(Chain, static _ => null)
@@ -91,7 +91,7 @@ public sealed class ReceiptTests
     }
 
     [Fact]
-    public async Task Block_responses_do_not_wait_for_a_slow_client()
+    public async Task Block_is_served_with_deposit_nonce_0_when_the_execution_client_delays_its_receipts()
     {
         int calls = 0;
         using ManualResetEventSlim hasTime = new();
@@ -118,7 +118,7 @@ public sealed class ReceiptTests
     [Theory]
     [InlineData(3)]
     [InlineData(60)]
-    public async Task Request_with_no_time_left_to_fetch_a_nonce_gets_a_retryable_error(int waited)
+    public async Task Request_with_no_time_left_to_fetch_deposit_nonces_gets_a_retryable_error(int waited)
     {
         using ManualResetEventSlim hasTime = new();
         await using Client client = new(Chain, static _ => null)
@@ -200,7 +200,7 @@ public sealed class ReceiptTests
     }
 
     [Fact]
-    public async Task Log_search_that_times_out_at_the_provider_suggests_a_shorter_range()
+    public async Task Eth_getLogs_cut_short_by_persistent_429s_from_the_provider_suggests_a_shorter_range()
     {
         await using Client client = new(Chain, static _ => null)
         {
@@ -229,7 +229,7 @@ public sealed class ReceiptTests
     }
 
     [Fact]
-    public async Task Endpoint_that_serves_receipts_in_an_unknown_format_is_not_penalized()
+    public async Task Receipts_that_do_not_match_the_block_are_an_error_without_a_cooldown_for_the_endpoint()
     {
         byte[] wrong = System.Text.Encoding.UTF8.GetBytes(
             System.Text.Encoding.UTF8.GetString(s_chain.FindReceipts(s_chain.Blocks[6].Facts.Hash.ToString())!)
@@ -247,7 +247,7 @@ public sealed class ReceiptTests
 
     /// <summary>Gateways of the last release treat omitted receipts as unavailable. Current gateways request the rest.</summary>
     [Fact]
-    public async Task Receipts_of_large_blocks_are_paged_only_for_callers_that_request_pages()
+    public async Task Receipt_grain_ReadPart_omits_receipts_beyond_its_size_limit_and_Read_returns_them_all()
     {
         await using RpcHost host = await RpcHost.StartAsync(new GatewaySettings { Chains = [RpcHost.Chain(s_chain.Spec)] });
         await s_chain.StoreAsync(host.Directory.Blocks, Token);

@@ -31,7 +31,7 @@ public sealed class SourceTests
     }
 
     [Fact]
-    public async Task Op_node_status_is_forwarded_with_the_newer_local_head()
+    public async Task Sync_status_is_the_op_nodes_with_unsafe_l2_replaced_by_the_stored_head_if_that_is_newer()
     {
         FakeHeads heads = new(Chain);
         await using RpcHost host = await RpcHost.StartAsync(Samples.Settings(), over: heads.Over);
@@ -82,7 +82,7 @@ public sealed class SourceTests
     [Theory]
     [InlineData("safe", 4)]
     [InlineData("finalized", 2)]
-    public async Task Missing_or_conflicting_safe_block_is_an_error_that_cannot_be_mistaken_for_not_found(
+    public async Task Error_for_a_missing_or_conflicting_safe_or_finalized_block_avoids_the_phrase_not_found(
         string tag, ulong number)
     {
         FakeHeads heads = new(Chain);
@@ -150,7 +150,7 @@ public sealed class SourceTests
     [Theory]
     [InlineData(SourceKind.Execution)]
     [InlineData(SourceKind.Supernode)]
-    public async Task Configured_source_and_its_credentials_are_offered_to_a_chain_without_one(SourceKind kind)
+    public async Task Gateway_sends_its_configured_trusted_source_and_credentials_to_a_head_grain_without_one(SourceKind kind)
     {
         TrustedSourceSettings source =
             new(new Uri("http://ops:p%40ss@node.example:9545/key"), kind) { Headers = [("X-Api-Key", "k1")] };

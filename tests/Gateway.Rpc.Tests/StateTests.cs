@@ -46,7 +46,7 @@ public sealed class StateTests(StateHost shared) : IClassFixture<StateHost>
     }
 
     [Fact]
-    public async Task Code_matches_the_dump()
+    public async Task Eth_getCode_matches_the_code_hashes_of_the_state_dump_and_is_empty_for_an_absent_account()
     {
         JsonNode[] contracts =
         [
@@ -74,7 +74,8 @@ public sealed class StateTests(StateHost shared) : IClassFixture<StateHost>
     [InlineData("{}", "either a blockNumber or")]
     [InlineData("\"pending\"", "pending block is not supported")]
     [InlineData("\"soon\"", "must be a block number")]
-    public async Task Block_without_a_state_is_rejected_and_the_error_lists_the_available_states(string block, string text)
+    public async Task Eth_getBalance_at_an_invalid_block_or_one_without_stored_state_fails_with_the_reason(
+        string block, string text)
     {
         (_, string message) = await shared.Host.ErrorAsync(DevnetBlocks.ChainId, "eth_getBalance", $"[{Absent},{block}]");
         Assert.Contains(text, message, StringComparison.Ordinal);

@@ -46,7 +46,8 @@ public sealed class UnavailableDataTests : IAsyncDisposable
     [Theory]
     [InlineData("eth_getTransactionReceipt", 503)]
     [InlineData("eth_getTransactionByHash", 429)]
-    public async Task Old_transaction_while_the_endpoint_fails_is_an_uncached_error(string method, int status)
+    public async Task Lookup_of_an_old_transaction_fails_while_the_RPC_endpoint_fails_and_succeeds_afterwards(
+        string method, int status)
     {
         string parameters = Report(inBlock: 3);
         await _host.StartAsync(Last, s_shortScan);
@@ -80,7 +81,7 @@ public sealed class UnavailableDataTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Cached_absence_of_a_transaction_ends_when_the_chain_outgrows_the_scan()
+    public async Task Transaction_cached_as_not_found_is_found_once_its_block_is_older_than_the_scanned_blocks()
     {
         string parameters = Report(inBlock: 10);
         await _host.StartAsync(5, s_shortScan);
@@ -91,7 +92,7 @@ public sealed class UnavailableDataTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Transaction_in_a_gap_without_an_endpoint_is_an_uncached_error()
+    public async Task Without_an_RPC_endpoint_a_transaction_in_a_block_gap_is_an_error_until_the_gap_is_filled()
     {
         await using RpcHost host = await RpcHost.StartAsync(new GatewaySettings { Chains = [RpcHost.Chain(s_chain.Spec)] });
         await s_chain.StoreAsync(host.Directory.Blocks, Token, ..5);
@@ -103,7 +104,7 @@ public sealed class UnavailableDataTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Batch_of_old_receipts_checks_each_block_once()
+    public async Task Batch_of_old_transaction_receipts_reads_the_trust_rank_at_most_once_per_block()
     {
         JsonNode[] transactions =
             [.. ((ulong[])[3, 4]).Select(static n => JsonNode.Parse(s_chain.BlockJsonAt(n, isFull: true))!["transactions"]![1]!)];
@@ -127,7 +128,7 @@ public sealed class UnavailableDataTests : IAsyncDisposable
 
     /// <summary>A silo of release 3a1ee15b returns null both for an unknown transaction and after a failed call.</summary>
     [Fact]
-    public async Task Ambiguous_response_of_an_older_silo_is_an_error()
+    public async Task Null_transaction_lookup_result_from_an_older_silo_is_an_error_instead_of_not_found()
     {
         IReceiptReaderGrain older = StubProxy.Of<IReceiptReaderGrain>(static (_, _) => Task.FromResult<Hash32?>(null));
         await _host.StartAsync(Last, s_shortScan, grains => StubProxy.Over(
@@ -136,7 +137,7 @@ public sealed class UnavailableDataTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Filter_keys_ignore_case_and_a_block_hash_excludes_a_range()
+    public async Task Eth_getLogs_field_names_ignore_case_and_blockHash_together_with_toBlock_is_rejected()
     {
         await _host.StartAsync(Last);
         Hash32 hash = s_chain.Blocks[2].Facts.Hash;
@@ -162,7 +163,7 @@ public sealed class UnavailableDataTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Too_many_logs_error_has_the_phrase_that_mud_matches()
+    public async Task Too_many_logs_error_contains_query_exceeds_max_results_for_the_MUD_framework()
     {
         await _host.StartAsync(Last, new RpcLimits { LogsMax = 1 });
         (_, string message) = await _host.Rpc.ErrorAsync(Chain, "eth_getLogs", """[{"fromBlock":"0x1"}]""");
@@ -207,7 +208,7 @@ public sealed class UnavailableDataTests : IAsyncDisposable
     [Theory]
     [InlineData("finalized", 3)]
     [InlineData("safe", 6)]
-    public async Task Tagged_block_that_is_not_stored_is_fetched_on_demand(string tag, int number)
+    public async Task Pruned_safe_or_finalized_block_is_fetched_on_demand_when_requested_by_tag(string tag, int number)
     {
         await _host.StartAsync(Last);
         await _host.PruneAsync(10);
@@ -226,7 +227,7 @@ public sealed class UnavailableDataTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Logs_of_a_tag_that_contradicts_the_stored_block_are_an_error()
+    public async Task Eth_getLogs_up_to_finalized_fails_when_the_finalized_head_differs_from_the_stored_block()
     {
         await _host.StartAsync(Last);
         Head other = new(new L2BlockRef(Samples.Facts(3).Id, default, 0, null, 0), HeadSource.TrustedSource, default);

@@ -90,7 +90,7 @@ public sealed class AbuseTests
     }
 
     [Fact]
-    public async Task Limits_are_hot_reloaded()
+    public async Task Body_size_memory_budget_and_connection_limits_are_hot_reloaded()
     {
         await using TestGateway door = await TestGateway.OpenAsync(
             new GatewayLimits { BodyBytesMax = 1_024, BlockBytesMax = 16 << 20 });

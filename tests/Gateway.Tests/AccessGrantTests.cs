@@ -11,7 +11,7 @@ public sealed class AccessGrantTests
     private static readonly GatewaySettings s_settings = new() { Chains = [], Tokens = [s_token], JwtSecret = Secret(1) };
 
     [Fact]
-    public void Token_stays_valid_when_renamed_or_widened_but_not_when_narrowed_or_rotated()
+    public void Access_grant_survives_a_token_rename_or_added_scope_but_not_a_removed_scope_or_rotation()
     {
         AccessGrant grant = new(s_token.Scopes, s_token, s_settings);
         GatewayToken[] edits =

@@ -50,7 +50,7 @@ public sealed class BlockLoaderTests : IDisposable
     }
 
     [Fact]
-    public async Task Unusually_large_block_is_read_again_once_memory_is_available()
+    public async Task Block_larger_than_its_reservation_is_dropped_and_read_again_once_memory_is_available()
     {
         Assert.True(_budget.TryTake(new Caller(1), 1 << 20));
         int reads = 0;

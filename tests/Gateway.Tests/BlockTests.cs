@@ -113,7 +113,7 @@ public sealed class BlockTests
     }
 
     [Fact]
-    public async Task A_stream_has_every_block_in_order_and_ends_at_the_first_gap()
+    public async Task Block_stream_returns_blocks_in_order_as_SSZ_JSON_or_archive_and_ends_at_the_first_gap()
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         await door.FillAsync(1, 300);
@@ -186,7 +186,7 @@ public sealed class BlockTests
     }
 
     [Fact]
-    public async Task Blocks_that_conflict_with_a_callers_anchor_are_not_served_for_it_even_after_a_restart()
+    public async Task Range_whose_anchor_conflicts_with_stored_blocks_returns_409_on_reads_even_after_a_restart()
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         await door.World.AddAsync(ScriptedPeer.Honest("honest"));
@@ -215,7 +215,7 @@ public sealed class BlockTests
 
     [Long]
     [Fact]
-    public async Task Ten_followers_cause_one_download_and_a_slow_one_delays_no_other()
+    public async Task Ten_live_block_streams_share_one_download_and_a_slow_reader_does_not_block_the_rest()
     {
         // The budget is small enough that the slow follower could hold all of it without a per-caller share.
         GatewayLimits limits = new() { BlockBytesMax = 6 << 20, CallerBlockBytesMax = 6 << 20 };

@@ -19,7 +19,8 @@ public sealed class BrowserTests
     [InlineData(Wallet, Other, null)]
     [InlineData("*", Other, "*")]
     [InlineData(null, Wallet, null)]
-    public async Task Cross_origin_request_is_allowed_only_for_configured_origins(string? named, string origin, string? allowed)
+    public async Task CORS_headers_are_sent_only_to_configured_origins_including_on_error_responses(
+        string? named, string origin, string? allowed)
     {
         await using TestGateway door = await TestGateway.OpenAsync(cors: named is null ? null : [named]);
         using HttpClient anonymous = door.NewClient();
@@ -50,7 +51,7 @@ public sealed class BrowserTests
     }
 
     [Fact]
-    public async Task Configured_origin_without_a_token_has_read_only_access()
+    public async Task With_no_tokens_configured_an_allowed_origin_can_only_read_and_other_origins_get_401()
     {
         await using TestGateway door = await TestGateway.OpenAsync(tokens: false, cors: [Wallet]);
         using HttpClient named = Page(door, Wallet), other = Page(door, Other), local = door.NewClient();

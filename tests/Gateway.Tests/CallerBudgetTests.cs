@@ -73,7 +73,7 @@ public sealed class CallerBudgetTests
     }
 
     [Fact]
-    public async Task Small_requests_succeed_while_a_large_one_waits_and_released_leases_leave_no_state()
+    public async Task Small_reservation_succeeds_while_a_large_one_waits_and_usage_returns_to_zero()
     {
         CallerBudget bytes = new(10, 8);
         Assert.True(bytes.TryTake(s_greedy, 8));
@@ -109,7 +109,7 @@ public sealed class CallerBudgetTests
     }
 
     [Fact]
-    public void Addresses_in_one_IPv6_subnet_count_as_one_caller()
+    public void Addresses_in_one_IPv6_subnet_are_one_caller_as_are_an_IPv4_address_and_its_mapped_form()
     {
         Assert.Equal(Of("2001:db8::1"), Of("2001:db8::ffff:1"));
         Assert.NotEqual(Of("2001:db8::1"), Of("2001:db8:0:1::1"));

@@ -100,7 +100,7 @@ public sealed class ChainAndPeerTests
 
     /// <summary>A chunked body has no Content-Length. Ignoring it would block the peer permanently.</summary>
     [Fact]
-    public async Task Block_duration_in_a_chunked_body_is_rejected()
+    public async Task Blocking_a_peer_rejects_a_duration_in_a_chunked_body_and_accepts_an_empty_object()
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         using HttpRequestMessage request = new(HttpMethod.Post, $"/v1/peers/{PeerId}/block");
@@ -148,7 +148,7 @@ public sealed class ChainAndPeerTests
     }
 
     [Fact]
-    public async Task Blocked_unknown_peer_is_listed_and_can_be_unblocked_after_a_restart()
+    public async Task Blocked_unknown_peer_stays_blocked_after_a_restart_and_can_be_unblocked()
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         await door.PostAsync($"/v1/peers/{PeerId}/unblock", "", HttpStatusCode.NotFound);
@@ -204,7 +204,7 @@ public sealed class ChainAndPeerTests
     }
 
     [Fact]
-    public async Task Probes_fail_while_the_silo_is_down_and_pass_after_it_restarts()
+    public async Task Health_probes_return_503_while_the_silo_is_down_and_readyz_passes_after_it_restarts()
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         await door.GetAsync("/readyz");
@@ -225,7 +225,7 @@ public sealed class ChainAndPeerTests
     }
 
     [Fact]
-    public async Task The_api_document_has_every_route_with_its_scope()
+    public async Task OpenAPI_document_lists_the_main_routes_and_the_scope_for_posting_a_range()
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         JsonNode document = await door.GetAsync("/openapi/v1.json");

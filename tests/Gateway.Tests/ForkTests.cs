@@ -19,7 +19,7 @@ public sealed class ForkTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Streams_and_subscribers_get_the_new_branch_from_its_first_height()
+    public async Task After_a_reorg_block_streams_and_newHeads_send_the_new_branch_from_the_fork_point()
     {
         ScriptedPeer old = ScriptedPeer.Honest("old");
         await using TestGateway door = await OpenAsync(old);
@@ -43,7 +43,7 @@ public sealed class ForkTests
 
     /// <summary>An operator has anchored a block below the tip, and no block above it has arrived yet.</summary>
     [Fact]
-    public async Task Reorg_to_a_lower_height_is_reported_immediately()
+    public async Task Reorg_to_a_shorter_branch_reaches_streams_and_newHeads_without_a_further_block()
     {
         await using TestGateway door = await OpenAsync(ScriptedPeer.Honest("old"));
         using SocketClient client = await SocketClient.OpenAsync(door);

@@ -82,7 +82,7 @@ public sealed class HeadTests
     [Theory]
     [InlineData("json")]
     [InlineData("header")]
-    public async Task Followed_JSON_lines_stream_announces_a_reorg_and_resends_from_its_first_height(string format)
+    public async Task Live_JSON_block_stream_announces_a_reorg_and_sends_the_new_branch_from_the_fork_point(string format)
     {
         FakeChainTip tip = new();
         tip.Grow(299, 303);
@@ -136,7 +136,7 @@ public sealed class HeadTests
     }
 
     [Fact]
-    public async Task Range_without_a_last_block_extends_to_the_latest_block()
+    public async Task Range_posted_without_a_last_block_reaches_the_chain_grain_with_ulong_MaxValue_as_last()
     {
         RangePost? posted = null;
         await using TestGateway door = await TestGateway.OpenAsync(grains: inner => StubProxy.Over(inner, (method, _) =>

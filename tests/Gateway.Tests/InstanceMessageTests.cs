@@ -10,7 +10,7 @@ namespace OpSync.Gateway.Tests;
 public sealed class InstanceMessageTests
 {
     [Fact]
-    public async Task Message_with_missing_or_null_members_is_a_bad_request()
+    public async Task HA_pair_or_rolling_restart_message_with_missing_or_null_JSON_fields_returns_400()
     {
         await using TestGateway gateway = await TestGateway.OpenAsync();
         const string rest = """ "run":"x","told":[],"verdict":"" """, turn = """ "turn":{"out":[],"alone":[]} """;

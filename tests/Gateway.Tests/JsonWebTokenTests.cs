@@ -119,7 +119,7 @@ public sealed class JsonWebTokenTests
 
     /// <summary>The client that shares the file was reinstalled. The old secret may be compromised.</summary>
     [Fact]
-    public void Rotated_secret_replaces_the_old_one()
+    public void Registry_created_with_a_new_JWT_secret_rejects_JWTs_signed_with_the_old_one()
     {
         FakeTime time = new();
         JwtSecret next = new(Enumerable.Repeat((byte)9, 32).ToArray());

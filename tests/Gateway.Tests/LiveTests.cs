@@ -86,7 +86,7 @@ public sealed class LiveTests
     }
 
     [Fact]
-    public async Task Event_id_of_another_feed_is_ignored()
+    public async Task Event_id_of_the_service_feed_is_not_a_valid_cursor_for_a_chain_feed()
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         LiveFeeds feeds = door.Services.GetRequiredService<LiveFeeds>();
@@ -114,7 +114,7 @@ public sealed class LiveTests
     }
 
     [Fact]
-    public async Task Latest_reorg_is_sent_as_an_event_and_the_head_lag_is_not()
+    public async Task New_subscriber_gets_the_latest_reorg_and_a_chain_event_without_the_lag_field()
     {
         FakeChainTip tip = new();
         tip.Grow(299, 303);
@@ -129,7 +129,7 @@ public sealed class LiveTests
 
     [Long]
     [Fact]
-    public async Task Thousand_idle_subscribers_use_little_memory_and_one_above_the_limit_is_rejected()
+    public async Task Thousand_idle_subscribers_use_at_most_200_MiB_and_one_above_the_limit_gets_429()
     {
         GatewayLimits limits = new() { CallerSubscribersMax = 1_000, TokenRate = 100_000 };
         await using TestGateway door = await TestGateway.OpenAsync(limits);
@@ -180,7 +180,7 @@ public sealed class LiveTests
     }
 
     [Fact]
-    public void Removal_event_is_recorded_once_and_evicted_first()
+    public void Event_log_records_a_removal_once_and_evicts_it_before_existing_entities()
     {
         LiveLog log = new("e", keysMax: 3);
         foreach (string key in new[] { "peer/a", "peer/b", "range/c" }) log.Set(key, "t", "1"u8.ToArray());
@@ -233,7 +233,7 @@ public sealed class LiveTests
     }
 
     [Fact]
-    public void Only_an_actual_change_wakes_waiters()
+    public void Event_log_wakes_waiters_only_when_a_value_changes()
     {
         LiveLog log = new("e", keysMax: 3);
         log.Set("a", "t", "1"u8.ToArray());

@@ -60,7 +60,7 @@ public sealed class MetricsTests
     }
 
     [Fact]
-    public async Task Metrics_label_nodes_by_name_until_removed_and_problems_by_code()
+    public async Task Metrics_show_an_unreachable_node_and_its_problem_code_and_omit_the_node_after_removal()
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         await door.PostAsync(
@@ -83,7 +83,7 @@ public sealed class MetricsTests
     [InlineData("")]
     // as sent by Prometheus 3
     [InlineData("application/openmetrics-text;version=1.0.0;escaping=allow-utf-8;q=0.6,text/plain;version=1.0.0;escaping=allow-utf-8;q=0.4,*/*;q=0.2")]
-    public async Task Counters_gauges_and_histograms_are_exported_in_one_format_for_every_scraper(string accept)
+    public async Task Metrics_use_the_Prometheus_text_format_even_if_the_scraper_prefers_OpenMetrics(string accept)
     {
         await using ServiceProvider services = new ServiceCollection().BuildServiceProvider();
         using PrometheusScrape scrape = new(services);
@@ -109,7 +109,7 @@ public sealed class MetricsTests
     }
 
     [Fact]
-    public async Task Series_stay_within_their_limit_and_have_no_per_silo_labels()
+    public async Task Excess_series_merge_into_an_overflow_series_and_Orleans_metrics_drop_per_silo_labels()
     {
         await using ServiceProvider services = new ServiceCollection().BuildServiceProvider();
         using PrometheusScrape scrape = new(services);

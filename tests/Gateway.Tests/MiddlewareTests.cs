@@ -58,7 +58,8 @@ public sealed class MiddlewareTests
     [InlineData("GET", false, false, null)]
     [InlineData("POST", true, false, null)]
     [InlineData("POST", true, true, "Audit: local caller () called POST /v1/some admin_one opp2p_two: 200")]
-    public async Task Only_mutating_requests_are_logged(string method, bool isRpc, bool changed, string? line)
+    public async Task Audit_log_records_only_mutating_REST_requests_and_JSON_RPC_calls(
+        string method, bool isRpc, bool changed, string? line)
     {
         Lines<AuditLog> log = new();
         DefaultHttpContext context = new();

@@ -20,7 +20,7 @@ public sealed class MistakeTests
     [InlineData("OPTIONS", "/v1/ranges", null, 405, "method-not-allowed")]
     [InlineData("POST", "/v1/ranges", "text/plain", 415, "unsupported-media-type")]
     [InlineData("GET", "/openapi/v2.json", null, 404, "no-such-route")]
-    public async Task Unroutable_request_gets_the_same_error_for_every_caller(
+    public async Task Wrong_route_method_or_media_type_gets_the_same_error_with_any_token_or_none(
         string method, string path, string? type, int status, string code)
     {
         TestGateway door = await SharedTestGateway.GetAsync();
@@ -98,7 +98,7 @@ public sealed class MistakeTests
     }
 
     [Fact]
-    public async Task Block_duration_in_the_body_is_rejected_instead_of_blocking_permanently()
+    public async Task Blocking_a_peer_with_the_duration_in_the_body_or_an_invalid_peer_id_returns_400()
     {
         TestGateway door = await SharedTestGateway.GetAsync();
         Assert.Equal(
@@ -110,7 +110,7 @@ public sealed class MistakeTests
     }
 
     [Fact]
-    public async Task Peer_known_only_from_a_block_has_its_initial_state_after_unblocking()
+    public async Task Unknown_peer_that_is_blocked_and_then_unblocked_reports_that_no_address_is_known()
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         await door.PostAsync($"/v1/peers/{PeerId}/block", "", HttpStatusCode.OK);
@@ -123,7 +123,7 @@ public sealed class MistakeTests
     }
 
     [Fact]
-    public async Task Stream_with_an_invalid_or_missing_first_block_is_an_error()
+    public async Task Block_stream_returns_400_for_an_invalid_start_height_and_404_for_one_not_stored()
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         await door.FillAsync(1, 3);
@@ -158,7 +158,7 @@ public sealed class MistakeTests
     }
 
     [Fact]
-    public async Task Probes_are_exempt_from_the_rate_limit()
+    public async Task Healthz_and_readyz_are_exempt_from_the_anonymous_rate_limit()
     {
         await using TestGateway door = await TestGateway.OpenAsync(new GatewayLimits { AnonymousRate = 1 });
         using HttpClient prober = door.NewClient();

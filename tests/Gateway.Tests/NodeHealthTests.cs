@@ -12,7 +12,7 @@ public sealed class NodeHealthTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Node_health_check_reports_freshness_in_one_line()
+    public async Task Node_health_and_alive_routes_return_200_or_503_with_a_one_line_reason()
     {
         TestGateway door = await SharedTestGateway.GetAsync(static () => TestGateway.OpenAsync(grains: StubGrains.Over));
         await ExpectAsync("engine-1/health", HttpStatusCode.OK, "The node's head is 2 s old and 2 blocks behind.\n");
@@ -62,7 +62,7 @@ public sealed class NodeHealthTests
     [InlineData(NodeState.AtTip, 3_600, null, null, true, 0)]   // held there on purpose, or its chain is not followed
     [InlineData(NodeState.AtTip, 3_600, 30.0, null, false, 0)]
     [InlineData(NodeState.Syncing, 3_600, null, null, false, 31)]
-    public void Node_health_uses_the_callers_thresholds(
+    public void Node_health_depends_on_the_node_state_and_the_maxLag_and_maxBehind_parameters(
         NodeState state, int? age, double? lagMax, long? behindMax, bool isFresh, int? late = null)
     {
         NodeReport node = new()

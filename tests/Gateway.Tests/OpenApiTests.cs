@@ -49,7 +49,7 @@ public sealed class OpenApiTests
     }
 
     [Fact]
-    public async Task Documented_parameter_values_are_accepted_and_bounds_match_the_service()
+    public async Task Documented_enum_parameter_values_are_accepted_and_limit_is_documented_as_1_to_200()
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         await door.FillAsync(1, 3);
@@ -120,7 +120,7 @@ public sealed class OpenApiTests
     }
 
     [Fact]
-    public async Task Every_GET_route_supports_HEAD_and_completes()
+    public async Task Every_GET_route_including_streams_responds_to_HEAD_with_a_content_type_and_no_body()
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         await door.FillAsync(1, 3);

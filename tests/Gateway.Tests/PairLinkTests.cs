@@ -20,7 +20,7 @@ public sealed class PairLinkTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Commands_replicate_to_the_other_instance_once_the_token_is_valid_and_after_a_partition()
+    public async Task Node_changes_replicate_in_an_HA_pair_with_an_admin_token_and_after_a_partition_heals()
     {
         using BreakableProxy there = new(), back = new();
         await using TestGateway one = await OpenAsync(there), other = await OpenAsync(back);
@@ -63,7 +63,7 @@ public sealed class PairLinkTests
     }
 
     [Fact]
-    public async Task Unusable_pair_partner_is_reported_with_the_specific_reason()
+    public async Task Pair_link_reports_an_unpaired_instance_a_rejected_token_or_a_server_that_is_not_OpSync()
     {
         TestGateway door = await SharedTestGateway.GetAsync();
         using NamedServer otherServer = new("127.0.0.1", 0, "no OpSync");

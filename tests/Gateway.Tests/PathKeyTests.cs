@@ -18,7 +18,7 @@ public sealed class PathKeyTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Read_only_path_token_grants_access_to_JSON_RPC_and_node_health()
+    public async Task Read_only_token_in_the_URL_authorizes_JSON_RPC_and_node_health_and_is_not_in_metrics()
     {
         TestGateway door = await SharedTestGateway.GetAsync();
         using HttpClient anonymous = door.NewClient();

@@ -29,7 +29,7 @@ public sealed class PeerAddressTests
     [InlineData("@10.0.0.7", false)]
     [InlineData("@:30303", false)]
     [InlineData("", false)]
-    public void Execution_client_is_identified_by_its_enode_URL(string place, bool isGood)
+    public void Enode_URL_yields_a_peer_id_only_if_it_has_a_host_and_a_port(string place, bool isGood)
     {
         string url = "enode://" + new string('a', 128) + place;
         Assert.Equal(isGood, PeerAddress.PeerIdOf(url) is { } id && PeerAddress.IsName(id));

@@ -16,7 +16,7 @@ public sealed class QueryTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Every_invalid_parameter_is_reported_with_its_allowed_values()
+    public async Task Invalid_value_of_a_documented_query_parameter_returns_an_error_that_identifies_it()
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         JsonNode document = await door.GetAsync("/openapi/v1.json");

@@ -42,7 +42,7 @@ public sealed class RangeTests
     }
 
     [Fact]
-    public async Task The_same_range_posted_twice_is_one_job()
+    public async Task Reposting_an_open_range_returns_the_same_id_and_can_raise_its_priority()
     {
         await using TestGateway door = await TestGateway.OpenAsync();
 
@@ -59,7 +59,7 @@ public sealed class RangeTests
     }
 
     [Fact]
-    public async Task Repeated_idempotency_key_returns_the_first_response_without_side_effects()
+    public async Task Reused_idempotency_key_returns_the_first_range_id_and_is_rejected_with_another_body()
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         (string, string) key = ("Idempotency-Key", "one");
@@ -162,7 +162,7 @@ public sealed class RangeTests
     }
 
     [Fact]
-    public async Task Range_stalled_by_a_wrong_rollup_config_reports_the_setting()
+    public async Task Range_stalled_by_a_wrong_rollup_config_names_the_missing_hardfork_time()
     {
         ChainSpec right = TestChain.Right.Spec;
         ChainSpec wrong = new(
@@ -180,7 +180,7 @@ public sealed class RangeTests
     }
 
     [Fact]
-    public async Task Lists_are_paginated()
+    public async Task Range_list_is_paginated_by_cursor_and_rejects_an_invalid_limit_or_state()
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         List<string> posted = [];
@@ -264,7 +264,7 @@ public sealed class RangeTests
     }
 
     [Fact]
-    public async Task Problem_details_are_readable_without_unescaping()
+    public async Task Problem_details_JSON_does_not_escape_apostrophes()
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         using HttpResponseMessage response = await door.Client.GetAsync("/v1/ranges/x", Token);
@@ -272,7 +272,7 @@ public sealed class RangeTests
     }
 
     [Fact]
-    public async Task Unknown_resources_return_not_found()
+    public async Task Unknown_resource_returns_404_a_wrong_method_405_and_a_wrong_media_type_415()
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         foreach (string path in new[]

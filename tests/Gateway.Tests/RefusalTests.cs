@@ -20,7 +20,7 @@ public sealed partial class RefusalTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Streams_subscribers_and_requests_beyond_their_limit_are_counted_by_limit()
+    public async Task Rejected_streams_subscribers_and_requests_are_counted_in_metrics_by_limit_name()
     {
         await using TestGateway door = await TestGateway.OpenAsync(
             new GatewayLimits
@@ -54,7 +54,7 @@ public sealed partial class RefusalTests
 
     [Long]
     [Fact]
-    public async Task Timeouts_and_oversized_headers_are_counted_by_limit()
+    public async Task Timeouts_oversized_headers_and_excess_connections_are_counted_in_metrics_by_limit_name()
     {
         TimeSpan soon = TimeSpan.FromSeconds(1);
         // counters are process-wide, and this gateway has normal timeouts

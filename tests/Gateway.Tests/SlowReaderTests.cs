@@ -45,7 +45,7 @@ public sealed class SlowReaderTests
     }
 
     [Fact]
-    public async Task Send_to_a_peer_that_does_not_read_times_out()
+    public async Task WebSocket_send_to_a_client_that_does_not_read_times_out()
     {
         FakeTime time = new();
         using StuckSocket socket = new();

@@ -37,7 +37,7 @@ public sealed class SocketTests
     }
 
     [Fact]
-    public async Task Response_written_in_many_parts_is_one_message()
+    public async Task Response_to_a_batch_of_500_calls_arrives_in_order_as_one_WebSocket_message()
     {
         TestGateway door = await SharedTestGateway.GetAsync();
         using SocketClient client = await SocketClient.OpenAsync(door);
@@ -106,7 +106,7 @@ public sealed class SocketTests
     }
 
     [Fact]
-    public async Task Unsupported_subscription_returns_a_clear_error()
+    public async Task Subscribe_returns_an_error_for_an_unsupported_type_above_the_limit_or_over_HTTP()
     {
         await using TestGateway door = await TestGateway.OpenAsync(rpc: new RpcLimits { SubscriptionsMax = 1 });
         using SocketClient client = await SocketClient.OpenAsync(door);
@@ -147,7 +147,7 @@ public sealed class SocketTests
     }
 
     [Fact]
-    public async Task WebSockets_use_the_same_tokens_and_limits_as_HTTP()
+    public async Task WebSocket_requires_a_token_and_a_known_chain_and_enforces_scopes_and_a_per_caller_limit()
     {
         await using TestGateway door = await TestGateway.OpenAsync(rpc: new RpcLimits { CallerSocketsMax = 1 });
         Assert.Equal(HttpStatusCode.Unauthorized, await RefusalAsync(SocketClient.OpenAsync(door, token: null)));
@@ -180,7 +180,7 @@ public sealed class SocketTests
     [InlineData(2_000, 256)]
     [InlineData(200, 2_400)]   // Base: still 8 minutes of blocks
     [InlineData(1, 2_500)]
-    public void Faster_chain_gets_a_larger_head_catch_up_limit(int blockTime, int notified) =>
+    public void NewHeads_replay_limit_grows_from_256_to_at_most_2500_as_the_block_time_shrinks(int blockTime, int notified) =>
         Assert.Equal(notified, HeadFeed.ReplayLimitOf(new ChainSpec(
             1, default, 0, default, ForkSchedule.FromGenesis(Fork.Jovian), new BlockTime(0, (ulong)blockTime))));
 

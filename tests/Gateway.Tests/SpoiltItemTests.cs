@@ -18,7 +18,7 @@ public sealed class SpoiltItemTests
     private static IOException Unreadable => new("State 'peer' has only 3 bytes.");
 
     [Fact]
-    public async Task Unreadable_peer_still_appears_in_every_list()
+    public async Task Peer_with_unreadable_grain_state_is_still_listed_by_REST_and_opp2p_peers()
     {
         await using TestGateway door = await TestGateway.OpenAsync(grains: static inner => StubProxy.Over(inner, (method, args) =>
             method.ReturnType == typeof(IPeerGrain) && args[0] is Spoilt
@@ -38,7 +38,7 @@ public sealed class SpoiltItemTests
     }
 
     [Fact]
-    public async Task Unreadable_range_still_appears_in_the_list()
+    public async Task Range_with_unreadable_grain_state_is_listed_with_the_state_unknown()
     {
         string spoilt = "";
         await using TestGateway door = await TestGateway.OpenAsync(grains: inner => StubProxy.Over(inner, (method, args) =>
@@ -59,7 +59,7 @@ public sealed class SpoiltItemTests
     /// The chain's grains are blocked on a hung disk. A restart would not fix that and would interrupt the other chain.
     /// </summary>
     [Fact]
-    public async Task Unresponsive_chain_leaves_the_process_alive_and_ready_for_reads()
+    public async Task Liveness_and_read_readiness_probes_pass_while_the_grains_of_one_of_two_chains_fail()
     {
         await using TestGateway door = await TestGateway.OpenAsync(
             others: [new GatewayChain("well", Networks.OpSepolia)],
@@ -75,7 +75,7 @@ public sealed class SpoiltItemTests
     }
 
     [Fact]
-    public async Task Unreadable_chain_does_not_affect_the_status_of_other_chains()
+    public async Task Status_lists_both_chains_and_a_problem_only_for_the_one_with_unreadable_grain_state()
     {
         await using TestGateway door = await TestGateway.OpenAsync(
             others: [new GatewayChain(Spoilt, Networks.OpSepolia)],

@@ -50,7 +50,7 @@ public sealed class StateTests
     }
 
     [Fact]
-    public async Task Idle_state_sync_grain_is_polled_rarely()
+    public async Task State_sync_report_is_cached_while_idle_and_fetched_on_every_read_while_a_sync_runs()
     {
         int asked = 0;
         StateReport[] states = [Report(5, StateSyncState.Complete), Report(4, StateSyncState.Superseded)];

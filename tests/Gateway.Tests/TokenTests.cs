@@ -84,7 +84,7 @@ public sealed class TokenTests
     }
 
     [Fact]
-    public async Task Token_without_the_admin_scope_can_change_only_ranges()
+    public async Task Token_with_the_sync_scope_can_post_ranges_but_not_peers_or_anchors()
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         using HttpClient syncer = door.NewClient(TestGateway.Syncer);
@@ -97,7 +97,7 @@ public sealed class TokenTests
     }
 
     [Fact]
-    public async Task JWT_signed_with_the_secret_has_every_scope()
+    public async Task JWT_signed_with_the_configured_secret_is_authorized_to_post_a_range()
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         using HttpClient engine = door.NewClient();
@@ -119,7 +119,8 @@ public sealed class TokenTests
     [InlineData("X-Real-IP", "10.0.0.1")]
     [InlineData("X-Forwarded-Proto", "https")]
     [InlineData("Via", "1.1 edge")]
-    public async Task Cross_site_and_proxied_requests_are_rejected_without_a_token(string name, string value)
+    public async Task With_no_tokens_configured_local_requests_pass_and_cross_site_or_proxied_ones_get_401(
+        string name, string value)
     {
         TestGateway door = await SharedTestGateway.GetAsync(static () => TestGateway.OpenAsync(tokens: false));
         using HttpClient local = door.NewClient();
@@ -210,7 +211,7 @@ public sealed class TokenTests
     }
 
     [Fact]
-    public async Task Every_response_has_the_security_headers_and_none_allows_other_origins()
+    public async Task Success_and_error_responses_have_security_headers_and_no_CORS_header_by_default()
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         foreach (string path in new[] { "/v1/status", "/nothing", "/v1/chains/7", "/healthz" })

@@ -58,7 +58,8 @@ public sealed class ClusterTlsTests : IDisposable
     [Theory]
     [InlineData(5, true)]
     [InlineData(600, false)]
-    public async Task Expiring_member_certificate_is_reported_to_the_health_monitor(int minutes, bool isReported)
+    public async Task Cluster_TLS_certificate_is_reported_to_the_health_monitor_only_when_about_to_expire(
+        int minutes, bool isReported)
     {
         _certificates.Renew(_temp["own"], validFor: TimeSpan.FromMinutes(minutes));
         TlsFiles files = new(_temp["own/tls.crt"], _temp["own/tls.key"], _temp["own/ca.crt"]);

@@ -32,7 +32,7 @@ public sealed class ConfigDiffTests : IDisposable
     public void Dispose() => _temp.Dispose();
 
     [Fact]
-    public void Known_network_is_followed_without_a_source()
+    public void Built_in_network_enables_following_with_its_built_in_signer_without_a_trusted_source()
     {
         SettingValues values = new();
         values.AddText("chains[0].network", "unichain", "test");
@@ -79,7 +79,7 @@ public sealed class ConfigDiffTests : IDisposable
     }
 
     [Fact]
-    public void Keys_tokens_sources_and_webhooks_are_hot_reloaded()
+    public void Fetch_headers_source_headers_tokens_and_webhooks_are_hot_reloaded()
     {
         (ConfigSource source, ServiceConfig running) = Start(Config());
         Write("headers", "https://rpc.example\nX-Api-Key: k2\n");
@@ -126,7 +126,7 @@ public sealed class ConfigDiffTests : IDisposable
     /// The listen addresses do not change on reload, so removing the token would leave the gateway unauthenticated.
     /// </summary>
     [Fact]
-    public void Last_token_removed_is_revoked_and_the_gateway_stays_closed()
+    public void Removing_the_last_token_revokes_it_and_the_gateway_still_requires_authentication()
     {
         (ConfigSource source, ServiceConfig started) = Start(
             Config(more: """, "p2p": { "listen": "none" }""", listen: "0.0.0.0:8645"));
@@ -138,7 +138,7 @@ public sealed class ConfigDiffTests : IDisposable
     }
 
     [Fact]
-    public void Error_in_any_config_file_is_detected_and_changes_nothing()
+    public void Invalid_config_or_headers_file_yields_an_error_and_no_configuration_until_it_is_fixed()
     {
         (ConfigSource source, _) = Start(Config());
         Write("opsync.json", Config()[..^20]);   // a partially written file
@@ -220,7 +220,7 @@ public sealed class ConfigDiffTests : IDisposable
 
     /// <summary>A client reads its secret at startup, so it expects the previous one until it is restarted.</summary>
     [Fact]
-    public void Rotated_secret_applies_to_restarted_clients_even_while_the_configuration_is_invalid()
+    public void Rotated_JWT_secret_is_reloaded_despite_an_invalid_config_and_awaits_a_client_restart()
     {
         string config = Config(nodes: Node1).Replace(
             "\"http\": {", "\"http\": { \"jwtSecret\": \"jwt.hex\",", StringComparison.Ordinal);
@@ -398,7 +398,7 @@ public sealed class ConfigDiffTests : IDisposable
     }
 
     [Fact]
-    public void Edits_made_while_the_chain_is_replaced_are_applied_when_it_is_restored()
+    public void Edits_saved_with_another_network_are_deferred_until_the_original_network_is_restored()
     {
         string first = Config(nodes: Node1)
             .Replace("\"network\"", "\"name\": \"mine\", \"keep\": \"all\", \"network\"", StringComparison.Ordinal);
@@ -419,7 +419,7 @@ public sealed class ConfigDiffTests : IDisposable
     }
 
     [Fact]
-    public void File_mounted_alone_is_reported_once_it_was_replaced_on_the_host()
+    public void Single_file_bind_mount_is_reported_as_stale_after_the_host_file_is_replaced()
     {
         Write("mountinfo", """
             901 880 254:1 /srv/opsync.json//deleted /etc/my\040opsync.json ro,relatime - ext4 /dev/vda1 rw
@@ -433,7 +433,7 @@ public sealed class ConfigDiffTests : IDisposable
     }
 
     [Fact]
-    public void Secrets_are_listed_for_redaction_and_do_not_print()
+    public void Config_collects_its_secrets_for_redaction_and_formats_them_as_asterisks()
     {
         Write("headers", "https://rpc.example\nAuthorization: Bearer header-key-1\n");
         (_, ServiceConfig config) = Start(Config(nodes: Node1, more: """

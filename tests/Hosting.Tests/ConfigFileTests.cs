@@ -23,7 +23,8 @@ public sealed class ConfigFileTests : IDisposable
     [InlineData(""" "http": { "tokens": [ { "hashFile": "SECRET", "scopes": "read" } ] } """, Hex, "http.tokens[0].hashFile")]
     [InlineData(""" "http": { "jwtSecret": "SECRET" } """, Hex, "http.jwtSecret")]
     [InlineData(""" "fetch": { "headers": "X-Api-Key: SECRET" } """, "k1k2", "fetch.headers")]
-    public void Secret_in_place_of_its_file_is_reported_by_setting_name_only(string json, string secret, string path)
+    public void Secret_given_instead_of_a_file_path_is_reported_without_printing_the_secret(
+        string json, string secret, string path)
     {
         ServiceConfig? config = Parse(
             $"{{ {Chain}, {json.Replace("SECRET", secret, StringComparison.Ordinal)} }}", out SettingValues values);
@@ -84,7 +85,7 @@ public sealed class ConfigFileTests : IDisposable
     [Theory]
     [InlineData("~/opsync")]
     [InlineData("${CONFIG_FILE_TESTS_UNSET}/opsync")]
-    public void Directory_with_the_literal_name_still_opens(string name)
+    public void Tilde_or_unset_variable_in_dataDir_is_not_expanded_if_that_literal_directory_exists(string name)
     {
         Directory.CreateDirectory(_temp[name]);
 
@@ -96,7 +97,7 @@ public sealed class ConfigFileTests : IDisposable
     [InlineData("\"25h\"", "2d")]
     [InlineData("\"50Gi\"", "50GiB")]
     [InlineData("1.296e+06", "1296000")]
-    public void Retention_accepts_the_spellings_of_other_tools(string keep, string expected) => Assert.Equal(
+    public void Retention_accepts_hours_Gi_units_and_exponent_notation(string keep, string expected) => Assert.Equal(
         expected,
         Parse($$"""{ "chains": [ { "network": "op-mainnet", "keep": {{keep}} } ] }""", out _)?.Chains[0].Keep.ToString());
 
@@ -147,7 +148,7 @@ public sealed class ConfigFileTests : IDisposable
     [InlineData($$"""{ "nodes": [ { "engine": "http://a", "jwtSecret": "" } ], {{Chain}} }""", "nodes[0].jwtSecret")]
     [InlineData("""{ "chains": [ { "network": "op-mainnet", "source": "" } ] }""", "chains[0].source")]
     [InlineData("""{ "chains": [ { "network": "op-mainnet", "keep": "30" } ] }""", "chains[0].keep")]
-    public void Suspicious_value_is_accepted_with_a_warning(string text, string path)
+    public void Empty_path_empty_source_or_small_unitless_retention_is_accepted_with_a_warning(string text, string path)
     {
         Assert.NotNull(Parse(text, out SettingValues values));
 

@@ -21,7 +21,7 @@ public sealed class DeferredStoreProxyTests : IDisposable
 
     [Long]
     [Fact]
-    public async Task Repaired_directory_serves_blocks_and_states()
+    public async Task Corrupt_chain_store_reports_a_problem_and_opens_without_a_restart_once_it_is_deleted()
     {
         string damaged = Path.Combine(Directory.CreateDirectory(_temp["late"]).FullName, "blocks.db");
         await File.WriteAllTextAsync(damaged, new string('x', 8_192), Token);
@@ -65,7 +65,8 @@ public sealed class DeferredStoreProxyTests : IDisposable
     [InlineData("/dev/sdb DISK ext4 noauto 0 2", false)]
     [InlineData("#/dev/sdb DISK ext4 defaults 0 2", false)]
     [InlineData("/dev/sdb DISK2 ext4 defaults 0 2", false)]
-    public async Task Data_directory_waits_for_a_disk_that_is_listed_and_not_mounted(string line, bool waits)
+    public async Task Startup_waits_for_an_unmounted_fstab_disk_unless_the_data_directory_already_has_data(
+        string line, bool waits)
     {
         File.CreateSymbolicLink(_temp["link"], _temp["my disk"]);
         MountCheck disks = Mount(null, line);
@@ -81,7 +82,7 @@ public sealed class DeferredStoreProxyTests : IDisposable
     }
 
     [Fact]
-    public async Task Store_is_not_recreated_while_its_disk_is_unmounted_but_is_on_an_emptied_disk()
+    public async Task Missing_store_is_recreated_on_a_mounted_empty_disk_but_not_while_the_disk_is_unmounted()
     {
         string directory = _temp["my disk/chain"];
         ServiceConfig plan = Plan(("dataDir", _temp["data"]), ("chains[1].dataDir", directory));

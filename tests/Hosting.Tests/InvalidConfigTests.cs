@@ -93,7 +93,7 @@ public sealed class InvalidConfigTests
     [InlineData("10.0.0.5:30303", "/ip4/10.0.0.5/tcp/30303")]
     [InlineData("9223", null)]
     [InlineData("none", null)]
-    public void Execution_client_port_defaults_to_the_libp2p_listen_address(string listen, string? expected)
+    public void Eth_listen_with_only_a_port_uses_the_IP_address_of_the_libp2p_listener(string listen, string? expected)
     {
         SettingValues values = new();
         values.AddText("chains[0].network", "op-mainnet", "test");
@@ -110,7 +110,7 @@ public sealed class InvalidConfigTests
     [InlineData("base-mainnet", null, 2)]
     [InlineData("base-sepolia", "9200", 2)]
     [InlineData("op-mainnet", null, 1)]
-    public void Base_clients_are_discovered_in_a_separate_network(string chain, string? port, int networks)
+    public void Base_chain_configures_a_second_discovery_network_with_its_own_port(string chain, string? port, int networks)
     {
         SettingValues values = new();
         values.AddText("chains[0].network", chain, "test");
@@ -190,7 +190,7 @@ public sealed class InvalidConfigTests
     }
 
     [Fact]
-    public void Known_network_serves_all_keys_of_its_rollup_config()
+    public void Rollup_config_JSON_of_op_mainnet_includes_the_batch_inbox_address()
     {
         SettingValues values = new();
         values.AddText("chains[0].network", "op-mainnet", "test");

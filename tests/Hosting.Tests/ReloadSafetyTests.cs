@@ -50,7 +50,7 @@ public sealed class ReloadSafetyTests : IDisposable
     }
 
     [Fact]
-    public async Task Node_added_by_command_outlives_a_later_file_entry_until_a_command_removes_it()
+    public async Task Node_added_by_command_remains_after_a_config_entry_with_its_name_is_added_and_removed()
     {
         Files files = new([], [Operator]);
         await using RunningService service = await StartAsync(files);
@@ -68,7 +68,7 @@ public sealed class ReloadSafetyTests : IDisposable
     }
 
     [Fact]
-    public async Task Mistyped_retention_deletes_nothing_and_raises_an_incident()
+    public async Task Retention_reloaded_as_30_instead_of_30d_defers_pruning_and_raises_an_incident()
     {
         Files files = new([], [Operator]);
         await using RunningService service = await StartAsync(files);
@@ -105,7 +105,7 @@ public sealed class ReloadSafetyTests : IDisposable
     }
 
     [Fact]
-    public async Task First_token_closes_anonymous_connections_and_removing_it_leaves_the_gateway_closed()
+    public async Task Adding_the_first_token_drops_anonymous_sockets_and_removing_it_keeps_auth_required()
     {
         Files files = new([], []);
         await using RunningService service = await StartAsync(files);

@@ -16,7 +16,7 @@ public sealed class StartupConfigServiceTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Chain_waiting_for_its_store_is_retried_with_the_latest_configuration()
+    public async Task Chain_setup_that_fails_on_an_unavailable_store_is_retried_with_the_latest_anchors()
     {
         using TempDirectory temp = new();
         SettingValues values = new();

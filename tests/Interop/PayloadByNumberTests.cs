@@ -36,7 +36,7 @@ public sealed class PayloadByNumberTests : IDisposable
 
     [Theory]
     [MemberData(nameof(Identities))]
-    public async Task Our_client_reads_every_size_from_a_js_server_on_both_ids(string ours, string theirs)
+    public async Task Our_client_reads_small_and_large_payloads_from_a_js_server_on_both_protocol_ids(string ours, string theirs)
     {
         for (int i = 0; i < Sizes.Length; i++)
             await File.WriteAllBytesAsync(Path.Combine(_directory, $"{i}.bin"), Content(Sizes[i]), Token);
@@ -85,7 +85,7 @@ public sealed class PayloadByNumberTests : IDisposable
 
     [Theory]
     [MemberData(nameof(Identities))]
-    public async Task A_js_client_reads_every_size_from_our_server_on_both_ids(string ours, string theirs)
+    public async Task Js_client_reads_small_and_large_payloads_from_our_server_on_both_protocol_ids(string ours, string theirs)
     {
         await using JsPeer js = await JsPeer.StartAsync(theirs);
         using PeerIdentity identity = PeerIdentity.Create(ours == "ed25519" ? KeyType.Ed25519 : KeyType.Secp256k1);

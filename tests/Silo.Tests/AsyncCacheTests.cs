@@ -40,7 +40,7 @@ public sealed class AsyncCacheTests
     }
 
     [Fact]
-    public async Task Slow_or_failed_load_is_replaced_by_the_last_success()
+    public async Task Last_successful_value_is_returned_when_a_reload_is_slow_or_fails()
     {
         AsyncCache<int> cache = new(_time) { StaleAfter = TimeSpan.FromSeconds(1) };
         TaskCompletionSource<int> second = new(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -11,7 +11,7 @@ public sealed class DriversTests
     /// with.
     /// </summary>
     [Fact]
-    public void Client_has_one_driver_whatever_the_seed()
+    public void Driver_failover_resumes_the_client_and_never_disturbs_a_running_op_node_whatever_the_seed()
     {
         string faults = SeedRun.Play(usual: 20, DriverWorld.Fault);
         Assert.True(faults.Length == 0, faults);

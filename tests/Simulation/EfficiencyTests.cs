@@ -3,7 +3,7 @@ namespace OpSync.Simulation;
 public sealed class EfficiencyTests
 {
     [Fact]
-    public void Performance_metrics_meet_their_targets()
+    public void Simulated_sync_benchmarks_meet_their_targets()
     {
         IReadOnlyList<Figure> figures = Figures.All();
         foreach (Figure figure in figures) TestContext.Current.TestOutputHelper!.WriteLine(figure.ToString());

@@ -8,7 +8,7 @@ public sealed class FleetTests
 {
     /// <summary>A minute after the last event, every node is at the tip or is reported as needing an upgrade.</summary>
     [Fact]
-    public void Every_node_reaches_the_tip_whatever_the_seed()
+    public void Every_node_reaches_the_tip_or_is_reported_as_outdated_whatever_the_seed()
     {
         int outdated = 0, played = 0;
         string faults = SeedRun.Play(usual: 100, seed =>

@@ -28,7 +28,7 @@ public sealed class FollowersTests
 
     /// <summary>Verifies that the invariant checks detect a violation.</summary>
     [Fact]
-    public void Storing_an_untrusted_block_is_detected()
+    public void Invariant_check_detects_a_forged_block_stored_as_signed()
     {
         GossipWorld world = new(FollowPlan.FromSeed(1));
         L2BlockRef forged = world.Tree.Extend(world.Chain.Genesis);
@@ -38,7 +38,7 @@ public sealed class FollowersTests
 
     /// <summary>The simulations cover outdated clients only if their INVALID responses have an effect.</summary>
     [Fact]
-    public void Two_clients_that_miss_a_hardfork_stop_their_service_before_it()
+    public void Head_stops_before_a_hardfork_when_both_execution_clients_are_outdated_and_reject_it()
     {
         GossipWorld world = new(FollowPlan.FromSeed(1) with
         {
@@ -61,7 +61,7 @@ public sealed class FollowersTests
 
     /// <summary>A store that checks only a block's height can mix branches.</summary>
     [Fact]
-    public void Store_that_skips_parent_and_child_checks_is_detected()
+    public void Invariant_check_detects_a_store_that_skips_parent_hash_checks()
     {
         FollowPlan plan = FollowPlan.FromSeed(1) with { Reorganised = 0.05, ReorganisedMax = 20, Loss = 0.1 };
         GossipWorld world = new(plan);

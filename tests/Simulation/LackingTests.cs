@@ -43,7 +43,7 @@ public sealed class LackingTests
     /// seconds in total. After that, the range is as fast as when it runs alone.
     /// </summary>
     [Fact]
-    public void Range_keeps_its_throughput_alongside_200_unfillable_ranges()
+    public void Range_keeps_85_percent_of_its_throughput_alongside_200_ranges_that_no_peer_can_fill()
     {
         double alone = Mean(hopeless: 0), beside = Mean(hopeless: 200);
         string result = $"alone {alone:0} blocks a second, beside 200 hopeless ranges {beside:0}";

@@ -8,7 +8,7 @@ public sealed class NodesTests
 {
     /// <summary>No client is ever sent a non-canonical block as safe or finalized, and all clients reach the tip.</summary>
     [Fact]
-    public void Client_invariants_hold_whatever_the_seed()
+    public void Clients_reach_the_tip_and_get_only_canonical_safe_and_finalized_heads_whatever_the_seed()
     {
         string faults = SeedRun.Play(usual: 50, NodeRun.Fault);
         Assert.True(faults.Length == 0, faults);
@@ -28,7 +28,7 @@ public sealed class NodesTests
 
     /// <summary>Verifies that the invariant checks detect a violation.</summary>
     [Fact]
-    public void Sending_a_client_its_own_head_as_safe_is_detected()
+    public void Invariant_check_detects_a_driver_that_sends_a_client_its_own_head_as_safe()
     {
         NodePlan plan = NodePlan.FromSeed(1);
         string? fault = NodeRun.Fault(plan with { Clients = [.. plan.Clients.Select(static c => c with { IsClamped = true })] });

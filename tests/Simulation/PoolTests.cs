@@ -9,7 +9,7 @@ namespace OpSync.Simulation;
 public sealed class PoolTests
 {
     [Fact]
-    public void Basic_ten_peers_with_partial_history_complete_a_range_without_errors()
+    public void Ten_peers_with_partial_history_complete_a_range_without_duplicates_or_penalties()
     {
         PeerPlan[] peers =
         [
@@ -34,7 +34,7 @@ public sealed class PoolTests
     }
 
     [Fact]
-    public void All_silent_peers_get_growing_cooldowns_but_no_ban_and_the_range_stays_incomplete()
+    public void With_only_unresponsive_peers_requests_are_bounded_none_is_banned_and_the_range_stays_open()
     {
         World world = new(Scenario.Plan([.. Enumerable.Range(0, 10).Select(i => Scenario.Bad($"s{i}", PeerBehavior.Silent))]));
         world.Run(TimeSpan.FromMinutes(5));
@@ -48,7 +48,7 @@ public sealed class PoolTests
     }
 
     [Fact]
-    public void Remove_max_peer_stalls_the_range_at_its_exclusive_heights_until_it_reconnects()
+    public void Range_stalls_while_the_only_peer_with_its_top_blocks_is_disconnected_and_then_completes()
     {
         PeerPlan[] peers = [Scenario.Honest("low") with { HoldsTo = 1_049 }, Scenario.Honest("high")];
         World world = new(Scenario.Plan(
@@ -90,7 +90,7 @@ public sealed class PoolTests
     }
 
     [Fact]
-    public void Bad_block_peer_among_four_is_excluded_and_the_range_completes()
+    public void Peer_on_a_wrong_branch_gets_a_cooldown_or_ban_and_three_honest_peers_complete_the_range()
     {
         World world = Scenario.Plan(
             [Scenario.Honest("a"), Scenario.Honest("b"), Scenario.Honest("c"), Scenario.Bad("other chain", PeerBehavior.Fork)])
@@ -112,7 +112,7 @@ public sealed class PoolTests
     }
 
     [Fact]
-    public void Throttle_by_a_full_disk_stays_within_the_memory_budget_and_resumes_without_refetching()
+    public void Range_stalled_by_a_failing_store_stays_within_its_memory_window_and_refetches_nothing()
     {
         SimChain chain = new(Scenario.ChainId, _ => 500_000);
         WorldPlan plan = Scenario.Plan(
@@ -156,7 +156,7 @@ public sealed class PoolTests
     }
 
     [Fact]
-    public void Enable_race_between_a_new_range_and_peer_churn_loses_nothing()
+    public void Range_posted_while_a_peer_reconnects_every_millisecond_completes_without_penalties()
     {
         for (int step = 0; step < 40; step++)
         {
@@ -174,7 +174,7 @@ public sealed class PoolTests
     }
 
     [Fact]
-    public void Waits_for_a_server_limit_are_reported_as_rate_limits_not_faults()
+    public void Range_waiting_on_a_peers_rate_limit_reports_no_stall_reason_other_than_RateLimited()
     {
         World world = new(Scenario.Plan([Scenario.Honest("a")]));
         HashSet<StallReason> reported = [];

@@ -15,7 +15,7 @@ public sealed class RetrieverTests
     }
 
     [Fact]
-    public void Retrieval_with_timeout_continues_with_the_next_peer()
+    public void Range_with_an_unresponsive_peer_completes_from_another_peer_without_penalties()
     {
         World world = Scenario.Plan([Scenario.Bad("silent", PeerBehavior.Silent), Scenario.Honest("a")], 1_000, 1_003).Run();
         world.IsComplete();
@@ -24,7 +24,7 @@ public sealed class RetrieverTests
     }
 
     [Fact]
-    public void All_peers_failing_are_queried_once_each_and_listed_in_the_status()
+    public void Peers_that_all_lack_a_block_are_listed_in_the_stall_message_and_retried_with_backoff()
     {
         World world = new(Scenario.Plan(
             [.. Enumerable.Range(0, 4).Select(i => Scenario.Bad($"absent{i}", PeerBehavior.Absent))], 1_000, 1_000));
@@ -42,7 +42,7 @@ public sealed class RetrieverTests
     [InlineData(PeerBehavior.Absent)]
     [InlineData(PeerBehavior.Failing)]
     [InlineData(PeerBehavior.Truncating)]
-    public void Server_status_other_than_a_block_is_not_penalized_and_another_peer_is_queried(PeerBehavior manner)
+    public void Not_found_error_or_truncated_response_is_not_penalized_and_another_peer_fills_the_range(PeerBehavior manner)
     {
         World world = Scenario.Plan([Scenario.Bad("other", manner), Scenario.Honest("a")], 1_000, 1_040).Run();
         world.IsComplete();
@@ -64,7 +64,7 @@ public sealed class RetrieverTests
     }
 
     [Fact]
-    public void Crash_between_persist_and_finish_resumes_from_durable_state()
+    public void Range_completes_after_a_restart_at_any_of_40_moments_with_bounded_refetching()
     {
         for (int i = 1; i <= 40; i++)
         {
@@ -79,7 +79,7 @@ public sealed class RetrieverTests
     }
 
     [Fact]
-    public void Flaky_peer_that_responds_half_the_time_is_enough()
+    public void Range_completes_without_penalties_from_one_peer_when_half_of_the_requests_are_reset()
     {
         World world = (Scenario.Plan([Scenario.Honest("flaky")], 1_000, 1_060) with { Resets = 0.5 }).Run();
         world.IsComplete();

@@ -28,7 +28,7 @@ public sealed class ScoreTests
     }
 
     [Fact]
-    public void Batch_refetched_with_the_same_content_penalizes_no_peer()
+    public void Range_completes_without_penalties_after_its_quarantined_blocks_are_lost_twice()
     {
         PeerPlan[] peers = [Scenario.Honest("a"), Scenario.Honest("b")];
         World world = Scenario.Plan(
@@ -39,7 +39,7 @@ public sealed class ScoreTests
     }
 
     [Fact]
-    public void Batch_refetched_with_different_content_penalizes_the_sender_of_the_invalid_one()
+    public void Only_the_malicious_peer_is_penalized_when_quarantined_blocks_are_lost_and_refetched()
     {
         PeerPlan[] peers = [Scenario.Honest("a"), Scenario.Honest("b"), Scenario.Bad("lying", PeerBehavior.HalfFork)];
         World world = Scenario.Plan(peers, 1_000, 1_100, Scenario.At(1, DisturbanceKind.LoseQuarantine)).Run();
@@ -110,7 +110,7 @@ public sealed class ScoreTests
     }
 
     [Fact]
-    public void Peer_that_cannot_serve_a_height_does_not_block_those_behind_it()
+    public void Two_peers_that_each_have_half_of_a_range_complete_it_promptly_without_penalties()
     {
         PeerPlan[] peers =
             [Scenario.Honest("no tens") with { HoldsTo = 1_049 }, Scenario.Honest("all") with { HoldsFrom = 1_050 }];
@@ -123,7 +123,7 @@ public sealed class ScoreTests
     }
 
     [Fact]
-    public void Rate_limits_are_never_exceeded_and_waits_do_not_count_as_timeouts()
+    public void Range_sync_stays_within_the_rate_limits_of_its_peers_and_no_request_times_out()
     {
         World world = Scenario.Plan([Scenario.Honest("a"), Scenario.Honest("b"), Scenario.Honest("c")], 1_000, 1_600).Run();
         world.IsComplete();
@@ -171,7 +171,7 @@ public sealed class ScoreTests
     }
 
     [Fact]
-    public void Peer_that_stalls_the_cursor_is_replaced_while_other_requests_proceed()
+    public void One_unresponsive_peer_of_three_delays_a_range_by_less_than_12_seconds()
     {
         World world = Scenario.Plan(
             [Scenario.Honest("a"), Scenario.Honest("b"), Scenario.Bad("silent", PeerBehavior.Silent)], 1_000, 1_150).Run();

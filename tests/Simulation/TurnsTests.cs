@@ -8,7 +8,7 @@ public sealed class TurnsTests
 {
     /// <summary>The rolling restart terminates and never causes too few clients to be at the tip.</summary>
     [Fact]
-    public void Rolling_restart_completes_safely_whatever_the_seed()
+    public void Rolling_restart_terminates_and_keeps_enough_clients_at_the_tip_whatever_the_seed()
     {
         int restarts = 0, played = 0;
         string faults = SeedRun.Play(usual: 20, seed =>
@@ -25,7 +25,7 @@ public sealed class TurnsTests
 
     /// <summary>Verifies that the invariant checks detect a violation.</summary>
     [Fact]
-    public void Rolling_restart_that_ignores_node_health_is_detected()
+    public void Invariant_check_detects_a_rolling_restart_that_ignores_node_health()
     {
         string faults = SeedRun.Faults(
             0, 20, static seed => TurnWorld.Fault(seed, new TurnWorld(seed, TimeSpan.FromHours(1)) { IsCareless = true }));

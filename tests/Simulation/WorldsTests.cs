@@ -56,7 +56,7 @@ public sealed class WorldsTests
 
     /// <summary>Verifies that the invariant checks detect a violation.</summary>
     [Fact]
-    public void Disk_that_loses_acknowledged_writes_is_detected()
+    public void Invariant_check_detects_a_block_store_that_loses_acknowledged_writes()
     {
         World world = new(Scenario.Plan([Scenario.Honest("a")], last: 1_060));
         world.Run(TimeSpan.FromSeconds(4));

@@ -59,7 +59,7 @@ public abstract class BlockStoreContract : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Head_is_the_highest_block_of_the_requested_rank()
+    public async Task Head_is_the_highest_block_with_at_least_the_requested_rank()
     {
         Assert.Null(await Store.GetHeadAsync(TrustRank.None, Token));
         await Store.AppendAsync(
@@ -141,7 +141,7 @@ public abstract class BlockStoreContract : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Append_twice_in_one_group_inserts_once()
+    public async Task Block_listed_twice_in_one_append_is_inserted_once()
     {
         IReadOnlyList<AppendResult> results = await Store.AppendAsync([Chain.Item(7), Chain.Item(7)], Token);
         Assert.Equal([true, false], results.Select(r => r.Inserted));
@@ -163,7 +163,8 @@ public abstract class BlockStoreContract : IAsyncLifetime
     [InlineData(TrustRank.Signed, TrustRank.Signed)]
     [InlineData(TrustRank.Safe, TrustRank.Configured)]
     [InlineData(TrustRank.Finalized, TrustRank.Finalized)]
-    public async Task Append_of_another_hash_without_a_higher_rank_conflicts(TrustRank first, TrustRank second)
+    public async Task Competing_block_without_a_higher_rank_is_stored_as_non_canonical_with_a_conflict(
+        TrustRank first, TrustRank second)
     {
         await Store.AppendAsync([Chain.Item(7, first)], Token);
         AppendItem other = Fork.Item(7, second);
@@ -312,7 +313,7 @@ public abstract class BlockStoreContract : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Read_returns_complete_canonical_blocks()
+    public async Task Range_read_returns_the_canonical_blocks_and_not_the_replaced_ones()
     {
         await Store.AppendAsync([.. Fork.Items(10, 12, TrustRank.Caller), .. Chain.Items(10, 12)], Token);
         IReadOnlyList<StoredBlock> blocks = await Store.ReadAsync(
@@ -366,7 +367,7 @@ public abstract class BlockStoreContract : IAsyncLifetime
     }
 
     [Fact]
-    public async Task RaiseRank_stops_at_a_broken_link_and_at_a_gap()
+    public async Task RaiseRank_stops_at_a_gap_and_skips_a_run_that_does_not_link_to_the_block_below()
     {
         await Store.AppendAsync([.. Fork.Items(10, 12), .. Chain.Items(13, 15), .. Chain.Items(17, 18)], Token);
         await Store.RaiseRankAsync(new Anchor(15, Chain.Hash(15), TrustRank.Safe), 0, Token);
@@ -412,7 +413,7 @@ public abstract class BlockStoreContract : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Rejected_blocks_are_hidden_until_the_index_is_repointed_to_them()
+    public async Task Blocks_lowered_to_rank_none_are_restored_only_by_SetCanonical_not_append_or_RaiseRank()
     {
         await Store.AppendAsync(Chain.Items(10, 14, TrustRank.Signed), Token);
         await Store.LowerRankAsync(new BlockRange(12, ulong.MaxValue), TrustRank.None, Token);
@@ -436,7 +437,7 @@ public abstract class BlockStoreContract : IAsyncLifetime
     }
 
     [Fact]
-    public async Task LowerRank_works_across_its_pages()
+    public async Task LowerRank_lowers_every_block_of_a_range_larger_than_one_batch()
     {
         TestChain chain = new(9);
         for (ulong n = 0; n < 2_500; n += 500)
@@ -462,7 +463,7 @@ public abstract class BlockStoreContract : IAsyncLifetime
     [InlineData(1ul)]
     [InlineData(1023ul)]
     [InlineData(1024ul)]
-    public async Task RaiseRank_and_prune_work_across_their_pages(ulong first)
+    public async Task RaiseRank_and_prune_cover_a_range_larger_than_one_batch(ulong first)
     {
         const ulong last = 2_500;   // more than two pages of either
         TestChain chain = new(9);
@@ -515,7 +516,7 @@ public abstract class BlockStoreContract : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Appends_and_reads_in_parallel_see_whole_groups_only()
+    public async Task Concurrent_reader_never_sees_a_partially_applied_append()
     {
         const int groups = 40, size = 8;
         Task writing = Task.WhenAll(Enumerable.Range(0, groups).Select(async g =>
@@ -562,7 +563,7 @@ public abstract class BlockStoreContract : IAsyncLifetime
 
     /// <summary>The queries of a head check, run against this store.</summary>
     [Fact]
-    public async Task Heads_are_looked_up_in_runs_and_published_atomically()
+    public async Task HeadStore_finds_ancestors_and_makes_blocks_canonical_unless_a_finalized_one_conflicts()
     {
         TestHeadStore heads = new(Store);
         await Store.AppendAsync(Chain.Items(1, 9, TrustRank.Signed), Token);

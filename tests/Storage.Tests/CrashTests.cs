@@ -62,7 +62,7 @@ public sealed class CrashTests : IDisposable
     /// </summary>
     [Long]
     [Fact]
-    public async Task Files_torn_since_their_last_sync_keep_what_was_acknowledged()
+    public async Task Simulated_power_loss_with_torn_writes_loses_no_acknowledged_block()
     {
         const int groups = 40, checks = 3;
         Random random = new(11);

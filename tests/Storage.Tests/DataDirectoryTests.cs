@@ -20,7 +20,7 @@ public sealed class DataDirectoryTests : IDisposable
     public void Dispose() => _temp.Dispose();
 
     [Fact]
-    public async Task Writer_creates_missing_directories_and_reopens_them_for_any_chain()
+    public async Task Writer_creates_missing_directories_and_reopens_with_the_stored_chain_if_none_is_given()
     {
         string path = _temp.File("a/b/c");
         await using (DataDirectory made = DataDirectory.OpenWriter(path, TestChain.Identity))
@@ -32,7 +32,7 @@ public sealed class DataDirectoryTests : IDisposable
     }
 
     [Fact]
-    public async Task Chain_id_and_genesis_beyond_the_signed_range_are_kept()
+    public async Task Chain_id_above_int64_max_and_an_all_ones_genesis_hash_survive_reopening()
     {
         ChainIdentity identity = new(ulong.MaxValue, Hash32.Parse(new string('f', 64)));
         await DataDirectory.OpenWriter(_temp.Path, identity).DisposeAsync();
@@ -75,7 +75,7 @@ public sealed class DataDirectoryTests : IDisposable
     [InlineData("")]
     [InlineData(
         "this is no database, whatever its name says; it is long enough to have a header, though, to be read as one.....")]
-    public async Task Directory_with_a_foreign_file_is_rejected_and_unchanged(string content)
+    public async Task Directory_whose_blocks_db_is_empty_or_not_a_database_is_rejected_and_unchanged(string content)
     {
         await MakeAsync();
         File.WriteAllText(_temp.File("blocks.db"), content);
@@ -84,7 +84,7 @@ public sealed class DataDirectoryTests : IDisposable
     }
 
     [Fact]
-    public async Task Corrupt_trie_file_is_rejected_by_name_and_unchanged()
+    public async Task Corrupt_trie_file_fails_the_writer_with_the_file_name_and_blocks_stay_readable()
     {
         await MakeAsync();
         File.WriteAllText(_temp.File("trie.db"), new string('x', 200));
@@ -109,7 +109,7 @@ public sealed class DataDirectoryTests : IDisposable
     }
 
     [Fact]
-    public void Missing_or_empty_directory_is_rejected_unless_a_chain_is_given()
+    public void Missing_or_empty_directory_is_rejected_by_a_reader_and_by_a_writer_without_a_chain()
     {
         Refused(() => DataDirectory.OpenReader(_temp.Path), DataDirectoryReason.NotFound);
         Refused(() => DataDirectory.OpenWriter(_temp.Path, chain: null), DataDirectoryReason.NotFound);
@@ -192,7 +192,7 @@ public sealed class DataDirectoryTests : IDisposable
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Read_only_store_opens_unless_its_log_is_unreadable(bool killed)
+    public async Task Reader_opens_a_read_only_mount_unless_a_crash_left_a_wal_file(bool killed)
     {
         Skip.UnlessLinux();
         Skip.Unless(Environment.UserName == "root", "Needs root, to mount a directory read-only.");
@@ -227,7 +227,7 @@ public sealed class DataDirectoryTests : IDisposable
     }
 
     [Fact]
-    public async Task Interrupted_creation_is_restarted()
+    public async Task Writer_discards_leftovers_of_an_interrupted_creation_and_creates_an_empty_store()
     {
         File.WriteAllText(_temp.File("blocks.db.new"), "half");
         File.WriteAllText(_temp.File("blocks.db.new-journal"), "half");

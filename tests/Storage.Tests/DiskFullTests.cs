@@ -19,7 +19,7 @@ public sealed class DiskFullTests : IDisposable
     public void Dispose() => _temp.Dispose();
 
     [Fact]
-    public async Task Append_to_a_full_file_stores_nothing_of_its_group_and_works_after_pruning()
+    public async Task Append_above_the_payload_size_limit_stores_nothing_and_succeeds_after_pruning()
     {
         await using DataDirectory directory = DataDirectory.OpenWriter(
             _temp.Path, TestChain.Identity,

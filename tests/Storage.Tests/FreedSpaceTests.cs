@@ -56,7 +56,7 @@ public sealed class FreedSpaceTests : IDisposable
     }
 
     [Fact]
-    public async Task Group_rejected_by_the_index_leaves_no_accumulating_copies()
+    public async Task Appends_whose_index_update_fails_do_not_accumulate_data_in_payload_files()
     {
         await using DataDirectory directory = Open(new StorageOptions());
         await directory.Blocks.AppendAsync(Large(0, 9), Token);
@@ -77,7 +77,7 @@ public sealed class FreedSpaceTests : IDisposable
     }
 
     [Fact]
-    public async Task Prune_returns_when_its_space_is_free()
+    public async Task Prune_frees_disk_space_before_it_returns()
     {
         await FillAsync(0, 200);
         long full = Payloads();
@@ -118,7 +118,7 @@ public sealed class FreedSpaceTests : IDisposable
 
     /// <summary>Each file has blocks from both ranges, so none becomes empty, and there is little space for compaction.</summary>
     [Fact]
-    public async Task Prune_frees_a_full_disk_where_two_ranges_were_fetched_together()
+    public async Task Prune_and_compaction_free_a_full_store_whose_files_interleave_two_ranges()
     {
         StorageOptions options = new() { PayloadFileBytes = 300_000, PayloadBytesMax = 6_000_000, MovesPayloads = false };
         await using DataDirectory directory = Open(options);
@@ -137,7 +137,7 @@ public sealed class FreedSpaceTests : IDisposable
 
     /// <summary>Besides its block, a record has a prefix and a header, which may be longer than the block.</summary>
     [Fact]
-    public async Task Small_blocks_are_moved_once()
+    public async Task Compaction_of_blocks_smaller_than_their_headers_ends_within_10_steps()
     {
         StorageOptions options = Small with { MovesPayloads = false, PayloadFileBytes = 30_000 };
         await using DataDirectory directory = Open(options);

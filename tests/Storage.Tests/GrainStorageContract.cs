@@ -104,7 +104,7 @@ public abstract class GrainStorageContract : IAsyncLifetime
     }
 
     [Fact]
-    public async Task State_cleared_and_rewritten_rejects_the_earlier_version()
+    public async Task State_cleared_and_rewritten_rejects_a_write_with_the_etag_from_before_the_clear()
     {
         GrainState<Persisted> state = New(1, [1]);
         await Storage.WriteStateAsync(Name, Grain, state);

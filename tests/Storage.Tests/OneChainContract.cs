@@ -77,7 +77,7 @@ public abstract class OneChainContract : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Blocks_that_do_not_link_to_the_chain_below_mark_it_unconfirmed()
+    public async Task Reorg_to_a_branch_that_does_not_link_marks_only_the_block_below_it_unconfirmed()
     {
         await Store.AppendAsync(_old.Items(1, 40, TrustRank.Signed), Token);
         await Store.AppendAsync(_new.Items(30, 40, TrustRank.Configured), Token);
@@ -106,7 +106,7 @@ public abstract class OneChainContract : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Blocks_hidden_from_readers_are_also_recorded_as_changes()
+    public async Task Lowering_canonical_blocks_to_rank_none_is_recorded_as_one_reorg()
     {
         await Store.AppendAsync(_old.Items(1, 40, TrustRank.Signed), Token);
         await Store.LowerRankAsync(new BlockRange(30, ulong.MaxValue), TrustRank.None, Token);

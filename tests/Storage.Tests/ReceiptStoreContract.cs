@@ -27,7 +27,7 @@ public abstract class ReceiptStoreContract : IAsyncLifetime
     public abstract ValueTask DisposeAsync();
 
     [Fact]
-    public async Task Receipts_are_read_by_their_block_and_found_by_their_transactions()
+    public async Task Receipts_are_read_by_block_id_and_their_blocks_are_found_by_transaction_hash()
     {
         Assert.Equal([null], await ReadAsync(Chain, 7));
         Assert.Empty(await Store.FindAsync(Transaction(7, 0), Token));

@@ -95,7 +95,7 @@ public sealed class SqliteBlockStoreTests : BlockStoreContract
     }
 
     [Fact]
-    public async Task Payloads_of_an_older_version_leave_no_second_copy_on_the_disk()
+    public async Task Migrating_payloads_of_an_older_schema_needs_only_bounded_extra_disk_space()
     {
         string path = _temp.File("old");
         OldStore.Make(path, 2, Large(1, 2_500), []);
@@ -117,7 +117,7 @@ public sealed class SqliteBlockStoreTests : BlockStoreContract
     }
 
     [Fact]
-    public async Task Prune_does_not_wait_for_payloads_of_an_older_version()
+    public async Task Prune_returns_before_the_payloads_of_an_older_schema_are_migrated()
     {
         string path = _temp.File("old");
         OldStore.Make(path, 2, Large(1, 1_500), []);
@@ -142,7 +142,7 @@ public sealed class SqliteBlockStoreTests : BlockStoreContract
     }
 
     [Fact]
-    public async Task Page_is_read_regardless_of_where_its_blocks_are_stored()
+    public async Task Range_read_returns_blocks_in_order_when_they_are_scattered_across_payload_files()
     {
         string path = _temp.File("parts");
         AppendItem[] items = Large(1, 60);
@@ -163,7 +163,7 @@ public sealed class SqliteBlockStoreTests : BlockStoreContract
     }
 
     [Fact]
-    public async Task Page_may_have_more_blocks_than_one_system_call_reads()
+    public async Task Range_read_returns_more_blocks_than_fit_in_one_vectored_read_call()
     {
         await Store.AppendAsync(Chain.Items(1, 1_500), Token);
         IReadOnlyList<StoredBlock> read = await Store.ReadAsync(
@@ -222,7 +222,7 @@ public sealed class SqliteBlockStoreTests : BlockStoreContract
 
     /// <summary>Old payloads are measured in database pages, which hold more than blocks.</summary>
     [Fact]
-    public async Task Nothing_is_deleted_by_size_while_payloads_of_an_older_version_move()
+    public async Task Size_based_prune_height_is_zero_until_the_payloads_of_an_older_schema_are_migrated()
     {
         string path = _temp.File("old");
         OldStore.Make(path, 2, Large(1, 60), []);
@@ -284,7 +284,7 @@ public sealed class SqliteBlockStoreTests : BlockStoreContract
     }
 
     [Fact]
-    public async Task Log_stays_bounded_while_readers_overlap()
+    public async Task Wal_size_stays_bounded_while_readers_overlap()
     {
         await _directory.DisposeAsync();
         StorageOptions options = new() { CheckpointBytes = 1 << 20, LogBytesMax = 3 << 20, ReaderCount = 3 };
@@ -307,7 +307,7 @@ public sealed class SqliteBlockStoreTests : BlockStoreContract
     }
 
     [Fact]
-    public async Task Append_is_one_commit_of_the_log_whatever_its_size()
+    public async Task Append_is_one_wal_commit_regardless_of_its_block_count()
     {
         List<int> commits = [];
         foreach (int size in (int[])[1, 40, 200])
@@ -332,7 +332,7 @@ public sealed class SqliteBlockStoreTests : BlockStoreContract
     }
 
     [Fact]
-    public async Task Oversized_append_is_rejected()
+    public async Task Append_of_too_many_blocks_or_a_block_number_above_int64_max_throws()
     {
         AppendItem item = Chain.Item(1);
         AppendItem[] items = [.. Enumerable.Repeat(item, StoreRules.CountMax + 1)];

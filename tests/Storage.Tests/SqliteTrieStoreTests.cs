@@ -27,7 +27,7 @@ public sealed class SqliteTrieStoreTests : TrieStoreContract
     }
 
     [Fact]
-    public async Task Second_process_reads_concurrently_with_the_writer()
+    public async Task Read_only_trie_store_sees_the_writers_commits_and_rejects_writes()
     {
         await using DataDirectory reader = DataDirectory.OpenReader(_temp.Path, TestChain.Identity);
         SqliteTrieStore trie = Open(reader);
@@ -66,7 +66,7 @@ public sealed class SqliteTrieStoreTests : TrieStoreContract
     }
 
     [Fact]
-    public async Task Pruning_frees_the_disk_space_of_a_rejected_state()
+    public async Task Pruning_a_requested_but_incomplete_state_frees_its_disk_space()
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "Elsewhere the file keeps its pages, and uses them again.");
         TrieItem root = TestTrie.Node(1);

@@ -52,7 +52,7 @@ public abstract class StateStoreContract : IAsyncLifetime
     }
 
     [Fact]
-    public async Task State_cleared_and_rewritten_rejects_the_earlier_version()
+    public async Task State_cleared_and_rewritten_rejects_a_write_with_the_version_from_before_the_clear()
     {
         long old = (await Store.WriteAsync(Key, null, [1], Token)).Version!.Value;
         Assert.Equal(new StateChange(true, null), await Store.ClearAsync(Key, old, Token));
@@ -105,7 +105,7 @@ public abstract class StateStoreContract : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Reminders_are_readable_by_grain_and_in_full_after_a_restart()
+    public async Task Reminders_are_listed_per_grain_and_for_all_grains_after_a_restart()
     {
         StoredReminder a = new(Key, Start, Period), b = new(OtherName, Start, Period * 2);
         StoredReminder c = new(new StateKey("range", "10/abc", "poke"), Start, Period);

@@ -17,7 +17,7 @@ public sealed partial class SyncTraceTests : IDisposable
     public void Dispose() => _temp.Dispose();
 
     [Fact]
-    public async Task Every_acknowledgement_follows_a_finished_sync_of_the_payloads()
+    public async Task Every_append_is_acknowledged_only_after_fsync_of_the_payload_file_completes()
     {
         CancellationToken token = TestContext.Current.CancellationToken;
         string trace = _temp.File("trace");
@@ -53,7 +53,7 @@ public sealed partial class SyncTraceTests : IDisposable
         "1 pwrite64(5</d/payloads/000001.blocks>, \"a\", 1, 0) = 1", "1 fdatasync(5</d/payloads/000001.blocks>) = -1 EIO",
         "2 write(1<pipe:[1]>, \"ack 1 2\\n\", 8) = 8")]
     [InlineData("2 write(1<pipe:[1]>, \"ack 1 2\\n\", 8) = 8")]
-    public void Check_of_a_trace_without_a_finished_sync_fails(params string[] lines) =>
+    public void Strace_checker_fails_on_an_acknowledgment_without_a_completed_fsync(params string[] lines) =>
         Assert.ThrowsAny<Xunit.Sdk.XunitException>(() => CheckTrace(lines));
 
     /// <summary>Replays a trace and asserts, at each acknowledgement, that the payload file was written since the last one and

@@ -50,7 +50,7 @@ public abstract class TrieStoreContract : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Append_fails_before_a_root_is_requested()
+    public async Task Append_throws_unless_a_requested_root_is_still_incomplete()
     {
         await Assert.ThrowsAsync<InvalidOperationException>(async () => await Store.AppendAsync([Leaf], Token));
         Assert.Equal([null], await Store.GetAsync([Leaf.Hash], Token));
@@ -61,7 +61,7 @@ public abstract class TrieStoreContract : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Oversized_append_is_rejected()
+    public async Task Oversized_batch_or_item_of_an_invalid_length_or_kind_is_rejected()
     {
         await Store.WantRootAsync(TestTrie.Root(1, Top), Token);
         TrieItem[] many = [.. Enumerable.Repeat(Leaf, StoreRules.CountMax + 1)];
@@ -105,7 +105,7 @@ public abstract class TrieStoreContract : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Roots_are_requested_then_kept_then_removed()
+    public async Task Root_is_listed_as_wanted_until_added_then_as_complete_until_pruned()
     {
         StateRoot late = TestTrie.Root(9, Top), early = TestTrie.Root(4, Leaf), same = TestTrie.Root(5, Leaf);
         await Store.WantRootAsync(late, Token);

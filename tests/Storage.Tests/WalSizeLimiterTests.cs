@@ -14,7 +14,7 @@ public sealed class WalSizeLimiterTests : IDisposable
     [Theory]
     [InlineData(50_000, 0)]   // less than an eighth of the log, not worth a checkpoint
     [InlineData(200_000, 1)]
-    public void Log_is_checkpointed_concurrently_with_the_writer(int bytes, long copied)
+    public void Wal_is_checkpointed_in_the_background_only_after_enough_bytes_are_written(int bytes, long copied)
     {
         using Database writer = OpenWriter();
         writer.Execute("CREATE TABLE t (x); PRAGMA wal_checkpoint(TRUNCATE)");
@@ -29,7 +29,7 @@ public sealed class WalSizeLimiterTests : IDisposable
     }
 
     [Fact]
-    public void Failed_background_checkpoint_is_left_to_the_writer()
+    public void Failed_background_checkpoint_does_not_throw()
     {
         using WalCheckpointer mover = new(_temp.File("no-such-directory/t.db"), TimeSpan.Zero);
         Assert.Null(Record.Exception(mover.Checkpoint));

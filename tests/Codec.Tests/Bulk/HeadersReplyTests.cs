@@ -76,7 +76,7 @@ public class HeadersReplyTests
     }
 
     [Fact]
-    public void Headers_of_another_height_or_another_chain_are_malformed()
+    public void Headers_with_a_wrong_number_wrong_first_hash_or_broken_parent_link_are_rejected()
     {
         Assert.Equal(
             BulkFault.WrongNumber, HeadersReply.Read(Answer(Top - 1, 5, BulkEnd.Complete), Request with { Hash = null }, out _));
@@ -99,7 +99,7 @@ public class HeadersReplyTests
     [InlineData(BulkCode.Failed, 0)]
     [InlineData(BulkCode.RateLimited, 2_500)]
     [InlineData(BulkCode.RateLimited, 900_000)]
-    public void Rejection_carries_a_retry_delay_capped_at_one_minute(BulkCode code, int milliseconds)
+    public void Error_response_yields_its_code_and_a_retry_delay_capped_at_one_minute(BulkCode code, int milliseconds)
     {
         byte[] answer = BulkResponse.CreateError(code, TimeSpan.FromMilliseconds(milliseconds));
 

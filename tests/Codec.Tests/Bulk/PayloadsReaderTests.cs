@@ -29,7 +29,7 @@ public class PayloadsReaderTests
     }
 
     [Fact]
-    public void Partial_response_includes_the_reason()
+    public void Rate_limited_partial_response_yields_its_blocks_end_reason_and_retry_delay()
     {
         (BulkFault fault, int count, BulkEnd end, TimeSpan retryAfter) = Read(
             Answer(2, 2, BulkEnd.RateLimited, TimeSpan.FromSeconds(3)));
@@ -66,7 +66,7 @@ public class PayloadsReaderTests
     }
 
     [Fact]
-    public void Rejection_has_no_blocks()
+    public void Rate_limit_error_response_yields_its_code_and_retry_delay_but_no_blocks()
     {
         PayloadsReader reader = new(BulkResponse.CreateError(BulkCode.RateLimited, TimeSpan.FromSeconds(1)), Request);
         Assert.False(reader.TryRead(out _));

@@ -60,7 +60,7 @@ public class BlockJsonTests
     }
 
     [Fact]
-    public void Transaction_hashes_and_header_match_the_full_block()
+    public void Hashes_only_and_header_only_json_agree_with_the_full_block_json()
     {
         RealBlock block = RealBlock.Load("op-sepolia-11065316");
         JsonObject full = Write(block);
@@ -75,7 +75,7 @@ public class BlockJsonTests
     }
 
     [Fact]
-    public void Block_over_the_size_limit_is_truncated()
+    public void TryWriteFull_stops_early_and_returns_false_when_the_json_exceeds_the_size_limit()
     {
         RealBlock block = RealBlock.Load("op-mainnet-109279676");
         Assert.InRange(
@@ -106,7 +106,7 @@ public class BlockJsonTests
     }
 
     [Fact]
-    public void Withdrawals_are_rejected_even_if_the_hash_does_not_cover_them()
+    public void Envelope_with_a_non_empty_or_missing_withdrawals_list_is_rejected()
     {
         RealBlock block = RealBlock.Load("unichain-sepolia-35535698");
         JsonObject envelope = JsonNode.Parse(block.Json.GetProperty("executionPayloadEnvelope").GetRawText())!.AsObject();
@@ -120,7 +120,7 @@ public class BlockJsonTests
     [Theory]
     [InlineData("blockAccessListHash")]
     [InlineData("slotNumber")]
-    public void Fields_of_a_future_hardfork_indicate_an_unknown_version_not_a_bad_sender(string field)
+    public void Hash_mismatch_in_a_block_with_future_hardfork_fields_is_reported_as_an_unknown_version(string field)
     {
         RealBlock block = RealBlock.Load("unichain-sepolia-35535698");
         JsonObject written = Write(block);
@@ -166,7 +166,7 @@ public class BlockJsonTests
     [Theory]
     [InlineData(1, true)]
     [InlineData(5, false)]   // no curve point has this x coordinate
-    public void Unrecoverable_sender_is_null(ulong r, bool hasSender)
+    public void Transaction_json_has_a_from_address_only_if_the_sender_is_recoverable(ulong r, bool hasSender)
     {
         byte[] transaction = [0x02, 0xe0, 10, 0x80, 0x80, 0x80, 0x80, 0x94, .. new byte[20], 0x80, 0x80, 0xc0, 0x80, (byte)r, 1];
         JsonNode written = JsonNode.Parse(Render(writer => TransactionJson.Write(writer, transaction, default, 0)))!;

@@ -33,7 +33,7 @@ public sealed class LaterFieldsTests
     }
 
     [Fact]
-    public void Other_blocks_have_no_milliseconds()
+    public void Block_without_a_time_deposit_for_its_number_has_no_millisecond_timestamp_fields()
     {
         byte[] ofAnother = new byte[TimeDeposit.Size];
         TimeDeposit.Write(number: 2, 200, ofAnother);
@@ -50,7 +50,8 @@ public sealed class LaterFieldsTests
     [InlineData("7dcb0102c8c4018213 88c20207", false)]   // for another block
     [InlineData("7dcb0201c8c4018213 88c20207", false)]   // unknown version
     [InlineData("7dc0", false)]
-    public void Receipts_include_the_sequencer_gas_refund(string last, bool isReported)
+    public void Receipts_have_opGasRefund_only_from_a_valid_post_execution_transaction_of_their_block(
+        string last, bool isReported)
     {
         byte[] refunds = Convert.FromHexString(last.Replace(" ", "", StringComparison.Ordinal));
         Write(null, refunds, out JsonArray receipts, out _);

@@ -90,7 +90,7 @@ public class OddTransactionTests
     }
 
     [Fact]
-    public void Unknown_type_with_foreign_fields_is_rejected_naming_the_type()
+    public void Unknown_transaction_type_whose_input_is_not_its_raw_bytes_is_rejected_naming_the_type()
     {
         // Celo's clients return type 0x7b this way: the input is calldata, so the raw bytes cannot be reconstructed from it.
         JsonObject block = Write(Convert.FromHexString(UnknownType));
@@ -104,7 +104,7 @@ public class OddTransactionTests
     [InlineData(PostExecution)]
     [InlineData(UnknownType)]
     [InlineData("02f8")]
-    public void Verification_depends_on_transaction_bytes_not_type(string hex)
+    public void Block_with_a_post_execution_unknown_or_malformed_transaction_passes_verification(string hex)
     {
         ExecutionPayload payload = Block(Convert.FromHexString(hex), out PayloadVersion version, out ChainSpec chain);
         byte[] response = PayloadResponse.Encode(payload.ToSsz(version), version);

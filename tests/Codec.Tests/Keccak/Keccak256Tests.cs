@@ -60,7 +60,7 @@ public class Keccak256Tests
 
     [Theory]
     [MemberData(nameof(Backends))]
-    public void Batch_of_messages_in_two_pieces_equals_the_joined_message(KeccakBackend backend)
+    public void Batch_hash_of_a_head_and_a_body_equals_the_hash_of_their_concatenation(KeccakBackend backend)
     {
         for (int round = 0; round < 300; round++)
         {

@@ -29,7 +29,7 @@ public class ChainRulesMismatchTests
     }
 
     [Fact]
-    public void Hardfork_configured_too_late_is_distinguished_from_a_missing_one()
+    public void Hardfork_configured_too_late_is_reported_as_NewerFork_with_IsForkSet()
     {
         Assert.True(ForkSchedule.TryCreate([0, 0, 0, 0, 0, 0, 0, 0, Time + 1], out ForkSchedule? forks, out _));
         Assert.True(
@@ -51,7 +51,7 @@ public class ChainRulesMismatchTests
     }
 
     [Fact]
-    public void Layout_larger_than_the_latest_indicates_an_unknown_hardfork()
+    public void Payload_with_a_slightly_larger_fixed_part_than_V4_indicates_an_unknown_hardfork()
     {
         SampleBlock block = BlockOf(Fork.Isthmus);
         ChainRulesMismatch gap = Assert.NotNull(Find(With(ForkSchedule.FromGenesis(Fork.Karst)), Grown(block, by: 32)));
@@ -70,7 +70,7 @@ public class ChainRulesMismatchTests
     }
 
     [Fact]
-    public void Bytes_invalid_under_any_config_are_blamed_on_the_sender()
+    public void Response_that_is_invalid_under_any_config_is_not_reported_as_a_rules_mismatch()
     {
         ChainSpec rules = With(ForkSchedule.FromGenesis(Fork.Holocene));
         SampleBlock block = BlockOf(Fork.Isthmus);

@@ -80,7 +80,7 @@ public class ChainSpecTests
     }
 
     [Fact]
-    public void Expected_number_inverts_timestamps_across_changes()
+    public void ExpectedNumberAt_returns_the_last_block_with_that_timestamp_across_block_time_changes()
     {
         for (ulong number = 100; number < 300; number++)
         {

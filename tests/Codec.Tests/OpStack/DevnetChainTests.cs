@@ -101,7 +101,7 @@ public class DevnetChainTests
     }
 
     [Fact]
-    public void Block_under_a_wrong_config_is_parsed_and_the_mismatched_rule_is_identified()
+    public void Isthmus_block_json_under_a_config_without_Isthmus_is_reported_as_a_rules_mismatch()
     {
         // The config lacks the Isthmus activation time.
         ChainSpec spec = DevnetChain.Spec;

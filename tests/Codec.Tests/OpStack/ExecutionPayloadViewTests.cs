@@ -58,7 +58,7 @@ public class ExecutionPayloadViewTests
 
     [Theory]
     [MemberData(nameof(Versions))]
-    public void Every_truncation_of_a_list_fails_or_decodes_as_a_different_block(PayloadVersion version)
+    public void Truncated_payload_is_rejected_or_in_V1_fails_the_block_hash_check(PayloadVersion version)
     {
         ExecutionPayload payload = Example();
         payload.BlockHash = payload.ComputeBlockHash(version);
@@ -108,7 +108,7 @@ public class ExecutionPayloadViewTests
     [InlineData(PayloadVersion.V3, 44)]
     [InlineData(PayloadVersion.V4, 44)]
     [InlineData(PayloadVersion.V4, 17 * 44)]
-    public void Withdrawals_are_malformed_even_where_the_hash_does_not_cover_them(PayloadVersion version, int bytes)
+    public void Payload_with_a_non_empty_withdrawals_list_is_rejected_in_V2_to_V4(PayloadVersion version, int bytes)
     {
         byte[] ssz = [.. Example().ToSsz(version), .. new byte[bytes]];
         Assert.Equal(PayloadFault.HasWithdrawals, ExecutionPayloadView.Read(ssz, version, out _));

@@ -26,7 +26,7 @@ public class GossipEnvelopeTests
 
     [Theory]
     [MemberData(nameof(Names))]
-    public void Message_has_the_expected_result_and_content(string name)
+    public void Gossip_test_vector_decodes_to_its_recorded_fields_or_fails_with_the_expected_fault(string name)
     {
         using JsonDocument document = JsonDocument.Parse(File.ReadAllBytes(RealBlock.GossipFile));
         JsonElement message = document.RootElement.EnumerateArray().First(e => RealBlock.Text(e, "name") == name);

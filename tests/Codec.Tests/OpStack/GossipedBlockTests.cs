@@ -65,7 +65,7 @@ public sealed class GossipedBlockTests
     }
 
     [Fact]
-    public void First_violated_rule_is_reported()
+    public void Each_kind_of_invalid_message_is_reported_with_its_gossip_rule()
     {
         byte[] ssz = Block.Ssz, signature = Sequencer.Sign(ssz);
         Assert.Equal(GossipRule.BadLength, Validate([], Now));
@@ -93,7 +93,8 @@ public sealed class GossipedBlockTests
     [InlineData(null, GossipRule.OtherLayout)]
     [InlineData(long.MaxValue, GossipRule.BlobGas)]
     [InlineData(0L, GossipRule.None)]
-    public void Blob_gas_is_not_blamed_on_the_sender_when_Jovian_is_not_configured(long? jovian, GossipRule expected)
+    public void Blob_gas_is_a_layout_mismatch_if_Jovian_is_unset_invalid_before_Jovian_and_valid_after(
+        long? jovian, GossipRule expected)
     {
         SampleChain sample = new(new SampleChainOptions { Profile = SampleProfile.Small, Fork = Fork.Jovian });
         ulong?[] times = [0, 0, 0, 0, 0, 0, 0, 0, 0, (ulong?)jovian];

@@ -35,7 +35,7 @@ public class PayloadResponseReaderTests
     [InlineData(1, PayloadFault.None)]
     [InlineData(2, PayloadFault.UnknownVersion)]
     [InlineData(3, PayloadFault.UnknownVersion)]
-    public void Version_on_the_wire_must_fit_an_isthmus_block(byte version, PayloadFault expected)
+    public void Isthmus_block_is_accepted_only_with_wire_version_1(byte version, PayloadFault expected)
     {
         byte[] response = [.. Response];
         response[1] = version;
@@ -94,7 +94,7 @@ public class PayloadResponseReaderTests
     }
 
     [Fact]
-    public void Layout_follows_a_changed_block_time()
+    public void Expected_payload_version_at_a_height_accounts_for_a_block_time_change()
     {
         Assert.True(ForkSchedule.TryCreate([0, 0, 120], out ForkSchedule? forks, out _));
         ChainSpec chain = new(1, default, 100, default, forks, new BlockTime(0, 1_000), new BlockTime(10, 500));

@@ -62,7 +62,7 @@ public class RealBlockTests
 
     [Theory]
     [MemberData(nameof(Blocks))]
-    public void Reference_has_the_known_origin(string name)
+    public void L2BlockRef_of_a_real_block_has_the_recorded_L1_origin_and_sequence_number(string name)
     {
         RealBlock block = RealBlock.Load(name);
         ExecutionPayloadView.Read(block.Ssz, block.Version, out ExecutionPayloadView view);
@@ -79,7 +79,7 @@ public class RealBlockTests
 
     [Theory]
     [MemberData(nameof(Blocks))]
-    public void Chain_spec_predicts_the_blocks_timestamp_and_layout(string name)
+    public void Chain_spec_predicts_the_timestamp_and_payload_version_of_a_real_block(string name)
     {
         RealBlock block = RealBlock.Load(name);
         Assert.Equal(block.Payload.Timestamp, block.Chain.TimestampOf(block.Number));
@@ -230,7 +230,7 @@ public class RealBlockTests
     private static int StepAt(int position, int length) => position < 1_000 || length < LargeFrom || IsLong ? 1 : LargeStep;
 
     [Fact]
-    public void Framing_of_large_blocks_has_several_chunks()
+    public void Largest_test_block_is_larger_than_one_snappy_chunk()
     {
         // Otherwise the truncations above would never fall on a chunk boundary.
         byte[] largest = RealBlock.Load("op-sepolia-26207962").Ssz;

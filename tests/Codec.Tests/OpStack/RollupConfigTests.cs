@@ -92,7 +92,7 @@ public class RollupConfigTests
     [InlineData("\"karst_time\": 1783526401, \"interop_time\": 1783526400", null)]
     [InlineData("\"interop_time\": 1799683201", null)]
     [InlineData("\"interop_time\": 0", null)]
-    public void Lagoon_is_read_under_its_new_and_its_old_key(string keys, ulong? expected)
+    public void Lagoon_is_read_from_lagoon_time_or_else_from_an_interop_time_not_before_Karst(string keys, ulong? expected)
     {
         string json = Example.Replace(
             "\"jovian_time\": null",
@@ -102,7 +102,7 @@ public class RollupConfigTests
     }
 
     [Fact]
-    public void Lagoon_is_written_under_its_new_key()
+    public void Lagoon_is_written_as_lagoon_time_not_interop_time()
     {
         string json = Encoding.UTF8.GetString(RollupConfig.Write(Networks.OpMainnet));
         Assert.Contains("\"lagoon_time\": 1799683201", json, StringComparison.Ordinal);
@@ -184,7 +184,7 @@ public class RollupConfigTests
         "\"block_time\": 2, \"opsync_block_times\": [{\"from_number\": 105235063, \"milliseconds\": "
             + "1}, {\"from_number\": 105235063, \"milliseconds\": 1}]",
         "opsync_block_times")]
-    public void Error_names_the_invalid_value(string good, string bad, string named)
+    public void Invalid_config_is_rejected_with_an_error_that_names_the_field_or_hardfork(string good, string bad, string named)
     {
         Assert.Contains(good, Example, StringComparison.Ordinal);
         string json = Example.Replace(good, bad, StringComparison.Ordinal);

@@ -31,7 +31,7 @@ public class RollupVariantsTests
     }
 
     [Fact]
-    public void Fork_at_genesis_sets_the_first_block_time()
+    public void OpBNB_hardfork_active_at_genesis_sets_the_initial_block_time()
     {
         JsonObject json = OpBnb();
         json["volta_time"] = 0;
@@ -59,7 +59,7 @@ public class RollupVariantsTests
     }
 
     [Fact]
-    public void Payloads_of_Mantle_change_once_at_Skadi()
+    public void Mantle_payload_version_jumps_from_V1_to_V4_at_Skadi()
     {
         JsonObject json = Devnet();
         foreach (Fork fork in Enum.GetValues<Fork>()) json.Remove(RollupConfig.KeyOf(fork));

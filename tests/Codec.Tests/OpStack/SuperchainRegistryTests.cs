@@ -19,7 +19,7 @@ public class SuperchainRegistryTests
 
     [Theory]
     [MemberData(nameof(Names))]
-    public void Each_chain_has_op_nodes_keys_and_a_unique_id_and_genesis(string name)
+    public void Each_rollup_config_has_the_json_keys_of_op_node_and_a_unique_chain_id_and_genesis(string name)
     {
         Assert.True(SuperchainRegistry.TryGet(name, out ChainSpec? chain, out ReadOnlyMemory<byte> rollup));
 
@@ -57,7 +57,7 @@ public class SuperchainRegistryTests
     /// <summary>A chain with a known signer can be followed immediately.</summary>
     [Theory]
     [MemberData(nameof(Names))]
-    public void Built_in_chain_has_a_known_signer(string name)
+    public void Every_built_in_chain_except_giwa_sepolia_has_a_known_signer(string name)
     {
         Assert.True(SuperchainRegistry.TryGet(name, out ChainSpec? chain, out _));
         if (name != "giwa-sepolia") Assert.NotNull(Networks.SignerOf(chain.ChainId));   // missing from the registry
@@ -73,7 +73,7 @@ public class SuperchainRegistryTests
         Assert.Equal(expected, SuperchainRegistry.FullName(name));
 
     [Fact]
-    public void Unlisted_name_is_not_found() => Assert.False(SuperchainRegistry.TryGet("base", out _, out _));
+    public void TryGet_does_not_find_a_chain_by_its_short_name() => Assert.False(SuperchainRegistry.TryGet("base", out _, out _));
 
     [Fact]
     public void Base_hardforks_use_the_format_of_Base_nodes()
@@ -104,7 +104,7 @@ public class SuperchainRegistryTests
 
     /// <summary>After the registry copy is refreshed, additions that it already contains should be removed.</summary>
     [Fact]
-    public void No_addition_duplicates_the_registry_copy()
+    public void SuperchainAdditions_file_repeats_no_value_of_the_SuperchainRegistry_file()
     {
         Dictionary<string, JsonObject> copied = Read("SuperchainRegistry.txt"), added = Read("SuperchainAdditions.txt");
         Assert.All(added, one => Assert.All(one.Value, pair => Assert.False(

@@ -24,7 +24,7 @@ public sealed class TimeDepositTests
     [InlineData("base-mainnet", 53_556_132ul, 1_793_901_602_000)]
     [InlineData("base-mainnet", 53_766_445ul, 1_793_943_664_600)]   // as reported by the live chain
     [InlineData("base-sepolia", 48_418_656ul, 1_792_605_600_000)]
-    public void Base_block_time_is_derived_from_its_height(string network, ulong number, long milliseconds)
+    public void Base_block_timestamp_in_milliseconds_is_derived_from_its_height(string network, ulong number, long milliseconds)
     {
         Assert.True(SuperchainRegistry.TryGet(network, out ChainSpec? chain, out _));
         Assert.Equal(milliseconds, chain.TimeOf(number).ToUnixTimeMilliseconds());
@@ -44,7 +44,7 @@ public sealed class TimeDepositTests
     }
 
     [Fact]
-    public void Block_is_accepted_if_its_second_transaction_carries_its_time()
+    public void Block_is_accepted_without_a_time_deposit_before_Denim_and_with_the_right_one_after()
     {
         for (ulong number = 1; number < FirstOfDenim; number++) Assert.Equal(GossipRule.None, Validate(number));
         for (ulong number = FirstOfDenim; number < 20; number++)
@@ -76,7 +76,7 @@ public sealed class TimeDepositTests
         GossipRule.TimeDeposit, Validate(Chain, FirstOfDenim, Chain.TimestampOf(FirstOfDenim) + 1, Deposit(FirstOfDenim, 0)));
 
     [Fact]
-    public void Other_chains_may_have_any_deposits()
+    public void Time_deposits_are_not_validated_on_a_chain_without_Denim()
     {
         ChainSpec other = new(
             Chain.ChainId, Chain.Genesis, Genesis, default, ForkSchedule.FromGenesis(Fork.Lagoon), new BlockTime(0, 2_000));

@@ -17,7 +17,7 @@ public sealed class BackoffTests
         TimeSpan.FromSeconds(seconds), new Backoff(TimeSpan.FromSeconds(3), TimeSpan.FromMinutes(1)).After(earlierFailures));
 
     [Fact]
-    public void Next_from_zero_gives_the_same_delays_as_counting_failures()
+    public void Repeated_Next_calls_return_the_same_delays_as_After_for_each_failure_count()
     {
         Backoff backoff = new(TimeSpan.FromMilliseconds(250), doublingsMax: 4);
         TimeSpan delay = TimeSpan.Zero;

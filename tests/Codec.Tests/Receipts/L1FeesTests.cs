@@ -17,7 +17,7 @@ public sealed class L1FeesTests
     [InlineData(0, 0)]
     [InlineData(5, 6)]
     [InlineData(1_000, 21)]
-    public void Repeated_bytes_compress_to_a_few_bytes(int count, uint length)
+    public void FastLz_length_of_a_run_of_equal_bytes_matches_the_known_value(int count, uint length)
     {
         Assert.Equal(length, FastLz.CompressedLength(new byte[count]));
         Assert.Equal(length, FastLz.CompressedLength([.. Enumerable.Repeat((byte)1, count)]));

@@ -121,7 +121,7 @@ public sealed class ReceiptListTests
     /// Celo's clients hash the fee currency's base fee after the logs and include it in JSON (celo-org/op-geth, 347).
     /// </summary>
     [Fact]
-    public void Receipts_with_a_fee_currency_have_an_extra_field()
+    public void Celo_fee_currency_receipt_has_its_base_fee_in_rlp_json_and_the_receipts_root()
     {
         Receipt receipt = new(0x7b, true, 21_000, default, BaseFee: new UInt256(0x42b6_4e76_7142_44cb, 0x029d, 0, 0));
         byte[] list = ReceiptList.Write([receipt]);

@@ -90,7 +90,7 @@ public class SampleChainTests
     }
 
     [Fact]
-    public void Content_does_not_change_between_releases()
+    public void Default_sample_chain_has_the_pinned_block_hashes()
     {
         // Processes from different builds must generate the same chain.
         SampleChain chain = new(new SampleChainOptions());

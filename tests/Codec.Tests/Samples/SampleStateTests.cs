@@ -13,7 +13,7 @@ public class SampleStateTests
     [InlineData(1)]
     [InlineData(30)]
     [InlineData(5_000)]
-    public void State_is_complete_and_has_the_requested_size(int leaves)
+    public void Sample_state_is_complete_and_has_between_half_and_all_of_the_requested_leaves(int leaves)
     {
         SampleState state = new(leaves);
         Assert.InRange(state.Accounts + state.Slots, leaves / 2, leaves);

@@ -11,7 +11,7 @@ public class Secp256k1EcdsaTests
     private const string Order = "fffffffffffffffffffffffffffffffebaaedce6af48a03bbfd25e8cd0364141";
 
     [Fact]
-    public void Key_of_a_signature_by_the_platform_is_recovered()
+    public void Public_key_is_recovered_from_a_signature_created_by_dotnet_ECDsa()
     {
         Random random = Seeds.Create(41);
         for (int i = 0; i < 200; i++)
@@ -25,7 +25,7 @@ public class Secp256k1EcdsaTests
     }
 
     [Fact]
-    public void Recovered_key_of_any_signature_verifies_it_on_the_platform()
+    public void Key_recovered_from_a_random_signature_verifies_it_with_dotnet_ECDsa()
     {
         Random random = Seeds.Create(42);
         int recovered = 0;
@@ -76,7 +76,7 @@ public class Secp256k1EcdsaTests
     }
 
     [Fact]
-    public void Address_requires_a_full_public_key() =>
+    public void AddressOf_throws_for_a_64_byte_public_key_without_the_prefix() =>
         Assert.Throws<ArgumentException>(() => Secp256k1Ecdsa.AddressOf(new byte[64]));
 
     [Fact]

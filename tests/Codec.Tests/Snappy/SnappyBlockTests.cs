@@ -105,7 +105,7 @@ public class SnappyBlockTests
     }
 
     [Fact]
-    public void Bytes_after_the_content_stay_untouched()
+    public void Decompress_does_not_write_to_the_target_beyond_the_content_length()
     {
         GuardedBuffer target = new(70_000);
         foreach (byte[] content in Samples.All().Where(c => c.Length <= 65_537))
@@ -118,7 +118,7 @@ public class SnappyBlockTests
     }
 
     [Fact]
-    public void Target_smaller_than_the_bound_throws()
+    public void Compress_throws_if_the_target_is_smaller_than_CompressedSizeMax()
     {
         byte[] content = new byte[100];
         Assert.Throws<ArgumentException>(() => SnappyBlock.Compress(content, new byte[SnappyBlock.CompressedSizeMax(100) - 1]));

@@ -25,7 +25,7 @@ public class SnappyFramingTests
     }
 
     [Fact]
-    public void Content_encoded_by_another_implementation_is_read_and_stays_within_our_bound()
+    public void Single_chunk_IronSnappy_stream_with_fixed_checksums_decodes_and_fits_EncodedSizeMax()
     {
         // From the second chunk on, IronSnappy 1.3.0 writes stray bytes at the end of a stream.
         foreach (byte[] content in Samples.All().Where(c => c.Length is > 0 and <= SnappyFraming.ChunkContentMax))
@@ -103,7 +103,7 @@ public class SnappyFramingTests
     [InlineData("0x0105000081222240aa", SnappyFault.BadHeader)]
     [InlineData("0xff060000734e61507058", SnappyFault.BadHeader)]
     [InlineData("0xfe000000ff060000734e61507059", SnappyFault.BadHeader)]
-    public void Stream_begins_with_the_identifier(string stream, SnappyFault fault)
+    public void Stream_without_a_complete_leading_stream_identifier_is_rejected(string stream, SnappyFault fault)
     {
         Assert.True(Hex.TryDecode(stream, out byte[]? source));
         Assert.Equal(fault, SnappyFraming.Decode(source, new byte[64], out _, out _));

@@ -71,7 +71,7 @@ public class StateTrieTests
     }
 
     [Fact]
-    public void Entries_are_sorted_and_duplicates_detected()
+    public void TrieEntries_Sort_orders_by_key_and_returns_a_duplicate_key()
     {
         Dictionary<Hash32, byte[]> pairs = TestTrie.RandomPairs(Seeds.Create(5), 20_000, 33);
         TrieEntries entries = new(16 << 20);

@@ -11,7 +11,7 @@ public class TrieNodeViewTests
     private static readonly byte[] Hash = Keccak256.Hash([1]).ToArray();
 
     [Fact]
-    public void Truncated_or_extended_node_is_rejected()
+    public void Node_that_is_truncated_or_has_a_trailing_byte_is_rejected()
     {
         TestTrie trie = new(TestTrie.RandomPairs(Seeds.Create(1), 400, 40).Select(p => (p.Key, p.Value)));
         Assert.True(TrieLookup.Run(trie.Root, trie.Root, trie.Find, out _).Nodes.Count > 0);

@@ -96,7 +96,7 @@ public class TransactionTests
     }
 
     [Fact]
-    public void Legacy_transaction_without_chain_id_has_none()
+    public void Pre_EIP_155_transaction_has_a_null_chain_id_and_a_v_of_27_or_28()
     {
         byte[] raw = RealBlock.Bytes(
             RealBlock.Text(Vectors().Single(v => RealBlock.Text(v, "name") == "legacy-without-chain"), "raw"));
@@ -106,7 +106,7 @@ public class TransactionTests
     }
 
     [Fact]
-    public void Deposit_that_mints_and_creates_is_written_back()
+    public void Contract_creation_deposit_with_a_mint_value_round_trips_through_json()
     {
         byte[] raw = TransactionText.Read("""
             {

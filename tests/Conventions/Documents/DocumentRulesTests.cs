@@ -38,6 +38,6 @@ public class DocumentRulesTests
     [InlineData("0001-one.md 0001-other.md", false)]
     [InlineData("one.md", false)]
     [InlineData("0001-One.md", false)]
-    public void Invalid_name_and_duplicate_number_are_detected(string names, bool whole) =>
+    public void Decision_record_with_an_invalid_file_name_or_duplicate_number_is_detected(string names, bool whole) =>
         Assert.Equal(whole, !DocumentRules.MisnumberedDecisions(names.Split(' ', StringSplitOptions.RemoveEmptyEntries)).Any());
 }

@@ -30,7 +30,7 @@ public class CallTableTests
         Faults.None(CallTable.Faults(new CallReader(SourceTree.CSharp("src/Grains"), SourceTree.CSharp("src/Contracts"))));
 
     [Fact]
-    public void Awaited_calls_form_no_cycle() => Assert.Null(CallTable.FindCircle());
+    public void Awaited_grain_calls_in_the_call_table_form_no_cycle() => Assert.Null(CallTable.FindCircle());
 
     [Theory]
     [InlineData("ChainGrain", "await GrainFactory.GetRange(key).GetStatus();")]

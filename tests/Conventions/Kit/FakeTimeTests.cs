@@ -77,7 +77,7 @@ public class FakeTimeTests
     }
 
     [Fact]
-    public async Task Waiting_for_timers_ends_when_that_many_are_armed()
+    public async Task WhenArmedAsync_completes_once_the_given_number_of_timers_is_armed()
     {
         Task two = _time.WhenArmedAsync(2);
         Timer("a", 1);

@@ -17,11 +17,12 @@ public sealed partial class LogMessageTests
 
     /// <summary>The standard names are Reason, Node, ChainId, PeerId and RangeId. Chain is the name beside a ChainId.</summary>
     [Fact]
-    public void Fields_have_no_synonyms() => Assert.DoesNotContain(Declarations(), static d => Synonym().IsMatch(d));
+    public void Log_templates_use_no_synonyms_of_the_standard_field_names() =>
+        Assert.DoesNotContain(Declarations(), static d => Synonym().IsMatch(d));
 
     /// <summary>Subject is display text, which a search by field does not find.</summary>
     [Fact]
-    public void Message_with_a_subject_also_has_identifier_fields() => Assert.All(
+    public void Log_message_with_a_Subject_placeholder_also_has_a_ChainId_parameter() => Assert.All(
         Declarations().Where(static d => d.Contains("{Subject}", StringComparison.Ordinal)),
         static d => Assert.Contains("ulong? ChainId", d, StringComparison.Ordinal));
 

@@ -7,16 +7,17 @@ namespace OpSync.Conventions.Sources;
 public class SourceRulesTests
 {
     [Fact]
-    public void Sources_have_no_conditional_code() => Holds(SourceRules.Conditions, SourceTree.CSharp("src"));
+    public void Sources_have_no_conditional_compilation_directives() => Holds(SourceRules.Conditions, SourceTree.CSharp("src"));
 
     [Fact]
-    public void Public_types_have_their_own_files() => Holds(SourceRules.PublicTypes, SourceTree.CSharp("src"));
+    public void Public_type_is_in_a_file_of_its_name_unless_nested_or_a_short_companion_type() =>
+        Holds(SourceRules.PublicTypes, SourceTree.CSharp("src"));
 
     [Fact]
     public void Public_type_names_are_unique() => Faults.None(SourceRules.Namesakes(SourceTree.CSharp("src")));
 
     [Fact]
-    public void Source_files_stay_short() => Holds(SourceRules.Length, SourceTree.CSharp("src"));
+    public void Source_files_have_at_most_500_lines() => Holds(SourceRules.Length, SourceTree.CSharp("src"));
 
     [Fact]
     public void Lines_are_within_the_editorconfig_limit()
@@ -40,7 +41,8 @@ public class SourceRulesTests
     public void Sources_have_no_unfinished_work_markers() => Holds(SourceRules.LeftOvers, SourceTree.CSharp("src"));
 
     [Fact]
-    public void Sync_is_pure() => Holds(SourceRules.Impurities, SourceTree.CSharp("src/Sync"));
+    public void Sync_project_uses_no_clocks_threads_tasks_logging_or_sockets_outside_exempt_files() =>
+        Holds(SourceRules.Impurities, SourceTree.CSharp("src/Sync"));
 
     [Fact]
     public void Lines_end_in_line_feeds() => Holds(SourceRules.LineEnds, SourceTree.All);
@@ -56,7 +58,7 @@ public class SourceRulesTests
     [InlineData("src/Codec/A.cs", "  #elif X\n", true)]
     [InlineData("src/Codec/A.cs", "// #if\n/*\n#if X\n*/ var a = \"#if\";\n", false)]
     [InlineData("src/Silo/A.cs", "#if ORLEANS\n", true)]
-    public void Conditional_code_is_detected(string path, string text, bool found) =>
+    public void Conditional_compilation_directive_is_detected(string path, string text, bool found) =>
         Finds(SourceRules.Conditions, path, text, found);
 
     [Theory]
@@ -112,7 +114,8 @@ public class SourceRulesTests
     [InlineData("TimeProvider time;", true)]
     [InlineData("TimeProvider time;", false, "Fetching/ByteBudget.cs")]
     [InlineData("using System.Threading;\nvoid Step(DateTimeOffset now) { } // no Task.Delay, no Thread", false)]
-    public void Impure_code_is_detected(string text, bool found, string file = "Ranges/A.cs") =>
+    public void Clock_thread_task_logger_or_socket_use_in_the_Sync_project_is_detected(
+        string text, bool found, string file = "Ranges/A.cs") =>
         Finds(SourceRules.Impurities, "src/Sync/" + file, text, found);
 
     [Theory]

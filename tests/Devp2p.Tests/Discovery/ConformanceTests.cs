@@ -83,7 +83,7 @@ public sealed class ConformanceTests : IDisposable
     }
 
     [Fact]
-    public void Nodes_that_have_responded_are_returned_to_others()
+    public void Find_node_returns_only_nodes_that_have_responded_and_that_the_requester_can_reach()
     {
         ScriptedPeer[] bystanders =
             [.. Enumerable.Range(10, 5).Select(n => new ScriptedPeer(n, _node.Record, $"127.0.0.1:{4000 + n}"))];

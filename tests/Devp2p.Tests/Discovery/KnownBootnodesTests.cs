@@ -20,7 +20,7 @@ public sealed class KnownBootnodesTests
     }
 
     [Fact]
-    public void Enode_url_yields_the_nodes_key()
+    public void ExecutionKey_of_an_enode_url_is_derived_from_its_node_id()
     {
         Bootnode node = KnownBootnodes.All[0];
         string url = $"enode://{node.PublicKey}@{node.Host}:{node.UdpPort}";

@@ -29,7 +29,7 @@ public class LimitTests
     }
 
     [Fact]
-    public void Recent_map_evicts_the_least_recently_used_entry()
+    public void LruMap_evicts_the_least_recently_used_entry()
     {
         LruMap<int, string> map = new(3);
         Assert.Null(map.Set(1, "a"));
@@ -67,7 +67,7 @@ public class LimitTests
     }
 
     [Fact]
-    public void Unknown_senders_cannot_amplify_traffic_or_grow_state()
+    public void Challenge_is_no_larger_than_the_request_and_sessions_stay_within_SessionsMax()
     {
         using CoreNode node = new(1, "20.0.0.1:30303", new DiscoveryOptions { ChallengesMax = 10, SessionsMax = 10 });
         for (int n = 0; n < 100; n++)
@@ -98,7 +98,7 @@ public class LimitTests
     }
 
     [Fact]
-    public void Mutated_handshake_packets_never_get_a_message_response()
+    public void Mutated_handshake_creates_no_session_and_gets_at_most_a_WHOAREYOU()
     {
         using CoreNode node = new(1, "20.0.0.1:30303");
         using ScriptedPeer peer = new(2, node.Record);

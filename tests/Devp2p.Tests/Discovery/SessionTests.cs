@@ -32,7 +32,7 @@ public class SessionTests
     }
 
     [Fact]
-    public void Node_that_lost_its_keys_gets_new_ones()
+    public void Session_is_established_again_after_a_peer_restarts_without_its_session_keys()
     {
         using CoreNode a = new(1, "20.0.0.1:30303"), b = new(2, "20.1.0.1:30303"), again = new(2, "20.1.0.1:30303");
         a.Core.AddBootnode(b.Contact);

@@ -42,7 +42,7 @@ public class BodyMatcherTests
     }
 
     [Fact]
-    public async Task Body_is_foreign_if_its_transactions_match_no_requested_block()
+    public async Task Body_is_unrequested_only_if_it_parses_and_matches_no_requested_header()
     {
         (ReadOnlyMemory<byte>[] headers, ReadOnlyMemory<byte>[] bodies) = await ReadAllAsync();
         BodyMatcher matcher = new(headers[100..110]);
@@ -79,7 +79,7 @@ public class BodyMatcherTests
     }
 
     [Fact]
-    public void Headers_invalid_for_the_op_stack_are_rejected()
+    public void Truncated_header_is_rejected_and_a_mutated_one_is_rejected_or_round_trips()
     {
         string[] files = Directory.GetFiles(RepositoryRoot.Combine("tests", "Vectors", "real-blocks", "blocks"));
         Random random = Seeds.Create(31);
@@ -113,11 +113,11 @@ public class BodyMatcherTests
     [InlineData("83c0c0c0", false)]
     [InlineData("c3c0c0c000", false)]
     [InlineData("", false)]
-    public void Body_is_parsed_or_rejected_as_expected(string hex, bool isRead) =>
+    public void Body_with_ommers_withdrawals_an_empty_transaction_or_a_wrong_structure_is_rejected(string hex, bool isRead) =>
         Assert.Equal(isRead, BodyRlp.TryRead(Convert.FromHexString(hex), []));
 
     [Fact]
-    public async Task Mutated_bodies_never_match_the_blocks()
+    public async Task Mutated_body_is_accepted_only_if_the_joined_block_has_the_correct_hash()
     {
         (ReadOnlyMemory<byte>[] headers, ReadOnlyMemory<byte>[] bodies) = await ReadAllAsync();
         byte[] body = bodies[400].ToArray();

@@ -123,7 +123,7 @@ public sealed class ClientTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Messages_about_transactions_are_dropped_and_unknown_ones_end_the_session()
+    public async Task Transaction_and_receipt_messages_are_ignored_and_an_unknown_message_id_ends_the_session()
     {
         (ScriptedPeer script, EthPeer peer) = await _rig.ConnectAsync();
         EthMessageId[] dropped =

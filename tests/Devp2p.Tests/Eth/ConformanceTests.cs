@@ -29,7 +29,7 @@ public sealed class ConformanceTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Headers_match_the_chain_for_any_request_id()
+    public async Task Header_requests_with_concurrent_duplicate_or_zero_ids_are_all_served()
     {
         ScriptedPeer client = await PeerAsync();
         await AskHeadersAsync(client, 33, new HeadersQuery(0, WindowBlocks.HashOf(1), 2, 1));
@@ -49,7 +49,7 @@ public sealed class ConformanceTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Requests_for_an_impossible_block_do_not_end_the_session()
+    public async Task Repeated_header_requests_for_the_maximum_block_number_get_empty_responses()
     {
         ScriptedPeer client = await PeerAsync();
         for (ulong i = 0; i < 10; i++) await AskHeadersAsync(client, i, new HeadersQuery(ulong.MaxValue, null, 1));
@@ -92,7 +92,7 @@ public sealed class ConformanceTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Invalid_block_range_update_ends_the_session_with_a_readable_reason()
+    public async Task Block_range_update_with_earliest_above_latest_disconnects_with_SubprotocolError()
     {
         ScriptedPeer client = await PeerAsync();
         await SendRangeAsync(client, new EthRange(10, 8, WindowBlocks.HashOf(8)));
@@ -105,7 +105,7 @@ public sealed class ConformanceTests : IAsyncDisposable
     [InlineData(3, 128)]
     [InlineData(3, 2_048)]
     [InlineData(2_048, 2_048)]
-    public async Task Malicious_hello_ends_the_connection(int nameSize, int keySize)
+    public async Task Hello_with_an_oversized_capability_name_or_key_ends_the_connection(int nameSize, int keySize)
     {
         (ScriptedPeer client, Task<ConnectResult> accepting) = await _rig.DialAsync();
         byte[] name = nameSize == 3 ? "eth"u8.ToArray() : RandomNumberGenerator.GetBytes(nameSize);

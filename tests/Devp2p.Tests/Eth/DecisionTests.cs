@@ -41,7 +41,7 @@ public class DecisionTests
     }
 
     [Fact]
-    public void Host_at_its_limit_can_only_evict_its_own_peers()
+    public void Inbound_peer_over_the_per_host_limit_can_only_evict_an_idle_peer_of_the_same_host()
     {
         EthNodeOptions options = s_options with { InboundPerHostMax = 2 };
         OccupiedSlot[] taken =
@@ -54,18 +54,18 @@ public class DecisionTests
     }
 
     [Fact]
-    public void Synced_client_gets_no_slot_when_all_peers_are_lagging()
+    public void Synced_client_cannot_evict_idle_lagging_peers_when_all_slots_are_taken()
     {
         OccupiedSlot[] taken = [.. Enumerable.Range(1, 5).Select(static i => Place(i, isBehind: true, idle: 2 * s_idle))];
         Assert.Equal(EndCause.NoPlace, PeerSlotPolicy.Decide(Place(9), taken, s_options).Refusal);
     }
 
     [Fact]
-    public void Node_gets_only_one_slot() =>
+    public void Second_connection_with_the_same_node_id_is_rejected_as_a_duplicate() =>
         Assert.Equal(EndCause.Duplicate, PeerSlotPolicy.Decide(Place(1, isInbound: false), [Place(1)], s_options).Refusal);
 
     [Fact]
-    public void Full_peer_is_redialed_with_exponential_backoff()
+    public void Dial_backoff_doubles_after_each_TooManyPeers_and_resets_after_a_session()
     {
         DialBackoff notes = new();
         ConnectionEnd full = new(EndCause.Disconnected, DisconnectReason.TooManyPeers);
@@ -112,7 +112,7 @@ public class DecisionTests
     }
 
     [Fact]
-    public void New_blocks_are_announced_periodically_and_removed_blocks_immediately()
+    public void Block_range_update_is_throttled_for_new_blocks_and_immediate_after_a_reorg()
     {
         EthRange announced = new(100, 1_000, Node(1));
         RangeUpdateSchedule schedule = new(announced, 0);

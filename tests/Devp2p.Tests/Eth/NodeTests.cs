@@ -47,7 +47,7 @@ public class NodeTests
     }
 
     [Fact]
-    public async Task Client_is_served_the_chain_in_its_status()
+    public async Task Inbound_peer_gets_the_blocks_and_peer_slots_of_the_chain_in_its_Status()
     {
         await using NodeRig rig = new();
         EthChain other = DevnetFile.Genesis.Chain with { NetworkId = 7 };
@@ -79,7 +79,7 @@ public class NodeTests
     [Theory]
     [InlineData(7, true)]
     [InlineData(8, false)]
-    public async Task Dialed_client_gets_the_chain_in_its_status_or_no_status(ulong network, bool isOurs)
+    public async Task Dialed_peer_gets_our_Status_for_its_chain_or_a_disconnect_if_we_do_not_serve_it(ulong network, bool isOurs)
     {
         await using NodeRig rig = new();
         EthChain other = DevnetFile.Genesis.Chain with { NetworkId = 7 };
@@ -131,7 +131,7 @@ public class NodeTests
     [InlineData("forks", EndCause.OtherForks)]
     [InlineData("range", EndCause.BadMessage)]
     [InlineData("message", EndCause.BadMessage)]
-    public async Task Incompatible_peer_is_disconnected_without_a_status(string part, EndCause expected)
+    public async Task Incompatible_peer_is_disconnected_before_we_send_our_Status(string part, EndCause expected)
     {
         await using NodeRig rig = new();
         (ScriptedPeer script, Task<ConnectResult> accepting) = await rig.DialAsync();
@@ -159,7 +159,7 @@ public class NodeTests
     [InlineData(0xeae8062cu, 0UL)]
     [InlineData(0x22e15a71u, 1797609693UL)]   // an empty node
     [InlineData(0xeae8062cu, 1999999999UL)]   // knows a hardfork that we do not
-    public async Task Peer_with_an_older_or_newer_head_is_compatible(uint hash, ulong next)
+    public async Task Peer_with_a_current_or_past_fork_id_or_an_unknown_next_hardfork_is_accepted(uint hash, ulong next)
     {
         await using NodeRig rig = new();
         (_, EthPeer peer) = await rig.ConnectAsync(NodeRig.Status with { ForkId = new ForkId(hash, next) });
@@ -169,7 +169,7 @@ public class NodeTests
     }
 
     [Fact]
-    public async Task Peer_without_the_protocol_is_disconnected_as_useless()
+    public async Task Peer_without_eth_69_is_disconnected_as_useless()
     {
         await using NodeRig rig = new();
         (ScriptedPeer script, Task<ConnectResult> accepting) = await rig.DialAsync();
@@ -251,7 +251,7 @@ public class NodeTests
     }
 
     [Fact]
-    public async Task Subnet_with_many_pending_handshakes_is_evicted_for_others()
+    public async Task Oldest_pending_handshake_of_a_crowded_subnet_is_evicted_for_another_subnet()
     {
         await using NodeRig rig = new(options: new EthNodeOptions { HandshakesMax = 3 });
         InMemoryDuplex[] crowd = [new(), new(), new()];
@@ -338,7 +338,7 @@ public class NodeTests
 
     /// <summary>op-geth requests 512 headers in descending order, however few remain.</summary>
     [Fact]
-    public async Task Client_gets_all_headers_down_to_genesis_even_if_genesis_is_not_stored()
+    public async Task Descending_header_request_is_served_down_to_block_1_if_genesis_is_not_stored()
     {
         await using NodeRig rig = new(new WindowBlocks(1, 460));
         (ScriptedPeer script, _) = await rig.ConnectAsync();
@@ -348,7 +348,7 @@ public class NodeTests
     }
 
     [Fact]
-    public async Task Peer_is_notified_of_new_blocks()
+    public async Task Peer_receives_a_block_range_update_after_new_blocks_are_stored()
     {
         WindowBlocks blocks = new(0, 400);
         await using NodeRig rig = new(blocks);
@@ -372,7 +372,7 @@ public class NodeTests
     }
 
     [Fact]
-    public async Task Unreadable_blocks_end_the_session()
+    public async Task Storage_error_while_serving_headers_disconnects_the_peer_with_TooManyPeers()
     {
         await using NodeRig rig = new(new BrokenBlocks());
         (ScriptedPeer script, _) = await rig.ConnectAsync();

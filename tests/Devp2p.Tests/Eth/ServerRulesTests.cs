@@ -121,7 +121,7 @@ public class ServerRulesTests
     }
 
     [Fact]
-    public void Responses_shrink_while_many_are_unread()
+    public void Memory_budget_per_response_shrinks_to_a_minimum_while_many_responses_are_unread()
     {
         ResponseMemoryBudget unread = new();
         int[] shares = [.. Enumerable.Range(0, 100).Select(_ => unread.Take())];

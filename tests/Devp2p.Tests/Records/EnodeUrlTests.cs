@@ -44,7 +44,7 @@ public class EnodeUrlTests
         Assert.False(EnodeUrl.TryParse($"enode://{Key.Replace('7', '8')}@127.0.0.1:30303", out _));
 
     [Fact]
-    public void Url_of_a_record_has_its_ports()
+    public void Enode_url_created_from_a_node_record_has_its_tcp_and_discovery_ports()
     {
         using NodeKey key = Keys.Create(1);
         NodeRecordBuilder builder = new();

@@ -29,7 +29,7 @@ public class NodeRecordTests
     }
 
     [Fact]
-    public void Execution_client_record_identifies_its_chain()
+    public void Execution_client_record_has_a_fork_id_and_no_op_stack_chain_id()
     {
         Assert.True(NodeRecord.TryParse(
                 "enr:-Jy4QJkRhvu6RoCt1pxhhBw8Wg-TARL0uGz9QFN5Ix5TA_SZYGNVpmwqC6D_59gi27MNymdO3QeRP1nMK4113oY_NGeGAaKVjiyD"
@@ -43,7 +43,7 @@ public class NodeRecordTests
     }
 
     [Fact]
-    public void Consensus_client_record_identifies_its_chain()
+    public void Consensus_client_record_has_an_op_stack_chain_id_and_no_fork_id()
     {
         Assert.True(NodeRecord.TryParse(
                 "enr:-J24QNz9lbrKbN4iSmmjtnr7SjUMk4zB7f1krHZcTZx-JRKZd0kA2gjufUROD6T3sOWDVDnFJRvqBBo62zuF-hYCohOGAYiOoEyE"
@@ -96,7 +96,7 @@ public class NodeRecordTests
     }
 
     [Fact]
-    public void Record_of_every_size_up_to_300_bytes_can_be_created()
+    public void Record_can_grow_to_300_bytes_and_signing_a_larger_one_throws()
     {
         NodeRecordBuilder builder = new();
         int size = 0;

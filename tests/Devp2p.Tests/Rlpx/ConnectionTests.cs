@@ -56,7 +56,7 @@ public sealed class ConnectionTests : IDisposable
     }
 
     [Fact]
-    public async Task Closing_side_sends_its_reason_to_the_other_side()
+    public async Task Connection_closed_repeatedly_keeps_the_first_cause_and_reason()
     {
         (RlpxConnection left, RlpxConnection right) = await PairAsync(new InMemoryDuplex());
         left.Close(EndCause.NoPlace, DisconnectReason.TooManyPeers);
@@ -100,7 +100,7 @@ public sealed class ConnectionTests : IDisposable
     }
 
     [Fact]
-    public async Task Ping_is_answered_without_further_reads_by_the_caller()
+    public async Task Pings_are_answered_during_a_pending_read_and_not_returned_to_the_caller()
     {
         (RlpxConnection connection, ScriptedPeer peer) = await IntroduceAsync();
         using (peer)
@@ -167,7 +167,7 @@ public sealed class ConnectionTests : IDisposable
     [InlineData(1, "", EndCause.Disconnected, DisconnectReason.Requested)]
     [InlineData(0, "c0", EndCause.BadMessage, DisconnectReason.BreachOfProtocol)]   // a second Hello
     [InlineData(9, "c0", EndCause.BadMessage, DisconnectReason.BreachOfProtocol)]
-    public async Task Message_of_the_base_protocol_ends_the_connection(
+    public async Task Disconnect_second_Hello_or_unknown_base_protocol_message_ends_the_connection(
         int id, string payload, EndCause cause, DisconnectReason reason)
     {
         (RlpxConnection connection, ScriptedPeer peer) = await IntroduceAsync();

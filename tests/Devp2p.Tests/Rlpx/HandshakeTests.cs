@@ -47,7 +47,7 @@ public sealed class HandshakeTests : IDisposable
     }
 
     [Fact]
-    public void Recipient_ingress_mac_matches_the_published_value()
+    public void RunningKeccak256_reproduces_the_ingress_mac_test_vector_of_EIP_8()
     {
         using FrameMac mac = new(default);
         byte[] start = new byte[Hash32.Size];
@@ -63,7 +63,7 @@ public sealed class HandshakeTests : IDisposable
     [Theory]
     [InlineData("auth")]
     [InlineData("authLater")]
-    public void Auth_of_any_later_version_is_answered(string name)
+    public void EIP_8_auth_of_the_current_or_a_later_version_gets_a_valid_ack(string name)
     {
         Assert.True(B.TryRespond(Eip8.Bytes(name), out NodePublicKey? remote, out byte[]? ack, out FrameCodec? codec));
         using (codec) Assert.Equal(_a.PublicKey, remote);
@@ -79,7 +79,7 @@ public sealed class HandshakeTests : IDisposable
     }
 
     [Fact]
-    public void Handshake_with_random_values_gives_both_sides_the_same_frames()
+    public void After_a_handshake_with_random_nonces_each_side_decrypts_the_frames_of_the_other()
     {
         HandshakeCore dialler = HandshakeCore.Create(_a, _oneTimeA), listener = HandshakeCore.Create(_b, _oneTimeB);
         byte[] auth = dialler.WriteAuth(_b.PublicKey);
@@ -134,5 +134,6 @@ public sealed class HandshakeTests : IDisposable
     [InlineData(0x00, true)]
     [InlineData(0x09, false)]
     [InlineData((byte)'G', false)]
-    public void First_byte_identifies_the_protocol(byte first, bool expected) => Assert.Equal(expected, EthNode.IsRlpx(first));
+    public void IsRlpx_distinguishes_RLPx_from_libp2p_and_http_by_the_first_byte(byte first, bool expected) =>
+        Assert.Equal(expected, EthNode.IsRlpx(first));
 }

@@ -134,7 +134,7 @@ public sealed class BackupTests(SharedChains chains) : IDisposable
 
     /// <summary>The first released version wrote no checksums.</summary>
     [Fact]
-    public async Task Backup_of_an_older_version_is_restored()
+    public async Task Backup_without_a_checksum_file_is_restored_with_a_warning()
     {
         await chains.ImportMainnetAsync(_temp["source"]);
         (await Opsync.RunAsync("backup", _temp["backup"], "--data-dir", _temp["source"])).ExpectExit(0);
@@ -262,7 +262,7 @@ public sealed class BackupTests(SharedChains chains) : IDisposable
 
     /// <summary>Such a backup is shared with others, for example in a support request.</summary>
     [Fact]
-    public void Configuration_copy_without_secrets_omits_them_in_any_position()
+    public void Config_copy_without_secrets_omits_them_from_URLs_comments_unknown_keys_and_invalid_files()
     {
         const string key = "k3y", config = $$"""
             { "chains": [ { "network": "op-mainnet", "endpoints": [ "https://rpc.example/{{key}}", "http://10.0.0.1:8545" ] } ],
@@ -287,7 +287,7 @@ public sealed class BackupTests(SharedChains chains) : IDisposable
     }
 
     [Fact]
-    public async Task Keys_in_the_data_directory_keep_their_paths_or_are_excluded_from_the_backup()
+    public async Task Key_files_in_the_data_directory_are_backed_up_unless_the_backup_is_without_secrets()
     {
         const string key = "k3y";
         await chains.ImportMainnetAsync(_temp["data/10"]);
@@ -335,7 +335,7 @@ public sealed class BackupTests(SharedChains chains) : IDisposable
     [Theory]
     [InlineData("usb", "usb/.partial")]
     [InlineData("nas/opsync", "nas/opsync.partial")]
-    public async Task Foreign_files_in_a_partial_directory_are_not_deleted(string target, string place)
+    public async Task Backup_and_restore_fail_and_keep_user_files_found_at_the_staging_path(string target, string place)
     {
         await chains.ImportMainnetAsync(_temp["source"]);
         (await Opsync.RunAsync("backup", _temp["backup"], "--data-dir", _temp["source"])).ExpectExit(0);
@@ -371,7 +371,7 @@ public sealed class BackupTests(SharedChains chains) : IDisposable
     }
 
     [Fact]
-    public async Task Restore_interrupted_while_moving_files_is_not_opened_as_data()
+    public async Task Data_directory_of_an_interrupted_restore_is_rejected_with_advice_to_restore_again()
     {
         await chains.ImportMainnetAsync(_temp["half"]);
         Directory.CreateDirectory(_temp["half/.partial"]);
@@ -402,7 +402,7 @@ public sealed class BackupTests(SharedChains chains) : IDisposable
 
     /// <summary>A service manager may start the service in the empty directory during the restore.</summary>
     [Fact]
-    public async Task Restore_does_not_overwrite_files_that_a_service_created_concurrently()
+    public async Task Staging_directory_fails_to_finish_and_keeps_a_file_that_appeared_in_the_target()
     {
         Directory.CreateDirectory(_temp["target"]);
         using StagingDirectory copy = StagingDirectory.For(_temp["target"]);
@@ -430,7 +430,7 @@ public sealed class BackupTests(SharedChains chains) : IDisposable
     }
 
     [Fact]
-    public async Task Full_backup_disk_is_reported_instead_of_the_data_disk()
+    public async Task Backup_to_a_full_disk_reports_the_target_path_and_does_not_advise_pruning()
     {
         await using SmallDisk disk = await SmallDisk.MountAsync(_temp["usb"], 1);
         disk.Fill();

@@ -83,7 +83,7 @@ public sealed class BlockFileTests(SharedChains chains) : IDisposable
     [Theory]
     [InlineData("opsync")]
     [InlineData("rlp")]
-    public async Task Complete_blocks_of_a_truncated_file_can_be_imported(string format)
+    public async Task Truncated_file_is_imported_when_the_anchor_is_its_last_complete_block(string format)
     {
         await ExportAsync(_temp["whole"], "--format", format);
         await File.WriteAllBytesAsync(_temp["cut"], (await File.ReadAllBytesAsync(_temp["whole"], Token))[..^100], Token);
@@ -127,7 +127,7 @@ public sealed class BlockFileTests(SharedChains chains) : IDisposable
 
     /// <summary>Ethereum's Amsterdam upgrade adds two fields to a header.</summary>
     [Fact]
-    public async Task Import_of_a_block_from_an_unknown_hardfork_advises_upgrading()
+    public async Task Import_of_a_block_with_extra_header_fields_fails_as_an_unsupported_hardfork()
     {
         Assert.True(RollupConfig.TryRead(await File.ReadAllBytesAsync(DevnetBlocks.Rollup, Token), out ChainSpec? chain, out _));
         using JsonDocument json = JsonDocument.Parse(DevnetBlocks.Find("0x1")!);

@@ -104,7 +104,7 @@ public sealed class DiskFullTests
     /// </summary>
     [Long]
     [Fact]
-    public async Task Prune_on_a_full_disk_fails_safely_and_succeeds_with_the_services_ballast_file()
+    public async Task Prune_on_a_full_disk_fails_without_data_loss_and_succeeds_if_a_ballast_file_exists()
     {
         const int blocks = 200, below = 101, mebibyte = 1 << 20;
         using TempDirectory temp = new();

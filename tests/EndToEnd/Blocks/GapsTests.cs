@@ -26,7 +26,8 @@ public sealed class GapsTests(SharedChains chains)
     [InlineData("5..9,12..14", 7ul, "10..11")]
     [InlineData("5..9,12..14", 11ul, "11..11")]
     [InlineData("5..9,12..14", 13ul, "")]
-    public void Gaps_are_between_runs(string stored, ulong? first, string expected) =>
+    public void Gaps_are_the_missing_heights_between_stored_runs_from_an_optional_first_height(
+        string stored, ulong? first, string expected) =>
         Assert.Equal(expected, string.Join(',', Gaps.Between(Runs(stored), first)));
 
     /// <summary>The genesis block is fetched on demand, which does not imply that the blocks above it are wanted.</summary>
@@ -42,7 +43,7 @@ public sealed class GapsTests(SharedChains chains)
     [InlineData("5..9,12..14", 13ul, "6 blocks to delete, from 5 to 12; 2 retained.")]
     [InlineData("5..9,12..14", 5ul, "No block below 5 is stored; all 8 are retained.")]
     [InlineData("5..9", 100ul, "5 blocks to delete, from 5 to 9; 0 retained.")]
-    public void Prune_reports_which_blocks_it_deletes(string stored, ulong below, string expected) =>
+    public void Prune_summary_states_the_blocks_to_delete_and_the_number_retained(string stored, ulong below, string expected) =>
         Assert.Equal(expected, PruneCommand.Describe([.. Runs(stored)], below));
 
     [Fact]

@@ -9,7 +9,7 @@ public sealed class MigrateTests
 {
     [Long]
     [Fact]
-    public async Task Migrate_updates_the_schema_and_reports_the_result()
+    public async Task Migrate_applies_the_schema_once_and_fails_for_an_invalid_or_unreachable_database()
     {
         Skip.Unless(PostgresServer.Obstacle is null, PostgresServer.Obstacle ?? "");
         await using PostgresServer postgres = await PostgresServer.StartAsync();

@@ -45,7 +45,7 @@ public sealed class ConfigCommandTests : IDisposable
     }
 
     [Fact]
-    public async Task Schema_has_every_setting_at_its_path()
+    public async Task JSON_schema_describes_every_setting()
     {
         JsonNode schema = JsonNode.Parse((await Opsync.RunAsync("config", "schema")).ExpectExit(0).Output)!;
 

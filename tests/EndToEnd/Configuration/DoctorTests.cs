@@ -63,7 +63,7 @@ public sealed class DoctorTests : IDisposable
     /// proxyd rejects a method that is not allowlisted with 403, as an Engine API does for a caller without a token.
     /// </summary>
     [Fact]
-    public async Task Endpoint_behind_proxyd_is_not_mistaken_for_an_Engine_API_and_webhooks_get_a_test()
+    public async Task Proxyd_endpoint_is_not_mistaken_for_an_Engine_API_and_a_test_notification_is_sent()
     {
         await using RpcEndpoint endpoint = new(DevnetBlocks.ChainId, DevnetBlocks.Find)
         {
@@ -87,7 +87,7 @@ public sealed class DoctorTests : IDisposable
 
     /// <summary>The service only polls a trusted source for its heads, but a driven node must report its chain.</summary>
     [Fact]
-    public async Task Op_node_behind_proxyd_is_a_valid_source_without_reporting_its_chain()
+    public async Task Op_node_with_rollupConfig_blocked_by_proxyd_is_usable_as_a_source_but_not_as_a_node()
     {
         await using RpcEndpoint proxyd = new(DevnetBlocks.ChainId, DevnetBlocks.Find)
         {
@@ -114,7 +114,8 @@ public sealed class DoctorTests : IDisposable
     [InlineData(1_301, false, true)]
     [InlineData(1_301, true, false)]
     [InlineData(901, false, false)]
-    public async Task Source_that_is_not_a_supernode_is_reported_on_an_interop_chain(ulong id, bool isSupernode, bool isReported)
+    public async Task Doctor_advises_an_op_supernode_if_the_source_of_an_interop_chain_is_a_plain_op_node(
+        ulong id, bool isSupernode, bool isReported)
     {
         string Of(string text) => Regex.Replace(text, "(?<=\"l2_chain_id\": ?)901", $"{id}");
         await using RpcEndpoint source = new(id, DevnetBlocks.Find)
@@ -139,7 +140,8 @@ public sealed class DoctorTests : IDisposable
     [Theory]
     [InlineData("", true)]
     [InlineData(""", "driver": "op-supernode" """, false)]
-    public async Task Client_with_a_supernode_source_is_reported_until_its_driver_is_configured(string driver, bool isReported)
+    public async Task Doctor_flags_a_client_without_a_driver_setting_if_the_source_is_an_op_supernode(
+        string driver, bool isReported)
     {
         await using RpcEndpoint source = new(901, DevnetBlocks.Find)
         {
@@ -158,7 +160,7 @@ public sealed class DoctorTests : IDisposable
     }
 
     [Fact]
-    public async Task Known_network_without_l1_and_op_node_without_engine_get_notices()
+    public async Task Doctor_suggests_l1_for_a_built_in_network_and_follow_source_for_an_op_node_without_engine()
     {
         SettingValues values = await ReadAsync($$"""
             { "dataDir": "{{_temp["data"]}}", "http": { "listen": "127.0.0.1:0" }, "p2p": { "listen": "none" },
@@ -174,7 +176,7 @@ public sealed class DoctorTests : IDisposable
     }
 
     [Fact]
-    public async Task Configuration_errors_are_reported_first_and_set_the_exit_code()
+    public async Task Configuration_error_is_the_first_doctor_result_and_the_exit_code_is_1()
     {
         await File.WriteAllTextAsync(_temp["x.json"], """{ "chains": [ { "network": "op-manet" } ] }""", Token);
 

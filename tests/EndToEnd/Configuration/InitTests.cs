@@ -20,7 +20,7 @@ public sealed class InitTests : IDisposable
     public void Dispose() => _temp.Dispose();
 
     [Fact]
-    public async Task Op_node_engine_and_client_become_source_nodes_and_endpoint()
+    public async Task Init_configures_source_nodes_and_endpoint_from_op_node_Engine_API_and_RPC_URLs()
     {
         await using RpcEndpoint opNode = OpNode(), client = Client();
         await using ScriptedEngine engine = new(await ChainAsync());
@@ -73,7 +73,7 @@ public sealed class InitTests : IDisposable
     }
 
     [Fact]
-    public async Task Known_network_is_asked_for_l1_and_a_client_without_a_driver_gets_opsync()
+    public async Task Init_prompts_for_L1_on_a_built_in_network_and_sets_opsync_as_driver_of_a_lone_client()
     {
         await using RpcEndpoint client = new(130, DevnetBlocks.Find)
         {
@@ -139,7 +139,7 @@ public sealed class InitTests : IDisposable
     }
 
     [Fact]
-    public async Task Interactive_init_prompts_until_the_answers_are_valid()
+    public async Task Interactive_init_prompts_again_after_an_invalid_JWT_secret_or_signer()
     {
         await using RpcEndpoint first = OpNode(), second = OpNode();
         await using ScriptedEngine engine = new(await ChainAsync());
@@ -216,7 +216,7 @@ public sealed class InitTests : IDisposable
     }
 
     [Fact]
-    public void Known_network_needs_no_rollup_file_and_leaves_other_peers_to_discovery()
+    public void Config_for_a_built_in_network_has_no_rollup_file_and_only_the_op_node_itself_as_peer()
     {
         const string self = "/ip4/10.0.0.7/tcp/9222/p2p/16Uiu2HAm26wEWvZ2veJ1wz7PqcWs4HhAfBXKsj7YQCuLsYvVcsSR";
         const string publicPeer = "/ip4/8.8.4.4/tcp/9222/p2p/16Uiu2HAmTF9Wt4qBDXoN5sYobrtJSSuxzy3GBS8hpyTvQ2HKkv2h";

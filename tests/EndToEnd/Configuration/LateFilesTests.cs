@@ -18,7 +18,7 @@ public sealed class LateFilesTests(SharedChains chains) : IDisposable
 
     /// <summary>The systemd unit does not restart the service after exit code 2.</summary>
     [Fact]
-    public async Task Missing_file_exits_with_the_code_that_allows_a_restart()
+    public async Task Missing_rollup_file_exits_with_1_but_an_invalid_setting_or_missing_config_with_2()
     {
         string rollup = _temp["rollup.json"];
         Opsync.Result missing = (await Opsync.RunAsync("up", "--rollup", rollup, "--data-dir", _temp["data"])).ExpectExit(1);
@@ -32,7 +32,7 @@ public sealed class LateFilesTests(SharedChains chains) : IDisposable
     /// <summary>The file's disk may be mounted after the service starts.</summary>
     [Long]
     [Fact]
-    public async Task Service_starts_when_its_previous_rollup_file_is_missing()
+    public async Task Service_restarts_without_its_rollup_file_and_reports_a_problem_until_it_is_back()
     {
         ServedChain chain = await chains.SmallAsync();
         string rollup = _temp["rollup.json"];

@@ -103,7 +103,7 @@ public sealed class LiveConfigurationTests : IDisposable
 
     [Long]
     [Fact]
-    public async Task Running_PostgreSQL_service_is_distinguished_from_another_program_on_its_port()
+    public async Task Second_start_on_a_used_port_reports_already_running_only_for_the_same_database()
     {
         Skip.Unless(PostgresServer.Obstacle is null, PostgresServer.Obstacle ?? "");
         await using PostgresServer postgres = await PostgresServer.StartAsync();
@@ -153,7 +153,7 @@ public sealed class LiveConfigurationTests : IDisposable
     /// </summary>
     [Long]
     [Fact]
-    public async Task Forty_clients_stay_at_the_tip_while_the_file_changes()
+    public async Task Twenty_clients_stay_at_the_tip_while_config_reloads_remove_and_re_add_twenty_others()
     {
         Skip.Unless(PostgresServer.Obstacle is null, PostgresServer.Obstacle ?? "");
         await using PostgresServer postgres = await PostgresServer.StartAsync();
@@ -210,7 +210,7 @@ public sealed class LiveConfigurationTests : IDisposable
     /// <summary>Previous configurations are not retained in memory.</summary>
     [Long]
     [Fact]
-    public async Task Memory_stays_flat_over_many_changes()
+    public async Task Peak_memory_grows_by_less_than_48_MiB_over_hundreds_of_config_reloads()
     {
         await using Sequencer sequencer = await Sequencer.StartAsync(_temp.Path, "--blocks", "30", "--block-ms", "1000");
         await MakeEnginesAsync(sequencer, 4);

@@ -33,7 +33,7 @@ public sealed class RollupWarningsTests
 
     /// <summary>op-node omits hardforks that its chain has not scheduled.</summary>
     [Fact]
-    public void Rollup_config_from_an_op_node_needs_no_warning()
+    public void Op_node_rollup_config_has_no_warning_once_omitted_hardforks_are_marked_unscheduled()
     {
         JsonObject json = JsonNode.Parse(File.ReadAllText(Rollup))!.AsObject();
         Remove(json, "karst_time", "interop_time");
@@ -73,7 +73,7 @@ public sealed class RollupWarningsTests
     }
 
     [Fact]
-    public void Derived_chains_get_no_warning_about_hardforks_that_they_do_not_have() => Assert.Empty(Notes(json =>
+    public void Rollup_file_of_an_OP_Stack_derivative_gets_no_warning_for_missing_OP_hardforks() => Assert.Empty(Notes(json =>
     {
         Remove(json, "isthmus_time", "jovian_time", "karst_time", "interop_time");
         json["volta_time"] = 1_797_610_993;
@@ -107,7 +107,7 @@ public sealed class RollupWarningsTests
         " Otherwise blocks are rejected after Isthmus activates.")]
     [InlineData(
         "lisk-mainnet", "op-node dropped this network in v1.21.0, so its built-in hardfork times date from August 2026. ", "")]
-    public void Built_in_network_reports_missing_hardforks_without_mentioning_config_keys(
+    public void Built_in_network_with_missing_or_old_hardfork_times_warns_and_advises_a_rollup_file(
         string network, string lack, string loss) =>
         Assert.Equal(
             $"{lack}If a newer hardfork has activated, pass --rollup FILE from a synced node.{loss}", NoteOf(network));
@@ -125,7 +125,7 @@ public sealed class RollupWarningsTests
     }
 
     [Fact]
-    public void Old_key_for_Lagoon_is_reported_as_used_or_ignored()
+    public void Deprecated_interop_time_gets_a_warning_unless_it_equals_lagoon_time()
     {
         Assert.Equal(
             [

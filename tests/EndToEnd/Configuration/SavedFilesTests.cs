@@ -43,7 +43,7 @@ public sealed class SavedFilesTests : IDisposable
 
     [Theory]
     [MemberData(nameof(Spellings))]
-    public void Settings_are_read_identically_in_every_file_format(string form)
+    public void Settings_are_read_identically_in_every_encoding_and_JSON_syntax_variant(string form)
     {
         ServiceConfig clean = Plan(Settings), plan = Plan(Save(Settings, form));
 
@@ -58,7 +58,7 @@ public sealed class SavedFilesTests : IDisposable
 
     [Theory]
     [MemberData(nameof(Spellings))]
-    public void Rollup_file_is_read_and_served_identically_in_every_file_format(string form)
+    public void Rollup_file_yields_the_same_chain_and_JSON_in_every_encoding_and_JSON_syntax_variant(string form)
     {
         RollupFile file = RollupFile.Read(Write(Save(Rollup, form)));
 
@@ -143,7 +143,7 @@ public sealed class SavedFilesTests : IDisposable
     }
 
     [Fact]
-    public void Directory_instead_of_a_file_is_reported_for_every_file_setting()
+    public void Directory_given_as_rollup_key_JWT_secret_or_config_file_is_reported_as_an_error()
     {
         SettingValues values = Values("""{ "chains": [ { "network": "op-mainnet" }, { "rollup": "." } ], "p2p": { "key": "." }, "http": { "jwtSecret": "." } }"""u8.ToArray());
 

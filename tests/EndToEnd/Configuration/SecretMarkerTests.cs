@@ -35,7 +35,7 @@ public sealed class SecretMarkerTests : IDisposable
     public void Dispose() => _temp.Dispose();
 
     [Fact]
-    public async Task Marker_in_any_setting_is_absent_from_config_check_and_from_a_backup_without_secrets()
+    public async Task Secret_in_any_setting_does_not_leak_into_config_check_or_a_backup_without_secrets()
     {
         List<string> leaks = [];
 
@@ -73,7 +73,7 @@ public sealed class SecretMarkerTests : IDisposable
 
     [Long]
     [Fact]
-    public async Task Marker_is_absent_from_the_log_api_webhooks_and_backup_of_a_running_service()
+    public async Task Secrets_do_not_leak_into_the_log_API_webhooks_or_a_backup_without_secrets()
     {
         string[] markers = [.. Enumerable.Range(0, 7).Select(static _ => NewMarker())];
         string server = $"http://127.0.0.1:{FreePort.Find()}";

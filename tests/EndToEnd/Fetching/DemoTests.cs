@@ -48,14 +48,15 @@ public sealed class DemoTests
     [Theory]
     [InlineData("--json")]
     [InlineData("--tour")]
-    public async Task Keep_running_in_a_mode_without_replicas_is_rejected(string mode) => Assert.Contains(
+    public async Task Demo_rejects_keep_running_combined_with_json_or_tour(string mode) => Assert.Contains(
         "--keep-running cannot be combined", (await Opsync.RunAsync("demo", "--keep-running", mode)).ExpectExit(2).Error,
         StringComparison.Ordinal);
 
     [Theory]
     [InlineData("small", 400, 4)]
     [InlineData("huge", 20, 1)]
-    public async Task Demo_syncs_verifies_and_serves_blocks(string profile, int blocks, int peers)
+    public async Task Demo_syncs_and_verifies_all_blocks_and_gives_a_malicious_peer_no_credit(
+        string profile, int blocks, int peers)
     {
         JsonObject json = (await Opsync.RunApartAsync(
             "demo", "--profile", profile, "--blocks", $"{blocks}", "--peers", $"{peers}", "--json")).ExpectExit(0).Json;

@@ -26,7 +26,7 @@ public sealed class EndpointTests : IDisposable
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Chain_is_rebuilt_from_op_geth_responses_alone(bool overSocket)
+    public async Task Range_is_synced_from_an_RPC_endpoint_alone_in_batches_over_HTTP_or_WebSocket(bool overSocket)
     {
         await using RpcEndpoint endpoint = new(DevnetBlocks.ChainId, DevnetBlocks.Find);
         Opsync.Result result = (await SyncAsync(overSocket ? endpoint.SocketUrl : endpoint.Url)).ExpectExit(0);
@@ -38,7 +38,7 @@ public sealed class EndpointTests : IDisposable
     [Theory]
     [InlineData(PlanRefusal.EachCall)]
     [InlineData(PlanRefusal.WholeRequest)]
-    public async Task Rate_limited_provider_gets_few_extra_calls_and_its_limit_is_reported(PlanRefusal refusal)
+    public async Task Rate_limited_provider_gets_at_most_two_calls_per_block_and_its_limit_is_reported(PlanRefusal refusal)
     {
         await using RpcEndpoint provider = new(DevnetBlocks.ChainId, DevnetBlocks.Find) { Plan = new ProviderPlan(100, refusal) };
         Opsync.Result result = (await SyncAsync(provider.Url)).ExpectExit(0);
@@ -49,7 +49,7 @@ public sealed class EndpointTests : IDisposable
 
     [Long]
     [Fact]
-    public async Task Provider_is_not_retried_before_its_Retry_After_delay()
+    public async Task Sync_completes_after_a_429_with_Retry_After_with_at_most_200_calls_rate_limited()
     {
         await using RpcEndpoint provider = new(DevnetBlocks.ChainId, DevnetBlocks.Find)
         {
@@ -102,7 +102,7 @@ public sealed class EndpointTests : IDisposable
 
     [Long]
     [Fact]
-    public async Task Account_is_verified_with_an_endpoints_proof_or_the_error_explains_the_failure()
+    public async Task Eth_getCode_verifies_the_endpoints_proof_and_explains_a_missing_or_invalid_proof()
     {
         await using RpcEndpoint endpoint = new(DevnetBlocks.ChainId, DevnetBlocks.Find);
         await using Service service = await Service.StartAsync(
@@ -163,7 +163,7 @@ public sealed class EndpointTests : IDisposable
 
     [Long]
     [Fact]
-    public async Task Sync_targets_a_hash_standalone_and_the_safe_head_through_a_service()
+    public async Task Sync_to_a_block_hash_completes_standalone_and_sync_to_safe_completes_through_a_gateway()
     {
         await using RpcEndpoint endpoint = new(
             DevnetBlocks.ChainId, static b => DevnetBlocks.Find(b switch { "safe" => "0x190", "finalized" => "0x12c", _ => b }));

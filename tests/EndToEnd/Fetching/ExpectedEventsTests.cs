@@ -40,7 +40,7 @@ public sealed class ExpectedEventsTests(SharedChains chains)
     }
 
     [Fact]
-    public async Task Implicitly_loaded_configuration_file_is_reported()
+    public async Task Config_check_prints_the_path_of_a_config_file_found_in_the_working_directory()
     {
         using TempDirectory temp = new();
         Directory.CreateDirectory(temp["here"]);

@@ -57,7 +57,7 @@ public sealed class FollowTests : IDisposable
 
     [Fact]
     [Long]
-    public async Task Long_gap_is_backfilled_from_the_bottom_when_peers_serve_signatures()
+    public async Task Backfill_of_9000_signed_blocks_opens_a_range_for_the_lowest_8192()
     {
         await using Sequencer sequencer = await Sequencer.StartAsync(_directory.Path, "--blocks", "9000", "--block-ms", "1000");
         await using Service service = await sequencer.FollowAsync(
@@ -113,7 +113,7 @@ public sealed class FollowTests : IDisposable
 
     [Long]
     [Fact]
-    public async Task Demo_tour_completes_regardless_of_local_configuration()
+    public async Task Demo_tour_ignores_a_config_file_in_the_working_directory_and_OPSYNC_variables()
     {
         string theirs = Path.Combine(_directory.Path, "opsync.json");
         await File.WriteAllTextAsync(theirs, "{ \"dataDir\": \"theirs\", \"wrong\": 1 }", Token);

@@ -17,7 +17,7 @@ public sealed class NetworkTests(SharedChains chains) : IDisposable
     public void Dispose() => _temp.Dispose();
 
     [Fact]
-    public async Task Range_is_synced_from_an_execution_client_specified_by_enode_URL()
+    public async Task Service_syncs_a_range_over_devp2p_from_a_peer_specified_by_enode_URL()
     {
         ServedChain chain = await chains.SmallAsync();
         await using Service service = await Service.StartAsync(
@@ -33,7 +33,7 @@ public sealed class NetworkTests(SharedChains chains) : IDisposable
 
     /// <summary>Uses the URL format that geth reports when discovery is disabled.</summary>
     [Fact]
-    public async Task Standalone_sync_fetches_a_range_from_an_execution_client()
+    public async Task Standalone_sync_fetches_a_range_over_devp2p_from_an_enode_URL_with_discport_0()
     {
         ServedChain chain = await chains.SmallAsync();
         JsonObject done = (await Opsync.RunAsync(

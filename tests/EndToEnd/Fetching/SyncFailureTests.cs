@@ -53,7 +53,7 @@ public sealed class SyncFailureTests(SharedChains chains) : IAsyncLifetime
 
     [Long]
     [Fact]
-    public async Task Missing_hardfork_is_reported_without_penalties_and_the_fixed_config_works_immediately()
+    public async Task Missing_hardfork_time_is_reported_without_peer_penalties_and_sync_succeeds_once_it_is_set()
     {
         ServedChain chain = await chains.SmallAsync();
         string rollup = _temp["rollup.json"],
@@ -121,7 +121,7 @@ public sealed class SyncFailureTests(SharedChains chains) : IAsyncLifetime
 
     [Long]
     [Fact]
-    public async Task Heights_that_no_peer_has_end_incomplete_and_list_the_heights_and_queried_peers()
+    public async Task Sync_ends_incomplete_and_lists_the_missing_heights_when_no_peer_has_them()
     {
         JsonObject json = await Opsync.RunUntilAsync(
             j => (ulong)j["stored"]! > _chain.Last - _chain.First && (long)j["peers"]![0]!["notFound"]! > 0,

@@ -49,7 +49,7 @@ public sealed class BackgroundServiceTests : IDisposable
 
     [Long]
     [Fact]
-    public async Task Silo_and_gateway_exit_when_any_of_their_own_background_components_stops()
+    public async Task Silo_exits_when_its_clock_poller_stops_and_gateway_when_any_background_service_stops()
     {
         Skip.Unless(PostgresServer.Obstacle is null, PostgresServer.Obstacle ?? "");
         await using PostgresServer server = await PostgresServer.StartAsync();

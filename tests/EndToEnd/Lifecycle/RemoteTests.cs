@@ -39,7 +39,7 @@ public sealed class RemoteTests : IDisposable
     }
 
     [Fact]
-    public async Task Interrupted_watch_reports_that_the_range_continues()
+    public async Task Interrupted_ranges_watch_reports_that_the_range_keeps_syncing_on_the_service()
     {
         const string range = """
             {"id":"10-7","chainId":10,"first":1,"last":9,"state":"running","stored":0,"total":9,"bytes":0,"cursor":9,"inFlight":0,
@@ -62,7 +62,7 @@ public sealed class RemoteTests : IDisposable
     }
 
     [Fact]
-    public async Task Endless_response_is_aborted()
+    public async Task Gateway_client_rejects_an_endless_response_as_too_large()
     {
         using TcpListener listener = new(IPAddress.Loopback, 0);
         listener.Start();
@@ -93,7 +93,7 @@ public sealed class RemoteTests : IDisposable
     }
 
     [Fact]
-    public async Task Watch_reports_an_unreachable_service_within_seconds()
+    public async Task Watch_reports_an_unreachable_service_and_keeps_retrying_until_canceled()
     {
         using CapturedConsole console = new();
         using CancellationTokenSource stop = CancellationTokenSource.CreateLinkedTokenSource(Token);
@@ -110,7 +110,7 @@ public sealed class RemoteTests : IDisposable
 
     [Long]
     [Fact]
-    public async Task Gateway_variable_selects_the_service_unless_the_command_is_local()
+    public async Task Sync_uses_OPSYNC_GATEWAY_unless_a_data_directory_is_specified()
     {
         string[] service = ["env", "OPSYNC_GATEWAY=http://127.0.0.1:1"];
         string[] sync = ["sync", "--network", "op-mainnet", "--first", "109279674"];
@@ -138,7 +138,7 @@ public sealed class RemoteTests : IDisposable
     }
 
     [Fact]
-    public async Task Token_is_sent_regardless_of_its_file_encoding()
+    public async Task Token_from_a_UTF_16_file_with_CRLF_is_sent_as_a_plain_bearer_token()
     {
         using TcpListener listener = new(IPAddress.Loopback, 0);
         listener.Start();
@@ -154,7 +154,7 @@ public sealed class RemoteTests : IDisposable
     [Theory]
     [InlineData("Cannot reach the gateway at http://127.0.0.1:1/", 1, "status", "--gateway", "http://127.0.0.1:1")]
     [InlineData("--timeout -5", 2, "ranges", "watch", "x", "--timeout", "-5")]
-    public async Task Unreachable_gateway_or_invalid_option_is_reported_immediately(
+    public async Task Unreachable_gateway_exits_with_1_and_a_negative_timeout_with_2(
         string expected, int exitCode, params string[] arguments) =>
         Assert.Contains(expected, (await Opsync.RunAsync(arguments)).ExpectExit(exitCode).Error, StringComparison.Ordinal);
 

@@ -49,7 +49,7 @@ public sealed class ServiceManagerTests(SharedChains chains)
     }
 
     [Fact]
-    public async Task Healthy_silo_does_not_mask_a_missing_gateway()
+    public async Task Health_command_fails_for_a_missing_gateway_with_role_gateway_and_only_warns_without_a_role()
     {
         using TempDirectory temp = new();
         int silo = FreePort.Find(), gateway = FreePort.Find();

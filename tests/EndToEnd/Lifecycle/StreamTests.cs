@@ -29,7 +29,7 @@ public sealed class StreamTests
 
     [Long]
     [Fact]
-    public async Task Ten_clients_of_a_syncing_range_cause_one_download_and_a_slow_one_delays_no_other()
+    public async Task Ten_HTTP_readers_of_a_syncing_range_cause_one_download_and_a_slow_one_delays_no_other()
     {
         Skip.UnlessLinux();
         using TempDirectory temp = new();

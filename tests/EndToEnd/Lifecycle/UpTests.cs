@@ -17,7 +17,7 @@ public sealed class UpTests(SharedChains chains) : IDisposable
     public void Dispose() => _temp.Dispose();
 
     [Fact]
-    public async Task Running_service_syncs_a_range_for_a_remote_command_and_stops_with_everything_stored()
+    public async Task Up_serves_remote_sync_status_and_peer_commands_and_its_blocks_verify_after_SIGTERM()
     {
         ServedChain chain = await chains.MainnetAsync();
         Opsync.Result token = (await Opsync.RunAsync("token", "new", "--name", "test")).ExpectExit(0);

@@ -19,7 +19,7 @@ public sealed partial class LogTests(SharedChains chains)
 
     [Long]
     [Fact]
-    public async Task Log_of_a_normal_start_and_stop_mentions_no_library()
+    public async Task Log_of_a_normal_start_and_stop_does_not_mention_Orleans_or_Polly()
     {
         using TempDirectory temp = new();
         using Process up = Opsync.Start(
@@ -54,7 +54,8 @@ public sealed partial class LogTests(SharedChains chains)
     [InlineData(false, true, "^<4>.*\n<2>")]
     [InlineData(true, true, "^<4>\\{.*\n<2>\\{")]
     [InlineData(true, false, "^\\{.*\n\\{")]   // the variable was inherited, but the output goes elsewhere
-    public async Task Log_lines_have_a_priority_only_if_standard_error_is_the_journal(bool json, bool isJournal, string expected)
+    public async Task Log_lines_have_a_syslog_priority_prefix_only_if_stderr_is_the_systemd_journal(
+        bool json, bool isJournal, string expected)
     {
         Skip.UnlessLinux();
         using TempDirectory temp = new();
@@ -72,7 +73,7 @@ public sealed partial class LogTests(SharedChains chains)
 
     [Long]
     [Fact]
-    public async Task Verbose_sync_log_mentions_no_library()
+    public async Task Verbose_sync_log_does_not_mention_Orleans_or_Polly()
     {
         ServedChain chain = await chains.MainnetAsync();
         using TempDirectory temp = new();

@@ -77,7 +77,7 @@ public sealed partial class MonitoringTests : IDisposable
 
     [Long]
     [Fact]
-    public async Task Alerts_fire_only_for_persistent_conditions()
+    public async Task Prometheus_alert_rules_pass_their_promtool_unit_tests()
     {
         Skip.UnlessTool("promtool");
         using Process process = Process.Start(new ProcessStartInfo(

@@ -87,7 +87,7 @@ public sealed class OtlpTests(SharedChains chains)
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task Hung_or_unreachable_collector_does_not_affect_the_service(bool listens)
+    public async Task Service_completes_a_range_and_exits_cleanly_with_a_hung_or_unreachable_collector(bool listens)
     {
         ServedChain chain = await chains.MainnetAsync();
         using TempDirectory temp = new();

@@ -23,7 +23,7 @@ public sealed class ScrapeTests(SharedChains chains)
 
     [Long]
     [Fact]
-    public async Task Scrape_after_a_range_sync_has_every_recorded_name_label_and_bucket_bound()
+    public async Task Scrape_after_a_range_sync_has_every_released_metric_name_label_and_bucket_bound()
     {
         string text = string.Join('\n', ReleasedFiles.SurfaceFiles("metrics.txt").Select(File.ReadAllText));
         string[] recorded = [.. Scrape.Shape(text).Where(s => !Left.Any(l => s.StartsWith(l, StringComparison.Ordinal)))];

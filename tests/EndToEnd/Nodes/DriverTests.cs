@@ -161,7 +161,7 @@ public sealed class DriverTests : IDisposable
     /// <summary>The client was reinstalled and wrote a new secret to the same file.</summary>
     [Long]
     [Fact]
-    public async Task Changed_JWT_secret_file_is_reloaded()
+    public async Task Client_with_a_new_JWT_secret_returns_to_the_tip_once_the_secret_file_is_updated()
     {
         await using Sequencer sequencer = await Sequencer.StartAsync(_directory.Path, "--blocks", "30", "--block-ms", "1000");
         await using ScriptedEngine engine = await EngineAsync(sequencer);

@@ -21,7 +21,7 @@ public sealed class NodeEntryTests : IDisposable
     public void Dispose() => _temp.Dispose();
 
     [Fact]
-    public async Task Add_with_a_running_service_edits_only_existing_entries_of_its_file()
+    public async Task Nodes_add_with_a_running_service_edits_the_config_file_only_for_a_node_defined_in_it()
     {
         await File.WriteAllTextAsync(_temp["jwt.hex"], new string('1', 64), Token);
         string entry = $$"""
@@ -72,7 +72,7 @@ public sealed class NodeEntryTests : IDisposable
     }
 
     [Fact]
-    public async Task Add_without_a_running_service_writes_the_file()
+    public async Task Nodes_add_without_a_running_service_writes_the_node_to_the_config_file()
     {
         await ConfigureAsync(Config, "");
 

@@ -72,7 +72,7 @@ public sealed class NodeTests : IDisposable
 
     [Fact]
     [Long]
-    public async Task Configured_and_added_clients_reach_the_tip_and_recover_from_failures()
+    public async Task Clients_reach_the_tip_again_after_a_crash_and_a_missing_JWT_or_wrong_chain_is_reported()
     {
         ChainSpec chain = await FillAsync();
         await using ScriptedEngine first = new(chain), second = new(chain), locked = new(chain), wrong = new(chain, chainId: 10);
@@ -142,7 +142,7 @@ public sealed class NodeTests : IDisposable
 
     [Long]
     [Fact]
-    public async Task Invalid_block_stops_one_client_and_no_other()
+    public async Task Client_that_rejects_a_block_as_invalid_is_stopped_while_the_other_reaches_the_tip()
     {
         ChainSpec chain = await FillAsync();
         await using ScriptedEngine good = new(chain), bad = new(chain);
@@ -182,7 +182,7 @@ public sealed class NodeTests : IDisposable
 
     [Long]
     [Fact]
-    public async Task Rolling_restart_resumes_where_it_stopped()
+    public async Task Rolling_restart_stops_on_a_signal_or_script_failure_and_a_rerun_skips_finished_nodes()
     {
         ChainSpec chain = await FillAsync();
         await using ScriptedEngine a = new(chain), b = new(chain), c = new(chain);

@@ -29,7 +29,7 @@ public sealed class OneChainTests : IDisposable
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task Blocks_reorged_out_by_L1_are_replaced_with_canonical_blocks(bool isAnchored)
+    public async Task Blocks_stored_before_a_sequencer_reorg_are_replaced_in_the_store_and_the_client(bool isAnchored)
     {
         Sequencer after;
         string[] pace = ["--blocks", $"{Stored}", "--block-ms", "1000"];
@@ -71,7 +71,7 @@ public sealed class OneChainTests : IDisposable
     /// <summary>There is no signer or trusted source, so the operator's anchors are the only trust input.</summary>
     [Long]
     [Fact]
-    public async Task Operator_anchor_on_another_branch_also_replaces_its_ancestors()
+    public async Task Operator_anchor_on_another_branch_also_replaces_stored_blocks_below_the_requested_range()
     {
         const ulong first = 30, last = 60;
         Sequencer after;

@@ -21,7 +21,7 @@ public sealed class PairTests : IDisposable
 
     [Long]
     [Fact]
-    public async Task Operator_commands_apply_to_both_instances_despite_outages_and_partitions()
+    public async Task Node_commands_reach_both_HA_instances_once_an_outage_or_partition_has_ended()
     {
         await using Sequencer sequencer = await Sequencer.StartAsync(_temp.Path, "--blocks", "30", "--block-ms", "1000");
         Assert.True(RollupConfig.TryRead(await File.ReadAllBytesAsync(sequencer.Rollup, Token), out ChainSpec? chain, out _));

@@ -19,7 +19,7 @@ public sealed class DevnetDataTests : IDisposable
     public void Dispose() => _temp.Dispose();
 
     [Fact]
-    public async Task Receipts_and_state_in_a_data_directory_are_served()
+    public async Task Receipts_and_state_in_the_data_directory_of_a_released_version_are_still_served()
     {
         await s_released.ExtractAsync("devnet.tar.gz", _temp["data"], Token);
 
@@ -27,7 +27,7 @@ public sealed class DevnetDataTests : IDisposable
     }
 
     [Fact]
-    public async Task Receipts_and_state_in_a_database_are_served()
+    public async Task Receipts_and_state_in_the_database_of_a_released_version_are_still_served()
     {
         Skip.Unless(PostgresServer.Obstacle is null, PostgresServer.Obstacle ?? "");
         await using PostgresServer server = await PostgresServer.StartAsync();

@@ -66,7 +66,7 @@ public sealed class StateCommandTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Export_has_every_address_and_storage_key_and_is_imported_again()
+    public async Task State_export_has_every_address_and_storage_key_and_round_trips_through_import()
     {
         await ImportAsync(DevnetDump.File);
         Assert.Equal(ExitCode.Done, await RunAsync("export", _temp["first.gz"]));
@@ -106,7 +106,7 @@ public sealed class StateCommandTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Corrupt_state_is_detected_and_can_be_imported_again()
+    public async Task Corrupt_state_fails_verify_and_export_and_is_repaired_by_prune_and_import()
     {
         await ImportAsync(DevnetDump.File);
         string file = Path.Combine(Store, "trie.db");
@@ -132,7 +132,8 @@ public sealed class StateCommandTests : IAsyncLifetime
     [InlineData("cut gzip", "cut off")]
     [InlineData("no preimages", "preimages")]
     [InlineData("another block", "another block")]
-    public async Task Dump_that_does_not_match_the_state_root_leaves_no_data(string what, string cause)
+    public async Task Import_of_a_truncated_keyless_or_wrong_block_dump_fails_with_the_cause_and_stores_nothing(
+        string what, string cause)
     {
         string text = DevnetDump.Text;
         byte[] bytes = what switch
@@ -152,7 +153,7 @@ public sealed class StateCommandTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Missing_block_is_reported_with_the_command_to_fetch_it()
+    public async Task State_import_reports_a_missing_block_with_a_sync_command_and_rejects_a_wrong_hash()
     {
         string other = $"459:{default(Hash32)}", same = $"460:{default(Hash32)}";
         IOException missing = await Assert.ThrowsAsync<IOException>(() => RunAsync("import", DevnetDump.File, "--block", other));

@@ -21,7 +21,7 @@ public sealed class StateKillTests
 
     [Long]
     [Fact]
-    public async Task Killed_import_is_listed_as_incomplete_and_completes()
+    public async Task Killed_state_import_is_listed_as_incomplete_and_completes_when_rerun()
     {
         using TempDirectory temp = new();
         string dump = temp["dump"], store = temp["data"];

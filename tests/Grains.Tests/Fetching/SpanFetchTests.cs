@@ -55,7 +55,7 @@ public sealed class SpanFetchTests
     }
 
     [Fact]
-    public async Task Broken_stream_fails_the_remaining_blocks_and_counts_as_one_peer_failure()
+    public async Task Broken_span_stream_counts_as_one_peer_failure_and_the_range_still_completes()
     {
         await using World world = await World.StartAsync();
         int left = 1;
@@ -111,7 +111,7 @@ public sealed class SpanFetchTests
     }
 
     [Fact]
-    public async Task Timed_out_blocks_are_reported_and_their_stream_continues_if_a_late_slot_is_free()
+    public async Task Timed_out_span_stream_stays_open_only_if_the_peer_has_a_free_late_response_slot()
     {
         await using World world = await World.StartAsync(new WorldOptions { RepliesTimeOut = true });
         HeldSource patient = new() { LatePlaces = 1 }, strict = new();

@@ -77,7 +77,7 @@ public sealed class HeadSourceStateTests
     }
 
     [Fact]
-    public void Offered_source_is_dropped_when_withdrawn_and_not_kept_beside_configured_ones()
+    public void Gateway_offered_source_is_dropped_when_withdrawn_and_ignored_if_one_is_configured()
     {
         HeadSourceState offered = Create(), configured = Create(First);
         offered.Offer(Offer);
@@ -90,7 +90,7 @@ public sealed class HeadSourceStateTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void Source_of_another_chain_is_excluded_and_named(bool isKnownFromConfig)
+    public void Source_on_the_wrong_chain_does_not_vote_and_is_reported_as_sourceWrongChain(bool isKnownFromConfig)
     {
         HeadSourceState sources = Create(First);
         sources.Apply(isKnownFromConfig
@@ -112,7 +112,7 @@ public sealed class HeadSourceStateTests
     }
 
     [Fact]
-    public void Unverifiable_source_held_finality_and_unknown_signer_each_raise_an_incident()
+    public void Unknown_source_hardfork_times_held_finality_and_unknown_signer_each_yield_a_finding()
     {
         HeadSourceState sources = Create(First);
         sources.Apply(Update(First, 1) with { LacksHardforkTimes = true });

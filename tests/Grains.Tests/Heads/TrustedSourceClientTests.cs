@@ -63,7 +63,7 @@ public sealed class TrustedSourceClientTests : IDisposable
     }
 
     [Fact]
-    public async Task Unknown_heads_of_a_restarted_node_do_not_replace_its_earlier_status()
+    public async Task Unknown_finalized_head_is_reported_as_null_but_the_status_JSON_keeps_the_last_known()
     {
         TrustedSourceClient poll = Poll(SourceKind.OpNode);
         _endpoint.Result = Status(0, 0, 0, isKnown: false);
@@ -124,9 +124,11 @@ public sealed class TrustedSourceClientTests : IDisposable
     [InlineData(10, 0, true)]
     [InlineData(130, 0, true)]
     [InlineData(57_073, 0, false)]
-    public void Interop_can_invalidate_blocks_from_Lagoon_on(ulong chain, int seconds, bool expected) => Assert.Equal(
-        expected, Networks.HasInterop(
-            chain, DateTimeOffset.FromUnixTimeSeconds((long)Networks.OpMainnet.Forks[Fork.Lagoon]!.Value + seconds)));
+    public void Interop_is_active_from_Lagoon_on_for_OP_Mainnet_and_Unichain_but_not_Ink(
+        ulong chain, int seconds, bool expected) =>
+        Assert.Equal(
+            expected, Networks.HasInterop(
+                chain, DateTimeOffset.FromUnixTimeSeconds((long)Networks.OpMainnet.Forks[Fork.Lagoon]!.Value + seconds)));
 
     /// <summary>Cross-chain messages can invalidate blocks that a standalone op-node reports as safe.</summary>
     [Theory]
@@ -171,7 +173,7 @@ public sealed class TrustedSourceClientTests : IDisposable
 
     /// <summary>An op-node reports such heads right after its client has completed execution-layer sync.</summary>
     [Fact]
-    public async Task Block_whose_L1_origin_is_not_finalized_is_not_accepted_as_finalized_or_safe()
+    public async Task Head_reported_as_finalized_before_its_L1_origin_is_ignored_as_finalized_and_as_safe()
     {
         TrustedSourceClient poll = Poll(SourceKind.OpNode);
         async Task<(ulong?, ulong?, ulong?)> AskAsync(ulong safe, ulong finalized, ulong l1, bool isKnown = true)
@@ -198,7 +200,7 @@ public sealed class TrustedSourceClientTests : IDisposable
     }
 
     [Fact]
-    public async Task Execution_clients_finalized_block_must_be_as_old_as_L1s_or_ten_minutes_old()
+    public async Task Finalized_tag_counts_once_L1_finality_reaches_its_time_or_without_L1_after_10_minutes()
     {
         Uri l1 = new("http://l1.example");
         _endpoint.Result = Block(_time.GetUtcNow(), 4);
@@ -268,7 +270,8 @@ public sealed class TrustedSourceClientTests : IDisposable
     [InlineData("0x010000000000000000000000eb4665750b1382df4aebf49e04b429aaac4d9929", null)]
     [InlineData("0x", null)]
     [InlineData("no", null)]
-    public async Task Signer_is_read_from_the_contracts_slot(string slot, string? signer)
+    public async Task Signer_is_read_from_the_L1_storage_slot_and_a_zero_or_malformed_value_is_a_problem(
+        string slot, string? signer)
     {
         _endpoint.Result = slot;
         Assert.True(Address.TryParse("0x000000000000000000000000000000000000005c", out Address contract));
@@ -316,7 +319,8 @@ public sealed class TrustedSourceClientTests : IDisposable
     [InlineData("lagoon_time", null, true, true)]
     [InlineData("lagoon_time", -60, true, true)]
     [InlineData("marsh_time", 60, true, false)]
-    public async Task Hardfork_time_of_a_source_is_compared_with_ours(string key, int? offset, bool isReported, bool isLimited)
+    public async Task Hardfork_mismatch_is_reported_and_limits_trust_in_the_source_if_the_hardfork_is_known(
+        string key, int? offset, bool isReported, bool isLimited)
     {
         long lagoon = (long)Networks.OpMainnet.Forks[Fork.Lagoon]!.Value;
         (_endpoint.Result, _endpoint.Config) = (Status(5, 4, 2), JsonNode.Parse(RollupConfig.Write(Networks.OpMainnet)));
@@ -327,7 +331,7 @@ public sealed class TrustedSourceClientTests : IDisposable
     }
 
     [Fact]
-    public async Task Hardfork_mismatch_of_one_node_behind_a_url_outlasts_the_responses_of_another()
+    public async Task Hardfork_mismatch_of_a_source_is_cleared_only_after_10_matching_probes()
     {
         TrustedSourceClient poll = Poll(SourceKind.OpNode);
         (_endpoint.Result, _endpoint.Config) = (Status(5, 4, 2), JsonNode.Parse(RollupConfig.Write(Networks.OpMainnet)));
@@ -341,7 +345,7 @@ public sealed class TrustedSourceClientTests : IDisposable
     }
 
     [Fact]
-    public async Task Finalized_head_waits_for_the_rollup_config_of_a_source_that_was_down_at_first()
+    public async Task Finalized_head_of_a_recovered_source_is_withheld_until_its_rollup_config_fails_3_times()
     {
         TrustedSourceClient poll = Poll(SourceKind.OpNode);
         _endpoint.Answer = "404";

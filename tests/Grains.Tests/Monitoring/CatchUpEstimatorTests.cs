@@ -23,7 +23,7 @@ public sealed class CatchUpEstimatorTests
     };
 
     [Fact]
-    public void No_catch_up_message_when_all_nodes_are_on_target()
+    public void No_catch_up_message_for_nodes_that_are_at_the_tip_paused_ahead_or_seconds_behind()
     {
         Assert.Null(CatchUpEstimator.Describe([s_well], []));
         Assert.Null(CatchUpEstimator.Describe(

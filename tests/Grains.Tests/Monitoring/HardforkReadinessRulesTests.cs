@@ -71,7 +71,7 @@ public sealed class HardforkReadinessRulesTests
     }
 
     [Fact]
-    public void Hardfork_times_that_are_distant_or_mean_never_are_not_reported() =>
+    public void Extra_hardfork_times_of_a_node_are_not_reported_if_90_days_away_or_ulong_MaxValue() =>
         Assert.Null(Evaluate([Node("replica-1", [s_lagoon, s_lagoon + 90 * 86_400, ulong.MaxValue])], daysBefore: 1));
 
     private static HealthFinding? Evaluate(NodeReport[] nodes, int daysBefore) => HardforkReadinessRules.Evaluate(

@@ -23,7 +23,7 @@ public sealed class HeadAgeRulesTests
     [InlineData(0, 5, 12, "finalityStalled Warning")]
     [InlineData(0, 10, 12, "finalityStalled Critical")]
     [InlineData(1, 1, 2, "safeHeadStalled Warning")]   // L1 is a rollup, so the window is only 2 h
-    public void Severity_follows_the_share_of_the_sequencing_window(
+    public void Severity_depends_on_safe_or_finalized_head_age_relative_to_the_sequencing_window(
         int safeHours, int finalHours, int l1Seconds, string? expected)
     {
         HealthFinding? found = Evaluate(Heads(safeHours, finalHours, l1Seconds));

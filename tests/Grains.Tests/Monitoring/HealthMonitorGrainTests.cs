@@ -14,7 +14,7 @@ namespace OpSync.Grains.Tests.Monitoring;
 public sealed class HealthMonitorGrainTests
 {
     [Fact]
-    public async Task Incident_is_reported_everywhere_and_survives_a_silo_restart()
+    public async Task Full_disk_incident_is_in_the_health_status_is_published_and_survives_a_silo_restart()
     {
         Notifier outlet = new();
         await using World world = await World.StartAsync(new WorldOptions
@@ -62,7 +62,7 @@ public sealed class HealthMonitorGrainTests
 
     /// <summary>These nodes receive no blocks and belong to no monitored chain.</summary>
     [Fact]
-    public async Task Node_without_a_chain_or_a_status_is_reported()
+    public async Task Node_of_an_unserved_chain_and_registered_node_without_a_setup_each_raise_an_incident()
     {
         ShiftedTime time = new();
         await using World world = await World.StartAsync(new WorldOptions { Time = time });

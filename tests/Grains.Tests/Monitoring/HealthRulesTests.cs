@@ -52,7 +52,7 @@ public sealed class HealthRulesTests
     }
 
     [Fact]
-    public void Unresponsive_chain_is_reported() =>
+    public void Chain_without_a_heads_report_is_reported_as_unreadable() =>
         Assert.Equal("unreadable", Assert.Single(ChainHealthRules.Evaluate(s_well with { Heads = null }, s_now)).Code);
 
     [Theory]
@@ -60,7 +60,8 @@ public sealed class HealthRulesTests
     [InlineData(FollowState.Behind, 9, "chainBehind")]
     [InlineData(FollowState.CaughtUp, 0, "chainSilent")]   // the chain has halted, and so have all nodes
     [InlineData(FollowState.Waiting, 0, "tipUnknown")]
-    public void Lagging_chain_is_reported(FollowState state, int missing, string code)
+    public void Chain_that_is_not_live_is_reported_as_silent_behind_or_with_an_unknown_tip(
+        FollowState state, int missing, string code)
     {
         ChainSnapshot look = s_well with { Heads = s_live with { State = state, Missing = (ulong)missing, Text = "Why." } };
         HealthFinding found = Assert.Single(ChainHealthRules.Evaluate(look, s_now));
@@ -98,7 +99,7 @@ public sealed class HealthRulesTests
 
     /// <summary>The problem's message includes its cause.</summary>
     [Fact]
-    public void Unavailable_only_peer_is_named_once()
+    public void Unreachable_sole_peer_is_mentioned_in_the_chain_finding_and_not_reported_separately()
     {
         HealthFinding silent = Assert.Single(ChainHealthRules.Evaluate(
             s_well with { Chain = s_alone, Heads = s_live with { State = FollowState.Behind, Text = "It is old." } }, s_now));
@@ -113,7 +114,8 @@ public sealed class HealthRulesTests
     [Theory]
     [InlineData(null, "chainSilent")]
     [InlineData("0x1", "sourceSilent,chainSilent")]
-    public void Unresponsive_source_that_is_the_only_block_source_is_reported_once(string? signer, string codes)
+    public void Unresponsive_source_gets_a_finding_besides_chainSilent_only_if_the_chain_has_a_signer(
+        string? signer, string codes)
     {
         SourceReport silent = new(SourceKind.OpNode, "http://n:9545", "It is unreachable.", null, null, "sourceSilent");
         HeadsReport heads = s_live with
@@ -140,7 +142,7 @@ public sealed class HealthRulesTests
     }
 
     [Fact]
-    public void Ranges_stalled_for_the_same_reason_are_one_problem()
+    public void Stalled_ranges_of_a_chain_are_one_finding_even_if_their_reasons_differ()
     {
         RangeReport[] many =
         [
@@ -186,7 +188,8 @@ public sealed class HealthRulesTests
     [InlineData(NodeState.Syncing, 90, false, "nodeBehind")]
     [InlineData(NodeState.Waiting, 90, false, "nodeBehind")]
     [InlineData(NodeState.Waiting, 90, true, null)]   // the problem is with the chain
-    public void Unhealthy_node_is_reported(NodeState state, double lag, bool isChainLate, string? code)
+    public void Node_finding_depends_on_node_state_lag_and_whether_the_chain_itself_is_late(
+        NodeState state, double lag, bool isChainLate, string? code)
     {
         HealthFinding? found = NodeHealthRules.Evaluate(
             s_node with { State = state, LagSeconds = lag, Text = "Why." }, isChainLate);
@@ -211,7 +214,8 @@ public sealed class HealthRulesTests
     [InlineData("10.0.0.7:8551", NodeState.Standby, 1)]
     [InlineData("10.0.0.7:8551", NodeState.AtTip, 0)]   // two clients behind one proxy
     [InlineData("10.0.0.8:8551", NodeState.Standby, 0)]   // driven by its own op-node
-    public void Two_nodes_sharing_one_client_are_reported(string server, NodeState state, int expected)
+    public void Standby_node_with_the_same_client_address_as_a_driven_node_is_reported_as_a_duplicate(
+        string server, NodeState state, int expected)
     {
         NodeReport first = s_node with { Name = "a", State = NodeState.AtTip, Server = "10.0.0.7:8551" };
         HealthFinding[] found =

@@ -24,7 +24,7 @@ public sealed class HeartbeatScheduleTests
     public static TheoryData<string> Failures => ["chain", "heads", "store", "disk", "silence", "nodes"];
 
     [Fact]
-    public void Sixty_heartbeats_are_sent_per_hour_regardless_of_check_interval()
+    public void Sixty_heartbeats_are_due_per_hour_when_checked_every_7_seconds()
     {
         HeartbeatSchedule pulse = new();
         TimeSpan hour = TimeSpan.FromHours(1);
@@ -55,7 +55,7 @@ public sealed class HeartbeatScheduleTests
     }
 
     [Fact]
-    public void Partial_failure_does_not_stop_heartbeats()
+    public void Heartbeats_continue_while_one_of_two_nodes_is_unreachable_or_the_chain_is_catching_up()
     {
         Assert.True(new HeartbeatSchedule().IsDue(
             [s_works with { Nodes = [NodeOf("a", NodeState.Unreachable), NodeOf("b", NodeState.AtTip)] }], TimeSpan.Zero));

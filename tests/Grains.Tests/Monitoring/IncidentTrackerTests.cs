@@ -87,7 +87,7 @@ public sealed class IncidentTrackerTests
     }
 
     [Fact]
-    public void Cleared_finding_is_listed_as_ended_immediately()
+    public void Incident_is_listed_as_ended_once_its_finding_clears_and_as_open_if_it_returns()
     {
         IncidentTracker book = new(_document);
         Take(book, 0, [Symptom("late")]);

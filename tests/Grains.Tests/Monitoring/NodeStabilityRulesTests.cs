@@ -28,7 +28,7 @@ public sealed class NodeStabilityRulesTests
     }
 
     [Fact]
-    public void Failover_from_an_unidentified_driver_expires_only_in_a_pair()
+    public void Failover_finding_expires_only_in_an_HA_pair_and_only_if_the_old_driver_is_unknown()
     {
         FailoverReport unknown = s_failover with { Driver = null };
         Assert.NotNull(Find(unknown, 60, isPaired: true));
@@ -40,8 +40,9 @@ public sealed class NodeStabilityRulesTests
     [Theory]
     [InlineData(2, null)]
     [InlineData(3, "nodeCrashLoop")]
-    public void Repeated_restarts_are_a_crash_loop_while_the_node_is_up(int restarts, string? code) => Assert.Equal(
-        code, NodeStabilityRules.Evaluate(s_node with { RecentRestarts = restarts }, s_at, false).SingleOrDefault()?.Code);
+    public void Three_recent_restarts_are_reported_as_a_crash_loop_even_though_the_node_is_up(int restarts, string? code) =>
+        Assert.Equal(
+            code, NodeStabilityRules.Evaluate(s_node with { RecentRestarts = restarts }, s_at, false).SingleOrDefault()?.Code);
 
     [Fact]
     public void Each_failover_and_failback_is_logged_once()

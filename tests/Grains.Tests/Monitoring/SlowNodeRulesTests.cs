@@ -10,7 +10,7 @@ namespace OpSync.Grains.Tests.Monitoring;
 public sealed class SlowNodeRulesTests
 {
     [Fact]
-    public void Node_slower_than_the_others_is_reported()
+    public void Node_is_reported_as_slow_only_if_it_executes_blocks_much_slower_than_the_other_nodes()
     {
         NodeReport[] fleet = [Node("replica-1", 0.06), Node("replica-2", 0.05), Node("replica-9", 0.41), Node("replica-3", 0.07)];
         HealthFinding found = Assert.Single(Evaluate(fleet));

@@ -21,7 +21,7 @@ public sealed class DnsNodeDiscoveryTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Discovered_clients_are_driven_when_they_appear_and_removed_when_they_disappear()
+    public async Task Discovered_clients_are_driven_kept_on_DNS_errors_and_removed_once_down_and_unlisted()
     {
         await using World world = await World.StartAsync(new WorldOptions
         {

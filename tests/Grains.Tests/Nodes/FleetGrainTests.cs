@@ -15,7 +15,7 @@ public sealed class FleetGrainTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Rolling_restart_survives_a_restart_of_the_service_and_of_the_command()
+    public async Task Rolling_restart_survives_a_silo_restart_and_a_new_command_resumes_it_after_a_failure()
     {
         await using World world = await World.StartAsync(
             new WorldOptions { Following = new FollowOptions { Depth = FollowOptions.All } });

@@ -44,7 +44,7 @@ public sealed class NodeGrainTests
     [Theory]
     [InlineData(ClientKind.Geth)]
     [InlineData(ClientKind.Nethermind)]
-    public async Task Client_that_only_backfills_its_history_is_driven_to_the_tip(ClientKind kind)
+    public async Task Client_that_is_backfilling_its_own_history_still_receives_the_safe_head(ClientKind kind)
     {
         await using World world = await StartAsync(300);
         await using ScriptedEngine engine = new(TestChain.Right.Spec, kind: kind) { IsBackfilling = true };
@@ -60,7 +60,7 @@ public sealed class NodeGrainTests
     }
 
     [Fact]
-    public async Task Client_above_a_gap_is_driven_from_its_own_head()
+    public async Task Client_whose_head_is_past_a_gap_in_the_store_is_driven_to_the_tip()
     {
         await using World world = await StartAsync(100);
         await world.Store.AppendAsync(TestChain.Right.ItemsOf(201, 300, TrustRank.Signed), Token);
@@ -135,7 +135,7 @@ public sealed class NodeGrainTests
     /// its heads yet.
     /// </summary>
     [Fact]
-    public async Task Client_receives_no_safe_head_that_the_trusted_source_does_not_currently_report()
+    public async Task Client_gets_only_the_finalized_head_after_a_restart_while_the_source_reports_no_heads()
     {
         await using World world = await StartAsync(300);
         await ReportHeadsAsync(world, 300, 200, 100);
@@ -256,7 +256,7 @@ public sealed class NodeGrainTests
     [Theory]
     [InlineData(false, NodeState.Paused)]
     [InlineData(true, NodeState.Standby)]   // an op-supernode must be the only driver, even while it is stalled
-    public async Task Client_with_another_driver_is_polled_but_not_driven(bool hasSupernode, NodeState state)
+    public async Task Paused_or_supernode_driven_client_is_polled_but_not_driven(bool hasSupernode, NodeState state)
     {
         await using World world = await StartAsync(300);
         await ReportHeadsAsync(world, 300, 200, 100);
@@ -359,7 +359,7 @@ public sealed class NodeGrainTests
 
     /// <summary>The Engine API of op-reth does not report them.</summary>
     [Fact]
-    public async Task Clients_regular_RPC_reports_which_hardforks_it_supports()
+    public async Task Hardfork_times_of_reth_are_known_only_once_its_regular_RPC_URL_is_configured()
     {
         await using World world = await StartAsync(10);
         await using ScriptedEngine engine = new(TestChain.Right.Spec, kind: ClientKind.Reth);
@@ -479,7 +479,7 @@ public sealed class NodeGrainTests
 
     /// <summary>A copy of the state must not grant access to the node.</summary>
     [Fact]
-    public async Task Secret_is_stored_encrypted_and_requires_the_services_key()
+    public async Task Node_URL_and_JWT_secret_are_stored_encrypted_and_unreadable_with_another_key()
     {
         await using World world = await World.StartAsync();
         NodeSetup setup = new()

@@ -108,7 +108,7 @@ public sealed class BlocklistSyncTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Blocks_and_bans_survive_a_restart_and_can_be_lifted()
+    public async Task Blocked_peer_and_address_stay_blocked_after_a_restart_and_can_be_unblocked()
     {
         await Cluster.BlockNetwork("198.51.100.7", null);
         await _world.Peer(Peer.ToString()).Block(_time.GetUtcNow() + TimeSpan.FromHours(2));

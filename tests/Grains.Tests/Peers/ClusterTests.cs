@@ -46,7 +46,7 @@ public sealed class ClusterTests
     }
 
     [Fact]
-    public async Task Chain_and_peer_grains_are_reactivated_when_their_silo_is_killed()
+    public async Task Range_completes_after_the_silos_of_the_chain_and_peer_grains_are_killed()
     {
         await using World world = await World.StartAsync(new WorldOptions { Silos = 3 });
         await world.AddAsync(ScriptedPeer.Honest("honest"));
@@ -61,7 +61,7 @@ public sealed class ClusterTests
     }
 
     [Fact]
-    public async Task Duplicate_and_late_responses_change_nothing()
+    public async Task Range_stores_each_block_once_when_responses_and_acks_are_redelivered_late()
     {
         Echo echo = new();
         await using World world = await World.StartAsync(

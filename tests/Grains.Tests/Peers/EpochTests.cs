@@ -50,7 +50,7 @@ public sealed class EpochTests
     }
 
     [Fact]
-    public void Links_accept_only_the_highest_epoch_seen()
+    public void Epoch_lower_than_the_highest_seen_for_the_same_peer_is_rejected()
     {
         PeerEpochs epochs = new();
         PeerKey peer = new("peer"), other = new("other");

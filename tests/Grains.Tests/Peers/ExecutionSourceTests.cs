@@ -181,7 +181,7 @@ public sealed class ExecutionSourceTests : IAsyncLifetime
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task Client_of_the_second_chain_connects_on_the_first_dial_and_is_not_redialed(bool speaksFirst)
+    public async Task Client_of_the_second_chain_joins_that_chain_when_dialed_for_the_first_without_a_redial(bool speaksFirst)
     {
         ChainSpec second = Copy(chainId: 77);
         await using ExecutionClient client = new(second, _truth, speaksFirst);

@@ -51,7 +51,7 @@ public sealed class PeerGrainTests
     }
 
     [Fact]
-    public async Task Late_response_is_used_and_not_requested_again()
+    public async Task Blocks_that_arrive_after_the_timeout_are_stored_not_refetched_and_end_the_cooldown()
     {
         FakeTime time = new();
         await using World world = await World.StartAsync(

@@ -52,7 +52,7 @@ public sealed class SwarmBlocklistTests
     [InlineData("fd00::1")]
     [InlineData("fe80::1")]
     [InlineData("::ffff:10.0.0.1")]
-    public void Private_or_shared_address_is_not_banned(string address)
+    public void Ban_of_a_peer_does_not_cover_its_private_loopback_link_local_or_CGNAT_address(string address)
     {
         Assert.Empty(_exclusions.Exclude(_malicious, null, [IPAddress.Parse(address)], s_nobody));
         Assert.True(_access.IsAllowed(null, IPAddress.Parse(address)));
@@ -60,7 +60,7 @@ public sealed class SwarmBlocklistTests
     }
 
     [Fact]
-    public void Address_of_a_wanted_peer_is_not_banned_or_is_unbanned()
+    public void Exempt_address_is_not_banned_with_a_peer_and_exempting_it_later_lifts_the_address_ban()
     {
         Assert.Empty(_exclusions.Exclude(_malicious, null, [s_public], s_public.Equals));
         Assert.True(_access.IsAllowed(_other, s_public));
@@ -85,7 +85,7 @@ public sealed class SwarmBlocklistTests
     }
 
     [Fact]
-    public void Operator_blocks_persist_when_bans_expire_and_wanted_peers_connect()
+    public void Peer_and_address_blocked_by_an_operator_stay_blocked_despite_exemption_and_readmission()
     {
         IPNetwork network = new(s_public, 32);
         _access.BlockPeer(_malicious, null);

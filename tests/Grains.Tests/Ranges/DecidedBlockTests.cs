@@ -65,7 +65,7 @@ public sealed class DecidedBlockTests
 
     /// <summary>A block must not count as stored before it is durable, even after a full disk or a kill.</summary>
     [Fact]
-    public async Task Verified_block_counts_as_stored_only_when_it_is_durable()
+    public async Task Range_counts_no_blocks_as_stored_while_the_disk_is_full_and_completes_afterwards()
     {
         await using World world = await World.StartAsync();
         ScriptedPeer peer = ScriptedPeer.Honest("honest");

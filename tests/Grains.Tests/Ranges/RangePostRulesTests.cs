@@ -14,7 +14,8 @@ public sealed class RangePostRulesTests
     [InlineData(1, 9, 8, "The anchor's height 8 is below the last height 9.")]
     [InlineData(1, 9, 9 + 8_192, null)]
     [InlineData(1, 9, 9 + 8_193, "The anchor's height 8202 is more than 8192 above the last height 9.")]
-    public void Anchor_must_be_at_or_slightly_above_the_last_height(ulong first, ulong last, ulong anchor, string? refusal) =>
+    public void Range_must_ascend_and_its_anchor_must_be_0_to_8192_blocks_above_the_last_height(
+        ulong first, ulong last, ulong anchor, string? refusal) =>
         Assert.Equal(refusal, RangePostRules.Check(Post(first, last, anchor)));
 
     [Theory]

@@ -55,7 +55,7 @@ public sealed class RangeTests
     }
 
     [Fact]
-    public async Task Range_handles_peer_calls_that_fail_synchronously()
+    public async Task Range_stalls_with_NoPeers_when_every_peer_grain_call_throws_synchronously()
     {
         await using World world = await World.StartAsync(
             new WorldOptions { Services = services => services.AddSingleton<IOutgoingGrainCallFilter>(new NoPeers()) });
@@ -73,7 +73,7 @@ public sealed class RangeTests
     /// The peer considers the height out of range by its own clock, so the request is at fault and not the peer.
     /// </summary>
     [Fact]
-    public async Task Invalid_request_response_lowers_neither_a_peers_score_nor_its_rate()
+    public async Task InvalidRequest_result_code_counts_as_not_found_and_keeps_the_peers_score_and_rate()
     {
         await using World world = await World.StartAsync();
         ScriptedPeer ahead = new("behind", (number, _) => Task.FromResult(new PeerAnswer(

@@ -36,7 +36,7 @@ public sealed class RulesTests
     }
 
     [Fact]
-    public async Task Wrong_block_time_is_reported_with_the_matching_value()
+    public async Task Wrong_block_time_stalls_the_range_without_penalties_and_the_correct_one_is_suggested()
     {
         // Isthmus activated at block 10, which a block time of 1 s maps to block 20.
         ulong?[] times = [0, 0, 0, 0, 0, 0, 0, 0, SampleChain.GenesisTime + (10 * SampleChain.BlockSeconds)];

@@ -77,7 +77,7 @@ public sealed class ReceiptProviderTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Block_with_unavailable_receipts_does_not_block_other_blocks()
+    public async Task Prefetch_continues_past_blocks_with_unavailable_receipts_and_retries_only_those()
     {
         await StoreAsync(TestChain.Right, 200, 310);
         using ReceiptProvider desk = Open(RetentionPolicy.Day);
@@ -90,7 +90,7 @@ public sealed class ReceiptProviderTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Receipts_of_new_blocks_are_followed_through_a_gap_and_a_reorg()
+    public async Task Prefetch_retries_missing_receipts_and_fetches_those_of_the_new_branch_after_a_reorg()
     {
         await StoreAsync(TestChain.Right, 290, 310);
         using ReceiptProvider desk = Open(RetentionPolicy.Day);

@@ -81,7 +81,7 @@ public sealed class ContractRecordTests
     [Theory]
     [InlineData("m 000 = Int32", "m 000 = Int32\nm 001 = String")]
     [InlineData("m 000 = Int32\nretired m 001 = String", "m 000 = Int32")]
-    public void Additions_and_retirements_are_allowed(string recorded, string now) =>
+    public void Contract_check_accepts_added_members_and_the_removal_of_retired_ones(string recorded, string now) =>
         Assert.Empty(ContractRecord.Breaks(recorded.Split('\n'), now.Split('\n')));
 
     [Theory]
@@ -91,6 +91,6 @@ public sealed class ContractRecordTests
     [InlineData("retired m 001 = String", "m 001 = String")]
     [InlineData("retired m 001 = String", "m 001 = Int32")]
     [InlineData("IG call = (Int32) Task", "IG call = (Int64) Task")]
-    public void Changes_and_reuse_are_detected(string recorded, string now) =>
+    public void Contract_check_detects_changed_types_ids_or_aliases_and_reuse_of_retired_ids(string recorded, string now) =>
         Assert.Single(ContractRecord.Breaks(recorded.Split('\n'), now.Split('\n')));
 }

@@ -44,7 +44,7 @@ public sealed class StoredKeysTests
         RecordedLines.AssertKeptAsync("stored-keys.txt", s_roots.SelectMany(static r => Paths(r.Key, r.Value, null, [])));
 
     [Fact]
-    public void Every_stored_document_is_recorded()
+    public void Stored_keys_check_covers_every_document_type_of_StateJson()
     {
         IEnumerable<Type> documents = typeof(StateJson).GetCustomAttributesData()
             .Where(static a => a.AttributeType == typeof(JsonSerializableAttribute))

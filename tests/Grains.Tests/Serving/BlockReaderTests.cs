@@ -9,7 +9,7 @@ namespace OpSync.Grains.Tests.Serving;
 public sealed class BlockReaderTests
 {
     [Fact]
-    public async Task Page_ends_at_each_of_its_limits()
+    public async Task Page_ends_at_the_count_limit_byte_limit_or_last_stored_block_and_has_at_least_one()
     {
         await using World world = await FilledAsync(1, 100);
         long ten = Enumerable.Range(11, 10).Sum(n => (long)TestChain.Right.WireAt((ulong)n).Length);
@@ -56,7 +56,7 @@ public sealed class BlockReaderTests
     }
 
     [Fact]
-    public async Task Blocks_trusted_only_by_a_caller_are_hidden_until_the_chain_confirms_them()
+    public async Task Caller_rank_blocks_are_readable_only_by_hash_until_a_higher_ranked_range_covers_them()
     {
         await using World world = await FilledAsync(41, 60, TrustRank.Caller);
         int asked = world.Crowd.Log.Length;

@@ -104,7 +104,7 @@ public sealed class BulkServerTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Headers_of_large_blocks_cost_more()
+    public async Task Rate_limit_cost_of_a_header_depends_on_the_size_of_its_block()
     {
         int two = TestChain.Right.WireAt(400).Length + 1;
         HeadersReply reply = await HeadersAsync(
@@ -164,7 +164,7 @@ public sealed class BulkServerTests : IAsyncLifetime
     [InlineData(1 << 20)]
     [InlineData(100)]
     [InlineData(0)]
-    public async Task Span_is_read_block_by_block_and_its_end_reports_the_outcome_of_the_rest(int accounted)
+    public async Task Span_across_a_gap_yields_each_stored_block_and_then_NotFound_for_the_next_height(int accounted)
     {
         await RestartAsync(new ServeOptions());
         SpanPart[] parts = await Span(s_chain, accounted).ToArrayAsync(Token);
@@ -182,7 +182,7 @@ public sealed class BulkServerTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Span_request_to_a_peer_without_the_bulk_protocol_falls_back_to_single_requests()
+    public async Task Span_request_to_a_peer_without_the_bulk_protocol_ends_with_no_blocks_and_no_outcome()
     {
         await RestartAsync(new ServeOptions());
         SpanPart end = await Span(s_chain + 1, accounted: 0).SingleAsync(Token);
@@ -278,7 +278,7 @@ public sealed class BulkServerTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Latest_block_is_found_and_blocks_are_served_with_their_signatures()
+    public async Task Highest_block_number_is_served_and_a_block_includes_its_signature_if_one_is_stored()
     {
         await RestartAsync(new ServeOptions());
         ServedChain chain = new(TestChain.Right.Spec, _directory.Blocks);

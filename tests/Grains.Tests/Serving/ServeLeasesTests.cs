@@ -52,7 +52,7 @@ public sealed class ServeLeasesTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Unused_bulk_tokens_serve_the_next_request()
+    public async Task Refunded_tokens_are_available_to_the_peers_next_request()
     {
         ServeLeases a = Silo();
         Assert.Equal((16, TimeSpan.Zero), await a.TakeUpToAsync(_peer, 20, Token));
@@ -64,7 +64,7 @@ public sealed class ServeLeasesTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Lease_request_without_a_response_times_out_after_200_ms()
+    public async Task Peer_request_is_admitted_after_200_ms_if_the_lease_call_gets_no_response()
     {
         ServeLeases silent = new(SilentGrains.Create(), _options, _time, NullLogger<ServeLeases>.Instance);
         Task<ServeAdmission> taken = silent.TakeAsync(_peer, Token).AsTask();

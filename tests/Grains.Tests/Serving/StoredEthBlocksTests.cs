@@ -58,7 +58,7 @@ public sealed class StoredEthBlocksTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Rejected_non_canonical_and_caller_trusted_blocks_are_not_served()
+    public async Task Blocks_that_are_non_canonical_or_have_rank_None_or_Caller_are_not_served()
     {
         StoredEthBlocks blocks = Open(TestChain.Right.Spec);
         await AddAsync(TestChain.Right, 1, 20);

@@ -43,7 +43,7 @@ public sealed class StateSyncGrainTests
     }
 
     [Fact]
-    public async Task Newer_state_supersedes_the_older_one_and_pruning_keeps_shared_nodes()
+    public async Task Newer_state_supersedes_a_running_sync_and_pruning_the_older_state_keeps_the_newer_root()
     {
         await using World world = await StartAsync();
         Hash32 old = _state.Root;
@@ -95,7 +95,7 @@ public sealed class StateSyncGrainTests
     }
 
     [Fact]
-    public async Task Unfulfillable_state_request_is_rejected_with_the_reason()
+    public async Task State_request_is_rejected_without_a_stored_block_and_reports_if_no_peer_serves_state()
     {
         await using World world = await StartAsync();
         Assert.Contains("not stored here", (await States(world).Post(TestChain.Right.IdAt(9))).Refusal);

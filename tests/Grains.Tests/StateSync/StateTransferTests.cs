@@ -97,7 +97,7 @@ public sealed class StateTransferTests
     }
 
     [Fact]
-    public async Task Peer_that_has_not_announced_its_protocols_yet_is_queried()
+    public async Task Peer_that_has_not_announced_its_protocols_yet_is_queried_for_state_items()
     {
         TestState state = new(seed: 4, accounts: 50, slotsMax: 5);
         await using StateHolder giving = await StateHolder.MakeAsync(state);

@@ -16,7 +16,7 @@ public sealed class GrainWithDocumentTests
     private readonly TaskCompletionSource _mayWrite = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     [Fact]
-    public async Task Activation_waits_for_the_writes_of_its_background_work()
+    public async Task Deactivation_waits_for_pending_writes_of_the_grains_background_work()
     {
         await using World world = await StartAsync();
         Script script = world.Service<Script>();

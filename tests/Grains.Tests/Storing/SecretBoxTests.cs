@@ -12,7 +12,7 @@ public sealed class SecretBoxTests
     private static readonly byte[] s_first = RandomNumberGenerator.GetBytes(32), s_second = RandomNumberGenerator.GetBytes(32);
 
     [Fact]
-    public void Encrypted_document_reveals_nothing_and_decrypts_with_any_of_the_services_keys()
+    public void Encrypted_document_hides_the_password_and_decrypts_only_with_its_grain_id_and_a_used_key()
     {
         byte[] stored = new SecretBox([s_first, s_second]).Encrypt("node/a", s_json);
         Assert.DoesNotContain("password", Encoding.UTF8.GetString(stored), StringComparison.Ordinal);

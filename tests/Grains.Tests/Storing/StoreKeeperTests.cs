@@ -53,7 +53,7 @@ public sealed class StoreKeeperTests
 
     /// <summary>Simulates a size that does not shrink when blocks are deleted, such as that of a database table.</summary>
     [Fact]
-    public async Task Pruning_that_makes_no_progress_toward_its_target_stops()
+    public async Task Size_based_pruning_stops_after_3_passes_without_progress_until_the_policy_changes()
     {
         await using World world = await World.StartAsync(
             new WorldOptions { Keep = new RetentionPolicy(RetentionUnit.Bytes, 1_000_000) });
@@ -72,7 +72,7 @@ public sealed class StoreKeeperTests
 
     /// <summary>An operator saves a wrong size and corrects it immediately.</summary>
     [Fact]
-    public async Task Retention_policy_that_is_replaced_during_its_evaluation_prunes_nothing()
+    public async Task Only_the_new_retention_policy_prunes_if_the_old_one_is_replaced_during_its_evaluation()
     {
         await using World world = await World.StartAsync();
         await FillAsync(world.Store, static _ => 1_000);

@@ -92,7 +92,7 @@ public sealed class StoreLanesTests : IAsyncLifetime
     }
 
     [Fact]
-    public void New_blocks_waiting_for_many_stores_leave_memory_for_the_last_chain()
+    public void Uncommitted_blocks_of_11_chains_leave_memory_budget_for_a_block_of_the_12th()
     {
         const int size = 1 << 16, chains = 12;
         ChainSpec own = TestChain.Right.Spec;

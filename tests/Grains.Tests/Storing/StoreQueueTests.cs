@@ -115,7 +115,7 @@ public sealed class StoreQueueTests : IAsyncDisposable
     [InlineData(true, false)]
     [InlineData(false, true)]
     [InlineData(true, true)]
-    public async Task Second_promotion_of_a_block_raises_its_rank(bool isCommitting, bool isAwaited)
+    public async Task Block_enqueued_several_times_is_stored_with_the_highest_of_its_ranks(bool isCommitting, bool isAwaited)
     {
         await StartAsync();
         StoreJob first = JobOf(7, rank: TrustRank.Caller);

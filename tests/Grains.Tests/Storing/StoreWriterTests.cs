@@ -96,7 +96,7 @@ public sealed class StoreWriterTests
     }
 
     [Fact]
-    public async Task Range_whose_final_write_fails_completes_on_retry()
+    public async Task Range_of_stored_blocks_completes_without_refetching_after_raising_their_rank_fails_once()
     {
         await using World world = await World.StartAsync();
         await world.AddAsync(ScriptedPeer.Honest("honest"));

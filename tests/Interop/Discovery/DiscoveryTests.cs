@@ -15,7 +15,7 @@ public sealed class DiscoveryTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Js_node_gets_a_response_to_each_request()
+    public async Task Js_node_gets_responses_to_ping_findnode_and_talk_requests()
     {
         await using JsPeer js = await JsPeer.StartAsync("secp256k1", "Discovery");
         using NodeKey key = NodeKey.Create();

@@ -50,7 +50,7 @@ public sealed class AnvilStateTests
     }
 
     [Fact]
-    public async Task Account_is_proven_through_an_endpoint_when_no_state_is_stored()
+    public async Task State_queries_are_served_from_an_upstream_endpoint_when_no_state_is_stored()
     {
         await using Anvil anvil = await StartAsync();
         (string contract, JsonNode block) = await MineAsync(anvil);

@@ -42,7 +42,7 @@ public sealed class WatchTests
     }
 
     [Fact]
-    public async Task Receipts_are_prefetched_and_survive_client_loss_and_a_restart()
+    public async Task Past_logs_are_served_after_losing_the_execution_client_and_restarting()
     {
         await using Outages service = await Outages.StartAsync();
         await service.Contract.MineAsync(1);

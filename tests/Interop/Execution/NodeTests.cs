@@ -15,7 +15,7 @@ public sealed class NodeTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task Ten_clients_follow_a_chain_that_is_fetched_once(bool isPrague)
+    public async Task Ten_execution_clients_reach_the_tip_from_shared_downloads_and_a_killed_one_recovers(bool isPrague)
     {
         using TempDirectory directory = new();
         await using EthereumJsClient builder = await EthereumJsClient.StartAsync(

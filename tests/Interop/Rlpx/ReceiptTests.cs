@@ -25,7 +25,7 @@ public sealed class ReceiptTests : IDisposable
     public void Dispose() => _temp.Dispose();
 
     [Fact]
-    public async Task Receipts_and_blocks_match_the_recorded_node()
+    public async Task Receipts_fetched_over_devp2p_and_their_blocks_match_the_recorded_op_geth_responses()
     {
         int[] numbers =
             [5, DevnetReceipts.Canyon - 1, DevnetReceipts.Canyon + 10, 260, DevnetReceipts.Isthmus + 10, DevnetBlocks.Last];

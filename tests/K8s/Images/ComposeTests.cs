@@ -62,7 +62,7 @@ public sealed class ComposeTests
 
     /// <summary>A silo advertises its container ports to peers. The next port up is for Base execution clients.</summary>
     [Fact]
-    public void Silos_publish_peer_and_discovery_ports_unchanged()
+    public void Silos_map_P2P_and_discovery_ports_to_the_same_host_port_numbers()
     {
         foreach ((string name, int port) in new[] { ("silo-1", 9223), ("silo-2", 9225) })
         {

@@ -17,7 +17,8 @@ public sealed partial class DockerfileTests
     [InlineData("silo", "prod", "StatefulSet opsync-silo")]
     [InlineData("gateway", "prod", "Deployment opsync-gateway")]
     [InlineData("standalone", "standalone", "StatefulSet opsync")]
-    public void Target_matches_the_user_ports_and_command_of_its_pod(string role, string overlay, string workload)
+    public void Dockerfile_stage_matches_the_user_ports_and_command_of_its_Kubernetes_pod(
+        string role, string overlay, string workload)
     {
         Manifest pod = Overlay.Render(overlay).Single(o => o.ToString() == workload);
         JsonObject container = pod.Containers.Single();
@@ -43,7 +44,7 @@ public sealed partial class DockerfileTests
     [InlineData("Dockerfile", "standalone")]
     [InlineData("silo.Dockerfile", "silo")]
     [InlineData("gateway.Dockerfile", "gateway")]
-    public void Dockerfile_without_a_target_builds_the_stage_of_its_role(string file, string role)
+    public void Role_Dockerfile_is_a_prefix_of_the_main_Dockerfile_and_ends_with_the_stage_of_its_role(string file, string role)
     {
         IReadOnlyList<Instruction> own = Read(file);
 
@@ -65,7 +66,7 @@ public sealed partial class DockerfileTests
     }
 
     [Fact]
-    public void Image_uses_base_tags_that_receive_patches()
+    public void Base_images_use_the_floating_major_version_tag_of_the_SDK_in_global_json()
     {
         Dictionary<string, string> arguments =
             Image.TakeWhile(i => i.Name == "ARG").Select(i => i.Text.Split('=')).ToDictionary(a => a[0], a => a[1]);
@@ -106,7 +107,7 @@ public sealed partial class DockerfileTests
     }
 
     [Fact]
-    public void Image_holds_no_secret() => Assert.All(
+    public void Dockerfile_ENV_and_ARG_lines_mention_no_secret() => Assert.All(
         Image.Where(i => i.Name is "ENV" or "ARG"), i => Assert.DoesNotMatch("(?i)(password|secret|token|key|postgres)", i.Text));
 
     private static IReadOnlyList<Instruction> Read(string name) =>

@@ -9,7 +9,7 @@ public sealed class MonitoringTests
     [InlineData("dev")]
     [InlineData("prod")]
     [InlineData("standalone-ha")]
-    public void Overlay_applies_to_a_cluster_without_custom_resources(string overlay) =>
+    public void Overlay_without_monitoring_contains_only_built_in_Kubernetes_kinds(string overlay) =>
         Assert.All(Overlay.Render(overlay), o => Assert.True(IsOfKubernetes(o), o.ToString()));
 
     [Fact]

@@ -76,7 +76,7 @@ public sealed partial class ReferenceTests
 
     [Theory]
     [MemberData(nameof(Overlay.Names), MemberType = typeof(Overlay))]
-    public void Every_referenced_object_exists_or_is_documented(string overlay)
+    public void Every_referenced_object_is_rendered_and_every_referenced_secret_is_documented(string overlay)
     {
         IReadOnlyList<Manifest> objects = Overlay.Render(overlay);
         string page = File.ReadAllText(
@@ -124,7 +124,7 @@ public sealed partial class ReferenceTests
 
     [Theory]
     [MemberData(nameof(Overlay.Names), MemberType = typeof(Overlay))]
-    public void Variable_that_refers_to_another_comes_after_it(string overlay)
+    public void Container_env_variables_are_unique_and_defined_before_they_are_referenced(string overlay)
     {
         foreach (JsonObject container in Overlay.Render(overlay).SelectMany(o => o.Containers))
         {
@@ -168,7 +168,7 @@ public sealed partial class ReferenceTests
     [Theory]
     [InlineData("standalone", "opsync")]
     [InlineData("standalone-ha", null)]
-    public void Instance_is_configured_as_the_sole_driver_only_without_a_pair(string overlay, string? driver)
+    public void Node_driver_is_opsync_in_the_standalone_overlay_and_unset_in_the_HA_overlay(string overlay, string? driver)
     {
         IReadOnlyList<Manifest> objects = Overlay.Render(overlay);
         JsonNode config = JsonNode.Parse(objects.Single(o => o.Kind == "ConfigMap").Node["data"]!["opsync.json"]!.ToString())!;
@@ -179,7 +179,7 @@ public sealed partial class ReferenceTests
     }
 
     [Fact]
-    public void Each_instance_of_the_HA_pair_reaches_the_other_one()
+    public void Pair_URL_of_each_HA_pod_names_a_service_that_selects_the_other_pod()
     {
         IReadOnlyList<Manifest> objects = Overlay.Render("standalone-ha");
         string url = Manifest.Items(objects.SelectMany(o => o.Containers).Single()["env"])

@@ -55,7 +55,7 @@ public sealed class GossipRpcTests
     }
 
     [Fact]
-    public void Message_matches_the_spec_encoding_and_is_adopted_unchanged()
+    public void Message_matches_the_spec_encoding_and_its_frame_can_be_reused_for_forwarding()
     {
         GossipFrame message = GossipFrame.Create(s_short, "/t", "hello"u8);
         Assert.Equal("0d" + "120b" + "120568656c6c6f" + "22022f74", Convert.ToHexStringLower(message.Bytes.Span));
@@ -75,7 +75,7 @@ public sealed class GossipRpcTests
     [InlineData(120)]
     [InlineData(130)]
     [InlineData(20_000)]
-    public void Message_of_any_size_can_be_adopted_for_forwarding(int size)
+    public void Message_of_any_size_round_trips_and_a_nonempty_frame_can_be_forwarded_as_is(int size)
     {
         byte[] data = Seeds.Create(size).NextBytes(size);
         GossipFrame message = GossipFrame.Create(s_short, "/t", data);
@@ -117,7 +117,7 @@ public sealed class GossipRpcTests
     }
 
     [Fact]
-    public void Items_that_cannot_apply_to_us_are_skipped()
+    public void Oversized_or_non_ascii_topics_and_empty_or_oversized_message_ids_are_skipped()
     {
         byte[] name = Encoding.ASCII.GetBytes(new string('t', GossipRpc.TopicSizeMax + 1));
         GossipRpc rpc = Read([

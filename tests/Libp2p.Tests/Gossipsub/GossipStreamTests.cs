@@ -36,7 +36,7 @@ public sealed class GossipStreamTests
     }
 
     [Fact]
-    public async Task Peer_that_never_reads_uses_only_its_queue_and_leaves_the_mesh()
+    public async Task Peer_that_never_reads_does_not_block_other_peers_and_is_removed_from_the_mesh()
     {
         GossipsubOptions options = new()
         {
@@ -70,7 +70,7 @@ public sealed class GossipStreamTests
     [InlineData("8000", GossipFault.MalformedRpc)]                // non-minimal length encoding
     [InlineData("0d" + "120b" + "0a00" + "120178" + "22062f626c6f", GossipFault.MalformedRpc)]
     [InlineData("11" + "120f" + "0a00" + "120178" + "2208" + "2f626c6f636b7300", GossipFault.SignedMessage)]
-    public async Task Malformed_frame_is_reported(string frame, GossipFault fault)
+    public async Task Malformed_frame_or_signed_message_is_reported_as_a_peer_fault(string frame, GossipFault fault)
     {
         await using GossipNode node = await GossipNode.StartAsync();
         await using ScriptedGossip peer = await ScriptedGossip.StartAsync(node);

@@ -133,7 +133,7 @@ public sealed class GossipsubTests
     /// Prints the measurement. Run it alone with <c>--logger "console;verbosity=detailed"</c> to see the output.
     /// </summary>
     [Fact]
-    public async Task Time_from_the_last_byte_to_the_queues_is_measured()
+    public async Task Forward_duration_metric_is_recorded_for_relayed_messages()
     {
         List<double> seconds = [];
         using MeterListener listener = new();

@@ -20,7 +20,7 @@ public sealed class MeshTests
     }
 
     [Fact]
-    public void Small_mesh_is_filled_at_a_heartbeat_and_a_mesh_of_six_is_unchanged()
+    public void Heartbeat_grafts_peers_only_while_the_mesh_has_fewer_than_six()
     {
         RouterHarness harness = new();
         harness.Router.Subscribe(Topic, harness.Now);

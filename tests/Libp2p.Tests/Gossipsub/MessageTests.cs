@@ -123,7 +123,7 @@ public sealed class MessageTests
     }
 
     [Fact]
-    public void Announcement_limits_reset_at_each_heartbeat()
+    public void Ihave_count_and_id_limits_are_enforced_per_peer_and_reset_at_each_heartbeat()
     {
         RouterHarness harness = Meshed(others: 2);
         for (int i = 0; i < 10; i++) Assert.Single(Announce(harness, 9, 100 + i));
@@ -137,7 +137,7 @@ public sealed class MessageTests
     }
 
     [Fact]
-    public void Broken_promises_are_penalized_and_kept_ones_are_not()
+    public void Peer_is_penalized_only_if_messages_requested_after_its_ihave_never_arrive()
     {
         RouterHarness harness = Meshed(others: 2);
         for (int i = 0; i < 8; i++)
@@ -206,7 +206,7 @@ public sealed class MessageTests
     }
 
     [Fact]
-    public void Fanout_peers_are_kept_for_a_while_and_become_the_mesh_on_subscribe()
+    public void Fanout_peers_are_reused_until_they_expire_and_become_the_mesh_on_subscribe()
     {
         RouterHarness harness = new();
         harness.Connect(Enumerable.Range(1, 20));

@@ -18,7 +18,7 @@ public sealed class OutboundQueueTests
     private TimeSpan _now;
 
     [Fact]
-    public void Urgent_frames_come_first_and_others_in_their_order()
+    public void Prompt_and_urgent_frames_are_dequeued_before_bulk_frames_each_in_fifo_order()
     {
         Add(1, OutboundLane.Bulk);
         Add(2, OutboundLane.Bulk);
@@ -39,7 +39,7 @@ public sealed class OutboundQueueTests
     }
 
     [Fact]
-    public void Overflow_is_reported_for_an_urgent_frame_and_drops_a_prompt_one()
+    public void Full_priority_lane_drops_prompt_frames_silently_and_returns_false_for_urgent_ones()
     {
         for (int size = 1; size <= 4; size++) Assert.True(Add(size, OutboundLane.Prompt));
         Assert.Equal(2, _queue.Count);

@@ -27,7 +27,7 @@ public sealed class RouterStormTests
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
-    public void Bounds_hold_under_random_events(int number)
+    public void Router_caches_and_meshes_stay_within_their_size_limits_under_random_events(int number)
     {
         Storm storm = new(Seeds.Create(number), number);
         for (int step = 0; step < Rounds.Of(20_000, 400_000); step++)

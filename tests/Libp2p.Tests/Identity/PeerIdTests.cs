@@ -11,7 +11,7 @@ public sealed class PeerIdTests
     [InlineData(
         "12D3KooWD3eckifWpRn9wQpMG9R9hX3sD158z7EqHWmweQAJU5SA",
         "bafzaajaiaejcal72gwuz2or47oyxxn6b3rkwdmmkrxgkjxzy3rqt5kczyn7lcm3l")]
-    public void Both_string_formats_parse_to_the_same_peer_id(string base58, string cid)
+    public void Base58_and_cid_strings_parse_to_the_same_peer_id(string base58, string cid)
     {
         Assert.True(PeerId.TryParse(base58, out PeerId? id));
         Assert.Equal(base58, id.ToString());

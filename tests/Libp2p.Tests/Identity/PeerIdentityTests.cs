@@ -64,7 +64,7 @@ public sealed class PeerIdentityTests : IDisposable
     }
 
     [Fact]
-    public void Save_never_replaces_a_key()
+    public void Save_to_an_existing_file_throws_and_leaves_the_file_unchanged()
     {
         string path = Write("something of value");
         using PeerIdentity identity = PeerIdentity.Create(KeyType.Ed25519);
@@ -115,7 +115,7 @@ public sealed class PeerIdentityTests : IDisposable
     }
 
     [Fact]
-    public void Rsa_identity_is_not_created() =>
+    public void Creating_an_rsa_identity_throws() =>
         Assert.Throws<ArgumentOutOfRangeException>(() => PeerIdentity.Create(KeyType.Rsa));
 
     [Fact]

@@ -51,7 +51,7 @@ public sealed class PublicKeyTests
     [InlineData(Secp256k1Key)]
     [InlineData(EcdsaKey)]
     [InlineData(RsaKey)]
-    public void Every_truncation_and_extension_is_rejected(string hex)
+    public void Key_message_that_is_truncated_or_has_trailing_bytes_is_rejected(string hex)
     {
         byte[] message = Convert.FromHexString(hex);
         for (int size = 0; size < message.Length; size++) Assert.False(PublicKey.TryRead(message.AsSpan(0, size), out _));

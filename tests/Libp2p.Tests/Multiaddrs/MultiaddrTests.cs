@@ -99,14 +99,14 @@ public sealed class MultiaddrTests
     [InlineData("/dns/a b/tcp/1")]
     [InlineData("/dns/bücher.example/tcp/1")]
     [InlineData("/dns/aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa/tcp/1")]
-    public void Undialable_address_string_is_rejected(string? text)
+    public void Malformed_or_unsupported_address_string_is_rejected(string? text)
     {
         Assert.False(Multiaddr.TryParse(text, out Multiaddr? address));
         Assert.Null(address);
     }
 
     [Fact]
-    public void Address_string_above_the_limit_is_rejected()
+    public void Address_with_a_dns_name_longer_than_253_characters_is_rejected()
     {
         string name = string.Join('.', Enumerable.Repeat("abcdefghi", 25));   // 249 characters
         Assert.True(Multiaddr.TryParse($"/dns/{name}.com/tcp/1/p2p/{Peer}", out Multiaddr? longest));
@@ -127,7 +127,7 @@ public sealed class MultiaddrTests
     [InlineData("35" + "ff" + "01")]                         // a length beyond the bytes
     [InlineData("35" + "ffffffffffffffffff01")]
     [InlineData("8400" + "7f000001")]                        // non-minimal protocol code
-    public void Undialable_address_bytes_are_rejected(string hex) =>
+    public void Malformed_or_unsupported_address_bytes_are_rejected(string hex) =>
         Assert.False(Multiaddr.TryRead(Convert.FromHexString(hex), out _));
 
     [Fact]
@@ -142,7 +142,7 @@ public sealed class MultiaddrTests
     [InlineData("1.2.3.4", "/ip4/1.2.3.4/tcp/5")]
     [InlineData("::ffff:1.2.3.4", "/ip4/1.2.3.4/tcp/5")]
     [InlineData("fe80::1%3", "/ip6/fe80::1/tcp/5")]
-    public void Endpoint_is_converted_to_a_dialable_address(string ip, string text) =>
+    public void Endpoint_is_converted_to_a_multiaddr_without_ipv4_mapping_or_scope_id(string ip, string text) =>
         Assert.Equal(text, Multiaddr.FromEndPoint(new IPEndPoint(IPAddress.Parse(ip), 5)).ToString());
 
     [Fact]

@@ -18,7 +18,7 @@ public sealed class MultistreamSelectTests
     [Theory]
     [InlineData(int.MaxValue)]
     [InlineData(1)]
-    public async Task Both_sides_agree_and_leave_the_stream_at_its_first_byte(int readSizeMax)
+    public async Task Both_sides_select_the_same_protocol_and_consume_only_the_negotiation_bytes(int readSizeMax)
     {
         InMemoryDuplex pair = new(readSizeMax: readSizeMax);
         Task<MultistreamResult> listening = MultistreamSelect.ListenAsync(pair.Right, s_both, Token).AsTask();
@@ -91,7 +91,7 @@ public sealed class MultistreamSelectTests
     }
 
     [Fact]
-    public async Task Listener_answers_a_whole_proposal_in_one_write()
+    public async Task Listener_responds_to_pipelined_proposals_in_one_write_and_does_not_read_ahead()
     {
         InMemoryDuplex pair = new();
         await pair.Left.WriteAsync(Bytes(Header + Line("/x/1") + Line("/x/2") + Line(B) + "payload"), Token);
@@ -131,7 +131,7 @@ public sealed class MultistreamSelectTests
     }
 
     [Fact]
-    public async Task Listing_of_very_many_protocols_stays_below_its_limit()
+    public async Task Ls_response_for_1000_protocols_is_truncated_at_the_listing_size_limit()
     {
         HashSet<string> many = [.. Enumerable.Range(0, 1_000).Select(i => $"/protocol/{i:d40}"), A];
         InMemoryDuplex pair = new();

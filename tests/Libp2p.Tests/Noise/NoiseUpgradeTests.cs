@@ -94,7 +94,7 @@ public sealed class NoiseUpgradeTests : IDisposable
     [InlineData(0)]
     [InlineData(1)]
     [InlineData(2)]
-    public async Task Message_truncated_anywhere_returns_a_result_on_both_sides(int message)
+    public async Task Handshake_message_truncated_at_any_byte_fails_the_receiver_without_throwing(int message)
     {
         int size = (await MessagesAsync())[message].Length;
         for (int cut = 0; cut < size; cut++)
@@ -194,7 +194,7 @@ public sealed class NoiseUpgradeTests : IDisposable
     }
 
     [Fact]
-    public async Task Unverifiable_identity_key_is_rejected_with_its_own_result()
+    public async Task Identity_key_of_an_unknown_type_is_rejected_as_unsupported()
     {
         NoiseResult result = await DialScriptedAsync(_ => Payload(w =>
         {
@@ -223,7 +223,7 @@ public sealed class NoiseUpgradeTests : IDisposable
     }
 
     [Fact]
-    public async Task Unknown_fields_and_extensions_are_ignored_and_the_muxer_list_is_capped()
+    public async Task Handshake_succeeds_despite_unknown_fields_unknown_extensions_and_100_extra_muxers()
     {
         NoiseResult result = await DialScriptedAsync(key => Payload(w =>
         {

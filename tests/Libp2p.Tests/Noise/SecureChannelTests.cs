@@ -92,7 +92,7 @@ public sealed class SecureChannelTests
     }
 
     [Fact]
-    public async Task Frames_of_one_transport_read_are_served_without_waiting()
+    public async Task Frames_buffered_by_one_transport_read_are_returned_synchronously()
     {
         InMemoryDuplex pair = new();
         await using SecureChannel left = Left(pair.Left), right = Right(pair.Right);
@@ -202,7 +202,7 @@ public sealed class SecureChannelTests
     }
 
     [Fact]
-    public async Task Broken_channel_stays_broken()
+    public async Task Read_after_an_invalid_frame_throws_the_same_fault_again()
     {
         InMemoryDuplex pair = new();
         await using SecureChannel right = Right(pair.Right);
@@ -233,7 +233,7 @@ public sealed class SecureChannelTests
     }
 
     [Fact]
-    public async Task Canceled_write_closes_the_write_side()
+    public async Task Canceled_write_makes_the_next_write_fail()
     {
         InMemoryDuplex pair = new(capacity: 10);
         await using SecureChannel left = Left(pair.Left);

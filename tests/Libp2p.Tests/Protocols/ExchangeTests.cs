@@ -80,7 +80,7 @@ public sealed class ExchangeTests
     }
 
     [Fact]
-    public async Task Unresponsive_server_costs_only_the_read_timeout()
+    public async Task Request_to_an_unresponsive_server_times_out_and_the_connection_stays_open()
     {
         FakeTime time = new();
         (Node client, Node server) = await PairAsync(time);
@@ -180,7 +180,7 @@ public sealed class ExchangeTests
     }
 
     [Fact]
-    public async Task Streams_above_the_process_limit_are_reset_and_the_next_is_served()
+    public async Task Inbound_stream_above_the_total_limit_is_rejected_and_the_running_one_completes()
     {
         await using Node server = await Node.StartAsync(Patient.Swarm with { InboundStreamsTotalMax = 1 });
         await using Node client = await Node.StartAsync();

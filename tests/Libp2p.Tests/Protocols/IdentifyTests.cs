@@ -37,7 +37,7 @@ public sealed class IdentifyTests
     }
 
     [Fact]
-    public async Task Peer_that_sends_too_many_identify_requests_is_reset()
+    public async Task Identify_stream_is_reset_once_a_peer_exceeds_the_request_limit()
     {
         await using Node a = await Node.StartAsync(), b = await Node.StartAsync();
         await b.ConnectAsync(a);
@@ -182,7 +182,7 @@ public sealed class IdentifyTests
     }
 
     [Fact]
-    public void Truncated_message_is_empty()
+    public void Truncated_identify_message_is_rejected_with_the_empty_verdict()
     {
         using var identity = PeerIdentity.Create(KeyType.Ed25519);
         byte[] message = IdentifyMessage.Encode(Example(), identity.PublicKey);

@@ -40,7 +40,7 @@ public sealed class AccessListTests
     }
 
     [Fact]
-    public void Rule_is_found_only_by_its_exact_subject_and_until_it_expires()
+    public void HasBlock_matches_only_the_exact_peer_or_network_of_an_unexpired_block_rule()
     {
         AccessList list = new(_time);
         list.BlockPeer(_peer, _time.GetUtcNow() + TimeSpan.FromMinutes(1));

@@ -28,7 +28,7 @@ public sealed class ConnectionTableTests : IAsyncDisposable
     [InlineData("2001:db8:1:1::1", "2001:db8:1:1:ffff::", "ConnectionsPerAddressMax")]
     [InlineData("2001:db8:1:1::1", "2001:db8:1:2::1", "ConnectionsPerSubnetMax")]
     [InlineData("2001:db8:1:1::1", "2001:db8:2:1::1", null)]
-    public void Host_and_subnet_have_limits_of_their_own(string first, string second, string? limit)
+    public void Inbound_connections_are_limited_per_address_and_per_subnet(string first, string second, string? limit)
     {
         ConnectionTable table = Table(new SwarmOptions { ConnectionsPerAddressMax = 2, ConnectionsPerSubnetMax = 3 });
         foreach (int _ in Enumerable.Range(0, 2)) Assert.Null(Admit(table, first).Refusal);
@@ -51,7 +51,7 @@ public sealed class ConnectionTableTests : IAsyncDisposable
     }
 
     [Fact]
-    public void Half_open_connections_cannot_hold_handshake_slots_beyond_the_grace_period()
+    public void At_the_handshake_limit_a_new_connection_evicts_the_oldest_after_the_grace_period()
     {
         ConnectionTable table = Table(new SwarmOptions { HandshakesMax = 2 });
         Handshake oldest = Admit(table, "10.0.0.1").Handshake!;
@@ -126,7 +126,7 @@ public sealed class ConnectionTableTests : IAsyncDisposable
     }
 
     [Fact]
-    public void Large_subnet_that_is_never_idle_cannot_exclude_a_small_one()
+    public void Full_table_evicts_active_connections_of_a_dominant_subnet_for_peers_of_new_subnets()
     {
         ConnectionTable table = Table(new SwarmOptions { InboundConnectionsMax = 64 });
         Connection[] crowd = [.. Enumerable.Range(1, 8).Select(i => Connect(table, $"10.0.0.{i % 4}")!)];
@@ -175,7 +175,7 @@ public sealed class ConnectionTableTests : IAsyncDisposable
     }
 
     [Fact]
-    public void Streams_are_shared_so_that_the_next_subnet_and_the_next_host_always_get_some()
+    public void Fair_share_quota_leaves_capacity_for_new_hosts_and_subnets_despite_greedy_ones()
     {
         FairShareQuota shares = new(2_048);
         IPAddress[] greedy = [.. Enumerable.Range(0, 200).Select(static i => new IPAddress([10, 0, (byte)i, 1]))];

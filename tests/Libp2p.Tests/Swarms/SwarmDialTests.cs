@@ -67,7 +67,7 @@ public sealed class SwarmDialTests
     }
 
     [Fact]
-    public async Task Dial_failures_have_specific_outcomes()
+    public async Task Dial_reports_self_dial_for_our_own_address_and_unreachable_for_bad_or_no_addresses()
     {
         await using Node a = await Node.StartAsync();
         Assert.Equal(DialOutcome.SelfDial, (await a.DialAsync(a)).Outcome);
@@ -128,7 +128,7 @@ public sealed class SwarmDialTests
     }
 
     [Fact]
-    public async Task Dns_names_are_resolved()
+    public async Task Dial_of_a_dns4_address_resolves_the_name_and_connects()
     {
         await using Node a = await Node.StartAsync(), b = await Node.StartAsync();
         Assert.True(Multiaddr.TryParse($"/dns4/localhost/tcp/{b.Address.TcpPort}/p2p/{b.Id}", out Multiaddr? named));
@@ -185,7 +185,7 @@ public sealed class SwarmDialTests
     }
 
     [Fact]
-    public async Task Half_open_connections_per_address_are_limited_and_the_cheapest_check_runs_first()
+    public async Task Connection_above_the_per_address_handshake_limit_is_closed_until_a_slot_is_free()
     {
         await using Node a = await Node.StartAsync(Patient.Swarm with { HandshakesPerAddressMax = 3 });
         List<Socket> sockets = [];

@@ -22,7 +22,7 @@ public sealed class DnsAddrTests
     private static CancellationToken Ct => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Name_is_replaced_by_the_peers_listed_addresses()
+    public async Task Dnsaddr_is_expanded_recursively_to_the_txt_addresses_with_the_same_peer_id()
     {
         Records records = new()
         {
@@ -57,7 +57,7 @@ public sealed class DnsAddrTests
     }
 
     [Fact]
-    public async Task Peer_is_dialed_by_its_name()
+    public async Task Dial_of_a_dnsaddr_connects_to_the_address_in_its_txt_record()
     {
         await using Node node = await Node.StartAsync();
         Records records = new() { ["_dnsaddr.node.org"] = [$"dnsaddr={node.Address.WithPeerId(node.Id)}"] };

@@ -39,7 +39,7 @@ public sealed class YamuxHeaderTests
         Assert.Equal(OperationStatus.InvalidData, YamuxHeader.Read(Convert.FromHexString(hex), 100, out _));
 
     [Fact]
-    public void SendWindow_counts_down_and_refuses_to_overflow()
+    public void SendWindow_limits_sent_bytes_and_rejects_an_update_that_would_overflow()
     {
         SendWindow window = new();
         Assert.Equal(1000, window.Take(1000));

@@ -36,7 +36,7 @@ public sealed class YamuxSessionTests
     }
 
     [Fact]
-    public async Task Ids_have_the_parity_of_the_side()
+    public async Task Streams_opened_by_the_listener_get_even_ids()
     {
         await using YamuxHarness harness = new();
         (YamuxSession listener, ScriptedYamux peer, _) = harness.Scripted();
@@ -208,7 +208,7 @@ public sealed class YamuxSessionTests
     }
 
     [Fact]
-    public async Task Flooding_below_the_allowed_rate_is_tolerated()
+    public async Task Frames_for_an_unknown_stream_within_the_rate_limit_do_not_close_the_session()
     {
         await using YamuxHarness harness = new();
         (YamuxSession session, ScriptedYamux peer, _) = harness.Scripted(
@@ -242,7 +242,7 @@ public sealed class YamuxSessionTests
     }
 
     [Fact]
-    public async Task Opening_and_resetting_does_not_free_the_slot_while_the_handler_runs()
+    public async Task Inbound_stream_reset_by_the_peer_counts_toward_the_limit_until_it_is_disposed()
     {
         await using YamuxHarness harness = new();
         (YamuxSession session, ScriptedYamux peer, _) = harness.Scripted(new YamuxOptions { InboundStreamsMax = 3 });
@@ -442,7 +442,7 @@ public sealed class YamuxSessionTests
     }
 
     [Fact]
-    public async Task Idle_connection_is_pinged_and_then_dropped()
+    public async Task Idle_connection_is_pinged_and_closed_once_the_peer_stops_responding()
     {
         await using YamuxHarness harness = new();
         (YamuxSession session, ScriptedYamux peer, _) = harness.Scripted(isDialer: true);

@@ -86,7 +86,7 @@ public sealed class YamuxStreamTests
     }
 
     [Fact]
-    public async Task Slow_reader_limits_the_writer_to_one_window()
+    public async Task Unread_stream_blocks_its_writer_with_bounded_buffering_but_not_other_streams()
     {
         await using YamuxHarness harness = new();
         (YamuxSession dialer, YamuxSession listener) = harness.Pair();
@@ -143,7 +143,7 @@ public sealed class YamuxStreamTests
     }
 
     [Fact]
-    public async Task Canceled_read_and_write_leave_the_stream_usable_for_reset()
+    public async Task Canceled_read_and_write_throw_and_the_stream_remains_readable()
     {
         await using YamuxHarness harness = new();
         (YamuxSession dialer, YamuxSession listener) = harness.Pair();

@@ -72,7 +72,7 @@ public sealed class EndpointLinkTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Unavailable_endpoint_is_probed_with_backoff_regardless_of_failed_calls()
+    public async Task Calls_that_fail_during_an_endpoints_backoff_neither_add_probes_nor_delay_the_next_one()
     {
         _link.Connect([]);
         await WhenToldAsync(isConnected: true);

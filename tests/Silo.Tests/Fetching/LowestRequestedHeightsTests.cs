@@ -9,7 +9,7 @@ public sealed class LowestRequestedHeightsTests
     private static readonly RangeKey s_range = new(10, "a", 1), s_next = new(10, "a", 2);
 
     [Fact]
-    public void Height_above_the_lowest_requested_one_is_still_wanted()
+    public void IsAbove_is_true_only_above_the_lowest_height_requested_for_the_same_range_generation()
     {
         LowestRequestedHeights asked = new();
         foreach (ulong number in (ulong[])[90, 70, 80]) asked.Add(s_range, number);

@@ -59,7 +59,7 @@ public sealed class PeerRequestSenderTests : IDisposable
     }
 
     [Fact]
-    public async Task Request_ends_on_timeout()
+    public async Task Request_without_memory_budget_times_out_as_OurFault_and_leaks_no_reservation()
     {
         _links.Connect(_peer, [], epoch: 1);
         Task<PeerResponse> asked = AskAsync(null);

@@ -48,7 +48,7 @@ public sealed class PeerRequestTests
     }
 
     [Fact]
-    public void Headers_that_do_not_match_their_hash_are_misbehavior_only_if_the_source_encoded_them()
+    public void Header_hash_mismatch_is_Malformed_if_the_data_source_encoded_it_and_NotFound_otherwise()
     {
         byte[] bytes = new byte[HeadersWriter.SizeMax(1)];
         HeadersWriter writer = new(bytes);

@@ -40,14 +40,14 @@ public sealed class RpcReceiptsTests : HttpMessageHandler, IReadBudget
     public ValueTask ExtendAsync(int moreBytes, CancellationToken cancellationToken) => ValueTask.CompletedTask;
 
     [Fact]
-    public async Task Batch_with_rejected_calls_keeps_each_nonce_with_its_block()
+    public async Task Deposit_nonces_are_assigned_to_the_right_blocks_when_some_calls_of_a_batch_fail()
     {
         _error = static (_, number) => number is 2 or 5 ? Error(-32000, "internal error") : null;
         Assert.Equal([1, null, 3, 4, null, 6], Nonces((await FetchAsync(6)).Value));
     }
 
     [Fact]
-    public void Unlabeled_response_with_omitted_blocks_assigns_no_ambiguous_nonce()
+    public void Partial_response_for_blocks_with_the_same_receipts_root_yields_no_receipts()
     {
         ParsedResponse parsed = Request(3).Check([ReceiptList.Write([ReceiptOf(2)]), ReceiptList.Write([ReceiptOf(3)])]);
         Assert.Null(parsed.Value);

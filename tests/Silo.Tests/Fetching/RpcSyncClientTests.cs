@@ -160,7 +160,7 @@ public sealed class RpcSyncClientTests : IReadBudget, IDisposable
     }
 
     [Fact]
-    public async Task Headers_are_fetched_as_from_an_OpSync_peer_and_another_branch_is_not_found()
+    public async Task Headers_request_over_RPC_returns_hashes_from_the_top_or_NotFound_if_the_hash_differs()
     {
         await using RpcEndpoint endpoint = new(DevnetBlocks.ChainId, DevnetBlocks.Find);
         RpcSyncClient client = Ask(endpoint);
@@ -177,7 +177,8 @@ public sealed class RpcSyncClientTests : IReadBudget, IDisposable
     [Theory]
     [InlineData(true, 5)]
     [InlineData(false, 1)]
-    public async Task Blocks_by_hash_are_fetched_in_one_call_if_their_height_is_known(bool isKnown, int expected)
+    public async Task Ancestors_request_returns_all_blocks_in_one_batch_if_the_height_is_known_else_only_one(
+        bool isKnown, int expected)
     {
         await using RpcEndpoint endpoint = new(DevnetBlocks.ChainId, DevnetBlocks.Find);
         BlockId top = new(DevnetBlocks.Last, Hash32.Parse(DevnetBlocks.Anchor.Split(':')[1]));

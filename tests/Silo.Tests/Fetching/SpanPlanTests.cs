@@ -21,7 +21,7 @@ public sealed class SpanPlanTests
     }
 
     [Fact]
-    public void Cursor_height_is_requested_first_and_alone() =>
+    public void Urgent_height_is_requested_first_and_alone() =>
         Assert.Equal(["10", "11-12", "8-9"], Cut([12, 11, 10, 9, 8], urgent: 10));
 
     [Fact]

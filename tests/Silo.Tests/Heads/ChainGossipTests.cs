@@ -43,7 +43,7 @@ public sealed class ChainGossipTests : IDisposable
     }
 
     [Fact]
-    public void Valid_block_is_accepted_once_stored_with_its_signature_and_reported()
+    public void Valid_block_is_accepted_only_once_queued_with_its_signature_and_reported_when_stored()
     {
         Assert.Equal(GossipRule.None, Validate(_sequencer.ToMessage(Blocks[10])));
         Assert.Equal(GossipRule.Seen, Validate(_sequencer.ToMessage(Blocks[10]), peer: 1));
@@ -63,7 +63,7 @@ public sealed class ChainGossipTests : IDisposable
     }
 
     [Fact]
-    public void Each_rule_has_its_verdict_and_only_proven_misbehavior_is_penalized()
+    public void Invalid_gossip_is_rejected_and_penalized_only_if_malformed_or_provably_wrongly_signed()
     {
         byte[] good = _sequencer.ToMessage(Blocks[10]);
         (GossipRule Rule, byte[] Data, bool IsRejected, bool IsBlamed)[] table =

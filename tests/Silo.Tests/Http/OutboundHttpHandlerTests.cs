@@ -110,7 +110,8 @@ public sealed class OutboundHttpHandlerTests
     [InlineData(-60, 29, false)]   // a 90-day certificate is renewed automatically at about this time
     [InlineData(-80, 10, true)]
     [InlineData(-300, -1, true)]
-    public async Task Expiring_certificate_is_recorded(int begins, int ends, bool isReported)
+    public async Task Certificate_is_listed_as_expiring_within_a_threshold_that_depends_on_its_lifetime(
+        int begins, int ends, bool isReported)
     {
         DateTimeOffset now = TimeProvider.System.GetUtcNow();
         CertificateExpiryTracker book = new(TimeProvider.System);

@@ -28,7 +28,7 @@ public sealed class UntrustedJsonDocumentTests : HttpMessageHandler, IReadBudget
     [InlineData(@"""\udc4b\ud83d\ud83d\udc4b\ud83d""", "\uFFFD\uFFFD\U0001F44B\uFFFD")]
     [InlineData(@"""\\ud83d\\\udc4b\""""", "\\ud83d\\\uFFFD\"")]
     [InlineData("\uFEFF\"b\"", "b")]
-    public async Task Lone_surrogates_are_replaced(string json, string expected)
+    public async Task Lone_surrogates_are_replaced_and_a_byte_order_mark_is_skipped(string json, string expected)
     {
         using UntrustedJsonDocument read = await ReadAsync(Encoding.UTF8.GetBytes(json), 1_000);
         Assert.Equal(expected, read.Root.GetString());
@@ -55,7 +55,7 @@ public sealed class UntrustedJsonDocumentTests : HttpMessageHandler, IReadBudget
 
     /// <summary>Replaces each value of each valid response with values of every type.</summary>
     [Fact]
-    public async Task No_unexpected_value_in_a_response_throws()
+    public async Task Source_poll_and_signer_read_do_not_throw_on_mutated_JSON_responses()
     {
         string hash = $"\"0x{new string('1', 64)}\"";
         string l1 = $$"""{"hash":{{hash}},"number":7,"parentHash":{{hash}},"timestamp":7}""";
@@ -76,7 +76,7 @@ public sealed class UntrustedJsonDocumentTests : HttpMessageHandler, IReadBudget
     }
 
     [Fact]
-    public async Task No_unexpected_value_in_a_block_or_proof_throws()
+    public async Task Ancestors_and_headers_requests_do_not_throw_on_mutated_block_JSON()
     {
         using JsonRpcClient rpc = new(TimeProvider.System, handler: this);
         BlockEndpoint endpoint = new(new Uri("http://source.example"), PeerPreference.Usual, []);

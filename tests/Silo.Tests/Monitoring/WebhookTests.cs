@@ -20,7 +20,7 @@ public sealed class WebhookTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Failing_slow_receiver_gets_all_alerts_in_order_on_recovery_and_delays_no_other()
+    public async Task Failing_receiver_delays_no_other_and_later_gets_its_alerts_in_order_except_rejected_ones()
     {
         FakeTime time = new();
         LogLines<WebhookNotifier> log = new();
@@ -241,7 +241,7 @@ public sealed class WebhookTests
 
     /// <summary>A delayed heartbeat would wrongly signal that the service is working now.</summary>
     [Fact]
-    public async Task Heartbeats_are_plain_requests_and_only_the_latest_undelivered_one_is_retried()
+    public async Task Heartbeats_are_GET_requests_and_only_the_latest_undelivered_one_is_retried()
     {
         FakeTime time = new();
         LogLines<WebhookNotifier> log = new();

@@ -75,7 +75,7 @@ public sealed class L2HeadFinderTests
     [InlineData(300, 0, 0, 300)]     // no safe head and far above genesis: it used execution-layer sync
     [InlineData(50, 60, 3, 50)]      // its latest block is below its safe block
     [InlineData(50, 50, 60, 50)]     // or below its finalized block
-    public async Task Head_of_a_client_that_used_execution_layer_sync_is_trusted(
+    public async Task Latest_block_of_a_client_that_used_EL_sync_becomes_its_unsafe_safe_and_finalized_head(
         ulong newest, ulong safe, ulong finalized, ulong expected)
     {
         World world = new(500);
@@ -94,7 +94,7 @@ public sealed class L2HeadFinderTests
     [InlineData("skipped origin")]
     [InlineData("parent of an origin")]
     [InlineData("no origin")]
-    public async Task Inconsistent_chain_is_reported_with_the_reason(string fault)
+    public async Task Inconsistent_chain_fails_with_ChainMismatch_and_a_message(string fault)
     {
         World world = new(300);
         NodeStepResult found = await (fault switch

@@ -137,7 +137,7 @@ public sealed class NodeRpcTests
     [InlineData(NodeKind.OpNode, -32000, "could not get payload: not found", NodeStatusCode.Lacking)]
     [InlineData(NodeKind.OpNode, -32000, "historical state is not available", NodeStatusCode.Failed)]
     [InlineData(NodeKind.OpNode, -32601, "Method not found", NodeStatusCode.NoMethod)]
-    public async Task Failed_block_lookup_is_not_treated_as_a_missing_block(
+    public async Task Block_lookup_is_Lacking_only_for_a_null_result_or_op_nodes_not_found_error(
         NodeKind kind, int? code, string words, NodeStatusCode expected)
     {
         string answer = code is null ? "\"result\":null" : $"\"error\":{{\"code\":{code},\"message\":\"{words}\"}}";
@@ -153,7 +153,8 @@ public sealed class NodeRpcTests
     [InlineData("\"error\":{\"code\":-32000,\"message\":\"finalized block not found\"}", true)]
     [InlineData("\"error\":{\"code\":-39001,\"message\":\"Unknown block error\"}", true)]
     [InlineData("\"error\":{\"code\":-32603,\"message\":\"database is locked\"}", false)]
-    public async Task Failed_tag_query_is_unknown_unless_the_tag_is_unset(string answer, bool isKnown)
+    public async Task Safe_and_finalized_tags_count_as_known_if_unset_and_as_unknown_after_other_errors(
+        string answer, bool isKnown)
     {
         int calls = 0;
         string latest = $"\"result\":{{\"number\":\"0x1\",\"hash\":\"{TestChain.Right.IdAt(1).Hash}\"}}";

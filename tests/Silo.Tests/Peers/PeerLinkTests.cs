@@ -75,7 +75,7 @@ public sealed class PeerLinkTests
     }
 
     [Fact]
-    public void Stop_is_idempotent_and_nothing_starts_after_it()
+    public void Stop_is_idempotent_and_request_tokens_stay_canceled_after_a_later_Connect()
     {
         _link.Stop();
         _link.Stop();
@@ -84,7 +84,7 @@ public sealed class PeerLinkTests
     }
 
     [Fact]
-    public void New_addresses_are_tried_before_known_ones()
+    public void New_IP_addresses_are_listed_before_known_ones_and_DNS_names_are_omitted()
     {
         _link.Connect(["/ip4/192.0.2.1/tcp/1", "/ip4/192.0.2.2/tcp/1"]);
         _link.Connect(["/ip4/192.0.2.1/tcp/1", "/ip4/192.0.2.2/tcp/1", "/dns4/example.org/tcp/1", "/ip4/192.0.2.3/tcp/1"]);

@@ -61,7 +61,7 @@ public sealed class PeerLinksTests : IAsyncLifetime, ISwarmObserver
 
     /// <summary>Configured peers cannot be removed; all others can.</summary>
     [Fact]
-    public void Peer_counts_as_gone_unless_it_is_configured()
+    public void Peer_without_a_link_counts_as_gone_unless_it_is_configured()
     {
         ServedChain chain = new(TestChain.Right.Spec, null!) { Peers = ["named"] };
         PeerLinks links = new(
@@ -72,7 +72,7 @@ public sealed class PeerLinksTests : IAsyncLifetime, ISwarmObserver
     }
 
     [Fact]
-    public async Task Identify_messages_that_arrive_after_a_disconnect_occupy_no_slots()
+    public async Task Identify_messages_of_disconnected_peers_do_not_fill_the_identify_cache()
     {
         IdentifyInfo info = new() { AgentVersion = "gone" };
         for (int i = 0; i < PeerLinks.IdentifyCacheMax; i++) _links.Identified(UnknownPeer(i), info);

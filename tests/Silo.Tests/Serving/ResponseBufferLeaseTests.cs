@@ -12,7 +12,7 @@ public sealed class ResponseBufferLeaseTests
     private static readonly IPAddress s_asker = IPAddress.Parse("192.0.2.1"), s_other = IPAddress.Parse("198.51.100.1");
 
     [Fact]
-    public void Buffers_are_reserved_before_allocation_and_until_the_response_is_sent()
+    public void Buffers_count_against_the_quota_until_the_lease_is_disposed_and_exceeding_it_throws()
     {
         FairShareQuota shares = new(1_000);
         using ResponseBufferLease first = new(shares, s_asker);

@@ -100,7 +100,7 @@ public sealed class ServeThrottleTests
     }
 
     [Fact]
-    public void Waiting_requests_are_bounded_until_a_wait_ends()
+    public void Request_that_must_wait_is_rejected_while_WaitingMax_requests_are_already_waiting()
     {
         ServeThrottle throttle = new(new ServeOptions { PeerRate = 1, PeerBurst = 1, WaitingMax = 2 }, _time);
         Assert.Equal([0, 1_000, 2_000], Ask(throttle, _peers[0], 3));

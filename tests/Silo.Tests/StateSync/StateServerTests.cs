@@ -86,7 +86,7 @@ public sealed class StateServerTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Invalid_request_is_rejected()
+    public async Task Request_for_no_items_is_rejected_as_invalid()
     {
         StateItemsReply reply = await AskAsync(new StateItemsRequest([], 1), new ServeOptions());
         Assert.Equal(BulkCode.InvalidRequest, reply.Code);

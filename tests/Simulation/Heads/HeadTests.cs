@@ -90,7 +90,7 @@ public sealed class HeadTests
     }
 
     [Fact]
-    public void Branch_rejected_during_a_store_outage_becomes_non_canonical_after_recovery()
+    public void Branch_that_two_clients_report_invalid_becomes_non_canonical_after_a_store_outage_ends()
     {
         FillUpTo(300);
         int tries = 0;
@@ -111,7 +111,7 @@ public sealed class HeadTests
 
     /// <summary>The sequencer has changed its key, and peers keep relaying its blocks.</summary>
     [Fact]
-    public void Source_alone_finalizes_blocks_after_hours_without_signatures()
+    public void Finalized_head_of_the_trusted_source_is_accepted_after_4_hours_without_signed_blocks()
     {
         FillUpTo(300);
         _world.Wait(Heads.OfferSource(s_source));
@@ -195,7 +195,7 @@ public sealed class HeadTests
     }
 
     [Fact]
-    public void Signer_from_L1_replaces_the_network_signer_and_the_previous_one_stays_valid()
+    public void Signer_read_from_L1_replaces_the_built_in_signer_which_stays_valid_as_the_previous_one()
     {
         string next = $"{new Address(Enumerable.Repeat((byte)2, Address.Size).ToArray())}";
         _world = Follow(new FollowOptions { Signer = s_signer, IsNetworkSigner = true, L1 = new Uri(s_source.Url) });

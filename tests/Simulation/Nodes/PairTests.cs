@@ -85,7 +85,7 @@ public sealed class PairTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void Re_adding_a_node_does_not_count_as_a_pause_decision(bool isConfigured)
+    public void Re_added_node_stays_paused_on_both_instances_only_if_it_comes_from_the_configuration(bool isConfigured)
     {
         _one.AddNode("a", isConfigured);
         if (isConfigured) _other.AddNode("a", isConfigured);
@@ -122,7 +122,7 @@ public sealed class PairTests
     [Theory]
     [InlineData(0)]
     [InlineData(600)]
-    public void One_of_two_simultaneous_rolling_restarts_yields(int drain)
+    public void Rolling_restarts_begun_on_both_instances_during_a_partition_take_out_only_one_node(int drain)
     {
         IsCut = true;
         foreach (World world in Both)

@@ -97,7 +97,7 @@ public sealed class PauseTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void Individual_pause_survives_removal_from_the_file_but_not_by_command(bool isConfigured)
+    public void Node_pause_survives_removal_from_the_config_file_but_not_removal_by_command(bool isConfigured)
     {
         _world.AddNode("b", isConfigured);
         _world.Pause("b", true);
@@ -109,7 +109,7 @@ public sealed class PauseTests
     }
 
     [Fact]
-    public void Killed_rolling_restart_command_leaves_no_node_drained()
+    public void Abandoned_rolling_restart_expires_within_70_seconds_and_another_can_begin()
     {
         RollingRestartPost post = new() { Command = "first", Drain = 0, Settle = 0 };
         RollingRestartReport begun = _world.Wait(_world.Turn.BeginRollingRestart(post));

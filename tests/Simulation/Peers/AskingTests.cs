@@ -20,7 +20,7 @@ public sealed class AskingTests
     [InlineData("away", 0, RefusalReason.NotConnected, "cannot be reached", false)]
     [InlineData("other chain", 0, RefusalReason.Unsupported, "does not serve the chain", false)]
     [InlineData("blocked", 0, RefusalReason.Banned, "banned", false)]
-    public void Fetch_requests_are_accepted_up_to_the_peer_limits(
+    public void Peer_grain_accepts_fetches_up_to_its_rate_and_in_flight_limits_and_none_if_unusable(
         string how, int taken, RefusalReason reason, string problem, bool isUsable)
     {
         PeerPolicyOptions options = how == "few tokens" ? new() { Burst = 2 }
@@ -161,7 +161,7 @@ public sealed class AskingTests
     }
 
     [Fact]
-    public void Suspended_grain_sends_no_requests_after_another_activation_has_written()
+    public void Peer_grain_resuming_from_a_process_pause_rejects_fetches_if_a_newer_activation_took_over()
     {
         World world = Start(Honest("peer"));
         Assert.Equal(1, Fetch(world, 1).Accepted);

@@ -92,7 +92,8 @@ public sealed class BanTests
     [InlineData(5, 10, true)]
     [InlineData(60, 10, false)]
     [InlineData(60, 10, true)]
-    public void Peer_is_dialed_when_its_block_ends(int seconds, int slept, bool failsToWrite)
+    public void Unblocked_peer_is_redialed_even_after_a_process_pause_or_a_failed_state_write(
+        int seconds, int slept, bool failsToWrite)
     {
         _world.Wait(Grain.Block(_world.Now.AddSeconds(seconds)));
         if (failsToWrite) _world.Disk.Unwritable.Add("peer");
@@ -107,7 +108,7 @@ public sealed class BanTests
     }
 
     [Fact]
-    public void Indefinite_block_also_applies_to_an_unknown_peer()
+    public void Peer_without_a_known_address_can_be_blocked_indefinitely_and_stays_blocked_after_a_restart()
     {
         _world = Start();
         _world.Add(Honest("peer")).IsKnown = true;
@@ -136,7 +137,7 @@ public sealed class BanTests
     [Theory]
     [InlineData(0, 0)]
     [InlineData(6, 1)]
-    public void Score_is_persisted_within_five_seconds(int seconds, long kept)
+    public void Peer_response_counters_survive_a_restart_after_6_seconds_but_not_an_immediate_one(int seconds, long kept)
     {
         _world.Wait(
             Grain.Report(new OutcomeBatch([new CompletedRequest(FetchOutcome.Good, 1_000, TimeSpan.FromMilliseconds(5))])));

@@ -40,7 +40,7 @@ public sealed class ClusterRecordTests
     }
 
     [Fact]
-    public void Pending_bans_use_bounded_memory()
+    public void Burst_of_1026_bans_forces_an_early_write_and_the_list_is_capped_at_1024()
     {
         for (int peer = 0; peer < 1_026; peer++) Ban(peer);
         Assert.Equal((2, 1_024), Counts);   // the list is full, too

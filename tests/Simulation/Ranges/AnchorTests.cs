@@ -16,7 +16,8 @@ public sealed class AnchorTests
     [InlineData(Signed, false, true)]
     [InlineData(Configured, false, true)]
     [InlineData(Safe, true, false)]
-    public void Anchor_replaces_another_only_with_a_higher_chain_rank(TrustRank rank, bool isTaken, bool namesOther)
+    public void Anchor_replaces_a_conflicting_one_only_if_its_trust_rank_is_valid_and_higher(
+        TrustRank rank, bool isTaken, bool namesOther)
     {
         World world = Start();
         world.Anchor(400, Configured, Other);
@@ -50,7 +51,7 @@ public sealed class AnchorTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]   // between the rank update and the check of its result
-    public void Source_head_passes_its_rank_to_a_block_that_becomes_canonical_later(bool isMeanwhile)
+    public void Block_reported_as_safe_while_non_canonical_gets_the_safe_rank_once_it_becomes_canonical(bool isMeanwhile)
     {
         World world = Start();
         SimStore store = world.Store();
@@ -94,7 +95,8 @@ public sealed class AnchorTests
     [Theory]
     [InlineData(0UL, RangeState.Complete)]
     [InlineData(Other, RangeState.DoesNotAttach)]
-    public void Lower_link_determines_the_final_state_which_survives_a_restart(ulong fork, RangeState end)
+    public void Range_completes_only_if_it_attaches_to_the_given_parent_and_the_result_survives_a_restart(
+        ulong fork, RangeState end)
     {
         World world = Start(Honest());
 
@@ -116,7 +118,7 @@ public sealed class AnchorTests
 
     /// <summary>Following a different chain than one caller is not misbehavior.</summary>
     [Fact]
-    public void No_peer_is_penalized_under_a_caller_anchor()
+    public void Peer_that_contradicts_an_anchor_of_caller_rank_is_not_penalized()
     {
         World world = Start(Honest(), Forked());
         world.Completes(world.Post(NewRangePost(290, 400, Caller)));

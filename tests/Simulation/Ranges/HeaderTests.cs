@@ -47,7 +47,7 @@ public sealed class HeaderTests
     [InlineData(PeerBehavior.Honest, 1)]
     [InlineData(PeerBehavior.Fork, 1_024)]
     [InlineData(PeerBehavior.Silent, 1_024)]
-    public void Source_that_serves_few_headers_is_not_polled_in_a_loop_and_is_replaced(
+    public void Peer_that_serves_few_wrong_or_no_headers_gets_at_most_10_requests_in_10_s_and_is_replaced(
         PeerBehavior manner, int most)
     {
         World world = Start(s_headers with { Name = "poor", Manner = manner, HeadersMax = most });
@@ -61,7 +61,7 @@ public sealed class HeaderTests
     }
 
     [Fact]
-    public void Killed_silo_resumes_with_headers_and_non_contiguous_stored_blocks()
+    public void Range_with_gaps_in_its_stored_blocks_fetches_only_the_missing_ones_after_a_restart()
     {
         World world = Start(s_headers with { Lacks = static n => n % 50 == 0 });
         string range = world.Post(NewRangePost(First, Last));

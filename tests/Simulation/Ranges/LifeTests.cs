@@ -29,7 +29,7 @@ public sealed class LifeTests
 
     /// <summary>The process died after the chain grain persisted the range, but before the range grain did.</summary>
     [Fact]
-    public void Range_that_has_not_begun_yet_can_be_paused()
+    public void Range_persisted_only_by_the_chain_grain_before_a_crash_can_be_paused()
     {
         World world = Start();
         world.Disk.Unwritable.Add("syncrange");
@@ -123,7 +123,7 @@ public sealed class LifeTests
     }
 
     [Fact]
-    public void Chain_updates_are_accepted_after_reactivation_on_a_silo_with_a_slow_clock()
+    public void Range_completes_after_the_chain_grain_reactivates_with_the_clock_set_back_an_hour()
     {
         World world = Start();
         string range = world.Post(NewRangePost(1, 20));
@@ -153,7 +153,7 @@ public sealed class LifeTests
     }
 
     [Fact]
-    public void Cursor_block_held_up_by_a_silent_peer_is_fetched_elsewhere_without_a_penalty()
+    public void Block_delayed_by_an_unresponsive_preferred_peer_is_fetched_from_another_without_a_penalty()
     {
         World world = Start(Scenario.Bad("silent", PeerBehavior.Silent), Honest());
 

@@ -47,7 +47,7 @@ public sealed class PostTests
 
     /// <summary>A trusted source has seen the block, so the clock must be wrong.</summary>
     [Fact]
-    public void Heights_below_an_anchor_are_accepted_regardless_of_the_clock()
+    public void Range_too_high_to_exist_by_the_clock_is_accepted_if_a_safe_anchor_is_above_it()
     {
         World world = Start();
         world.Anchor(20_000_100, Safe);
@@ -108,7 +108,8 @@ public sealed class PostTests
     [InlineData(90UL, 95UL, 95UL, Caller)]
     [InlineData(19_990UL, null, 20_010UL, Signed)]   // a stored block is as good as an anchor
     [InlineData(RangePost.ToHead, null, 20_010UL, Signed)]
-    public void Range_is_filled_from_the_best_anchor_of_the_chain(ulong last, ulong? named, ulong top, TrustRank rank)
+    public void Range_syncs_down_from_the_callers_anchor_or_else_the_highest_ranked_trusted_block_above_it(
+        ulong last, ulong? named, ulong top, TrustRank rank)
     {
         World world = Start(Honest());
         world.Store().Import(20_000, 20_010, Signed);
@@ -147,7 +148,7 @@ public sealed class PostTests
     }
 
     [Fact]
-    public void Range_over_the_limit_is_rejected_until_another_ends()
+    public void With_256_open_user_ranges_another_is_rejected_until_one_ends_but_an_internal_one_is_not()
     {
         World world = Start();
         string[] open = [.. Enumerable.Range(1, 256).Select(n => world.Post(NewRangePost((ulong)n, (ulong)n)))];
@@ -160,7 +161,7 @@ public sealed class PostTests
     }
 
     [Fact]
-    public void Internal_request_has_one_range_that_is_not_listed_among_user_ranges()
+    public void Internal_range_replaces_the_previous_one_of_its_purpose_and_is_not_listed_as_a_user_range()
     {
         World world = Start();
         string ordered = world.Post(NewRangePost(1, 40)), former = Want(40, "head/Chain"), other = Want(40, "node/a");
@@ -225,7 +226,7 @@ public sealed class PostTests
     }
 
     [Fact]
-    public void Range_canceled_while_raising_ranks_stays_canceled()
+    public void Range_canceled_while_it_raises_the_trust_rank_of_stored_blocks_stays_canceled()
     {
         World world = Start(Honest());
         world.Store().Import(1, 40, Signed);

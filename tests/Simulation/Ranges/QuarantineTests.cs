@@ -25,7 +25,7 @@ public sealed class QuarantineTests
     [InlineData(new ulong[] { 1, 2, 3 }, HoldVerdict.KeptHere, 4)]
     [InlineData(new ulong[] { 0, 1, 2, 3 }, HoldVerdict.HeldBefore, 4)]
     [InlineData(new ulong[] { 0, 1, 2, 3, 4 }, HoldVerdict.KeptHere, 4)]   // the fifth evicted the oldest
-    public void Height_keeps_the_last_four_distinct_blocks(ulong[] before, HoldVerdict verdict, long held)
+    public void Quarantine_keeps_the_last_four_distinct_blocks_of_a_height(ulong[] before, HoldVerdict verdict, long held)
     {
         foreach (ulong fork in before) Assert.Equal(HoldVerdict.KeptHere, Hold(fork));
         Assert.Equal((verdict, held), (Hold(0), Held));
@@ -46,7 +46,7 @@ public sealed class QuarantineTests
     }
 
     [Fact]
-    public void Full_writer_returns_busy_and_nothing_is_lost()
+    public void Promote_returns_Busy_while_the_write_queue_is_full_and_a_retry_stores_the_block()
     {
         FillWriter();
         Hold(0);
@@ -103,7 +103,8 @@ public sealed class QuarantineTests
     [Theory]
     [InlineData(true, HoldVerdict.Refused, 0)]
     [InlineData(false, HoldVerdict.KeptHere, 1)]
-    public void Payload_memory_lease_has_exactly_one_owner(bool givesUpBefore, HoldVerdict verdict, long held)
+    public void Quarantine_takes_over_a_payloads_memory_lease_or_rejects_it_if_the_sender_released_it(
+        bool givesUpBefore, HoldVerdict verdict, long held)
     {
         BudgetLease paid = BudgetLease.TryTake(_world.Budget, BlockSize, urgent: false)!;
         if (givesUpBefore) paid.Dispose();
@@ -166,7 +167,7 @@ public sealed class QuarantineTests
     }
 
     [Fact]
-    public void Posted_block_evicts_nothing_and_holds_no_memory_when_there_is_no_room()
+    public void Posted_block_gets_NoRoom_and_evicts_nothing_when_the_quarantine_or_write_queue_is_full()
     {
         foreach (ulong fork in (ulong[])[1, 2, 3, 4, 4]) Assert.Equal(BlockPostOutcome.Quarantined, Post(fork, None).Outcome);
         Assert.Equal((BlockPostOutcome.NoRoom, 4), (Post(0, None).Outcome, Held));

@@ -31,7 +31,7 @@ public sealed class SharingTests
     /// parts at different times.
     /// </summary>
     [Fact]
-    public void Stored_blocks_below_the_share_of_another_range_are_not_refetched()
+    public void Two_overlapping_ranges_do_not_refetch_blocks_that_are_already_stored()
     {
         World world = Start(Honest());
         world.Store().Import(1, 400, Configured);
@@ -69,7 +69,7 @@ public sealed class SharingTests
 
     /// <summary>Handled sequentially, each would delay the range by the 20 s allowed for confirming an anchor.</summary>
     [Fact]
-    public void Range_completes_alongside_40_overlapping_ranges_with_unknown_anchors()
+    public void Range_completes_within_30_s_alongside_40_overlapping_ranges_whose_anchors_no_peer_has()
     {
         World world = Start(Honest());
         for (ulong fork = 10; fork < 50; fork++) world.Post(NewRangePost(1, 300, Configured, fork));

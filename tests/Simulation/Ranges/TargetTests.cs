@@ -76,7 +76,8 @@ public sealed class TargetTests
     [InlineData(700UL, null, false, 401UL)]   // far above what is stored
     [InlineData(410UL, 350UL, false, 350UL)]   // more than the missing blocks is requested
     [InlineData(410UL, null, true, 401UL)]   // gossip stored it above a gap
-    public void Long_distances_and_gaps_are_delegated_to_a_range(ulong number, ulong? first, bool isStored, ulong lowest)
+    public void Target_that_is_far_ahead_above_a_gap_or_has_a_first_height_is_synced_by_a_range(
+        ulong number, ulong? first, bool isStored, ulong lowest)
     {
         if (isStored) _world.Store().Import(number, number, Configured);
         Add(Giving("a"));
@@ -96,7 +97,7 @@ public sealed class TargetTests
     }
 
     [Fact]
-    public void Abandoned_branch_is_fetched_by_hash_down_to_the_common_ancestor()
+    public void Target_on_another_branch_is_fetched_by_hash_to_the_common_ancestor_and_becomes_canonical()
     {
         _world.Store().Forget();
         _world.Store().Import(290, 320, Signed);
@@ -111,7 +112,7 @@ public sealed class TargetTests
     }
 
     [Fact]
-    public void Unresponsive_source_is_retried()
+    public void Target_retries_an_unresponsive_peer_and_completes_once_it_responds()
     {
         Add(Giving("silent") with { Manner = PeerBehavior.Silent });
         Post(To(405) with { Number = null });

@@ -106,7 +106,7 @@ public sealed class OrleansMembershipTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Two_first_inserts_of_one_silo_do_not_both_succeed()
+    public async Task Exactly_one_of_several_concurrent_inserts_of_the_same_silo_succeeds()
     {
         await MakeVersionAsync("d");
         object?[] wins = await Task.WhenAll(Enumerable.Range(0, 8).Select(_ => InsertAsync(1, version: 0)));
@@ -115,7 +115,7 @@ public sealed class OrleansMembershipTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Alive_time_is_updated_without_a_version()
+    public async Task IAmAlive_update_does_not_change_the_table_version()
     {
         await MakeVersionAsync("d");
         await InsertAsync(1, version: 0);
@@ -139,7 +139,7 @@ public sealed class OrleansMembershipTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Gateways_are_the_silos_of_a_status_with_a_proxy_port()
+    public async Task Gateway_query_returns_only_silos_with_the_given_status_and_a_nonzero_proxy_port()
     {
         await MakeVersionAsync("d");
         await InsertAsync(1, version: 0, proxyPort: 30_001);

@@ -56,7 +56,7 @@ public sealed class OrleansReminderTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Reminders_of_a_service_are_deleted_together()
+    public async Task Deleting_all_reminders_of_one_service_id_leaves_those_of_other_service_ids()
     {
         await UpsertAsync("g", "r", 1, 600_000_000);
         await UpsertAsync("g", "r", 1, 600_000_000, service: "other");

@@ -36,7 +36,7 @@ public sealed class PostgresFailoverTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Writes_resume_and_status_is_accurate_while_the_name_resolves_to_a_standby()
+    public async Task Store_is_read_only_while_the_host_resolves_to_a_standby_and_writes_to_the_new_primary()
     {
         _name.LeadTo(_servers[0]);
         PostgresOptions options = await SharedPostgres.NewSchemaAsync(_servers[0].ConnectionString);
@@ -94,7 +94,7 @@ public sealed class PostgresFailoverTests : IAsyncLifetime
 
     /// <summary>A powered-off machine does not respond at all, not even with a connection refusal.</summary>
     [Fact]
-    public async Task Unresponsive_host_listed_before_the_primary_delays_no_call_for_long()
+    public async Task Append_completes_within_12_seconds_if_an_unresponsive_host_precedes_the_primary()
     {
         PostgresOptions options = await SharedPostgres.NewSchemaAsync(_servers[0].ConnectionString);
         string hosts = $"{_servers[1].Directory},{_servers[0].Directory}";

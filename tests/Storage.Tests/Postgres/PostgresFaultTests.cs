@@ -202,7 +202,7 @@ public sealed class PostgresFaultTests : IAsyncLifetime
 
     [Long]
     [Fact]
-    public async Task Exclusive_lock_is_reacquired_after_a_restart_unless_another_process_is_first()
+    public async Task Schema_lock_is_reported_lost_if_another_process_takes_it_after_a_server_crash()
     {
         await using PostgresDatabase other = await PostgresDatabase.OpenAsync(_options, null, Token);
         FakeTime time = new();

@@ -93,7 +93,7 @@ public sealed class PostgresMembersTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Silo_that_joins_has_the_contract_of_this_version()
+    public async Task Membership_row_of_a_joining_silo_records_the_current_cluster_contract_version()
     {
         await using OrleansDatabase database = await OrleansDatabase.OpenAsync();
         await database.QueryAsync("InsertMembershipVersionKey", ("DeploymentId", "c"));

@@ -56,7 +56,7 @@ public sealed class PostgresRunsTests : IAsyncLifetime
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
-    public async Task Queries_match_a_row_scan_while_two_versions_write_and_others_store_runs(int seed)
+    public async Task Queries_match_a_row_scan_after_concurrent_old_and_new_writers_and_run_cache_updates(int seed)
     {
         await using NpgsqlConnection connection = await _database.Source.OpenConnectionAsync(Token);
         ReleasedWriter released = new(connection, _pages, _chain);
@@ -74,7 +74,7 @@ public sealed class PostgresRunsTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Runs_for_an_older_schemas_chain_are_built_incrementally()
+    public async Task Run_cache_and_hash_index_are_built_incrementally_for_blocks_of_an_older_schema()
     {
         await using NpgsqlConnection connection = await _database.Source.OpenConnectionAsync(Token);
         await AssertWalkAsync(Seeds.Create(1));
@@ -96,7 +96,7 @@ public sealed class PostgresRunsTests : IAsyncLifetime
 
     /// <summary>Tables do not shrink when rows are deleted, and an older version measured table size.</summary>
     [Fact]
-    public async Task Size_reflects_the_remaining_blocks()
+    public async Task Reported_size_equals_the_bytes_of_the_remaining_blocks_after_pruning()
     {
         await using NpgsqlConnection connection = await _database.Source.OpenConnectionAsync(Token);
         await _store.PruneBelowAsync(ulong.MaxValue, Token);

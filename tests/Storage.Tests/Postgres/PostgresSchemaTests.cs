@@ -45,7 +45,7 @@ public sealed class PostgresSchemaTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Migrate_that_fails_leaves_nothing()
+    public async Task Failed_migration_rolls_back_all_tables_it_created()
     {
         await ExecuteAsync("CREATE TABLE opsync_state (foreign_to_us integer)");
         await Assert.ThrowsAsync<IOException>(() => PostgresDatabase.MigrateAsync(_options, Token));
@@ -87,7 +87,7 @@ public sealed class PostgresSchemaTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Start_with_migration_disabled_fails_and_changes_nothing()
+    public async Task Open_with_migration_disabled_fails_without_changes_until_the_schema_is_migrated()
     {
         DatabaseRefusedException refused = await Assert.ThrowsAsync<DatabaseRefusedException>(
             () => PostgresDatabase.OpenAsync(_options with { MigrateAtStart = false }, null, Token));
@@ -169,7 +169,7 @@ public sealed class PostgresSchemaTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Silos_share_a_schema_and_exclude_a_single_process_service()
+    public async Task Exclusive_schema_lock_waits_until_all_shared_locks_are_released()
     {
         await using PostgresDatabase one = await PostgresDatabase.OpenAsync(_options, null, Token),
             other = await PostgresDatabase.OpenAsync(_options, null, Token),

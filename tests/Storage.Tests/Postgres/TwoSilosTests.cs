@@ -94,7 +94,7 @@ public sealed class TwoSilosTests : IAsyncLifetime
 
     /// <summary>A silo may freeze during a commit, which blocks all others.</summary>
     [Fact]
-    public async Task Writer_holding_the_chain_lock_may_be_idle_for_only_a_few_seconds()
+    public async Task Chain_lock_lowers_the_idle_in_transaction_timeout_to_5_seconds_for_that_transaction()
     {
         const string show = "SHOW idle_in_transaction_session_timeout";
         await using NpgsqlConnection connection = await _databases[0].Source.OpenConnectionAsync(Token);
@@ -159,7 +159,7 @@ public sealed class TwoSilosTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Page_dropped_by_another_process_is_recreated()
+    public async Task Partition_dropped_by_another_process_is_recreated_on_append()
     {
         await Task.WhenAll(_stores.Select(s => s.AppendAsync(_chain.Items(0, 9), Token).AsTask()));   // all know the page now
         await _stores[0].AppendAsync(_chain.Items(700, 709), Token);

@@ -8,7 +8,7 @@ public sealed class ByteBudgetTests
     private readonly ByteBudget _budget = new(32 * MiB);
 
     [Fact]
-    public void Reserve_is_available_only_to_urgent_requests()
+    public void Last_10_MiB_of_the_budget_are_available_only_to_urgent_requests()
     {
         Assert.True(_budget.TryTake(22 * MiB, urgent: false));
         Assert.False(_budget.TryTake(1, urgent: false));

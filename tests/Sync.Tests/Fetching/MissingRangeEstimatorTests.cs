@@ -36,7 +36,7 @@ public sealed class MissingRangeEstimatorTests
     }
 
     [Fact]
-    public void Small_gaps_do_not_form_a_missing_run_and_a_block_inside_one_clears_it()
+    public void Short_gaps_form_no_missing_range_and_a_served_block_clears_a_long_one()
     {
         MissingRangeEstimator guess = default;
         for (ulong height = 1_000; height > 900; height--)

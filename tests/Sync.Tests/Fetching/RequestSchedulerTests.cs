@@ -12,7 +12,7 @@ public sealed class RequestSchedulerTests
     private TimeSpan _now = TimeSpan.FromSeconds(100);
 
     [Fact]
-    public void Heights_are_requested_in_the_order_they_are_needed()
+    public void Heights_are_requested_from_the_highest_down()
     {
         RequestScheduler requests = Create(new HeightOrder(1_000, 5), "a");
         Assert.Equal([1_000UL, 999, 998, 997, 996], Asked(requests).Select(a => a.Item.Number));
@@ -26,7 +26,7 @@ public sealed class RequestSchedulerTests
     }
 
     [Fact]
-    public void Height_is_requested_from_each_peer_once_and_then_waits_for_the_next_round()
+    public void Height_not_found_is_requested_once_from_each_peer_and_retried_after_a_delay()
     {
         RequestScheduler requests = Create(new HeightOrder(10, 1), "a", "b");
         (PeerKey first, BlockRequest item) = Assert.Single(Asked(requests));
@@ -103,7 +103,7 @@ public sealed class RequestSchedulerTests
     }
 
     [Fact]
-    public void First_choice_peer_is_filled_to_capacity_before_others_are_used()
+    public void Preferred_peer_gets_the_first_heights_up_to_its_in_flight_limit()
     {
         RequestScheduler requests = Create(new HeightOrder(100, 40), "a", "b");
         AvailablePeer[] usual = [new(new PeerKey("a"), 10), new(new PeerKey("b"), 10)];
@@ -127,7 +127,7 @@ public sealed class RequestSchedulerTests
     }
 
     [Fact]
-    public void Local_memory_shortage_briefly_pauses_all_requests_without_blaming_a_peer()
+    public void Request_that_fails_locally_is_retried_on_the_same_peer_after_a_delay()
     {
         RequestScheduler requests = Create(new HeightOrder(10, 1), "a");
         (PeerKey peer, BlockRequest item) = Assert.Single(Asked(requests));

@@ -7,7 +7,7 @@ public sealed class SourceRetryPolicyTests
     private static readonly SourceRetryOptions s_rules = new(TimeSpan.FromSeconds(1));
 
     [Fact]
-    public void Timeout_doubles_for_each_further_source_up_to_a_limit()
+    public void Timeout_doubles_with_each_data_source_that_times_out_up_to_a_limit()
     {
         SourceRetryPolicy inquiry = new(s_rules with { DoublingsMax = 2, RetryRoundsMax = 1 });
         Assert.Equal([1, 2, 4, 4], Ask(inquiry, 4, FetchOutcome.Timeout));

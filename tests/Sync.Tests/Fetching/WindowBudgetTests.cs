@@ -35,7 +35,7 @@ public sealed class WindowBudgetTests
     }
 
     [Fact]
-    public void Size_estimate_adapts_to_a_burst_within_a_few_blocks()
+    public void Block_size_estimate_rises_quickly_after_large_blocks_and_falls_slowly()
     {
         for (int i = 0; i < 8; i++) _budget.RecordSize(100_000);
         Assert.InRange(_budget.SizeExpected, 85_000, 100_000);

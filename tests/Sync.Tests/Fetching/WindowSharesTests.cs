@@ -11,11 +11,12 @@ public sealed class WindowSharesTests
         _shares.UpdateClaim(new RangeKey(10, id, 1), priority, new WindowShare(mib * MiB, blocks), TimeSpan.FromSeconds(at));
 
     [Fact]
-    public void Single_range_gets_its_full_request() => Assert.Equal(new WindowShare(64 * MiB, 4_096), Claim("a"));
+    public void Single_range_gets_all_the_bytes_and_blocks_it_claims() =>
+        Assert.Equal(new WindowShare(64 * MiB, 4_096), Claim("a"));
 
     /// <summary>If its store stalls, a chain holds the memory for its requests indefinitely.</summary>
     [Fact]
-    public void Only_active_chain_leaves_memory_for_the_others()
+    public void Sole_active_chain_gets_75_percent_of_the_memory_and_half_once_a_second_claims_it()
     {
         WindowShares shares = new(100 * MiB, 10_000, chains: 2);
         Assert.Equal(75 * MiB, Claim(10).Bytes);
@@ -33,7 +34,7 @@ public sealed class WindowSharesTests
     [Theory]
     [InlineData(0, 1)]
     [InlineData(1, 100)]
-    public void Chain_leaves_memory_to_the_others_while_they_have_ranges_too(int priority, long otherMib)
+    public void Ranges_of_one_chain_get_75_percent_of_the_memory_even_if_another_chain_needs_little(int priority, long otherMib)
     {
         WindowShares shares = new(100 * MiB, 10_000, chains: 2);
         Claim(20, "a", 0, otherMib);
@@ -58,7 +59,7 @@ public sealed class WindowSharesTests
     [InlineData(3)]
     [InlineData(4)]
     [InlineData(30)]
-    public void Chains_that_stall_leave_memory_to_the_last_one(int chains)
+    public void Chains_with_stalled_stores_together_hold_at_most_75_percent_of_the_memory(int chains)
     {
         WindowShares shares = new(100 * MiB, 10_000, chains);
         long[] held = new long[chains];
@@ -112,7 +113,7 @@ public sealed class WindowSharesTests
     }
 
     [Fact]
-    public void Range_that_leaves_or_goes_inactive_loses_its_share()
+    public void Range_loses_its_memory_share_when_its_claim_is_released_or_expires()
     {
         Claim("a");
         Claim("b");

@@ -12,7 +12,7 @@ public sealed class CatchUpDetectorTests
         Assert.False(new CatchUpDetector(Floor).IsCaughtUp(Start + TimeSpan.FromDays(9)));
 
     [Fact]
-    public void Tracker_with_fewer_than_three_intervals_waits_for_the_minimum_time()
+    public void Chain_with_only_three_received_blocks_is_caught_up_after_the_minimum_idle_time()
     {
         CatchUpDetector tracker = After(blocks: 3, behind: TimeSpan.FromHours(1), pace: 0.01);
         Assert.False(tracker.IsCaughtUp(Last(3, 0.01) + Floor - TimeSpan.FromSeconds(1)));
@@ -38,7 +38,7 @@ public sealed class CatchUpDetectorTests
     }
 
     [Fact]
-    public void Tracker_without_a_minimum_time_is_caught_up_immediately() =>
+    public void Chain_with_two_received_blocks_is_caught_up_immediately_if_the_minimum_idle_time_is_zero() =>
         Assert.True(After(2, TimeSpan.FromHours(1), 1, floor: TimeSpan.Zero).IsCaughtUp(Last(2, 1)));
 
     [Fact]

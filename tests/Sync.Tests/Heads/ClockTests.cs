@@ -24,7 +24,7 @@ public sealed class ClockTests
 
     [Theory]
     [MemberData(nameof(Pauses))]
-    public void Interval_at_most_restarts_once_when_the_clock_is_adjusted(string pause)
+    public void Signer_grace_period_and_catch_up_timer_restart_at_most_once_after_a_clock_jump(string pause)
     {
         (TimeSpan length, Func<Func<DateTimeOffset, bool>> begin) = s_pauses[pause];
         foreach (TimeSpan set in (TimeSpan[])[default, TimeSpan.FromHours(-1), TimeSpan.FromHours(1), TimeSpan.FromDays(-60)])

@@ -19,7 +19,7 @@ public sealed class FollowTests
     }
 
     [Fact]
-    public void Missed_blocks_are_requested_once_anchored_at_the_parent_hash_of_the_next()
+    public void Gossip_gap_causes_one_backfill_anchored_at_the_parent_hash_of_the_next_block()
     {
         FollowWorld world = new();
         At(world, 100, () => world.ReceiveGossip(world.Block(100)));
@@ -110,7 +110,7 @@ public sealed class FollowTests
     }
 
     [Fact]
-    public void Trusted_source_moves_safe_and_finalized_and_they_become_anchors()
+    public void Trusted_source_sets_safe_and_finalized_and_a_lower_or_conflicting_report_is_ignored()
     {
         FollowWorld world = new();
         for (ulong n = 100; n <= 120; n++) At(world, n, () => world.ReceiveGossip(world.Block(n)));
@@ -160,7 +160,7 @@ public sealed class FollowTests
     }
 
     [Fact]
-    public void Late_notification_of_a_superseded_block_is_ignored()
+    public void Chain_follows_the_child_of_a_block_whose_notification_arrived_after_a_sibling()
     {
         FollowWorld world = new();
         for (ulong n = 100; n <= 109; n++) At(world, n, () => world.ReceiveGossip(world.Block(n)));
@@ -209,7 +209,7 @@ public sealed class FollowTests
     }
 
     [Fact]
-    public void Unavailable_blocks_are_reported_and_the_tip_keeps_advancing()
+    public void Unfetched_ancestor_of_a_new_branch_is_reported_while_the_head_keeps_advancing()
     {
         FollowWorld world = new();
         for (ulong n = 40; n > 0; n--) world.Append(world.Block(n), TrustRank.Signed);

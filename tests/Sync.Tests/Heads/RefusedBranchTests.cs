@@ -7,7 +7,7 @@ namespace OpSync.Sync.Tests.Heads;
 public sealed class RefusedBranchTests
 {
     [Fact]
-    public void Safe_head_after_30_s_of_lower_reports_decreases_and_the_blocks_above_lose_their_rank()
+    public void Safe_head_moves_back_after_30_s_of_lower_reports_and_blocks_above_drop_to_signed_rank()
     {
         FollowWorld world = Signed(100, 110);
         world.ReportHeads(null, world.Block(108), world.Block(101));
@@ -40,7 +40,7 @@ public sealed class RefusedBranchTests
     /// Interop: a block is replaced 1,500 blocks later, and the sequencer keeps extending the old branch for a while.
     /// </summary>
     [Fact]
-    public void Replaced_branch_is_rejected_despite_new_signatures_until_finality_passes_it()
+    public void Branch_replaced_by_interop_stays_non_canonical_despite_new_signed_blocks_on_it()
     {
         FollowWorld world = Signed(1_000, 2_600);
         world.ReportHeads(null, world.Block(1_050), world.Block(1_040));
@@ -170,7 +170,7 @@ public sealed class RefusedBranchTests
     [Theory]
     [InlineData(false, 110UL)]
     [InlineData(true, 107UL)]
-    public void Client_below_a_rejected_block_delays_invalidation_unless_it_is_never_sent_the_block(
+    public void Client_yet_to_execute_a_rejected_block_delays_invalidation_unless_it_is_only_polled(
         bool isWitness, ulong expected)
     {
         FollowWorld world = Signed(100, 107);
@@ -212,7 +212,7 @@ public sealed class RefusedBranchTests
     }
 
     [Fact]
-    public void Client_confirms_a_block_below_its_highest_previous_head()
+    public void Client_that_reorged_to_a_lower_head_still_proves_valid_a_block_that_others_reject()
     {
         FollowWorld world = Signed(100, 110);
         world.ReportClientStatus("c", "Geth", null, executed: world.Block(150, fork: 1, splitAt: 105).Id);

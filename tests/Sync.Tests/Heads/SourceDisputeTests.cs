@@ -104,7 +104,7 @@ public sealed class SourceDisputeTests
 
     /// <summary>After a restart, op-node starts below its safe block and derives the same branch again.</summary>
     [Fact]
-    public void Source_that_rewinds_below_its_fork_point_is_disputed_as_soon_as_it_diverges_again()
+    public void Source_that_rewinds_below_the_fork_point_and_diverges_again_is_still_disputed()
     {
         Dispute();
         ReceiveGossip(231);
@@ -146,7 +146,7 @@ public sealed class SourceDisputeTests
     }
 
     [Fact]
-    public void One_response_from_a_fixed_node_does_not_finalize_the_branch_of_its_load_balanced_peer()
+    public void One_correct_response_from_a_diverged_source_neither_ends_the_dispute_nor_finalizes()
     {
         Dispute();
         for (ulong n = 6_000; n < 6_003; n++) ReportHeads(n, isLost: true);
@@ -172,7 +172,7 @@ public sealed class SourceDisputeTests
     }
 
     [Fact]
-    public void Block_from_a_source_without_a_safe_head_does_not_end_a_dispute()
+    public void Block_from_a_source_without_a_safe_head_does_not_advance_the_safe_head_in_a_dispute()
     {
         Dispute();
         _world.At(6_000, () => _world.ReportHeads(null, Lost(5_950), Lost(5_910)));
@@ -181,7 +181,7 @@ public sealed class SourceDisputeTests
     }
 
     [Fact]
-    public void Dispute_ends_when_clients_reject_the_disputed_block()
+    public void Dispute_ends_in_favor_of_the_source_when_two_clients_reject_the_sequencer_block()
     {
         Dispute();
         foreach (string client in (string[])["reth", "geth"]) _world.ReportClientStatus(client, client, Good(SplitAt).Id);
@@ -213,7 +213,7 @@ public sealed class SourceDisputeTests
     }
 
     [Fact]
-    public void Finalized_block_that_the_sequencer_never_signed_is_not_accepted()
+    public void Finalized_head_from_a_source_is_ignored_if_it_is_not_on_the_sequencer_branch()
     {
         Begin();
         _world.ReportHeads(Lost(200), Lost(180), Lost(170));
@@ -232,7 +232,7 @@ public sealed class SourceDisputeTests
 
     /// <summary>The source has resynced from a wrong L1, and its blocks are fetched from the top down.</summary>
     [Fact]
-    public void Only_source_that_diverges_far_below_the_finalized_head_finalizes_nothing()
+    public void Sole_source_that_diverges_below_the_finalized_head_finalizes_nothing_until_it_returns()
     {
         FollowWorld world = new(depth: FollowOptions.All, isSigned: false);
         L2BlockRef LostAt(ulong number) => world.Block(number, fork: 1, splitAt: 500);
@@ -270,7 +270,7 @@ public sealed class SourceDisputeTests
     }
 
     [Fact]
-    public void Conflict_with_the_operator_setting_follows_the_sources_and_finalizes_nothing()
+    public void With_FollowsSourcesInConflict_a_dispute_follows_the_source_but_finalizes_nothing()
     {
         Dispute();
         BlockId? finalized = Record.Finalized?.Id;

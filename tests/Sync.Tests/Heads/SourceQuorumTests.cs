@@ -24,7 +24,7 @@ public sealed class SourceQuorumTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void Block_below_the_safe_head_is_accepted_if_a_majority_reports_it(bool isOneOther)
+    public void Block_at_a_queried_height_is_accepted_only_if_both_of_two_sources_agree(bool isOneOther)
     {
         World world = new(new Random(1), 2);
         L2BlockRef safe = Block(2_000, isOther: false), asked = Block(1_500, isOther: false);
@@ -54,7 +54,7 @@ public sealed class SourceQuorumTests
     }
 
     [Fact]
-    public void Two_conflicting_sources_advance_neither_safe_nor_finalized_and_both_are_reported()
+    public void Two_conflicting_sources_hold_safe_and_finalized_below_the_fork_point_and_are_reported()
     {
         World world = new(new Random(1), 2);
         Assert.True(world.Run(rounds: 20) <= 40);
@@ -99,7 +99,7 @@ public sealed class SourceQuorumTests
     }
 
     [Fact]
-    public void Aliases_of_one_source_substitute_for_each_other()
+    public void Source_with_one_unresponsive_alias_still_votes_through_its_other_alias()
     {
         World world = new(new Random(1), 3, static i => i / 2) { IsSigned = true };
         world.Sources[0].Manner = Manner.Silent;
@@ -113,7 +113,8 @@ public sealed class SourceQuorumTests
     [InlineData(Manner.Stopped, SourceHealth.Stopped)]
     [InlineData(Manner.WithoutL1, SourceHealth.Stopped)]
     [InlineData(Manner.Late, SourceHealth.Lagging)]
-    internal void Unproductive_one_of_two_sources_is_reported_and_soon_causes_no_lag(Manner manner, SourceHealth standing)
+    internal void Unresponsive_stalled_or_lagging_source_is_reported_and_does_not_hold_back_the_safe_head(
+        Manner manner, SourceHealth standing)
     {
         World world = new(new Random(1), 2);
         world.Run(rounds: 10);
@@ -124,7 +125,7 @@ public sealed class SourceQuorumTests
     }
 
     [Fact]
-    public void Vote_after_a_lower_report_keeps_the_recent_higher_one()
+    public void Quorum_keeps_the_higher_heads_when_a_source_reports_lower_ones_on_the_next_poll()
     {
         World world = new(new Random(1), 1);
         L2BlockRef old = Block(10, false), now = Block(2_000, false);
@@ -157,7 +158,7 @@ public sealed class SourceQuorumTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void Vote_of_a_source_past_a_mismatched_hardfork_counts_only_if_signed(bool isSigned)
+    public void Safe_and_finalized_of_a_source_past_a_mismatched_hardfork_count_only_on_a_signed_branch(bool isSigned)
     {
         World world = new(new Random(1), 1) { IsSigned = isSigned };
         SourceHeads heads = new(Block(600, false), Block(500, false), Block(450, false)) { TrustedBefore = 500 };

@@ -61,7 +61,7 @@ public sealed class BadDayTests
 
     /// <summary>The client's hardfork times were corrected without a version change.</summary>
     [Fact]
-    public void Reconnected_client_has_its_invalid_mark_cleared()
+    public void Block_rejected_by_a_client_is_no_longer_reported_and_is_resent_after_a_reconnect()
     {
         OpSync.Codec.Primitives.BlockId[] chain = [.. DevnetBlocks.Ids];
         EngineDriver queue = new(new EngineDriverOptions { Refused = chain[300] }, s_start);
@@ -76,7 +76,7 @@ public sealed class BadDayTests
 
     /// <summary>A rejected block is sent to no client, so repeating a stale rejection would block it forever.</summary>
     [Fact]
-    public void Chain_receives_only_reports_from_the_currently_running_client()
+    public void Rejected_block_is_no_longer_reported_once_the_client_changes_version_or_is_unreachable()
     {
         OpSync.Codec.Primitives.BlockId[] chain = [.. DevnetBlocks.Ids];
         Instant now = s_start;
@@ -153,7 +153,7 @@ public sealed class BadDayTests
     /// op-reth returns VALID for an ancestor of its head without moving. Rewinding it would discard valid blocks.
     /// </summary>
     [Fact]
-    public void No_rewind_is_advised_when_the_chain_returns_to_the_client_blocks()
+    public void Status_advises_no_unwind_when_the_tip_flaps_between_the_client_head_and_an_ancestor()
     {
         EngineWorld world = new(kind: ClientKind.Reth) { Top = 365 };
         world.RunUntilTip();

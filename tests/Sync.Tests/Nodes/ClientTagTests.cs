@@ -19,7 +19,7 @@ public sealed class ClientTagTests
     }
 
     [Fact]
-    public void Client_below_a_gap_does_not_get_its_own_head_as_safe()
+    public void Client_keeps_its_old_safe_head_while_the_new_safe_block_is_above_a_gap_in_the_store()
     {
         EngineWorld world = new() { Top = 119, SafeLag = 16 };
         world.RunUntilTip();
@@ -48,7 +48,7 @@ public sealed class ClientTagTests
     }
 
     [Fact]
-    public void Nethermind_without_a_trusted_source_keeps_its_tags()
+    public void Nethermind_without_a_trusted_source_keeps_its_safe_and_finalized_heads()
     {
         EngineWorld world = new(kind: ClientKind.Nethermind) { Top = 300 };
         world.RunUntilTip();
@@ -58,7 +58,7 @@ public sealed class ClientTagTests
     }
 
     [Fact]
-    public void Nethermind_whose_tag_queries_fail_from_the_first_poll_keeps_its_tags()
+    public void Nethermind_keeps_its_safe_and_finalized_heads_when_queries_for_them_fail_at_first()
     {
         EngineWorld world = new(kind: ClientKind.Nethermind) { SafeLag = null, FailsTagQueries = true };
         world.GiveFork(from: 300, to: 250, finalized: 200);   // all below the fork point, so canonical

@@ -10,7 +10,7 @@ public sealed class ClientTroubleTests
     [Theory]
     [InlineData(ClientKind.Geth)]
     [InlineData(ClientKind.Reth)]
-    public void Invalid_block_stops_the_client_until_it_is_reorged_out(ClientKind kind)
+    public void Client_that_returns_INVALID_is_reported_as_stopped_until_the_block_is_reorged_out(ClientKind kind)
     {
         EngineWorld world = new(kind: kind) { Top = 200 };
         world.Engine.Bad.Add(world.Chain[200].Hash);
@@ -70,7 +70,8 @@ public sealed class ClientTroubleTests
 
     /// <summary>The store has adjacent blocks from two branches, as older versions can leave them.</summary>
     [Fact]
-    public void Discontinuity_in_the_stored_blocks_is_refetched() => new EngineWorld { BrokenAt = 200 }.RunUntilTip();
+    public void Client_reaches_the_tip_despite_a_broken_parent_link_in_the_stored_blocks() =>
+        new EngineWorld { BrokenAt = 200 }.RunUntilTip();
 
     /// <summary>Seen in op-geth after some kills: it returns VALID for every new block, but its head does not advance.</summary>
     [Fact]

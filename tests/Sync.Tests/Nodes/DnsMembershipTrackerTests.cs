@@ -12,7 +12,7 @@ public sealed class DnsMembershipTrackerTests
     private TimeSpan _now;
 
     [Fact]
-    public void Node_is_added_once_and_again_if_another_silo_removed_it()
+    public void Discovered_node_is_added_until_the_add_completes_and_again_if_another_silo_removes_it()
     {
         _nodes.Add(Node(1));   // added before this process started
         Assert.Equal([Node(1), Node(2)], _watch.Compare(_nodes, Set(1, 2), Set(), _now).Add);
@@ -29,7 +29,8 @@ public sealed class DnsMembershipTrackerTests
     [InlineData(true, true, true, 597)]   // 10 minutes after it reappeared
     [InlineData(false, true, false, 600)]
     [InlineData(false, false, false, null)]
-    public void Node_missing_from_DNS_is_removed_after_a_grace_period(bool hasAnswer, bool isSilent, bool cameBack, int? seconds)
+    public void Grace_period_before_removing_a_node_depends_on_whether_DNS_and_the_node_respond(
+        bool hasAnswer, bool isSilent, bool cameBack, int? seconds)
     {
         Step(Set(1, 2), Set());
         if (cameBack) Step(Set(1), Set());

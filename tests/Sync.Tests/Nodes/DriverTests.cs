@@ -21,7 +21,7 @@ public sealed class DriverTests
     }
 
     [Fact]
-    public void Rejection_ends_when_another_driver_advances_the_client_past_it()
+    public void Rejected_block_is_cleared_when_another_driver_advances_the_client_past_it()
     {
         EngineDriverOptions options = new() { Refused = new ListStore().At(290) };
         EngineWorld world = new(options, ClientKind.Reth, isAlone: false) { Top = 300 };
@@ -55,7 +55,7 @@ public sealed class DriverTests
 
     /// <summary>The other driver is always slower than OpSync and changes no tag, so only a routine probe finds it.</summary>
     [Fact]
-    public void Driver_that_returns_without_evidence_is_found_within_ten_minutes()
+    public void Slower_driver_that_returns_after_a_failover_is_detected_by_the_ten_minute_probe()
     {
         EngineWorld world = Start();
         for (int n = 0; n < 10; n++) Produce(world, isDriven: true);
@@ -79,7 +79,7 @@ public sealed class DriverTests
     }
 
     [Fact]
-    public void Restarts_are_counted_for_ten_minutes()
+    public void Client_outages_count_as_recent_restarts_for_ten_minutes()
     {
         EngineWorld world = Start(isAlone: true);
         world.RunUntilTip();
@@ -118,7 +118,7 @@ public sealed class DriverTests
 
     /// <summary>The other driver is always slightly ahead.</summary>
     [Fact]
-    public void Driver_that_starts_later_is_detected()
+    public void OpSync_goes_on_standby_when_another_driver_starts_driving_its_client()
     {
         EngineWorld world = new(kind: ClientKind.Reth) { Top = 300 };
         world.RunUntilTip();
@@ -135,7 +135,7 @@ public sealed class DriverTests
 
     /// <summary>The chain then stalls.</summary>
     [Fact]
-    public void Driver_check_ends_if_the_withheld_block_is_reorged_out()
+    public void Forkchoice_updates_resume_if_the_block_withheld_to_probe_for_a_driver_is_reorged_out()
     {
         EngineWorld world = Start();
         world.RunUntilTip();

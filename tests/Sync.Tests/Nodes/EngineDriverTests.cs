@@ -38,7 +38,7 @@ public sealed class EngineDriverTests
     }
 
     [Fact]
-    public void Client_in_EL_sync_is_sent_only_the_latest_head()
+    public void Client_with_peers_in_execution_layer_mode_reaches_the_tip_without_being_sent_payloads()
     {
         EngineWorld world = new(new EngineDriverOptions { Mode = NodeSyncMode.ExecutionLayer }) { HasPeers = true };
         world.RunUntilTip();
@@ -46,7 +46,7 @@ public sealed class EngineDriverTests
     }
 
     [Fact]
-    public void Empty_chain_does_not_cause_a_fallback_from_EL_sync()
+    public void Five_minutes_with_an_empty_store_do_not_cause_a_fallback_from_EL_sync_to_payloads()
     {
         EngineWorld world = new(new EngineDriverOptions { Mode = NodeSyncMode.ExecutionLayer })
         {
@@ -135,7 +135,7 @@ public sealed class EngineDriverTests
     }
 
     [Fact]
-    public void Client_that_has_not_executed_its_latest_block_is_sent_it_again()
+    public void Client_that_restarts_with_an_unexecuted_head_block_reaches_the_tip()
     {
         EngineWorld world = new() { Top = 400 };
         world.RunUntilTip();
@@ -146,7 +146,7 @@ public sealed class EngineDriverTests
 
     /// <summary>A forkchoice update for a lost block would send op-reth into hours of staged sync.</summary>
     [Fact]
-    public void Killed_client_is_queried_for_its_head_before_the_next_forkchoice_update()
+    public void Client_that_lost_blocks_in_a_restart_catches_up_without_starting_a_staged_sync()
     {
         EngineWorld world = new(kind: ClientKind.Reth) { Top = 400, HasPeers = true };
         world.RunUntilTip();
@@ -163,7 +163,7 @@ public sealed class EngineDriverTests
     /// together.
     /// </summary>
     [Fact]
-    public void Blocks_that_arrived_meanwhile_share_one_forkchoice_update()
+    public void Several_new_blocks_are_sent_in_one_batch_with_one_forkchoice_update()
     {
         EngineWorld world = new() { Top = 400, SafeLag = null };
         world.RunUntilTip();

@@ -35,7 +35,7 @@ public sealed class LoopTests
     }
 
     [Fact]
-    public async Task Stopped_loop_reports_no_error()
+    public async Task Loop_canceled_during_an_iteration_ends_without_reporting_an_error()
     {
         using CancellationTokenSource stop = new();
         Task loop = Loop.RunPeriodicAsync(

@@ -47,7 +47,7 @@ public sealed class NodeStepExecutorTests
     [InlineData(20UL, 10UL, 20UL, 10UL)]
     [InlineData(21UL, 10UL, null, 10UL)]
     [InlineData(20UL, 11UL, 20UL, null)]
-    public async Task Source_head_is_used_once_the_store_has_it_with_the_required_rank(
+    public async Task Sync_target_includes_safe_and_finalized_heads_only_if_stored_with_that_trust_rank(
         ulong safe, ulong final, ulong? toldSafe, ulong? toldFinal)
     {
         NodeSyncTarget tip = await new NodeStepExecutor(_store).FindTipAsync(_store.At(30), _store.At(safe), _store.At(final));
@@ -57,7 +57,7 @@ public sealed class NodeStepExecutorTests
     [Theory]
     [InlineData(25UL, false)]
     [InlineData(35UL, true)]
-    public async Task Lagging_target_is_safe_only_if_it_is_linked_to_the_safe_head(ulong brokenAt, bool isSafe)
+    public async Task Target_of_a_delayed_node_is_marked_safe_only_if_it_is_linked_to_the_safe_head(ulong brokenAt, bool isSafe)
     {
         ListStore store = new() { RankAt = static _ => Safe, BrokenAt = brokenAt };
 

@@ -16,7 +16,7 @@ public sealed class NodeSyncTargetTests
     [InlineData(15UL, Signed, null, 10UL)]   // not yet verified as an ancestor of the safe head
     [InlineData(5UL, Finalized, 5UL, 5UL)]
     [InlineData(5UL, Safe, 5UL, null)]
-    public void Delayed_client_is_sent_no_head_above_its_block_or_that_block_rank(
+    public void Delayed_target_caps_safe_and_finalized_at_its_block_and_omits_them_if_its_rank_is_lower(
         ulong at, TrustRank rank, ulong? safe, ulong? final)
     {
         NodeSyncTarget tip = new NodeSyncTarget(Id(30), Id(20), Id(10)).At(Id(at), rank);

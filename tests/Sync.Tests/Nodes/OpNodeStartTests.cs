@@ -26,7 +26,7 @@ public sealed class OpNodeStartTests
 
     /// <summary>The node received the latest block by gossip and reports it as its head.</summary>
     [Fact]
-    public void Node_is_not_at_the_tip_while_its_execution_client_lacks_the_head()
+    public void Node_that_reports_the_tip_is_synced_until_its_execution_client_has_executed_it()
     {
         OpNodeWorld world = new(OpNodeKind.Base, has: 300);
         world.Node.Take(world.At(460), world.At(459).Hash);
@@ -36,7 +36,7 @@ public sealed class OpNodeStartTests
     }
 
     [Fact]
-    public void Node_whose_client_never_gets_a_block_is_reported()
+    public void Node_that_accepts_none_of_the_blocks_sent_is_reported_with_advice_to_restart_it()
     {
         OpNodeWorld world = new(OpNodeKind.NewBase, has: 300, seen: 400, isSilent: true);   // it no longer accepts lower blocks
         world.RunFor(TimeSpan.FromMinutes(1));
@@ -59,7 +59,7 @@ public sealed class OpNodeStartTests
     }
 
     [Fact]
-    public void Light_node_that_ignores_payloads_is_reset_once_and_then_asks_for_the_engine_api()
+    public void Light_op_node_that_ignores_payloads_is_reset_once_then_the_status_advises_the_Engine_API()
     {
         OpNodeWorld world = new(OpNodeKind.OpNode, has: 400);
         world.Node.FollowedSafe = world.At(430);

@@ -34,7 +34,8 @@ public sealed class PairDecisionReplicaTests
     [InlineData(60, "z", "a", "a")]
     [InlineData(1, "z", "a", "z")]   // too close to order, so both apply the same tie-break
     [InlineData(1, "", "a", "a")]
-    public void Later_of_two_concurrent_decisions_wins(int seconds, string first, string then, string counts)
+    public void Later_of_two_concurrent_decisions_wins_and_near_simultaneous_ones_use_a_tie_break(
+        int seconds, string first, string then, string counts)
     {
         _a.Decide("b");
         Meet();
@@ -73,7 +74,7 @@ public sealed class PairDecisionReplicaTests
 
     /// <summary>Covers arbitrary ordering and lost messages.</summary>
     [Fact]
-    public void Both_instances_converge()
+    public void Both_instances_converge_after_random_decisions_and_lost_messages()
     {
         Random random = new(7);
         for (int round = 0; round < 300; round++)

@@ -22,7 +22,7 @@ public sealed class PendingCallStatusTests
     /// <summary>A frozen client must not keep being shown as at the tip.</summary>
     [Theory]
     [MemberData(nameof(Steps))]
-    public void Unresponsive_node_is_not_at_the_tip(NodeStep step, NodeState state, string words)
+    public void Node_with_a_call_pending_for_12_s_is_shown_as_syncing_or_unreachable(NodeStep step, NodeState state, string words)
     {
         NodeStatus before = new(NodeState.AtTip, "", Asked);
         Assert.Equal(before, PendingCallStatus.During(before, step, Asked, Asked + TimeSpan.FromSeconds(4)));
@@ -32,7 +32,7 @@ public sealed class PendingCallStatusTests
     }
 
     [Fact]
-    public void Engine_call_that_hangs_is_reported_within_a_minute()
+    public void Client_with_an_Engine_API_call_pending_for_45_s_is_shown_as_unreachable()
     {
         NodeStatus before = new(NodeState.AtTip, "", Asked);
         Assert.All<NodeStep>(
@@ -58,7 +58,8 @@ public sealed class PendingCallStatusTests
     [InlineData(NodeState.AtTip, FollowState.Behind, NodeState.Waiting)]
     [InlineData(NodeState.AtTip, FollowState.CaughtUp, NodeState.Waiting)]
     [InlineData(NodeState.Syncing, FollowState.Behind, NodeState.Syncing)]
-    public void Node_is_not_at_the_tip_while_the_chain_is_behind(NodeState says, FollowState chain, NodeState shown) =>
+    public void Node_at_the_tip_is_shown_as_waiting_while_the_followed_chain_is_behind_or_stalled(
+        NodeState says, FollowState chain, NodeState shown) =>
         Assert.Equal(shown, PendingCallStatus.WithChainState(new NodeStatusView(says, "", Start), chain, Start).State);
 
     [Fact]

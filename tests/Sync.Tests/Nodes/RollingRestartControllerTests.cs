@@ -61,7 +61,7 @@ public sealed class RollingRestartControllerTests
 
     /// <summary>Both instances started a rolling restart at the same time.</summary>
     [Fact]
-    public void Draining_node_is_restored_while_the_other_instance_is_restarting_one()
+    public void Drain_is_canceled_when_the_rolling_restart_yields_to_the_other_HA_instance()
     {
         Fill("a", "b");
         Assert.Null(_turn.Begin(new RollingRestartSpec("one", null, new RollingRestartOptions()), [.. _fleet.Values], _now));
@@ -73,7 +73,7 @@ public sealed class RollingRestartControllerTests
 
     /// <summary>The client never serves reads, so nothing waits for it, and it is ready once it has its blocks.</summary>
     [Fact]
-    public void Delayed_client_is_restarted_too_but_does_not_count_as_available()
+    public void Delayed_client_is_restarted_too_and_is_done_without_reaching_the_tip()
     {
         Fill("a", "b");
         _fleet["late"] = new FleetNode("late", 10) { IsKeptBehind = true, IsAtTarget = true };
@@ -121,7 +121,7 @@ public sealed class RollingRestartControllerTests
     /// On Kubernetes, a client gets a new address after a restart, and its name may be derived from that address.
     /// </summary>
     [Fact]
-    public void Node_that_returns_under_another_name_is_not_waited_for()
+    public void Restarted_node_that_leaves_the_fleet_is_done_and_the_next_waits_for_its_replacement()
     {
         Fill("a", "b");
         Call("one");

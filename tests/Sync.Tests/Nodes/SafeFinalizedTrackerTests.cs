@@ -93,7 +93,7 @@ public sealed class SafeFinalizedTrackerTests
 
     /// <summary>The canonical chain changed between two steps, so the silo sent the client nothing.</summary>
     [Fact]
-    public void Heads_reorged_out_before_they_are_sent_are_recomputed()
+    public void Driver_waits_and_polls_the_client_again_after_an_outdated_forkchoice_update()
     {
         EngineWorld world = new();
         int questions = 0;

@@ -44,7 +44,7 @@ public sealed class SteadyTimeTests
 
     /// <summary>With no implicit conversion and no mixed operators, the compiler rejects mixing the two.</summary>
     [Fact]
-    public void Monotonic_and_wall_clock_times_cannot_be_mixed()
+    public void Instant_has_no_operator_with_DateTimeOffset_except_one_explicit_conversion()
     {
         IEnumerable<string> mixed = typeof(Instant).GetMethods()
             .Where(static m => m.IsSpecialName && m.GetParameters().Select(static p => p.ParameterType).Append(m.ReturnType)

@@ -74,7 +74,7 @@ public sealed class ClusterBlocklistTests
     }
 
     [Fact]
-    public void Out_of_order_notification_changes_nothing()
+    public void Ban_or_unblock_with_an_older_sequence_number_is_ignored_unless_it_is_far_older()
     {
         _book.TryBlockPeer(Ban("p", 60, sequence: 10), s_now);
         _book.TryBlockPeer(Ban("p", 60, sequence: 12), s_now);

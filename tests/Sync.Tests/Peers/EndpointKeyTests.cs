@@ -33,5 +33,5 @@ public class EndpointKeyTests
     [InlineData("rpc:a/b")]
     [InlineData("rpc:a b")]
     [InlineData("16Uiu2HAmBKi9hSYuxivxXuH5uevR33a273SPSwKqf1Wkcz3wPv4a")]
-    public void Other_strings_are_not_endpoint_keys(string text) => Assert.False(EndpointKey.Is(text));
+    public void Malformed_keys_and_peer_IDs_are_not_endpoint_keys(string text) => Assert.False(EndpointKey.Is(text));
 }

@@ -37,7 +37,7 @@ public sealed class EndpointRateControllerTests
     }
 
     [Fact]
-    public void Provider_that_limits_requests_receives_few_large_batches()
+    public void Provider_that_allows_5_requests_a_second_serves_over_50_calls_a_second_through_batching()
     {
         FakeTime time = new();
         Run run = new(time, new ProviderPlan(5, PlanRefusal.WholeRequest, time) { CountsRequests = true });
@@ -69,7 +69,7 @@ public sealed class EndpointRateControllerTests
     }
 
     [Fact]
-    public void Configured_rate_is_never_exceeded()
+    public void Average_call_rate_matches_the_configured_rate_when_the_provider_allows_more()
     {
         FakeTime time = new();
         Run run = new(time, new ProviderPlan(1_000, PlanRefusal.EachCall, time), new RpcEndpointLimits { Rate = 10 });

@@ -31,7 +31,7 @@ public sealed class FairShareTests
     }
 
     [Fact]
-    public void Small_urgent_claim_overtakes_a_long_one_immediately()
+    public void Small_urgent_claim_gets_nearly_all_capacity_ahead_of_a_long_running_backfill()
     {
         PeerRequester backfill = new("backfill"), urgent = new("urgent", 2);
         for (int i = 0; i < 1_000; i++) Round(1, backfill);
@@ -64,7 +64,7 @@ public sealed class FairShareTests
     }
 
     [Fact]
-    public void Claimants_are_bounded()
+    public void New_claim_gets_the_full_capacity_a_second_after_ten_times_the_maximum_of_claimants()
     {
         for (int i = 0; i < 10 * FairShare.ClaimantsMax; i++) Ask(new PeerRequester($"{i}"), 10, 1);
         _now += Step * 4;

@@ -58,7 +58,7 @@ public sealed class InFlightWindowTests
     }
 
     [Fact]
-    public void Timeouts_do_not_shrink_the_window_of_a_responsive_peer_below_its_minimum()
+    public void Timeouts_do_not_shrink_the_window_below_the_given_floor()
     {
         InFlightWindow window = new(4, 16);
         for (int i = 0; i < 4; i++)
@@ -86,7 +86,7 @@ public sealed class InFlightWindowTests
     }
 
     [Fact]
-    public void Window_never_closes()
+    public void Repeated_timeouts_leave_a_window_of_one_request()
     {
         InFlightWindow window = new(4, 16);
         for (int i = 0; i < 10; i++)

@@ -24,7 +24,7 @@ public sealed class PeerPolicyRulesTests
     }
 
     [Fact]
-    public void Different_verified_block_confirms_a_deferred_penalty_and_the_third_bans()
+    public void Deferred_penalty_applies_once_a_different_block_is_verified_and_three_cause_a_ban()
     {
         PeerPolicy policy = New();
         for (ulong number = 1; number <= 3; number++) Break(policy, number, fork: 1);

@@ -33,7 +33,7 @@ public sealed class PeerPolicyTests
     }
 
     [Fact]
-    public void Lost_report_does_not_leak_a_request_slot()
+    public void In_flight_slots_of_requests_without_a_reported_outcome_are_freed_after_a_timeout()
     {
         PeerPolicy policy = Policy(s_options with { InFlightMax = 3 });
         Admit(policy, 3);
@@ -59,7 +59,7 @@ public sealed class PeerPolicyTests
     [Theory]
     [InlineData(FetchOutcome.Timeout)]
     [InlineData(FetchOutcome.Failed)]
-    public void Error_costs_one_decaying_point_up_to_nine_and_never_bans(FetchOutcome outcome)
+    public void Timeout_or_failure_costs_one_decaying_point_up_to_nine_and_never_causes_a_ban(FetchOutcome outcome)
     {
         PeerPolicy policy = Policy();
         Report(policy, outcome);
@@ -74,7 +74,7 @@ public sealed class PeerPolicyTests
     }
 
     [Fact]
-    public void Errors_do_not_count_toward_the_ban_threshold()
+    public void Failed_requests_lower_the_score_but_do_not_count_toward_the_ban_threshold()
     {
         PeerPolicy policy = Policy(s_options with { BanLies = 20, BanScore = -45 });
         for (int i = 0; i < 9; i++) Report(policy, FetchOutcome.Failed);
@@ -94,7 +94,7 @@ public sealed class PeerPolicyTests
     }
 
     [Fact]
-    public void Late_response_refunds_the_extra_tokens()
+    public void Late_response_refunds_the_rate_limit_token_charged_for_its_timeout()
     {
         PeerPolicy policy = Policy();
         Assert.Equal(14, Admit(policy, 14).Granted);
@@ -119,7 +119,7 @@ public sealed class PeerPolicyTests
     }
 
     [Fact]
-    public void Unverified_block_counts_only_once_it_is_verified()
+    public void Served_block_raises_the_peer_score_only_once_it_is_verified()
     {
         PeerPolicy policy = Policy();
         policy.Report(FetchOutcome.Good, 100, TimeSpan.FromMilliseconds(5), _now, _wall, awaitsProof: true);
@@ -175,7 +175,7 @@ public sealed class PeerPolicyTests
     }
 
     [Fact]
-    public void Ban_history_expires()
+    public void Ban_duration_and_count_reset_after_the_ban_history_retention_period()
     {
         PeerPolicy policy = Policy();
         Lie(policy, 3);
@@ -251,7 +251,7 @@ public sealed class PeerPolicyTests
     }
 
     [Fact]
-    public void State_survives_json_and_decays_while_down()
+    public void Peer_state_round_trips_through_JSON_and_its_score_decays_while_OpSync_is_down()
     {
         PeerPolicy policy = Policy();
         for (int i = 0; i < 10; i++) Report(policy, FetchOutcome.Good, bytes: 100);
@@ -366,7 +366,7 @@ public sealed class PeerPolicyTests
     }
 
     [Fact]
-    public void Requests_in_flight_grow_when_all_are_used_and_shrink_after_timeouts()
+    public void In_flight_limit_grows_when_fully_used_and_shrinks_after_timeouts()
     {
         PeerPolicy policy = Policy(new PeerPolicyOptions { Rate = 1_000, Burst = 1_000, LearnsRate = false, InFlightMax = 6 });
         Assert.Equal(new RequestGrant(3, TimeSpan.FromMilliseconds(50), RefusalReason.InFlightFull), Admit(policy, 9));
@@ -423,7 +423,7 @@ public sealed class PeerPolicyTests
     }
 
     [Fact]
-    public void Indefinite_block_overrides_protection_and_only_an_operator_lifts_it()
+    public void Operator_block_without_expiry_bans_even_a_protected_peer_until_it_is_unblocked()
     {
         PeerPolicy policy = Policy(s_options with { Configured = true });
         policy.Protect(true, _wall);
@@ -498,7 +498,7 @@ public sealed class PeerPolicyTests
     }
 
     [Fact]
-    public void Half_of_a_saved_rate_increase_is_restored_only_for_a_peer_that_may_allow_it()
+    public void Half_of_a_persisted_rate_increase_is_restored_only_while_the_maximum_rate_is_raised()
     {
         PeerState state = new() { UpdatedAt = _wall, Rate = 104 };
         RateLearner learner = new(4, 4, _now, state.Rate);

@@ -18,7 +18,7 @@ public sealed class PermittedRateTests(ITestOutputHelper output)
     [InlineData(1)]
     [InlineData(5)]
     [InlineData(20)]
-    public void Rate_limit_of_op_node_servers_is_saturated_without_rejections(int servers)
+    public void Requests_use_95_percent_of_the_rate_limit_of_op_node_servers_without_rejections(int servers)
     {
         VirtualNetwork net = new(servers);
         OpNodeServer[] honest = [.. Enumerable.Range(0, servers).Select(_ => NewServer())];
@@ -44,7 +44,7 @@ public sealed class PermittedRateTests(ITestOutputHelper output)
     [InlineData(5)]
     [InlineData(10)]
     [InlineData(20)]
-    public void Rate_limit_of_a_server_with_many_clients_is_saturated_without_rejections(int askerCount)
+    public void Many_requesters_use_95_percent_of_a_shared_rate_limit_without_rejection_or_starvation(int askerCount)
     {
         VirtualNetwork net = new(askerCount);
         OpNodeServer server = NewServer();

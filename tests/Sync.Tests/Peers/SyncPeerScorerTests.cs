@@ -47,7 +47,7 @@ public sealed class SyncPeerScorerTests
     }
 
     [Fact]
-    public void Penalties_under_wrong_rules_are_cleared_and_those_of_other_chains_remain()
+    public void Changing_the_rules_of_one_chain_clears_only_the_penalties_incurred_on_that_chain()
     {
         _book.SetRules(10, "wrong", out _);
         _book.SetRules(8_453, "right", out _);

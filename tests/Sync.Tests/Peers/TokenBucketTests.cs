@@ -5,7 +5,7 @@ namespace OpSync.Sync.Tests.Peers;
 public sealed class TokenBucketTests
 {
     [Fact]
-    public void Bucket_agrees_with_a_slow_exact_model()
+    public void Bucket_matches_an_exact_reference_model_under_random_operations()
     {
         for (int seed = 0; seed < 200; seed++)
         {

@@ -36,7 +36,7 @@ public sealed class AnchorSetTests
     }
 
     [Fact]
-    public void Covering_prefers_rank_then_proximity_within_8192_blocks()
+    public void Anchor_for_a_range_is_chosen_by_rank_then_proximity_at_most_8192_blocks_above_it()
     {
         Add(100, TrustRank.Signed);
         Add(120, TrustRank.Finalized);

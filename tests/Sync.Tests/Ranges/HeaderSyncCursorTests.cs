@@ -38,7 +38,8 @@ public sealed class HeaderSyncCursorTests
     [InlineData(10_000, 19_500, 0, 9_000, 9_000)]     // the headers already extend below the run
     [InlineData(10_000, 19_500, 1, 19_000, 19_000)]   // another chain
     [InlineData(50, 19_500, 0, 19_000, 0)]            // the run extends below the range
-    public void Stored_blocks_that_link_to_the_headers_need_no_headers(ulong low, ulong high, ulong fork, ulong tail, ulong from)
+    public void Header_requests_skip_a_stored_run_once_fetched_headers_verify_its_highest_block(
+        ulong low, ulong high, ulong fork, ulong tail, ulong from)
     {
         HeaderSyncCursor headers = new(IdAt(Top), First, [TestChain.Island(low, high, fork)]);
         Take(headers, Top, tail);

@@ -34,7 +34,7 @@ public sealed class RangeOverlapAssignmentTests
     }
 
     [Fact]
-    public void Every_wanted_height_is_fetched_by_exactly_one_of_the_chains_ranges()
+    public void Each_height_of_overlapping_unpaused_ranges_is_assigned_to_exactly_one_of_them()
     {
         Random random = new(1);
         for (int round = 0; round < 500; round++)

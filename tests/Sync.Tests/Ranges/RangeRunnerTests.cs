@@ -22,7 +22,7 @@ public sealed class RangeRunnerTests
     }
 
     [Fact]
-    public void All_blocks_verified_in_one_step_are_stored()
+    public void All_200_blocks_verified_in_one_step_are_promoted()
     {
         World world = new(count: 200);
         FetchReply[] replies = [.. world.Asked.Select(static a => new FetchReply(

@@ -8,7 +8,7 @@ public sealed class RangeSyncAnchorTests
     private static readonly TimeSpan s_silence = RangeSyncOptions.AnchorSilenceGracePeriod;
 
     [Fact]
-    public void Only_peer_that_conflicts_with_the_anchor_fails_the_range_after_the_grace_period()
+    public void Range_fails_after_the_grace_period_if_its_sole_peer_conflicts_with_the_anchor()
     {
         Script script = new Script(10, 12).Peers("a").Good(12, fork: 1);
         Assert.Equal(RangeResult.None, script.Core.Result);
@@ -68,7 +68,7 @@ public sealed class RangeSyncAnchorTests
     }
 
     [Fact]
-    public void Honest_peer_that_joins_within_the_grace_period_saves_the_range()
+    public void Anchor_block_from_a_peer_joining_in_the_grace_period_is_promoted_and_the_other_penalized()
     {
         Script script = new Script(10, 12).Peers("a").Good(12, fork: 1);
         script.Wait(s_patience / 2);
@@ -78,7 +78,7 @@ public sealed class RangeSyncAnchorTests
     }
 
     [Fact]
-    public void Two_agreeing_peers_fail_the_range_when_the_third_is_silent_past_the_long_timeout()
+    public void Two_peers_against_the_anchor_fail_the_range_once_a_silent_third_exceeds_its_grace_period()
     {
         Script script = new Script(10, 12).Peers("a", "b", "c").Good(12, fork: 1).Good(12, fork: 1);
         RunUntil(script, s_silence - TimeSpan.FromMilliseconds(1), _ => { });
@@ -91,7 +91,7 @@ public sealed class RangeSyncAnchorTests
     }
 
     [Fact]
-    public void Two_agreeing_peers_do_not_fail_the_range_while_a_third_is_being_dialed()
+    public void Two_peers_against_the_anchor_do_not_fail_the_range_while_a_third_is_being_dialed()
     {
         Script script = new(10, 12);
         script.Step(
@@ -105,7 +105,7 @@ public sealed class RangeSyncAnchorTests
     }
 
     [Fact]
-    public void Two_agreeing_peers_fail_the_range_after_the_grace_period_if_the_third_lacks_the_anchor()
+    public void Two_peers_against_the_anchor_fail_the_range_after_the_grace_period_if_a_third_lacks_it()
     {
         Script script = new Script(10, 12).Peers("a", "b", "c").Good(12, fork: 1).Good(12, fork: 1);
         RunUntil(script, s_patience + TimeSpan.FromSeconds(8), s => s.Fail(12, FetchOutcome.NotFound));
@@ -151,7 +151,7 @@ public sealed class RangeSyncAnchorTests
     }
 
     [Fact]
-    public void Peers_without_the_anchor_do_not_shorten_the_grace_period_for_one_conflicting_peer()
+    public void Range_fails_after_the_grace_period_if_one_peer_lacks_the_anchor_and_the_other_conflicts()
     {
         Script script = new Script(10, 12).Peers("a", "b");
         script.Fail(12, FetchOutcome.NotFound);
@@ -191,7 +191,7 @@ public sealed class RangeSyncAnchorTests
     }
 
     [Fact]
-    public void Each_malicious_peer_is_penalized_however_many_hashes_they_send()
+    public void Six_peers_with_different_forged_anchor_blocks_are_all_penalized_once_the_real_one_arrives()
     {
         string[] maliciousPeers = ["1", "2", "3", "4", "5", "6"];
         Script script = new Script(10, 12).Peers(maliciousPeers);

@@ -210,7 +210,7 @@ public sealed class RangeSyncAskingTests
     }
 
     [Fact]
-    public void Unknown_and_repeated_outcomes_change_nothing()
+    public void Response_with_an_unknown_request_ID_or_peer_and_a_duplicate_failure_are_ignored()
     {
         Script script = new Script(1, 4).Peers(2, "a", "b");
         FetchReply failure = script.Take(4, FetchOutcome.NotFound, null);
@@ -225,7 +225,7 @@ public sealed class RangeSyncAskingTests
     }
 
     [Fact]
-    public void Block_outside_the_window_is_rejected_without_a_penalty()
+    public void Block_above_or_below_the_range_is_rejected_without_a_penalty()
     {
         Script script = new Script(10, 12).Peers("a");
         script.Reply(new FetchReply(1, new PeerKey("a"), 9, FetchOutcome.Good, TestChain.Block(9)));
@@ -235,7 +235,7 @@ public sealed class RangeSyncAskingTests
     }
 
     [Fact]
-    public void Inconsistent_reply_throws()
+    public void Reply_with_a_missing_block_a_wrong_height_or_a_HashMismatch_outcome_throws()
     {
         Script script = new Script(10, 12).Peers("a");
         Assert.Throws<ArgumentException>(() => script.Reply(new FetchReply(1, new PeerKey("a"), 9, FetchOutcome.Good, null)));
@@ -255,7 +255,7 @@ public sealed class RangeSyncAskingTests
     }
 
     [Fact]
-    public void Local_fault_pauses_all_requests_and_excludes_no_peer()
+    public void Request_that_fails_locally_is_retried_after_a_delay_and_not_immediately_on_another_peer()
     {
         Script script = new Script(10, 10).Peers("a", "b");
         script.Fail(10, FetchOutcome.OurFault);

@@ -8,7 +8,7 @@ namespace OpSync.Sync.Tests.Ranges;
 public class RangeSyncDecidedTests
 {
     [Fact]
-    public void Request_carries_the_known_hash()
+    public void Block_request_carries_a_trusted_hash_only_for_heights_known_from_headers()
     {
         Script script = new Script(1, 20).Step(Known(19, 9)).Peers("a");
 
@@ -32,7 +32,7 @@ public class RangeSyncDecidedTests
     }
 
     [Fact]
-    public void Acknowledgment_may_arrive_before_the_block_is_reported()
+    public void Store_acknowledgment_that_precedes_the_response_counts_once_the_response_arrives()
     {
         Script script = new Script(1, 3).Step(Known(2, 2)).Peers("a").Good(3).Ack(2);
         Assert.Equal(0UL, script.Status.Stored);
@@ -66,7 +66,7 @@ public class RangeSyncDecidedTests
     }
 
     [Fact]
-    public void Queued_block_is_accepted_without_room_and_evicts_unverified_blocks_below()
+    public void Block_queued_for_storage_evicts_lower_unverified_blocks_when_the_window_is_full()
     {
         Script script = new(Script.Target(1, 10), new RangeSyncOptions { HedgeShareMax = 0, WindowBytesMax = 1 << 20 });
         script.Step(Known(9, 2)).Peers("a").Good(2, size: 600_000);
@@ -79,7 +79,7 @@ public class RangeSyncDecidedTests
     }
 
     [Fact]
-    public void Block_stored_by_a_previous_generation_is_linked_like_any_other()
+    public void Queued_block_from_an_unknown_request_is_linked_and_promoted_like_any_other()
     {
         Script script = new Script(1, 3).Peers("a");
 

@@ -9,7 +9,7 @@ public class RangeSyncHeadersTests
     private static readonly RangeSyncOptions Options = new();
 
     [Fact]
-    public void Known_heights_are_promoted_in_any_order_and_the_cursor_follows()
+    public void Blocks_with_hashes_known_from_headers_are_promoted_in_any_order_and_the_cursor_skips_them()
     {
         Script script = new Script(1, 20).Peers("a");
         script.Step(Known(19, 19));
@@ -120,7 +120,7 @@ public class RangeSyncHeadersTests
     }
 
     [Fact]
-    public void Hashes_above_the_cursor_and_below_the_range_are_ignored()
+    public void Known_hashes_that_extend_beyond_both_ends_of_the_range_still_verify_blocks_inside_it()
     {
         Script script = new Script(10, 20).Peers("a");
         script.Good(20)

@@ -72,7 +72,7 @@ public sealed class RangeSyncHedgingTests
     }
 
     [Fact]
-    public void Hedged_requests_never_exceed_their_share_of_all_requests()
+    public void Hedged_requests_stay_within_the_configured_share_plus_the_idle_allowance()
     {
         foreach (double share in (double[])[0, 0.02, 0.05, 0.2])
         {
@@ -166,7 +166,7 @@ public sealed class RangeSyncHedgingTests
     }
 
     [Fact]
-    public void Peer_that_stalls_the_cursor_while_others_flow_is_replaced_within_one_hedge_delay()
+    public void Stalled_cursor_request_is_hedged_to_another_peer_within_400_ms_while_other_blocks_arrive()
     {
         Script script = Hedging(1, 200).Peers(16, "a", "b", "c");
         string holder = script.FindOpen(200)!.Value.Peer.Value;

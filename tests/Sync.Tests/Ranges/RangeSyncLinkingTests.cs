@@ -62,7 +62,7 @@ public sealed class RangeSyncLinkingTests
     }
 
     [Fact]
-    public void Self_consistent_fork_penalizes_only_its_sender()
+    public void Blocks_of_a_forged_branch_are_rejected_and_only_their_sender_is_penalized()
     {
         Script script = new Script(10, 19).Peers(5, "lying", "honest");
         foreach (ulong number in Enumerable.Range(10, 10).Select(n => (ulong)n))
@@ -89,7 +89,7 @@ public sealed class RangeSyncLinkingTests
     [InlineData(TrustRank.Caller, 0)]
     [InlineData(TrustRank.Signed, 1)]
     [InlineData(TrustRank.Finalized, 1)]
-    public void Wrong_block_is_penalized_only_under_a_chain_anchor(TrustRank rank, int charges)
+    public void Wrong_block_is_penalized_under_a_signed_or_finalized_anchor_but_not_a_caller_anchor(TrustRank rank, int charges)
     {
         Script script = new Script(10, 12, rank).Peers("a");
         script.Good(12).Good(11, fork: 3);
@@ -209,7 +209,7 @@ public sealed class RangeSyncLinkingTests
     }
 
     [Fact]
-    public void Range_can_end_at_the_maximum_height()
+    public void Range_that_ends_at_ulong_MaxValue_completes()
     {
         Script script = new Script(ulong.MaxValue - 2, ulong.MaxValue).Peers("a");
         for (ulong i = 0; i < 3; i++) script.Good(ulong.MaxValue - i);
@@ -220,7 +220,8 @@ public sealed class RangeSyncLinkingTests
     [Theory]
     [InlineData(10, 12, 11)]
     [InlineData(10, 12, 12 + 8_193)]
-    public void Target_with_an_anchor_out_of_reach_is_rejected(ulong first, ulong last, ulong anchor) =>
+    public void Target_with_an_anchor_below_its_last_block_or_over_8192_blocks_above_it_is_rejected(
+        ulong first, ulong last, ulong anchor) =>
         Assert.Throws<ArgumentException>(() => new Script(Script.Target(first, last, anchor)));
 
     [Fact]

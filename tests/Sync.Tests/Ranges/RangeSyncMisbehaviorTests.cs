@@ -79,7 +79,7 @@ public sealed class RangeSyncMisbehaviorTests
     }
 
     [Fact]
-    public void Candidate_also_sent_by_an_honest_peer_is_kept()
+    public void Unverified_block_from_a_penalized_peer_is_kept_if_an_honest_peer_also_sent_it()
     {
         Script script = new Script(10, 13).Peers(10, "lying", "honest");
         FetchReply Reply(string peer, ulong number, ulong fork) =>
@@ -94,7 +94,7 @@ public sealed class RangeSyncMisbehaviorTests
     }
 
     [Fact]
-    public void Malicious_peer_is_not_queried_during_its_cooldown_regardless_of_its_policy()
+    public void Malicious_peer_is_not_queried_during_its_cooldown_even_if_it_is_the_only_peer()
     {
         Script script = WithForgeries();
         ProveLie(script);

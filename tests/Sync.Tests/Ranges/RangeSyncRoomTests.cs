@@ -10,7 +10,7 @@ public sealed class RangeSyncRoomTests
         new() { HedgeShareMax = 0, SizeExpectedFirst = 1 << 20, WindowBytesMax = 64 * MiB };
 
     [Fact]
-    public void Requests_stay_within_the_share_and_grow_with_it()
+    public void In_flight_requests_stay_within_the_memory_share_of_the_range_and_grow_with_it()
     {
         Script script = new(Script.Target(1, 1_000), s_options);
         script.Step(new RangeEvent.Room(new WindowShare(8 * MiB, 1_000))).Peers("a");
@@ -74,7 +74,7 @@ public sealed class RangeSyncRoomTests
     }
 
     [Fact]
-    public void Range_requests_no_more_memory_than_its_remaining_blocks_need()
+    public void Desired_memory_share_is_twice_the_expected_size_of_the_range_up_to_the_window_limit()
     {
         Assert.Equal(new WindowShare(20 * MiB, 10), new Script(Script.Target(1, 10), s_options).Core.DesiredShare);
         Assert.Equal(new WindowShare(64 * MiB, 4_096), new Script(Script.Target(1, 10_000), s_options).Core.DesiredShare);

@@ -64,7 +64,7 @@ public sealed class RangeSyncRulesTests
     }
 
     [Fact]
-    public void Only_peer_is_named_and_cleared_when_its_block_has_the_expected_hash()
+    public void Stall_message_names_the_sole_peer_as_not_at_fault_if_its_block_has_the_expected_hash()
     {
         Script script = new Script(10, 12).Peers("a");
         Break(script, 12);
@@ -91,7 +91,7 @@ public sealed class RangeSyncRulesTests
     [InlineData("192.0.2.0", "192.0.2.0", false, true)]
     [InlineData("192.0.2.0", "198.51.100.0", false, false)]
     [InlineData("192.0.2.0", "192.0.2.0", true, false)]
-    public void Peers_in_one_subnet_count_as_one_unless_the_operator_configured_them(
+    public void Stall_message_suspects_peers_that_share_a_subnet_unless_the_operator_configured_them(
         string first, string second, bool isOperators, bool areSuspects)
     {
         Script script = new Script(10, 12)
@@ -123,7 +123,7 @@ public sealed class RangeSyncRulesTests
     }
 
     [Fact]
-    public void Different_block_at_the_anchor_height_questions_the_anchor_and_config_without_a_penalty()
+    public void Rule_violating_non_anchor_block_from_two_peers_fails_the_range_without_a_penalty()
     {
         Script script = new Script(10, 12).Peers("a", "b");
         Break(script, 12, Newer(12) with { Hash = TestChain.Hash(12, fork: 1) });
@@ -146,7 +146,7 @@ public sealed class RangeSyncRulesTests
     }
 
     [Fact]
-    public void Only_the_cursor_is_requested_during_a_rules_mismatch_and_a_fix_is_detected()
+    public void Only_the_cursor_is_requested_during_a_rules_mismatch_until_a_valid_block_arrives()
     {
         Script script = new Script(10, 200).Peers(1, "a", "b");
         while (script.FindOpen(200) is not null) Break(script, 200);

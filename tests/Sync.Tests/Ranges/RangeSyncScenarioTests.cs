@@ -16,7 +16,7 @@ public sealed class RangeSyncScenarioTests
     }
 
     [Fact]
-    public void No_block_reply_moves_the_request_to_another_peer_immediately()
+    public void NotFound_response_moves_the_request_to_another_peer_immediately()
     {
         Script script = new Script(10, 10).Peers("a", "b");
         string first = script.FindOpen(10)!.Value.Peer.Value;
@@ -25,7 +25,7 @@ public sealed class RangeSyncScenarioTests
     }
 
     [Fact]
-    public void Redo_after_a_request_and_its_hedge_fail_in_one_step_loses_nothing()
+    public void Height_is_retried_on_a_third_peer_when_its_request_and_hedge_fail_in_one_step()
     {
         Script script = new Script(Script.Target(10, 10), new RangeSyncOptions()).Peers("a", "b", "c");
         script.Wait(new RangeSyncOptions().HedgeAfterMax);
@@ -38,7 +38,7 @@ public sealed class RangeSyncScenarioTests
     }
 
     [Fact]
-    public void Wrong_peer_response_leaves_the_request_in_flight()
+    public void Response_from_a_peer_other_than_the_one_queried_leaves_the_request_in_flight()
     {
         Script script = new Script(10, 11).Peers("a", "b");
         (ulong id, PeerKey peer, _) = script.FindOpen(10)!.Value;
@@ -60,7 +60,7 @@ public sealed class RangeSyncScenarioTests
     }
 
     [Fact]
-    public void Already_have_all_completes_immediately_without_a_request()
+    public void Fully_stored_range_completes_immediately_without_a_request()
     {
         Script script = new(Script.Target(10, 20), stored: TestChain.Island(10, 20));
         Assert.Equal(RangeResult.Complete, script.Core.Result);
@@ -78,7 +78,7 @@ public sealed class RangeSyncScenarioTests
     }
 
     [Fact]
-    public void Pause_while_the_store_is_offline_penalizes_no_peer()
+    public void Requests_that_fail_locally_during_a_store_stall_are_retried_without_penalizing_the_peer()
     {
         Script script = new Script(1, 50).Peers("a").Step(new RangeEvent.StoreState("disk full"));
         Assert.Equal((StallReason.StoreStalled, "disk full"), (script.Status.Stall, script.Status.StallText));
@@ -91,7 +91,7 @@ public sealed class RangeSyncScenarioTests
     }
 
     [Fact]
-    public void Refetch_penalizes_a_sender_only_if_its_content_differs()
+    public void Of_two_peers_serving_the_same_heights_only_the_sender_of_a_wrong_block_is_penalized()
     {
         Script script = new Script(10, 12).Peers("first", "second");
         FetchReply Block(string peer, ulong number, ulong fork) =>
@@ -137,7 +137,7 @@ public sealed class RangeSyncScenarioTests
     }
 
     [Fact]
-    public void Response_timestamped_before_its_request_is_treated_as_immediate()
+    public void Response_timestamped_before_its_request_is_still_accepted()
     {
         Script script = new Script(10, 13).Peers("a").Wait(TimeSpan.FromSeconds(-1)).Good(13);
         Assert.Equal(13UL, Assert.Single(script.Promoted).Number);

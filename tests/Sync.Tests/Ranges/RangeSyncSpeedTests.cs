@@ -28,7 +28,7 @@ public sealed class RangeSyncSpeedTests
     }
 
     [Fact]
-    public void Fast_peer_that_becomes_slow_is_abandoned()
+    public void Fast_peer_that_becomes_slow_gets_under_5_percent_of_the_requests()
     {
         for (int seed = 0; seed < 10; seed++)
         {
@@ -66,7 +66,7 @@ public sealed class RangeSyncSpeedTests
     }
 
     [Fact]
-    public void Consecutive_heights_go_to_one_peer_so_that_they_fit_one_response()
+    public void Peers_are_asked_for_runs_of_more_than_four_consecutive_heights_on_average()
     {
         for (int seed = 0; seed < 5; seed++)
         {
@@ -116,7 +116,7 @@ public sealed class RangeSyncSpeedTests
     }
 
     [Fact]
-    public void Heights_behind_those_waiting_for_busy_peers_are_found_without_a_full_scan_per_step()
+    public void Free_peer_is_asked_for_lower_heights_while_the_upper_ones_it_lacks_wait_for_a_busy_peer()
     {
         // The free peer lacks the upper heights, which wait for the busy peer. The lower heights must be found past them.
         Script script = new(1, 1_000);
@@ -158,7 +158,7 @@ public sealed class RangeSyncSpeedTests
     }
 
     [Fact]
-    public void Peer_that_never_connects_does_not_keep_the_cursor_from_one_that_failed_earlier()
+    public void Cursor_is_retried_on_a_peer_that_failed_earlier_when_the_other_peer_never_connects()
     {
         Script script = new Script(1, 3).Peers(8, "late");
         for (int i = 0; i < 6; i++)

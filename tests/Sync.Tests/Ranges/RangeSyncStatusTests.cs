@@ -6,7 +6,7 @@ namespace OpSync.Sync.Tests.Ranges;
 public sealed class RangeSyncStatusTests
 {
     [Fact]
-    public void Time_remaining_is_accurate_within_ten_percent_after_a_tenth_at_a_steady_rate()
+    public void Time_remaining_at_a_steady_rate_is_within_10_percent_once_a_tenth_of_the_range_is_stored()
     {
         for (int seed = 0; seed < 5; seed++)
         {
@@ -86,14 +86,14 @@ public sealed class RangeSyncStatusTests
     }
 
     [Fact]
-    public void Complete_range_has_no_time_left()
+    public void Complete_range_reports_zero_time_remaining()
     {
         Script script = new Script(10, 10).Peers("a").Good(10).Ack(10);
         Assert.Equal(new TimeLeft(TimeSpan.Zero, TimeSpan.Zero, ""), script.Status.TimeLeft);
     }
 
     [Fact]
-    public void Rate_meter_reports_a_large_spread()
+    public void Rate_meter_reports_a_large_spread_for_bursty_input_and_decays_to_zero_when_idle()
     {
         RateMeter meter = default;
         for (int second = 0; second < 60; second++) meter.Add(TimeSpan.FromSeconds(second), second % 10 == 0 ? 1_000 : 0, 0);
@@ -106,7 +106,7 @@ public sealed class RangeSyncStatusTests
     }
 
     [Fact]
-    public void Shares_list_at_most_sixteen_peers_in_descending_order_of_bytes()
+    public void Status_lists_at_most_16_contributing_peers_in_descending_order_of_bytes()
     {
         Script script = new Script(1, 400).Peers(20, [.. Enumerable.Range(0, 20).Select(i => $"p{i}")]);
         ulong cursor = 400;
@@ -155,7 +155,7 @@ public sealed class RangeSyncStatusTests
     }
 
     [Fact]
-    public void Mismatch_reports_the_height_and_both_hashes()
+    public void Hash_mismatch_stall_message_names_the_peer_and_both_hashes()
     {
         Script script = new Script(10, 11).Peers("lying").Good(11).Good(10, fork: 1);
         Assert.Equal(StallReason.HashMismatch, script.Status.Stall);

@@ -60,7 +60,7 @@ public sealed class RangeSyncStoringTests
     }
 
     [Fact]
-    public void Conflict_is_reported_once_and_the_height_counts_as_stored_but_not_canonical()
+    public void Range_that_conflicts_with_the_store_completes_as_non_canonical_and_reports_one_conflict()
     {
         Script script = new Script(10, 12, TrustRank.Caller).Peers("a").Good(12).Good(11).Good(10);
         script.Step(new RangeEvent.Acknowledged(
@@ -74,7 +74,7 @@ public sealed class RangeSyncStoringTests
     }
 
     [Fact]
-    public void Stalled_store_is_reported_and_promotions_are_rarely_repeated_until_it_resumes()
+    public void Stalled_store_is_reported_and_promotion_retries_are_deferred_until_it_resumes()
     {
         Script script = new Script(10, 11).Peers("a").Step(new RangeEvent.StoreState("disk full: free 1 GB")).Good(11);
         Assert.Equal((StallReason.StoreStalled, "disk full: free 1 GB"), (script.Status.Stall, script.Status.StallText));
@@ -111,7 +111,7 @@ public sealed class RangeSyncStoringTests
     }
 
     [Fact]
-    public void Linked_but_unstored_bytes_block_even_the_cursor()
+    public void Even_the_cursor_is_not_requested_while_verified_but_unstored_blocks_fill_the_window()
     {
         RangeSyncOptions options = new() { WindowBytesMax = 1 << 20, SizeExpectedFirst = 300 << 10 };
         Script script = new Script(Script.Target(1, 100), options).Peers("a");
@@ -151,7 +151,7 @@ public sealed class RangeSyncStoringTests
     }
 
     [Fact]
-    public void Stored_spans_are_merged_disjoint_ascending_and_complete()
+    public void Acknowledged_blocks_are_reported_as_contiguous_runs_in_ascending_order()
     {
         Script script = new Script(10, 15).Peers("a");
         for (ulong number = 15; number >= 10; number--) script.Good(number);
@@ -211,7 +211,7 @@ public sealed class RangeSyncStoringTests
     }
 
     [Fact]
-    public void Out_of_order_runs_from_the_owning_range_advance_a_waiting_range()
+    public void Range_with_withheld_heights_completes_from_runs_that_another_range_stores_in_any_order()
     {
         Script script = new(10, 100);
         script.Step(new RangeEvent.Withheld([new BlockRange(10, 100)])).Peers("a");
@@ -226,7 +226,7 @@ public sealed class RangeSyncStoringTests
     }
 
     [Fact]
-    public void Stored_run_that_spans_the_lower_link_is_not_assumed_to_attach()
+    public void Stored_run_that_extends_below_a_range_with_a_lower_link_does_not_complete_the_range()
     {
         RangeTarget target = Script.Target(10, 20) with { LowerLink = new BlockId(9, TestChain.Hash(9, 3)) };
         Script script = new(target, null, TestChain.Island(5, 20));

@@ -13,7 +13,7 @@ public class RetryPoolTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void Item_received_late_is_not_reported_unavailable_when_its_source_leaves(bool came)
+    public void Item_is_reported_unavailable_when_its_last_untried_source_leaves_unless_it_has_arrived(bool came)
     {
         StateFetchOptions options = new() { LackingRoundsMax = 1 };
         StateSources sources = new(options, new PeerTable(8, seed: 1));
@@ -28,7 +28,7 @@ public class RetryPoolTests
     }
 
     [Fact]
-    public void Item_is_retried_once_on_an_untried_source()
+    public void Item_added_twice_is_handed_out_once_and_only_to_a_source_not_yet_tried()
     {
         StateSources sources = new(new StateFetchOptions(), new PeerTable(8, seed: 1));
         Set(sources, A, B);

@@ -108,7 +108,7 @@ public class StateFetcherTests
     }
 
     [Fact]
-    public void Unresponsive_source_does_not_mark_an_item_as_missing()
+    public void Download_keeps_waiting_while_one_source_lacks_an_item_and_another_is_unresponsive()
     {
         FetchWorld world = new(5, new TestState(5, 50, 5), null, "empty", "silent");
         TimeSpan end = world.Now + TimeSpan.FromMinutes(10);
@@ -180,7 +180,7 @@ public class StateFetcherTests
     }
 
     [Fact]
-    public void Timeout_adapts_to_the_response_times_of_a_source()
+    public void Slow_source_times_out_at_most_twice_even_with_a_minimum_timeout_of_1_ms()
     {
         TestState state = new(8, 3_000, 0);
         StateFetchOptions options = new() { TimeLimitMin = TimeSpan.FromMilliseconds(1) };
@@ -190,7 +190,7 @@ public class StateFetcherTests
     }
 
     [Fact]
-    public void Root_that_is_not_a_state_root_is_reported_without_blaming_a_source()
+    public void Root_hash_of_data_that_is_not_a_trie_node_ends_the_download_as_malformed()
     {
         byte[] text = [.. Enumerable.Repeat((byte)'x', 100)];
         Hash32 hash = Keccak256.Hash(text);

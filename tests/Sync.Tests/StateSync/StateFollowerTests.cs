@@ -13,7 +13,7 @@ public sealed class StateFollowerTests
     [InlineData(300, new ulong[] { 256, 128 })]
     [InlineData(1_152, new ulong[] { 1_152, 1_024, 896, 768 })]
     [InlineData(1_279, new ulong[] { 1_152, 1_024, 896, 768 })]
-    public void Services_with_similar_safe_heads_select_the_same_states(ulong safe, ulong[] heights) =>
+    public void State_heights_are_the_last_four_multiples_of_128_at_or_below_the_safe_head(ulong safe, ulong[] heights) =>
         Assert.Equal(heights, StateFollower.Heights(safe));
 
     [Theory]
@@ -54,7 +54,7 @@ public sealed class StateFollowerTests
     [InlineData(2)]
     [InlineData(3)]
     [InlineData(4)]
-    public void Chained_services_keep_up(int seed)
+    public void Three_instances_that_download_state_from_one_another_in_series_keep_a_bounded_lag(int seed)
     {
         const ulong step = 8;
         const int stepsMax = (int)(2 * StateFollower.Interval / step);

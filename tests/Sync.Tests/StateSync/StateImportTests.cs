@@ -64,7 +64,7 @@ public class StateImportTests
     }
 
     [Fact]
-    public void Code_of_each_contract_is_stored_under_its_own_kind_of_key()
+    public void Contract_code_is_stored_under_the_code_key_derived_from_its_hash()
     {
         var (_, store, _) = DevnetState.Import(DevnetState.Dump, Root);
         byte[][] codes =

@@ -136,7 +136,8 @@ public class TrieSyncTests
     [InlineData("huge contract", 3, 0, 30_000)]
     [InlineData("wide level", 20_000, 0, 0)]
     [InlineData("many contracts", 2_000, 60, 0)]
-    public void Memory_stays_within_its_bound_for_any_trie_shape(string shape, int accounts, int slotsMax, int hugeSlots)
+    public void Memory_stays_bounded_for_a_huge_contract_a_wide_trie_and_many_contracts(
+        string shape, int accounts, int slotsMax, int hugeSlots)
     {
         const long BytesMax = 1 << 20, Way = 256 << 10, Codes = 64 << 10;
         TestState state = new(6, accounts, slotsMax, hugeSlots);

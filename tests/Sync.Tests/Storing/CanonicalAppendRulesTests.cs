@@ -20,7 +20,7 @@ public sealed class CanonicalAppendRulesTests
     [InlineData('a', Caller, null, None, true)]
     [InlineData('a', Doubted, null, None, false)]   // a child of a doubted block is doubted
     [InlineData('a', None, null, None, false)]   // so is a child of a rejected block
-    public void Block_becomes_canonical_only_if_it_links_to_its_neighbors(
+    public void Appended_block_is_doubted_if_a_canonical_neighbor_conflicts_or_its_parent_is_distrusted(
         char? below, TrustRank belowRank, char? parentOfAbove, TrustRank aboveRank, bool fits)
     {
         CanonicalRow? lower = Row(below, 'z', belowRank);
@@ -49,7 +49,7 @@ public sealed class CanonicalAppendRulesTests
     [InlineData('x', None, Caller, true, true, Caller, null, 'x')]
     [InlineData('x', Caller, Signed, false, true, Doubted, 'b', 'x')]
     [InlineData('x', Doubted, Safe, false, false, Doubted, 'x', null)]
-    public void Canonical_block_is_replaced_only_by_a_block_of_a_higher_rank(
+    public void Append_at_an_occupied_height_may_raise_the_rank_but_never_replaces_a_canonical_block(
         char stands, TrustRank has, TrustRank asked, bool fits, bool changes, TrustRank rank, char? conflict, char? replaced) =>
         Assert.Equal(
             new Placement(changes, rank, HashOrNull(conflict), HashOrNull(replaced)),

@@ -7,7 +7,7 @@ public sealed class DiskForecastTests
     private readonly DiskForecast _forecast = new();
 
     [Fact]
-    public void Chains_on_one_disk_fill_it_together()
+    public void Time_until_a_disk_is_full_uses_the_combined_growth_of_all_chains_on_it()
     {
         Assert.Equal(100, _forecast.Update(1, "/", 1_000, 10, null));
         Assert.Equal(20, _forecast.Update(2, "/", 1_000, 40, null));

@@ -18,7 +18,8 @@ public sealed class NodeRetentionHoldTests
     [InlineData(NodeState.Refusing, 4 * Day, false)]
     [InlineData(NodeState.Stopped, 4 * Day, false)]
     [InlineData(NodeState.Paused, 4 * Day, false)]
-    public void Unavailable_node_prevents_pruning_for_three_days(NodeState state, ulong behind, bool holds) =>
+    public void Unavailable_node_prevents_pruning_only_while_at_most_three_days_behind(
+        NodeState state, ulong behind, bool holds) =>
         Assert.Equal(holds, NodeRetentionHold.Holds(Chain, new BlockRange(1, Last), Last - behind, state));
 
     [Fact]

@@ -41,7 +41,8 @@ public sealed class RetentionPolicyTests
     [InlineData("10GB", Head - 499_999, Head - 499_999)]   // the store reports where the last 10 GB begin
     [InlineData("10GB", Head - RetentionPolicy.NewestKept, Head - 9)]
     [InlineData("1TB", 0)]
-    public void Oldest_blocks_beyond_the_retention_limit_are_pruned(string text, ulong end, ulong cut = 0)
+    public void Pruning_boundary_follows_the_block_or_byte_limit_but_keeps_a_minimum_of_recent_blocks(
+        string text, ulong end, ulong cut = 0)
     {
         Assert.True(RetentionPolicy.TryParse(text, out RetentionPolicy rule));
         ulong found = rule.FindEnd(Chain, cut, first: 100_000, Head, needed: null);

@@ -17,7 +17,7 @@ public class LookupTests
     [Theory]
     [InlineData(0)]
     [InlineData(20)]
-    public void Lookup_ends_at_the_closest_responsive_nodes(int silentPercent)
+    public void Lookup_reaches_at_least_three_quarters_of_the_closest_responsive_nodes(int silentPercent)
     {
         Random random = Seeds.Create(silentPercent);
         HashSet<Hash32> silent = [.. Nodes.Skip(3).Where(_ => random.Next(100) < silentPercent).Select(static n => n.Key.Id)];

@@ -71,7 +71,7 @@ public class NodeTableTests
     }
 
     [Fact]
-    public void Verified_node_may_miss_one_request()
+    public void Verified_node_is_kept_after_one_failed_request_and_removed_after_the_second()
     {
         NodeTable table = new(Self, Recheck);
         NodeRecord record = Record(1, "10.0.0.1");
@@ -102,7 +102,7 @@ public class NodeTableTests
     }
 
     [Fact]
-    public void Closest_nodes_match_an_exhaustive_search()
+    public void Closest_returns_the_target_node_first_and_all_nodes_for_a_large_count()
     {
         NodeTable table = new(Self, Recheck);
         NodeRecord[] records = [.. Enumerable.Range(0, 20).Select(static n => Record(n, $"20.{n}.0.1"))];

@@ -99,7 +99,7 @@ public class PacketTests
     }
 
     [Fact]
-    public void Keys_and_proof_of_the_primitives_are_reproduced()
+    public void Key_derivation_and_id_signature_match_the_discv5_test_vectors()
     {
         const string secret = "fb757dc581730490a1d7a00deea65e9b1936924caaea8f44d476014856b68736";
         byte[] challenge = Convert.FromHexString(ChallengeHead + "0000000000000000");
@@ -153,7 +153,7 @@ public class PacketTests
     }
 
     [Fact]
-    public void Packet_for_another_network_or_node_is_rejected()
+    public void Packet_with_another_protocol_id_or_destination_node_is_rejected()
     {
         using AesCtr mask = Packet.CreateMask(B), other = Packet.CreateMask(A);
         Assert.False(Packet.TryRead(Convert.FromHexString(Ping), mask, "basev0"u8, out _));

@@ -30,7 +30,7 @@ public sealed class BatchedChainTests
 
     [Theory]
     [MemberData(nameof(Names))]
-    public async Task Heads_with_a_known_source_fault_stay_canonical_and_recover(string name)
+    public async Task Heads_stay_canonical_and_recover_in_each_listed_trusted_source_fault_scenario(string name)
     {
         string faults = await new BatchedChainSimulation(Cases[name]).RunAsync();
         Assert.True(faults.Length == 0, faults);

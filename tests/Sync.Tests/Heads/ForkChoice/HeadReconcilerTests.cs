@@ -61,7 +61,7 @@ public sealed class HeadReconcilerTests
     }
 
     [Fact]
-    public async Task Removed_source_no_longer_rejects_blocks()
+    public async Task Signed_tip_becomes_the_head_again_once_the_conflicting_trusted_source_is_removed()
     {
         L2BlockRef tip = Grow(_chain.Genesis, 100);
         HeadReconciler look = Make(TimeOf(tip));
@@ -103,7 +103,7 @@ public sealed class HeadReconcilerTests
     /// Once the sources switch branches, it is unknown whether they still have a block that they reported on the old one.
     /// </summary>
     [Fact]
-    public async Task Recorded_source_blocks_are_all_on_the_current_branch_of_the_sources()
+    public async Task Block_reported_by_a_trusted_source_is_forgotten_when_the_source_switches_branch()
     {
         L2BlockRef tip = Grow(_chain.Genesis, 100);
         HeadReconciler look = Make(TimeOf(tip));
@@ -120,7 +120,7 @@ public sealed class HeadReconcilerTests
 
     /// <summary>A node may need blocks below the followed range, and no range sync makes a rejected block canonical.</summary>
     [Fact]
-    public async Task Previously_rejected_block_is_restored_even_below_the_followed_range()
+    public async Task Non_canonical_ancestor_of_the_tip_is_restored_even_below_the_lowest_followed_height()
     {
         L2BlockRef tip = Grow(_chain.Genesis, 100);
         HeadReconciler look = Make(TimeOf(tip));
@@ -153,7 +153,7 @@ public sealed class HeadReconcilerTests
 
     /// <summary>In the common case, a new block costs one read, and so does an idle tick.</summary>
     [Fact]
-    public async Task Next_block_costs_one_read()
+    public async Task Next_signed_block_and_an_idle_tick_each_cost_one_store_call()
     {
         L2BlockRef tip = Grow(_chain.Genesis, 100);
         HeadReconciler look = Make(TimeOf(tip));
@@ -188,7 +188,7 @@ public sealed class HeadReconcilerTests
 
     /// <summary>Peers serve the current chain. Requesting a replaced block would get them penalized wrongly.</summary>
     [Fact]
-    public async Task Range_whose_top_was_reorged_out_is_replaced_by_one_on_the_new_branch()
+    public async Task Backfill_whose_highest_block_was_reorged_out_is_replaced_by_one_on_the_new_branch()
     {
         L2BlockRef shared = Grow(_chain.Genesis, 100);
         HeadReconciler look = Make(TimeOf(shared), fetch: static _ => null);
@@ -227,7 +227,7 @@ public sealed class HeadReconcilerTests
     /// The sources are on their own branch, no common ancestor is known, and clients reject the sequencer's branch.
     /// </summary>
     [Fact]
-    public async Task Invalid_block_never_becomes_canonical_regardless_of_the_sources()
+    public async Task Block_rejected_by_two_clients_stays_non_canonical_while_the_source_is_on_another_branch()
     {
         L2BlockRef tip = Grow(_chain.Genesis, 100), source = _tree.Ancestor(tip, 20);
         for (int i = 0; i < 60; i++) source = _tree.Extend(source.Id);
@@ -272,7 +272,7 @@ public sealed class HeadReconcilerTests
     /// Another process has taken over the chain and made blocks non-canonical for a reason unknown to this one.
     /// </summary>
     [Fact]
-    public async Task Process_that_lost_ownership_of_the_chain_reverts_nothing()
+    public async Task Reconciler_that_cannot_persist_its_state_throws_and_restores_no_non_canonical_block()
     {
         L2BlockRef tip = Grow(_chain.Genesis, 100);
         HeadReconciler look = Make(TimeOf(tip));

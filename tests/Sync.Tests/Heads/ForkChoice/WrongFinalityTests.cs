@@ -45,7 +45,7 @@ public sealed class WrongFinalityTests
     [InlineData("resync")]
     [InlineData("signature")]
     [InlineData("override")]
-    public async Task Source_upgraded_after_a_missed_hardfork_finalizes_nothing_until(string remedy)
+    public async Task Source_that_missed_a_hardfork_finalizes_past_it_only_after_resync_signature_or_override(string remedy)
     {
         Start("a");
         await RunAsync(200, () => [Heads(_dead) with { TrustedBefore = _chain.TimestampOf(ForkAt) }]);
@@ -72,7 +72,7 @@ public sealed class WrongFinalityTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Plain_op_node_finalizes_nothing_while_the_supernode_is_down_and_configured(bool isRestarted)
+    public async Task Branch_of_a_plain_op_node_is_not_finalized_while_a_configured_supernode_is_down(bool isRestarted)
     {
         Start("plain", "supernode");
         await RunAsync(80, () => [Heads(_dead), Heads(_canonical) with { IsSupernode = true }]);
@@ -86,7 +86,7 @@ public sealed class WrongFinalityTests
     }
 
     [Fact]
-    public async Task Tie_with_one_side_down_after_a_restart_stays_undecided_for_an_hour()
+    public async Task Tie_between_two_sources_holds_finality_across_restarts_until_the_missing_vote_expires()
     {
         Start("a", "b");
         await RunAsync(200, () => [Heads(_canonical), Heads(_dead)]);
@@ -103,7 +103,7 @@ public sealed class WrongFinalityTests
     }
 
     [Fact]
-    public async Task Sequencer_with_our_clock_ahead_for_hours_still_prevents_finality_of_another_branch()
+    public async Task Signed_blocks_prevent_finality_of_another_branch_after_hours_of_45_s_clock_skew()
     {
         (_hasGossip, _forkAt) = (true, 5_700);
         Start("a");
