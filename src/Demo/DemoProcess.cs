@@ -29,6 +29,9 @@ public sealed class DemoProcess : IDisposable
         };
         string[] inherited = [.. start.Environment.Keys.Where(static k => k.StartsWith("OPSYNC_", StringComparison.Ordinal))];
         foreach (string name in inherited) start.Environment.Remove(name);
+
+        // A killed process would leave its diagnostic sockets in the temporary directory.
+        start.Environment["DOTNET_EnableDiagnostics"] = "0";
         return new DemoProcess(Process.Start(start)!);
     }
 

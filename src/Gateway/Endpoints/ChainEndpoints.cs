@@ -47,7 +47,7 @@ internal static class ChainEndpoints
         if (count < 1) return Problem.Bad("bad-limit", "limit must be a whole number, 1 or more.");
         if (cursor is not null && first == 0)
             return Problem.Bad(
-                "bad-cursor", $"Invalid cursor '{CallerText.Short(cursor)}'. Expected the 'next' value of the previous page.");
+                "bad-cursor", $"cursor must be the 'next' value of the previous page, not '{CallerText.Short(cursor)}'.");
         GatewayChain[] shown = [.. all.Skip(first).Take(count)];
         return TypedResults.Ok(
             new PageJson<ChainJson>(await views.ListAsync(shown), first + shown.Length < all.Length ? shown[^1].Name : null));

@@ -26,7 +26,7 @@ internal static class Paging
         if (count is < 1 or > LimitMax) return Problem.Bad("bad-limit", $"limit must be {LimitAllowed}.");
         if (cursor is not null && !isKey(cursor))
             return Problem.Bad(
-                "bad-cursor", $"Invalid cursor '{CallerText.Short(cursor)}'. Expected the 'next' value of the previous page.");
+                "bad-cursor", $"cursor must be the 'next' value of the previous page, not '{CallerText.Short(cursor)}'.");
         List<(string Key, T Item)> rest =
         [
             .. all.Select(i => (key(i), i)).Where(p => cursor is null || string.CompareOrdinal(p.Item1, cursor) < 0)

@@ -1,3 +1,5 @@
+using OpSync.Codec.Primitives;
+
 namespace OpSync.Sync.Peers;
 
 /// <summary>Tracks a peer's cooldown and ban for misbehavior, and any block by an operator.</summary>
@@ -59,9 +61,7 @@ internal sealed class PeerBans(PeerPolicyOptions options)
         if (!isBanned || options.Configured || IsProtected) return wasCoolingDown ? PeerSanction.None : PeerSanction.CooledDown;
 
         if (_sinceBan > PeerPolicyOptions.BanHistoryRetention) Bans = 0;
-        double factor = Math.Pow(2, Math.Min(Bans, 30));
-        TimeSpan ban = PeerPolicyOptions.BanFirst * factor;
-        _banLeft = ban < PeerPolicyOptions.BanMax ? ban : PeerPolicyOptions.BanMax;
+        _banLeft = new Backoff(PeerPolicyOptions.BanFirst, PeerPolicyOptions.BanMax).After(Bans);
         _sinceBan = TimeSpan.Zero;
         Bans++;
         return PeerSanction.Banned;

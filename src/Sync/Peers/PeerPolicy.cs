@@ -385,10 +385,8 @@ public sealed class PeerPolicy
     private PeerSanction OnTimeout(TimeSpan now)
     {
         if (_cooldownUntil > now) return PeerSanction.None;
-        double factor = Math.Pow(2, Math.Min(_timeoutsInRow++, 30));
-        TimeSpan cooldown = PeerPolicyOptions.TimeoutCooldownFirst * factor;
-        _cooldownUntil =
-            now + (cooldown < PeerPolicyOptions.TimeoutCooldownMax ? cooldown : PeerPolicyOptions.TimeoutCooldownMax);
+        Backoff cooldown = new(PeerPolicyOptions.TimeoutCooldownFirst, PeerPolicyOptions.TimeoutCooldownMax);
+        _cooldownUntil = now + cooldown.After(_timeoutsInRow++);
         return PeerSanction.CooledDown;
     }
 
