@@ -1,3 +1,4 @@
+using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using OpSync.Contracts.Heads;
 using OpSync.Contracts.Nodes;
@@ -14,7 +15,7 @@ namespace OpSync.Silo.Hosting;
 /// </summary>
 internal sealed class ChainWakeUpService(
     SiloSettings settings, ChainRegistry chains, IGrainFactory grains,
-    ClusterPeerIds own, TimeProvider time, ILogger<ChainWakeUpService> log)
+    ClusterPeerIds own, TimeProvider time, IHostApplicationLifetime lifetime, ILogger<ChainWakeUpService> log)
 {
     /// <summary>
     /// Maximum attempts per chain. A few suffice: an active chain reviews its ranges every few seconds, and an inactive one is
@@ -23,6 +24,9 @@ internal sealed class ChainWakeUpService(
     private const int AttemptsMax = 5;
 
     private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(2);
+
+    /// <summary>A short command may stop the silo before all grains are awake. The calls then fail, which is no fault.</summary>
+    private bool IsStopping => lifetime.ApplicationStopping.IsCancellationRequested;
 
     /// <summary>Registers this silo with a chain and records the peer IDs of the other silos.</summary>
     public async Task JoinAsync(ulong chain) =>
@@ -45,7 +49,7 @@ internal sealed class ChainWakeUpService(
         }
         catch (Exception e)
         {
-            Log.DeliveryFailed(log, nameof(INodeGrain), 1, e);
+            if (!IsStopping) Log.DeliveryFailed(log, nameof(INodeGrain), 1, e);
         }
     }
 
@@ -65,6 +69,7 @@ internal sealed class ChainWakeUpService(
             }
             catch (Exception e)
             {
+                if (IsStopping) return;
                 Log.DeliveryFailed(log, nameof(IChainGrain), attempt, e);
             }
 

@@ -14,6 +14,7 @@ using Xunit;
 namespace OpSync.EndToEnd.Monitoring;
 
 /// <summary>Metrics and traces over OTLP, with a working and a failing collector.</summary>
+[Collection("In-process servers")]   // meters are process-wide, so these servers must not overlap
 public sealed class OtlpTests(SharedChains chains)
 {
     [Long]

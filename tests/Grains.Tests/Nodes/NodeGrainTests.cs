@@ -144,6 +144,7 @@ public sealed class NodeGrainTests
 
         // A recent report still counts, so simulate the outage by a restart, which keeps the heads and loses the reports.
         await world.Silos.DeactivateAsync(heads);
+        await heads.OfferSource(new GatewaySourceConfig("http://127.0.0.1:1", SourceKind.OpNode, []));
         await heads.ReportSourceHeads(new SourceUpdate(null, null, null, null));
         await using ScriptedEngine engine = new(TestChain.Right.Spec);
         await FeedAsync(world, engine, "http");
