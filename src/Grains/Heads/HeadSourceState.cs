@@ -66,7 +66,7 @@ internal sealed class HeadSourceState(FollowOptions options, SourceQuorum quorum
         {
             IsSupernode = update.Kind == SourceKind.Supernode,
             TrustedBefore = update.TrustedBefore,
-            HasUnknownHardfork = update is { HardforkMismatch: not null, TrustedBefore: null },
+            HasUnknownBlockTime = update is { HardforkMismatch: not null, TrustedBefore: null } or { Kind: SourceKind.Execution },
         };
         quorum.OnResponse(key, heads, steady.Now);
     }

@@ -15,8 +15,11 @@ public sealed record SourceHeads(
     /// <summary>The Unix time from which its hardfork schedule differs from ours; null if it does not.</summary>
     public ulong? TrustedBefore { get; init; }
 
-    /// <summary>True if it schedules a hardfork that OpSync does not know, which may change the block time.</summary>
-    public bool HasUnknownHardfork { get; init; }
+    /// <summary>
+    /// True if its timestamps cannot be checked: it schedules a hardfork that OpSync does not know, or it is an execution client,
+    /// which may run a development chain with irregular block times. Its chain ID is checked in either case.
+    /// </summary>
+    public bool HasUnknownBlockTime { get; init; }
 
     public IEnumerable<L2BlockRef> Blocks => new[] { Unsafe, Safe, Finalized, At }.OfType<L2BlockRef>();
 }

@@ -44,7 +44,7 @@ internal sealed class SourceHistory(string name, Instant start)
     {
         IsPolled = true;
         if (heads is null) return false;
-        _isWrongChain = !heads.HasUnknownHardfork
+        _isWrongChain = !heads.HasUnknownBlockTime
             && heads.Blocks.Any(b => b.Timestamp != 0 && b.Timestamp != chain.TimestampOf(b.Id.Number));
         if (_isWrongChain)
         {
