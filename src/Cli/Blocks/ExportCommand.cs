@@ -26,7 +26,7 @@ internal static class ExportCommand
         Option<ulong> last = CommonOptions.Height("--last", "Last block, inclusive");
         Option<string> format = new("--format")
         {
-            Description = "File format: opsync (for 'opsync import') or rlp (also for geth and op-reth)",
+            Description = "File format: opsync (for 'opsync import') or rlp (also for 'geth import')",
             HelpName = "FORMAT",
             DefaultValueFactory = static _ => Own,
         };

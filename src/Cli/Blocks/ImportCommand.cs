@@ -23,7 +23,7 @@ internal static class ImportCommand
             "Trusted block in the file; if omitted, the file must link to a stored trusted block");
         Argument<string> file = new("FILE")
         {
-            Description = "File exported by 'opsync export', geth or op-reth; plain or gzip; - for stdin",
+            Description = "File exported by 'opsync export' or 'geth export'; plain or gzip; - for stdin",
         };
         Command command = new("import", "Verify a whole block file, then store its blocks.")
         {

@@ -47,7 +47,7 @@ const fleet = now => [
 ];
 
 const outage = now => incident(now, {
-  node: 'reth-2', text: 'It does not answer: connection refused.', advice: 'Start it, or correct its address.', began: 34_200,
+  node: 'reth-2', text: 'Node is unreachable: connection refused.', advice: 'Start it, or correct its address.', began: 34_200,
     ended: 32_400,
 });
 

@@ -35,7 +35,7 @@ function answer(scene, path, query) {
   const detail = kind === 'chains' ? scene.chains.find(isNamed) : null;
   switch (kind) {
     case 'status': return {
-      version: '0.1.0', now: new Date(scene.now).toISOString(), uptimeSeconds: scene.uptime, anonymous: scene.anonymous,
+      version: '0.2.0', now: new Date(scene.now).toISOString(), uptimeSeconds: scene.uptime, anonymous: scene.anonymous,
       chains: scene.chains.map(c => c.chain), verdict: scene.verdict,
     };
     case 'incidents': return list(scene.incidents);
