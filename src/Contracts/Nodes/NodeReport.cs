@@ -141,7 +141,7 @@ public sealed record NodeReport
     [Id(20), JsonIgnore] public bool IsStuck { get; init; }
 
     /// <summary>
-    /// The latest failover from another driver to OpSync; null if there was none since this silo took the node.
+    /// The latest failover from another driver to OpSync; null if there was none. A restart keeps it only until its failback.
     /// </summary>
     [Id(32), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] public FailoverReport? Failover { get; init; }
 
@@ -155,7 +155,7 @@ public sealed record NodeReport
 [GenerateSerializer, Immutable, Alias("opsync.failover-report")]
 public sealed record FailoverReport
 {
-    /// <summary>Number of failovers since this silo took the node, including this one.</summary>
+    /// <summary>Number of failovers, including this one. A restart after a failback resets it.</summary>
     [Id(0), JsonRequired] public int Count { get; init; }
 
     /// <summary>When OpSync took over.</summary>

@@ -25,4 +25,7 @@ internal sealed record ChainSnapshot(ChainSpec Spec)
     public IReadOnlyList<StateReport> States { get; init; } = [];
 
     public IReadOnlyList<NodeReport> Nodes { get; init; } = [];
+
+    /// <summary>False if any of the chain's grains did not respond. Nodes are not considered.</summary>
+    public bool IsComplete { get; init; } = true;
 }

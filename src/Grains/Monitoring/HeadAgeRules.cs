@@ -8,7 +8,7 @@ namespace OpSync.Grains.Monitoring;
 /// Warns when the safe or finalized head falls far behind. Blocks whose batches do not reach L1 within the sequencing window are
 /// reorged out.
 /// </summary>
-internal static class HeadAgeRules
+internal sealed class HeadAgeRules
 {
     /// <summary>Fractions of the sequencing window: 4.8 h and 9 h of the usual 12 h.</summary>
     private const double WarningShare = 0.4, CriticalShare = 0.75;
@@ -18,10 +18,17 @@ internal static class HeadAgeRules
 
     private const double EthereumBlockSeconds = 12;
 
-    /// <summary>A head that advanced within this time may belong to a trusted source that is catching up.</summary>
-    private static readonly TimeSpan StalledAfter = TimeSpan.FromMinutes(10);
+    /// <summary>
+    /// A head that gains this fraction of the window, 10 minutes of 12 h, within the same time is catching up, as it does after
+    /// the first start of a trusted source. A slower one is stalled or has a backlog.
+    /// </summary>
+    private const double GainShare = 1.0 / 72;
 
-    public static IEnumerable<HealthFinding> Evaluate(ChainSnapshot snapshot, DateTimeOffset now)
+    /// <summary>For each head above the warning threshold: its age when it last gained, and when that was.</summary>
+    private readonly Dictionary<(ulong Chain, string Code), (double Age, TimeSpan At)> _gains = [];
+
+    /// <param name="clock">Monotonic time.</param>
+    public IEnumerable<HealthFinding> Evaluate(ChainSnapshot snapshot, TimeSpan clock)
     {
         if (snapshot.Heads is not { Unsafe: { } tip, Safe: { } safe } heads) return [];
 
@@ -29,25 +36,28 @@ internal static class HeadAgeRules
         bool isUnknown = heads.Dispute is not null || heads.Source?.Problem is not null;
         ChainSpec chain = snapshot.Spec;
         double window = chain.SequencingWindow * L1BlockSeconds(chain, safe.Block);
-        HealthFinding? found = Check(Conditions.SafeHeadStalled, "safe head", safe, "tip", tip)
-            ?? (heads.Finalized is { } finalized
-                ? Check(Conditions.FinalityStalled, "finalized head", finalized, "safe head", safe) : null);
-        return found is null ? [] : [found];
+        double gain = GainShare * window;
+        HealthFinding? safety = Check(Conditions.SafeHeadStalled, "safe head", safe, "tip", tip, !isUnknown);
+        HealthFinding? finality = heads.Finalized is not { } finalized ? null
+            : Check(Conditions.FinalityStalled, "finalized head", finalized, "safe head", safe, !isUnknown && safety is null);
+        return new[] { safety, finality }.OfType<HealthFinding>();
 
         // Measured between heads, not against the clock: a halted chain has its own incident.
-        HealthFinding? Check(Condition condition, string name, Head head, string referenceName, Head reference)
+        HealthFinding? Check(Condition condition, string name, Head head, string referenceName, Head reference, bool mayOpen)
         {
             double age = (chain.TimeOf(reference.Id.Number) - chain.TimeOf(head.Id.Number)).TotalSeconds;
-            return age <= WarningShare * window ? null : new HealthFinding(condition, string.Create(
+            bool wasOld = _gains.Remove((chain.ChainId, condition.Code), out (double Age, TimeSpan At) last);
+            if (age <= WarningShare * window) return null;
+            if (!wasOld || !mayOpen || age <= last.Age - gain) last = (age, clock);
+            _gains.Add((chain.ChainId, condition.Code), last);
+            return new HealthFinding(condition, string.Create(
                 CultureInfo.InvariantCulture,
                 $"The {name}, block {head.Id.Number:N0}, is {Format(age)} behind the {referenceName}. "
                     + $"The sequencing window is {Format(window)}."))
             {
                 IsUrgent = age > CriticalShare * window,
                 IsDelay = true,
-
-                // An endless grace period opens no incident, but keeps an open one from resolving.
-                GracePeriod = isUnknown || now - head.Since < StalledAfter ? TimeSpan.MaxValue : TimeSpan.Zero,
+                GracePeriod = (clock - last.At).TotalSeconds > gain ? TimeSpan.Zero : HealthFinding.KeepOpenOnly,
             };
         }
     }

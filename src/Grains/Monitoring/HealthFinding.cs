@@ -7,6 +7,9 @@ namespace OpSync.Grains.Monitoring;
 /// <param name="Text">Human-readable description of the problem and its cause.</param>
 internal sealed record HealthFinding(Condition Condition, string Text)
 {
+    /// <summary>An endless grace period: the finding opens no incident, but keeps an open one from resolving.</summary>
+    public static readonly TimeSpan KeepOpenOnly = TimeSpan.MaxValue;
+
     public string Code => Condition.Code;
 
     /// <summary>True if the condition's <see cref="Condition.CriticalWhen"/> applies.</summary>

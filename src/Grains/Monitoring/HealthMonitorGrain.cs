@@ -33,6 +33,8 @@ internal sealed class HealthMonitorGrain(
     private readonly HeartbeatSchedule _heartbeat = new();
     private readonly CertificateExpiryRules _certificates = new();
     private readonly ConfigReloadRules _configuration = new();
+    private readonly HeadAgeRules _headAges = new();
+    private readonly long _activatedAt = time.GetTimestamp();
     private IncidentTracker _tracker = null!;   // both set on activation, once the document is loaded
     private PairAlertDeduplicator _deduplicator = null!;
     private RollingRestartReport? _rollingRestart;            // identifies nodes that are restarted deliberately
@@ -66,7 +68,7 @@ internal sealed class HealthMonitorGrain(
                 .. _certificates.Evaluate(now, time.GetElapsedTime(0)),
                 .. _configuration.Evaluate(time.GetElapsedTime(0)), .. PairHealthRules.Evaluate(other),
             ],
-            now, time.GetElapsedTime(0));
+            now, time.GetElapsedTime(0), new MissingInputs(chains, fleet, time.GetElapsedTime(_activatedAt)).Affect);
         _health = _tracker.Summary with { Delay = CatchUpEstimator.Describe(chains, _tracker.Pending), Pair = other };
         _evaluatedAt = time.GetTimestamp();
         await NotifyAsync(update, wereOpen, other);
@@ -99,13 +101,13 @@ internal sealed class HealthMonitorGrain(
     {
         bool isLate = chain.Heads is not { State: FollowState.Live or FollowState.Off };
         NodeReport[] inService = [.. chain.Nodes.Where(n => _rollingRestart?.Restarts(n.Name) != true)];
-        return ChainHealthRules.Evaluate(chain, now).Concat(HeadAgeRules.Evaluate(chain, now))
+        return ChainHealthRules.Evaluate(chain, now).Concat(_headAges.Evaluate(chain, time.GetElapsedTime(0)))
             .Select(f => f with { ChainId = chain.Spec.ChainId })
             .Concat(chain.Nodes.Select(n => _rollingRestart?.Restarts(n.Name) == true
                 ? NodeHealthRules.InRollingRestart(n)
                 : NodeHealthRules.Evaluate(n, isLate, chain.Ranges))
                 .OfType<HealthFinding>())
-            .Concat(inService.SelectMany(n => NodeStabilityRules.Evaluate(n, now, isPaired)))
+            .Concat(inService.SelectMany(n => NodeStabilityRules.Evaluate(n, chain.Nodes, now, isPaired)))
             .Concat(NodeHealthRules.FindDuplicates(chain.Nodes))
             .Concat(SourceHealthRules.Evaluate(chain, now))
             .Concat(HardforkReadinessRules.Evaluate(chain.Spec, chain.Nodes, now))
@@ -140,8 +142,9 @@ internal sealed class HealthMonitorGrain(
         if (Epoch.IsLost) return;
         foreach (Incident incident in due) _events.LogIncident(incident);
         foreach (Incident incident in isNewSeverity[true].Where(i => !held.Contains(i.Id))) _events.LogSeverityChange(incident);
+        HashSet<long> withheld = [.. held, .. _tracker.Unconfirmed];
         IReadOnlySet<long> pending = notifier.Publish(
-            [.. Document.Incidents.Where(i => i.Ended is null ? !held.Contains(i.Id) : Document.Undelivered.Contains(i.Id))],
+            [.. Document.Incidents.Where(i => i.Ended is null ? !withheld.Contains(i.Id) : Document.Undelivered.Contains(i.Id))],
             _health);
         if (Document.Undelivered.All(pending.Contains)) return;
         Document.Undelivered = [.. Document.Undelivered.Where(pending.Contains)];
@@ -171,6 +174,8 @@ internal sealed class HealthMonitorGrain(
             Store = await store,
             States = await states ?? [],
             Nodes = nodes,
+            IsComplete = chain is not null && await heads is not null && await store is not null && await states is not null
+                && open.All(static r => r is not null),
             Ranges = [.. open.OfType<RangeReport>(), .. await GetEndedRangesAsync(id, chain?.EndedRangeIds ?? [])],
         };
     }

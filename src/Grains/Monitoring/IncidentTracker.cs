@@ -5,7 +5,7 @@ namespace OpSync.Grains.Monitoring;
 
 /// <summary>
 /// Turns findings into incidents. An incident opens once a finding has outlasted its grace period, and resolves once the finding
-/// has been absent for the resolve delay.
+/// has been absent for the resolve delay. An evaluation that lacks the inputs of a rule does not resolve its incident.
 /// </summary>
 /// <remarks>
 /// <code>
@@ -26,6 +26,9 @@ internal sealed class IncidentTracker(HealthMonitorDocument document)
     /// <summary>An incident stays critical this long, so that a value near the threshold does not notify repeatedly.</summary>
     private static readonly TimeSpan DowngradeDelay = TimeSpan.FromMinutes(10);
 
+    /// <summary>Findings this soon after a restart may come from the startup itself or from persisted state.</summary>
+    private static readonly TimeSpan StartupTime = TimeSpan.FromSeconds(30);
+
     private static readonly TimeSpan AgeMax = TimeSpan.FromDays(7);
 
     /// <summary>
@@ -35,12 +38,17 @@ internal sealed class IncidentTracker(HealthMonitorDocument document)
 
     private readonly Dictionary<IncidentKey, TrackedProblem> _problems = FindOpen(document);
     private TimeSpan _evaluatedAt;
+    private TimeSpan? _startedAt;
 
     /// <summary>Health status at the last evaluation.</summary>
     public HealthSummary Summary { get; private set; } = new();
 
     /// <summary>Findings of the last evaluation that are still within their grace period.</summary>
     public IReadOnlyList<HealthFinding> Pending { get; private set; } = [];
+
+    /// <summary>Ids of the incidents that were open before a restart and may have cleared in the meantime.</summary>
+    public IEnumerable<long> Unconfirmed =>
+        _problems.Values.Where(static t => t.IsUnconfirmed).Select(static t => t.Incident!.Id);
 
     /// <summary>
     /// Lists the open incidents and those resolved within the last week, newest first. An incident that the last evaluation did
@@ -58,10 +66,14 @@ internal sealed class IncidentTracker(HealthMonitorDocument document)
     /// <summary>Applies the findings of an evaluation.</summary>
     /// <param name="now">Wall-clock time, for display.</param>
     /// <param name="clock">Monotonic time, for measuring durations.</param>
+    /// <param name="isUnknown">Returns true if the evaluation lacked the inputs to check an incident.</param>
     /// <returns>The incidents that opened, changed severity or resolved as a result.</returns>
-    public List<Incident> Update(IEnumerable<HealthFinding> findings, DateTimeOffset now, TimeSpan clock)
+    public List<Incident> Update(
+        IEnumerable<HealthFinding> findings, DateTimeOffset now, TimeSpan clock, Func<Incident, bool>? isUnknown = null)
     {
+        TimeSpan previous = _evaluatedAt;
         _evaluatedAt = clock;
+        _startedAt ??= clock;
         List<Incident> changed = [];
         OrderedDictionary<IncidentKey, HealthFinding> seen = [];
         HashSet<string> lasting = [];
@@ -75,6 +87,7 @@ internal sealed class IncidentTracker(HealthMonitorDocument document)
             }
 
             (problem.SeenAt, problem.SeenLast) = (now, clock);
+            if (clock - _startedAt >= StartupTime) problem.IsUnconfirmed = false;
             if (problem.Incident is null && clock - problem.BeganAt >= finding.GracePeriod) lasting.Add(finding.Cause);
         }
 
@@ -97,8 +110,16 @@ internal sealed class IncidentTracker(HealthMonitorDocument document)
         }
 
         Pending = [.. seen.Where(s => _problems[s.Key].Incident is null).Select(static s => s.Value)];
+        List<Incident> present = [.. seen.Keys.Select(k => _problems[k].Incident).OfType<Incident>()];
         foreach ((IncidentKey key, TrackedProblem problem) in _problems.Where(t => !seen.ContainsKey(t.Key)).ToArray())
         {
+            if (problem.Incident is { } held && (problem.IsUnconfirmed || problem.SeenLast == previous)
+                && isUnknown?.Invoke(held) == true)
+            {
+                (problem.SeenAt, problem.SeenLast) = (now, clock);
+                if (!problem.IsUnconfirmed) present.Add(held);
+            }
+
             if (problem.SeenAt is null) (problem.SeenAt, problem.SeenLast) = (now, clock);   // opened before a restart
             if (problem.Incident is not null && clock - problem.SeenLast < ResolveDelay) continue;
             _problems.Remove(key);
@@ -108,7 +129,6 @@ internal sealed class IncidentTracker(HealthMonitorDocument document)
             changed.Add(problem.Incident);
         }
 
-        Incident[] present = [.. seen.Keys.Select(k => _problems[k].Incident).OfType<Incident>()];
         Summary = new HealthSummary
         {
             Count = Incidents.GroupByCause(present.Where(static i => i.Level > Severity.Notice)).Count(),
@@ -185,7 +205,7 @@ internal sealed class IncidentTracker(HealthMonitorDocument document)
     {
         Dictionary<IncidentKey, TrackedProblem> open = [];
         document.Incidents.RemoveAll(
-            i => i.Ended is null && !open.TryAdd(KeyOf(i), new TrackedProblem(i.Began) { Incident = i }));
+            i => i.Ended is null && !open.TryAdd(KeyOf(i), new TrackedProblem(i.Began) { Incident = i, IsUnconfirmed = true }));
         return open;
     }
 
@@ -207,6 +227,8 @@ internal sealed class IncidentTracker(HealthMonitorDocument document)
         public TimeSpan SeenLast { get; set; }
 
         public TimeSpan? CriticalAt { get; set; }
+
+        public bool IsUnconfirmed { get; set; }
 
         /// <summary>Null during the grace period.</summary>
         public Incident? Incident { get; set; }

@@ -14,19 +14,24 @@ internal static class NodeStabilityRules
     private static readonly TimeSpan FailoverShownMin = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// In an HA pair, an unidentified driver may be the other instance. That one returns on standby, so no failback follows.
+    /// In an HA pair, the driver that stopped may be the other instance, even if an op-node runs on the client's host. That
+    /// instance returns on standby, so no failback follows.
     /// </summary>
     private static readonly TimeSpan PairFailoverShownMax = TimeSpan.FromMinutes(10);
 
-    public static IEnumerable<HealthFinding> Evaluate(NodeReport node, DateTimeOffset now, bool isPaired)
+    /// <param name="fleet">All nodes of the chain.</param>
+    public static IEnumerable<HealthFinding> Evaluate(
+        NodeReport node, IReadOnlyList<NodeReport> fleet, DateTimeOffset now, bool isPaired)
     {
-        if (node.Failover is { } failover && (failover.FailbackAt is null || now - failover.At < FailoverShownMin)
-            && !(isPaired && failover.Driver is null && now - failover.At > PairFailoverShownMax))
+        if (node.Failover is { } failover && (failover.FailbackAt is null || now - failover.At < FailoverShownMin))
         {
-            string driver = failover.Driver is { } name ? $"The op-node '{name}'"
-                : isPaired ? "The client's op-node or the other OpSync instance" : "The client's op-node";
-            yield return Finding(Conditions.NodeFailover, string.Create(
+            string driver = (failover.Driver is { } name ? $"The op-node '{name}'" : "The client's op-node")
+                + (isPaired ? " or the other OpSync instance" : "");
+            HealthFinding found = Finding(Conditions.NodeFailover, string.Create(
                 CultureInfo.InvariantCulture, $"{driver} stopped driving it at block {failover.Block:N0}. OpSync took over."));
+            if (!isPaired || now - failover.At <= PairFailoverShownMax) yield return found;
+            else if (fleet.Any(n => n.Name == failover.Driver && n.State == NodeState.Unreachable))
+                yield return found with { GracePeriod = HealthFinding.KeepOpenOnly };
         }
 
         if (node.RecentRestarts >= CrashLoopRestartsMin)

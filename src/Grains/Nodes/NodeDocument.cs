@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text.Json.Serialization;
 using OpSync.Codec.Primitives;
 using OpSync.Grains.Documents;
+using OpSync.Sync.Nodes;
 
 namespace OpSync.Grains.Nodes;
 
@@ -128,6 +129,9 @@ internal sealed record NodeDocument : IDocument
     /// True if the node had no other driver at the time of writing, which shortens the standby period on the next start.
     /// </summary>
     public bool IsAlone { get; set; }
+
+    /// <summary>The latest failover, until its failback. A restart must not resolve its incident.</summary>
+    public Failover? OpenFailover { get; set; }
 
     /// <summary>True if the node is driven by an op-supernode, which must be its only driver.</summary>
     public bool HasSupernode { get; set; }

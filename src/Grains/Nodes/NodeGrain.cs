@@ -107,6 +107,7 @@ internal sealed partial class NodeGrain(
                 KeptAt = setup.Head,
                 Head = isSameNode ? previous.Head : null,
                 Refused = isSameNode ? previous.Refused : null,
+                OpenFailover = isSameNode && !setup.HasSupernode ? previous.OpenFailover : null,
             };
         }
     }
@@ -314,7 +315,8 @@ internal sealed partial class NodeGrain(
                 Document.JwtSecret is { } secret ? new JwtSecret(secret) : null, Document.SkipsStartCheck,
                 Document.Rpc is { } rpc ? new Uri(rpc) : null);
             (_driver, _driven) = (CreateDriver(chain.Spec), (node, chain.Spec));
-            PersistedNodeState persisted = new(Document.Head, Document.Refused, Document.IsAlone, Document.Returns);
+            PersistedNodeState persisted =
+                new(Document.Head, Document.Refused, Document.IsAlone, Document.Returns, Document.OpenFailover);
             await new NodeRunner(Name, _driver, persisted, this)
             {
                 IsPaused = Document.IsHalted,
@@ -356,7 +358,7 @@ internal sealed partial class NodeGrain(
 
     Task INodeRunnerHost.PersistAsync(PersistedNodeState persisted)
     {
-        (Document.Head, Document.Refused, Document.IsAlone, Document.Returns) = persisted;
+        (Document.Head, Document.Refused, Document.IsAlone, Document.Returns, Document.OpenFailover) = persisted;
         return WriteAsync();
     }
 
@@ -415,6 +417,7 @@ internal sealed partial class NodeGrain(
                 ChecksHeads = ChecksHeads,
                 Genesis = chain.Genesis.Number,
                 Refused = Document.Refused,
+                OpenFailover = Document.OpenFailover is { } open ? open with { At = open.At < Now ? open.At : Now } : null,
                 BlockTime = chain.TimeOf(newest + 1) - chain.TimeOf(newest),
                 IsAlone = Document.IsAlone,
                 IsSoleDriver = Document.IsSoleDriver && pair.Address is null,   // in an HA pair, one instance must stand by

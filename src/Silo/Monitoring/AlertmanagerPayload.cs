@@ -14,11 +14,18 @@ internal sealed record AlertmanagerPayload(
 {
     /// <summary>Serializes incidents as alerts.</summary>
     /// <param name="incidents">Each incident with the severity that was last sent for it.</param>
+    /// <param name="now">
+    /// Alertmanager's time. Later times are clamped to it: an alert fires until its end, and is rejected if it starts after its
+    /// expiry.
+    /// </param>
     public static byte[] Write(IEnumerable<(Incident Incident, Severity Sent)> incidents, string service, DateTimeOffset now)
     {
         List<AlertmanagerPayload> alerts = [];
-        foreach ((Incident incident, Severity sent) in incidents)
+        foreach ((Incident local, Severity sent) in incidents)
         {
+            Incident incident =
+                local with { Began = local.Began < now ? local.Began : now, Ended = local.Ended > now ? now : local.Ended };
+
             // The severity is a label and thus part of the alert's identity: the alert with the other severity must be resolved.
             if (incident.Ended is { } ended)
             {

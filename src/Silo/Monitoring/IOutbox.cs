@@ -11,6 +11,8 @@ internal interface IOutbox
 }
 
 /// <summary>One message to a receiver.</summary>
-/// <param name="Formats">The message in every supported format, most complete first; empty for a request without a body.</param>
+/// <param name="Formats">
+/// The message in every supported format, most complete first; empty for a request without a body. Enumerated as they are sent.
+/// </param>
 /// <param name="OnDone">Called with the accepted body, or with null if there is none or the receiver rejected them all.</param>
-internal sealed record Notification(byte[][] Formats, Action<byte[]?> OnDone);
+internal sealed record Notification(IEnumerable<byte[]> Formats, Action<byte[]?> OnDone);

@@ -7,7 +7,9 @@ namespace OpSync.Silo.Monitoring;
 /// converges after an escalation, a lost message, a reload or a restart.
 /// </summary>
 /// <remarks>Thread-safe.</remarks>
-internal sealed class IncidentOutbox(Func<WebhookSettings> settings, TimeProvider time) : IOutbox
+/// <param name="receiverTime">Returns the time on the receiver's clock.</param>
+internal sealed class IncidentOutbox(Func<WebhookSettings> settings, Func<DateTimeOffset> receiverTime, TimeProvider time)
+    : IOutbox
 {
     /// <summary>
     /// Alertmanager does not persist alerts, so clients must repeat them: https://prometheus.io/docs/alerting/latest/alerts_api.
@@ -53,10 +55,16 @@ internal sealed class IncidentOutbox(Func<WebhookSettings> settings, TimeProvide
 
             if (due is not [var first, ..]) return null;
             IReadOnlyList<Incident> group = Incidents.GroupByCause(due.Where(i => StateOf(i) == StateOf(first))).First();
-            byte[] alerts = WriteAlerts(group);
+            byte[][] others = IncidentPayload.Of(group, _state.Health, settings()).Write();
             return new Notification(
-                [.. IncidentPayload.Of(group, _state.Health, settings()).Write(), alerts],
-                accepted => MarkDelivered(group, isAlertmanager: accepted == alerts));
+                Formats(), accepted => MarkDelivered(group, isAlertmanager: accepted is not null && !others.Contains(accepted)));
+
+            // The alerts are written last, when the rejections of the other formats have shown the receiver's time.
+            IEnumerable<byte[]> Formats()
+            {
+                foreach (byte[] format in others) yield return format;
+                yield return WriteAlerts(group);
+            }
         }
     }
 
@@ -64,9 +72,15 @@ internal sealed class IncidentOutbox(Func<WebhookSettings> settings, TimeProvide
 
     private bool IsDue(Incident incident) => !_delivered.TryGetValue(incident.Id, out var known) || known != StateOf(incident);
 
-    private byte[] WriteAlerts(IEnumerable<Incident> incidents) => AlertmanagerPayload.Write(
-        incidents.Select(i => (i, _delivered.TryGetValue(i.Id, out var known) ? known.Level : i.Level)),
-        settings().Service, time.GetUtcNow());
+    private byte[] WriteAlerts(IEnumerable<Incident> incidents)
+    {
+        lock (_lock)
+        {
+            return AlertmanagerPayload.Write(
+                incidents.Select(i => (i, _delivered.TryGetValue(i.Id, out var known) ? known.Level : i.Level)),
+                settings().Service, receiverTime());
+        }
+    }
 
     private void MarkDelivered(IEnumerable<Incident> incidents, bool isAlertmanager)
     {

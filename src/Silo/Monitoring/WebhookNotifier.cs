@@ -92,7 +92,8 @@ internal sealed class WebhookNotifier : BackgroundService, IIncidentNotifier
     private Line Begin((Uri Url, bool IsHeartbeat) wanted)
     {
         WebhookReceiver receiver = new(wanted.Url, _keys, _http, _time, _log);
-        IOutbox outbox = wanted.IsHeartbeat ? new HeartbeatOutbox(_time) : new IncidentOutbox(() => _settings, _time);
+        IOutbox outbox = wanted.IsHeartbeat
+            ? new HeartbeatOutbox(_time) : new IncidentOutbox(() => _settings, () => receiver.Now, _time);
         CancellationTokenSource stop = new();
         _ = Loop.RunPeriodicAsync(
             RetryAfter, _time, token => receiver.RunAsync(outbox, token),

@@ -26,6 +26,10 @@ internal sealed class WebhookReceiver(
         Channel.CreateBounded<bool>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
 
     private TimeSpan _backoff;
+    private (DateTimeOffset Date, long At)? _clock;
+
+    /// <summary>The receiver's time, from the Date header of its latest response. Until there is one, the local time.</summary>
+    public DateTimeOffset Now => _clock is var (date, at) ? date + time.GetElapsedTime(at) : time.GetUtcNow();
 
     /// <summary>False from the first failure until the next successful delivery.</summary>
     public bool IsResponding => _backoff == default;
@@ -55,7 +59,7 @@ internal sealed class WebhookReceiver(
                     _backoff = default;
                     next.OnDone(accepted);
                 }
-                else if (failure.IsFinal && next.Formats.Length > 0)   // the payload itself was rejected
+                else if (failure.IsFinal && next.Formats.Any())   // the payload itself was rejected
                 {
                     Log.IncidentNotDelivered(log, Name, failure.Problem);
                     next.OnDone(null);
@@ -74,10 +78,10 @@ internal sealed class WebhookReceiver(
     /// <summary>
     /// Makes one delivery attempt. Some chat services reject unknown fields, so a rejected payload is resent in the next format.
     /// </summary>
-    private async Task<(byte[]? Accepted, Refusal? Failure)> SendAsync(byte[][] formats, CancellationToken stop)
+    private async Task<(byte[]? Accepted, Refusal? Failure)> SendAsync(IEnumerable<byte[]> formats, CancellationToken stop)
     {
         Refusal? first = null;
-        foreach (byte[]? body in formats.Length > 0 ? formats : (byte[]?[])[null])
+        foreach (byte[]? body in formats.DefaultIfEmpty())
         {
             Refusal? failure = await SendAsync(body, stop).ConfigureAwait(false);
             if (failure is not { IsFinal: true }) return (failure is null ? body : null, failure);
@@ -103,6 +107,7 @@ internal sealed class WebhookReceiver(
         try
         {
             using HttpResponseMessage response = await http.SendAsync(request, either.Token).ConfigureAwait(false);
+            if (response.Headers.Date is { } date) _clock = (date, time.GetTimestamp());
             return response.IsSuccessStatusCode ? null : Refusal.Of(response);
         }
         catch (Exception e) when (

@@ -44,7 +44,8 @@ internal sealed class DriverFailover(EngineDriverOptions options)
     private (ulong Head, ulong Safe, ulong Finalized) _known;   // as polled, or as sent since
     private Instant _movedAt;                                   // when the head last changed
     private Instant? _newerAt;                                  // since when the client is missing stored blocks
-    private bool _hasEvidence, _hasUnexpectedHeads, _hadOtherDriver;
+    private bool _hasEvidence, _hasUnexpectedHeads;
+    private bool _hadOtherDriver = options.OpenFailover is not null;
     private Instant _evidenceAt, _probeNotBefore;
     private TimeSpan _probeBackoff = ProbeBackoffMin;
     private Instant? _routineProbeAt;
@@ -65,7 +66,7 @@ internal sealed class DriverFailover(EngineDriverOptions options)
     public bool IsAlone { get; private set; } = options.IsAlone;
 
     /// <summary>The latest failover, or null.</summary>
-    public Failover? Latest { get; private set; }
+    public Failover? Latest { get; private set; } = options.IsSoleDriver ? null : options.OpenFailover;
 
     /// <summary>Time between polls of the client's heads. Jittered while active, so that a fleet is not polled at once.</summary>
     public TimeSpan PollInterval => _stage switch

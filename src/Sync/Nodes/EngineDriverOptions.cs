@@ -31,6 +31,9 @@ public sealed record EngineDriverOptions
     /// <summary>A block that the client rejected before this driver started, or null.</summary>
     public BlockId? Refused { get; init; }
 
+    /// <summary>A failover that had no failback before this driver started, or null.</summary>
+    public Failover? OpenFailover { get; init; }
+
     /// <summary>
     /// Blocks between forkchoice updates. After 128 without one, op-geth has dropped the state that it needs and returns SYNCING.
     /// </summary>

@@ -48,7 +48,9 @@ public sealed class NodeRunner(string name, NodeDriver driver, PersistedNodeStat
         PersistedNodeState known = new(
             driver.Head ?? persisted.Head,   // keep the last known head while the node is unreachable
             driver.Refused, driver is PassiveNodeDriver ? persisted.IsSoleDriver : driver.IsSoleDriver,
-            _reconnectsBefore + driver.Reconnects);
+            _reconnectsBefore + driver.Reconnects,
+            driver is not EngineDriver engine ? persisted.OpenFailover
+                : engine.LatestFailover is { FailbackAt: null } open ? open : null);
         bool isDue = host.Now - _persistedAt >= PersistInterval;
         if ((isDue ? known : known with { Head = persisted.Head }) == persisted) return Task.CompletedTask;
         (persisted, _persistedAt) = (known, host.Now);
@@ -77,7 +79,9 @@ public sealed class NodeRunner(string name, NodeDriver driver, PersistedNodeStat
 /// <param name="Refused">The block that it rejected.</param>
 /// <param name="IsSoleDriver">True if no other driver was found.</param>
 /// <param name="Reconnects">Number of times it came back after being unreachable.</param>
-public readonly record struct PersistedNodeState(BlockId? Head, BlockId? Refused, bool IsSoleDriver, int Reconnects);
+/// <param name="OpenFailover">The latest failover, until its failback.</param>
+public readonly record struct PersistedNodeState(
+    BlockId? Head, BlockId? Refused, bool IsSoleDriver, int Reconnects, Failover? OpenFailover = null);
 
 /// <summary>The environment of a <see cref="NodeRunner"/>, implemented by the node grain and by simulations.</summary>
 public interface INodeRunnerHost

@@ -1,5 +1,6 @@
 using System.Net.Http.Json;
 using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
 using OpSync.Codec.OpStack;
 using OpSync.Demo.Samples;
 using OpSync.Model;
@@ -91,6 +92,10 @@ public sealed class OneChainTests : IDisposable
                 hash => $"{hash} stands at height {Split}, not {lowest}");
             for (ulong height = 1; height <= last; height++)
                 Assert.Equal((height, await HashAsync(after.Data, height)), (height, await HashAsync(service, height)));
+            await TestTime.UntilAsync(
+                () => service.Http.GetStringAsync("/metrics", Token),
+                static text => Regex.IsMatch(text, @"\nopsync_chain_reorgs_total\{.*\} [1-9]"),
+                static _ => "No reorg is counted.");
 
             // A higher block of equal trust rank is kept, and the error explains why.
             Opsync.Result refused = await Opsync.RunAsync(

@@ -30,29 +30,44 @@ public sealed class HeadAgeRulesTests
         Assert.Equal(expected, found is null ? null : $"{found.Code} {found.Level}");
     }
 
-    [Fact]
-    public void Stalled_safe_head_is_reported_immediately_and_an_advancing_one_opens_no_incident()
+    /// <param name="speed">Seconds of the chain that become safe per second. The tip advances by one.</param>
+    [Theory]
+    [InlineData(0, 11)]      // the batcher is down
+    [InlineData(0.5, 11)]    // its backlog grows
+    [InlineData(1, 11)]      // its backlog is constant
+    [InlineData(3, null)]    // the trusted source or the batcher is catching up
+    public void Old_safe_head_opens_an_incident_after_ten_minutes_unless_it_is_catching_up(double speed, int? expectedMinute)
     {
-        HeadsReport heads = Heads(5, 5);
-        HealthFinding stalled = Evaluate(heads)!;
-        Assert.Equal("The safe head, block 139,991,000, is 5 h behind the tip. The sequencing window is 12 h.", stalled.Text);
-        Assert.Equal(TimeSpan.Zero, stalled.GracePeriod);
-        Assert.Equal(TimeSpan.MaxValue, Evaluate(heads with { Safe = heads.Safe!.Value with { Since = s_now } })!.GracePeriod);
+        HeadAgeRules rules = new();
+        IncidentTracker tracker = new(new HealthMonitorDocument());
+        Assert.Equal(expectedMinute, Enumerable.Range(0, 300).Cast<int?>().FirstOrDefault(m => Opens(m!.Value)));
+
+        bool Opens(int minute)
+        {
+            (double hours, TimeSpan clock) = (minute / 60.0, TimeSpan.FromSeconds(minute * 59.9));
+            HeadsReport heads = Heads(8 - speed * hours, 8 - speed * hours) with { Unsafe = Heads(-hours, 0).Safe };
+            return tracker.Update(rules.Evaluate(new ChainSnapshot(s_chain) { Heads = heads }, clock), s_now + clock, clock)
+                is [_, ..];
+        }
     }
+
+    [Fact]
+    public void Stalled_safe_head_is_reported_with_its_block_and_age() => Assert.Equal(
+        "The safe head, block 139,991,000, is 5 h behind the tip. The sequencing window is 12 h.", Evaluate(Heads(5, 5))!.Text);
 
     [Fact]
     public void Failed_trusted_source_neither_opens_nor_resolves_an_incident()
     {
         HeadsReport stalled = Heads(10, 10);
         HeadsReport failed = stalled with { Source = new SourceReport(SourceKind.OpNode, "n", "down", null) };
-        IncidentTracker tracker = new(new HealthMonitorDocument());
+        Assert.Equal([0, 0, 1, 0, 0], CountHourlyChanges(failed, failed, stalled, failed, failed));
+    }
 
-        Assert.Equal((0, 0, 1, 0, 0), (Changes(failed, 0), Changes(failed, 1), Changes(stalled, 2), Changes(failed, 3),
-            Changes(failed, 4)));
-
-        int Changes(HeadsReport heads, int hours) => tracker.Update(
-            HeadAgeRules.Evaluate(new ChainSnapshot(s_chain) { Heads = heads }, s_now), s_now.AddHours(hours),
-            TimeSpan.FromHours(hours)).Count;
+    [Fact]
+    public void Stalled_safe_head_neither_opens_nor_resolves_a_finality_incident()
+    {
+        Assert.Equal([0, 1, 0], CountHourlyChanges(Heads(5, 10), Heads(5, 10), Heads(5, 10)));
+        Assert.Equal([0, 1, 0, 1], CountHourlyChanges(Heads(0, 5), Heads(0, 5), Heads(5, 10), Heads(5, 10)));
     }
 
     [Fact]
@@ -62,15 +77,27 @@ public sealed class HeadAgeRulesTests
     }
 
     private static HealthFinding? Evaluate(HeadsReport heads) =>
-        HeadAgeRules.Evaluate(new ChainSnapshot(s_chain) { Heads = heads }, s_now).SingleOrDefault();
+        new HeadAgeRules().Evaluate(new ChainSnapshot(s_chain) { Heads = heads }, TimeSpan.Zero).FirstOrDefault();
 
-    private static HeadsReport Heads(int safeHours, int finalHours, int l1Seconds = 12)
+    private static int[] CountHourlyChanges(params HeadsReport[] reports)
+    {
+        HeadAgeRules rules = new();
+        IncidentTracker tracker = new(new HealthMonitorDocument());
+        return
+        [
+            .. reports.Select((heads, hour) => tracker.Update(
+                rules.Evaluate(new ChainSnapshot(s_chain) { Heads = heads }, TimeSpan.FromHours(hour)), s_now.AddHours(hour),
+                TimeSpan.FromHours(hour)).Count),
+        ];
+    }
+
+    private static HeadsReport Heads(double safeHours, double finalHours, int l1Seconds = 12)
     {
         return HeadsReport.Of(10, 1, FollowState.Live) with { Unsafe = At(0), Safe = At(safeHours), Finalized = At(finalHours) };
 
-        Head At(int hours)
+        Head At(double hours)
         {
-            ulong number = Tip - (ulong)hours * BlocksPerHour, time = s_chain.TimestampOf(number);
+            ulong number = (ulong)(Tip - hours * BlocksPerHour), time = s_chain.TimestampOf(number);
             BlockId origin = new(s_chain.L1Genesis.Number + (time - s_chain.GenesisTime) / (ulong)l1Seconds, default);
             return new Head(new L2BlockRef(new(number, default), default, time, origin, 0), default, s_chain.TimeOf(number));
         }

@@ -1,6 +1,10 @@
 using Microsoft.Extensions.DependencyInjection;
+using OpSync.Codec.OpStack;
+using OpSync.Contracts.Heads;
 using OpSync.Contracts.Monitoring;
 using OpSync.Contracts.Nodes;
+using OpSync.Contracts.Ranges;
+using OpSync.Contracts.Storing;
 using OpSync.Grains.Monitoring;
 using OpSync.SiloKit;
 using OpSync.SimulationKit;
@@ -156,6 +160,135 @@ public sealed class HealthMonitorGrainTests
                 return condition(notifier.Published);
             },
             () => string.Join(", ", notifier.Published));
+    }
+
+    [Theory]
+    [InlineData(typeof(IHeadGrain))]
+    [InlineData(typeof(IChainGrain))]
+    [InlineData(typeof(IPrunerGrain))]
+    public async Task Incident_stays_open_while_a_grain_of_its_chain_is_unresponsive(Type unresponsive)
+    {
+        await using TestMonitor monitor = await TestMonitor.StartAsync();
+        monitor.World.Store.Full = "The disk is full.";
+        await monitor.UntilAsync("storeFull open");
+
+        monitor.Replace = (grain, result) => grain == unresponsive ? throw new TimeoutException() : result;
+        for (int i = 0; i < 18; i++) Assert.Contains((await monitor.EvaluateAsync()).Troubles, static t => t.Code == "storeFull");
+        Assert.Contains("storeFull open", monitor.Published);
+
+        (monitor.Replace, monitor.World.Store.Full) = (null, null);
+        await monitor.UntilAsync("storeFull resolved");
+    }
+
+    [Theory]
+    [InlineData(typeof(INodeGrain))]
+    [InlineData(typeof(INodeRegistryGrain))]
+    public async Task Node_incident_stays_open_while_the_status_of_the_node_is_unavailable(Type unresponsive)
+    {
+        await using TestMonitor monitor = await TestMonitor.StartAsync();
+        await using ScriptedEngine engine = new(TestChain.Right.Spec);
+        await monitor.World.Grains.GetNodeRegistry().Add("n");
+        await monitor.World.Grains.GetNode("n").Configure(
+            new NodeSetup { ChainId = 999, Kind = NodeKind.Engine, Url = engine.Url.ToString() });
+        await monitor.UntilAsync("nodeStopped open");
+
+        monitor.Replace = (grain, result) => grain == unresponsive ? throw new TimeoutException() : result;
+        for (int i = 0; i < 18; i++) await monitor.EvaluateAsync();
+        Assert.Equal(["nodeStopped open", "nodeUnknown open"], monitor.Published);
+    }
+
+    [Fact]
+    public async Task Incident_is_published_as_open_after_a_restart_only_if_it_still_applies()
+    {
+        await using TestMonitor monitor = await TestMonitor.StartAsync();
+        monitor.World.Prepare = static store => store.Full = "The disk is full.";
+        monitor.World.Store.Full = "The disk is full.";
+        await monitor.World.Grains.GetHealthMonitor().ReportConfiguration(new ConfigReloadStatus("", "Bad.", [], []));
+        await monitor.UntilAsync("storeFull open", "configurationMistake open");
+
+        await monitor.World.KillAsync();
+        monitor.Notifier.Published = [];
+        await monitor.World.StartSiloAsync();
+        await World.UntilAsync(
+            async () =>
+            {
+                await monitor.EvaluateAsync();
+                Assert.DoesNotContain("configurationMistake open", monitor.Published);
+                return monitor.Published.Contains("configurationMistake resolved");
+            },
+            "The incident was not resolved.");
+        Assert.Contains("storeFull open", monitor.Published);
+    }
+
+    [Fact]
+    public async Task Stalled_safe_head_and_crash_loop_are_published()
+    {
+        await using TestMonitor monitor = await TestMonitor.StartAsync();
+        await using ScriptedEngine engine = new(TestChain.Right.Spec);
+        await monitor.World.Grains.GetNodeRegistry().Add("n");
+        await monitor.World.Grains.GetNode("n").Configure(
+            new NodeSetup { ChainId = TestChain.Id, Kind = NodeKind.Engine, Url = engine.Url.ToString() });
+        monitor.Replace = static (_, result) => result switch
+        {
+            HeadsReport heads => heads with { Unsafe = At(1_000_000), Safe = At(1) },
+            NodeReport node => node with { RecentRestarts = 3 },
+            _ => result,
+        };
+        await monitor.UntilAsync("safeHeadStalled open", "nodeCrashLoop open");
+
+        static Head At(ulong number) => new(new L2BlockRef(new(number, default), default, 0, null, 0), default, default);
+    }
+
+    /// <summary>A health monitor whose receiver never accepts a notification, so that resolutions stay visible.</summary>
+    private sealed class TestMonitor : IOutgoingGrainCallFilter, IAsyncDisposable
+    {
+        private readonly ShiftedTime _time = new();
+
+        public World World { get; private set; } = null!;
+
+        public Notifier Notifier { get; } = new() { IsDown = true };
+
+        /// <summary>Replaces the responses to the monitor's calls, by grain interface.</summary>
+        public Func<Type?, object?, object?>? Replace { get; set; }
+
+        public string[] Published =>
+            [.. Notifier.Published.Select(static i => $"{i.Code} {(i.Ended is null ? "open" : "resolved")}")];
+
+        public static async Task<TestMonitor> StartAsync()
+        {
+            TestMonitor monitor = new();
+            monitor.World = await World.StartAsync(new WorldOptions
+            {
+                Time = monitor._time,
+                Services =
+                    s => s.AddSingleton<IIncidentNotifier>(monitor.Notifier).AddSingleton<IOutgoingGrainCallFilter>(monitor),
+            });
+            return monitor;
+        }
+
+        /// <summary>Advances the clock by 10 s and evaluates.</summary>
+        public Task<HealthSummary> EvaluateAsync()
+        {
+            _time.Skip(TimeSpan.FromSeconds(10));
+            return World.Grains.GetHealthMonitor().Evaluate();
+        }
+
+        public Task UntilAsync(params string[] expected) => World.UntilAsync(
+            async () =>
+            {
+                await EvaluateAsync();
+                return expected.All(Published.Contains);
+            },
+            () => string.Join(", ", Published));
+
+        public async Task Invoke(IOutgoingGrainCallContext context)
+        {
+            await context.Invoke();
+            if (Replace is { } replace && context.SourceContext?.GrainInstance is HealthMonitorGrain)
+                context.Result = replace(context.InterfaceMethod.DeclaringType, context.Result);
+        }
+
+        public ValueTask DisposeAsync() => World.DisposeAsync();
     }
 
     private sealed class Notifier : IIncidentNotifier

@@ -28,13 +28,15 @@ public sealed class NodeStabilityRulesTests
     }
 
     [Fact]
-    public void Failover_finding_expires_only_in_an_HA_pair_and_only_if_the_old_driver_is_unknown()
+    public void Failover_finding_expires_only_in_an_HA_pair_and_only_if_no_op_node_on_its_host_is_down()
     {
         FailoverReport unknown = s_failover with { Driver = null };
         Assert.NotNull(Find(unknown, 60, isPaired: true));
         Assert.Null(Find(unknown, 3_600, isPaired: true));
         Assert.NotNull(Find(unknown, 3_600));
-        Assert.NotNull(Find(s_failover, 3_600, isPaired: true));
+        Assert.Null(Find(s_failover, 3_600, isPaired: true));
+        Assert.Equal(
+            HealthFinding.KeepOpenOnly, Find(s_failover, 3_600, isPaired: true, opNode: NodeState.Unreachable)?.GracePeriod);
     }
 
     [Theory]
@@ -42,7 +44,8 @@ public sealed class NodeStabilityRulesTests
     [InlineData(3, "nodeCrashLoop")]
     public void Three_recent_restarts_are_reported_as_a_crash_loop_even_though_the_node_is_up(int restarts, string? code) =>
         Assert.Equal(
-            code, NodeStabilityRules.Evaluate(s_node with { RecentRestarts = restarts }, s_at, false).SingleOrDefault()?.Code);
+            code,
+            NodeStabilityRules.Evaluate(s_node with { RecentRestarts = restarts }, [], s_at, false).SingleOrDefault()?.Code);
 
     [Fact]
     public void Each_failover_and_failback_is_logged_once()
@@ -57,6 +60,9 @@ public sealed class NodeStabilityRulesTests
             log.All.Select(static l => $"{l.Split(':')[0]} {l.Split(' ')[^1]}"));
     }
 
-    private static HealthFinding? Find(FailoverReport failover, int seconds, bool isPaired = false) =>
-        NodeStabilityRules.Evaluate(s_node with { Failover = failover }, s_at.AddSeconds(seconds), isPaired).SingleOrDefault();
+    private static HealthFinding? Find(
+        FailoverReport failover, int seconds, bool isPaired = false, NodeState opNode = NodeState.AtTip) =>
+        NodeStabilityRules.Evaluate(
+            s_node with { Failover = failover }, [s_node with { Name = "op-node-1", State = opNode }], s_at.AddSeconds(seconds),
+            isPaired).SingleOrDefault();
 }

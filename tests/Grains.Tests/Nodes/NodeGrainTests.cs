@@ -93,7 +93,7 @@ public sealed class NodeGrainTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]   // an HA pair ignores "driver": "opsync"
-    public async Task Failover_is_reported_with_its_block_and_the_op_node_on_the_same_host(bool isSoleDriverInPair)
+    public async Task Failover_is_reported_with_its_block_and_op_node_and_survives_a_restart(bool isSoleDriverInPair)
     {
         await using World world = await StartAsync(300, options: !isSoleDriverInPair ? null : new WorldOptions
         {
@@ -128,6 +128,18 @@ public sealed class NodeGrainTests
         await World.UntilAsync(async () => (await node.GetReport())!.Failover?.Driver is not null, () => $"{engine.Model.Head}");
         FailoverReport failover = (await node.GetReport())!.Failover!;
         Assert.Equal((1, stalledAt, "rollup", null), (failover.Count, failover.Block, failover.Driver, failover.FailbackAt));
+
+        // The driver persists the failover before it sends the first block.
+        await World.UntilAsync(async () => HasAll(await node.GetReport()), () => $"{engine.Model.Head}");
+        await world.KillAsync();
+        await world.StartSiloAsync();
+        node = world.Grains.GetNode("replica");
+        FailoverReport? restored = (await node.GetReport())!.Failover;
+        Assert.Equal((1, stalledAt, null), (restored?.Count, restored?.Block, restored?.FailbackAt));
+
+        // Declaring OpSync the only driver ends the failover.
+        await FeedAsync(world, engine, "http", isSoleDriver: true);
+        Assert.Equal(isSoleDriverInPair, (await node.GetReport())!.Failover is not null);
     }
 
     /// <summary>

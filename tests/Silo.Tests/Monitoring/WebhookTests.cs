@@ -227,6 +227,30 @@ public sealed class WebhookTests
             firing => firing == expected, static firing => firing);
     }
 
+    [Long]
+    [Fact]
+    public async Task Real_Alertmanager_opens_and_resolves_alerts_although_the_local_clock_is_ahead()
+    {
+        using TempDirectory temp = new();
+        using Alertmanager alertmanager = await Alertmanager.StartAsync(temp.Path);
+        ShiftedTime time = new();
+        time.SkipWall(TimeSpan.FromHours(1));
+        Incident incident = IncidentOf(1) with { Began = time.GetUtcNow() };
+        await DeliverAsync(incident);
+        Assert.Equal("nodeUnreachable critical", await alertmanager.GetFiringAsync());
+        await DeliverAsync(incident with { Ended = time.GetUtcNow() });
+        Assert.Equal("", await alertmanager.GetFiringAsync());
+
+        // Each notification is the first after a restart, when the receiver's time is still unknown.
+        async Task DeliverAsync(Incident current)
+        {
+            using WebhookNotifier webhooks = new(
+                new WebhookSettings { Urls = [alertmanager.Url] }, ServerHeaders.None, time, new LogLines<WebhookNotifier>());
+            await TestTime.UntilAsync(
+                () => Task.FromResult(webhooks.Publish([current], s_verdict)), static ids => ids.Count == 0);
+        }
+    }
+
     [Fact]
     public void Alertmanager_alert_has_an_end_only_once_it_is_resolved()
     {

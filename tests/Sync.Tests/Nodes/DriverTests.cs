@@ -65,6 +65,25 @@ public sealed class DriverTests
         Assert.Equal(NodeState.Standby, world.Queue.Status.State);
     }
 
+    [Theory]
+    [InlineData(0)]    // the other driver returned while OpSync was down
+    [InlineData(30)]   // or after the first routine probe
+    public void Failover_from_before_a_restart_ends_when_the_other_driver_returns(int minutes)
+    {
+        EngineDriverOptions options = new() { OpenFailover = new Failover(2, default, 250) };
+        EngineWorld world = new(options, ClientKind.Reth, isAlone: false) { Top = 300 };
+        Drive(world, 300);
+        for (int n = 0; n < minutes; n++)
+        {
+            world.Top++;
+            world.RunFor(TimeSpan.FromMinutes(1));
+        }
+
+        Assert.Equal((options.OpenFailover, false), (world.Queue.LatestFailover, world.Queue.IsSoleDriver));
+        for (int n = 0; n < 400 && world.Queue.Status.State != NodeState.Standby; n++) Produce(world, isDriven: true);
+        Assert.NotNull(world.Queue.LatestFailover!.FailbackAt);
+    }
+
     [Fact]
     public void Sole_driver_starts_immediately_and_never_goes_on_standby()
     {
