@@ -84,7 +84,7 @@ groups:
       - alert: OpSyncNodeLags
         expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="nodeBehind"}[1m]))
         annotations:
-          summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}A node is behind the tip and its head is not advancing."
+          summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}A node is behind the tip and is not catching up."
           description: "Run 'opsync nodes list' to see what the node is waiting for, and check the node's log."
       - alert: OpSyncNodeFailover
         expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="nodeFailover"}[1m]))

@@ -35,7 +35,7 @@ public static class Conditions
         "Check OpSync's log, and the database or data directory."));
 
     public static readonly Condition NodeBehind = Add(new(
-        "nodeBehind", Warning, "A node is behind the tip and its head is not advancing.",
+        "nodeBehind", Warning, "A node is behind the tip and is not catching up.",
         "Run 'opsync nodes list' to see what the node is waiting for, and check the node's log.")
     { Alert = "OpSyncNodeLags" });
 

@@ -140,6 +140,9 @@ public sealed record NodeReport
     /// </summary>
     [Id(20), JsonIgnore] public bool IsStuck { get; init; }
 
+    /// <summary>True while a call has been pending for several seconds, so that the node may be hanging.</summary>
+    [Id(41), JsonIgnore] public bool HasSlowCall { get; init; }
+
     /// <summary>
     /// The latest failover from another driver to OpSync; null if there was none. A restart keeps it only until its failback.
     /// </summary>
@@ -164,7 +167,7 @@ public sealed record FailoverReport
     /// <summary>Height at which the client's head had stalled.</summary>
     [Id(2), JsonRequired] public ulong Block { get; init; }
 
-    /// <summary>Name of the configured op-node on the client's host; null if the driver that stopped is unknown.</summary>
+    /// <summary>Name of the configured op-node on the client's host, if it stopped too; otherwise null.</summary>
     [Id(3), JsonRequired] public string? Driver { get; init; }
 
     /// <summary>When the other driver was back and OpSync returned to standby; null while OpSync still drives.</summary>

@@ -16,14 +16,23 @@ internal static class HardforkReadinessRules
     /// </summary>
     private static readonly TimeSpan Soon = TimeSpan.FromDays(30), Urgent = TimeSpan.FromDays(2);
 
-    public static IEnumerable<HealthFinding> Evaluate(ChainSpec chain, IReadOnlyCollection<NodeReport> nodes, DateTimeOffset now)
+    /// <param name="incidents">An open hardfork incident must not resolve merely because its hardfork time has passed.</param>
+    public static IEnumerable<HealthFinding> Evaluate(
+        ChainSpec chain, IReadOnlyCollection<NodeReport> nodes, DateTimeOffset now, IEnumerable<Incident>? incidents = null)
     {
-        PlannedFork[] schedule = FindSchedule(chain, nodes, (ulong)Math.Max(0, now.ToUnixTimeSeconds()));
-        ILookup<ulong?, NodeReport> byOwnTime = nodes.ToLookup(n => FindUnscheduledTime(chain, n, schedule, now));
+        // Bounded, because eth_config lists only the latest of the past hardforks.
+        DateTimeOffset since = (incidents ?? []).Where(i => i.Ended is null && i.ChainId == chain.ChainId && Opened(i))
+            .Select(i => i.Began < now - Soon ? now - Soon : i.Began).Append(now).Min();
+        PlannedFork[] schedule = FindSchedule(chain, nodes, (ulong)Math.Max(0, since.ToUnixTimeSeconds()));
+        ILookup<ulong?, NodeReport> byOwnTime = nodes.ToLookup(n => FindUnscheduledTime(chain, n, schedule, since, now));
         HealthFinding? mismatch = CheckUnscheduled(byOwnTime, schedule, now);
         IEnumerable<HealthFinding> readiness = schedule is [var next, ..] ? CheckReadiness([.. byOwnTime[null]], next, now) : [];
         return readiness.Concat(mismatch is null ? [] : [mismatch]).Select(f => f with { ChainId = chain.ChainId });
     }
+
+    /// <summary>Returns true if these rules opened the incident, and it is not a notice.</summary>
+    public static bool Opened(Incident incident) =>
+        incident.Code == Conditions.ForkUnknown.Code || incident.Code == Conditions.ForkTimeMismatch.Code;
 
     /// <summary>Reports nodes that would activate a hardfork earlier or later than the chain, or one that was canceled.</summary>
     private static HealthFinding? CheckUnscheduled(
@@ -42,11 +51,14 @@ internal static class HardforkReadinessRules
         };
     }
 
-    /// <summary>Returns a node's earliest future hardfork time that the chain does not have, if it matters soon.</summary>
-    private static ulong? FindUnscheduledTime(ChainSpec chain, NodeReport node, PlannedFork[] schedule, DateTimeOffset now)
+    /// <summary>
+    /// Returns a node's earliest hardfork time after a moment that the chain does not have, if it matters soon.
+    /// </summary>
+    private static ulong? FindUnscheduledTime(
+        ChainSpec chain, NodeReport node, PlannedFork[] schedule, DateTimeOffset since, DateTimeOffset now)
     {
         // An op-node's times are all the numbers in its rollup config, which include the chain id and values that mean "never".
-        ulong? own = (node.ForkTimes ?? []).Where(t => t != chain.ChainId && t < RollupConfig.TimeMax && TimeOf(t) > now)
+        ulong? own = (node.ForkTimes ?? []).Where(t => t != chain.ChainId && t < RollupConfig.TimeMax && TimeOf(t) > since)
             .Except(schedule.Select(static f => f.Time)).Select(static t => (ulong?)t).Min();
         return own is { } time && DivergesIn(node, time, schedule, now) <= Soon ? own : null;
     }
@@ -59,7 +71,8 @@ internal static class HardforkReadinessRules
     {
         TimeSpan remaining = TimeOf(fork.Time) - now;
         if (remaining > Soon) yield break;
-        string begins = $"{fork.Name} activates {FormatRemaining(remaining)}.";
+        string begins = remaining < TimeSpan.Zero
+            ? $"{fork.Name} has activated." : $"{fork.Name} activates {FormatRemaining(remaining)}.";
         NodeReport[] reporting = [.. nodes.Where(n => IsReadyFor(n, fork) is not null)];
         string[] notReady = [.. reporting.Where(n => IsReadyFor(n, fork) == false).Select(static n => n.Name)];
         if (notReady.Length > 0)
@@ -87,14 +100,14 @@ internal static class HardforkReadinessRules
     }
 
     /// <summary>
-    /// Returns the future hardforks, earliest first. They include those announced on L1, which may precede an OpSync release.
+    /// Returns the hardforks after a time, earliest first, including those announced on L1, which may precede an OpSync release.
     /// </summary>
-    private static PlannedFork[] FindSchedule(ChainSpec chain, IEnumerable<NodeReport> nodes, ulong now)
+    private static PlannedFork[] FindSchedule(ChainSpec chain, IEnumerable<NodeReport> nodes, ulong since)
     {
         List<PlannedFork> all =
             [.. nodes.SelectMany(static n => n.Announced).Select(static a => new PlannedFork(a.Name, a.Time))];
-        for (ulong time = now; PlannedFork.After(time, chain) is { } fork; time = fork.Time) all.Add(fork);
-        return [.. all.Where(f => f.Time > now && f.Time <= RollupConfig.TimeMax).Distinct().OrderBy(static f => f.Time)];
+        for (ulong time = since; PlannedFork.After(time, chain) is { } fork; time = fork.Time) all.Add(fork);
+        return [.. all.Where(f => f.Time > since && f.Time <= RollupConfig.TimeMax).Distinct().OrderBy(static f => f.Time)];
     }
 
     private static DateTimeOffset TimeOf(ulong seconds) => DateTimeOffset.FromUnixTimeSeconds((long)seconds);

@@ -17,6 +17,9 @@ internal sealed class HealthMonitorDocument : IDocument
     /// <summary>Ids of the resolved incidents whose resolution some receiver has not accepted yet.</summary>
     public long[] Undelivered { get; set; } = [];
 
+    /// <summary>For each receiver, by a hash of its URL: the ids in <see cref="Undelivered"/> that it does not need.</summary>
+    public Dictionary<string, long[]> Accepted { get; set; } = [];
+
     /// <summary>The last assigned incident id.</summary>
     public long LastId { get; set; }
 

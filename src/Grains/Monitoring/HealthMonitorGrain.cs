@@ -68,7 +68,8 @@ internal sealed class HealthMonitorGrain(
                 .. _certificates.Evaluate(now, time.GetElapsedTime(0)),
                 .. _configuration.Evaluate(time.GetElapsedTime(0)), .. PairHealthRules.Evaluate(other),
             ],
-            now, time.GetElapsedTime(0), new MissingInputs(chains, fleet, time.GetElapsedTime(_activatedAt)).Affect);
+            now, time.GetElapsedTime(0),
+            new MissingInputs(chains, fleet, _rollingRestart, time.GetElapsedTime(_activatedAt)).Affect);
         _health = _tracker.Summary with { Delay = CatchUpEstimator.Describe(chains, _tracker.Pending), Pair = other };
         _evaluatedAt = time.GetTimestamp();
         await NotifyAsync(update, wereOpen, other);
@@ -110,7 +111,7 @@ internal sealed class HealthMonitorGrain(
             .Concat(inService.SelectMany(n => NodeStabilityRules.Evaluate(n, chain.Nodes, now, isPaired)))
             .Concat(NodeHealthRules.FindDuplicates(chain.Nodes))
             .Concat(SourceHealthRules.Evaluate(chain, now))
-            .Concat(HardforkReadinessRules.Evaluate(chain.Spec, chain.Nodes, now))
+            .Concat(HardforkReadinessRules.Evaluate(chain.Spec, chain.Nodes, now, Document.Incidents))
             .Concat(SlowNodeRules.Evaluate(chain.Spec, chain.Nodes));
     }
 
@@ -143,12 +144,15 @@ internal sealed class HealthMonitorGrain(
         foreach (Incident incident in due) _events.LogIncident(incident);
         foreach (Incident incident in isNewSeverity[true].Where(i => !held.Contains(i.Id))) _events.LogSeverityChange(incident);
         HashSet<long> withheld = [.. held, .. _tracker.Unconfirmed];
+        int accepted = CountAccepted();
         IReadOnlySet<long> pending = notifier.Publish(
             [.. Document.Incidents.Where(i => i.Ended is null ? !withheld.Contains(i.Id) : Document.Undelivered.Contains(i.Id))],
-            _health);
-        if (Document.Undelivered.All(pending.Contains)) return;
+            _health, Document.Accepted);
+        if (Document.Undelivered.All(pending.Contains) && CountAccepted() == accepted) return;
         Document.Undelivered = [.. Document.Undelivered.Where(pending.Contains)];
         await TryAsync(WriteAsync());
+
+        int CountAccepted() => Document.Accepted.Sum(static a => 1 + a.Value.Length);
     }
 
     /// <summary>Returns all nodes with their reports; null if the node registry is unavailable.</summary>

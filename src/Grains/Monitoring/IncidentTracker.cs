@@ -71,7 +71,6 @@ internal sealed class IncidentTracker(HealthMonitorDocument document)
     public List<Incident> Update(
         IEnumerable<HealthFinding> findings, DateTimeOffset now, TimeSpan clock, Func<Incident, bool>? isUnknown = null)
     {
-        TimeSpan previous = _evaluatedAt;
         _evaluatedAt = clock;
         _startedAt ??= clock;
         List<Incident> changed = [];
@@ -113,8 +112,7 @@ internal sealed class IncidentTracker(HealthMonitorDocument document)
         List<Incident> present = [.. seen.Keys.Select(k => _problems[k].Incident).OfType<Incident>()];
         foreach ((IncidentKey key, TrackedProblem problem) in _problems.Where(t => !seen.ContainsKey(t.Key)).ToArray())
         {
-            if (problem.Incident is { } held && (problem.IsUnconfirmed || problem.SeenLast == previous)
-                && isUnknown?.Invoke(held) == true)
+            if (problem.Incident is { } held && isUnknown?.Invoke(held) == true)
             {
                 (problem.SeenAt, problem.SeenLast) = (now, clock);
                 if (!problem.IsUnconfirmed) present.Add(held);

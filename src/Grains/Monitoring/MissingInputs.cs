@@ -3,10 +3,12 @@ using OpSync.Contracts.Nodes;
 
 namespace OpSync.Grains.Monitoring;
 
-/// <summary>Determines which incidents an evaluation cannot check, because a report is unavailable.</summary>
+/// <summary>Determines which incidents an evaluation cannot check, because a report is unavailable or inconclusive.</summary>
 /// <param name="fleet">All nodes; null if the node registry is unavailable.</param>
+/// <param name="restart">The current rolling restart, if any.</param>
 /// <param name="uptime">Time since the health monitor was activated.</param>
-internal sealed class MissingInputs(ChainSnapshot[] chains, (string Name, NodeReport? Report)[]? fleet, TimeSpan uptime)
+internal sealed class MissingInputs(
+    ChainSnapshot[] chains, (string Name, NodeReport? Report)[]? fleet, RollingRestartReport? restart, TimeSpan uptime)
 {
     /// <summary>Each process reports its certificates at this interval.</summary>
     private static readonly TimeSpan CertificateReportInterval = TimeSpan.FromMinutes(1);
@@ -17,13 +19,15 @@ internal sealed class MissingInputs(ChainSnapshot[] chains, (string Name, NodeRe
         Condition? condition = Conditions.Find(incident.Code);
         if (incident.Node is { } node)
         {
-            return fleet?.Any(n => n.Name == node && n.Report is null) != false
-                || condition == Conditions.NodeBehind && chain is { Heads: null };
+            (string? name, NodeReport? report) = fleet?.FirstOrDefault(n => n.Name == node) ?? default;
+            return fleet is null || name is not null && report is null
+                || condition == Conditions.NodeBehind && chain is { Heads: null }
+                || condition == Conditions.NodeUnreachable && report is { HasSlowCall: true, BlocksPerSecond: 0 }
+                || condition == Conditions.NodeFailover && restart?.Restarts(node) == true;
         }
 
         if (condition == Conditions.CertificateEnds) return uptime < CertificateReportInterval;
-        if (condition == Conditions.ForkUnknown || condition == Conditions.ForkTimeMismatch)
-            return fleet?.Any(static n => n.Report is null) != false;
+        if (HardforkReadinessRules.Opened(incident)) return fleet?.Any(static n => n.Report is null) != false;
         return chain is { IsComplete: false };
     }
 }

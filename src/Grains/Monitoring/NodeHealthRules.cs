@@ -20,6 +20,12 @@ internal static class NodeHealthRules
     /// <summary>A smaller lag is recovered within moments and is not reported.</summary>
     private const double LateSecondsMin = 30;
 
+    /// <summary>A node on standby is catching up if it advances at this multiple of the chain's block rate.</summary>
+    private const double CatchUpSpeedMin = 1.5;
+
+    /// <summary>Grace period for a slow op-node: one that has just started takes a while to reach its full speed.</summary>
+    private static readonly TimeSpan SlowDriverGracePeriod = TimeSpan.FromMinutes(2);
+
     /// <summary>The finding for when the node registry cannot be read.</summary>
     public static HealthFinding AllStatusUnavailable { get; } =
         new(Conditions.NodeUnknown, "The node registry is unavailable. Nodes may not be receiving blocks.");
@@ -42,6 +48,16 @@ internal static class NodeHealthRules
                 Advice = $"Resume it with 'opsync nodes resume {node.Name}'.",
                 GracePeriod = TimeSpan.Zero,
             },
+            NodeState.Standby when node.LateSeconds > LateSecondsMin && !isChainLate
+                && node.BlocksPerSecond < CatchUpSpeedMin * node.Missing / node.LateSeconds => new HealthFinding(
+                Conditions.NodeBehind, string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"The node is {node.Missing:N0} blocks behind, and its other driver is not catching up."))
+                {
+                    Advice = "Check the client's op-node, and the client's disk and CPU.",
+                    GracePeriod = SlowDriverGracePeriod,
+                    IsDelay = true,
+                },
             NodeState.Syncing or NodeState.Standby or NodeState.Waiting
                 when node.LateSeconds > LateSecondsMin && node.BlocksPerSecond > 0 => new HealthFinding(
                 Conditions.NodeCatchingUp, string.Create(

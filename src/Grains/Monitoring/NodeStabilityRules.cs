@@ -10,8 +10,10 @@ internal static class NodeStabilityRules
     /// <summary>A single restart is routine, and an upgrade with a rollback makes two.</summary>
     private const int CrashLoopRestartsMin = 3;
 
-    /// <summary>Longer than the evaluation interval, so that even a brief failover opens an incident.</summary>
-    private static readonly TimeSpan FailoverShownMin = TimeSpan.FromSeconds(10);
+    /// <summary>
+    /// Longer than the evaluation interval, so that even a brief failover opens an incident, and its resolution names the block.
+    /// </summary>
+    private static readonly TimeSpan FailbackShown = TimeSpan.FromSeconds(10);
 
     /// <summary>
     /// In an HA pair, the driver that stopped may be the other instance, even if an op-node runs on the client's host. That
@@ -23,12 +25,16 @@ internal static class NodeStabilityRules
     public static IEnumerable<HealthFinding> Evaluate(
         NodeReport node, IReadOnlyList<NodeReport> fleet, DateTimeOffset now, bool isPaired)
     {
-        if (node.Failover is { } failover && (failover.FailbackAt is null || now - failover.At < FailoverShownMin))
+        if (node.Failover is { } failover && now - (failover.FailbackAt ?? now) < FailbackShown)
         {
             string driver = (failover.Driver is { } name ? $"The op-node '{name}'" : "The client's op-node")
                 + (isPaired ? " or the other OpSync instance" : "");
+            string failback = failover.FailbackBlock is { } block
+                ? string.Create(CultureInfo.InvariantCulture, $", and returned to standby at block {block:N0}") : "";
             HealthFinding found = Finding(Conditions.NodeFailover, string.Create(
-                CultureInfo.InvariantCulture, $"{driver} stopped driving it at block {failover.Block:N0}. OpSync took over."));
+                CultureInfo.InvariantCulture,
+                $"{driver} stopped driving it at block {failover.Block:N0}. OpSync took over{failback}."));
+            if (isPaired) found = found with { Advice = "Check the op-node and the other instance." };
             if (!isPaired || now - failover.At <= PairFailoverShownMax) yield return found;
             else if (fleet.Any(n => n.Name == failover.Driver && n.State == NodeState.Unreachable))
                 yield return found with { GracePeriod = HealthFinding.KeepOpenOnly };

@@ -9,6 +9,8 @@ namespace OpSync.Grains.Nodes;
 /// <summary>Builds the node's status report.</summary>
 internal sealed partial class NodeGrain
 {
+    private (ulong Block, string? Name) _stoppedOpNode;
+
     /// <summary>Returns the node's status, with its start time converted to wall-clock time.</summary>
     private NodeStatusView StatusOf(NodeDriver driver)
     {
@@ -84,18 +86,30 @@ internal sealed partial class NodeGrain
             BlockSeconds = _executionTime.Seconds,
             Facts = _driver is { } known ? NodeFactsMapper.Map(known.Facts, _steady.ClockAdjustment) : null,
             IsStuck = _pendingCall is { } call && PendingCallStatus.IsStuck(call.Step, Now - call.Since),
-            Failover = BuildFailoverReport(),
+            HasSlowCall = Now - _pendingCall?.Since >= PendingCallStatus.ResponseGracePeriod,
+            Failover = BuildFailoverReport(_driver is EngineDriver active ? active.LatestFailover : Document.OpenFailover),
             RecentRestarts = _driver?.CountRecentRestarts(Now) ?? 0,
         };
     }
 
-    private FailoverReport? BuildFailoverReport() => _driver is not EngineDriver { LatestFailover: { } failover } ? null : new()
+    private FailoverReport? BuildFailoverReport(Failover? failover) => failover is null ? null : new()
     {
         Count = failover.Count,
         At = _steady.TimeOfDay(failover.At),
         Block = failover.Block,
-        Driver = opNodes.Find(Document.ChainId, _driver.Server?.Address).Name,
+        Driver = FindStoppedOpNode(failover),
         FailbackAt = failover.FailbackAt is { } at ? _steady.TimeOfDay(at) : null,
         FailbackBlock = failover.FailbackBlock,
     };
+
+    /// <summary>
+    /// Returns the op-node on the client's host, unless it kept advancing and thus drives another client. The name is kept when
+    /// that op-node returns.
+    /// </summary>
+    private string? FindStoppedOpNode(Failover failover)
+    {
+        (string? name, ulong? tip) = opNodes.Find(Document.ChainId, _driver?.Server?.Address);
+        if (name is not null && failover.FailbackAt is null && !(tip > failover.Block)) _stoppedOpNode = (failover.Block, name);
+        return _stoppedOpNode.Block == failover.Block ? _stoppedOpNode.Name : null;
+    }
 }

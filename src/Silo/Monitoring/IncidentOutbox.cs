@@ -8,8 +8,8 @@ namespace OpSync.Silo.Monitoring;
 /// </summary>
 /// <remarks>Thread-safe.</remarks>
 /// <param name="receiverTime">Returns the time on the receiver's clock.</param>
-internal sealed class IncidentOutbox(Func<WebhookSettings> settings, Func<DateTimeOffset> receiverTime, TimeProvider time)
-    : IOutbox
+internal sealed class IncidentOutbox(
+    Uri url, Func<WebhookSettings> settings, Func<DateTimeOffset> receiverTime, TimeProvider time) : IOutbox
 {
     /// <summary>
     /// Alertmanager does not persist alerts, so clients must repeat them: https://prometheus.io/docs/alerting/latest/alerts_api.
@@ -19,10 +19,16 @@ internal sealed class IncidentOutbox(Func<WebhookSettings> settings, Func<DateTi
     /// <summary>If no update arrives for this long, the health monitor has moved to another silo, which then notifies.</summary>
     private static readonly TimeSpan StateLifetime = TimeSpan.FromMinutes(2);
 
+    /// <summary>After this many failed attempts, the waiting messages are tried in rotation.</summary>
+    private const int AttemptsInOrder = 5;
+
+    private const string AlertsPath = "/api/v2/alerts";
+
     private readonly Lock _lock = new();
     private readonly Dictionary<long, (Severity Level, bool IsResolved)> _delivered = [];
     private (Incident[] Incidents, HealthSummary Health, long At) _state = ([], new(), 0);
     private long? _alertsSentAt;   // null unless the receiver is an Alertmanager
+    private int _attempts;         // since the last completed notification
 
     public string Name => "incident notifications";
 
@@ -46,24 +52,32 @@ internal sealed class IncidentOutbox(Func<WebhookSettings> settings, Func<DateTi
         {
             if (time.GetElapsedTime(_state.At) > StateLifetime) return null;
             Incident[] due = [.. _state.Incidents.Where(IsDue)];
-            if (_alertsSentAt is { } at)
-            {
-                Incident[] all = [.. _state.Incidents.Where(i => i.Ended is null || IsDue(i))];
-                bool isDue = due.Length > 0 || all.Length > 0 && time.GetElapsedTime(at) >= ResendInterval;
-                return isDue ? new Notification([WriteAlerts(all)], _ => MarkDelivered(all, isAlertmanager: true)) : null;
-            }
+            Incident[] all = [.. _state.Incidents.Where(i => i.Ended is null || IsDue(i))];
+            bool isResendDue = _alertsSentAt is { } at && time.GetElapsedTime(at) >= ResendInterval;
+            if ((due.Length == 0 && isResendDue ? all : due) is not [_, ..] waiting) return null;
 
-            if (due is not [var first, ..]) return null;
-            IReadOnlyList<Incident> group = Incidents.GroupByCause(due.Where(i => StateOf(i) == StateOf(first))).First();
-            byte[][] others = IncidentPayload.Of(group, _state.Health, settings()).Write();
-            return new Notification(
-                Formats(), accepted => MarkDelivered(group, isAlertmanager: accepted is not null && !others.Contains(accepted)));
+            // A message that keeps failing must not block the others. Those about the same problem stay in order.
+            Incident[] ready = [.. waiting.DistinctBy(static i => (i.Code, i.ChainId, i.Node, i.Peer, i.Range))];
+            Incident next = ready[Math.Max(0, ++_attempts - AttemptsInOrder) % ready.Length];
+            IReadOnlyList<Incident> group =
+                Incidents.GroupByCause(ready.Where(i => StateOf(i) == StateOf(next))).First(g => g.Contains(next));
+
+            // Any receiver may reject a few requests, so only Alertmanager's path rules out the other formats.
+            byte[][] others = _alertsSentAt is not null && url.AbsolutePath.EndsWith(AlertsPath, StringComparison.Ordinal)
+                ? [] : IncidentPayload.Of(group, _state.Health, settings()).Write();
+            return new Notification(Formats(), OnDone);
 
             // The alerts are written last, when the rejections of the other formats have shown the receiver's time.
             IEnumerable<byte[]> Formats()
             {
                 foreach (byte[] format in others) yield return format;
-                yield return WriteAlerts(group);
+                yield return WriteAlerts(all);
+            }
+
+            void OnDone(byte[]? accepted)
+            {
+                bool isAlertmanager = accepted is null ? _alertsSentAt is not null : !others.Contains(accepted);
+                MarkDelivered(isAlertmanager ? all : group, isAlertmanager);
             }
         }
     }
@@ -87,7 +101,7 @@ internal sealed class IncidentOutbox(Func<WebhookSettings> settings, Func<DateTi
         lock (_lock)
         {
             foreach (Incident incident in incidents) _delivered[incident.Id] = StateOf(incident);
-            if (isAlertmanager) _alertsSentAt = time.GetTimestamp();
+            (_alertsSentAt, _attempts) = (isAlertmanager ? time.GetTimestamp() : null, 0);
         }
     }
 }

@@ -1,3 +1,5 @@
+using System.Security.Cryptography;
+using System.Text;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using OpSync.Contracts;
@@ -52,13 +54,23 @@ internal sealed class WebhookNotifier : BackgroundService, IIncidentNotifier
     public bool HasReceivers => Array.Exists(_targets, static l => l is { Outbox: IncidentOutbox, Receiver.IsResponding: true });
 
     /// <inheritdoc/>
-    public IReadOnlySet<long> Publish(IReadOnlyList<Incident> incidents, HealthSummary health)
+    public IReadOnlySet<long> Publish(
+        IReadOnlyList<Incident> incidents, HealthSummary health, Dictionary<string, long[]>? accepted = null)
     {
         HashSet<long> undelivered = [];
+        long[] resolved = [.. incidents.Where(static i => i.Ended is not null).Select(static i => i.Id)];
+        Dictionary<string, long[]> before = new(accepted ?? []);
+        accepted?.Clear();
         foreach (Line target in _targets)
         {
             if (target.Outbox is not IncidentOutbox outbox) continue;
-            undelivered.UnionWith(outbox.Update(incidents, health));
+
+            // A receiver that was just added needs no earlier resolutions.
+            string key = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(target.Url.AbsoluteUri)), 0, 8);
+            HashSet<long> skipped = [.. before.GetValueOrDefault(key) ?? (before.Count > 0 ? resolved : [])];
+            long[] due = outbox.Update(incidents.Where(i => !skipped.Contains(i.Id)), health);
+            accepted?[key] = [.. resolved.Except(due)];
+            undelivered.UnionWith(due);
             target.Receiver.Wake();
         }
 
@@ -93,7 +105,7 @@ internal sealed class WebhookNotifier : BackgroundService, IIncidentNotifier
     {
         WebhookReceiver receiver = new(wanted.Url, _keys, _http, _time, _log);
         IOutbox outbox = wanted.IsHeartbeat
-            ? new HeartbeatOutbox(_time) : new IncidentOutbox(() => _settings, () => receiver.Now, _time);
+            ? new HeartbeatOutbox(_time) : new IncidentOutbox(wanted.Url, () => _settings, () => receiver.Now, _time);
         CancellationTokenSource stop = new();
         _ = Loop.RunPeriodicAsync(
             RetryAfter, _time, token => receiver.RunAsync(outbox, token),

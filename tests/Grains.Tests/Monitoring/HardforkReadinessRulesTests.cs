@@ -1,4 +1,5 @@
 using OpSync.Codec.OpStack;
+using OpSync.Contracts.Monitoring;
 using OpSync.Contracts.Nodes;
 using OpSync.Grains.Monitoring;
 using Xunit;
@@ -68,6 +69,21 @@ public sealed class HardforkReadinessRulesTests
         HealthFinding found = Evaluate([Node("replica-1", [1, s_lagoon]), Node("replica-2", [1, own])], daysBefore)!;
         Assert.Equal(("forkTimeMismatch", level), (found.Code, found.Level));
         Assert.Matches($@"^replica-2 plans a hardfork at [-\d]+ [:\d]+ UTC \({own}\)\. The chain", found.Text);
+    }
+
+    [Theory]
+    [InlineData(false, "forkUnknown")]
+    [InlineData(true, "forkTimeMismatch")]
+    public void Open_incident_stays_critical_after_the_hardfork_time_until_the_node_is_fixed(bool hasOwnTime, string code)
+    {
+        DateTimeOffset fork = DateTimeOffset.FromUnixTimeSeconds((long)s_lagoon);
+        Incident[] open = [new() { Id = 1, Code = code, ChainId = 10, Text = "", Began = fork.AddDays(-3) }];
+        HealthFinding? found = After(hasOwnTime ? [1, s_lagoon - 100] : [1]);
+        Assert.Equal((code, Severity.Critical), (found?.Code, found?.Level));
+        Assert.Null(After([1, s_lagoon]));
+
+        HealthFinding? After(ulong[] times) =>
+            HardforkReadinessRules.Evaluate(Networks.OpMainnet, [Node("n", times)], fork.AddHours(1), open).SingleOrDefault();
     }
 
     [Fact]

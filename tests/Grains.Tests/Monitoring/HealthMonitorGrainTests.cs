@@ -221,6 +221,29 @@ public sealed class HealthMonitorGrainTests
     }
 
     [Fact]
+    public async Task Incident_of_a_hanging_client_stays_open_after_a_restart_while_the_next_call_is_pending()
+    {
+        await using TestMonitor monitor = await TestMonitor.StartAsync();
+        await using ScriptedEngine engine = new(TestChain.Right.Spec);
+        await monitor.World.Grains.GetNodeRegistry().Add("n");
+        await monitor.World.Grains.GetNode("n").Configure(
+            new NodeSetup { ChainId = TestChain.Id, Kind = NodeKind.Engine, Url = engine.Url.ToString() });
+        Report(NodeState.Unreachable, rate: 0);
+        await monitor.UntilAsync("nodeUnreachable open");
+
+        await monitor.World.KillAsync();
+        Report(NodeState.Syncing, rate: 0);
+        await monitor.World.StartSiloAsync();
+        for (int i = 0; i < 18; i++) await monitor.EvaluateAsync();
+        Assert.DoesNotContain("nodeUnreachable resolved", monitor.Published);
+        Report(NodeState.Syncing, rate: 1);
+        await monitor.UntilAsync("nodeUnreachable resolved");
+
+        void Report(NodeState state, double rate) => monitor.Replace = (_, result) =>
+            result is NodeReport node ? node with { State = state, HasSlowCall = true, BlocksPerSecond = rate } : result;
+    }
+
+    [Fact]
     public async Task Stalled_safe_head_and_crash_loop_are_published()
     {
         await using TestMonitor monitor = await TestMonitor.StartAsync();
@@ -301,7 +324,8 @@ public sealed class HealthMonitorGrainTests
 
         public void SendHeartbeat() => Beats++;
 
-        public IReadOnlySet<long> Publish(IReadOnlyList<Incident> incidents, HealthSummary health)
+        public IReadOnlySet<long> Publish(
+            IReadOnlyList<Incident> incidents, HealthSummary health, Dictionary<string, long[]>? accepted)
         {
             Published = incidents;
             return incidents.Where(_ => IsDown).Select(static i => i.Id).ToHashSet();

@@ -245,6 +245,24 @@ public sealed class HealthRulesTests
         Assert.Equal(code, NodeHealthRules.Evaluate(node, isChainLate: false)?.Code);
     }
 
+    [Theory]
+    [InlineData(0.25, "nodeBehind")]
+    [InlineData(0.5, "nodeBehind")]   // the chain's rate
+    [InlineData(2, "nodeCatchingUp")]
+    public void Standby_node_is_behind_unless_its_driver_is_faster_than_the_chain(double rate, string code)
+    {
+        NodeReport node = s_node with
+        {
+            State = NodeState.Standby,
+            Head = new(100, default),
+            Top = new(132, default),
+            Newest = 132,
+            LagSeconds = 64,
+            BlocksPerSecond = rate,
+        };
+        Assert.Equal(code, NodeHealthRules.Evaluate(node, isChainLate: false)?.Code);
+    }
+
     [Fact]
     public void Node_that_is_catching_up_is_reported_as_a_notice()
     {

@@ -23,7 +23,9 @@ public sealed class NodeStabilityRulesTests
     {
         Assert.Equal(
             "The op-node 'op-node-1' stopped driving it at block 1,055. OpSync took over.", Find(s_failover, 86_400)?.Text);
-        Assert.NotNull(Find(s_failback, 5));   // it began and ended between two evaluations
+
+        // Also if it began and ended between two evaluations.
+        Assert.EndsWith("and returned to standby at block 1,056.", Find(s_failback, 5)?.Text, StringComparison.Ordinal);
         Assert.Null(Find(s_failback, 15));
     }
 

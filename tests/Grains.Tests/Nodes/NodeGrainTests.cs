@@ -93,7 +93,7 @@ public sealed class NodeGrainTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]   // an HA pair ignores "driver": "opsync"
-    public async Task Failover_is_reported_with_its_block_and_op_node_and_survives_a_restart(bool isSoleDriverInPair)
+    public async Task Failover_is_reported_with_its_block_and_op_node_and_survives_a_restart_and_a_pause(bool isSoleDriverInPair)
     {
         await using World world = await StartAsync(300, options: !isSoleDriverInPair ? null : new WorldOptions
         {
@@ -101,10 +101,20 @@ public sealed class NodeGrainTests
             Services = static services => services.AddSingleton<IPairLink>(new UnreachablePair()),
         });
         await using ScriptedEngine engine = new(TestChain.Right.Spec, kind: ClientKind.Reth);
-        await using ScriptedOpNode opNode = new(TestChain.Right.Spec);
         await ReportHeadsAsync(world, 300, 200, 100);
-        await world.Grains.GetNode("rollup").Configure(
-            new NodeSetup { ChainId = TestChain.Id, Kind = NodeKind.OpNode, Url = opNode.Url.ToString() });
+        OpNodeDirectory opNodes = world.Service<OpNodeDirectory>();
+        await using (ScriptedOpNode opNode = new(TestChain.Right.Spec))
+        {
+            await world.Grains.GetNode("rollup").Configure(
+                new NodeSetup { ChainId = TestChain.Id, Kind = NodeKind.OpNode, Url = opNode.Url.ToString() });
+            await World.UntilAsync(
+                () => Task.FromResult(opNodes.Find(TestChain.Id, "127.0.0.1").Name == "rollup"),
+                "The op-node is not listed.");
+        }
+
+        // Replace the stopped op-node by one that stays at the tip.
+        await world.Grains.GetNode("rollup").Remove();
+        opNodes.Set("healthy", TestChain.Id, "127.0.0.1", 300);
         INodeGrain node = await FeedAsync(world, engine, "http", isSoleDriver: isSoleDriverInPair);
 
         // Act as the other driver: one more block whenever OpSync has seen the previous one.
@@ -125,7 +135,10 @@ public sealed class NodeGrainTests
             },
             () => $"{engine.Model.Head}");
 
-        await World.UntilAsync(async () => (await node.GetReport())!.Failover?.Driver is not null, () => $"{engine.Model.Head}");
+        await World.UntilAsync(async () => (await node.GetReport())!.Failover is not null, () => $"{engine.Model.Head}");
+        Assert.Null((await node.GetReport())!.Failover!.Driver);
+        opNodes.Remove("healthy");
+        opNodes.Set("rollup", TestChain.Id, "127.0.0.1", tip: null);
         FailoverReport failover = (await node.GetReport())!.Failover!;
         Assert.Equal((1, stalledAt, "rollup", null), (failover.Count, failover.Block, failover.Driver, failover.FailbackAt));
 
@@ -136,6 +149,8 @@ public sealed class NodeGrainTests
         node = world.Grains.GetNode("replica");
         FailoverReport? restored = (await node.GetReport())!.Failover;
         Assert.Equal((1, stalledAt, null), (restored?.Count, restored?.Block, restored?.FailbackAt));
+        Assert.Equal(stalledAt, (await node.Pause(true))!.Failover?.Block);
+        Assert.Equal(stalledAt, (await node.Pause(false))!.Failover?.Block);
 
         // Declaring OpSync the only driver ends the failover.
         await FeedAsync(world, engine, "http", isSoleDriver: true);

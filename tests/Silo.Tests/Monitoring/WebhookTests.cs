@@ -127,6 +127,55 @@ public sealed class WebhookTests
     }
 
     [Fact]
+    public async Task Resolution_is_sent_after_a_restart_only_to_the_receivers_that_lack_it()
+    {
+        using Receivers before = new(static (host, _) => host == "down.example" ? 404 : 200), after = new(static (_, _) => 200);
+        Incident[] incidents = [IncidentOf(1) with { Ended = s_began }];
+        Dictionary<string, long[]> accepted = [];
+        await PublishAsync(before, ["up", "down"], _ => accepted.Values.Any(static ids => ids.Length > 0));
+        await PublishAsync(after, ["up", "down", "new"], static pending => pending.Count == 0);
+        Assert.Equal((0, 1, 0), (after.Asked("up.example"), after.Asked("down.example"), after.Asked("new.example")));
+
+        async Task PublishAsync(Receivers receivers, string[] hosts, Func<IReadOnlySet<long>, bool> isDone)
+        {
+            using WebhookNotifier webhooks = new(
+                new WebhookSettings { Urls = [.. hosts.Select(static h => new Uri($"http://{h}.example"))] }, ServerHeaders.None,
+                new FakeTime(), new LogLines<WebhookNotifier>(), receivers);
+            await TestTime.UntilAsync(() => Task.FromResult(webhooks.Publish(incidents, s_verdict, accepted)), isDone);
+        }
+    }
+
+    [Fact]
+    public void Message_that_keeps_failing_blocks_only_later_messages_about_the_same_problem()
+    {
+        IncidentOutbox outbox = CreateOutbox(new FakeTime());
+        outbox.Update([IncidentOf(1) with { Ended = s_began }, IncidentOf(2), IncidentOf(3) with { Node = "other" }], s_verdict);
+        Assert.Equal(
+            [1, 1, 1, 1, 1, 3, 1, 3],
+            Enumerable.Range(0, 8).Select(_ => (int)JsonNode.Parse(outbox.Next()!.Formats.First())!["incident"]!["id"]!));
+    }
+
+    [Fact]
+    public void Receiver_that_once_accepted_only_the_Alertmanager_format_gets_the_full_payload_again()
+    {
+        FakeTime time = new();
+        IncidentOutbox outbox = CreateOutbox(time);
+        Assert.IsType<JsonArray>(Accept(Enumerable.Last));
+        Assert.IsType<JsonObject>(Accept(Enumerable.First));
+        Assert.Null(Accept(Enumerable.First));
+
+        JsonNode? Accept(Func<IEnumerable<byte[]>, byte[]> choose)
+        {
+            time.Advance(IncidentOutbox.ResendInterval);
+            outbox.Update([IncidentOf(1)], s_verdict);
+            if (outbox.Next() is not { } next) return null;
+            byte[] body = choose(next.Formats);
+            next.OnDone(body);
+            return JsonNode.Parse(body);
+        }
+    }
+
+    [Fact]
     public async Task Redirect_is_not_followed()
     {
         LogLines<WebhookNotifier> log = new();
@@ -299,6 +348,9 @@ public sealed class WebhookTests
             await Task.Delay(1, Token);
         }
     }
+
+    private static IncidentOutbox CreateOutbox(FakeTime time) =>
+        new(new Uri("http://a.example"), static () => new WebhookSettings(), time.GetUtcNow, time);
 
     private static Incident IncidentOf(long id) => new()
     {
