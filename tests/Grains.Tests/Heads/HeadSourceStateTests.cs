@@ -1,6 +1,7 @@
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Heads;
+using OpSync.Contracts.Nodes;
 using OpSync.Grains.Heads;
 using OpSync.Grains.Monitoring;
 using OpSync.Sync.Heads;
@@ -97,6 +98,40 @@ public sealed class HeadSourceStateTests
             ? new SourceUpdate(null, null, null, null, "it is a node of chain 5", Source: First.Key) { IsWrongChain = true }
             : Update(First, 1) with { Safe = Block(1) with { Timestamp = 5 } });
         Assert.Equal((true, "sourceWrongChain"), (Vote(signed: Block(1)).IsEmpty, Assert.Single(sources.ReportEach()).Trouble));
+    }
+
+    /// <summary>A development chain such as anvil has irregular block times.</summary>
+    [Theory]
+    [InlineData(SourceKind.Execution, true)]
+    [InlineData(SourceKind.OpNode, false)]
+    public void Source_with_irregular_timestamps_votes_only_if_it_is_an_execution_client(SourceKind kind, bool votes)
+    {
+        HeadSourceState sources = Create(First);
+        sources.Apply(Update(First, 1) with { Safe = Block(1) with { Timestamp = 5 }, Kind = kind });
+        Assert.Equal(votes ? Block(1).Id : null, Vote(signed: Block(1)).Safe?.Id);
+        Assert.Equal(votes ? null : "sourceWrongChain", Assert.Single(sources.ReportEach()).Trouble);
+    }
+
+    [Fact]
+    public void Withdrawal_of_the_last_source_raises_sourceMissing_if_the_chain_has_nodes_and_a_finalized_head()
+    {
+        HeadSourceState sources = Create();
+        Head finalized = new(Block(1), HeadSource.TrustedSource, _time.GetUtcNow());
+        NodeReport node = new() { Name = "n", ChainId = Chain.ChainId, Address = "http://node.example" };
+        sources.Offer(Offer);
+        Assert.Empty(Codes(finalized, node));
+
+        sources.Offer(Offer with { Url = "" });
+        Assert.Equal(["sourceMissing"], Codes(finalized, node));
+        Assert.Empty(Codes(finalized));
+        Assert.Empty(Codes(null, node));
+
+        IEnumerable<string> Codes(Head? head, params NodeReport[] nodes)
+        {
+            HeadsReport heads = Report with { Source = sources.ReportAll(new LegacyFollowState(), false), Finalized = head };
+            return SourceHealthRules.Evaluate(new ChainSnapshot(Chain) { Heads = heads, Nodes = nodes }, _time.GetUtcNow())
+                .Select(static f => f.Code);
+        }
     }
 
     [Theory]
