@@ -1,59 +1,85 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
-using System.Globalization;
 using OpSync.Codec.Primitives;
 using OpSync.Demo.Samples;
 using OpSync.TestKit;
 
 namespace OpSync.Bench.Gossip;
 
+/// <summary>Latencies in milliseconds, over all pairs of a block and a client.</summary>
+internal readonly record struct Percentiles(double P50, double P99, double Max);
+
 /// <summary>The execution clients of a run. Measures the time from a block's gossip until it is each client's head.</summary>
 internal sealed class FedClients : IDisposable
 {
-    /// <summary>Blocks that are younger at the end of a run are left out, because they may still be on their way.</summary>
-    private static readonly TimeSpan SettleTime = TimeSpan.FromSeconds(3);
+    /// <summary>Forkchoice updates that every client receives before the measurement.</summary>
+    private const int WarmUpUpdates = 25;
+
+    /// <summary>A block that has not arrived this long after the measurement counts as infinitely late.</summary>
+    private static readonly TimeSpan SettleTimeout = TimeSpan.FromSeconds(10);
+
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
     private readonly ConcurrentDictionary<string, BlockId> _blocks = new();
     private readonly Latencies _payloads = new(), _heads = new();
     private QuickEngine[] _engines = [];
+    private int[] _updates = [];
     private BlockId _latest;
+    private volatile bool _isMeasuring;
 
     /// <summary>True while the clients have a driver of their own, which gives them each block as it is gossiped.</summary>
     public bool HasOwnDriver { get; set; }
 
+    /// <summary>Number of calls that all clients have received.</summary>
+    public long Calls => _engines.Sum(static e => e.Calls);
+
     /// <summary>Records that a block is being gossiped.</summary>
     public void Sent(SampleBlock block)
     {
-        _payloads.Begin(block.Facts.Number);
-        _heads.Begin(block.Facts.Number);
         _blocks[block.Facts.Hash.ToString()] = _latest = block.Facts.Id;
         foreach (QuickEngine engine in HasOwnDriver ? _engines : []) engine.SetHead(_latest);
+        if (!_isMeasuring) return;
+        _payloads.Begin(block.Facts.Number, _engines.Length);
+        _heads.Begin(block.Facts.Number, _engines.Length);
     }
 
     /// <summary>Starts clients that have the latest block.</summary>
     /// <returns>Their URLs.</returns>
     public string[] Start(ulong chainId, Load load)
     {
+        _updates = new int[load.Clients];
         _engines = [.. Enumerable.Range(0, load.Clients).Select(i => new QuickEngine(chainId, _latest, _blocks)
         {
             Work = TimeSpan.FromMilliseconds((double)load.Work * (i + 1) / load.Clients),
             BlockGot = parent => _payloads.End(i, _blocks.GetValueOrDefault(parent).Number + 1),
-            HeadTold = head => _heads.End(i, _blocks[head].Number),
+            HeadTold = head =>
+            {
+                _updates[i]++;
+                _heads.End(i, _blocks[head].Number);
+            },
         })];
         return Array.ConvertAll(_engines, static e => e.Url);
     }
 
-    /// <summary>Starts the measurement.</summary>
-    public void Begin()
+    /// <summary>Waits until every client has been driven for some blocks.</summary>
+    public async Task WarmUpAsync()
     {
-        _payloads.Clear();
-        _heads.Clear();
+        while (_updates.Min() < WarmUpUpdates) await Task.Delay(PollInterval);
     }
 
-    public void Print()
+    /// <summary>Starts the measurement with the next block.</summary>
+    public void Begin() => _isMeasuring = true;
+
+    /// <summary>Waits for the blocks that are in flight, and prints the latencies.</summary>
+    /// <returns>The time until a block is the head.</returns>
+    public async Task<Percentiles> EndAsync()
     {
-        _payloads.Print("payload received", _engines.Length);
-        _heads.Print("block is the head", _engines.Length);
+        _isMeasuring = false;
+        long ended = Stopwatch.GetTimestamp();
+        do await Task.Delay(PollInterval);
+        while (!_heads.IsComplete && Stopwatch.GetElapsedTime(ended) < SettleTimeout);
+        _payloads.Print("payload received");
+        return _heads.Print("block is the head");
     }
 
     public void Dispose()
@@ -61,37 +87,31 @@ internal sealed class FedClients : IDisposable
         foreach (QuickEngine engine in _engines) engine.Dispose();
     }
 
-    /// <summary>One sample per block and client.</summary>
+    /// <summary>One sample per block and client, which is infinite until the block arrives.</summary>
     private sealed class Latencies
     {
-        private readonly ConcurrentDictionary<ulong, (long At, ConcurrentDictionary<int, double> Times)> _blocks = new();
+        private readonly ConcurrentDictionary<ulong, (long At, double[] Times)> _blocks = new();
 
-        public void Begin(ulong block) => _blocks[block] = (Stopwatch.GetTimestamp(), []);
+        public bool IsComplete => _blocks.Values.All(static b => b.Times.All(double.IsFinite));
+
+        public void Begin(ulong block, int clients) =>
+            _blocks[block] = (Stopwatch.GetTimestamp(), [.. Enumerable.Repeat(double.PositiveInfinity, clients)]);
 
         /// <summary>Records a block and the ancestors that the client skipped: one forkchoice update may cover several.</summary>
         public void End(int client, ulong block)
         {
-            while (_blocks.TryGetValue(block--, out var sent))
-            {
-                if (!sent.Times.TryAdd(client, Stopwatch.GetElapsedTime(sent.At).TotalMilliseconds)) break;
-            }
+            // The update may be for a block after the measurement.
+            if (!_blocks.ContainsKey(block)) block = Math.Min(block, _blocks.Keys.DefaultIfEmpty().Max());
+            while (_blocks.TryGetValue(block--, out var sent) && double.IsInfinity(sent.Times[client]))
+                sent.Times[client] = Stopwatch.GetElapsedTime(sent.At).TotalMilliseconds;
         }
 
-        public void Clear() => _blocks.Clear();
-
-        /// <summary>Prints percentiles over all samples. A block that never reached a client counts as infinitely late.</summary>
-        public void Print(string what, int clients)
+        public Percentiles Print(string what)
         {
-            double[] times =
-            [
-                .. _blocks.Values.Where(static b => Stopwatch.GetElapsedTime(b.At) >= SettleTime).SelectMany(
-                    b => Enumerable.Range(0, clients).Select(c => b.Times.GetValueOrDefault(c, double.PositiveInfinity))).Order(),
-            ];
-            if (times.Length == 0) return;
-            Console.WriteLine(string.Create(
-                CultureInfo.InvariantCulture,
-                $"{what}: p50 {times[times.Length / 2]:0.0} ms, p99 {times[(int)(0.99 * times.Length)]:0.0} ms, "
-                    + $"max {times[^1]:0.0} ms; {clients} clients, {times.Length / clients} blocks"));
+            double[] times = [.. _blocks.Values.SelectMany(static b => b.Times).Order()];
+            (double p50, double p99, double max) = (times[times.Length / 2], times[(int)(0.99 * times.Length)], times[^1]);
+            Measurement.PrintLine($"{what}: p50 {p50:0.0} ms, p99 {p99:0.0} ms, max {max:0.0} ms, {_blocks.Count} blocks");
+            return new Percentiles(p50, p99, max);
         }
     }
 }

@@ -11,13 +11,9 @@ namespace OpSync.Bench.Gossip;
 /// <param name="Clients">Number of execution clients that receive the first chain's blocks.</param>
 /// <param name="Work">Block execution time of the slowest client, in milliseconds. The others range from 0 to this value.</param>
 /// <param name="Genesis">Timestamp of block 0, in Unix seconds.</param>
-internal sealed record Load(int Chains, int BlockMilliseconds, int Seconds, int Peers, int Clients, int Work, ulong Genesis)
+internal sealed record Load(
+    int Chains, int BlockMilliseconds, int Seconds, int Peers, int Clients, int Work = 0, ulong Genesis = 0)
 {
-    /// <summary>
-    /// Unmeasured time for JIT compilation, mesh formation and the check that the clients have no other driver.
-    /// </summary>
-    public TimeSpan WarmUp => TimeSpan.FromSeconds(Clients > 0 ? 40 : 20);
-
     public SampleChain Chain(int index) => new(new SampleChainOptions
     {
         ChainId = SampleChainOptions.DefaultChainId + (ulong)index,

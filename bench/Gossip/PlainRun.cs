@@ -1,5 +1,3 @@
-using System.Diagnostics;
-using System.Globalization;
 using System.Net.Http.Headers;
 using System.Text;
 using System.Text.Json;
@@ -33,42 +31,32 @@ internal static class PlainRun
         return $"{block.Facts.Hash} {Encoding.UTF8.GetString(line.ToArray())}";
     }
 
-    public static async Task<int> RunAsync(Load load)
+    public static async Task<int> RunAsync()
     {
-        Console.WriteLine("ready");
         string[] urls = [];
         Task[] pending = [];
         using HttpClient client = new();
-        using CancellationTokenSource over = new();
-        Task posting = Task.Run(async () =>
-        {
-            while (await Console.In.ReadLineAsync(over.Token) is { } line)
-            {
-                if (line.StartsWith("http", StringComparison.Ordinal))
-                {
-                    urls = line.Split(' ');
-                    pending = Array.ConvertAll(urls, static _ => Task.CompletedTask);
-                    continue;
-                }
 
-                if (line.Split(' ', 2) is not [string hash, string call]) continue;
+        // Console.In has a small buffer, and would need over a hundred reads per block.
+        using StreamReader input = new(Console.OpenStandardInput(), bufferSize: 1 << 20);
+        Console.WriteLine(MeasuredProcess.Ready);
+        while (await input.ReadLineAsync() is { } line)
+        {
+            if (line.StartsWith("http", StringComparison.Ordinal))
+            {
+                urls = line.Split(' ');
+                pending = Array.ConvertAll(urls, static _ => Task.CompletedTask);
+                Console.WriteLine(MeasuredProcess.Ready);
+            }
+            else if (line == MeasuredProcess.Stop) Console.WriteLine(MeasuredProcess.Ready);
+            else if (line.Split(' ', 2) is [string hash, string call])
+            {
                 byte[] payload = Encoding.UTF8.GetBytes(call), forkchoice = Encoding.UTF8.GetBytes(
                     $$"""{"method":"engine_forkchoiceUpdatedV3","params":[{"headBlockHash":"{{hash}}"},null]}""");
                 for (int i = 0; i < urls.Length; i++) pending[i] = DeliverAsync(client, urls[i], pending[i], payload, forkchoice);
             }
-        });
-        await Task.Delay(load.WarmUp);
-        Console.WriteLine(SiloRun.Measuring);
-        using Process self = Process.GetCurrentProcess();
-        TimeSpan before = self.TotalProcessorTime;
-        await Task.Delay(TimeSpan.FromSeconds(load.Seconds));
-        self.Refresh();
-        double blocks = 1_000.0 * load.Seconds / load.BlockMilliseconds;
-        Console.WriteLine(string.Create(
-            CultureInfo.InvariantCulture,
-            $"processor time a block: {(self.TotalProcessorTime - before).TotalMilliseconds / blocks:0.00} ms"));
-        Console.WriteLine(SiloRun.Quiet);
-        await over.CancelAsync();
+        }
+
         return 0;
     }
 

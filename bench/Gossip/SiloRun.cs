@@ -4,6 +4,7 @@ using System.Globalization;
 using System.Net;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using OpSync.Contracts.Heads;
 using OpSync.Contracts.Nodes;
 using OpSync.Demo.Samples;
 using OpSync.Libp2p.Identity;
@@ -12,19 +13,14 @@ using OpSync.Silo.Chains;
 using OpSync.Silo.Hosting;
 using OpSync.Storage;
 using OpSync.Sync.Heads;
+using static OpSync.Bench.Gossip.Measurement;
 
 namespace OpSync.Bench.Gossip;
 
 /// <summary>The measured process: a silo that follows the chains, and nothing else.</summary>
 internal static class SiloRun
 {
-    /// <summary>Output line that marks the start of the measurement.</summary>
-    public const string Measuring = "measuring";
-
-    /// <summary>Output line that asks the parent process to stop sending blocks.</summary>
-    public const string Quiet = "quiet";
-
-    private static readonly TimeSpan IdleTime = TimeSpan.FromSeconds(8);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
 
     private static readonly Dictionary<string, List<double>> s_durations = new()
     {
@@ -33,7 +29,7 @@ internal static class SiloRun
         ["opsync.gossip.store.duration"] = [],
     };
 
-    public static async Task<int> RunAsync(Load load, string directory, bool isSoleDriver)
+    public static async Task<int> RunAsync(Load load, string directory, Mode mode)
     {
         List<DataDirectory> stores = [];
         List<ServedChain> chains = [];
@@ -62,45 +58,33 @@ internal static class SiloRun
         using IHost host = builder.Build();
         await host.StartAsync();
 
-        using Process self = Process.GetCurrentProcess();
-        await Console.Out.WriteLineAsync(host.Services.GetRequiredService<SiloAddresses>().Listen[0].ToString());
-        string clients = await Console.In.ReadLineAsync() ?? "";   // the peers are connected
+        Console.WriteLine(host.Services.GetRequiredService<SiloAddresses>().Listen[0]);
         IGrainFactory grains = host.Services.GetRequiredService<IGrainFactory>();
-        foreach ((int i, string url) in clients.Split(' ', StringSplitOptions.RemoveEmptyEntries).Index())
-            await grains.GetNode($"client-{i}").Configure(new NodeSetup
-            {
-                ChainId = chains[0].Spec.ChainId,
-                Kind = NodeKind.Engine,
-                Url = url,
-                IsSoleDriver = isSoleDriver,
-            });
+        ulong chainId = chains[0].Spec.ChainId;
+        while ((await grains.GetHeads(chainId).GetReport()).Stored is null) await Task.Delay(PollInterval);
 
-        await Task.Delay(load.WarmUp);
-        PrintLine($"{Measuring}");
+        string[] urls = (await NextPhaseAsync()).Split(' ', StringSplitOptions.RemoveEmptyEntries);
+        INodeGrain[] nodes = [.. urls.Select((_, i) => grains.GetNode($"client-{i}"))];
+        await Task.WhenAll(nodes.Select((node, i) => node.Configure(
+            new NodeSetup { ChainId = chainId, Kind = NodeKind.Engine, Url = urls[i], IsSoleDriver = mode == Mode.Sole })));
+        foreach (INodeGrain node in mode == Mode.Failover ? nodes : [])
+        {
+            while ((await node.GetReport())?.State != NodeState.Standby) await Task.Delay(PollInterval);
+        }
+
+        await NextPhaseAsync();
         foreach (List<double> durations in s_durations.Values)
         {
             lock (durations) durations.Clear();
         }
 
-        TimeSpan before = Refreshed(self).TotalProcessorTime;
         long began = Stopwatch.GetTimestamp();
-        await Task.Delay(TimeSpan.FromSeconds(load.Seconds));
-        TimeSpan used = Refreshed(self).TotalProcessorTime - before, took = Stopwatch.GetElapsedTime(began);
-        Print(load, took);
-        NodeReport?[] reports = await Task.WhenAll(
-            Enumerable.Range(0, load.Clients).Select(i => grains.GetNode($"client-{i}").GetReport()));
-        if (reports.Length > 0) PrintLine($"clients that failed over: {reports.Count(static r => r?.Failover is not null)}");
-
-        // Measure the silo's idle load, such as timers, to subtract it from the cost per block.
-        PrintLine($"{Quiet}");
-        await Task.Delay(IdleTime);
-        before = Refreshed(self).TotalProcessorTime;
-        await Task.Delay(IdleTime);
-        double idle = (Refreshed(self).TotalProcessorTime - before) / IdleTime;
-        double blocks = took.TotalMilliseconds / load.BlockMilliseconds * load.Chains;
-        PrintLine($"processor: {100 * (used / took):0.0} % of a core, {100 * idle:0.0} % without blocks");
-        PrintLine($"processor time a block: {(used - (idle * took)).TotalMilliseconds / blocks:0.00} ms");
-        PrintLine($"resident memory: {self.WorkingSet64 >> 20} MiB, at most {self.PeakWorkingSet64 >> 20} MiB");
+        await ReadLineAsync();
+        Print(load, Stopwatch.GetElapsedTime(began));
+        int failovers = (await Task.WhenAll(nodes.Select(static n => n.GetReport()))).Count(static r => r?.Failover is not null);
+        if (failovers != (mode == Mode.Failover ? nodes.Length : 0))
+            throw new InvalidOperationException($"Invalid run: {failovers} of {nodes.Length} clients failed over.");
+        await NextPhaseAsync();
         await host.StopAsync();
         foreach (DataDirectory store in stores) await store.DisposeAsync();
         return 0;
@@ -140,11 +124,13 @@ internal static class SiloRun
         return listener;
     }
 
-    private static Process Refreshed(Process process)
+    private static Task<string> NextPhaseAsync()
     {
-        process.Refresh();
-        return process;
+        Console.WriteLine(MeasuredProcess.Ready);
+        return ReadLineAsync();
     }
 
-    private static void PrintLine(FormattableString line) => Console.WriteLine(line.ToString(CultureInfo.InvariantCulture));
+    /// <summary>Console reads block, so they get their own thread instead of one of the silo's.</summary>
+    private static Task<string> ReadLineAsync() => Task.Factory.StartNew(
+        static () => Console.ReadLine() ?? "", CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
 }

@@ -16,6 +16,7 @@ internal sealed class QuickEngine : IDisposable
     private readonly IReadOnlyDictionary<string, BlockId> _blocks;
     private readonly Lock _lock = new();
     private BlockId _head;
+    private long _calls;
 
     /// <summary>Starts the server.</summary>
     /// <param name="chainId">The chain ID.</param>
@@ -29,6 +30,9 @@ internal sealed class QuickEngine : IDisposable
     }
 
     public string Url => $"http://{_listener.LocalEndpoint}/";
+
+    /// <summary>Number of calls received.</summary>
+    public long Calls => Interlocked.Read(ref _calls);
 
     /// <summary>Time that it takes to execute a block.</summary>
     public TimeSpan Work { get; init; }
@@ -96,6 +100,7 @@ internal sealed class QuickEngine : IDisposable
 
     private string Answer(string call)
     {
+        Interlocked.Increment(ref _calls);
         if (call.Contains("newPayload", StringComparison.Ordinal))
         {
             BlockGot(HashAfter(call, "\"parentHash\":\""));

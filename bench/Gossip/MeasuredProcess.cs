@@ -1,0 +1,67 @@
+using System.Diagnostics;
+
+namespace OpSync.Bench.Gossip;
+
+/// <summary>The silo or the plain poster, in a child process that is controlled through its standard input and output.</summary>
+/// <remarks>
+/// <code>
+/// child    address (silo only)   ready          ready                    its own results, ready
+/// parent                               URLs           measure    stop
+/// </code>
+/// </remarks>
+internal sealed class MeasuredProcess : IDisposable
+{
+    /// <summary>First argument of the child process.</summary>
+    public const string Command = "child";
+
+    public const string Ready = "ready", Measure = "measure", Stop = "stop";
+
+    /// <summary>Timeout for each phase before and after the measurement.</summary>
+    public static readonly TimeSpan PhaseTimeout = TimeSpan.FromMinutes(2);
+
+    private readonly string _directory = Directory.CreateTempSubdirectory("opsync-bench-").FullName;
+    private readonly Process _process;
+
+    public MeasuredProcess(Mode mode, Load load)
+    {
+        string program = Path.Combine(AppContext.BaseDirectory, "OpSync.Bench.Gossip.dll");
+        ProcessStartInfo start = new("dotnet", ["exec", program, Command, $"{mode}", _directory, .. load.ToArguments()])
+        {
+            RedirectStandardInput = true,
+            RedirectStandardOutput = true,
+        };
+        _process = Process.Start(start)!;
+        _process.StandardInput.AutoFlush = true;
+        Input = TextWriter.Synchronized(_process.StandardInput);
+    }
+
+    public TextWriter Input { get; }
+
+    public TimeSpan ProcessorTime => Refreshed().TotalProcessorTime;
+
+    /// <summary>Current and peak resident memory, in MiB.</summary>
+    public (long Now, long Peak) Memory => (Refreshed().WorkingSet64 >> 20, _process.PeakWorkingSet64 >> 20);
+
+    public async Task<string> ReadLineAsync() => await _process.StandardOutput.ReadLineAsync().WaitAsync(PhaseTimeout)
+        ?? throw new IOException("The measured process exited early.");
+
+    /// <summary>Prints the child's output until it is ready for the next phase.</summary>
+    public async Task WaitUntilReadyAsync()
+    {
+        while (await ReadLineAsync() is var line and not Ready) Console.WriteLine(line);
+    }
+
+    public void Dispose()
+    {
+        _process.Kill();
+        _process.WaitForExit();
+        _process.Dispose();
+        Directory.Delete(_directory, recursive: true);
+    }
+
+    private Process Refreshed()
+    {
+        _process.Refresh();
+        return _process;
+    }
+}

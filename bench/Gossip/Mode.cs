@@ -1,0 +1,10 @@
+namespace OpSync.Bench.Gossip;
+
+/// <summary>Selects the program that drives the clients, and their configuration. The usage text describes each mode.</summary>
+internal enum Mode
+{
+    Plain,
+    Sole,
+    Default,
+    Failover,
+}
