@@ -65,6 +65,13 @@ internal sealed class ClientHeads
             tip = tip with { Safe = safe ?? tip.Safe, Finalized = own.Finalized ?? tip.Finalized };
         }
 
+        // Nethermind rejects the whole update if it lowers the finalized block, or names a safe block below that.
+        if (heads is { Client: ClientName.Nethermind, Finalized.Number: var floor })
+        {
+            if (tip.Safe?.Number < floor) tip = tip with { Safe = null };
+            if (tip.Finalized?.Number < floor) tip = tip with { Finalized = null };
+        }
+
         bool isHead = blocks.SinceForkchoice == 0 && !blocks.NeedsForkchoice && heads.Unsafe == taken;
         if (isHead && !blocks.IsReorging && _safeFinalized.HeightToConfirm(taken, tip, now) is { } height)
             return new NodeStep.Confirm(taken, height);

@@ -21,7 +21,8 @@ public enum ClientKind
 /// more.
 /// Nethermind follows its <c>ForkchoiceUpdatedHandler</c> and <c>NewPayloadHandler</c>: it remembers invalid blocks, rejects an
 /// unknown safe or finalized block before it moves its head, ignores a forkchoice update to an ancestor of its head, and stores
-/// the safe and finalized hashes as they are, so a zero hash erases the tag.
+/// the safe and finalized hashes as they are, so a zero hash erases the tag. It rejects a lower finalized block, and a safe
+/// block below the finalized one.
 /// </remarks>
 public sealed class ClientModel
 {
@@ -164,6 +165,8 @@ public sealed class ClientModel
         if (!IsBelow(safe, head)) return new NodeRpcResponse(NodeStatusCode.BadHeads, "safe block not available in database");
         if (!IsBelow(finalized, head))
             return new NodeRpcResponse(NodeStatusCode.BadHeads, "final block not available in database");
+        if (isNethermind && (finalized?.Number < Finalized?.Number || safe?.Number < finalized?.Number))
+            return new NodeRpcResponse(NodeStatusCode.BadHeads, "inconsistent forkchoice state");
         (Safe, Finalized) = isNethermind ? (safe, finalized) : (safe ?? Safe, finalized ?? Finalized);
         return new NodeRpcResponse(NodeStatusCode.Valid);
     }

@@ -57,15 +57,36 @@ public sealed class ClientTagTests
         Assert.Equal((world.At(280), world.At(260)), (world.Engine.Safe, world.Engine.Finalized));
     }
 
-    [Fact]
-    public void Nethermind_keeps_its_safe_and_finalized_heads_when_queries_for_them_fail_at_first()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Nethermind_keeps_its_safe_and_finalized_heads_when_queries_for_them_fail_at_first(bool hasSafe)
     {
-        EngineWorld world = new(kind: ClientKind.Nethermind) { SafeLag = null, FailsTagQueries = true };
+        EngineWorld world = new(kind: ClientKind.Nethermind) { SafeLag = null, HasFinalized = false, FailsTagQueries = true };
+        if (hasSafe) world.SafeLag = world.Top - 200;
         world.GiveFork(from: 300, to: 250, finalized: 200);   // all below the fork point, so canonical
         world.RunFor(TimeSpan.FromMinutes(1));
         world.FailsTagQueries = false;
         world.RunUntilTip();
         Assert.Equal((world.At(200), world.At(200)), (world.Engine.Safe, world.Engine.Finalized));
+    }
+
+    [Theory]
+    [InlineData(100UL, true, 280UL)]    // the source's safe and finalized heads are below the client's finalized block
+    [InlineData(100UL, false, 280UL)]   // the source has no finalized head yet
+    [InlineData(35UL, true, 285UL)]     // only its finalized head is below
+    public void Nethermind_keeps_its_finalized_head_while_the_trusted_source_is_behind_it(
+        ulong safeLag, bool hasFinalized, ulong expectedSafe)
+    {
+        EngineWorld world = new(kind: ClientKind.Nethermind) { Top = 300 };
+        world.RunUntilTip();
+        (world.Top, world.SafeLag, world.HasFinalized) = (320, safeLag, hasFinalized);
+        world.RunUntilTip();
+        Assert.Equal((world.At(expectedSafe), world.At(260)), (world.Engine.Safe, world.Engine.Finalized));
+
+        (world.Top, world.SafeLag, world.HasFinalized) = (400, 20, true);
+        world.RunUntilTip();
+        Assert.Equal((world.At(380), world.At(360)), (world.Engine.Safe, world.Engine.Finalized));
     }
 
     [Fact]
