@@ -17,6 +17,7 @@ public sealed partial class PrintedAnswersTests : IAsyncLifetime
 
     private readonly Dictionary<string, (int Status, string Body)> _answers = [];
     private WebApplication _gateway = null!;
+    private string _posted = "";
 
     public async ValueTask InitializeAsync()
     {
@@ -80,6 +81,14 @@ public sealed partial class PrintedAnswersTests : IAsyncLifetime
         Assert.Contains(expected, result.ExpectExit(exitCode).Error, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task Nodes_add_sends_the_driver_flag_to_the_service()
+    {
+        string url = _gateway.Urls.Single();
+        (await Opsync.RunAsync("nodes", "add", "node-2", "--engine", url, "--driver", "opsync", "--gateway", url)).ExpectExit(0);
+        Assert.Equal("opsync", JsonElement.Parse(_posted).GetProperty("driver").GetString());
+    }
+
     /// <summary>Returns the recorded response, or the gateway's error response if there is none.</summary>
     private (int Status, string Body) Answer(HttpRequest request) =>
         request.Query["chain"] == "nowhere" ? Problem(404, "no-such-chain", request.Path.Value == "/v1/peers"
@@ -95,6 +104,8 @@ public sealed partial class PrintedAnswersTests : IAsyncLifetime
 
     private async Task AnswerAsync(HttpContext context)
     {
+        using StreamReader reader = new(context.Request.Body);
+        if (context.Request.Method == "POST") _posted = await reader.ReadToEndAsync(context.RequestAborted);
         (context.Response.StatusCode, string body) = Answer(context.Request);
         context.Response.ContentType = "application/json";
         await context.Response.WriteAsync(body);

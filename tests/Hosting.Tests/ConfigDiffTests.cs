@@ -41,6 +41,20 @@ public sealed class ConfigDiffTests : IDisposable
         Assert.Equal("0xfaaca0a10e4a23c5e01485de07767547d4d8056d", $"{chain.Following.Signer}".ToLowerInvariant());
     }
 
+    [Theory]
+    [InlineData("opsync", true, false)]
+    [InlineData("op-supernode", false, true)]
+    public void Node_driver_is_hot_reloaded(string driver, bool isSoleDriver, bool hasSupernode)
+    {
+        (ConfigSource source, ServiceConfig running) = Start(Config(nodes: Node2));
+        Assert.False(running.Nodes["two"].IsSoleDriver || running.Nodes["two"].HasSupernode);
+
+        Write("opsync.json", Config(nodes: $$"""{ "name": "two", "engine": "http://10.0.0.2:8551", "driver": "{{driver}}" }"""));
+        Assert.True(source.HasChanged());
+        ConfigChange.Node change = Assert.IsType<ConfigChange.Node>(Assert.Single(Find(source, running).Steps));
+        Assert.Equal((isSoleDriver, hasSupernode), (change.Setup!.IsSoleDriver, change.Setup.HasSupernode));
+    }
+
     [Fact]
     public void Nodes_are_matched_by_name_and_only_changed_nodes_are_updated()
     {
