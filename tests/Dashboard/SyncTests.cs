@@ -41,7 +41,7 @@ public sealed class SyncTests(Browser browser, DemoChain demo)
         await tab.WatchShiftsAsync();
         await tab.SeeAsync(".range .name", $"{middle:N0} – {demo.Last:N0}");
         await Assertions.Expect(range.Locator("[role=progressbar]")).Not.ToHaveAttributeAsync(
-            "aria-valuenow", "0", new LocatorAssertionsToHaveAttributeOptions { Timeout = Browser.PatienceMs });
+            "aria-valuenow", "0", new LocatorAssertionsToHaveAttributeOptions { Timeout = Browser.TimeoutMs });
         await tab.SeeAsync(".range header", "blocks/s");
         await tab.ShootAsync("running");
         await tab.SeeAsync(".range .chip", "complete");

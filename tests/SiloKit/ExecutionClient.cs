@@ -35,7 +35,7 @@ internal sealed class ExecutionClient : IEthBlocks, IAsyncDisposable
     {
         _truth = truth;
         Assert.True(ForkList.TryCreate(chain, out ForkList? forks));
-        EthNodeOptions options = speaksFirst ? new() { StatusPatience = TimeSpan.Zero } : new();
+        EthNodeOptions options = speaksFirst ? new() { StatusGracePeriod = TimeSpan.Zero } : new();
         _node = new EthNode(
             options, _key, new EthChain(chain.ChainId, forks), this, null, NullLogger.Instance, TimeProvider.System);
         _listener.Start();

@@ -160,7 +160,7 @@ internal sealed class ConfigChecks(
     {
         ProbedNode found = await prober.ProbeAsync(url, [], cancellationToken);
         bool isAny = kind is null or SourceKind.Supernode;
-        if (found is { Kind: ProbedNodeKind.Nobody, Fault: not null } && isAny)
+        if (found is { Kind: ProbedNodeKind.None, Fault: not null } && isAny)
         {
             // An op-supernode serves each chain under its own path.
             ProbedNode below = await prober.ProbeAsync(

@@ -45,7 +45,7 @@ internal sealed class NodeProber(JsonRpcClient rpc, TimeProvider time)
     {
         NodeRpc root = new(
             rpc, new NodeAddress(0, NodeKind.OpNode, new Uri(url, "/"), JwtSecret: null), time, cancellationToken);
-        return (await root.CallAsync(TrustedSourceClient.SupernodeMethod, "[]")).Trouble is null;
+        return (await root.CallAsync(TrustedSourceClient.SupernodeMethod, "[]")).Error is null;
     }
 
     private async Task<ProbedNode> ProbeAsync(Uri url, SecretFile? secret, CancellationToken cancellationToken)
@@ -63,7 +63,7 @@ internal sealed class NodeProber(JsonRpcClient rpc, TimeProvider time)
             (JsonElement id, NodeRpcResponse? failure) = await node.CallAsync("eth_chainId", "[]", JsonValueKind.String);
             if (failure is null && id.Number() is { } chain)
                 return await ProbeClientAsync(url, node, chain, secret, cancellationToken);
-            return await ProbeBehindProxyAsync(url, node) ?? new ProbedNode(url, ProbedNodeKind.Nobody)
+            return await ProbeBehindProxyAsync(url, node) ?? new ProbedNode(url, ProbedNodeKind.None)
             {
                 Fault = "The server is neither an op-node nor an execution client. Check the port: "
                     + "op-node usually uses 9545, an execution client 8545, and its Engine API 8551.",
@@ -71,7 +71,7 @@ internal sealed class NodeProber(JsonRpcClient rpc, TimeProvider time)
         }
 
         bool wantsSecret = problem.Status == NodeStatusCode.Forbidden;
-        return new ProbedNode(url, wantsSecret ? ProbedNodeKind.Engine : ProbedNodeKind.Nobody)
+        return new ProbedNode(url, wantsSecret ? ProbedNodeKind.Engine : ProbedNodeKind.None)
         {
             RequiresSecret = wantsSecret,
             Fault = wantsSecret && secret is null
@@ -137,7 +137,7 @@ internal sealed class NodeProber(JsonRpcClient rpc, TimeProvider time)
 
         // The Engine API may not require a secret.
         bool isEngine = secret is not null || (
-            await node.CallAsync("engine_exchangeCapabilities", "[[]]", JsonValueKind.Array)).Trouble is null;
+            await node.CallAsync("engine_exchangeCapabilities", "[[]]", JsonValueKind.Array)).Error is null;
         bool isReached = enode is not null && await PeerReachability.TryAsync(enode, cancellationToken) is null;
         return new ProbedNode(url, isEngine ? ProbedNodeKind.Engine : ProbedNodeKind.Execution)
         {

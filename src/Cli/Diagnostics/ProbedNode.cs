@@ -7,7 +7,7 @@ namespace OpSync.Cli.Diagnostics;
 internal enum ProbedNodeKind
 {
     /// <summary>No usable node.</summary>
-    Nobody,
+    None,
 
     OpNode,
 

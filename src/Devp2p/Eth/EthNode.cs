@@ -228,7 +228,7 @@ public sealed class EthNode(
         EthStatus? status;
         using (Deadline deadline = new(options.StatusTimeout, time, cancellationToken))
         {
-            TimeSpan gracePeriod = Others.Count > 0 ? options.StatusPatienceOfMany : options.StatusPatience;
+            TimeSpan gracePeriod = Others.Count > 0 ? options.MultiChainStatusGracePeriod : options.StatusGracePeriod;
             status = await StatusExchange.RunAsync(connection, firstId, gracePeriod, Choose, time, deadline.Token);
         }
 

@@ -48,10 +48,10 @@ public sealed record EthNodeOptions
     /// How long to wait for the peer to send Status first. If we send first, half of the clients that reject us disconnect before
     /// sending theirs, and operators need to see their fork IDs.
     /// </summary>
-    public TimeSpan StatusPatience { get; init; } = TimeSpan.FromSeconds(1);
+    public TimeSpan StatusGracePeriod { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>The same wait for a multi-chain node, which needs the peer's Status to select the chain.</summary>
-    public TimeSpan StatusPatienceOfMany { get; init; } = TimeSpan.FromSeconds(3);
+    public TimeSpan MultiChainStatusGracePeriod { get; init; } = TimeSpan.FromSeconds(3);
 
     public RlpxOptions Rlpx { get; init; } = new();
 }

@@ -55,6 +55,8 @@ internal sealed partial class NodeGrain(
     /// <summary>Monotonic time for the driver, so that adjusting the wall clock does not extend its delays.</summary>
     public Instant Now => _steady.Now;
 
+    private double Spread => (uint)GrainContext.ActivationId.GetHashCode() / (double)uint.MaxValue;
+
     private bool IsKnown => Document.ChainId != 0;
 
     private NodeFollowDistance? FollowDistance =>
@@ -322,6 +324,7 @@ internal sealed partial class NodeGrain(
                 IsPaused = Document.IsHalted,
                 PausedAt = Document.PausedAt,
                 IsKeptSafe = FollowDistance?.Rank > TrustRank.Signed,
+                Spread = Spread,
             }.RunAsync(stop);
         }
         catch (OperationCanceledException) when (stop.IsCancellationRequested)
@@ -421,7 +424,7 @@ internal sealed partial class NodeGrain(
                 BlockTime = chain.TimeOf(newest + 1) - chain.TimeOf(newest),
                 IsAlone = Document.IsAlone,
                 IsSoleDriver = Document.IsSoleDriver && pair.Address is null,   // in an HA pair, one instance must stand by
-                Spread = (uint)GrainContext.ActivationId.GetHashCode() / (double)uint.MaxValue,
+                Spread = Spread,
             },
             Now);
     }

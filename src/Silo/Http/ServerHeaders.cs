@@ -14,10 +14,10 @@ public sealed class ServerHeaders
         _byServer = headers.ToLookup(static h => NameOf(h.Server), static h => (h.Name, h.Value));
 
     /// <summary>An empty set of headers.</summary>
-    public static ServerHeaders None => new([]);
+    public static ServerHeaders None { get; } = new([]);
 
     /// <summary>The headers for requests to a URL.</summary>
-    public IEnumerable<(string Name, string Value)> For(Uri url) => _byServer[NameOf(url)];
+    public IEnumerable<(string Name, string Value)> For(Uri url) => _byServer.Count == 0 ? [] : _byServer[NameOf(url)];
 
     /// <summary>
     /// Returns the configured headers, the additional ones, and two that HTTP clients do not add automatically: basic

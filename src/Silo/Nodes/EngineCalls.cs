@@ -14,7 +14,7 @@ internal sealed class EngineCalls(NodeRpc rpc, ChainSpec chain) : NodeCalls(rpc,
     private static readonly string[] s_unsetTagMessages =
         ["not found", "unknown block", "not be found", "no safe", "no finalized", "not supported"];
 
-    public override async Task<(NodeHeads? Heads, NodeRpcResponse? Trouble)> GetHeadsAsync(string client)
+    public override async Task<(NodeHeads? Heads, NodeRpcResponse? Error)> GetHeadsAsync(string client)
     {
         (BlockId? latest, NodeRpcResponse? failure) = await BlockAsync("latest").ConfigureAwait(false);
         if (latest is not { } head) return (null, failure);
@@ -80,7 +80,7 @@ internal sealed class EngineCalls(NodeRpc rpc, ChainSpec chain) : NodeCalls(rpc,
 
     private static BlockId? Known(BlockId? block) => block is { Hash: var hash } && hash != default ? block : null;
 
-    protected override async Task<(BlockId? Block, NodeRpcResponse? Trouble)> BlockAsync(string which)
+    protected override async Task<(BlockId? Block, NodeRpcResponse? Error)> BlockAsync(string which)
     {
         (JsonElement block, NodeRpcResponse? failure) = await Rpc.CallAsync(
             "eth_getBlockByNumber", $"[\"{which}\",false]").ConfigureAwait(false);

@@ -15,10 +15,10 @@ internal abstract class NodeCalls(NodeRpc rpc, ChainSpec chain)
 
     /// <inheritdoc cref="INodeCalls.GetHeadsAsync"/>
     /// <param name="client">The node's client implementation.</param>
-    public abstract Task<(NodeHeads? Heads, NodeRpcResponse? Trouble)> GetHeadsAsync(string client);
+    public abstract Task<(NodeHeads? Heads, NodeRpcResponse? Error)> GetHeadsAsync(string client);
 
     /// <inheritdoc cref="INodeCalls.BlockAsync"/>
-    public Task<(BlockId? Block, NodeRpcResponse? Trouble)> BlockAsync(ulong? number) =>
+    public Task<(BlockId? Block, NodeRpcResponse? Error)> BlockAsync(ulong? number) =>
         BlockAsync(number is null ? "latest" : string.Create(CultureInfo.InvariantCulture, $"0x{number:x}"));
 
     /// <summary>Returns the call format for sending a block.</summary>
@@ -29,5 +29,5 @@ internal abstract class NodeCalls(NodeRpc rpc, ChainSpec chain)
     public abstract Task<NodeRpcResponse> PushAsync(StoredBlock block, ReadOnlyMemory<byte> body);
 
     /// <summary>Returns the node's block for a hex height or a tag.</summary>
-    protected abstract Task<(BlockId? Block, NodeRpcResponse? Trouble)> BlockAsync(string which);
+    protected abstract Task<(BlockId? Block, NodeRpcResponse? Error)> BlockAsync(string which);
 }

@@ -18,6 +18,8 @@ internal sealed class NodeLinks(
 
     private readonly NodeEndpointResolver _servers = new();
 
+    private readonly CanonicalReader _canonical = new();
+
     private readonly EarlyPayloadDelivery _early = Listen(payloads);
 
     /// <summary>op-nodes that do not support payload envelopes.</summary>
@@ -81,7 +83,7 @@ internal sealed class NodeLinks(
     }
 
     private NodeStepExecutor StepsOf(ServedChain chain, CancellationToken cancellationToken) =>
-        new(new StoredView(chain, payloads, cancellationToken));
+        new(new StoredView(chain, _canonical, payloads, cancellationToken));
 
     private static EarlyPayloadDelivery Listen(RecentPayloadCache payloads)
     {
@@ -100,7 +102,7 @@ internal sealed class NodeLinks(
         private ArrayBufferWriter<byte> _buffer = new(), _spareBuffer = new();
         private ReadOnlyMemory<byte> _following;
 
-        public async Task<(NodeHeads? Heads, NodeRpcResponse? Trouble)> GetHeadsAsync()
+        public async Task<(NodeHeads? Heads, NodeRpcResponse? Error)> GetHeadsAsync()
         {
             (NodeSoftwareInfo software, NodeRpcResponse? fault) = await links._software.FindAsync(
                 node, chain.Spec.Genesis, rpc, calls).ConfigureAwait(false);
@@ -111,7 +113,7 @@ internal sealed class NodeLinks(
             return (heads with { Server = server, Software = software }, null);
         }
 
-        public Task<(BlockId? Block, NodeRpcResponse? Trouble)> BlockAsync(ulong? number) => calls.BlockAsync(number);
+        public Task<(BlockId? Block, NodeRpcResponse? Error)> BlockAsync(ulong? number) => calls.BlockAsync(number);
 
         public Task<NodeRpcResponse> PushAsync(StoredBlock block, StoredBlock? following)
         {

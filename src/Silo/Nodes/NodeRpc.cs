@@ -38,19 +38,19 @@ internal sealed class NodeRpc(JsonRpcClient rpc, NodeAddress node, TimeProvider 
 
     /// <summary>Sends a query with small parameters.</summary>
     /// <returns>The result or the error.</returns>
-    public Task<(JsonElement Result, NodeRpcResponse? Trouble)> CallAsync(
+    public Task<(JsonElement Result, NodeRpcResponse? Error)> CallAsync(
         string method, string parameters, JsonValueKind kind = JsonValueKind.Object) =>
         SendAsync(Body(method, parameters), kind, QueryTimeout, cancellationToken);
 
     /// <summary>Sends a long-running call with small parameters.</summary>
-    public Task<(JsonElement Result, NodeRpcResponse? Trouble)> WorkAsync(string method, string parameters, JsonValueKind kind) =>
+    public Task<(JsonElement Result, NodeRpcResponse? Error)> WorkAsync(string method, string parameters, JsonValueKind kind) =>
         WorkAsync(Body(method, parameters), kind);
 
     /// <summary>
     /// Sends a long-running call and waits as long as the node responds to probes, so that a slow node is not sent the same work
     /// twice.
     /// </summary>
-    public async Task<(JsonElement Result, NodeRpcResponse? Trouble)> WorkAsync(ReadOnlyMemory<byte> body, JsonValueKind kind)
+    public async Task<(JsonElement Result, NodeRpcResponse? Error)> WorkAsync(ReadOnlyMemory<byte> body, JsonValueKind kind)
     {
         using CancellationTokenSource end = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         Task<(JsonElement, NodeRpcResponse?)> work = SendAsync(body, kind, WorkTimeout, end.Token);
@@ -74,7 +74,7 @@ internal sealed class NodeRpc(JsonRpcClient rpc, NodeAddress node, TimeProvider 
     private static byte[] Body(string method, string parameters) =>
         Encoding.UTF8.GetBytes(JsonRpcClient.Write(method, parameters));
 
-    private async Task<(JsonElement Result, NodeRpcResponse? Trouble)> SendAsync(
+    private async Task<(JsonElement Result, NodeRpcResponse? Error)> SendAsync(
         ReadOnlyMemory<byte> body, JsonValueKind kind, TimeSpan timeout, CancellationToken end)
     {
         (string, string)[] headers = node.JwtSecret is { } secret

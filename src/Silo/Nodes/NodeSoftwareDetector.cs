@@ -159,7 +159,7 @@ internal sealed class NodeSoftwareDetector(TimeProvider time)
             : id == node.ChainId ? null : new NodeRpcResponse(
                 NodeStatusCode.ChainMismatch, $"Node is on chain {id}, expected {node.ChainId}: correct its URL or its chain.");
 
-    private static async Task<(ulong? Id, NodeRpcResponse? Trouble)> ChainIdAsync(NodeRpc rpc)
+    private static async Task<(ulong? Id, NodeRpcResponse? Error)> ChainIdAsync(NodeRpc rpc)
     {
         (JsonElement result, NodeRpcResponse? failure) = await rpc.CallAsync(
             "eth_chainId", "[]", JsonValueKind.String).ConfigureAwait(false);

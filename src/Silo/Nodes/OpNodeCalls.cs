@@ -19,7 +19,7 @@ internal sealed class OpNodeCalls(NodeRpc rpc, ChainSpec chain, Uri url, Concurr
     /// op-node rejects it (-32602).
     /// </summary>
     public async Task<string> NameAsync() =>
-        (await BlockAsync("latest").ConfigureAwait(false)).Trouble?.Status == NodeStatusCode.HardforkMismatch
+        (await BlockAsync("latest").ConfigureAwait(false)).Error?.Status == NodeStatusCode.HardforkMismatch
             ? ClientName.OpNode
             : "";
 
@@ -27,7 +27,7 @@ internal sealed class OpNodeCalls(NodeRpc rpc, ChainSpec chain, Uri url, Concurr
     /// Polls the heads. Any implementation may report a block that its execution client does not have: op-node does so with
     /// <c>--syncmode=execution-layer</c> as soon as the client returns SYNCING. The others report no head at all after a restart.
     /// </summary>
-    public override async Task<(NodeHeads? Heads, NodeRpcResponse? Trouble)> GetHeadsAsync(string client)
+    public override async Task<(NodeHeads? Heads, NodeRpcResponse? Error)> GetHeadsAsync(string client)
     {
         (JsonElement result, NodeRpcResponse? failure) = await Rpc.CallAsync("optimism_syncStatus", "[]").ConfigureAwait(false);
         if (failure is not null) return (null, failure);
@@ -76,7 +76,7 @@ internal sealed class OpNodeCalls(NodeRpc rpc, ChainSpec chain, Uri url, Concurr
     }
 
     /// <summary>Finds the highest block that op-node's execution client has, up to the reported head.</summary>
-    private async Task<(NodeHeads? Heads, NodeRpcResponse? Trouble)> CheckAsync(NodeHeads heads)
+    private async Task<(NodeHeads? Heads, NodeRpcResponse? Error)> CheckAsync(NodeHeads heads)
     {
         // Search down from the reported head in steps of 1, 2, 4 and so on, then bisect. A height that returns an error may be
         // pruned, so the search continues above it.
@@ -103,7 +103,7 @@ internal sealed class OpNodeCalls(NodeRpc rpc, ChainSpec chain, Uri url, Concurr
     /// <summary>op-node has supported envelopes since Ecotone. Older versions are usable only for earlier blocks.</summary>
     private bool HasEnvelope(StoredBlock block) => Chain.VersionAt(block.Timestamp).HasEnvelope();
 
-    protected override async Task<(BlockId? Block, NodeRpcResponse? Trouble)> BlockAsync(string which)
+    protected override async Task<(BlockId? Block, NodeRpcResponse? Error)> BlockAsync(string which)
     {
         (JsonElement output, NodeRpcResponse? failure) = await Rpc.CallAsync(
             "optimism_outputAtBlock", $"[\"{which}\"]").ConfigureAwait(false);

@@ -1,7 +1,6 @@
 using System.Buffers;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
-using OpSync.Silo.Chains;
 using OpSync.Sync.Storing;
 
 namespace OpSync.Silo.Nodes;
@@ -12,9 +11,6 @@ namespace OpSync.Silo.Nodes;
 /// </summary>
 internal sealed class RecentPayloadCache
 {
-    /// <summary>Ranges with more blocks than this are read from the store.</summary>
-    private const int PageMax = 4;
-
     /// <summary>Cache size, measured in stored block bytes. A serialized call is 2 to 3 times as large.</summary>
     private const int BytesMax = 8 << 20;
 
@@ -37,19 +33,21 @@ internal sealed class RecentPayloadCache
         return found?.WriteCall(format);
     }
 
-    /// <summary>
-    /// Returns the canonical blocks of a range. The store determines which blocks are canonical, and their payloads come from the
-    /// cache if possible.
-    /// </summary>
-    /// <param name="bytesMax">Maximum number of bytes to read from the store.</param>
-    public async Task<IReadOnlyList<StoredBlock>> ReadAsync(
-        ServedChain chain, BlockRange range, long bytesMax, CancellationToken cancellationToken)
+    /// <summary>Returns a block and its ancestors in ascending order if all of them are cached; otherwise null.</summary>
+    /// <param name="last">Hash of the highest block.</param>
+    /// <param name="count">Number of blocks.</param>
+    public StoredBlock[]? FindBranch(Hash32 last, int count)
     {
-        int count = (int)(range.Last - range.First) + 1;
-        if (count <= PageMax && await FindAsync(chain, range, cancellationToken).ConfigureAwait(false) is { } found) return found;
-        IReadOnlyList<StoredBlock> blocks = await chain.Store.ReadAsync(
-            range, TrustRank.Signed, count, bytesMax, cancellationToken).ConfigureAwait(false);
-        foreach (StoredBlock block in count <= PageMax ? blocks : []) Add(chain.Spec, block);
+        StoredBlock[] blocks = new StoredBlock[count];
+        lock (_lock)
+        {
+            for (int i = count - 1; i >= 0; i--)
+            {
+                if (!_blocks.TryGetValue(last, out CachedPayload? found)) return null;
+                (blocks[i], last) = (found.Block, found.Block.ParentHash);
+            }
+        }
+
         return blocks;
     }
 
@@ -64,25 +62,8 @@ internal sealed class RecentPayloadCache
         }
     }
 
-    private async Task<StoredBlock[]?> FindAsync(ServedChain chain, BlockRange range, CancellationToken cancellationToken)
-    {
-        StoredBlock[] blocks = new StoredBlock[(int)(range.Last - range.First) + 1];
-        for (int i = 0; i < blocks.Length; i++)
-        {
-            CanonicalEntry? canonical = await chain.Store.GetCanonicalAsync(
-                range.First + (ulong)i, cancellationToken).ConfigureAwait(false);
-            if (canonical is not { Rank: >= TrustRank.Signed } entry) return null;
-            lock (_lock)
-            {
-                if (!_blocks.TryGetValue(entry.Hash, out CachedPayload? found)) return null;
-                blocks[i] = found.Block;
-            }
-        }
-
-        return blocks;
-    }
-
-    private CachedPayload Add(ChainSpec chain, StoredBlock block)
+    /// <summary>Caches a block, unless it is cached already.</summary>
+    public CachedPayload Add(ChainSpec chain, StoredBlock block)
     {
         lock (_lock)
         {

@@ -24,5 +24,5 @@ public enum DatabaseRefusal
     OtherContract = 7,
 
     /// <summary>The cluster has live silos with different TLS or failover settings.</summary>
-    OtherManner = 8,
+    SettingsMismatch = 8,
 }

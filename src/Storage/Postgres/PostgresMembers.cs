@@ -35,13 +35,13 @@ public static class PostgresMembers
             + "run 'opsync migrate', then start the new ones.");
         if (options.Manner is not { } own) return;
         others = [.. others.Where(o => o.Name != self)];
-        Refuse(others.Where(o => o.Has("tls", "plain") == !own.HasTls), DatabaseRefusal.OtherManner, names => own.HasTls
+        Refuse(others.Where(o => o.Has("tls", "plain") == !own.HasTls), DatabaseRefusal.SettingsMismatch, names => own.HasTls
             ? $"Cluster '{clusterId}' has silos without TLS: {names}. All members need cluster.tls, or none. To turn it on, stop "
                 + "them all first."
             : $"Cluster '{clusterId}' has silos that require TLS: {names}. Configure a certificate for this process too: "
                 + "cluster.tls.");
         if (own.IsFast is not { } isFast) return;
-        Refuse(others.Where(o => o.Has("fast", "usual") == !isFast), DatabaseRefusal.OtherManner, names =>
+        Refuse(others.Where(o => o.Has("fast", "usual") == !isFast), DatabaseRefusal.SettingsMismatch, names =>
             $"Cluster '{clusterId}' has silos whose cluster.fastFailover is {(isFast ? "off" : "on")}: "
             + $"{names}. With mixed values, "
             + "healthy silos would be declared dead. To change it, stop them all first.");

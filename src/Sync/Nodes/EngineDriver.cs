@@ -64,6 +64,9 @@ public sealed class EngineDriver : NodeDriver
 
     public override bool IsSoleDriver => _failover.IsAlone;
 
+    /// <summary>True between an accepted payload and its forkchoice update, unless the client has rejected a block.</summary>
+    public bool IsForkchoicePending => _blocks.SinceForkchoice > 0 && Refused is null;
+
     public override bool IsReorging => _blocks.IsReorging;
 
     /// <inheritdoc cref="DriverFailover.Latest"/>
@@ -91,14 +94,14 @@ public sealed class EngineDriver : NodeDriver
                 if (both.Number <= _unavailableHeight) (_unavailableHeight, UnavailableInfo) = (null, null);
                 OnCompared(common, now);
                 break;
-            case NodeStepResult.Untold unavailable when _common is { } common:
+            case NodeStepResult.Unavailable unavailable when _common is { } common:
                 common.OnUnavailable(unavailable.Ours);
                 (_unavailableHeight, UnavailableInfo) =
                     (unavailable.Number, $"The client's blocks at and below height {unavailable.Number}.");
                 OnCompared(common, now);
                 break;
             case NodeStepResult.Compared both: Review(both.Ours); break;
-            case NodeStepResult.Untold unavailable: Review(unavailable.Ours); break;
+            case NodeStepResult.Unavailable unavailable: Review(unavailable.Ours); break;
             case NodeStepResult.Confirmed confirmed: _heads.OnConfirmation(confirmed.Theirs, now); break;
             case NodeStepResult.Unconfirmed: _heads.Assume(); break;
             case NodeStepResult.Pushed pushed: OnPushed(pushed, now); break;
@@ -135,7 +138,7 @@ public sealed class EngineDriver : NodeDriver
 
         bool isReorgedOut = _heads.Relation is HeadRelation.Left or HeadRelation.Replaced;
         if (!_failover.MayDrive(known.Top, isReorgedOut, now)) return Observe(heads, known.Top, now);
-        if (_heads.MayLoseTags && known is { Safe: null, Finalized: null })
+        if (_heads.MayLoseTags && known.Finalized is null)
             return Postpone("Queries for the client's safe and finalized blocks fail. An update would erase them.", now);
         if (_elSync.IsOn || _blocks.Delivered is null && _elSync.TryBegin(heads, known.Top, now))
         {

@@ -7,11 +7,11 @@ namespace OpSync.Sync.Nodes;
 public interface INodeCalls
 {
     /// <summary>Returns the node's heads. Returns neither heads nor an error if it has none until it receives a block.</summary>
-    Task<(NodeHeads? Heads, NodeRpcResponse? Trouble)> GetHeadsAsync();
+    Task<(NodeHeads? Heads, NodeRpcResponse? Error)> GetHeadsAsync();
 
     /// <summary>Returns the node's block at a height. Only <see cref="NodeStatusCode.Lacking"/> means that it has none.</summary>
     /// <param name="number">Null for its newest block.</param>
-    Task<(BlockId? Block, NodeRpcResponse? Trouble)> BlockAsync(ulong? number);
+    Task<(BlockId? Block, NodeRpcResponse? Error)> BlockAsync(ulong? number);
 
     /// <summary>Sends a payload.</summary>
     /// <param name="following">The next block, or null. Its call can be serialized while the node executes this one.</param>

@@ -28,6 +28,9 @@ public sealed class NodeRunner(string name, NodeDriver driver, PersistedNodeStat
     /// <summary>True if the node is held at the safe or finalized head, and therefore never validates a new block.</summary>
     public bool IsKeptSafe { get; init; }
 
+    /// <summary>Jitter from 0 to 1, so that the nodes of a fleet do not persist and report during the same block.</summary>
+    public double Spread { get; init; }
+
     /// <summary>Runs until canceled or until the host throws.</summary>
     public async Task RunAsync(CancellationToken stop)
     {
@@ -37,6 +40,10 @@ public sealed class NodeRunner(string name, NodeDriver driver, PersistedNodeStat
             NodeStep step = driver.Next(tip, host.Now);
             if (step is NodeStep.Wait wait) await host.WaitAsync(wait, stop);
             else driver.On(await host.DoAsync(step, stop), host.Now);
+
+            // A new block must not be delayed on its way to the forkchoice update.
+            if (step is NodeStep.Wait ended ? ended.Delivered is not null : driver is EngineDriver { IsForkchoicePending: true })
+                continue;
             await PersistAsync();
             await ReportAsync();
         }
@@ -51,7 +58,7 @@ public sealed class NodeRunner(string name, NodeDriver driver, PersistedNodeStat
             _reconnectsBefore + driver.Reconnects,
             driver is not EngineDriver engine ? persisted.OpenFailover
                 : engine.LatestFailover is { FailbackAt: null } open ? open : null);
-        bool isDue = host.Now - _persistedAt >= PersistInterval;
+        bool isDue = host.Now - _persistedAt >= PersistInterval * (1 - (Spread / 4));
         if ((isDue ? known : known with { Head = persisted.Head }) == persisted) return Task.CompletedTask;
         (persisted, _persistedAt) = (known, host.Now);
         return host.PersistAsync(known);
@@ -66,7 +73,7 @@ public sealed class NodeRunner(string name, NodeDriver driver, PersistedNodeStat
         ClientHeadStatus status = new(
             name, client, driver.Server?.Address ?? "", driver.Report.Executed, canValidate ? driver.Report.Refused : null,
             Run: $"{driver.Software?.Version} {PausedAt:O} {persisted.Reconnects}", IsWitness: !canValidate || IsKeptSafe);
-        TimeSpan interval = status == _lastReported ? RepeatReportInterval : ReportInterval;
+        TimeSpan interval = status == _lastReported ? RepeatReportInterval : ReportInterval * (1 - (Spread / 4));
         if (_lastReported is not null && _lastReported.Refused == status.Refused && host.Now - _reportedAt < interval)
             return Task.CompletedTask;
         (_lastReported, _reportedAt) = (status, host.Now);

@@ -52,7 +52,7 @@ public sealed class NodeStepExecutor(INodeStore store)
         (BlockId? theirs, NodeRpcResponse? error) = await node.BlockAsync(number);
         if (error is { Status: NodeStatusCode.Unreachable or NodeStatusCode.Timeout }) return new NodeStepResult.Failed(error);
         bool isReported = error is null or { Status: NodeStatusCode.Lacking };
-        return isReported ? new NodeStepResult.Compared(number, theirs, ours) : new NodeStepResult.Untold(number, ours);
+        return isReported ? new NodeStepResult.Compared(number, theirs, ours) : new NodeStepResult.Unavailable(number, ours);
     }
 
     private static async Task<NodeStepResult> ConfirmAsync(NodeStep.Confirm confirm, INodeCalls node)

@@ -42,7 +42,7 @@ public abstract record NodeStepResult
     /// <summary>
     /// The node cannot report its block at a height, because it is pruned or the call failed. That does not mean it has none.
     /// </summary>
-    public sealed record Untold(ulong Number, BlockId? Ours) : NodeStepResult;
+    public sealed record Unavailable(ulong Number, BlockId? Ours) : NodeStepResult;
 
     /// <summary>The node's block at a height below its head; null if absent.</summary>
     public sealed record Confirmed(BlockId? Theirs) : NodeStepResult;

@@ -52,7 +52,7 @@ public sealed class OpNodeDriver(Instant now, ulong? seen = null, ulong genesis 
                 (_isPolled, _head, _posted, _recovery) = (true, null, null, null);
                 break;
             case NodeStepResult.Compared both: _recovery?.OnReply(both); break;
-            case NodeStepResult.Untold unavailable: _recovery?.OnReply(unavailable); break;
+            case NodeStepResult.Unavailable unavailable: _recovery?.OnReply(unavailable); break;
             case NodeStepResult.Pushed pushed: OnPushed(pushed, now); break;
             case NodeStepResult.Ordered backfill:
                 (_isMissing, _isPolled) = (false, false);   // it may get blocks elsewhere in the meantime

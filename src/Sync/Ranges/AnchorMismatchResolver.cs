@@ -31,7 +31,7 @@ internal sealed class AnchorMismatchResolver(RangeSyncContext range, FaultAttrib
         get
         {
             if (!IsOpen || range.Cursor > 0) return TimeSpan.MaxValue;
-            TimeSpan gracePeriod = After(_votes.Since, range.Options.AnchorMismatchPatience);
+            TimeSpan gracePeriod = After(_votes.Since, range.Options.AnchorMismatchGracePeriod);
             TimeSpan silence = After(_votes.Since, RangeSyncOptions.AnchorSilenceGracePeriod);
             return gracePeriod > range.Now ? gracePeriod : silence > range.Now ? silence : TimeSpan.MaxValue;
         }
@@ -68,7 +68,7 @@ internal sealed class AnchorMismatchResolver(RangeSyncContext range, FaultAttrib
         if (range.Cursor > 0 || !IsOpen || !_window.Contains(0)) return null;
         (Hash32 hash, List<PeerKey> senders) = _votes.Strongest();
         bool allResponded = !AnyPending();
-        TimeSpan gracePeriod = allResponded ? range.Options.AnchorMismatchPatience : RangeSyncOptions.AnchorSilenceGracePeriod;
+        TimeSpan gracePeriod = allResponded ? range.Options.AnchorMismatchGracePeriod : RangeSyncOptions.AnchorSilenceGracePeriod;
         bool waited = range.Now >= After(_votes.Since, gracePeriod);
         bool allTried = _window[0].Open == 0 && !_peers.AnyPresent(_window.Tried(0));
         _isUnconfirmed |= allTried;

@@ -18,7 +18,7 @@ public sealed record RangeSyncOptions : RequestOptions
     /// Grace period for other peers to confirm the anchor once some disagree with it. It allows two consecutive responses at the
     /// maximum timeout.
     /// </summary>
-    public TimeSpan AnchorMismatchPatience { get; init; } = TimeSpan.FromSeconds(20);
+    public TimeSpan AnchorMismatchGracePeriod { get; init; } = TimeSpan.FromSeconds(20);
 
     /// <summary>
     /// The grace period while a known peer has neither confirmed the anchor nor reported the block as not found, because it is
@@ -43,6 +43,6 @@ public sealed record RangeSyncOptions : RequestOptions
         base.Validate();
         Within(CallTimeout.Ticks, 1, TimeSpan.TicksPerDay, nameof(CallTimeout));
         Within(PromoteRepeat.Ticks, 1, TimeSpan.TicksPerDay, nameof(PromoteRepeat));
-        Within(AnchorMismatchPatience.Ticks, 0, TimeSpan.TicksPerDay, nameof(AnchorMismatchPatience));
+        Within(AnchorMismatchGracePeriod.Ticks, 0, TimeSpan.TicksPerDay, nameof(AnchorMismatchGracePeriod));
     }
 }

@@ -12,7 +12,7 @@ namespace OpSync.Dashboard.Kit;
 public sealed class Browser : IAsyncLifetime
 {
     /// <summary>Timeout that allows for a loaded machine. It does not affect how long passing tests take.</summary>
-    public const float PatienceMs = 60_000;
+    public const float TimeoutMs = 60_000;
 
     private static readonly string[] Names = ["chromium", "chromium-browser", "google-chrome"];
 
@@ -48,7 +48,7 @@ public sealed class Browser : IAsyncLifetime
             Locale = "en-US",
             TimezoneId = "UTC",
         });
-        context.SetDefaultTimeout(PatienceMs);
+        context.SetDefaultTimeout(TimeoutMs);
         return new Tab(context, await context.NewPageAsync());
     }
 }

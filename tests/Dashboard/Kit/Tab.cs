@@ -32,13 +32,13 @@ internal sealed class Tab : IAsyncDisposable
 
     public async Task SeeAsync(string selector, string text) =>
         await Assertions.Expect(Page.Locator(selector).First).ToContainTextAsync(
-            text, new LocatorAssertionsToContainTextOptions { Timeout = Browser.PatienceMs });
+            text, new LocatorAssertionsToContainTextOptions { Timeout = Browser.TimeoutMs });
 
     public async Task SeeAsync(string selector) => await Assertions.Expect(Page.Locator(selector).First).ToBeVisibleAsync(
-        new LocatorAssertionsToBeVisibleOptions { Timeout = Browser.PatienceMs });
+        new LocatorAssertionsToBeVisibleOptions { Timeout = Browser.TimeoutMs });
 
     public async Task SeeNotAsync(string selector) => await Assertions.Expect(Page.Locator(selector).First).ToBeHiddenAsync(
-        new LocatorAssertionsToBeHiddenOptions { Timeout = Browser.PatienceMs });
+        new LocatorAssertionsToBeHiddenOptions { Timeout = Browser.TimeoutMs });
 
     /// <summary>Opens a form and fills its fields, by their names.</summary>
     public async Task FillAsync(string form, params (string Name, string? Value)[] fields)

@@ -26,7 +26,7 @@ public sealed class NodeRpcTests
         TaskCompletionSource<string> work = new(TaskCreationOptions.RunContinuationsAsynchronously);
         Answers answers = new(method => method == "eth_blockNumber" ? Task.FromResult("\"result\":\"0x1\"") : work.Task);
         using JsonRpcClient client = new(time, handler: answers);
-        Task<(JsonElement Result, NodeRpcResponse? Trouble)> call = new NodeRpc(client, Node, time, Token).WorkAsync(
+        Task<(JsonElement Result, NodeRpcResponse? Error)> call = new NodeRpc(client, Node, time, Token).WorkAsync(
             "engine_forkchoiceUpdatedV3", "[]", JsonValueKind.Object);
         while (time.Elapsed < TimeSpan.FromMinutes(5))
         {
@@ -35,7 +35,7 @@ public sealed class NodeRpcTests
         }
 
         work.SetResult("\"result\":{}");
-        Assert.Null((await call).Trouble);
+        Assert.Null((await call).Error);
         Assert.Single(answers.Methods, "engine_forkchoiceUpdatedV3");
     }
 
@@ -44,7 +44,7 @@ public sealed class NodeRpcTests
     {
         FakeTime time = new();
         using JsonRpcClient client = new(time, null, new Answers(static _ => new TaskCompletionSource<string>().Task));
-        Task<(JsonElement Result, NodeRpcResponse? Trouble)> call = new NodeRpc(client, Node, time, Token).WorkAsync(
+        Task<(JsonElement Result, NodeRpcResponse? Error)> call = new NodeRpc(client, Node, time, Token).WorkAsync(
             "engine_newPayloadV4", "[]", JsonValueKind.Object);
         while (!call.IsCompleted)
         {
@@ -52,7 +52,7 @@ public sealed class NodeRpcTests
             time.AdvanceToNext();
         }
 
-        Assert.Equal(NodeStatusCode.Timeout, (await call).Trouble?.Status);
+        Assert.Equal(NodeStatusCode.Timeout, (await call).Error?.Status);
         Assert.InRange(time.Elapsed, TimeSpan.FromSeconds(5), TimeSpan.FromSeconds(30));
     }
 

@@ -20,10 +20,10 @@ public abstract class SimCalls : INodeCalls
     /// <summary>Kills the node. In-flight calls get no response, even if the node is back by then.</summary>
     public void Die() => (IsUp, _deaths) = (false, _deaths + 1);
 
-    public Task<(NodeHeads? Heads, NodeRpcResponse? Trouble)> GetHeadsAsync() =>
+    public Task<(NodeHeads? Heads, NodeRpcResponse? Error)> GetHeadsAsync() =>
         CallAsync<(NodeHeads?, NodeRpcResponse?)>(() => ((Look(), null), default), (null, s_unreachable));
 
-    public Task<(BlockId? Block, NodeRpcResponse? Trouble)> BlockAsync(ulong? number) => CallAsync<(BlockId?, NodeRpcResponse?)>(
+    public Task<(BlockId? Block, NodeRpcResponse? Error)> BlockAsync(ulong? number) => CallAsync<(BlockId?, NodeRpcResponse?)>(
         () => (!Tells(number) ? (null, new NodeRpcResponse(NodeStatusCode.Failed))
             : At(number) is { } block ? (block, null) : (null, new NodeRpcResponse(NodeStatusCode.Lacking)), default),
         (null, s_unreachable));

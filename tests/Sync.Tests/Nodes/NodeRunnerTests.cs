@@ -13,6 +13,7 @@ public sealed class NodeRunnerTests : INodeRunnerHost
     private readonly List<(double At, PersistedNodeState Memory)> _kept = [];
     private readonly List<(double At, ClientHeadStatus Word)> _said = [];
     private readonly ClientModel _client;
+    private int _delays;
 
     public NodeRunnerTests() => _client = new ClientModel(_store.Genesis, ClientKind.Reth);
 
@@ -25,7 +26,7 @@ public sealed class NodeRunnerTests : INodeRunnerHost
     {
         await RunAsync();
 
-        Assert.Equal([0, 60, 120], _kept.Select(static k => (int)k.At));
+        Assert.Equal([0, 60, 124], _kept.Select(static k => (int)k.At));   // without new blocks, at the next poll
         Assert.InRange(_said.Count(static s => s.At < 100), 40, 51);
         Assert.InRange(_said.Count(static s => s.At > 110), 5, 7);   // heartbeats without a change
     }
@@ -39,6 +40,14 @@ public sealed class NodeRunnerTests : INodeRunnerHost
 
         Assert.InRange(_kept.First(k => k.Memory.Refused == _store.At(25)).At, 5, 5.2);
         Assert.InRange(_said.First(s => s.Word.Refused == _store.At(25)).At, 5, 5.2);
+    }
+
+    [Fact]
+    public async Task New_block_at_the_tip_is_not_delayed_by_persisting_or_reporting()
+    {
+        await RunAsync();
+
+        Assert.Equal(0, _delays);
     }
 
     /// <summary>Five blocks a second for 92 s, and then none.</summary>
@@ -58,13 +67,21 @@ public sealed class NodeRunnerTests : INodeRunnerHost
     Task INodeRunnerHost.PersistAsync(PersistedNodeState memory)
     {
         _kept.Add((Seconds, memory));
+        CountDelay();
         return Task.CompletedTask;
     }
 
     Task INodeRunnerHost.ReportAsync(ClientHeadStatus word)
     {
         _said.Add((Seconds, word));
+        CountDelay();
         return Task.CompletedTask;
+    }
+
+    /// <summary>Counts calls that are made after the initial sync while the client's head is below the tip.</summary>
+    private void CountDelay()
+    {
+        if (Seconds > 10 && _client.Head.Number < Math.Min(_store.Top, (ulong)(5 * Seconds))) _delays++;
     }
 
     private Task<TimeoutException> RunAsync()

@@ -97,7 +97,7 @@ public sealed class OpNodeStartTests
             step = queue.Next(new NodeSyncTarget(store.At(420)), now);
             if (step is NodeStep.Wait wait) now += wait.Timeout;
             else if (step is NodeStep.Look) queue.On(new NodeStepResult.Looked(heads, HeadRelation.Left), now);
-            else if (step is NodeStep.Compare { Number: var at }) queue.On(new NodeStepResult.Untold(at, store.At(at)), now);
+            else if (step is NodeStep.Compare { Number: var at }) queue.On(new NodeStepResult.Unavailable(at, store.At(at)), now);
             else if (step is NodeStep.Reset) heads = heads with { Safe = store.At(400) };
         }
 

@@ -4,7 +4,7 @@ namespace OpSync.Sync.Tests.Ranges;
 
 public sealed class RangeSyncAnchorTests
 {
-    private static readonly TimeSpan s_patience = new RangeSyncOptions().AnchorMismatchPatience;
+    private static readonly TimeSpan s_gracePeriod = new RangeSyncOptions().AnchorMismatchGracePeriod;
     private static readonly TimeSpan s_silence = RangeSyncOptions.AnchorSilenceGracePeriod;
 
     [Fact]
@@ -14,7 +14,7 @@ public sealed class RangeSyncAnchorTests
         Assert.Equal(RangeResult.None, script.Core.Result);
         Assert.Equal(StallReason.HashMismatch, script.Status.Stall);
 
-        RunUntil(script, s_patience, script => script.Good(12, fork: 1));
+        RunUntil(script, s_gracePeriod, script => script.Good(12, fork: 1));
         Assert.Equal(RangeResult.AnchorMismatch, script.Core.Result);
         Assert.Equal(new HashConflict(12, TestChain.Hash(12), TestChain.Hash(12, 1), "a"), Assert.Single(script.Contradictions));
         Assert.Empty(script.Charges);
@@ -29,7 +29,7 @@ public sealed class RangeSyncAnchorTests
         for (int i = 0; i < 100; i++)
         {
             foreach (ulong height in script.Open.Values.Select(o => o.Item.Number).ToArray()) script.Good(height, fork: 1);
-            script.Wait(s_patience / 200);
+            script.Wait(s_gracePeriod / 200);
         }
 
         Assert.NotEmpty(script.Asked.Skip(before));
@@ -71,7 +71,7 @@ public sealed class RangeSyncAnchorTests
     public void Anchor_block_from_a_peer_joining_in_the_grace_period_is_promoted_and_the_other_penalized()
     {
         Script script = new Script(10, 12).Peers("a").Good(12, fork: 1);
-        script.Wait(s_patience / 2);
+        script.Wait(s_gracePeriod / 2);
         script.Peers("a", "late").Good(12, peer: "late");
         Assert.Equal([12], script.Promoted.Select(b => b.Number));
         Assert.Equal("a", Assert.Single(script.Charges).Peer.Value);
@@ -108,7 +108,7 @@ public sealed class RangeSyncAnchorTests
     public void Two_peers_against_the_anchor_fail_the_range_after_the_grace_period_if_a_third_lacks_it()
     {
         Script script = new Script(10, 12).Peers("a", "b", "c").Good(12, fork: 1).Good(12, fork: 1);
-        RunUntil(script, s_patience + TimeSpan.FromSeconds(8), s => s.Fail(12, FetchOutcome.NotFound));
+        RunUntil(script, s_gracePeriod + TimeSpan.FromSeconds(8), s => s.Fail(12, FetchOutcome.NotFound));
         Assert.Equal(RangeResult.AnchorMismatch, script.Core.Result);
     }
 
@@ -116,7 +116,7 @@ public sealed class RangeSyncAnchorTests
     public void One_conflicting_peer_does_not_fail_the_range_while_another_has_not_responded()
     {
         Script script = new Script(10, 12).Peers("a", "b").Good(12, fork: 1);
-        script.Wait(s_patience * 2);
+        script.Wait(s_gracePeriod * 2);
         Assert.Equal(RangeResult.None, script.Core.Result);
         script.Good(12);
         Assert.Single(script.Charges);
@@ -126,7 +126,7 @@ public sealed class RangeSyncAnchorTests
     public void Peers_that_report_different_hashes_do_not_count_as_agreeing()
     {
         Script script = new Script(10, 12).Peers("a", "b").Good(12, fork: 1).Good(12, fork: 2);
-        script.Wait(s_patience * 2);
+        script.Wait(s_gracePeriod * 2);
         Assert.Equal(RangeResult.None, script.Core.Result);
         Assert.Equal(StallReason.HashMismatch, script.Status.Stall);
         Assert.Empty(script.Charges);
@@ -138,7 +138,7 @@ public sealed class RangeSyncAnchorTests
         Script script = new Script(10, 12).Peers("a", "b");
         FetchReply lie = script.Take(12, FetchOutcome.Good, TestChain.Block(12, 1));
         script.Reply(lie).Reply(lie, lie);
-        script.Wait(s_patience);
+        script.Wait(s_gracePeriod);
         Assert.Equal(RangeResult.None, script.Core.Result);
     }
 
@@ -157,7 +157,7 @@ public sealed class RangeSyncAnchorTests
         script.Fail(12, FetchOutcome.NotFound);
         script.Good(12, fork: 1);
         Assert.Equal(RangeResult.None, script.Core.Result);
-        RunUntil(script, s_patience + TimeSpan.FromSeconds(8), Answer);
+        RunUntil(script, s_gracePeriod + TimeSpan.FromSeconds(8), Answer);
         Assert.Equal(RangeResult.AnchorMismatch, script.Core.Result);
 
         void Answer(Script s)

@@ -1,7 +1,7 @@
-using OpSync.Grains.Nodes;
+using OpSync.Silo.Nodes;
 using Xunit;
 
-namespace OpSync.Grains.Tests.Nodes;
+namespace OpSync.Silo.Tests.Nodes;
 
 public sealed class RequestCoalescerTests
 {

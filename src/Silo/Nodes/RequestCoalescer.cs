@@ -1,16 +1,16 @@
-namespace OpSync.Grains.Nodes;
+namespace OpSync.Silo.Nodes;
 
 /// <summary>
 /// Coalesces concurrent callers into one request. A caller never receives the result of a request that started before its call.
 /// </summary>
 /// <param name="send">Sends the request. Called on a thread pool thread.</param>
-internal sealed class RequestCoalescer<TAnswer>(Func<Task<TAnswer>> send)
+internal sealed class RequestCoalescer<TResult>(Func<Task<TResult>> send)
 {
     private readonly Lock _lock = new();
     private Task _running = Task.CompletedTask;
-    private Task<TAnswer>? _next;   // starts when the running request completes
+    private Task<TResult>? _next;   // starts when the running request completes
 
-    public Task<TAnswer> RequestAsync()
+    public Task<TResult> RequestAsync()
     {
         lock (_lock)
         {
@@ -19,17 +19,17 @@ internal sealed class RequestCoalescer<TAnswer>(Func<Task<TAnswer>> send)
         }
     }
 
-    private async Task<TAnswer> RunAfterAsync(Task before)
+    private async Task<TResult> RunAfterAsync(Task before)
     {
         await before.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ForceYielding);
-        Task<TAnswer> mine;
+        Task<TResult> mine;
         lock (_lock) (_next, mine) = (null, Begin());
         return await mine.ConfigureAwait(false);
     }
 
-    private Task<TAnswer> Begin()
+    private Task<TResult> Begin()
     {
-        Task<TAnswer> begun = Task.Run(send);
+        Task<TResult> begun = Task.Run(send);
         _running = begun;
         return begun;
     }
