@@ -41,7 +41,7 @@ internal static class SiloRun
             string name = chain.Spec.ChainId.ToString(CultureInfo.InvariantCulture);
             stores.Add(DataDirectory.OpenWriter(Path.Combine(directory, name), identity));
             FollowOptions following = new() { Signer = sequencer.Address };
-            chains.Add(new ServedChain(chain.Spec, stores[i].Blocks) { Following = following });
+            chains.Add(new ServedChain(chain.Spec, stores[i].Blocks) { Options = new() { Following = following } });
         }
 
         using PeerIdentity peer = PeerIdentity.Create(KeyType.Secp256k1);

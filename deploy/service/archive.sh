@@ -15,7 +15,7 @@ for system in $systems; do
   made=artifacts/archive/$name
   rm -rf "$made"
   dotnet publish -c Release src/Cli -r "$system" -o "$made"
-  cp deploy/service/opsync.{service,json} CHANGELOG.md THIRD-PARTY-NOTICES.md "$made"
+  cp deploy/service/opsync.{service,json} docs/opsync.schema.json CHANGELOG.md THIRD-PARTY-NOTICES.md "$made"
   { cat docs/systemd.md; echo; cat docs/upgrading.md; } >"$made/README.md"
   [ "$system" != "$own" ] || runs=$made/opsync
   for shell in bash zsh fish; do "${runs:?Also specify $own, which generates the completions}" completion $shell >"$made/completion.$shell"; done

@@ -30,7 +30,12 @@ internal sealed class FileOwnership : IDisposable
         lock (scope._tracked) scope._tracked.Add((missing ?? existing, owner, [.. OwnedByRoot(missing ?? existing)]));
     }
 
-    public void Dispose()
+    /// <summary>Changes the owner of the files created so far, in case the command is killed before it ends.</summary>
+    public static void ApplyNow() => s_current.Value?.Apply();
+
+    public void Dispose() => Apply();
+
+    private void Apply()
     {
         lock (_tracked)
         {

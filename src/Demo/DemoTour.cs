@@ -59,7 +59,8 @@ public static class DemoTour
         logTo(builder.Logging);
         builder.AddOpSyncSilo(new SiloSettings
         {
-            Chains = [new ServedChain(chain, store.Blocks) { Following = new FollowOptions { Signer = signer } }],
+            Chains =
+                [new ServedChain(chain, store.Blocks) { Options = new() { Following = new FollowOptions { Signer = signer } } }],
             State = store.State,
             Identity = identity,
         });

@@ -6,12 +6,14 @@ using OpSync.Grains.Nodes;
 using OpSync.Grains.Peers;
 using OpSync.Grains.Ranges;
 using OpSync.Grains.StateSync;
+using OpSync.Grains.Storing;
 
 namespace OpSync.Grains;
 
 /// <summary>The JSON of every persisted state, generated at build time.</summary>
 [JsonSourceGenerationOptions(WriteIndented = false, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
 [JsonSerializable(typeof(PeerDocument))]
+[JsonSerializable(typeof(PrunerDocument))]
 [JsonSerializable(typeof(RangeDocument))]
 [JsonSerializable(typeof(ChainDocument))]
 [JsonSerializable(typeof(ClusterDocument))]

@@ -1,5 +1,6 @@
 using System.Net;
 using OpSync.Hosting.Configuration;
+using OpSync.ProcessKit;
 using OpSync.Silo.Http;
 using OpSync.TestKit;
 using Xunit;
@@ -29,6 +30,19 @@ public sealed class SettingsTableTests
         else
             Assert.True(page[start..end] == table, $"docs/configuration.md is out of date. To regenerate it:\n{Again}");
         Assert.Contains(Again, page, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Shipped_JSON_schema_matches_the_program()
+    {
+        string path = RepositoryRoot.Combine("docs", "opsync.schema.json");
+        string schema = (await Opsync.RunAsync("config", "schema")).ExpectExit(0).Output;
+
+        if (Environment.GetEnvironmentVariable("OPSYNC_WRITE_DOCS") == "1")
+            await File.WriteAllTextAsync(path, schema, TestContext.Current.CancellationToken);
+        Assert.True(
+            await File.ReadAllTextAsync(path, TestContext.Current.CancellationToken) == schema,
+            $"docs/opsync.schema.json is out of date. To regenerate it:\n{Again}");
     }
 
     [Theory]

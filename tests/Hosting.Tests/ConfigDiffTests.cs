@@ -465,6 +465,23 @@ public sealed class ConfigDiffTests : IDisposable
         Assert.Equal("Rejected ***", OpSync.Codec.Primitives.Redactor.Redact("Rejected header-key-1"));
     }
 
+    [Fact]
+    public void Two_chains_swapped_in_the_file_keep_their_nodes()
+    {
+        (ConfigSource source, ServiceConfig running) = Start(Chains("op-mainnet", "op-sepolia"));
+        Write("opsync.json", Chains("op-sepolia", "op-mainnet"));
+
+        ConfigDiff diff = Find(source, running);
+
+        Assert.Empty(diff.Steps.OfType<ConfigChange.Node>());
+        Assert.Equal(2, diff.Warnings.Count);
+
+        static string Chains(string c, string d) => $$"""
+            { "chains": [ { "name": "c", "network": "{{c}}" }, { "name": "d", "network": "{{d}}" } ],
+              "nodes": [ { "chain": "c", "opNode": "http://127.0.0.1:1" }, { "chain": "d", "opNode": "http://127.0.0.1:2" } ] }
+            """;
+    }
+
     private static ConfigDiff Find(ConfigSource source, ServiceConfig running) =>
         ConfigDiff.Find(running, running, source.Read(out string mistakes) ?? throw new InvalidOperationException(mistakes));
 

@@ -54,8 +54,10 @@ public sealed class ConfigFileTests : IDisposable
     [Theory]
     [InlineData("""{ "chains": [ { "source": "VALUE" } ] }""", "chains[0].source", "http://u:pa${hidden}word@127.0.0.1")]
     [InlineData("""{ "postgres": "VALUE" }""", "postgres", "Host=127.0.0.1;Password=pa${hidden}word")]
+    [InlineData("""{ "postgres": "VALUE" }""", "postgres", "Host=127.0.0.1; pwd = 'a;${hidden}'")]
     [InlineData("""{ "cluster": { "secret": "VALUE" } }""", "cluster.secret", "pa${hidden}word")]
-    public void Unset_variable_in_a_credential_stays_literal_and_is_not_printed(string json, string path, string value)
+    public void Unset_variable_among_other_text_of_a_password_stays_literal_and_is_not_printed(
+        string json, string path, string value)
     {
         File.WriteAllText(_temp["opsync.json"], json.Replace("VALUE", value, StringComparison.Ordinal));
         SettingValues values = new();
@@ -66,14 +68,47 @@ public sealed class ConfigFileTests : IDisposable
         Assert.DoesNotContain("hidden", Assert.Single(values.Warnings).ToString(), StringComparison.Ordinal);
     }
 
-    [Fact]
-    public void Data_directory_from_an_empty_variable_is_an_error()
+    [Theory]
+    [InlineData("""{ "chains": [ { "source": "VALUE" } ] }""", "http://user:${UNSET}@127.0.0.1")]
+    [InlineData("""{ "chains": [ { "source": "VALUE" } ] }""", "http://${UNSET}:word@127.0.0.1")]
+    [InlineData("""{ "chains": [ { "source": "VALUE" } ] }""", "http://${UNSET}@127.0.0.1")]
+    [InlineData("""{ "postgres": "VALUE" }""", "${UNSET}")]
+    [InlineData("""{ "postgres": "VALUE" }""", "Host=db-${UNSET};Password=word")]
+    [InlineData("""{ "postgres": "VALUE" }""", "Password= ${UNSET} ;Host=127.0.0.1")]
+    [InlineData("""{ "postgres": "VALUE" }""", "Password='${UNSET}';Host=127.0.0.1")]
+    [InlineData("""{ "cluster": { "secret": "VALUE" } }""", "${UNSET}")]
+    [InlineData("""{ "cluster": { "secret": "VALUE" } }""", "${PATH}${UNSET}")]
+    public void Unset_variable_that_is_a_whole_credential_or_outside_a_password_is_an_error(string json, string value)
+    {
+        File.WriteAllText(_temp["opsync.json"], json.Replace("VALUE", value, StringComparison.Ordinal));
+        SettingValues values = new();
+        values.AddFile(_temp["opsync.json"]);
+
+        Assert.Contains("UNSET is not set", Assert.Single(values.Problems).Text, StringComparison.Ordinal);
+    }
+
+    /// <summary>Silos and gateways share one file, but a gateway need not be given the secret.</summary>
+    [Theory]
+    [InlineData(nameof(Role.Silo), false)]
+    [InlineData(nameof(Role.Gateway), true)]
+    public void Unset_variable_for_the_cluster_secret_stops_only_a_silo(string role, bool isValid)
+    {
+        ServiceConfig? config = Parse(
+            $$"""{ "postgres": "Host=db", "cluster": { "secret": "${UNSET}" }, {{Chain}} }""", out _, Enum.Parse<Role>(role));
+
+        Assert.Equal(isValid, config is not null);
+    }
+
+    [Theory]
+    [InlineData("""{ "dataDir": "${CONFIG_FILE_TESTS_EMPTY}" }""", "dataDir")]
+    [InlineData("""{ "http": { "jwtSecret": "${CONFIG_FILE_TESTS_EMPTY}" }, """ + Chain + "}", "http.jwtSecret")]
+    public void Data_directory_or_gateway_secret_from_an_empty_variable_is_an_error(string text, string path)
     {
         Environment.SetEnvironmentVariable("CONFIG_FILE_TESTS_EMPTY", "");
 
-        Assert.Null(Parse("""{ "dataDir": "${CONFIG_FILE_TESTS_EMPTY}" }""", out SettingValues values));
+        Assert.Null(Parse(text, out SettingValues values));
 
-        Assert.Equal("dataDir", Assert.Single(values.Problems).Path);
+        Assert.Equal(path, Assert.Single(values.Problems).Path);
         Assert.Contains("is empty", values.Problems[0].Text, StringComparison.Ordinal);
     }
 
@@ -148,18 +183,24 @@ public sealed class ConfigFileTests : IDisposable
     [InlineData($$"""{ "nodes": [ { "engine": "http://a", "jwtSecret": "" } ], {{Chain}} }""", "nodes[0].jwtSecret")]
     [InlineData("""{ "chains": [ { "network": "op-mainnet", "source": "" } ] }""", "chains[0].source")]
     [InlineData("""{ "chains": [ { "network": "op-mainnet", "keep": "30" } ] }""", "chains[0].keep")]
-    public void Empty_path_empty_source_or_small_unitless_retention_is_accepted_with_a_warning(string text, string path)
+    [InlineData("""{ "nodes": {}, """ + Chain + "}", "nodes")]
+    [InlineData("""{ "dataDir": "${DATA:-data}", """ + Chain + "}", "dataDir")]
+    [InlineData("""{ "dataDir": "$HOME/data", """ + Chain + "}", "dataDir")]
+    [InlineData("""{ "dataDir": "d${CONFIG_FILE_TESTS_EMPTY}", """ + Chain + "}", "dataDir")]
+    public void Probably_unintended_value_is_accepted_with_a_warning(string text, string path)
     {
+        Environment.SetEnvironmentVariable("CONFIG_FILE_TESTS_EMPTY", "");
+
         Assert.NotNull(Parse(text, out SettingValues values));
 
         Assert.Equal(path, Assert.Single(values.Warnings).Path);
     }
 
-    private ServiceConfig? Parse(string text, out SettingValues values)
+    private ServiceConfig? Parse(string text, out SettingValues values, Role role = Role.Up)
     {
         File.WriteAllText(_temp["opsync.json"], text);
         values = new SettingValues();
         values.AddFile(_temp["opsync.json"]);
-        return new ServiceConfigParser(values, Role.Up).Parse();
+        return new ServiceConfigParser(values, role).Parse();
     }
 }

@@ -4,9 +4,11 @@ using System.Net.WebSockets;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
 using Microsoft.Extensions.DependencyInjection;
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Nodes;
+using OpSync.Contracts.Ranges;
 using OpSync.Model;
 using OpSync.Silo.Chains;
 using OpSync.Sync.Storing;
@@ -87,6 +89,54 @@ public sealed class ReloadSafetyTests : IDisposable
         Assert.Contains(
             "receipts of blocks 1 to 1999",
             (string)(await UntilDecidedAsync(service))["pendingPruning"]!, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Deferred_pruning_is_announced_while_an_open_range_holds_the_blocks()
+    {
+        Files files = new([], [Operator]);
+        await using RunningService service = await StartAsync(files);
+        await FillAsync(service);
+        RangePostResult range = await service.Services.GetRequiredService<IGrainFactory>().GetChain(901).PostRange(
+            new RangePost(100, Blocks + 9, new BlockId(Blocks + 9, new Hash32(SHA256.HashData([]))), TrustRank.Safe, null, 0));
+        Assert.Null(range.Refusal);
+
+        await SaveAsync(service, files with { Keep = "30" });
+
+        Assert.Contains("blocks 1 to 1999", $"{(await UntilDecidedAsync(service))["pendingPruning"]}", StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Paused_name_that_a_reload_assigns_to_another_client_stays_paused_with_a_warning()
+    {
+        await using RunningService service = await StartAsync(new Files(["a"], [Operator]));
+        await PauseAsync(service, "a");
+        string text = await File.ReadAllTextAsync(_temp["opsync.json"], Token);
+
+        await File.WriteAllTextAsync(_temp["opsync.json"], text.Replace("/a\"", "/b\"", StringComparison.Ordinal), Token);
+        await service.ReloadAsync();
+
+        Assert.Equal(["a paused"], await NodesAsync(service));
+        Assert.Contains(service.Lines, static l => l.Contains("Node a is paused, and its URL", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task Deferred_pruning_is_still_deferred_after_a_restart()
+    {
+        Files files = new([], [Operator]), mistyped = files with { Keep = "30", Receipts = "none" };
+        await using (RunningService first = await StartAsync(files))
+        {
+            await FillAsync(first);
+            await SaveAsync(first, mistyped);
+            await UntilDecidedAsync(first);
+        }
+
+        await using RunningService second = await StartAsync(mistyped);
+
+        JsonNode store = await TestTime.UntilAsync(
+            () => second.GetAsync(StorePath, Operator),
+            static s => (int)s["blocks"]! < Blocks || Regex.IsMatch($"{s["pendingPruning"]}", "'keep'.*'receipts'"));
+        Assert.Equal(Blocks, (int)store["blocks"]!);
     }
 
     [Fact]

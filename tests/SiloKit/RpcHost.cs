@@ -83,8 +83,7 @@ internal sealed class RpcHost : IAsyncDisposable
                 .. settings.Chains.Zip(host._directories, (chain, directory) => new ServedChain(chain.Spec, directory.Blocks)
                 {
                     Tries = StateTries.In(directory),
-                    Endpoints = endpoint is null ? [] : [endpoint],
-                    Peers = [NamedPeer],
+                    Options = new() { Endpoints = endpoint is null ? [] : [endpoint], Peers = [NamedPeer] },
                 }),
             ],
             State = host._directories[0].State,

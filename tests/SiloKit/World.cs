@@ -262,8 +262,7 @@ internal sealed class World : IAsyncDisposable
             [
                 new ServedChain(Rules, Store)
                 {
-                    Following = Following,
-                    Retention = _options.Keep,
+                    Options = new() { Following = Following, Retention = _options.Keep },
                     Tries = _directory is not null ? StateTries.In(_directory)
                         : _database is not null ? StateTries.In(_database, Identity) : null,
                 },

@@ -55,7 +55,13 @@ internal static class NodeBench
             new HostApplicationBuilderSettings { DisableDefaults = true });
         builder.AddOpSyncSilo(new SiloSettings
         {
-            Chains = [new ServedChain(chain, store.Blocks) { Following = new FollowOptions { Signer = default(Address) } }],
+            Chains =
+            [
+                new ServedChain(chain, store.Blocks)
+                {
+                    Options = new() { Following = new FollowOptions { Signer = default(Address) } }
+                }
+            ],
             State = store.State,
             Identity = identity,
         });

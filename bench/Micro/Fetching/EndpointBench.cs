@@ -93,7 +93,7 @@ internal static class EndpointBench
                 new HostApplicationBuilderSettings { DisableDefaults = true });
             builder.AddOpSyncSilo(new SiloSettings
             {
-                Chains = [new ServedChain(chain.Spec, store.Blocks) { Endpoints = [endpoint] }],
+                Chains = [new ServedChain(chain.Spec, store.Blocks) { Options = new() { Endpoints = [endpoint] } }],
                 State = store.State,
                 Identity = identity,
             });

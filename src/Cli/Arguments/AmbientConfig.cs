@@ -53,12 +53,11 @@ internal static class AmbientConfig
     {
         DataPaths recorded = DataPaths.Read(dataDir);
         SettingValues values = Read();
-        return values.HasUnreadFile || values.Has("postgres") || !IsSame(values.DataDir, recorded.Root)
-            ? recorded
-            : new DataPaths(
-                dataDir, [.. recorded.Chains, .. Configured(values, recorded)],
-                values.Text("p2p.key") ?? recorded.KeyFile,
-                values.ConfigFile ?? recorded.ConfigFile);
+        if (values.HasUnreadFile || values.Has("postgres") || !IsSame(values.DataDir, recorded.Root)) return recorded;
+        string? key = !values.IsUnresolved("p2p.key") ? values.Text("p2p.key") ?? recorded.KeyFile
+            : recorded.KeyFile ?? throw new UsageException($"{values.Problems.First(static p => p.Path == "p2p.key")}");
+        return new DataPaths(
+            dataDir, [.. recorded.Chains, .. Configured(values, recorded)], key, values.ConfigFile ?? recorded.ConfigFile);
     }
 
     /// <summary>True if the service with this data directory keeps its blocks in a database.</summary>

@@ -97,7 +97,7 @@ internal static class BackupCommands
         {
             string from = parsed.GetValue(source)!, to = parsed.GetValue(dataDir) ?? AmbientConfig.Stores().DataDir;
             if (from != Pipe && !IsData(from)) throw new UsageException($"'{from}' is not a backup: it contains no OpSync data.");
-            using RestoreTargets copy = new(AmbientConfig.Paths(to));
+            using RestoreTargets copy = new(AmbientConfig.Paths(to), new MountCheck());
             using Progress progress = new(from == Pipe ? 0 : Files(from).Sum(static f => new FileInfo(f).Length));
             BackupChecksums sums = new();
             if (from == Pipe) await ReadTarAsync(Console.OpenStandardInput(), copy.Root, ReadAsync, cancellationToken);

@@ -4,6 +4,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using OpSync.Cli.Arguments;
 using OpSync.Cli.Config;
+using OpSync.Hosting;
 using OpSync.Hosting.Configuration;
 using OpSync.Hosting.Stores;
 using OpSync.Storage;
@@ -84,15 +85,22 @@ internal sealed class BackupConfig
                 if (path == "dataDir" || value.Length == 0) return null;
                 // An unknown setting may be a misspelled secret. A list item's path is the list's path plus an index.
                 Setting? setting = SettingTable.Find(path) ?? SettingTable.Find(path[..Math.Max(0, path.LastIndexOf('['))]);
-                string? full = setting is { Kind: SettingKind.Path } ? Expansion.FullPath(value, directory) : null;
+                string? full = setting is not { Kind: SettingKind.Path } ? null : Expansion.FullPath(
+                    value, directory, (variable, isSet, _) =>
+                    {
+                        if (isSet || (!_hasSecrets && setting.Secrecy == Secrecy.File)) return;
+                        throw new UsageException(
+                            $"Cannot back up {path}: the environment variable {variable} is not set. Set it as for the service.");
+                    });
                 bool isRelocated = _hasSecrets && setting?.Path is "p2p.key" or "chains[].dataDir";
                 if (full is not null && (isRelocated || Path.Exists(full))) return Relocate(setting!.Path, full);
 
                 // A path that does not exist may be a secret that was pasted in place of its file.
                 if (full is null && (_hasSecrets || (setting is not null && !MayBeSecret(setting.Path, value)))) return null;
-                _missing.Add(full is null ? path : $"{path}, whose file does not exist");
+                _missing.Add(full is null ? Secret.MaskKeys(path) : $"{path}, whose file does not exist");
                 return _hasSecrets ? null : "";   // an empty value is treated as unset
             });
+            if (!_hasSecrets) own = Secret.MaskKeys(own);   // a token may also be the name of an unknown setting
             _files.Add(($"{Directory}/{AmbientConfig.DefaultFile}", Encoding.UTF8.GetBytes(own)));
         }
         catch (JsonException)
@@ -104,11 +112,13 @@ internal sealed class BackupConfig
     }
 
     /// <summary>
-    /// True for settings that hold secrets, for URLs with user info, a path or a query, and for malformed URLs and token hashes.
+    /// True for settings that hold secrets, for misplaced keys, for URLs with user info, a path or a query, and for malformed
+    /// URLs and token hashes.
     /// </summary>
     private static bool MayBeSecret(string setting, string value) =>
         setting is "postgres" or "cluster.secret" || setting.StartsWith("alerts.", StringComparison.Ordinal)
-        || (setting == "http.tokens[].hash" && (value.Length != 64 || !value.All(char.IsAsciiHexDigit)))
+        || (setting == "http.tokens[].hash"
+            ? value.Length != 64 || !value.All(char.IsAsciiHexDigit) : Secret.MaskKeys(value) != value)
         || value.Split(',').Any(item => Uri.TryCreate(item.Trim(), UriKind.Absolute, out Uri? url)
             && url.Scheme is "http" or "https" or "ws" or "wss"
                 ? url.UserInfo.Length > 0 || url.PathAndQuery != "/" : SettingTable.Get(setting).Secrecy == Secrecy.Url);

@@ -1,3 +1,4 @@
+using System.Globalization;
 using OpSync.Hosting;
 using OpSync.Hosting.Stores;
 using OpSync.Libp2p.Identity;
@@ -11,6 +12,7 @@ namespace OpSync.Cli.Backup;
 internal sealed class RestoreTargets : IDisposable
 {
     private readonly DataPaths _paths;
+    private readonly MountCheck _disks;
     private readonly StagingDirectory _root;
 
     /// <summary>
@@ -18,19 +20,33 @@ internal sealed class RestoreTargets : IDisposable
     /// </summary>
     private readonly string[] _mountPoints;
 
+    /// <summary>The configured chain directories, and the default ones that already exist, such as an empty disk.</summary>
+    private readonly Dictionary<ulong, string> _chains;
+
     private readonly SortedDictionary<string, StagingDirectory> _elsewhere = new(StringComparer.Ordinal);
 
     /// <exception cref="UsageException">The data directory is not empty.</exception>
-    public RestoreTargets(DataPaths paths)
+    /// <exception cref="DiskNotMountedException">Its disk is not mounted.</exception>
+    public RestoreTargets(DataPaths paths, MountCheck disks)
     {
-        _paths = paths;
-        foreach (string path in paths.All.Append(paths.KeyFile).OfType<string>()) FileOwnership.Track(path, paths.Root);
+        (_paths, _disks) = (paths, disks);
+        disks.Check(paths.Root);
+        foreach (string path in paths.All.Concat([paths.KeyFile, paths.Root + StagingMarkers.Partial]).OfType<string>())
+            FileOwnership.Track(path, paths.Root);
+        _chains = paths.Chains.ToDictionary();
+        foreach (string directory in Directory.Exists(paths.Root) ? Directory.GetDirectories(paths.Root) : [])
+        {
+            if (ulong.TryParse(Path.GetFileName(directory), CultureInfo.InvariantCulture, out ulong chain)
+                && StagingDirectory.IsUnused(directory)) _chains.TryAdd(chain, directory);
+        }
+
         _mountPoints =
         [
-            .. paths.Chains.Values.Except(paths.ExternalChains.Values).Select(TopLevelNameOf)
+            .. _chains.Values.Except(paths.ExternalChains.Values).Select(TopLevelNameOf)
                 .Where(name => Directory.Exists(Path.Combine(paths.Root, name))),
         ];
         _root = StagingDirectory.For(paths.Root, _mountPoints);
+        FileOwnership.ApplyNow();
     }
 
     /// <summary>The staging directory for the data directory.</summary>
@@ -46,7 +62,7 @@ internal sealed class RestoreTargets : IDisposable
     /// <exception cref="UsageException">The chain's directory is not empty.</exception>
     public string PathOf(string name)
     {
-        foreach ((ulong chain, string directory) in _paths.Chains)
+        foreach ((ulong chain, string directory) in _chains)
         {
             foreach (string known in (string[])[_paths.DefaultDirectoryOf(chain), directory])
             {
@@ -65,13 +81,15 @@ internal sealed class RestoreTargets : IDisposable
         MoveMisplacedChains();
         foreach (StagingDirectory copy in _elsewhere.Values) copy.Finish();
         if (_paths.KeyFile is { } key && File.Exists(Path.Combine(Root, DataPaths.KeyName))) PutKey(key);
+        FileOwnership.ApplyNow();
         _root.Finish();
     }
 
     public void Dispose()
     {
-        foreach (StagingDirectory copy in _elsewhere.Values) copy.Dispose();
+        // The chains' markers go last, because a repeated restore needs them for as long as the data directory has its own.
         _root.Dispose();
+        foreach (StagingDirectory copy in _elsewhere.Values) copy.Dispose();
     }
 
     /// <summary>Returns the directory in which a chain's files are staged.</summary>
@@ -80,8 +98,13 @@ internal sealed class RestoreTargets : IDisposable
         string directory = _paths.Chains.GetValueOrDefault(chain) ?? _paths.DefaultDirectoryOf(chain);
         if (!_paths.ExternalChains.ContainsKey(chain) && !_mountPoints.Contains(TopLevelNameOf(directory)))
             return Path.Combine(Root, Path.GetRelativePath(_paths.Root, directory));
-        if (!_elsewhere.TryGetValue(directory, out StagingDirectory? copy))
-            _elsewhere.Add(directory, copy = StagingDirectory.For(directory));
+        if (_elsewhere.TryGetValue(directory, out StagingDirectory? copy)) return copy.Location;
+        _disks.Check(directory);
+
+        // Staging inside the directory leaves a marker there, by which a repeated restore recognizes a chain that was moved.
+        if (!File.Exists(directory)) Directory.CreateDirectory(directory);
+        _elsewhere.Add(directory, copy = StagingDirectory.For(directory));
+        FileOwnership.ApplyNow();
         return copy.Location;
     }
 

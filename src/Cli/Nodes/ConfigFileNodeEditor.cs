@@ -7,6 +7,7 @@ using OpSync.Cli.Remote;
 using OpSync.Codec.Json;
 using OpSync.Contracts.Nodes;
 using OpSync.Gateway.Json;
+using OpSync.Hosting;
 using OpSync.Hosting.Configuration;
 using OpSync.Hosting.Stores;
 using OpSync.Storage;
@@ -67,7 +68,17 @@ internal sealed class ConfigFileNodeEditor(GatewayClient client, string file)
             if (!isSaveRequested) CheckUnrequested(entry, changed, isRunning);
             if (isRunning) CheckIsServiceFile(canObserveReload: previous is null || !Matches(previous, post));
             if (isRunning && !isEntry) await store();   // validates the node before it is written
-            await WriteAsync(entry, isCopied ? post.JwtSecret : null, cancellationToken);
+            try
+            {
+                await WriteAsync(entry, isCopied ? post.JwtSecret : null, cancellationToken);
+            }
+            catch (Exception e) when (isRunning && !isEntry && e is UsageException or IOException)
+            {
+                if (previous is null)
+                    await client.SendAsync(HttpMethod.Delete, $"/v1/nodes/{post.Name}", null, cancellationToken);
+                else Terminal.WriteError($"The service has the new settings of node '{post.Name}', but the file does not.");
+                throw;
+            }
         }
 
         if (!isRunning)

@@ -112,13 +112,16 @@ internal sealed class SyncSession(ChainSpec chain, DataDirectory store, PeerIden
                 new ServedChain(chain, store.Blocks)
                 {
                     Tries = StateTries.In(store),
-                    Following = new FollowOptions
+                    Options = new ChainOptions
                     {
-                        IsOn = plan.Anchor is null,
-                        Signer = plan.Signer,
-                        Sources = plan.Source is { } source ? [source] : [],
+                        Following = new FollowOptions
+                        {
+                            IsOn = plan.Anchor is null,
+                            Signer = plan.Signer,
+                            Sources = plan.Source is { } source ? [source] : [],
+                        },
+                        Endpoints = plan.Endpoints,
                     },
-                    Endpoints = plan.Endpoints,
                 },
             ],
             State = store.State,

@@ -28,6 +28,26 @@ public sealed record PairSyncMessage
 
     /// <summary>The sender's human-readable health status.</summary>
     [Id(4)] public string Verdict { get; init; } = "";
+
+    /// <summary>
+    /// Nodes that were resumed during the fleet-wide pause. Only in a response, because version 0.1.0 rejects unknown members in
+    /// a request. Null from that version.
+    /// </summary>
+    [Id(5), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] public PauseExemptions? Exemptions { get; init; }
+}
+
+/// <summary>Nodes for which an operator has ended one version of the fleet-wide pause.</summary>
+[GenerateSerializer, Immutable, Alias("opsync.pause-exemptions")]
+public sealed record PauseExemptions
+{
+    /// <summary>The sender's change counter in the version vector of the fleet-wide pause.</summary>
+    [Id(0)] public required long Own { get; init; }
+
+    /// <summary>The receiver's change counter in that version vector, as known to the sender.</summary>
+    [Id(1)] public required long Others { get; init; }
+
+    /// <summary>Names of the nodes.</summary>
+    [Id(2)] public required string[] Nodes { get; init; }
 }
 
 /// <summary>
@@ -127,8 +147,14 @@ public sealed record NodeOverrides
     /// <summary>True if the node was resumed explicitly, rather than by the expiry of a pause.</summary>
     [Id(5)] public bool IsResumed { get; init; }
 
-    /// <summary>True if a command added the node before the configuration defined it.</summary>
+    /// <summary>
+    /// True if a command added the node before the configuration defined it. Stays true after its entry is deleted, until a
+    /// command changes the node.
+    /// </summary>
     [Id(6)] public bool WasAddedByCommand { get; init; }
+
+    /// <summary>When an operator ended a fleet-wide pause for this node alone; null if a new one has begun since.</summary>
+    [Id(7)] public DateTimeOffset? ExemptSince { get; init; }
 }
 
 /// <summary>A fleet-wide pause.</summary>

@@ -1,10 +1,12 @@
+using System.Text.RegularExpressions;
+using OpSync.Codec.Primitives;
 using OpSync.Contracts.Monitoring;
 using OpSync.Grains.Documents;
 
 namespace OpSync.Grains.Monitoring;
 
 /// <summary>Persisted state of the health monitor grain.</summary>
-internal sealed class HealthMonitorDocument : IDocument
+internal sealed partial class HealthMonitorDocument : IDocument
 {
     public static int CurrentVersion => 1;
 
@@ -24,4 +26,22 @@ internal sealed class HealthMonitorDocument : IDocument
     public long LastId { get; set; }
 
     public long Epoch { get; set; }
+
+    /// <summary>
+    /// Masks secrets in incidents that version 0.1.0 stored. It reported a secret that was pasted in place of its file as a
+    /// missing file, and the configuration may no longer contain that secret.
+    /// </summary>
+    /// <returns>True if an incident changed.</returns>
+    public bool MaskSecrets()
+    {
+        List<Incident> stored = Incidents;
+        Incidents = stored.ConvertAll(
+            static i => i with { Text = PastedSecret().Replace(Redactor.Redact(i.Text), Redactor.Mask) });
+        return !Incidents.SequenceEqual(stored);
+    }
+
+    /// <summary>Matches a long file name without an extension, one that the length limit cut off, and PEM data.</summary>
+    [GeneratedRegex(@"(?<=/)(?:[\w+=-]{16,}(?= does not exist)|[\w+=-]+(?=[ a-z]{0,15}…$))"
+        + @"|-----BEGIN[\s\S]*?(?:-----END[^-]*-----|$)")]
+    private static partial Regex PastedSecret();
 }

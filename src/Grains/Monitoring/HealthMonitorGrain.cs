@@ -41,12 +41,12 @@ internal sealed class HealthMonitorGrain(
     private HealthSummary _health = new();
     private long? _evaluatedAt;
 
-    public override Task OnActivateAsync(CancellationToken cancellationToken)
+    public override async Task OnActivateAsync(CancellationToken cancellationToken)
     {
+        if (Document.MaskSecrets()) await TryAsync(WriteAsync());
         _tracker = new IncidentTracker(Document);
         _deduplicator = new PairAlertDeduplicator(
             Document.Incidents.Where(i => i.Ended is null && Document.Held.Contains(i.Id)), time.GetElapsedTime(0));
-        return Task.CompletedTask;
     }
 
     public async Task<HealthSummary> Evaluate()

@@ -28,7 +28,10 @@ internal sealed record NodeDocument : IDocument
 
     public bool IsConfigured { get; set; }
 
-    /// <summary>True if a command added the node before the configuration defined it.</summary>
+    /// <summary>
+    /// True if a command added the node before the configuration defined it. Stays true after its entry is deleted, until a
+    /// command changes the node.
+    /// </summary>
     public bool WasAddedByCommand { get; set; }
 
     /// <summary>Human-readable description of what the setup is missing; or null.</summary>
@@ -97,6 +100,9 @@ internal sealed record NodeDocument : IDocument
 
     /// <summary>The fleet-wide pause, while it applies to this node; or null.</summary>
     public NodePause? PausedWithAll { get; set; }
+
+    /// <summary>When an operator ended a fleet-wide pause for this node alone; null if a new one has begun since.</summary>
+    public DateTimeOffset? ExemptSince { get; set; }
 
     /// <summary>True if the node must not be sent anything.</summary>
     [JsonIgnore]

@@ -100,8 +100,8 @@ internal sealed partial class NodeGrain(
                 SyncMode = setup.SyncMode,
                 SkipsStartCheck = setup.SkipsStartCheck,
                 IsConfigured = setup.IsConfigured,
-                WasAddedByCommand =
-                    setup.IsConfigured && previous.ChainId != 0 && (!previous.IsConfigured || previous.WasAddedByCommand),
+                WasAddedByCommand = previous.IsConfigured
+                    ? previous.WasAddedByCommand : setup.IsConfigured && previous.ChainId != 0,
                 Rpc = setup.Rpc,
                 Lacks = setup.Lacks,
                 HasSupernode = setup.HasSupernode,
@@ -124,6 +124,7 @@ internal sealed partial class NodeGrain(
             PausedUntil = null,
             PausedWithAll = on ? d.PausedWithAll : null,
             IsResumed = !on,
+            ExemptSince = !on && d.PausedWithAll is not null ? time.GetUtcNow() : d.ExemptSince,
         });
         return BuildReport();
     }
@@ -147,7 +148,12 @@ internal sealed partial class NodeGrain(
 
         // Also while the node is removed or not yet configured, so that it starts paused. An earlier resume is cleared, because
         // it would end this pause on the other instance of an HA pair.
-        await ChangeAsync(d => d with { PausedWithAll = new NodePause(time.GetUtcNow(), until, reason), IsResumed = false });
+        await ChangeAsync(d => d with
+        {
+            PausedWithAll = new NodePause(time.GetUtcNow(), until, reason),
+            IsResumed = false,
+            ExemptSince = null,
+        });
     }
 
     public async Task ResumeWithFleet()
@@ -177,6 +183,7 @@ internal sealed partial class NodeGrain(
         Why = Document.PausedFor,
         IsResumed = Document.IsResumed,
         WasAddedByCommand = Document.WasAddedByCommand,
+        ExemptSince = Document.ExemptSince,
     });
 
     public async Task<NodeOverrides?> ApplyPairPause(bool isPaused, bool isResumed, TimeSpan? remaining, string reason)
@@ -191,6 +198,7 @@ internal sealed partial class NodeGrain(
             PausedFor = reason,
             PausedWithAll = isResumed ? null : d.PausedWithAll,
             IsResumed = isResumed,
+            ExemptSince = isResumed && d.PausedWithAll is not null ? now : d.ExemptSince,
         });
         return await GetOverrides();
     }
@@ -207,6 +215,7 @@ internal sealed partial class NodeGrain(
             Own = d.IsConfigured ? d.Own : null,
             IsResumed = d.IsConfigured && d.IsResumed,
             PausedWithAll = d.PausedWithAll,
+            ExemptSince = d.ExemptSince,
         });
         DeactivateOnIdle();
         return true;

@@ -13,6 +13,10 @@ namespace OpSync.Grains.Nodes;
 /// </summary>
 /// <remarks>
 /// Code that makes a decision need not notify this grain: every 2 seconds it compares the current state with the last known one.
+/// <para>
+/// Resuming a node during a fleet-wide pause exempts it from that version of the pause only. Each instance reports its exemptions
+/// and adopts the other's for the same version, so a resume cannot end a pause that its instance has not received yet.
+/// </para>
 /// </remarks>
 [GrainType("pair")]
 internal sealed class PairGrain(
@@ -23,6 +27,9 @@ internal sealed class PairGrain(
 
     /// <summary>Marks a node defined in the local configuration, which takes precedence over any command.</summary>
     private const string Configured = "configured";
+
+    /// <summary>Marks a removal that waits until the node's entry leaves the local configuration.</summary>
+    private const string Deferred = "deferred";
 
     private static readonly TimeSpan Period = TimeSpan.FromSeconds(2);
 
@@ -38,6 +45,9 @@ internal sealed class PairGrain(
     // Versions the other instance has acknowledged.
     private readonly Dictionary<string, (long, long)> _acknowledged = [];
     private readonly Dictionary<string, NodeSetup> _setups = [];
+    private readonly List<string> _exempt = [];
+    // From the last response; null if there was none, or the other instance is too old to report them.
+    private PauseExemptions? _remoteExemptions;
     // Set on activation, once the document is loaded.
     private PairDecisionReplica _replica = null!;
     private long _stored = -1;
@@ -72,7 +82,10 @@ internal sealed class PairGrain(
             {
                 End = entry.Left is { } remaining ? Now + TimeSpan.FromSeconds(remaining) : null,
             };
-            if (_replica.Merge(theirs)) due.Add(entry);
+
+            // Each new version of the fleet-wide pause ends the exemptions, even if its value is the same.
+            bool isNewFleetPause = entry.Key == All && theirs.Others > _replica.Find(All)?.Others;
+            if (_replica.Merge(theirs) || isNewFleetPause) due.Add(entry);
             if (_replica.Find(theirs.Key) is { } known && (known.Own, known.Others) == (theirs.Own, theirs.Others))
                 _acknowledged[theirs.Key] = (known.Own, known.Others);
         }
@@ -81,7 +94,11 @@ internal sealed class PairGrain(
         await StoreAsync();
         foreach (PairEntry entry in due) await ApplyDecisionAsync(entry.Key, entry.Setup);
         await StoreAsync();
-        return await BuildMessageAsync([]);
+        PairDecision? fleet = _replica.Find(All);
+        return await BuildMessageAsync([]) with
+        {
+            Exemptions = new PauseExemptions { Own = fleet?.Own ?? 0, Others = fleet?.Others ?? 0, Nodes = [.. _exempt] },
+        };
     }
 
     public Task<PairReport?> ExchangeStatus(string healthText, string[] reported)
@@ -105,6 +122,7 @@ internal sealed class PairGrain(
         {
             if (_pendingSend is { } reported) await HandleResponseAsync(await reported.Answer, reported.Sent);
             await DetectLocalChangesAsync();
+            await AdoptExemptionsAsync();
             await StoreAsync();
             PairEntry[] due = [.. _replica.All.Where(IsDue).Take(PairSyncMessage.DecisionsMax).Select(ToEntry)];
             _pendingSend = (link.SendAsync(await BuildMessageAsync(due)), due);
@@ -120,6 +138,7 @@ internal sealed class PairGrain(
         _problem = end.Answer?.Run == _runId ? "pair.url points to this instance itself" : end.Problem;
         if (end.Answer is not { } response || _problem is not null) return;
         await OnMessageAsync(response);
+        _remoteExemptions = response.Exemptions;
         foreach (PairEntry entry in sent) _acknowledged[entry.Key] = (entry.Own, entry.Others);
     }
 
@@ -132,6 +151,13 @@ internal sealed class PairGrain(
         if (!isIdle) await GrainFactory.GetFleet().SetRemoteRestarts(message.Turn with { IsFirst = IsFirst(message) });
     }
 
+    private async Task AdoptExemptionsAsync()
+    {
+        if (_remoteExemptions is not { } remote || _replica.Find(All) is not { Mark: not null } fleet) return;
+        if ((fleet.Own, fleet.Others) != (remote.Others, remote.Own)) return;
+        await Task.WhenAll(_setups.Keys.Intersect(remote.Nodes).Select(n => GrainFactory.GetNode(n).ResumeWithFleet()));
+    }
+
     /// <summary>Detects decisions made on this instance.</summary>
     private async Task DetectLocalChangesAsync()
     {
@@ -141,12 +167,25 @@ internal sealed class PairGrain(
         string[] names = await GrainFactory.GetNodeRegistry().List();
         NodeOverrides?[] overrides = await Task.WhenAll(names.Select(n => GrainFactory.GetNode(n).GetOverrides()));
         _setups.Clear();
+        _exempt.Clear();
         foreach ((string name, NodeOverrides? node) in names.Zip(overrides))
         {
             if (node is null) continue;   // its encryption keys are lost
             string setup = Fingerprint(node.Setup), pause = Pause + name;
             _setups[name] = node.Setup;
-            if (!node.Setup.IsConfigured) _replica.RecordLocal(Node + name, setup, setup, null, Now);
+            if (node.ExemptSince >= restart.Pause?.Begun) _exempt.Add(name);
+
+            // The command that added a node is a decision, but a file entry that overrides it for a while is not.
+            PairDecision? added = _replica.Find(Node + name);
+            if (node.WasAddedByCommand && added is { Mark: Deferred })
+            {
+                if (!node.Setup.IsConfigured) await ApplyDecisionAsync(Node + name, null);
+            }
+            else if (node.WasAddedByCommand ? added is null or { Value: "" } : !node.Setup.IsConfigured)
+            {
+                _replica.RecordLocal(Node + name, setup, setup, null, Now);
+            }
+
             PairDecision? known = _replica.Find(pause);
             // re-added to the file: not an operator decision
             bool isBack = node is { Setup.IsConfigured: true } && node.At == default;
@@ -171,6 +210,7 @@ internal sealed class PairGrain(
         string reason = decision.Value.Length > Paused.Length ? decision.Value[Paused.Length..] : "";
         if (key == All)
         {
+            _exempt.Clear();
             _replica.MarkApplied(
                 key,
                 Fingerprint(await GrainFactory.GetFleet().ApplyPairPause(isOn ? remaining ?? default(TimeSpan) : null, reason)));
@@ -180,14 +220,16 @@ internal sealed class PairGrain(
         INodeGrain node = GrainFactory.GetNode(NameOf(key));
         if (!IsNode(decision))
         {
-            // A resume does not end a fleet-wide pause that was decided after it.
-            bool isSuperseded = _replica.Find(All) is { } fleet && fleet.At - decision.At > AgeTolerance;
-            if (await node.ApplyPairPause(isOn, isResumed && !isSuperseded, remaining, reason) is { } overrides)
+            // From an instance that reports no exemptions, a resume ends a fleet-wide pause that was decided before it.
+            bool isExempt = isResumed && _remoteExemptions is null && !(_replica.Find(All)?.At - decision.At > AgeTolerance);
+            if (await node.ApplyPairPause(isOn, isExempt, remaining, reason) is { } overrides)
                 _replica.MarkApplied(key, Fingerprint(overrides));
         }
-        else if (await node.GetOverrides() is { Setup.IsConfigured: true })
+        else if (await node.GetOverrides() is { Setup.IsConfigured: true } local)
         {
-            _replica.MarkApplied(key, Configured);
+            // A node that a command added outlives its file entry, so later commands still matter for it.
+            _replica.MarkApplied(
+                key, local.WasAddedByCommand ? (isOn ? Fingerprint(local.Setup) : Deferred) : (isOn ? Configured : ""));
         }
         else if (!isOn)
         {

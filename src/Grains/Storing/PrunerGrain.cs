@@ -5,18 +5,21 @@ using OpSync.Contracts.Nodes;
 using OpSync.Contracts.Ranges;
 using OpSync.Contracts.StateSync;
 using OpSync.Contracts.Storing;
+using OpSync.Grains.Documents;
 using OpSync.Grains.Ranges;
 using OpSync.Sync.Storing;
 
 namespace OpSync.Grains.Storing;
 
 /// <summary>
-/// Decides which blocks of a chain's store to prune, and prunes them. Persists nothing: the retention policy is in the
-/// configuration, and a prune request interrupted by a crash must be issued again.
+/// Decides which blocks of a chain's store to prune, and prunes them. The retention policy is in the configuration, and a prune
+/// request interrupted by a crash must be issued again.
 /// </summary>
 [GrainType("storekeeper")]
-internal sealed class PrunerGrain(IBlockStores stores, DiskForecast forecast, TimeProvider time, ILogger<PrunerGrain> log)
-    : Grain, IPrunerGrain
+internal sealed class PrunerGrain(
+    [PersistentState("pruner", GrainStorageNames.OpSync)] IPersistentState<StateBlob> state,
+    IBlockStores stores, DiskForecast forecast, TimeProvider time, ILogger<PrunerGrain> log)
+    : GrainWithDocument<PrunerDocument>(state, new FencingEpoch(time)), IPrunerGrain
 {
     private const double SecondsPerDay = 86_400;
 
@@ -51,12 +54,12 @@ internal sealed class PrunerGrain(IBlockStores stores, DiskForecast forecast, Ti
         RetentionPolicy? policy = stores.RetentionOf(ChainId);
         StoreUsage usage = await store.GetUsageAsync(CancellationToken.None);
         if (usage.Problem is null || policy is null) _holdReason = null;
+        await ObservePoliciesAsync(policy, stores.ReceiptRetentionOf(ChainId));
 
         // Health probes wait for this response, so prune in the background: an unresponsive node must not delay it.
         if (!usage.IsReadOnly && _pruning.IsCompleted && _deciding.IsCompleted)
         {
             if (policy != _policy) (_policy, _isAnnounced, _misses, _pendingBlocks) = (policy, false, 0, null);
-            _blockDelay.Observe(policy, stores.IsRetentionReloaded(ChainId), Now);
             if (policy is { } retention && _misses < MissesMax) _deciding = DecideAsync(store, chain, retention, usage);
         }
 
@@ -75,6 +78,20 @@ internal sealed class PrunerGrain(IBlockStores stores, DiskForecast forecast, Ti
                 ? pending : null,
             Problem = ProblemOf(chain, usage) is { } problem ? $"{problem} {_holdReason}".TrimEnd() : null,
         };
+    }
+
+    /// <summary>Persists the policies that are delayed, so that a restart begins their delay again.</summary>
+    private async Task ObservePoliciesAsync(RetentionPolicy? blocks, RetentionPolicy? receipts)
+    {
+        bool isReloaded = stores.IsRetentionReloaded(ChainId);
+        _blockDelay.Observe(blocks, isReloaded || Document.DelayedKeep == $"{blocks}", Now);
+        _receiptDelay.Observe(receipts, isReloaded || Document.DelayedReceipts == $"{receipts}", Now);
+        PrunerDocument next = new()
+        {
+            DelayedKeep = _blockDelay.Delayed(Now)?.ToString(),
+            DelayedReceipts = _receiptDelay.Delayed(Now)?.ToString(),
+        };
+        if (next != Document) await TryAsync(ReplaceAsync(next));
     }
 
     /// <summary>Describes why the store is full and how long the reserve for new blocks will last.</summary>
@@ -126,7 +143,9 @@ internal sealed class PrunerGrain(IBlockStores stores, DiskForecast forecast, Ti
                 ? $"Retention allows pruning blocks below {end}, but {hold.By}, still needs them: let it catch up, remove it, or "
                     + $"prune with --force. An unavailable node holds blocks for {NodeRetentionHold.UnavailableMax.Days} days."
                 : null;
-            _pendingBlocks = DescribePending(_blockDelay, "keep", $"{retention}", "blocks", span.First, allowed);
+
+            // Announce the held blocks too: their hold may end after the delay, or a few blocks at a time.
+            _pendingBlocks = DescribePending(_blockDelay, "keep", $"{retention}", "blocks", span.First, end);
             if (allowed <= span.First || _pendingBlocks is not null) return;
             if (stores.RetentionOf(ChainId) != retention) return;   // the policy changed during the slow size calculation
             if (!_isAnnounced)
@@ -274,10 +293,10 @@ internal sealed class PrunerGrain(IBlockStores stores, DiskForecast forecast, Ti
             if (!range.State.HasEnded()) all.Add(new Need(range.First, $"the open range {range.First} to {range.Last}"));
         }
 
-        foreach (StateReport state in await GrainFactory.GetStateSync(ChainId).List())
+        foreach (StateReport sync in await GrainFactory.GetStateSync(ChainId).List())
         {
-            if (state.State == StateSyncState.Running)
-                all.Add(new Need(state.Block.Number, $"the state of block {state.Block.Number}"));
+            if (sync.State == StateSyncState.Running)
+                all.Add(new Need(sync.Block.Number, $"the state of block {sync.Block.Number}"));
         }
 
         return all.MinBy(static n => n?.Height);

@@ -34,7 +34,7 @@ internal sealed partial class Secret(string value)
     /// <summary>Returns a setting's value for display, without its secrets.</summary>
     public static string Redact(Secrecy secrecy, string text) => secrecy switch
     {
-        Secrecy.None or Secrecy.File => text,
+        Secrecy.None or Secrecy.File => Redactor.Redact(text),
         Secrecy.Url when Uri.TryCreate(text, UriKind.Absolute, out Uri? url) && url.Host.Length > 0 =>
             $"{url.Scheme}://{(url.UserInfo.Length > 0 ? $"{Mask}@" : "")}{url.Authority}"
             + (url.PathAndQuery is "/" or "" ? "" : $"/{Mask}"),
@@ -42,7 +42,17 @@ internal sealed partial class Secret(string value)
     };
 
     /// <summary>True if a value looks like a key, a token, a header line or PEM data rather than a file path.</summary>
-    public static bool LooksPasted(string text) => Pasted().IsMatch(text);
+    public static bool LooksPasted(string text) => Pasted().IsMatch(text) || Key().IsMatch(text);
+
+    /// <summary>Masks the keys in a value or setting name in all later output, since a key may be put in any setting.</summary>
+    public static void RegisterKeysIn(string text) => Redactor.Register(Key().Matches(text).Select(static m => m.Value));
+
+    /// <summary>Returns a value or setting name without the keys that are recognizable by their format.</summary>
+    public static string MaskKeys(string text) => Key().Replace(text, Mask);
+
+    /// <summary>Matches an API token or a JWT, and a whole value that is a key in hex or padded Base64.</summary>
+    [GeneratedRegex(@"opsync_[\w-]{32,}|eyJ[\w-]+\.[\w-]+\.[\w-]+|^(0x)?[0-9a-fA-F]{64}$|^[A-Za-z0-9+/]{22,}==?$")]
+    private static partial Regex Key();
 
     [GeneratedRegex(@"^\s*opsync_[\w-]{16,}\s*$|^\s*(?=.*[0-9])[A-Za-z0-9_+=-]{16,}\s*$|^[\w-]{2,}:|^Bearer |-----BEGIN|\n")]
     private static partial Regex Pasted();

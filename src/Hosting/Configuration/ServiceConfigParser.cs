@@ -51,6 +51,10 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role)
         IPEndPoint? health = role == Role.Silo ? _cluster.HealthListen() : null;
         PostgresOptions? postgres = Postgres();
         if (role == Role.Up && postgres is null) WarnOfNetworkDisk(dataDir, chains);
+
+        // Gateways share the silos' file, but need not be given the secret's variable.
+        if (role != Role.Silo && values.IsUnresolved("cluster.secret"))
+            values.Problems.RemoveAll(static p => p.Path == "cluster.secret");
         return values.Problems.Count > 0 ? null : new ServiceConfig
         {
             Role = role,

@@ -258,6 +258,9 @@ internal sealed partial class SettingValues
     /// </summary>
     public bool Has(string path) => _values.TryGetValue(path, out var value) && value.Items is not [""];
 
+    /// <summary>True if the value refers to an environment variable that is not set.</summary>
+    public bool IsUnresolved(string path) => _unresolved.Contains(path);
+
     public string? Text(string path) =>
         _values.TryGetValue(path, out var value) && value.Items is [{ Length: > 0 } text] ? text : null;
 
@@ -323,6 +326,8 @@ internal sealed partial class SettingValues
         switch (element.ValueKind)
         {
             case JsonValueKind.Object when SettingTable.Find(path) is null:
+                if (element.GetPropertyCount() == 0 && IsList(path))
+                    Warnings.Add(new ConfigProblem(path, source, "is { }, which counts as an empty list. Write [ ] for that."));
                 foreach (JsonProperty property in element.EnumerateObject())
                 {
                     if (path.Length == 0 && property.Name == ConfigSchema.Key) continue;
@@ -330,8 +335,7 @@ internal sealed partial class SettingValues
                 }
 
                 break;
-            case JsonValueKind.Array when SettingTable.Find(path) is null
-                && SettingTable.All.Any(s => s.Path.StartsWith(Setting.Generic(path) + "[].", StringComparison.Ordinal)):
+            case JsonValueKind.Array when IsList(path):
                 int index = 0;
                 foreach (JsonElement entry in element.EnumerateArray())
                     AddElement($"{path}[{index++}]", entry, source, directory);
@@ -352,6 +356,7 @@ internal sealed partial class SettingValues
 
         List<string> items = [];
         string? pasted = null;
+        string text = "";
         foreach (JsonElement item in element.ValueKind == JsonValueKind.Array && setting.Kind == SettingKind.List
             ? element.EnumerateArray().ToArray()
             : [element])
@@ -370,14 +375,16 @@ internal sealed partial class SettingValues
                 return;
             }
 
-            string text = item.ValueKind == JsonValueKind.String ? item.GetString()! : item.GetRawText();
+            text = item.ValueKind == JsonValueKind.String ? item.GetString()! : item.GetRawText();
             bool isPath = setting.Kind == SettingKind.Path && text.Length > 0;
             items.Add(isPath ? Expansion.FullPath(text, directory, OnVariable) : Expansion.Text(text, OnVariable));
             if (isPath) pasted = Expansion.Text(text);
-            if (isPath && items is [""] && setting.Path is "dataDir" or "chains[].dataDir")
+            if (Expansion.HasShellSyntax(text))
+                Warnings.Add(new ConfigProblem(path, source, "is used literally: only the form ${NAME} is expanded."));
+            if (isPath && items is [""] && setting.Path is "dataDir" or "chains[].dataDir" or "http.jwtSecret")
             {
-                // Falling back to the default directory would hide the stored data.
-                HasUnreadFile = true;
+                // Falling back to the default would hide the stored data, or open the gateway.
+                HasUnreadFile |= setting.Secrecy == Secrecy.None;
                 Problems.Add(new ConfigProblem(path, source, $"{text} is empty. Set the variable, or remove the key."));
                 return;
             }
@@ -387,13 +394,13 @@ internal sealed partial class SettingValues
         if (items is [""]) Warnings.Add(new ConfigProblem(path, source, "is empty. Set a value, or remove the key."));
         Add(setting, path, items, source, pasted);
 
-        void OnVariable(string name, bool isSet, bool isUserInfo)
+        void OnVariable(string name, bool isSet, int position)
         {
             _referenced.Add(name);
+            if (isSet && Variables.Get(name) is "" && text != $"${{{name}}}")
+                Warnings.Add(new ConfigProblem(path, source, $"The environment variable {name} is empty."));
             if (isSet) return;
-
-            // Previous versions expanded nothing, so the name may be part of a working password.
-            if (isUserInfo || setting.Path is "postgres" or "cluster.secret")
+            if (Expansion.IsInLiteralPassword(setting.Secrecy, text, position))
             {
                 ConfigProblem warning = new(
                     path, source, "contains ${...}, but no such environment variable is set. The text is used literally.");
@@ -413,6 +420,7 @@ internal sealed partial class SettingValues
     private void Add(Setting setting, string path, IReadOnlyList<string> given, string source, string? written = null)
     {
         foreach (string value in given) Redactor.RegisterUrlsIn(value);   // in any setting, since a URL may be misplaced
+        foreach (string value in given) Secret.RegisterKeysIn(written ?? value);
         _pasted.Remove(path);
         if (setting.Secrecy == Secrecy.File && given is [var file] && Secret.LooksPasted(written ??= file) && !Path.Exists(file))
             _pasted[path] = new Secret(written.Trim());
@@ -443,9 +451,9 @@ internal sealed partial class SettingValues
     /// <summary>Creates the error for an unknown setting, or for a section that was given a value of the wrong type.</summary>
     private ConfigProblem Unknown(string path, string source)
     {
+        path = Secret.MaskKeys(path);
         string generic = Setting.Generic(path);
-        if (SettingTable.All.Any(s => s.Path.StartsWith(generic + "[].", StringComparison.Ordinal)))
-            return new(path, source, "must be a list of objects, [ { ... } ].");
+        if (IsList(path)) return new(path, source, "must be a list of objects, [ { ... } ].");
         if (SettingTable.All.Any(s => s.Path.StartsWith(generic + ".", StringComparison.Ordinal)))
             return new(path, source, "must be an object, { ... }.");
 
@@ -453,6 +461,9 @@ internal sealed partial class SettingValues
         string hint = Problems.Count < ReportedErrorsMax ? NameSuggester.Hint(generic, SettingTable.All.Select(s => s.Path)) : "";
         return new(path, source, "is not a known setting." + hint);
     }
+
+    private static bool IsList(string path) => Setting.Generic(path) + "[]." is var prefix
+        && SettingTable.All.Any(s => s.Path.StartsWith(prefix, StringComparison.Ordinal));
 
     private static string DescribeKind(SettingKind kind) => kind switch
     {

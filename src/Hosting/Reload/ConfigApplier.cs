@@ -53,15 +53,22 @@ internal sealed class ConfigApplier(IGrainFactory grains, ILogger<ConfigApplier>
     /// <summary>Sets up a node.</summary>
     public Task SetAsync(string name, NodeSetup setup) => TryAsync(name, async () =>
     {
+        if (await grains.GetNode(name).GetOverrides() is { IsPaused: true } paused && paused.Setup.Url != setup.Url)
+        {
+            LogMessages.Warning(
+                log, $"Node {name} is paused, and its URL has changed. The pause stays with the name, not with the "
+                    + "previous client. Entries without a name are named by their position.");
+        }
+
         if (await grains.GetNodeRegistry().Add(name)) await grains.GetNode(name).Configure(setup);
         else LogMessages.Warning(log, $"Node {name} was skipped: the limit of {INodeRegistryGrain.NodesMax} nodes is reached.");
     });
 
-    /// <summary>Reconfigures a node if it is rejecting requests.</summary>
+    /// <summary>Reconfigures a node from the configuration if it is rejecting requests.</summary>
     /// <returns>True if the node was reconfigured.</returns>
     public async Task<bool> RenewAsync(string name, NodeSetup setup)
     {
-        if (await grains.GetNode(name).GetReport() is not { State: NodeState.Refusing }) return false;
+        if (await grains.GetNode(name).GetReport() is not { State: NodeState.Refusing, IsConfigured: true }) return false;
         await SetAsync(name, setup);
         return true;
     }

@@ -80,8 +80,9 @@ internal sealed record ConfigDiff(
         List<string> restart = [.. Diff(started, wanted).Where(f => !CanChange(f))
             .Select(f => IsNewOrGone(f.Owner, started, wanted) ? f.Owner : f.Path).Distinct()];
         ChainConfig[] chains = [.. running.Chains.Select(c => Current(c, wanted, time, restart))];
-        ChainConfig[] replaced = wanted.Chains.All(w => running.Chains.Any(c => c.Spec.ChainId == w.Spec.ChainId)) ? []
-            : [.. running.Chains.Where(c => wanted.Chains.All(w => w.Spec.ChainId != c.Spec.ChainId))];
+        bool hasNewChain = wanted.Chains.Any(w => running.Chains.All(c => c.Spec.ChainId != w.Spec.ChainId));
+        ChainConfig[] replaced = [.. running.Chains.Where(c => wanted.Chains.Any(w => Replaces(w, c))
+            || (hasNewChain && wanted.Chains.All(w => w.Spec.ChainId != c.Spec.ChainId)))];
 
         // Chains that the file cannot update keep their fingerprints, so that edits made meanwhile are applied later.
         HashSet<string> frozen = [.. running.Chains
@@ -192,7 +193,11 @@ internal sealed record ConfigDiff(
 
         bool IsReplaced(NodeSetup node) => replaced.Any(c => c.Spec.ChainId == node.ChainId);
 
-        bool IsServed(NodeSetup node) => running.Chains.Any(c => c.Spec.ChainId == node.ChainId);
+        static bool Replaces(ChainConfig given, ChainConfig chain) =>
+            given.Name == chain.Name && given.Spec.ChainId != chain.Spec.ChainId;
+
+        bool IsServed(NodeSetup node) => running.Chains.Any(c => c.Spec.ChainId == node.ChainId)
+            && !wanted.Chains.Any(w => w.Spec.ChainId == node.ChainId && running.Chains.Any(c => Replaces(w, c)));
     }
 
     /// <summary>Returns the settings that differ between two configurations.</summary>

@@ -29,13 +29,20 @@ internal sealed partial class MountCheck(string mounted = "/proc/self/mounts", s
         }
     }
 
+    /// <summary>Prevents writing to a directory whose disk is listed but not mounted.</summary>
+    /// <exception cref="DiskNotMountedException">The disk is not mounted.</exception>
+    public void Check(string directory)
+    {
+        if (FindAwaited(directory) is { } text) throw new DiskNotMountedException(text);
+    }
+
     /// <summary>Prevents creating a store in a directory whose disk is not mounted.</summary>
     /// <param name="recordFile">The file written by <see cref="RecordMount"/>.</param>
     /// <exception cref="DiskNotMountedException">The disk is not mounted.</exception>
     public void Check(string directory, string recordFile)
     {
         if (DataDirectory.HasBlocks(directory)) return;
-        if (FindAwaited(directory) is { } text) throw new DiskNotMountedException(text);
+        Check(directory);
         if (File.Exists(recordFile) && File.ReadAllLines(recordFile) is [var where, var disk] && where == directory
             && disk != NameOf(directory))
         {

@@ -61,6 +61,10 @@ internal sealed class StagingDirectory : IDisposable
         }
     }
 
+    /// <summary>True if an existing directory is empty, or holds the staging directory of an earlier run.</summary>
+    public static bool IsUnused(string directory) =>
+        EntriesOf(directory) is [] || Directory.Exists(Path.Combine(directory, Partial));
+
     /// <summary>Deletes scratch files left in a directory by killed backups.</summary>
     public static void DeleteLeftovers(string location)
     {

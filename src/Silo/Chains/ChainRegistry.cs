@@ -24,13 +24,13 @@ public sealed class ChainRegistry : IBlockStores, ITrieStores
     /// <exception cref="KeyNotFoundException">It is not served here: callers check with <see cref="Find"/> first.</exception>
     public ServedChain Get(ulong chainId) => _chains[chainId];
 
-    public RetentionPolicy? RetentionOf(ulong chainId) => _chains.GetValueOrDefault(chainId)?.Retention;
+    public RetentionPolicy? RetentionOf(ulong chainId) => _chains.GetValueOrDefault(chainId)?.Options.Retention;
 
     public IEnumerable<PeerKey> EndpointsOf(ulong chainId) =>
-        _chains.TryGetValue(chainId, out ServedChain? chain) ? chain.Endpoints.Select(static e => e.Key) : [];
+        _chains.TryGetValue(chainId, out ServedChain? chain) ? chain.Options.Endpoints.Select(static e => e.Key) : [];
 
     public RetentionPolicy? ReceiptRetentionOf(ulong chainId) =>
-        _chains.TryGetValue(chainId, out ServedChain? chain) ? chain.Receipts : RetentionPolicy.Nothing;
+        _chains.TryGetValue(chainId, out ServedChain? chain) ? chain.Options.Receipts : RetentionPolicy.Nothing;
 
     public bool IsRetentionReloaded(ulong chainId) => _chains.GetValueOrDefault(chainId)?.IsRetentionReloaded == true;
 
@@ -45,7 +45,7 @@ public sealed class ChainRegistry : IBlockStores, ITrieStores
         _chains.GetValueOrDefault(chainId)?.Tries?.FindAsync(create: true, cancellationToken) ?? default;
 
     public bool IsFollowed(ulong chainId) =>
-        _chains.GetValueOrDefault(chainId) is { Tries: not null, Following.KeepsStates: true };
+        _chains.GetValueOrDefault(chainId) is { Tries: not null, Options.Following.KeepsStates: true };
 
     public async Task<Hash32?> FindRootAsync(ulong chainId, BlockId block, CancellationToken cancellationToken)
     {

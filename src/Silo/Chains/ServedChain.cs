@@ -2,8 +2,6 @@ using System.Security.Cryptography;
 using System.Text;
 using OpSync.Codec.OpStack;
 using OpSync.Silo.StateSync;
-using OpSync.Sync.Heads;
-using OpSync.Sync.Peers;
 using OpSync.Sync.Storing;
 
 namespace OpSync.Silo.Chains;
@@ -52,25 +50,6 @@ public sealed class ServedChain
     /// <summary>The current settings.</summary>
     public ChainOptions Options { get => _options; init => _options = value; }
 
-    /// <inheritdoc cref="ChainOptions.Following"/>
-    public FollowOptions Following { get => _options.Following; init => _options = _options with { Following = value }; }
-
-    /// <inheritdoc cref="ChainOptions.Retention"/>
-    public RetentionPolicy? Retention { get => _options.Retention; init => _options = _options with { Retention = value }; }
-
-    /// <inheritdoc cref="ChainOptions.Receipts"/>
-    public RetentionPolicy? Receipts { get => _options.Receipts; init => _options = _options with { Receipts = value }; }
-
-    /// <inheritdoc cref="ChainOptions.Endpoints"/>
-    public IReadOnlyList<BlockEndpoint> Endpoints
-    {
-        get => _options.Endpoints;
-        init => _options = _options with { Endpoints = value };
-    }
-
-    /// <inheritdoc cref="ChainOptions.Peers"/>
-    public IReadOnlyList<string> Peers { get => _options.Peers; init => _options = _options with { Peers = value }; }
-
     /// <summary>
     /// True while signed blocks of the chain are being rejected. A non-canonical block is then accepted only if its parent is
     /// canonical.
@@ -88,7 +67,7 @@ public sealed class ServedChain
     {
         Spec.AdoptForkTimes(spec);
         Rules = FingerprintOf(Spec);
-        IsRetentionReloaded |= (options.Retention, options.Receipts) != (Retention, Receipts);
+        IsRetentionReloaded |= (options.Retention, options.Receipts) != (_options.Retention, _options.Receipts);
         _options = options;
     }
 }

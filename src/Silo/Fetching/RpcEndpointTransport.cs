@@ -20,7 +20,7 @@ internal sealed class RpcEndpointTransport(
     {
         foreach (ServedChain chain in chains.Chains)
         {
-            if (chain.Endpoints.FirstOrDefault(e => e.Key == source) is { } endpoint) return (endpoint, chain);
+            if (chain.Options.Endpoints.FirstOrDefault(e => e.Key == source) is { } endpoint) return (endpoint, chain);
         }
 
         return null;

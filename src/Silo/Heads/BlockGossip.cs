@@ -52,7 +52,7 @@ internal sealed class BlockGossip : IGossipHandler, IAsyncDisposable
     {
         (_settings, _signers, _grains, _events, _signed, _time, _log) = (settings, signers, grains, signal, signed, time, log);
         _clock = clock;
-        _chains = chains.Chains.Where(static c => c.Following.IsOn)
+        _chains = chains.Chains.Where(static c => c.Options.Following.IsOn)
             .Select(c => new ChainGossip(c, signers, budget, writer, payloads, Penalize, time))
             .ToFrozenDictionary(static c => c.ChainId);
         _byTopic = _chains.Values.SelectMany(static c => c.Topics.Select(t => (t, c))).ToFrozenDictionary(

@@ -48,7 +48,7 @@ internal sealed class HeadSourcePoller(
     }
 
     public (ChainSpec Spec, FollowOptions Following)? Find(ulong chainId) =>
-        chains.Chains.FirstOrDefault(c => c.Spec.ChainId == chainId) is { } chain ? (chain.Spec, chain.Following) : null;
+        chains.Chains.FirstOrDefault(c => c.Spec.ChainId == chainId) is { } chain ? (chain.Spec, chain.Options.Following) : null;
 
     public void KeepPolling(
         ulong chainId, IReadOnlyList<SourceEndpoint> offered, bool isSignerInDoubt = false, ulong? height = null)

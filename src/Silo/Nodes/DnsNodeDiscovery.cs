@@ -11,6 +11,7 @@ namespace OpSync.Silo.Nodes;
 
 /// <summary>
 /// DNS discovery: maintains one node for each address of a host name. Runs on every silo, and its changes are idempotent.
+/// A node that a command added under one of the group's names is left unchanged.
 /// </summary>
 /// <param name="resolve">Resolves a host name.</param>
 internal sealed class DnsNodeDiscovery(
@@ -99,8 +100,12 @@ internal sealed class DnsNodeDiscovery(
         }
     }
 
+    private async Task<bool> IsAddedByCommandAsync(string node) =>
+        await grains.GetNode(node).GetOverrides().ConfigureAwait(false) is { Setup.IsConfigured: false };
+
     private async Task SetUpAsync(string node)
     {
+        if (await IsAddedByCommandAsync(node).ConfigureAwait(false)) return;
         if (!await grains.GetNodeRegistry().Add(node).ConfigureAwait(false))
             throw new InvalidOperationException($"There are {INodeRegistryGrain.NodesMax} nodes already.");
         await grains.GetNode(node).Configure(group.SetupOf(node)).ConfigureAwait(false);
@@ -108,6 +113,7 @@ internal sealed class DnsNodeDiscovery(
 
     private async Task RemoveAsync(string node)
     {
+        if (await IsAddedByCommandAsync(node).ConfigureAwait(false)) return;
         await grains.GetNode(node).Remove().ConfigureAwait(false);
         await grains.GetNodeRegistry().Remove(node).ConfigureAwait(false);
     }

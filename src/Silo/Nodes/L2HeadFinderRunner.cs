@@ -37,7 +37,7 @@ internal sealed class L2HeadFinderRunner : IReadBudget
         JsonRpcClient client, NodeRpc rpc, NodeAddress node, ServedChain chain, NodeHeads heads, TimeProvider time,
         CancellationToken cancellationToken)
     {
-        BlockEndpoint l1 = new(chain.Following.L1!, PeerPreference.Usual, []);
+        BlockEndpoint l1 = new(chain.Options.Following.L1!, PeerPreference.Usual, []);
         RpcSyncClient source = new(client, l1, chain.Spec, new RpcEndpointLimits(), time);
         L2HeadFinderRunner runner = new(source, rpc, chain, time);
         L2BlockRef? latest = await runner.FindL2Async(heads.Unsafe).ConfigureAwait(false);

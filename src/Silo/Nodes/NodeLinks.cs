@@ -25,7 +25,7 @@ internal sealed class NodeLinks(
     /// <summary>op-nodes that do not support payload envelopes.</summary>
     private readonly ConcurrentDictionary<Uri, bool> _preEnvelope = new();
 
-    public bool HasL1(ulong chainId) => chains.Get(chainId).Following.L1 is not null;
+    public bool HasL1(ulong chainId) => chains.Get(chainId).Options.Following.L1 is not null;
 
     public async Task<NodeSyncTarget?> FindTipAsync(
         ulong chainId, BlockId? top, BlockId? safe, BlockId? finalized, CancellationToken cancellationToken)

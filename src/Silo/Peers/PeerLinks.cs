@@ -45,7 +45,7 @@ internal sealed class PeerLinks(
     }
 
     public bool IsGone(PeerKey peer) =>
-        !transports.Any(t => t.Has(peer)) && !chains.Chains.Any(c => c.Peers.Contains(peer.Value));
+        !transports.Any(t => t.Has(peer)) && !chains.Chains.Any(c => c.Options.Peers.Contains(peer.Value));
 
     public IReadOnlyList<string> Block(PeerKey peer, DateTimeOffset? until, IReadOnlyList<string> knownFrom)
     {

@@ -53,7 +53,7 @@ internal sealed class OnDemandBlockFetcher(
         if (now < 0 || number > (chain.Spec.ExpectedNumberAt((ulong)now) ?? 0)) return null;   // not produced yet
 
         // An OpSync peer immediately tries other peers, so a search would only delay it.
-        if (!chain.Following.IsOn || links.IsOpSync(requester)) return null;
+        if (!chain.Options.Following.IsOn || links.IsOpSync(requester)) return null;
         bool canCome = signers.Get(chain.Spec.ChainId).Current is not null
             || links.Serving(chain.Spec.ChainId).Any(p => p.Value != requester.ToString());
         if (!canCome) return null;

@@ -14,12 +14,15 @@ public sealed class RetentionChangeDelay
     private TimeSpan? _since;
 
     /// <summary>Records the current policy. A different policy restarts the delay.</summary>
-    /// <param name="isReloaded">False if the policy is the one that the process started with, which is never delayed.</param>
+    /// <param name="isReloaded">False for a policy that is not delayed: one that was first seen at startup.</param>
     /// <param name="now">Monotonic time.</param>
     public void Observe(RetentionPolicy? policy, bool isReloaded, TimeSpan now)
     {
         if (policy != _policy) (_policy, _since) = (policy, isReloaded ? now : null);
     }
+
+    /// <summary>Returns the policy while its delay lasts; otherwise null.</summary>
+    public RetentionPolicy? Delayed(TimeSpan now) => now - _since < Delay ? _policy : null;
 
     /// <summary>Returns how long a deletion of this many blocks must still wait, or null if it may start.</summary>
     public TimeSpan? Remaining(ulong blocks, TimeSpan now) =>

@@ -96,7 +96,7 @@ public class ChainSpecTests
     [Fact]
     public void Extreme_times_do_not_overflow()
     {
-        Assert.Equal(ulong.MaxValue, Changing.TimestampOf(ulong.MaxValue) | ulong.MaxValue);
+        Assert.Equal(1_025 + (ulong.MaxValue - 120) / 4, Changing.TimestampOf(ulong.MaxValue));   // 4 blocks per second
         Assert.Equal(ulong.MaxValue, Changing.ExpectedNumberAt(ulong.MaxValue));
         ChainSpec late = new(
             1, new BlockId(ulong.MaxValue - 1, default), ulong.MaxValue, default, ForkSchedule.FromGenesis(Fork.Karst),

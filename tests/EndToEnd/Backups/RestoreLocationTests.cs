@@ -1,5 +1,8 @@
 using System.Diagnostics;
+using OpSync.Cli;
+using OpSync.Cli.Backup;
 using OpSync.EndToEnd.Kit;
+using OpSync.Hosting.Stores;
 using OpSync.ProcessKit;
 using OpSync.Storage;
 using OpSync.TestKit;
@@ -35,6 +38,94 @@ public sealed class RestoreLocationTests(SharedChains chains) : IDisposable
     }
 
     [Theory]
+    [InlineData("sync")]
+    [InlineData("state")]
+    public async Task Files_of_a_sync_or_state_import_by_root_belong_to_the_owner_of_the_directory(string command)
+    {
+        Skip.UnlessLinux();
+        Skip.Unless(Environment.IsPrivilegedProcess, "Needs root.");
+        string data = Directory.CreateDirectory(_temp["data"]).FullName;
+        if (command == "state") await DevnetStore.MakeAsync(data);
+        await RunToolAsync("chown", "-R", "4242:4243", data);
+        string before = await RunToolAsync("find", data);
+
+        (await Opsync.RunAsync(command == "sync" ? (await chains.MainnetAsync()).Sync(data)
+            : ["state", "import", DevnetDump.File, "--block", DevnetBlocks.Anchor, "--data-dir", data])).ExpectExit(0);
+
+        Assert.NotEqual(before, await RunToolAsync("find", data));
+        Assert.Equal("", await RunToolAsync("find", data, "!", "(", "-uid", "4242", "-gid", "4243", ")"));
+    }
+
+    [Fact]
+    public async Task Restore_killed_after_moving_a_chain_leaves_no_files_of_root_and_can_be_repeated()
+    {
+        Skip.UnlessLinux();
+        Skip.Unless(Environment.IsPrivilegedProcess, "Needs root.");
+        string host = Directory.CreateDirectory(_temp["host"]).FullName;
+        await RunToolAsync("chown", "4242:4243", host, Directory.CreateDirectory(_temp["host/data"]).FullName);
+        DataPaths paths = new(_temp["host/data"], [KeyValuePair.Create(10UL, _temp["host/disk/op"])]);
+        using (FileOwnership.Begin())
+        using (RestoreTargets killed = Stage())
+        {
+            // An unexpected file stops the restore between its moves. The copy is what a kill would leave there.
+            await File.WriteAllTextAsync(_temp["host/data/stop"], "", Token);
+            Assert.Throws<Hosting.UsageException>(killed.Finish);
+            File.Delete(_temp["host/data/stop"]);
+            await RunToolAsync("cp", "-a", host, _temp["left"]);
+        }
+
+        Directory.Delete(host, recursive: true);
+        Directory.Move(_temp["left"], host);
+        Assert.Equal("", await RunToolAsync("find", host, "-uid", "0"));
+        using (RestoreTargets repeated = Stage()) repeated.Finish();
+
+        Assert.Equal(
+            [_temp["host/data/state"], _temp["host/disk/op/blocks"]],
+            Directory.GetFiles(host, "*", SearchOption.AllDirectories).Order(StringComparer.Ordinal));
+
+        RestoreTargets Stage()
+        {
+            RestoreTargets targets = new(paths, new MountCheck());
+            foreach (string name in (string[])["state", "10/blocks"]) File.WriteAllText(targets.PathOf(name), name);
+            return targets;
+        }
+    }
+
+    [Theory]
+    [InlineData("disk/data", "disk/data/10")]
+    [InlineData("data", "disk/op")]
+    public void Restore_to_a_disk_that_is_not_mounted_fails(string root, string chain)
+    {
+        File.WriteAllText(_temp["mounts"], "/dev/sda / ext4 rw 0 0\n");
+        File.WriteAllText(_temp["fstab"], $"/dev/sdb {_temp["disk"]} ext4 defaults 0 0\n");
+        DataPaths paths = new(_temp[root], [KeyValuePair.Create(10UL, _temp[chain])]);
+
+        Assert.Throws<DiskNotMountedException>(() =>
+        {
+            using RestoreTargets targets = new(paths, new MountCheck(_temp["mounts"], _temp["fstab"]));
+            targets.PathOf("10/blocks.db");
+        });
+
+        Assert.False(Directory.Exists(_temp["disk"]));
+    }
+
+    [Long]
+    [Theory]
+    [InlineData("backup", """ "nodes": [ { "jwtSecret": "${UNSET}/jwt.hex" } ] """)]
+    [InlineData("backup", """ "p2p": { "key": "${UNSET}/identity.key" } """)]
+    [InlineData("restore", """ "p2p": { "key": "${UNSET}/identity.key" } """)]
+    public async Task Backup_or_restore_fails_if_the_path_of_a_key_has_an_unset_variable(string command, string setting)
+    {
+        await StateDirectory.Open(_temp[command == "backup" ? "data" : "backup"]).DisposeAsync();
+        await File.WriteAllTextAsync(_temp["opsync.json"], $$"""{ "dataDir": "data", {{setting}} }""", Token);
+
+        Opsync.Result failed = await Opsync.RunBehindAsync(
+            ["env", $"OPSYNC_CONFIG={_temp["opsync.json"]}"], [command, _temp["backup"]]);
+
+        Assert.Contains("UNSET", failed.ExpectExit(2).Error, StringComparison.Ordinal);
+    }
+
+    [Theory]
     [InlineData("data/disk/op", true)]
     [InlineData("data/disk/op", false)]   // older versions record only the marker
     [InlineData("data/10", false)]
@@ -59,12 +150,13 @@ public sealed class RestoreLocationTests(SharedChains chains) : IDisposable
     [InlineData("10", "disk/op", true)]
     [InlineData("disk/old", "disk/op", true)]
     [InlineData("disk/op", "10", false)]
+    [InlineData("10", "10", true)]
     public async Task Restore_puts_a_chain_where_the_configuration_expects_it(string from, string to, bool hasMountPoint)
     {
         await StateDirectory.Open(_temp["old"]).DisposeAsync();
         await chains.ImportMainnetAsync(_temp[$"old/{from}"]);
         (await Opsync.RunAsync("backup", _temp["backup"], "--data-dir", _temp["old"])).ExpectExit(0);
-        if (hasMountPoint) Directory.CreateDirectory(_temp["new/disk"]);
+        if (hasMountPoint) Directory.CreateDirectory(_temp[$"new/{to.Split('/')[0]}"]);
         await File.WriteAllTextAsync(_temp["opsync.json"], $$"""
             { "dataDir": "new", "chains": [ { "network": "op-mainnet", "dataDir": "new/{{to}}" } ] }
             """, Token);

@@ -14,11 +14,7 @@ namespace OpSync.EndToEnd.Configuration;
 /// <summary>Plants a marker where a secret may be, and searches all output for it.</summary>
 public sealed class SecretMarkerTests : IDisposable
 {
-    private static readonly string[] s_secretSettings =
-    [
-        "postgres", "cluster.secret", "chains[].sourceHeaders", "nodes[].jwtSecret", "fetch.headers", "http.jwtSecret",
-        "http.tokens[].hash", "http.tokens[].hashFile", "cluster.tls.key", "pair.token",
-    ];
+    private const string AsName = "the name of a setting";
 
     private static readonly string[] s_urlSettings =
     [
@@ -35,16 +31,18 @@ public sealed class SecretMarkerTests : IDisposable
     public void Dispose() => _temp.Dispose();
 
     [Fact]
-    public async Task Secret_in_any_setting_does_not_leak_into_config_check_or_a_backup_without_secrets()
+    public async Task Secret_in_any_setting_does_not_leak_into_config_check_config_show_or_a_backup_without_secrets()
     {
         List<string> leaks = [];
 
         // Any text is a valid directory name, and directories are printed.
-        foreach (string setting in SettingTable.All.Select(static s => s.Path).Except(["dataDir", "chains[].dataDir"]))
+        foreach (string setting in SettingTable.All.Select(static s => s.Path).Except(["dataDir", "chains[].dataDir"])
+            .Append(AsName))
         {
-            List<string> forms = ["https://user:{0}@rpc.example/v2/{0}?key={0}"];
+            List<string> forms = ["https://user:{0}@rpc.example/v2/{0}?key={0}", "opsync_{0}", "eyJhbGci.e30.{0}", "a/{0}="];
+            if (setting != "http.tokens[].hash") forms.Add("0x{0}");
+            if (setting == AsName) forms = ["opsync_{0}"];
             if (s_urlSettings.Contains(setting)) forms.AddRange("rpc.example/v2/{0}", "htps://user:{0}@rpc.example:port");
-            if (s_secretSettings.Contains(setting)) forms.Add("opsync_{0}");
             if (setting == "postgres") forms.AddRange("Host=db.example;Password={0}", "Host=db.example;Password={0};Port={0}");
             foreach (string form in forms)
             {
@@ -54,15 +52,18 @@ public sealed class SecretMarkerTests : IDisposable
                     { "chains": [ { "network": "op-mainnet" } ], "nodes": [ { "engine": "http://127.0.0.1:8551" } ] }
                     """)!.AsObject();
                 if (setting == "nodes[].opNode") config["nodes"]![0]!.AsObject().Clear();
-                Set(config, setting, form.Replace("{0}", marker, StringComparison.Ordinal));
+                string secret = form.Replace("{0}", marker, StringComparison.Ordinal);
+                if (setting == AsName) Set(config, $"http.tokens.{secret}", "admin");
+                else Set(config, setting, secret);
                 await File.WriteAllTextAsync(Config, config.ToJsonString(), Token);
 
                 Opsync.Result check = await Opsync.RunAsync("config", "check", "--config", Config);
+                Opsync.Result show = await Opsync.RunAsync("config", "show", "--config", Config);
                 BackupConfig backup = BackupConfig.Read(new DataPaths(_temp["data"], [], null, Config), hasSecrets: false);
 
                 leaks.AddRange(
                     backup.Files.Select(static f => Encoding.UTF8.GetString(f.Content))
-                        .Concat([check.Output, check.Error, backup.Missing ?? ""])
+                        .Concat([check.Output, check.Error, show.Output, show.Error, backup.Missing ?? ""])
                         .Where(text => text.Contains(marker, StringComparison.OrdinalIgnoreCase))
                         .Select(text => $"{setting} = {form}: {text}"));
             }

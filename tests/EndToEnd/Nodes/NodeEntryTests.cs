@@ -1,3 +1,4 @@
+using System.Net;
 using System.Net.Http.Json;
 using System.Text.Json.Nodes;
 using OpSync.ProcessKit;
@@ -36,6 +37,10 @@ public sealed class NodeEntryTests : IDisposable
             "--save", (await RunAsync(Config, "add", "a", "--engine", _url, "--rpc", $"{_url}/v2/k3y")).ExpectExit(1).Error,
             StringComparison.Ordinal);
         Assert.Equal(template, await File.ReadAllTextAsync(Config, Token));
+
+        // An entry that the file cannot take is not left in the service either.
+        (await RunAsync(Config, "add", "twin", "--engine", _url, "--save")).ExpectExit(2);
+        Assert.Equal(HttpStatusCode.NotFound, (await service.Http.GetAsync("/v1/nodes/twin", Token)).StatusCode);
 
         string copy = _temp["copy.json"];
         File.Copy(Config, copy);

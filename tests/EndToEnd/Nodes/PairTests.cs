@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Security.Cryptography;
-using System.Text;
 using System.Text.Json.Nodes;
 using OpSync.Codec.OpStack;
 using OpSync.ProcessKit;
@@ -12,6 +11,8 @@ namespace OpSync.EndToEnd.Nodes;
 /// <summary>An HA pair for one fleet: a command sent to either instance applies to both.</summary>
 public sealed class PairTests : IDisposable
 {
+    private static readonly string s_hash = Convert.ToHexStringLower(SHA256.HashData("good"u8));
+
     private readonly TempDirectory _temp = new();
     private readonly string[] _listen = [$"127.0.0.1:{FreePort.Find()}", $"127.0.0.1:{FreePort.Find()}"];
 
@@ -113,8 +114,46 @@ public sealed class PairTests : IDisposable
             "--set", "nodes[1].name=b", "--set", $"nodes[1].engine={b.Url}", "--set", $"nodes[1].jwtSecret={_temp["jwt.hex"]}",
             "--set", $"pair.url=http://{_listen[1 - number]}", "--set", $"pair.token={_temp["pair-token"]}",
             "--set", "http.tokens[0].name=t", "--set", "http.tokens[0].scopes=read,admin",
-            "--set", $"http.tokens[0].hash={Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes("good")))}",
+            "--set", $"http.tokens[0].hash={s_hash}",
             "--set", $"alerts.webhook={alarms.Url}", "--log-level", "information");
+    }
+
+    /// <summary>The commands run beside each instance's configuration file, as an operator on that host runs them.</summary>
+    [Long]
+    [Fact]
+    public async Task Node_added_or_removed_beside_one_configuration_file_is_added_or_removed_on_both_instances()
+    {
+        await using RpcEndpoint node = new(901, static _ => null);
+        await File.WriteAllTextAsync(_temp["token"], "good", Token);
+        await using Service one = await StartAsync(0), other = await StartAsync(1);
+
+        await NodesAsync(0, "add", "a", "--op-node", $"{node.Url}");
+        await UntilAsync([one, other], "a", static n => !(bool)n["configured"]!);
+
+        // Both files get an entry. The removal reaches the other instance first, and a deployment restores its file later.
+        foreach (int number in (int[])[0, 1]) await NodesAsync(number, "add", "a", "--op-node", $"{node.Url}", "--save");
+        await NodesAsync(0, "remove", "a");
+        await NodesAsync(0, "add", "b", "--op-node", $"{node.Url}b");
+        await UntilAsync([other], "b", static _ => true);
+        await ConfigureAsync(1);
+        await UntilAnswerAsync([other, one], "/v1/nodes", static n => n["items"]!.AsArray() is [{ } b] && $"{b["name"]}" == "b");
+
+        async Task<Service> StartAsync(int number)
+        {
+            await ConfigureAsync(number);
+            return await Service.StartAsAsync("up", "--p2p-listen", "none", "--config", _temp[$"{number}.json"]);
+        }
+
+        Task ConfigureAsync(int number) => File.WriteAllTextAsync(_temp[$"{number}.json"], $$"""
+            { "dataDir": "data-{{number}}", "chains": [ { "rollup": "{{DevnetBlocks.Rollup}}" } ],
+              "http": { "listen": "{{_listen[number]}}", "tokens": [ { "hash": "{{s_hash}}", "scopes": "read,admin" } ] },
+              "pair": { "url": "http://{{_listen[1 - number]}}", "token": "token" } }
+            """, Token);
+
+        async Task NodesAsync(int number, params string[] arguments) =>
+            (await Opsync.RunBehindAsync(
+                ["env", $"OPSYNC_CONFIG={_temp[$"{number}.json"]}"], ["nodes", .. arguments, "--token-file", _temp["token"]]))
+            .ExpectExit(0);
     }
 
     private void Connect(bool isOn) => File.WriteAllText(_temp["pair-token"], isOn ? "good" : "bad");

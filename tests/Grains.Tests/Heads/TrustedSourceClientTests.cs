@@ -377,7 +377,8 @@ public sealed class TrustedSourceClientTests : IDisposable
         });
         FollowOptions following = new() { L1 = new Uri("http://l1.example"), SystemConfig = default(Address) };
         using HeadSourcePoller poller = new(
-            _client, new ChainRegistry([new ServedChain(Networks.OpMainnet, null!) { Following = following }]), null!,
+            _client,
+            new ChainRegistry([new ServedChain(Networks.OpMainnet, null!) { Options = new() { Following = following } }]), null!,
             StubProxy.Of<IGrainFactory>((_, _) => heads), new HeadSourcePollerOptions(), TimeProvider.System,
             new LogLines<HeadSourcePoller>());
         poller.KeepPolling(10, [new SourceEndpoint(new Uri("http://source.example"), null, [])]);

@@ -1,3 +1,5 @@
+using System.Text;
+using System.Text.Json;
 using Microsoft.Extensions.DependencyInjection;
 using OpSync.Codec.OpStack;
 using OpSync.Contracts.Heads;
@@ -38,6 +40,52 @@ public sealed class HealthMonitorGrainTests
         await world.KillAsync();
         await world.StartSiloAsync();
         Assert.Equal(full.Id, Assert.Single(await world.Grains.GetHealthMonitor().GetIncidents()).Id);
+    }
+
+    /// <summary>Version 0.1.0 reported a secret that was pasted in place of its file as a missing file.</summary>
+    [Fact]
+    public async Task Incidents_stored_with_a_pasted_secret_are_served_and_stored_again_without_it()
+    {
+        (string Stored, string Served)[] texts =
+        [
+            ("Its JWT secret is missing: /etc/0x4f1c0d0b0a0908070605 does not exist.",
+                "Its JWT secret is missing: /etc/*** does not exist."),
+            ("pair.token: /etc/opsync_Zm-vYmFy_ZmvYmFy does not exist.", "pair.token: /etc/*** does not exist."),
+            ("nodes[9].jwtSecret: /etc/4f1c0d0b…", "nodes[9].jwtSecret: /etc/***…"),
+            ("/etc/-----BEGIN PRIVATE KEY-----\nMIGH/AgEA\n-----END PRIVATE KEY----- does not exist.",
+                "/etc/*** does not exist."),
+            ("/etc/replica-1-engine-jwt.hex does not exist.", "/etc/replica-1-engine-jwt.hex does not exist."),
+        ];
+        await using World world = await World.StartAsync();
+        GrainId monitor = world.Grains.GetHealthMonitor().GetGrainId();
+        IGrainStorage storage = world.Silos.Services.First().GetRequiredKeyedService<IGrainStorage>(GrainStorageNames.OpSync);
+        await world.Grains.GetHealthMonitor().Evaluate();
+        GrainState<StateBlob> state = new(new StateBlob());
+        await storage.ReadStateAsync("watch", monitor, state);
+        DateTimeOffset now = TimeProvider.System.GetUtcNow();
+        HealthMonitorDocument old = new()
+        {
+            Incidents =
+            [
+                .. texts.Select(
+                    (t, i) => new Incident { Id = i, Code = "nodeRefusing", Text = t.Stored, Began = now, Ended = now }),
+            ],
+        };
+        state.State = new StateBlob
+        {
+            Version = 1,
+            Json = JsonSerializer.SerializeToUtf8Bytes(old, StateJson.Default.HealthMonitorDocument),
+        };
+        await storage.WriteStateAsync("watch", monitor, state);
+        await world.KillAsync();
+        await world.StartSiloAsync();
+
+        Incident[] served = await world.Grains.GetHealthMonitor().GetIncidents();
+
+        Assert.Equal(texts.Select(static t => t.Served), served.OrderBy(static i => i.Id).Select(static i => i.Text));
+        await world.Silos.Services.First().GetRequiredKeyedService<IGrainStorage>(GrainStorageNames.OpSync)
+            .ReadStateAsync("watch", monitor, state);
+        Assert.DoesNotContain("4f1c", Encoding.UTF8.GetString(state.State!.Json), StringComparison.Ordinal);
     }
 
     [Fact]

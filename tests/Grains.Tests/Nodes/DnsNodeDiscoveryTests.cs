@@ -70,6 +70,35 @@ public sealed class DnsNodeDiscoveryTests
             () => Task.FromResult(engine.Head == 60), () => $"{engine.Url} stays at {engine.Head}.");
     }
 
+    [Fact]
+    public async Task Node_added_by_command_under_a_name_of_the_group_is_neither_changed_nor_removed()
+    {
+        await using World world = await World.StartAsync(new WorldOptions());
+        await using ScriptedEngine engine = new(TestChain.Right.Spec);
+        NodeSetup added = new() { ChainId = TestChain.Id, Kind = NodeKind.Engine, Url = $"{engine.Url}" };
+        NodeGroup group = new(
+            "replicas", added with { Url = $"http://replicas.example:{engine.Url.Port}/", IsConfigured = true });
+        string[] names = ["replicas", "replicas-127.0.0.1"];
+        foreach (string node in names)
+        {
+            await world.Grains.GetNodeRegistry().Add(node);
+            await world.Grains.GetNode(node).Configure(added);
+        }
+
+        await using Name name = new(group, world.Grains);
+        await name.ResolveToAsync(null);
+        await name.ResolveToAsync(["127.0.0.1"]);
+
+        Assert.Equal(names, await world.Grains.GetNodeRegistry().List());
+        foreach (string node in names) Assert.Equal(added, (await world.Grains.GetNode(node).GetOverrides())?.Setup);
+
+        // Once a command has removed it, the name is free for discovery.
+        await world.Grains.GetNode(names[1]).Remove();
+        await world.Grains.GetNodeRegistry().Remove(names[1]);
+        await name.ResolveToAsync(["127.0.0.1"]);
+        Assert.True((await world.Grains.GetNode(names[1]).GetReport())!.IsConfigured);
+    }
+
     [Theory]
     [InlineData("10.0.0.21", "replicas-10.0.0.21", "https://key@10.0.0.21:8551/path#name=replicas.example")]
     [InlineData("fd00::21", "replicas-fd00--21", "https://key@[fd00::21]:8551/path#name=replicas.example")]

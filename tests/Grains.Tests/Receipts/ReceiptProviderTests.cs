@@ -132,7 +132,7 @@ public sealed class ReceiptProviderTests : IAsyncDisposable
     }
 
     private ReceiptProvider Open(RetentionPolicy rule) => new(
-        new ChainRegistry([new ServedChain(TestChain.Right.Spec, _directory.Blocks) { Receipts = rule }]),
+        new ChainRegistry([new ServedChain(TestChain.Right.Spec, _directory.Blocks) { Options = new() { Receipts = rule } }]),
         new ReceiptCache(1 << 20), NullLogger<ReceiptProvider>.Instance);
 
     private Task<ReceiptsPage> ReadAsync(ReceiptProvider desk, params ulong[] numbers) => desk.ReadAsync(

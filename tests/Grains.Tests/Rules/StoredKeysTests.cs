@@ -10,6 +10,7 @@ using OpSync.Grains.Nodes;
 using OpSync.Grains.Peers;
 using OpSync.Grains.Ranges;
 using OpSync.Grains.StateSync;
+using OpSync.Grains.Storing;
 using OpSync.Libp2p.Identity;
 using OpSync.TestKit;
 using Xunit;
@@ -31,6 +32,7 @@ public sealed class StoredKeysTests
         [typeof(NodeDocument)] = "node",
         [typeof(PairDocument)] = "pair",
         [typeof(PeerDocument)] = "peer",
+        [typeof(PrunerDocument)] = "pruner",
         [typeof(RangeDocument)] = "range",
         [typeof(SealedDocument)] = "sealed",
         [typeof(StatesDocument)] = "states",

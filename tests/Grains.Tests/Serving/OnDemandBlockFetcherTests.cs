@@ -47,7 +47,7 @@ public sealed class OnDemandBlockFetcherTests
 
         ServedChain chain = new(TestChain.Right.Spec, StubProxy.Of<IBlockStore>((_, _) => default(ValueTask<StoredBlock?>)))
         {
-            Following = new FollowOptions(),
+            Options = new() { Following = new FollowOptions() },
         };
         SwarmHolder holder = new();
         using PeerIdentity own = PeerIdentity.Create(KeyType.Ed25519);

@@ -36,7 +36,7 @@ public sealed class ChainGossipTests : IDisposable
     public ChainGossipTests()
     {
         _signers.Set(SampleChainOptions.DefaultChainId, new SignerSet(_sequencer.Address.ToString()));
-        ServedChain served = new(Chain.Spec, new TestStore(null!)) { Following = new FollowOptions() };
+        ServedChain served = new(Chain.Spec, new TestStore(null!)) { Options = new() { Following = new FollowOptions() } };
         _gossip = new ChainGossip(
             served, _signers, _budget, _store, new RecentPayloadCache(), (peer, _) => _blamed.Add(peer), _time);
         At(Blocks[10]);
@@ -127,7 +127,7 @@ public sealed class ChainGossipTests : IDisposable
         await using DataDirectory directory = DataDirectory.OpenWriter(
             folder, new ChainIdentity(SampleChainOptions.DefaultChainId, Chain.Spec.Genesis.Hash));
         IBlockStore store = directory.Blocks;
-        ServedChain served = new(Chain.Spec, store) { Following = new FollowOptions(), IsOnlyLinked = true };
+        ServedChain served = new(Chain.Spec, store) { Options = new() { Following = new FollowOptions() }, IsOnlyLinked = true };
         ChainGossip gossip = new(
             served, _signers, _budget, _store, new RecentPayloadCache(), (peer, _) => _blamed.Add(peer), _time);
         async Task<GossipRule> JudgeAsync(int number)

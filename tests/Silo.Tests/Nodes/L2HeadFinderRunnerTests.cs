@@ -54,7 +54,7 @@ public sealed class L2HeadFinderRunnerTests : IDisposable
 
         await using RpcEndpoint l1 = new(1, which => FindOrigin(origins, which)), client = new(
             chain.Spec.ChainId, static _ => null);
-        ServedChain served = new(chain.Spec, store.Blocks) { Following = new FollowOptions { L1 = l1.Url } };
+        ServedChain served = new(chain.Spec, store.Blocks) { Options = new() { Following = new FollowOptions { L1 = l1.Url } } };
         NodeAddress node = new(chain.Spec.ChainId, NodeKind.Engine, client.Url, null);
         using JsonRpcClient rpc = new(TimeProvider.System);
         NodeStepResult reply = await L2HeadFinderRunner.FindAsync(

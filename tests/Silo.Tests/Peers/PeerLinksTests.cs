@@ -63,7 +63,7 @@ public sealed class PeerLinksTests : IAsyncLifetime, ISwarmObserver
     [Fact]
     public void Peer_without_a_link_counts_as_gone_unless_it_is_configured()
     {
-        ServedChain chain = new(TestChain.Right.Spec, null!) { Peers = ["named"] };
+        ServedChain chain = new(TestChain.Right.Spec, null!) { Options = new() { Peers = ["named"] } };
         PeerLinks links = new(
             _holder, new ChainRegistry([chain]), [], null!, new SwarmBlocklist(new AccessList(new FakeTime())), new PeerEpochs(),
             new ClusterPeerIds(), sender: null!, reports: null!, Options.Create(new PeerLinkOptions()), new FakeTime(),

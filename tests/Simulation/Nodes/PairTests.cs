@@ -78,6 +78,93 @@ public sealed class PairTests
         AreAtBoth(true, null);
     }
 
+    /// <summary>A resume ends only a fleet-wide pause that its instance already had.</summary>
+    [Theory]
+    [InlineData(-20)]
+    [InlineData(0)]
+    [InlineData(20)]
+    public void Resume_concurrent_with_a_fleet_pause_on_the_other_instance_leaves_the_node_paused_on_both(int secondsLater)
+    {
+        _one.AddNode("a");
+        AreAtBoth(false, null);
+
+        IsCut = true;
+        if (secondsLater < 0) _other.Pause("a", false);
+        _one.Pass(Math.Max(0, -secondsLater));
+        _one.Wait(_one.Turn.PauseAll(DateTimeOffset.MaxValue, ""));
+        _one.Pass(Math.Max(0, secondsLater));
+        if (secondsLater >= 0) _other.Pause("a", false);
+        IsCut = false;
+
+        AreAtBoth(true, null);
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public void Random_pauses_resumes_and_partitions_leave_both_instances_in_the_same_state(int seed)
+    {
+        Random random = new(seed);
+        _one.AddNode("a");
+        _one.AddNode("b");
+        AreAtBoth(false, false);
+        List<string> history = [];
+        for (int round = 0; round < 100; round++)
+        {
+            bool isCut = random.Next(2) == 0;
+            IsCut = isCut;
+            history.Add(isCut ? "partitioned" : "connected");
+            for (int commands = random.Next(1, 6); commands > 0; commands--)
+            {
+                (int instance, int command, string node) = (random.Next(2), random.Next(6), random.Next(2) == 0 ? "a" : "b");
+                int seconds = random.GetItems([0, 0, 1, 3, 15], 1)[0];
+                World world = Both[instance];
+                if (command < 2) world.Wait(world.Turn.PauseAll(DateTimeOffset.MaxValue, $"{command}"));
+                else if (command == 2) world.Wait(world.Turn.ResumeAll());
+                else world.Pause(node, command == 3);
+                history.Add($"instance {instance}, command {command}, node {node}, then {seconds} s");
+                _one.Pass(seconds);
+            }
+
+            IsCut = false;
+            _one.Pass(12);
+            Assert.True(
+                (_one.IsPaused("a"), _one.IsPaused("b")) == (_other.IsPaused("a"), _other.IsPaused("b")),
+                string.Join('\n', history.TakeLast(20)));
+        }
+    }
+
+    /// <summary>A command adds the node, then both configuration files define it, as with <c>nodes add --save</c>.</summary>
+    /// <param name="secondsUnsaved">Time between the command and the first file entry.</param>
+    /// <param name="remover">The instance on which <c>nodes remove</c> runs.</param>
+    [Theory]
+    [InlineData(0, 0)]
+    [InlineData(0, 1)]
+    [InlineData(10, 0)]
+    [InlineData(10, 1)]
+    public void Removed_node_does_not_return_when_the_other_instance_drops_its_file_entry(int secondsUnsaved, int remover)
+    {
+        (World one, World other) = (Both[remover], Both[1 - remover]);
+        _one.AddNode("a");
+        _one.Pass(secondsUnsaved);
+        _one.AddNode("a", isConfigured: true);
+        if (secondsUnsaved == 0) _other.AddNode("a");
+        _other.AddNode("a", isConfigured: true);
+        AreAtBoth(false, null);
+
+        DropEntry(one);
+        one.RemoveNode("a");
+        _one.Pass(10);
+        Assert.Equal((null, false), (one.IsPaused("a"), other.IsPaused("a")));
+        DropEntry(other);
+        AreAtBoth(null, null);
+
+        other.AddNode("a");
+        AreAtBoth(false, null);
+
+        static void DropEntry(World world) => world.AddNode("a");   // as a reload does for a node that a command added
+    }
+
     /// <summary>
     /// A configured node stays paused if it is temporarily removed from one configuration. Removing a node by command also
     /// removes its pause.

@@ -10,6 +10,13 @@ same execution-layer "$(get nodes/one .syncMode)"
 same 409 "$(status DELETE nodes/one)"
 
 same true "$(opsync nodes add two --op-node "$NODE/2" --save --json | jq .configured)"
+
+# End a fleet-wide pause and keep an individual one. This release does that by default, and ignores the parameter.
+exits 0 nodes pause one
+exits 0 nodes pause --all --for 1h
+same 200 "$(status POST 'fleet/resume?fleetOnly=true')"
+same 'true false' "$(paused one) $(paused two)"
+
 exits 0 nodes remove one
 same '["two"]' "$(jq -c '[.nodes[].name]' opsync.json)"
 same 404 "$(status GET nodes/one)"
