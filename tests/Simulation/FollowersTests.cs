@@ -56,7 +56,7 @@ public sealed class FollowersTests
         {
         }
 
-        Assert.Equal(129UL, world.Nodes[0].Record.ContiguousHead?.Number);
+        Assert.Equal(129UL, world.Nodes[0].Heads.ContiguousHead?.Number);
     }
 
     /// <summary>A store that checks only a block's height can mix branches.</summary>

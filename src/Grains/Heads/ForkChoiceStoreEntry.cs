@@ -63,21 +63,6 @@ internal sealed class ForkChoiceStoreEntry
         Final = store.Finalized,
     };
 
-    /// <summary>
-    /// Synthesizes the INVALID votes that made an older version reject blocks. That version persisted only the blocks, and older
-    /// silos report a vote only once. The two placeholder votes are ignored for a block that a client has executed.
-    /// </summary>
-    public static ImmutableDictionary<string, ClientObservation> Restore(IReadOnlyCollection<BlockId> invalidBlocks)
-    {
-        ImmutableList<InvalidBlockVote> invalid = [.. invalidBlocks.Select(static b => new InvalidBlockVote(b, default))];
-        return invalidBlocks.Count == 0
-            ? ImmutableDictionary<string, ClientObservation>.Empty
-            : ((string[])["(one)", "(another)"])
-                .ToImmutableDictionary(
-                    static n => n,
-                    n => new ClientObservation(new ClientHeadStatus(n, n, "", null, null, IsKept: true), invalid, default));
-    }
-
     public ForkChoiceStore ToStore() => new()
     {
         Signed = [.. Signed],

@@ -9,7 +9,7 @@ using OpSync.Sync.Heads.ForkChoice;
 namespace OpSync.Grains.Heads;
 
 /// <summary>Persisted state of a chain's head grain.</summary>
-internal sealed class HeadDocument : IDocument
+internal sealed partial class HeadDocument : IDocument
 {
     public static int CurrentVersion => 1;
 
@@ -29,17 +29,17 @@ internal sealed class HeadDocument : IDocument
 
     public List<Reorg> Reorganisations { get; set; } = [];
 
-    /// <summary>The highest sequencer-signed block with no gap below it.</summary>
+    /// <summary>Written up to 3a1ee15b: the highest signed block.</summary>
     public BlockId? Signed { get; set; }
 
-    /// <summary>Set while the trusted sources and the sequencer are on different branches.</summary>
+    /// <summary>Written up to 3a1ee15b: a conflict between the trusted sources and the sequencer.</summary>
     public SourceDispute? Dispute { get; set; }
 
     /// <summary>The last change of stored blocks that was published to readers.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public long ChangesSeen { get; set; }
 
-    /// <summary>Signed blocks that are rejected; null for none.</summary>
+    /// <summary>Written up to 3a1ee15b: the rejected blocks.</summary>
     public RefusedEntry? Refused { get; set; }
 
     /// <summary>The signer last read from L1, in hex.</summary>
@@ -55,16 +55,11 @@ internal sealed class HeadDocument : IDocument
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public ulong WholeFrom { get; set; }
 
-    /// <summary>
-    /// The fork choice store. Null in documents of older versions, which persisted only the derived values in the members above.
-    /// Those members are still written to allow a rollback.
-    /// </summary>
+    /// <summary>The fork choice store. Null in documents of b6754b9c and earlier.</summary>
     public ForkChoiceStoreEntry? Evidence { get; set; }
 
     /// <summary>Creates the document for a head state; the caller adds the signers.</summary>
-    /// <param name="view">The published view.</param>
-    /// <param name="choice">The fork choice result behind it; null before the first reconcile pass.</param>
-    public static HeadDocument Of(PersistedHeadState record, LegacyFollowState view, ForkChoiceResult? choice) => new()
+    public static HeadDocument Of(PersistedHeadState record, ChainHeads view) => new()
     {
         From = record.From,
         Depth = record.Depth,
@@ -72,9 +67,6 @@ internal sealed class HeadDocument : IDocument
         Unsafe = HeadEntry.Of(view.Unsafe),
         Safe = HeadEntry.Of(view.Safe),
         Finalized = HeadEntry.Of(FinalOf(record, view)),
-        Signed = view.Signed,
-        Dispute = view.Dispute,
-        Refused = RefusedEntry.Of(record.Inputs, choice, hasSafe: view.Safe is not null),
         Filling =
         [
             .. record.Backfills.Select(static f => new FillingEntry
@@ -91,28 +83,13 @@ internal sealed class HeadDocument : IDocument
     };
 
     /// <summary>A finalized block is persisted before it is published.</summary>
-    private static Head? FinalOf(PersistedHeadState record, LegacyFollowState view) =>
+    private static Head? FinalOf(PersistedHeadState record, ChainHeads view) =>
         record.Inputs.Finalized is not { } final || final.Id == view.Finalized?.Id ? view.Finalized
             : new Head(final, HeadSource.TrustedSource, view.Unsafe?.Since ?? default);
 
-    /// <summary>Returns the last published view.</summary>
-    public LegacyFollowState ToView()
-    {
-        LegacyFollowState view = new()
-        {
-            From = From,
-            Depth = Depth,
-            ContiguousHead = Solid,
-            Unsafe = Unsafe?.ToHead(),
-            Safe = Safe?.ToHead(),
-            Finalized = Finalized?.ToHead(),
-            Signed = Signed,
-            Dispute = Dispute,
-            ChangesSeen = ChangesSeen,
-        };
-        view.Reorgs.AddRange(Reorganisations);
-        return view;
-    }
+    /// <summary>Returns the heads that were last published.</summary>
+    public ChainHeads ToView() =>
+        new() { ContiguousHead = Solid, Unsafe = Unsafe?.ToHead(), Safe = Safe?.ToHead(), Finalized = Finalized?.ToHead() };
 
     public PersistedHeadState ToRecord() => new()
     {
@@ -127,31 +104,6 @@ internal sealed class HeadDocument : IDocument
         Reorgs = [.. Reorganisations],
         ChangesSeen = ChangesSeen,
     };
-
-    /// <summary>Reconstructs the fork choice store from the derived values that an older version persisted.</summary>
-    private ForkChoiceStore MigrateLegacyState()
-    {
-        BlockId[] invalidBlocks = [.. Refused?.Called ?? (Safe is null ? Refused?.Roots : null) ?? []];
-        ForkChoiceStore found = new()
-        {
-            HasSeenSignature = Signed is not null || Unsafe?.By == HeadSource.Signature,
-            Finalized = Finalized?.ToHead().Block,
-            Replaced = [.. (Refused?.Roots ?? []).Except(invalidBlocks)],
-
-            // During a divergence, the persisted safe block was the common ancestor. The trusted sources will report theirs
-            // again.
-            DivergedAt = Dispute?.First,
-            Disputed = Dispute?.First,
-            Safe = Dispute is null ? Safe?.ToHead().Block : null,
-            Clients = ForkChoiceStoreEntry.Restore(invalidBlocks),
-        };
-        return Unsafe?.ToHead() is not { } head ? found : head.By switch
-        {
-            HeadSource.Signature => found with { Signed = [new SignedBranch(head.Block, (Instant)head.Since)] },
-            HeadSource.Administrator => found with { AdminTarget = head.Block },
-            _ => found with { Unsafe = head.Block },
-        };
-    }
 
     public sealed class HeadEntry
     {
@@ -202,32 +154,5 @@ internal sealed class HeadDocument : IDocument
         /// </summary>
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
         public GapPurpose Wish { get; set; }
-    }
-
-    public sealed class RefusedEntry
-    {
-        public List<BlockId> Roots { get; set; } = [];
-
-        public List<BlockId> Tips { get; set; } = [];
-
-        public ulong Highest { get; set; }
-
-        /// <summary>
-        /// Roots that only execution clients rejected; null for none. Without a safe head there is no trusted source, so this
-        /// applies to all roots; older versions did not record it.
-        /// </summary>
-        public List<BlockId>? Called { get; set; }
-
-        public static RefusedEntry? Of(ForkChoiceStore store, ForkChoiceResult? choice, bool hasSafe)
-        {
-            IReadOnlyList<BlockId> replaced = store.Replaced;
-            BlockId[] rejected = [.. replaced.Union(choice?.Rejected.Except(choice.Replaced) ?? [])];
-            return rejected.Length == 0 ? null : new RefusedEntry
-            {
-                Roots = [.. rejected],
-                Highest = Math.Max(rejected.Max(static w => w.Number), store.HighestSigned?.Number ?? 0),
-                Called = !hasSafe || rejected.Length == replaced.Count ? null : [.. rejected.Except(replaced)],
-            };
-        }
     }
 }

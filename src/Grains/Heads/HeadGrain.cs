@@ -257,7 +257,7 @@ internal sealed class HeadGrain(
 
     private async ValueTask WriteAsync(PersistedHeadState record)
     {
-        Document = HeadDocument.Of(record, _publisher.View, _reconciler.Heads.ForkChoice);
+        Document = HeadDocument.Of(record, _publisher.View);
         _signers.Save(Document);
         bool hadNewSigner = _hasNewSigner;
         _hasNewSigner = false;

@@ -9,24 +9,23 @@ namespace OpSync.Grains.Heads;
 
 /// <summary>Publishes the status of a followed chain and wakes callers that are waiting for a change.</summary>
 /// <remarks>Reads only what the last reconcile pass has published, so a response never waits for the store.</remarks>
-/// <param name="before">The view that was last published before this activation.</param>
+/// <param name="before">The heads that were last published before this activation.</param>
 internal sealed class HeadPublisher(
     ChainSpec chain, HeadReconciler reconciler, HeadSigners signers,
     HeadSourceState source, SiloGossipStatus silos, BackfillRanges ranges,
-    LegacyFollowState before, TimeProvider time, ILogger log)
+    ChainHeads before, TimeProvider time, ILogger log)
 {
     /// <summary>A shorter time without new blocks is not treated as a stall.</summary>
     private static readonly TimeSpan StallThresholdMin = TimeSpan.FromSeconds(30);
 
-    private readonly LegacyFollowState _before = before;
     private readonly CatchUpDetector _catchUp = new(StallThresholdMin);
     private TaskCompletionSource _changed = NewSignal();
     private (FollowState, BlockId?, BlockId?, BlockId?, BlockId?, long, bool) _published;
     private BlockId? _contiguousHead;
-    private long _lastReorgSequence = LatestOf(before);
+    private long _lastReorgSequence = LatestOf(reconciler.Record);
 
-    /// <summary>The current state, in the shape used by reports.</summary>
-    public LegacyFollowState View { get; private set; } = before;
+    /// <summary>The heads that readers see.</summary>
+    public ChainHeads View { get; private set; } = new();
 
     /// <summary>Increases with each change that is visible to readers. Starts above the values of previous activations.</summary>
     public long Sequence { get; private set; } = time.GetUtcNow().ToUnixTimeMilliseconds();
@@ -37,13 +36,15 @@ internal sealed class HeadPublisher(
     /// <summary>Refreshes the view and wakes waiters if anything visible to readers has changed.</summary>
     public void Publish()
     {
-        View = LegacyHeadProjection.ToLegacyState(reconciler, _before);
+        ChainHeads heads = reconciler.Heads;
+        View = heads.ForkChoice is not null ? heads
+            : before with { IsUnconfirmed = heads.IsUnconfirmed, Impossible = heads.Impossible };
         if (!signers.IsFollowed)
         {
             // Gaps are not backfilled; blocks arrive only through posted ranges.
-            View.ContiguousHead = null;
+            View = View with { ContiguousHead = null };
             if (reconciler.Record.Inputs.AdminTarget is { } reached && !(View.Unsafe?.Id.Number >= reached.Id.Number))
-                View.Unsafe = new Head(reached, HeadSource.Administrator, time.GetUtcNow());
+                View = View with { Unsafe = new Head(reached, HeadSource.Administrator, time.GetUtcNow()) };
         }
 
         DateTimeOffset now = time.GetUtcNow();
@@ -56,13 +57,13 @@ internal sealed class HeadPublisher(
             _contiguousHead = contiguous;
         }
 
-        foreach (Reorg reorg in View.Reorgs.Where(r => r.Sequence > _lastReorgSequence))
+        foreach (Reorg reorg in reconciler.Record.Reorgs.Where(r => r.Sequence > _lastReorgSequence))
             Log.ChainReorged(log, chain.ChainId, reorg.First, reorg.Left, reorg.Taken);
-        _lastReorgSequence = LatestOf(View);
+        _lastReorgSequence = LatestOf(reconciler.Record);
         FollowState previous = _published.Item1, state = EvaluateStatus(now).State;
         var current = (
             state, View.ContiguousHead, View.Unsafe?.Id, View.Safe?.Id, View.Finalized?.Id, _lastReorgSequence,
-            reconciler.Heads.IsUnconfirmed);
+            View.IsUnconfirmed);
         if (current == _published) return;
         if (state != previous && View.ContiguousHead is { } top) Log.FollowStateChanged(log, chain.ChainId, state, top.Number);
         else if (state != previous) Log.FollowStateChangedWithoutBlocks(log, chain.ChainId, state);
@@ -87,21 +88,21 @@ internal sealed class HeadPublisher(
             Safe = View.Safe,
             Finalized = View.Finalized,
             Stored = View.ContiguousHead,
-            From = View.From,
-            Missing = reconciler.Heads.Missing,
+            From = reconciler.Record.From,
+            Missing = View.Missing,
             Signer = signers.Set.Current,
             PreviousSigner = signers.Set.Previous,
             SignerFrom = signers.From,
             SignerReadAt = signers.ReadAt,
             Source = ReportSources(),
             Sources = source.ReportEach(),
-            Dispute = source.DescribeDispute(View.Dispute),
+            Dispute = source.DescribeDispute(View.DisputedFrom),
             MeshPeers = silos.Peers,
-            Reorganisations = [.. View.Reorgs],
-            IsUnsure = reconciler.Heads.IsUnconfirmed,
-            LocalSafe = View.Dispute is null ? source.LocalSafe : null,
+            Reorganisations = [.. reconciler.Record.Reorgs],
+            IsUnsure = View.IsUnconfirmed,
+            LocalSafe = View.DisputedFrom is null ? source.LocalSafe : null,
             ClockProblem = silos.ClockProblem,
-            FinalityHold = source.DescribeHold(reconciler.Heads.ForkChoice?.Hold),
+            FinalityHold = source.DescribeHold(View.ForkChoice?.Hold),
             UnknownSigner = silos.UnknownSigner,
         };
     }
@@ -120,15 +121,14 @@ internal sealed class HeadPublisher(
         }
 
         string? outage = signers.HasSigner || signers.IsAwaited ? null : source.OutageText;
-        FollowSnapshot snapshot = LegacyHeadProjection.ToSnapshot(reconciler, View);
         FollowStatus status = FollowStatus.Evaluate(
-            chain, snapshot, _catchUp, silos.Peers > 0, source.IsAnyResponding, now, source.HasSources, outage);
+            chain, View, _catchUp, silos.Peers > 0, source.IsAnyResponding, now, source.HasSources, outage);
         string text = status.State == FollowState.Behind
-            ? $"{status.Text} {ranges.DescribeStall(View.Backfills)}".TrimEnd() : status.Text;
+            ? $"{status.Text} {ranges.DescribeStall(reconciler.Record.Backfills)}".TrimEnd() : status.Text;
         if (silos.UnknownSigner is { } unknownSigner && status.State != FollowState.Live)
             text +=
                 $" Peers send blocks signed by {unknownSigner}, but the expected signer is {signers.Set.Current}.";
-        if (reconciler.Heads.ForkChoice?.Rejected is [.., var root] && status.State != FollowState.Live)
+        if (View.Rejected is [.., var root] && status.State != FollowState.Live)
         {
             text += $" Block {root} and its descendants are rejected: the trusted source has a different block there, or "
                 + "execution clients returned INVALID for it."
@@ -136,9 +136,10 @@ internal sealed class HeadPublisher(
                     : " Check whether the source missed a hardfork. Set chains[].signer so that OpSync can detect that.");
         }
 
-        if (snapshot.Broken is { } broken)
+        foreach (Gap gap in reconciler.Record.Backfills.Values.Where(
+            static g => g is { Purpose: GapPurpose.Branch, IsClaim: false }))
         {
-            text += $" Block {broken} is missing: the stored block at its height is on another branch. It is being fetched "
+            text += $" Block {gap.Top} is missing: the stored block at its height is on another branch. It is being fetched "
                 + "with its ancestors.";
         }
 
@@ -152,7 +153,7 @@ internal sealed class HeadPublisher(
         return status with { Text = text.TrimStart() };
     }
 
-    private static long LatestOf(LegacyFollowState view) => view.Reorgs is [.., var latest] ? latest.Sequence : 0;
+    private static long LatestOf(PersistedHeadState record) => record.Reorgs is [.., var latest] ? latest.Sequence : 0;
 
     private static TaskCompletionSource NewSignal() => new(TaskCreationOptions.RunContinuationsAsynchronously);
 }

@@ -66,6 +66,7 @@ internal sealed class HeadSourceState(FollowOptions options, SourceQuorum quorum
         {
             IsSupernode = update.Kind == SourceKind.Supernode,
             TrustedBefore = update.TrustedBefore,
+            MayMixNodes = update.Kind == SourceKind.Execution,
             HasUnknownBlockTime = update is { HardforkMismatch: not null, TrustedBefore: null } or { Kind: SourceKind.Execution },
         };
         quorum.OnResponse(key, heads, steady.Now);
@@ -109,7 +110,7 @@ internal sealed class HeadSourceState(FollowOptions options, SourceQuorum quorum
 
     /// <summary>Returns the combined status of the trusted sources, for display and for the gateways.</summary>
     /// <param name="hasSafe">True if the sources' last vote produced a safe head.</param>
-    public SourceReport? ReportAll(LegacyFollowState record, bool hasSafe)
+    public SourceReport? ReportAll(ChainHeads heads, bool hasSafe)
     {
         if (Endpoints is not [var first, ..]) return null;
         SourceEndpoint? good = Endpoints.FirstOrDefault(e => HealthOf(e) == SourceHealth.Healthy)
@@ -127,17 +128,17 @@ internal sealed class HeadSourceState(FollowOptions options, SourceQuorum quorum
         }
 
         return new SourceReport(
-            kind, shown.DisplayAddress, null, SanitizeStatus(response?.Last?.StatusJson, record),
-            hasSafe ? record.Safe?.Id : null);
+            kind, shown.DisplayAddress, null, SanitizeStatus(response?.Last?.StatusJson, heads),
+            hasSafe ? heads.Safe?.Id : null);
     }
 
     /// <summary>Describes a divergence among the trusted sources or from the sequencer; null if they agree.</summary>
-    public string? DescribeDispute(SourceDispute? dispute)
+    public string? DescribeDispute(ulong? disputedFrom)
     {
-        if (dispute is not null)
+        if (disputedFrom is not null)
         {
             return string.Create(CultureInfo.InvariantCulture,
-                $"{NameResponding()} and the sequencer have different blocks from block {dispute.First:N0} on. The unsafe head "
+                $"{NameResponding()} and the sequencer have different blocks from block {disputedFrom:N0} on. The unsafe head "
                 + $"follows the sequencer; safe and finalized stay at the common ancestor. The source has probably missed a "
                 + $"hardfork: compare its version with the release notes. If the source is right, set "
                 + $"chains[].follow.onConflict to \"sources\" until the conflict ends; no restart is needed.");
@@ -206,23 +207,23 @@ internal sealed class HeadSourceState(FollowOptions options, SourceQuorum quorum
     /// <summary>
     /// Returns a source's sync status with OpSync's own safe and finalized heads, because the source's may be non-canonical.
     /// </summary>
-    private byte[]? SanitizeStatus(byte[]? status, LegacyFollowState record)
+    private byte[]? SanitizeStatus(byte[]? status, ChainHeads heads)
     {
         if (status is null) return null;
-        if (_sanitized is { } shown && shown.Status == status && (shown.Safe, shown.Finalized) == (record.Safe, record.Finalized))
+        if (_sanitized is { } shown && shown.Status == status && (shown.Safe, shown.Finalized) == (heads.Safe, heads.Finalized))
             return shown.Shown;
         using JsonDocument document = JsonDocument.Parse(status);
         if (SyncStatus.Read(document.RootElement, out SyncStatus? reported) is not null) return null;
         byte[] bytes = status;
-        if ((reported!.SafeL2.Id, reported.FinalizedL2.Id) != (record.Safe?.Id ?? default, record.Finalized?.Id ?? default))
+        if ((reported!.SafeL2.Id, reported.FinalizedL2.Id) != (heads.Safe?.Id ?? default, heads.Finalized?.Id ?? default))
         {
             ArrayBufferWriter<byte> json = new();
             using (Utf8JsonWriter writer = new(json))
-                reported.With(record.Safe?.Block ?? default, record.Finalized?.Block ?? default).Write(writer);
+                reported.With(heads.Safe?.Block ?? default, heads.Finalized?.Block ?? default).Write(writer);
             bytes = json.WrittenSpan.ToArray();
         }
 
-        _sanitized = (status, record.Safe, record.Finalized, bytes);
+        _sanitized = (status, heads.Safe, heads.Finalized, bytes);
         return bytes;
     }
 

@@ -15,15 +15,18 @@ internal sealed class SourceConfigCheck(JsonRpcClient client, ChainSpec chain)
     /// <summary>Responses that count together, so that an outdated node behind a load balancer is not overlooked.</summary>
     private const int ResponsesMax = 10;
 
-    /// <summary>Failed requests after which the source is used without its rollup config. A proxy may block the method.</summary>
-    private const int AttemptsMax = 3;
+    /// <summary>
+    /// Failed requests, one per poll, after which the source is used without its rollup config: about 10 minutes. A proxy may
+    /// block the method with an error that looks temporary.
+    /// </summary>
+    private const int AttemptsMax = 150;
 
     private const string TimeSuffix = "_time";
 
     private readonly Queue<(ChainSpec Spec, HardforkMismatch[] Unknown)> _responses = [];
     private int _attemptsLeft = AttemptsMax;
 
-    /// <summary>True until the first request has been answered, or has failed several times.</summary>
+    /// <summary>True until the first request has been answered, or has failed for minutes.</summary>
     public bool IsPending => _attemptsLeft > 0;
 
     /// <summary>Describes the other chain that the source is on; null if it is not known to be on one.</summary>
@@ -35,7 +38,9 @@ internal sealed class SourceConfigCheck(JsonRpcClient client, ChainSpec chain)
         (JsonElement result, CallProblem? problem) = await client.CallAsync(
             target, isExecution ? "eth_chainId" : "optimism_rollupConfig", "[]",
             isExecution ? JsonValueKind.String : JsonValueKind.Object, cancellationToken).ConfigureAwait(false);
-        if (isExecution || problem is null or { Code: CallFaults.NoMethod }) _attemptsLeft = 0;
+        if (isExecution
+            || problem is null or { Code: CallFaults.NoMethod } or { Fault: CallFault.Unsupported })
+            _attemptsLeft = 0;
         if (problem is not null) return;
         if (isExecution)
         {

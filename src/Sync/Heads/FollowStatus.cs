@@ -1,6 +1,6 @@
 using System.Globalization;
 using OpSync.Codec.OpStack;
-using OpSync.Codec.Primitives;
+using OpSync.Sync.Heads.ForkChoice;
 
 namespace OpSync.Sync.Heads;
 
@@ -15,52 +15,49 @@ public readonly record struct FollowStatus(FollowState State, string Text)
     /// <summary>The same limit in blocks, for slow chains.</summary>
     private const ulong LiveBlocks = 5;
 
-    /// <param name="chain">Rules of the chain.</param>
-    /// <param name="snapshot">What is known of the chain.</param>
     /// <param name="tracker">The recent arrival times of blocks.</param>
     /// <param name="isGossiping">True if there is a gossip peer.</param>
     /// <param name="isSourceResponding">True if the trusted source answers.</param>
     /// <param name="hasSource">True if there is a trusted source, which may not answer.</param>
     /// <param name="outage">The reason why no new blocks can arrive regardless of peers; or null.</param>
     public static FollowStatus Evaluate(
-        ChainSpec chain, FollowSnapshot snapshot, CatchUpDetector tracker,
+        ChainSpec chain, ChainHeads heads, CatchUpDetector tracker,
         bool isGossiping, bool isSourceResponding, DateTimeOffset now,
         bool hasSource = false, string? outage = null)
     {
-        LegacyFollowState record = snapshot.Record;
         string silence = outage is not null ? $" {outage}"
             : isGossiping || isSourceResponding ? "" : hasSource ? " No peer is gossiping new blocks."
             : " No peer is gossiping new blocks: add peers of this chain, or run 'opsync peers list' to see why they fail.";
-        string height = snapshot.Impossible is not { } i ? "" : string.Create(CultureInfo.InvariantCulture,
+        string height = heads.Impossible is not { } i ? "" : string.Create(CultureInfo.InvariantCulture,
             $" Block {i.Number} is too high for its timestamp, which allows at most {i.Highest}: ")
             + (chain.Network is { } name ? $"if the built-in config of {name} is outdated, pass --rollup FILE."
                 : "check the genesis and block time in the rollup config.");
-        if (record.Unsafe is not { } head)
+        if (heads.Unsafe is not { } head)
             return new(FollowState.Waiting, "No trusted block has been received yet." + height + silence);
-        if (snapshot.ConflictingSafe is { } conflicting)
+        if (heads.ForkChoice?.ConflictingSafe is { } conflicting)
         {
             return new(
                 FollowState.Behind,
                 $"The trusted source reports the safe block {conflicting}, which contradicts the finalized block "
-                    + $"{record.Finalized?.Id}. If the source is right, start with a new data directory.");
+                    + $"{heads.Finalized?.Id}. If the source is right, start with a new data directory.");
         }
 
-        if (snapshot.Obstacle is { } obstacle)
+        if (heads.Obstacle is { } obstacle)
         {
-            string rank = obstacle.Rank.ToString().ToLowerInvariant();
+            string rank = obstacle.Existing.Rank.ToString().ToLowerInvariant();
             return new(
                 FollowState.Behind,
-                $"The tip descends from {obstacle.Wanted}, but {obstacle.Stands.Hash} of rank {rank} is canonical there. "
+                $"The tip descends from {obstacle.Wanted}, but {obstacle.Existing.Hash} of rank {rank} is canonical there. "
                     + "If the tip is right, request a range anchored at the first of these blocks, with an admin token.");
         }
 
-        ulong contiguous = record.ContiguousHead?.Number ?? 0;
+        ulong contiguous = heads.ContiguousHead?.Number ?? 0;
         TimeSpan age = now - chain.TimeOf(contiguous);
-        bool isRecent = record.ContiguousHead is not null && (age <= LiveAge || now < chain.TimeOf(contiguous + LiveBlocks + 1));
+        bool isRecent = heads.ContiguousHead is not null && (age <= LiveAge || now < chain.TimeOf(contiguous + LiveBlocks + 1));
         if (isRecent) return new(FollowState.Live, "");
-        if (record.ContiguousHead != head.Id)
+        if (heads.ContiguousHead != head.Id)
         {
-            string missing = snapshot.Missing switch
+            string missing = heads.Missing switch
             {
                 0 => "Blocks are",
                 1 => "One block is",
@@ -81,23 +78,4 @@ public readonly record struct FollowStatus(FollowState State, string Text)
         age.TotalMinutes < 2 ? string.Create(CultureInfo.InvariantCulture, $"{age.TotalSeconds:0} s")
         : age.TotalHours < 2 ? string.Create(CultureInfo.InvariantCulture, $"{age.TotalMinutes:0} min")
         : string.Create(CultureInfo.InvariantCulture, $"{age.TotalHours:0} h");
-}
-
-/// <summary>The state of a chain, for <see cref="FollowStatus"/> and reports.</summary>
-public sealed record FollowSnapshot(LegacyFollowState Record)
-{
-    /// <summary>Number of missing blocks below the head.</summary>
-    public ulong Missing { get; init; }
-
-    /// <summary>A block of the head's chain, the higher-ranked block at its height, and that block's rank.</summary>
-    public (BlockId Wanted, BlockId Stands, TrustRank Rank)? Obstacle { get; init; }
-
-    /// <summary>A safe block of the trusted sources that contradicts the finalized head.</summary>
-    public BlockId? ConflictingSafe { get; init; }
-
-    /// <summary>Set if the latest signed block was too high for its timestamp: its height and the maximum.</summary>
-    public (ulong Number, ulong Highest)? Impossible { get; init; }
-
-    /// <summary>The highest missing block whose height is occupied by a stored block of another branch.</summary>
-    public BlockId? Broken { get; init; }
 }

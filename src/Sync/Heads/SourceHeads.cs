@@ -21,7 +21,10 @@ public sealed record SourceHeads(
     /// </summary>
     public bool HasUnknownBlockTime { get; init; }
 
-    public IEnumerable<L2BlockRef> Blocks => new[] { Unsafe, Safe, Finalized, At }.OfType<L2BlockRef>();
+    /// <summary>True if each head was a separate request, which a load balancer may have sent to a different node.</summary>
+    public bool MayMixNodes { get; init; }
+
+    public L2BlockRef?[] Blocks => [Unsafe, Safe, Finalized, At];
 }
 
 /// <summary>Discounts safe and finalized blocks that L1 has not confirmed.</summary>

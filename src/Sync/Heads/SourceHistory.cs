@@ -17,6 +17,7 @@ internal sealed class SourceHistory(string name, Instant start)
     private readonly List<(ulong Height, Instant Since)> _missed = [];   // safe heights of others that it has not reached
     private readonly string _id = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(name)), 0, 16);
     private Instant _movedAt = start, _derivedAt = start;
+    private int _unindexed;   // number of latest reports whose blocks are not in the ancestry index yet
     private bool _isWrongChain, _isFlapping, _isOnSuspectBranch;
 
     public string Name => name;
@@ -30,12 +31,15 @@ internal sealed class SourceHistory(string name, Instant start)
     /// <summary>True once it has reported a safe head.</summary>
     public bool HasReportedSafe { get; private set; }
 
+    /// <summary>Number of recent reports.</summary>
+    public int ReportCount => _reports.Count;
+
     /// <summary>Its persisted record, as updated by the last <see cref="Select"/>.</summary>
     public SourceRecord Record { get; private set; } = new("");
 
     public bool IsOutvoted { get; set; }
 
-    /// <summary>True while the sources are tied. Falling silent then does not hand the decision to the other side.</summary>
+    /// <summary>True while the sources disagree. Falling silent then does not hand the decision to the other side.</summary>
     public bool IsInTie { get; set; }
 
     /// <summary>Records a response; null if the poll failed.</summary>
@@ -45,13 +49,8 @@ internal sealed class SourceHistory(string name, Instant start)
         IsPolled = true;
         if (heads is null) return false;
         _isWrongChain = !heads.HasUnknownBlockTime
-            && heads.Blocks.Any(b => b.Timestamp != 0 && b.Timestamp != chain.TimestampOf(b.Id.Number));
-        if (_isWrongChain)
-        {
-            _reports.Clear();
-            return false;
-        }
-
+            && heads.Blocks.Any(b => b is { Timestamp: not 0 } block && block.Timestamp != chain.TimestampOf(block.Id.Number));
+        if (_isWrongChain) return false;
         HasReportedSafe |= heads.Safe is not null;
         SourceHeads? last = _reports is [.., var (previous, _)] ? previous : null;
         bool hasDerived = (last?.Safe, last?.L1) != (heads.Safe, heads.L1), hasMoved = hasDerived || last?.Unsafe != heads.Unsafe;
@@ -60,6 +59,7 @@ internal sealed class SourceHistory(string name, Instant start)
         _reports.RemoveAll(r => now - r.At >= Timeouts.ReportLifetime);
         if (_reports.Count == ReportsMax) _reports.RemoveAt(0);
         _reports.Add((heads, now));
+        _unindexed++;
         return hasMoved;
     }
 
@@ -97,10 +97,11 @@ internal sealed class SourceHistory(string name, Instant start)
         // Once that height is finalized, the finalized head itself excludes a dead branch.
         if (context.Options.FollowsSourcesInConflict || Record.Suspect?.Number <= context.Inputs.Finalized?.Id.Number)
             Record = Record with { Suspect = null };
-        if (_reports is not [.., var (newest, at)]
+        if (_isWrongChain || _reports is not [.., var (newest, at)]
             || context.Now - at >= (IsInTie ? Timeouts.MissingVote : Timeouts.ReportLifetime))
             return null;
-        foreach (L2BlockRef block in _reports.SelectMany(static r => r.Heads.Blocks)) ancestry.Add(new KnownBlock(block));
+        foreach ((SourceHeads heads, _) in _reports.TakeLast(_unindexed)) ancestry.Add(heads.Blocks);
+        _unindexed = 0;
 
         // Two nodes may have contributed to one response.
         SourceBallot[] ballots = [.. _reports.Select(static r => r.Heads)
@@ -111,12 +112,22 @@ internal sealed class SourceHistory(string name, Instant start)
         _isOnSuspectBranch = untrusted is not null && newest.TrustedBefore is null && Record.Suspect is not null;
         if (newest.TrustedBefore is not null) Record = Record with { Suspect = Record.Suspect ?? untrusted };
         SourceBallot[] voting = [.. ballots.Where(static b => b.Heads.Safe is not null)];
-        _isFlapping = voting.Zip(voting.Skip(1)).Count(static p => p.First.IsOffChain != p.Second.IsOffChain) > 1;
+
+        // A restarted op-node reports a lower safe head, but is still on the branch of its previous one.
+        for (int i = 1; i < voting.Length; i++)
+        {
+            (SourceBallot before, SourceBallot after) = (voting[i - 1], voting[i]);
+            if (after.Safe.Number < before.Safe.Number && ancestry.Descends(after.Unsafe?.Id, before.Safe))
+                voting[i] = before with { Unsafe = after.Unsafe, At = after.At };
+        }
+
+        _isFlapping = voting.Zip(voting.Skip(1)).Count(static p => p.First.IsOffChain != p.Second.IsOffChain) > 2;
         if (voting is not [.., var last]) return latest;
 
         // The highest recent report on our chain counts, so that a late node behind the URL does not lower the safe head.
         // It stops counting when the source or the sequencer moves to another branch.
         BlockId? signed = context.Inputs.Signed.MaxBy(static s => s.HeardAt)?.Tip.Id;
+        if (context.Inputs.Replaced.Exists(r => ancestry.Descends(signed, r))) signed = null;
         SourceBallot? best = Enumerable.Reverse(voting)
             .Where(b => !b.IsOffChain && (last.IsOffChain || b.Safe == last.Safe
                 || (ancestry.Relate(b.Safe, last.Safe) != Ancestry.Diverged
@@ -126,21 +137,28 @@ internal sealed class SourceHistory(string name, Instant start)
         if (!last.IsOffChain) return best with { Unsafe = latest.Unsafe, At = last.At };
 
         // A report on another branch counts once it is repeated without interruption, or if it leads further. While the
-        // sequencer signs, a higher one counts immediately, because a conflict moves nothing.
+        // sequencer signs, a higher one from a source that is not flapping counts immediately, because a conflict moves nothing.
         int lastOnChain = Array.FindLastIndex(voting, static b => !b.IsOffChain);
         bool isRepeated = lastOnChain < voting.Length - 2
             && !voting[..lastOnChain].Any(b => b.IsOffChain && ancestry.Relate(b.Safe, last.Safe) != Ancestry.Diverged);
         bool isAccepted = isRepeated
             || last.Unsafe?.Id.Number > voting.Where(static b => !b.IsOffChain).Max(static b => b.Unsafe?.Id.Number ?? 0)
-            || (isSigned && last.Safe.Number > best.Safe.Number);
+            || (isSigned && !_isFlapping && last.Safe.Number > best.Safe.Number);
         return isAccepted ? last : best;
     }
 
     private SourceBallot ToBallot(SourceHeads heads, ulong? trustedBefore, ForkChoiceContext context)
     {
+        // Below the stored blocks, only the other heads of the same node can link a finalized block to our chain.
+        if (heads.MayMixNodes && heads.Finalized?.Id is { } final
+            && final.Number < context.From && final != context.Chain.Genesis)
+            heads = heads with { Finalized = null };
         if (heads.Safe?.Id is not { } safe) return new SourceBallot(this, heads, Ancestry.Unknown);
         AncestryIndex ancestry = context.Ancestry;
-        Ancestry relation = ancestry.Relate(context.CanonicalHead, safe, heads.Unsafe?.Id);
+
+        // The published safe head is on our chain even while its branch is still being backfilled.
+        Ancestry relation = safe == context.PreviousSafe && safe.Number >= context.From
+            ? Ancestry.SameBranch : ancestry.Relate(context.CanonicalHead, safe, heads.Unsafe?.Id);
         bool isPastMismatch = trustedBefore is { } limit && context.Chain.TimestampOf(safe.Number) >= limit;
 
         // Leaving the suspect block is not enough: it may have come from a healthy node behind the same URL.
@@ -162,7 +180,7 @@ internal sealed record SourceBallot(SourceHistory Source, SourceHeads Heads, Anc
     /// <summary>The source's latest block at the requested height.</summary>
     public L2BlockRef? At { get; init; } = Heads.At;
 
-    public BlockId Safe => Heads.Safe?.Id ?? default;
+    public BlockId Safe { get; } = Heads.Safe?.Id ?? default;
 
     public bool IsOnChain => Relation == Ancestry.SameBranch;
 

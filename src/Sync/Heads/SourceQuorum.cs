@@ -91,16 +91,17 @@ public sealed class SourceQuorum(ChainSpec chain, Instant start)
         int opposed = CountVotes(voters, static b => b.IsOffChain), total = CountVotes(voters, static _ => true);
         if (isSigned && 2 * opposed <= total) voters = [.. voters.Where(static b => !b.IsOffChain)];
 
-        // Reports are not persisted, so a source that was in a tie before the start counts as a vote against.
+        // Reports are not persisted. After a start, a source that has not reported yet counts as a vote against for as long as
+        // its last report would have counted.
         int awaited = isSigned || now - _start >= Timeouts.MissingVote ? 0 : _sources.Values
-            .Where(static s => s.Record.IsInTie && !s.HasReportedSafe).Select(static s => s.Group)
+            .Where(s => !s.HasReportedSafe && (isStarting || !s.IsPolled || s.Record.IsInTie)).Select(static s => s.Group)
             .Except(all.Select(static b => b.Source.Group)).Count();
         int majority = ((CountVotes(voters, static _ => true) + (awaited * Vote)) / 2) + 1;
         SourceBallot? winner = voters.OrderByDescending(static b => b.Safe.Number)
             .FirstOrDefault(c => CountVotes(voters, b => b.HasReached(c, ancestry)) >= majority);
 
         Split = winner is null ? FindSplit(voters, ancestry) : null;
-        bool isTie = Split is not null || (!isSigned && opposed > 0 && 2 * opposed == total);
+        bool isTie = Split is not null || (!isSigned && opposed > 0 && opposed < total);
         foreach (SourceBallot ballot in all)
         {
             ballot.Source.IsInTie = isTie;
@@ -123,6 +124,9 @@ public sealed class SourceQuorum(ChainSpec chain, Instant start)
         bool isLower = current?.Id.Number > winner?.Safe.Number
             && ancestry.Relate(context.CanonicalHead, current?.Id) != Ancestry.Diverged;
         if (winner is null || (isLower && isStarting)) return new QuorumHeads(tip, null, null);
+
+        // Likewise, a single report from another branch may come from one outdated node behind a load balancer.
+        if (isStarting && !isSigned && winner is { IsOffChain: true, Source.ReportCount: 1 }) return default;
 
         SourceBallot[] side = [.. voters.Where(b => b.HasReached(winner, ancestry))];
         SourceBallot? finalizing = side.Where(b => b.Heads.Finalized?.Id.Number <= winner.Safe.Number)

@@ -68,10 +68,13 @@ public sealed class NodeRunner(string name, NodeDriver driver, PersistedNodeStat
     private Task ReportAsync()
     {
         // A paused, unreachable node is not reported. That lets an operator silence a client that accepts invalid blocks.
-        if (driver.Client is not { } client || (IsPaused && driver.Report.Executed is null)) return Task.CompletedTask;
+        // One that rejects a block is always reported, because it would otherwise expire and stop holding finality.
+        if (driver.Refused is null && (driver.Client is null || (IsPaused && driver.Report.Executed is null)))
+            return Task.CompletedTask;
         bool canValidate = driver is EngineDriver;
         ClientHeadStatus status = new(
-            name, client, driver.Server?.Address ?? "", driver.Report.Executed, canValidate ? driver.Report.Refused : null,
+            name, driver.Client ?? "", driver.Server?.Address ?? "", driver.Report.Executed,
+            canValidate ? driver.Report.Refused : null,
             Run: $"{driver.Software?.Version} {PausedAt:O} {persisted.Reconnects}", IsWitness: !canValidate || IsKeptSafe);
         TimeSpan interval = status == _lastReported ? RepeatReportInterval : ReportInterval * (1 - (Spread / 4));
         if (_lastReported is not null && _lastReported.Refused == status.Refused && host.Now - _reportedAt < interval)

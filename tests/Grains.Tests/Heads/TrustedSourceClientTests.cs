@@ -345,7 +345,7 @@ public sealed class TrustedSourceClientTests : IDisposable
     }
 
     [Fact]
-    public async Task Finalized_head_of_a_recovered_source_is_withheld_until_its_rollup_config_fails_3_times()
+    public async Task Finalized_head_of_a_recovered_source_is_withheld_while_its_rollup_config_fails_for_minutes()
     {
         TrustedSourceClient poll = Poll(SourceKind.OpNode);
         _endpoint.Answer = "404";
@@ -353,8 +353,8 @@ public sealed class TrustedSourceClientTests : IDisposable
 
         (_endpoint.Answer, _endpoint.FailingMethod) = (null, "optimism_rollupConfig");
         _endpoint.Result = Status(5, 4, 2);
-        for (int attempt = 1; attempt <= 3; attempt++)
-            Assert.Equal(attempt == 3, (await poll.PollAsync(null, Token)).Update.Finalized is not null);
+        for (int attempt = 1; attempt <= 150; attempt++)
+            Assert.Equal(attempt == 150, (await poll.PollAsync(null, Token)).Update.Finalized is not null);
     }
 
     [Fact]

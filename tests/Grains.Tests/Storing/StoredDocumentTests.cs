@@ -38,7 +38,7 @@ public sealed class StoredDocumentTests
     {
         IsKept(Heads, StateJson.Default.HeadDocument);
         HeadDocument document = JsonSerializer.Deserialize(Heads, StateJson.Default.HeadDocument)!;
-        HeadDocument written = HeadDocument.Of(document.ToRecord(), document.ToView(), null);
+        HeadDocument written = HeadDocument.Of(document.ToRecord(), document.ToView());
         string json = JsonSerializer.Serialize(written, StateJson.Default.HeadDocument);
 
         // An older version still finds the members that it knows.
@@ -49,7 +49,7 @@ public sealed class StoredDocumentTests
 
         // The current version reads back everything it wrote.
         HeadDocument read = JsonSerializer.Deserialize(json, StateJson.Default.HeadDocument)!;
-        HeadDocument again = HeadDocument.Of(read.ToRecord(), read.ToView(), null);
+        HeadDocument again = HeadDocument.Of(read.ToRecord(), read.ToView());
         Assert.Equal(json, JsonSerializer.Serialize(again, StateJson.Default.HeadDocument));
         Assert.Contains("\"Evidence\":{\"Signed\":[{\"Tip\":", json, StringComparison.Ordinal);
         Assert.Contains("\"WholeFrom\":1", json, StringComparison.Ordinal);

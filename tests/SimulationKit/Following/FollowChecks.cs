@@ -1,6 +1,7 @@
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Sync.Heads;
+using OpSync.Sync.Heads.ForkChoice;
 
 namespace OpSync.SimulationKit.Following;
 
@@ -53,17 +54,18 @@ public sealed class FollowChecks(GossipWorld world, FollowNode node)
     /// <param name="isDone">True if no recent operation has failed.</param>
     public void OnStepped(bool isDone)
     {
-        LegacyFollowState record = node.Record;
-        ulong head = record.Unsafe?.Id.Number ?? 0, safe = record.Safe?.Id.Number ?? 0;
+        ChainHeads heads = node.Heads;
+        ulong head = heads.Unsafe?.Id.Number ?? 0, safe = heads.Safe?.Id.Number ?? 0;
         Unless(safe <= head, $"has its safe head {safe} above its head {head}");
-        Unless((record.Finalized?.Id.Number ?? 0) <= safe, $"has its finalized head {record.Finalized?.Id.Number} above {safe}");
-        if (record.Finalized is { } final) OnFinal(final.Id);
-        if (isDone) CheckRefused(record);
-        if (FindTwice(record.Backfills.Values) is var (one, other)) Unless(false, $"has {one} and {other} fetched at a time");
-        if (record.ContiguousHead == _whole || record.ContiguousHead != record.Unsafe?.Id
-            || record.ContiguousHead is not { } whole)
+        Unless((heads.Finalized?.Id.Number ?? 0) <= safe, $"has its finalized head {heads.Finalized?.Id.Number} above {safe}");
+        if (heads.Finalized is { } final) OnFinal(final.Id);
+        if (isDone) CheckRefused(heads);
+        if (FindTwice(node.Record.Backfills.Values) is var (one, other))
+            Unless(false, $"has {one} and {other} fetched at a time");
+        if (heads.ContiguousHead == _whole || heads.ContiguousHead != heads.Unsafe?.Id
+            || heads.ContiguousHead is not { } whole)
             return;
-        string? fault = node.Store.FindBreak(record.From ?? 0, whole);
+        string? fault = node.Store.FindBreak(node.Record.From ?? 0, whole);
         Unless(fault is null, $"says that it is whole up to {whole.Number}, but {fault}");
         _whole = whole;
     }
@@ -98,18 +100,18 @@ public sealed class FollowChecks(GossipWorld world, FollowNode node)
     /// <summary>
     /// Checks that the head sent to nodes descends from the safe head, and that no rejected block is canonical.
     /// </summary>
-    private void CheckRefused(LegacyFollowState record)
+    private void CheckRefused(ChainHeads heads)
     {
-        if (record is { ContiguousHead: { } solid, Safe: { } safe } && solid.Number >= safe.Id.Number
-            && safe.Id.Number >= record.From && world.Tree.Find(solid.Hash) is { } top)
+        if (heads is { ContiguousHead: { } solid, Safe: { } safe } && solid.Number >= safe.Id.Number
+            && safe.Id.Number >= node.Record.From && world.Tree.Find(solid.Hash) is { } top)
         {
             bool isOfSource = world.Tree.Ancestor(top, safe.Id.Number).Id == safe.Id;
             Unless(isOfSource, $"gives nodes {solid}, which is not on the chain of {safe.Id}");
         }
 
-        foreach (BlockId root in record.Refused)
+        foreach (BlockId root in heads.Rejected)
         {
-            if (root.Number <= record.Safe?.Id.Number) continue;   // the source may have returned to it
+            if (root.Number <= heads.Safe?.Id.Number) continue;   // the source may have returned to it
             bool isRead = node.Store.Find(root.Number) is { Rank: >= TrustRank.Signed } entry && entry.Hash == root.Hash;
             Unless(!isRead, $"rejects {root}, but it is still canonical");
         }

@@ -7,8 +7,8 @@ using OpSync.Sync.Storing;
 namespace OpSync.SimulationKit.Following;
 
 /// <summary>
-/// An op-reth driven by a service. It receives the heads published by the reconcile pass, and its executed and rejected blocks
-/// become fork choice inputs. It crashes occasionally and may not support the simulation's hardfork.
+/// An execution client driven by a service. It receives the heads published by the reconcile pass, and its executed and rejected
+/// blocks become fork choice inputs. It crashes occasionally and may not support the simulation's hardfork.
 /// </summary>
 public sealed class FollowClient : IFedChain, IFeedWorld
 {
@@ -19,14 +19,19 @@ public sealed class FollowClient : IFedChain, IFeedWorld
     public FollowClient(GossipWorld world, FollowNode node, string name)
     {
         (_world, _node, _name) = (world, node, name);
-        Model = new ClientModel(Genesis, ClientKind.Reth) { Clock = () => Agenda.Wall };
+
+        // op-geth cannot follow a reorg below the states that it keeps; an operator has to rewind it.
+        bool hasDeepReorgs = world.Plan.HasGhosts || (ulong)world.Plan.ReorganisedMax > ClientModel.StatesMax / 2;
+        ClientKind[] kinds = hasDeepReorgs ? [ClientKind.Reth, ClientKind.Nethermind] : Enum.GetValues<ClientKind>();
+        ClientKind kind = kinds[world.Random.Next(kinds.Length)];
+        Model = new ClientModel(Genesis, kind) { Clock = () => Agenda.Wall };
         ulong has = world.Tip.Id.Number - (ulong)world.Random.Next((int)Math.Min(50, world.Tip.Id.Number));
         foreach (L2BlockRef block in Down(world.Tree.Ancestor(world.Tip, has), 1).Reverse())
             Model.NewPayload(block.Id, block.ParentHash);
         Model.Choose(world.Tree.Ancestor(world.Tip, has).Id, null, null);
         if (world.Random.Next(2) == 0) Model.OutdatedFrom = world.Plan.UpgradeAt;
 
-        ClientPlan plan = new(ClientKind.Reth, 0, IsDeadFinal: false, Short(), HasPeers: false, NodeSyncMode.ConsensusLayer);
+        ClientPlan plan = new(kind, 0, IsDeadFinal: false, Short(), HasPeers: false, NodeSyncMode.ConsensusLayer);
         Feed = new ClientFeed(this, Model, plan, this, name)
         {
             Options = new EngineDriverOptions { BlockTime = world.Plan.BlockTime },
@@ -45,11 +50,11 @@ public sealed class FollowClient : IFedChain, IFeedWorld
 
     public BlockId Genesis => _world.Chain.Genesis;
 
-    public BlockId? Stored => _node.IsUnsure ? null : _node.Record.ContiguousHead;
+    public BlockId? Stored => _node.IsUnsure ? null : _node.Heads.ContiguousHead;
 
-    public BlockId? Safe => _node.Record.Safe?.Id;
+    public BlockId? Safe => _node.Heads.Safe?.Id;
 
-    public BlockId? Finalized => _node.Record.Finalized?.Id;
+    public BlockId? Finalized => _node.Heads.Finalized?.Id;
 
     public override string ToString() => _name;
 
@@ -68,6 +73,11 @@ public sealed class FollowClient : IFedChain, IFeedWorld
             if (named is { Number: > 0 } below && _world.Tree.Ancestor(head, below.Number).Id != below)
                 throw new SimulationException($"{this} was sent the head {heads.Head} and {below}, not its ancestor");
         }
+
+        // The chain's safe head may have been lower when the update was built.
+        if (Model.Safe is { } had && heads.Tags.Safe?.Number < had.Number && _node.LowestRecentSafe >= had.Number
+            && _world.Tree.Ancestor(head, had.Number).Id == had)
+            throw new SimulationException($"{this} was sent the safe head {heads.Tags.Safe}, although it has {had}");
     }
 
     /// <summary>Kills the client, which loses its latest blocks and restarts after the given time.</summary>

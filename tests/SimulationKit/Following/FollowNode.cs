@@ -18,15 +18,16 @@ public sealed class FollowNode
     private readonly FollowReader _reader = new();
     private readonly SimHeadStore _store;
     private readonly SimHeadRanges _ranges;
+    private readonly Dictionary<ulong, TimeSpan> _safeHeights = [];   // when each was last published
     private SignerRotation _signers = new(null, null, default);
     private SeenBlocks _seen = new();
     private CatchUpDetector _tracker = new(SilenceMin);
     private (BlockSigners Signers, DateTimeOffset ChangedAt) _writtenSigners;
     private PersistedHeadState _written = new();
-    private HeadReconciler _look = null!;
+    private HeadReconciler _reconciler = null!;
     private (DateTimeOffset Wall, TimeSpan At) _begun;
     private TimeSpan _awayUntil, _failedAt = TimeSpan.MinValue / 2;
-    private bool _hasLooked;   // false if the last pass failed or raced with another writer, so its view is stale
+    private bool _isViewCurrent;   // false if the last pass failed or raced with another writer, so its view is stale
     private BlockId? _solid;
     private Hash32 _taken;   // the gossiped block that was stored last
     private int _life;
@@ -54,11 +55,18 @@ public sealed class FollowNode
 
     public StoredChain Store { get; }
 
-    /// <summary>The status that the service reports.</summary>
-    public LegacyFollowState Record { get; private set; } = new();
+    /// <summary>The heads that the service published after its last successful operation.</summary>
+    public ChainHeads Heads { get; private set; } = new();
+
+    /// <summary>Its state at that time.</summary>
+    public PersistedHeadState Record { get; private set; } = new();
 
     /// <summary>True if none of its blocks is known to be right.</summary>
-    public bool IsUnsure => _look.Heads.IsUnconfirmed;
+    public bool IsUnsure => _reconciler.Heads.IsUnconfirmed;
+
+    /// <summary>The lowest safe height that it has published in the last minute; 0 if it had none.</summary>
+    public ulong LowestRecentSafe => _safeHeights.Where(s => _world.Agenda.Now - s.Value < TimeSpan.FromMinutes(1))
+        .Select(static s => s.Key).Append(Heads.Safe?.Id.Number ?? 0).Min();
 
     public bool IsUp { get; private set; }
 
@@ -72,7 +80,7 @@ public sealed class FollowNode
 
     /// <summary>The sync state that the service reports.</summary>
     public FollowState State => FollowStatus.Evaluate(
-        _world.Chain, LegacyHeadProjection.ToSnapshot(_look, Record), _tracker,
+        _world.Chain, Heads, _tracker,
         isGossiping: true, isSourceResponding: _plan.SourceLag is not null,
         Now).State;
 
@@ -91,11 +99,10 @@ public sealed class FollowNode
         _begun = (Now, _world.Agenda.Now);
         _store.CallsLeft = null;
         FollowOptions following = new() { Depth = _plan.Depth, Signer = _world.Signer };
-        _look = new HeadReconciler(_world.Chain, following, _store, _ranges, WriteAsync, _written, Steady);
-        _look.Sources.SetSources([.. Sources.Select(static s => s.Name)]);
-        Record = LegacyHeadProjection.ToLegacyState(_look);
-        _solid = Record.ContiguousHead;
-        if (_solid is { } solid) Came(solid, 0);
+        _reconciler = new HeadReconciler(_world.Chain, following, _store, _ranges, WriteAsync, _written, Steady);
+        _reconciler.Sources.SetSources([.. Sources.Select(static s => s.Name)]);
+        (Heads, Record) = (_reconciler.Heads, _reconciler.Record);
+        _solid = null;
         After(_world.Short(), ReadSigner);
         After(_world.Short(), Tick);
         if (_plan.SourceLag is not null) After(_world.Short(), AskSources);
@@ -129,7 +136,7 @@ public sealed class FollowNode
             // While any branch is rejected, silos store only children of a canonical block or of the last stored block.
             bool isLinked = block.ParentHash == _taken
                 || (Store.Find(block.Id.Number - 1) is { Rank: >= TrustRank.Signed } below && below.Hash == block.ParentHash);
-            if (isLinked || !_look.RequiresAncestryCheck)
+            if (isLinked || !_reconciler.RequiresAncestryCheck)
             {
                 _taken = block.Id.Hash;
                 Store.Append(block.Id, block.ParentHash, TrustRank.Signed);
@@ -140,7 +147,7 @@ public sealed class FollowNode
     }
 
     /// <summary>Receives an execution client's status report.</summary>
-    public void Take(ClientHeadStatus word) => _look.OnClientStatus(word, Steady);
+    public void Take(ClientHeadStatus word) => _reconciler.OnClientStatus(word, Steady);
 
     /// <summary>Schedules an action that is dropped if the process is killed first.</summary>
     public void After(TimeSpan delay, Action act)
@@ -155,7 +162,7 @@ public sealed class FollowNode
     private void Take(L2BlockRef block)
     {
         _world.Trace.Add(_world.Agenda.Now, $"{Name} signed {EventText.Of(block.Id)} on {EventText.Of(block.ParentHash)}");
-        Do(() => _look.OnSignedBlockAsync(block, Steady));
+        Do(() => _reconciler.OnSignedBlockAsync(block, Steady));
     }
 
     private void Tick()
@@ -166,8 +173,8 @@ public sealed class FollowNode
         After(TimeSpan.FromSeconds(1), Tick);
         Do(async () =>
         {
-            _hasLooked = true;
-            await _look.TickAsync(Steady);
+            _isViewCurrent = true;
+            await _reconciler.TickAsync(Steady);
         });
         _ranges.Advance();
     }
@@ -182,11 +189,11 @@ public sealed class FollowNode
     /// <summary>Injects faults before each store call.</summary>
     private void Disturb()
     {
-        Checks.OnReported(_look.Record.Inputs.Quorum);
+        Checks.OnReported(_reconciler.Record.Inputs.Quorum);
         if (_world.Roll(_world.Plan.Outages / 20)) throw new IOException("transient store outage");
         if (_world.Roll(_world.Plan.Outages / 200)) _store.CallsLeft = 0;
         if (!_world.Plan.HasOthers || !_world.Roll(0.002)) return;
-        _hasLooked = false;
+        _isViewCurrent = false;
         _world.Others.Act(this);
     }
 
@@ -198,36 +205,37 @@ public sealed class FollowNode
         }
         catch (IOException)
         {
-            (_failedAt, _hasLooked) = (_world.Agenda.Now, false);
+            (_failedAt, _isViewCurrent) = (_world.Agenda.Now, false);
             if (_store.CallsLeft != 0) return;
-            _world.Trace.Add(_world.Agenda.Now, "dies in the middle of a look", Name);
+            _world.Trace.Add(_world.Agenda.Now, "dies during a reconcile pass", Name);
             Kill();
             Start();
             return;
         }
 
-        LegacyFollowState before = Record;
-        Record = LegacyHeadProjection.ToLegacyState(_look);
+        ChainHeads before = Heads;
+        _safeHeights[before.Safe?.Id.Number ?? 0] = _world.Agenda.Now;
+        (Heads, Record) = (_reconciler.Heads, _reconciler.Record);
         if ((before.ContiguousHead, before.Unsafe?.Id, before.Safe?.Id)
-            != (Record.ContiguousHead, Record.Unsafe?.Id, Record.Safe?.Id))
+            != (Heads.ContiguousHead, Heads.Unsafe?.Id, Heads.Safe?.Id))
         {
             _world.Trace.Add(
-                _world.Agenda.Now, $"{Name} is whole up to {EventText.Of(Record.ContiguousHead)} below "
-                    + $"{EventText.Of(Record.Unsafe?.Id)}, safe {EventText.Of(Record.Safe?.Id)}");
+                _world.Agenda.Now, $"{Name} is whole up to {EventText.Of(Heads.ContiguousHead)} below "
+                    + $"{EventText.Of(Heads.Unsafe?.Id)}, safe {EventText.Of(Heads.Safe?.Id)}");
             foreach (FollowClient client in Clients) client.Feed.Notify();
         }
 
-        if (before.Finalized?.Id != Record.Finalized?.Id)
-            _world.Trace.Add(_world.Agenda.Now, $"{Name} calls {Record.Finalized?.Id} final");
-        if (_hasLooked && !Store.HasChangedSince(Record.ChangesSeen)) Check();
+        if (before.Finalized?.Id != Heads.Finalized?.Id)
+            _world.Trace.Add(_world.Agenda.Now, $"{Name} calls {Heads.Finalized?.Id} final");
+        if (_isViewCurrent && !Store.HasChangedSince(Record.ChangesSeen)) Check();
     }
 
     /// <summary>Checks the invariants after an event.</summary>
     private void Check()
     {
-        _reader.OnUpdate(Record, Store);
+        _reader.OnUpdate(Heads, Record, Store);
         Checks.OnStepped(isDone: _world.Agenda.Now - _failedAt > TimeSpan.FromSeconds(12));
-        if (Record.ContiguousHead is not { } whole || whole == _solid) return;
+        if (Heads.ContiguousHead is not { } whole || whole == _solid) return;
         Came(whole, whole.Number - Math.Min(whole.Number, _solid?.Number ?? whole.Number));
         _solid = whole;
     }
@@ -251,11 +259,11 @@ public sealed class FollowNode
 
     private void AskSources()
     {
-        ulong? ask = _look.Heads.ForkChoice?.QueryHeight;
+        ulong? ask = _reconciler.Heads.ForkChoice?.QueryHeight;
         foreach (SimSource source in Sources)
         {
             SourceHeads? heads = _world.Roll(_world.Plan.Outages) ? null : source.Poll(ask);
-            _look.Sources.OnResponse(source.Name, heads, Steady);
+            _reconciler.Sources.OnResponse(source.Name, heads, Steady);
             if (heads is null) continue;
             _world.Trace.Add(
                 _world.Agenda.Now, $"{Name} told {EventText.Of(heads.Unsafe?.Id)}, safe {EventText.Of(heads.Safe?.Id)}, "

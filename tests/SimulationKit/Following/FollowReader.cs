@@ -1,5 +1,5 @@
 using OpSync.Codec.Primitives;
-using OpSync.Sync.Heads;
+using OpSync.Sync.Heads.ForkChoice;
 
 namespace OpSync.SimulationKit.Following;
 
@@ -14,9 +14,9 @@ internal sealed class FollowReader
 
     /// <summary>Applies a status update from the chain.</summary>
     /// <exception cref="SimulationException">The reconstructed chain differs from the store.</exception>
-    public void OnUpdate(LegacyFollowState record, StoredChain store)
+    public void OnUpdate(ChainHeads heads, PersistedHeadState record, StoredChain store)
     {
-        if (record.ContiguousHead is not { } stored) return;
+        if (heads.ContiguousHead is not { } stored) return;
         ulong from = record.From ?? stored.Number, next = _lastNotified is { } lastNotified ? lastNotified.Number + 1 : from;
         foreach (Reorg one in record.Reorgs.Where(r => r.Sequence > _seen && r.Left.Number >= from))
             next = Math.Min(next, Math.Max(one.First, from));

@@ -171,13 +171,14 @@ public sealed class GossipWorld
 
     private string? FindLack(FollowNode node)
     {
-        LegacyFollowState record = node.Record;
-        if (record.Unsafe?.Id != _tip.Id) return $"has the head {record.Unsafe?.Id}, not {_tip.Id}";
-        if (record.ContiguousHead != _tip.Id) return $"is whole up to {record.ContiguousHead} only, not {_tip.Id}";
-        if (record.Dispute is { } dispute) return $"is in {dispute}";
+        if (node.Heads.Unsafe?.Id != _tip.Id) return $"has the head {node.Heads.Unsafe?.Id}, not {_tip.Id}";
+        if (node.Heads.ContiguousHead != _tip.Id) return $"is whole up to {node.Heads.ContiguousHead} only, not {_tip.Id}";
+        if (node.Heads.DisputedFrom is { } height) return $"is in a conflict from {height}";
         if (node.Clients.FirstOrDefault(c => c.Model.OutdatedFrom is null && c.Model.Head != _tip.Id) is { } client)
             return $"leaves {client} at {client.Model.Head}: {client.Feed.Queue.Status}";
-        return node.State == FollowState.Behind ? "says that it is behind" : node.Store.FindBreak(record.From!.Value, _tip.Id);
+        return node.State == FollowState.Behind
+            ? "says that it is behind"
+            : node.Store.FindBreak(node.Record.From!.Value, _tip.Id);
     }
 
     private void Produce()

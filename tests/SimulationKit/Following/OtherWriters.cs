@@ -46,14 +46,14 @@ public sealed class OtherWriters(GossipWorld world)
                 world.Trace.Add(world.Agenda.Now, "prunes below", node.Name, from);
                 node.Store.Prune(from);
                 break;
-            case 1 when node.Record.Refused.Count == 0:
+            case 1 when node.Heads.Rejected.Count == 0:
                 // An operator who does not know yet that this branch was reorged out.
                 ulong left = Math.Min(top.Id.Number - 1, (ulong)world.Random.Next(20));
                 L2BlockRef dead = world.Tree.Ancestor(top, top.Id.Number - left);
                 for (int n = world.Random.Next(10); n > 0; n--) dead = world.Tree.Extend(dead.Id);
                 Order(node, dead);
                 break;
-            case 2 when node.Record.Refused.Count == 0:
+            case 2 when node.Heads.Rejected.Count == 0:
                 Order(node, top);
                 break;
             default:

@@ -11,10 +11,11 @@ namespace OpSync.SimulationKit.Following;
 /// <param name="call">Runs before each call, and throws during an outage.</param>
 public sealed class SimHeadRanges(StoredChain rows, Func<Hash32, L2BlockRef?> fetch, Action call) : IBackfillRanges
 {
-    private const int PageMax = 40;
-
     private readonly Dictionary<string, Open> _open = [];
     private int _posted;
+
+    /// <summary>Maximum number of blocks that a range fetches per <see cref="Advance"/>.</summary>
+    public int PageLength { get; set; } = 40;
 
     public long Fetched { get; private set; }
 
@@ -44,11 +45,14 @@ public sealed class SimHeadRanges(StoredChain rows, Func<Hash32, L2BlockRef?> fe
     }
 
     /// <summary>Fetches up to one page of blocks for each range.</summary>
-    public void Advance()
+    /// <returns>True if a range was completed.</returns>
+    public bool Advance()
     {
+        int before = _open.Count;
+        if (before == 0) return false;
         foreach ((string id, Open range) in _open.ToArray())
         {
-            for (int i = 0; i < PageMax; i++)
+            for (int i = 0; i < PageLength; i++)
             {
                 L2BlockRef? found = fetch(range.At.Hash);
                 range.IsStuck = found is null;
@@ -64,6 +68,8 @@ public sealed class SimHeadRanges(StoredChain rows, Func<Hash32, L2BlockRef?> fe
                 range.At = new BlockId(block.Id.Number - 1, block.ParentHash);
             }
         }
+
+        return _open.Count < before;
     }
 
     private sealed class Open(Gap gap)

@@ -15,9 +15,11 @@ public sealed class StoredChain(Action<BlockId>? pointed = null)
     private readonly RowTable _rows = new();
     private readonly Dictionary<Hash32, Hash32> _parents = [];   // of every stored block
     private readonly List<StoredReorg> _changes = [];
-    private readonly Dictionary<TrustRank, (long Version, List<BlockRun> Runs)> _runs = [];
-    private readonly Dictionary<(Anchor, ulong), long> _raised = [];
-    private long _version;   // cache key: rows are read far more often than they change
+
+    // Cached results are valid below the lowest height written since, so a step costs the same for a chain of any length.
+    private readonly List<ulong> _written = [];
+    private readonly Dictionary<TrustRank, (int Version, List<BlockRun> Runs)> _runs = [];
+    private readonly Dictionary<(Anchor, ulong), int> _raised = [];
 
     /// <summary>
     /// True to append like older store versions: a higher rank replaces a block immediately, without link checks.
@@ -115,7 +117,12 @@ public sealed class StoredChain(Action<BlockId>? pointed = null)
     /// <summary>Raises the rank of canonical blocks that link to an anchor, if its own block is canonical.</summary>
     public void Raise(Anchor anchor, ulong first = 0)
     {
-        if (_raised.GetValueOrDefault((anchor, first), -1) == _version) return;
+        if (_raised.TryGetValue((anchor, first), out int version) && LowestWrittenSince(version) > anchor.Number + 1)
+        {
+            _raised[(anchor, first)] = _written.Count;
+            return;
+        }
+
         RankPropagation raise = new(anchor.Block, first);
         for (ulong n = anchor.Number + 1; n != ulong.MaxValue; n--)
         {
@@ -128,7 +135,7 @@ public sealed class StoredChain(Action<BlockId>? pointed = null)
         }
 
         if (raise.Reached is { } reached) Check(reached, anchor.Number + 1);
-        _raised[(anchor, first)] = _version;
+        _raised[(anchor, first)] = _written.Count;
     }
 
     /// <summary>Drops the blocks at some heights, simulating disk corruption.</summary>
@@ -140,14 +147,14 @@ public sealed class StoredChain(Action<BlockId>? pointed = null)
             _rows[number] = null;
         }
 
-        _version++;
+        _written.Add(heights.First);
     }
 
     /// <summary>Deletes the rows below a height.</summary>
     public void Prune(ulong end)
     {
         if (end > 0) foreach ((ulong number, _) in _rows.In(new BlockRange(0, end - 1))) _rows[number] = null;
-        _version++;
+        _written.Add(0);
     }
 
     /// <summary>Canonical runs, ascending, hash-linked.</summary>
@@ -179,9 +186,13 @@ public sealed class StoredChain(Action<BlockId>? pointed = null)
     /// <summary>Returns the contiguous runs of the whole chain.</summary>
     private List<BlockRun> Runs(TrustRank rankMin)
     {
-        if (_runs.TryGetValue(rankMin, out var known) && known.Version == _version) return known.Runs;
-        List<BlockRun> runs = [];
-        foreach ((ulong n, CanonicalRow row) in _rows.In(new BlockRange(0, ulong.MaxValue)))
+        (int version, List<BlockRun> runs) = _runs.TryGetValue(rankMin, out var known) ? known : (0, []);
+        if (version == _written.Count) return runs;
+        ulong from = LowestWrittenSince(version);
+        while (runs is [.., var stale] && stale.Range.First >= from) runs.RemoveAt(runs.Count - 1);
+        if (runs is [.., var top] && top.Range.Last >= from)
+            runs[^1] = new BlockRun(new BlockRange(top.Range.First, from - 1), _rows[from - 1]!.Value.Hash, top.FirstParentHash);
+        foreach ((ulong n, CanonicalRow row) in _rows.In(new BlockRange(from, ulong.MaxValue)))
         {
             if (row.Rank < rankMin) continue;
             if (runs is [.., { } last] && last.Range.Last == n - 1 && last.LastHash == row.Parent)
@@ -189,8 +200,15 @@ public sealed class StoredChain(Action<BlockId>? pointed = null)
             else runs.Add(new BlockRun(new BlockRange(n, n), row.Hash, row.Parent));
         }
 
-        _runs[rankMin] = (_version, runs);
+        _runs[rankMin] = (_written.Count, runs);
         return runs;
+    }
+
+    private ulong LowestWrittenSince(int version)
+    {
+        ulong lowest = ulong.MaxValue;
+        for (int i = version; i < _written.Count; i++) lowest = Math.Min(lowest, _written[i]);
+        return lowest;
     }
 
     private CanonicalRow? Row(ulong number) => _rows[number];
@@ -198,14 +216,14 @@ public sealed class StoredChain(Action<BlockId>? pointed = null)
     private void Set(BlockId block, TrustRank rank)
     {
         _rows[block.Number] = new CanonicalRow(block.Hash, _parents[block.Hash], rank);
-        _version++;
+        _written.Add(block.Number);
         if (rank >= TrustRank.Signed) pointed?.Invoke(block);
     }
 
     private void SetRank(ulong number, TrustRank rank)
     {
         _rows[number] = _rows[number]!.Value with { Rank = rank };
-        _version++;
+        _written.Add(number);
     }
 
     private void Note(StoredReorg? change)

@@ -1,6 +1,7 @@
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Sync.Heads;
+using OpSync.Sync.Heads.ForkChoice;
 using OpSync.Sync.Tests.Ranges;
 
 namespace OpSync.Sync.Tests.Heads;
@@ -19,8 +20,7 @@ public sealed class BlockTimeTests
         ChainSpec chain = Chain(blockTime);
         BlockId head = new(7, TestChain.Hash(7));
         L2BlockRef block = new(head, TestChain.Hash(6), chain.TimestampOf(7), null, 0);
-        FollowSnapshot facts = new(
-            new LegacyFollowState { Unsafe = new Head(block, HeadSource.Signature, default), ContiguousHead = head });
+        ChainHeads heads = new() { Unsafe = new Head(block, HeadSource.Signature, default), ContiguousHead = head };
 
         Assert.Equal(FollowState.Live, StateAfter(age));
         Assert.NotEqual(FollowState.Live, StateAfter(age + 1));
@@ -28,7 +28,7 @@ public sealed class BlockTimeTests
         FollowState StateAfter(int milliseconds)
         {
             DateTimeOffset now = chain.TimeOf(7).AddMilliseconds(milliseconds);
-            return FollowStatus.Evaluate(chain, facts, new CatchUpDetector(TimeSpan.FromSeconds(30)), true, false, now).State;
+            return FollowStatus.Evaluate(chain, heads, new CatchUpDetector(TimeSpan.FromSeconds(30)), true, false, now).State;
         }
     }
 

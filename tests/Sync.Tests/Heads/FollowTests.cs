@@ -15,7 +15,7 @@ public sealed class FollowTests
         Assert.Empty(world.Asked);
         Assert.Equal(
             (100UL, world.Block(130).Id, FollowState.Live), (
-                world.Record.From, world.Record.ContiguousHead, world.Verdict.State));
+                world.Record.From, world.Heads.ContiguousHead, world.Verdict.State));
     }
 
     [Fact]
@@ -85,7 +85,7 @@ public sealed class FollowTests
         FollowWorld world = new();
         for (ulong n = 100; n <= 110; n++) At(world, n, () => world.ReceiveGossip(world.Block(n)));
         world.ReceiveGossip(world.Block(110, fork: 1, splitAt: 110));
-        Assert.Equal(world.Block(110).Id, world.Record.ContiguousHead);
+        Assert.Equal(world.Block(110).Id, world.Heads.ContiguousHead);
         At(world, 111, () => world.ReceiveGossip(world.Block(111, fork: 1, splitAt: 110)));
         world.AssertWhole(100, world.Block(111, 1, 110).Id);
         Reorg change = Assert.Single(world.Record.Reorgs);
@@ -133,7 +133,7 @@ public sealed class FollowTests
         world.ReportHeads(null, world.Block(115, fork: 1, splitAt: 113), null);
         world.FillAll();
         world.AssertWhole(100, world.Block(115, 1, 113).Id);
-        Assert.Equal(world.Block(115, 1, 113).Id, world.Record.Safe?.Id);
+        Assert.Equal(world.Block(115, 1, 113).Id, world.Heads.Safe?.Id);
 
         // The sequencer continues on that branch.
         At(world, 121, () => world.ReceiveGossip(world.Block(121, fork: 1, splitAt: 113)));
@@ -147,7 +147,7 @@ public sealed class FollowTests
         FollowWorld world = Forked(out L2BlockRef safe);
         world.FillAll();
         world.AssertWhole(100, safe.Id);
-        Assert.Equal((safe.Id, safe.Id), (world.Record.ContiguousHead, world.Record.Unsafe?.Id));
+        Assert.Equal((safe.Id, safe.Id), (world.Heads.ContiguousHead, world.Heads.Unsafe?.Id));
     }
 
     [Fact]
@@ -169,8 +169,8 @@ public sealed class FollowTests
         At(world, 110, () => world.ReceiveGossip(second));
         world.ReceiveGossip(first, isStored: false);
         At(world, 111, () => world.ReceiveGossip(world.Block(111)));
-        world.AssertWhole(100, world.Record.ContiguousHead!.Value);
-        Assert.Equal(world.Block(111).Id, world.Record.ContiguousHead);
+        world.AssertWhole(100, world.Heads.ContiguousHead!.Value);
+        Assert.Equal(world.Block(111).Id, world.Heads.ContiguousHead);
     }
 
     [Fact]
@@ -180,15 +180,15 @@ public sealed class FollowTests
         At(world, 100, () => world.ReceiveGossip(world.Block(100)));
         L2BlockRef high = world.Block(101) with { Id = new BlockId(1UL << 60, world.Block(7, fork: 9).Id.Hash) };
         At(world, 101, () => world.ReceiveGossip(high, isStored: false));
-        Assert.Equal((world.Block(100).Id, (1UL << 60, 101UL)), (world.Record.Unsafe?.Id, world.Heads.Impossible));
+        Assert.Equal((world.Block(100).Id, (1UL << 60, 101UL)), (world.Heads.Unsafe?.Id, world.Heads.Impossible));
         Assert.Empty(world.Asked);
         Assert.Contains("check the genesis and block time", Advice(world.Spec), StringComparison.Ordinal);
         Assert.Contains("op-mainnet is outdated, pass --rollup", Advice(Networks.OpMainnet), StringComparison.Ordinal);
         At(world, 101, () => world.ReceiveGossip(world.Block(101)));
-        Assert.Equal((world.Block(101).Id, null), (world.Record.ContiguousHead, world.Heads.Impossible));
+        Assert.Equal((world.Block(101).Id, null), (world.Heads.ContiguousHead, world.Heads.Impossible));
 
         string Advice(ChainSpec chain) =>
-            FollowStatus.Evaluate(chain, world.Facts, world.Tracker, false, false, world.Now.AddMinutes(5)).Text;
+            FollowStatus.Evaluate(chain, world.Heads, world.Tracker, false, false, world.Now.AddMinutes(5)).Text;
     }
 
     /// <summary>An earlier process fetched a branch that an L1 reorg has since invalidated.</summary>
@@ -215,8 +215,8 @@ public sealed class FollowTests
         for (ulong n = 40; n > 0; n--) world.Append(world.Block(n), TrustRank.Signed);
         for (ulong n = 41; n <= 60; n++) At(world, n, () => world.ReceiveGossip(world.Block(n, fork: 1, splitAt: 21)));
         for (ulong n = 61; n <= 70; n++) At(world, n, () => world.Tick());
-        Assert.Equal(world.Block(60, 1, 21).Id, world.Record.ContiguousHead);
-        Assert.Equal(world.Block(40, 1, 21).Id, world.Facts.Broken);
+        Assert.Equal(world.Block(60, 1, 21).Id, world.Heads.ContiguousHead);
+        Assert.Equal(world.Block(40, 1, 21).Id, world.Open.Single(static g => g.Purpose == GapPurpose.Branch && !g.IsClaim).Top);
         Assert.Equal((TrustRank.Signed, TrustRank.Signed), (world.RankAt(39), world.RankAt(41)));
     }
 
@@ -247,13 +247,13 @@ public sealed class FollowTests
 
             if (random.Next(20) == 0) world.FillAll();
             if (random.Next(50) == 0) world.Restart(seed % 3 == 0 ? FollowOptions.All : 0);
-            Assert.True((world.Record.ContiguousHead?.Number ?? 0) <= (world.Record.Unsafe?.Id.Number ?? 0));
+            Assert.True((world.Heads.ContiguousHead?.Number ?? 0) <= (world.Heads.Unsafe?.Id.Number ?? 0));
         }
 
         world.ReceiveGossip(tip = Member(world, head + 13, fork, splitAt));
         world.FillAll();
         world.AssertWhole(world.Record.From!.Value, tip.Id);
-        Assert.Equal(tip.Id, world.Record.ContiguousHead);
+        Assert.Equal(tip.Id, world.Heads.ContiguousHead);
     }
 
     /// <summary>
@@ -277,8 +277,8 @@ public sealed class FollowTests
         world.Block(number, fork, splitAt);
 
     private static (ulong?, ulong?, ulong?) Heads(FollowWorld world) =>
-        (world.Record.Unsafe?.Id.Number, world.Record.Safe?.Id.Number,
-            world.Record.Finalized?.Id.Number);
+        (world.Heads.Unsafe?.Id.Number, world.Heads.Safe?.Id.Number,
+            world.Heads.Finalized?.Id.Number);
 
     private static void At(FollowWorld world, ulong number, Action act) => world.At(number, act);
 }

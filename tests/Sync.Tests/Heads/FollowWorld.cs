@@ -21,7 +21,7 @@ internal sealed class FollowWorld
     private readonly HashSet<Hash32> _depositOnly = [];
     private readonly bool _isSigned;
     private PersistedHeadState _written = new();
-    private HeadReconciler _look;
+    private HeadReconciler _reconciler;
 
     /// <param name="isSigned">True if the chain has a known signer.</param>
     public FollowWorld(ulong depth = 0, bool isSigned = true)
@@ -33,29 +33,26 @@ internal sealed class FollowWorld
         _tree = new BlockTree(Spec);
         _store = new SimHeadStore(_rows, _tree, _depositOnly);
         _ranges = new SimHeadRanges(_rows, _tree.Find, static () => { });
-        _look = Begin(depth);
+        _reconciler = Begin(depth);
     }
 
     public ChainSpec Spec { get; }
 
     public DateTimeOffset Now { get; set; } = DateTimeOffset.FromUnixTimeSeconds(1_700_000_000);
 
-    /// <summary>The status as shown to users.</summary>
-    public LegacyFollowState Record => LegacyHeadProjection.ToLegacyState(_look);
+    public PersistedHeadState Record => _reconciler.Record;
 
-    public ChainHeads Heads => _look.Heads;
+    public ChainHeads Heads => _reconciler.Heads;
 
     /// <summary>Ranges that are open.</summary>
-    public IReadOnlyCollection<Gap> Open => [.. _look.Record.Backfills.Values];
+    public IReadOnlyCollection<Gap> Open => [.. _reconciler.Record.Backfills.Values];
 
     /// <summary>All gaps requested so far.</summary>
     public List<Gap> Asked { get; } = [];
 
     public CatchUpDetector Tracker { get; } = new(TimeSpan.FromSeconds(30));
 
-    public FollowSnapshot Facts => LegacyHeadProjection.ToSnapshot(_look, Record);
-
-    public FollowStatus Verdict => FollowStatus.Evaluate(Spec, Facts, Tracker, IsOnline, isSourceResponding: false, Now);
+    public FollowStatus Verdict => FollowStatus.Evaluate(Spec, Heads, Tracker, IsOnline, isSourceResponding: false, Now);
 
     public bool IsOnline { get; set; } = true;
 
@@ -103,14 +100,14 @@ internal sealed class FollowWorld
     public void ReceiveGossip(L2BlockRef block, bool isStored = true)
     {
         if (isStored) Append(block, TrustRank.Signed);
-        Wait(_look.OnSignedBlockAsync(block, (Instant)Now));
+        Wait(_reconciler.OnSignedBlockAsync(block, (Instant)Now));
         Tick();
     }
 
     /// <summary>Delivers the heads reported by the trusted sources.</summary>
     public void ReportHeads(L2BlockRef? head, L2BlockRef? safe, L2BlockRef? finalized, L2BlockRef? at = null)
     {
-        _look.Report(new SourceHeads(head, safe, finalized, at) { IsSupernode = true }, (Instant)Now);
+        _reconciler.Report(new SourceHeads(head, safe, finalized, at) { IsSupernode = true }, (Instant)Now);
         Tick();
     }
 
@@ -119,14 +116,14 @@ internal sealed class FollowWorld
         string node, string client, BlockId? refused, BlockId? executed = null, string run = "", string machine = "",
         bool isWitness = false)
     {
-        _look.OnClientStatus(
+        _reconciler.OnClientStatus(
             new ClientHeadStatus(node, client, machine, executed, refused, run, IsKept: true, isWitness), (Instant)Now);
         Tick();
     }
 
     public void Tick()
     {
-        for (int i = 0; i < 2; i++) Wait(_look.TickAsync((Instant)Now));   // the first pass persists the finalized head
+        for (int i = 0; i < 2; i++) Wait(_reconciler.TickAsync((Instant)Now));   // the first pass persists the finalized head
         Asked.AddRange(Open.Except(Asked));
         if (Heads.ContiguousHead is { } whole) Tracker.OnBlock(Spec.TimeOf(whole.Number), 1, Now);
     }
@@ -148,7 +145,7 @@ internal sealed class FollowWorld
         for (int round = 0; round < 30; round++)
         {
             Fetch();
-            _look.Wake();
+            _reconciler.Wake();
             Tick();
         }
     }
@@ -165,7 +162,7 @@ internal sealed class FollowWorld
     public void Append(L2BlockRef block, TrustRank rank) => _rows.Append(block.Id, block.ParentHash, rank);
 
     /// <summary>Restarts the process from its persisted state.</summary>
-    public void Restart(ulong depth = 0, bool followsSources = false) => _look = Begin(depth, followsSources);
+    public void Restart(ulong depth = 0, bool followsSources = false) => _reconciler = Begin(depth, followsSources);
 
     private HeadReconciler Begin(ulong depth, bool followsSources = false) => new(
         Spec,

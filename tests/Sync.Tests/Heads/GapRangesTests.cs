@@ -66,7 +66,7 @@ public sealed class GapRangesTests
     private static void AssertOrderly(FollowWorld world)
     {
         Assert.Null(FollowChecks.FindTwice(world.Open));
-        ulong head = world.Record.Unsafe!.Value.Id.Number;
+        ulong head = world.Heads.Unsafe!.Value.Id.Number;
         Assert.InRange(world.Heads.Missing, 0UL, head - world.Record.From!.Value + 1);
     }
 }

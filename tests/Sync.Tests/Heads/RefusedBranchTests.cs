@@ -12,9 +12,9 @@ public sealed class RefusedBranchTests
         FollowWorld world = Signed(100, 110);
         world.ReportHeads(null, world.Block(108), world.Block(101));
         world.ReportHeads(null, world.Block(102), null);
-        Assert.Equal(world.Block(108).Id, world.Record.Safe?.Id);
+        Assert.Equal(world.Block(108).Id, world.Heads.Safe?.Id);
         world.At(125, () => world.ReportHeads(null, world.Block(102), null));
-        Assert.Equal(world.Block(102).Id, world.Record.Safe?.Id);
+        Assert.Equal(world.Block(102).Id, world.Heads.Safe?.Id);
         Assert.Equal((TrustRank.Safe, TrustRank.Signed), (world.RankAt(102), world.RankAt(103)));
 
         // The sequencer builds on the new L1 chain, and its signature is sufficient.
@@ -33,7 +33,7 @@ public sealed class RefusedBranchTests
         world.At(125, () => world.ReportHeads(null, world.Block(103), world.Block(90)));
         Assert.Equal(
             (world.Block(104).Id, world.Block(104).Id),
-            (world.Record.Safe?.Id, world.Record.Finalized?.Id));
+            (world.Heads.Safe?.Id, world.Heads.Finalized?.Id));
     }
 
     /// <summary>
@@ -49,17 +49,17 @@ public sealed class RefusedBranchTests
         world.ReportHeads(null, safe, null);
 
         // The replaced blocks are removed as soon as the replacement has been fetched and inspected.
-        Assert.Equal(world.Block(2_600).Id, world.Record.ContiguousHead);
+        Assert.Equal(world.Block(2_600).Id, world.Heads.ContiguousHead);
         world.FetchWithoutDelay();
         Assert.Equal(TrustRank.None, world.RankAt(2_600));
         world.FillAll();
         world.AssertWhole(1_000, safe.Id);
-        Assert.Equal(safe.Id, world.Record.Unsafe?.Id);
+        Assert.Equal(safe.Id, world.Heads.Unsafe?.Id);
 
         for (ulong n = 2_601; n < 2_604; n++) world.At(n, () => world.ReceiveGossip(world.Block(n)));
         world.At(2_605, () => world.ReceiveGossip(world.Block(2_605)));   // after a missed block
         world.FillAll();
-        Assert.Equal((safe.Id, safe.Id), (world.Record.ContiguousHead, world.Record.Unsafe?.Id));
+        Assert.Equal((safe.Id, safe.Id), (world.Heads.ContiguousHead, world.Heads.Unsafe?.Id));
         for (ulong n = 2_600; n <= 2_605; n++) Assert.True(world.RankAt(n) < TrustRank.Signed, $"Block {n} can be read.");
 
         // The new branch arrives from the source across a gap, then block by block by gossip.
@@ -69,10 +69,10 @@ public sealed class RefusedBranchTests
         world.AssertWhole(1_000, tip.Id);
         for (ulong n = 2_641; n < 2_650; n++) world.At(n, () => world.ReceiveGossip(world.Block(n, 1, 1_101)));
         world.AssertWhole(1_000, world.Block(2_649, 1, 1_101).Id);
-        Assert.Equal(world.Block(2_649, 1, 1_101).Id, world.Record.ContiguousHead);
+        Assert.Equal(world.Block(2_649, 1, 1_101).Id, world.Heads.ContiguousHead);
 
         world.ReportHeads(null, tip, world.Block(2_640, 1, 1_101));
-        Assert.Empty(world.Record.Refused);
+        Assert.Empty(world.Heads.Rejected);
     }
 
     [Fact]
@@ -85,7 +85,7 @@ public sealed class RefusedBranchTests
         world.Restart();
         world.At(201, () => world.ReceiveGossip(world.Block(201)));
         world.FillAll();
-        Assert.Equal(safe.Id, world.Record.Unsafe?.Id);
+        Assert.Equal(safe.Id, world.Heads.Unsafe?.Id);
         world.AssertWhole(100, safe.Id);
     }
 
@@ -101,7 +101,7 @@ public sealed class RefusedBranchTests
         world.At(201, () => world.ReceiveGossip(world.Block(201)));
         world.FillAll();
         world.AssertWhole(100, world.Block(201).Id);
-        Assert.Equal(world.Block(201).Id, world.Record.ContiguousHead);
+        Assert.Equal(world.Block(201).Id, world.Heads.ContiguousHead);
     }
 
     [Fact]
@@ -111,15 +111,15 @@ public sealed class RefusedBranchTests
         BlockId bad = world.Block(108).Id;
         world.ReportClientStatus("reth", "reth", bad);
         world.ReportClientStatus("reth", "reth", bad);
-        Assert.Equal(world.Block(110).Id, world.Record.ContiguousHead);
+        Assert.Equal(world.Block(110).Id, world.Heads.ContiguousHead);
         world.ReportClientStatus("Geth", "Geth", bad);
         world.At(113, () => world.Tick());   // grace period for other clients to execute it
-        Assert.Equal(world.Block(107).Id, world.Record.ContiguousHead);
+        Assert.Equal(world.Block(107).Id, world.Heads.ContiguousHead);
         Assert.Equal((TrustRank.Signed, TrustRank.None), (world.RankAt(107), world.RankAt(108)));
         world.At(114, () => world.ReceiveGossip(world.Block(111)));   // still on the invalid branch
-        Assert.Equal(world.Block(107).Id, world.Record.ContiguousHead);
+        Assert.Equal(world.Block(107).Id, world.Heads.ContiguousHead);
         for (ulong n = 108; n <= 112; n++) world.At(115, () => world.ReceiveGossip(world.Block(n, fork: 1, splitAt: 108)));
-        Assert.Equal(world.Block(112, 1, 108).Id, world.Record.ContiguousHead);
+        Assert.Equal(world.Block(112, 1, 108).Id, world.Heads.ContiguousHead);
         world.AssertWhole(100, world.Block(112, 1, 108).Id);
         Assert.Empty(world.Asked);
     }
@@ -139,10 +139,10 @@ public sealed class RefusedBranchTests
         BlockId bad = world.Block(108).Id;
         foreach (string machine in (string[])["10.0.0.7", second])
             world.At(110, () => world.ReportClientStatus(machine, "reth", bad, machine: machine));
-        Assert.Equal(world.Block(110).Id, world.Record.ContiguousHead);
+        Assert.Equal(world.Block(110).Id, world.Heads.ContiguousHead);
         world.ReportHeads(world.Block(sourceHead), null, null);
         for (ulong later = 111; later < 116; later++) world.At(later, () => world.Tick());
-        Assert.Equal(world.Block(expected).Id, world.Record.ContiguousHead);
+        Assert.Equal(world.Block(expected).Id, world.Heads.ContiguousHead);
     }
 
     /// <summary>Two outdated clients must not stop all the others at a hardfork.</summary>
@@ -157,12 +157,12 @@ public sealed class RefusedBranchTests
         world.ReportClientStatus("b", "Geth", first);
         if (!isLate) world.ReportClientStatus("c", "Geth", null, executed: world.Block(109).Id);
         world.At(113, () => world.Tick());
-        Assert.Equal(world.Block(isLate ? 107UL : 110).Id, world.Record.ContiguousHead);
+        Assert.Equal(world.Block(isLate ? 107UL : 110).Id, world.Heads.ContiguousHead);
 
         world.ReportClientStatus("c", "Geth", null, executed: world.Block(109).Id);
         for (ulong n = 114; n < 120; n++) world.At(n, () => world.ReceiveGossip(world.Block(n)));
         world.FillAll();
-        Assert.Equal((false, world.Block(119).Id), (world.Record.Refused.Count > 0, world.Record.ContiguousHead));
+        Assert.Equal((false, world.Block(119).Id), (world.Heads.Rejected.Count > 0, world.Heads.ContiguousHead));
         world.AssertWhole(100, world.Block(119).Id);
     }
 
@@ -180,7 +180,7 @@ public sealed class RefusedBranchTests
         foreach (string client in (string[])["reth", "Geth"]) world.ReportClientStatus(client, client, world.Block(108).Id);
         world.Now += TimeSpan.FromSeconds(10);
         world.Tick();
-        Assert.Equal(world.Block(expected).Id, world.Record.ContiguousHead);
+        Assert.Equal(world.Block(expected).Id, world.Heads.ContiguousHead);
     }
 
     [Theory]
@@ -195,7 +195,7 @@ public sealed class RefusedBranchTests
         world.ReportClientStatus(isPaused ? "other" : "faulty", "reth", bad, executed: world.Block(107).Id, run: "mended");
         if (isPaused) world.ReportClientStatus("faulty", "reth", null, executed: world.Block(107).Id, isWitness: true);
         world.At(120, () => world.Tick());
-        Assert.Equal(world.Block(107).Id, world.Record.ContiguousHead);
+        Assert.Equal(world.Block(107).Id, world.Heads.ContiguousHead);
     }
 
     /// <summary>Only a client whose head is that parent can prove the block valid.</summary>
@@ -208,7 +208,7 @@ public sealed class RefusedBranchTests
         world.At(120, () => world.ReceiveGossip(parent));
         world.ReceiveGossip(bad);
         world.FillAll();
-        Assert.Equal(parent.Id, world.Record.ContiguousHead);
+        Assert.Equal(parent.Id, world.Heads.ContiguousHead);
     }
 
     [Fact]
@@ -219,7 +219,7 @@ public sealed class RefusedBranchTests
         world.ReportClientStatus("c", "Geth", null, executed: world.Block(109).Id);
         foreach (string client in (string[])["reth", "Geth"]) world.ReportClientStatus(client, client, world.Block(108).Id);
         world.At(120, () => world.Tick());
-        Assert.Equal(world.Block(110).Id, world.Record.ContiguousHead);
+        Assert.Equal(world.Block(110).Id, world.Heads.ContiguousHead);
     }
 
     /// <summary>The clients are upgraded, removed, or resumed.</summary>
@@ -237,15 +237,15 @@ public sealed class RefusedBranchTests
             world.ReportClientStatus("b", "Geth", first);
         }
 
-        Assert.Equal(world.Block(107).Id, world.Record.ContiguousHead);
+        Assert.Equal(world.Block(107).Id, world.Heads.ContiguousHead);
         world.ReportClientStatus("a", "reth", null);   // the block was reorged out, so this is not a retraction
         world.At(201, () => world.Tick());
-        Assert.Equal(world.Block(107).Id, world.Record.ContiguousHead);
+        Assert.Equal(world.Block(107).Id, world.Heads.ContiguousHead);
         if (isRestarted) world.Restart();
         world.ReportClientStatus("a", "reth", null, run: "resumed");
         for (ulong n = 201; n <= 270; n++) world.At(n, () => world.Tick());
         world.FillAll();
-        Assert.Equal((false, world.Block(200).Id), (world.Record.Refused.Count > 0, world.Record.ContiguousHead));
+        Assert.Equal((false, world.Block(200).Id), (world.Heads.Rejected.Count > 0, world.Heads.ContiguousHead));
         world.AssertWhole(100, world.Block(200).Id);
     }
 
@@ -257,7 +257,7 @@ public sealed class RefusedBranchTests
         foreach (string client in (string[])["reth", "Geth", "Nethermind"])
             world.ReportClientStatus(client, client, world.Block(108).Id);
         world.At(115, () => world.Tick());
-        Assert.Equal(world.Block(110).Id, world.Record.ContiguousHead);
+        Assert.Equal(world.Block(110).Id, world.Heads.ContiguousHead);
         Assert.Equal(TrustRank.Safe, world.RankAt(108));
     }
 
@@ -269,14 +269,14 @@ public sealed class RefusedBranchTests
         L2BlockRef other = world.Block(112, fork: 1, splitAt: 103);
         for (int poll = 0; poll < 2; poll++) world.ReportHeads(null, other, null);
         world.FillAll();
-        Assert.Equal((world.Block(105).Id, other.Id), (world.Record.Safe?.Id, world.Facts.ConflictingSafe));
+        Assert.Equal((world.Block(105).Id, other.Id), (world.Heads.Safe?.Id, world.Heads.ForkChoice?.ConflictingSafe));
         world.At(121, () => world.ReceiveGossip(world.Block(121)));
         world.FillAll();
         world.AssertWhole(100, world.Block(121).Id);
         string text = world.Verdict.Text;
         Assert.Contains("contradicts the finalized block", text, StringComparison.Ordinal);
         world.ReportHeads(null, world.Block(111), null);
-        Assert.Equal((world.Block(111).Id, null), (world.Record.Safe?.Id, world.Facts.ConflictingSafe));
+        Assert.Equal((world.Block(111).Id, null), (world.Heads.Safe?.Id, world.Heads.ForkChoice?.ConflictingSafe));
     }
 
     private static FollowWorld Signed(ulong first, ulong last)

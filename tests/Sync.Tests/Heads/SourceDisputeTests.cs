@@ -1,6 +1,7 @@
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Sync.Heads;
+using OpSync.Sync.Heads.ForkChoice;
 
 namespace OpSync.Sync.Tests.Heads;
 
@@ -11,7 +12,7 @@ public sealed class SourceDisputeTests
 
     private readonly FollowWorld _world = new();
 
-    private LegacyFollowState Record => _world.Record;
+    private ChainHeads Heads => _world.Heads;
 
     [Theory]
     [InlineData(false)]
@@ -28,28 +29,28 @@ public sealed class SourceDisputeTests
 
         // Eight blocks later, the sequencer is still on its own branch.
         Settle();
-        Assert.Equal((Good(209).Id, Good(209).Id), (Record.Unsafe?.Id, Record.ContiguousHead));
+        Assert.Equal((Good(209).Id, Good(209).Id), (Heads.Unsafe?.Id, Heads.ContiguousHead));
         _world.AssertWhole(100, Good(209).Id);
-        Assert.InRange(Record.Safe!.Value.Id.Number, 130UL, SplitAt - 1);
-        Assert.True(Record.Finalized?.Id.Number < 130);
-        Assert.InRange(Record.Dispute!.First, SplitAt, 160UL);
+        Assert.InRange(Heads.Safe!.Value.Id.Number, 130UL, SplitAt - 1);
+        Assert.True(Heads.Finalized?.Id.Number < 130);
+        Assert.InRange(Heads.DisputedFrom!.Value, SplitAt, 160UL);
 
         // The source is queried until the fork point is known.
         for (ulong n = 210; n <= 330; n++)
         {
             ReceiveGossip(n);
             ReportHeads(n, isLost: true);
-            Assert.Equal(Good(n).Id, Record.ContiguousHead);
+            Assert.Equal(Good(n).Id, Heads.ContiguousHead);
         }
 
-        Assert.Equal((SplitAt, Good(SplitAt - 1).Id), (Record.Dispute!.First, Record.Safe?.Id));
-        Assert.Equal(Record.Safe?.Id, Record.Finalized?.Id);   // shared ancestors of the source's finalized block are finalized
+        Assert.Equal((SplitAt, Good(SplitAt - 1).Id), (Heads.DisputedFrom, Heads.Safe?.Id));
+        Assert.Equal(Heads.Safe?.Id, Heads.Finalized?.Id);   // shared ancestors of the source's finalized block are finalized
 
         ReportHeads(331, isLost: false);
         Settle();
-        Assert.Equal((null, Good(281).Id), (Record.Dispute, Record.Safe?.Id));
+        Assert.Equal((null, Good(281).Id), (Heads.DisputedFrom, Heads.Safe?.Id));
         Assert.Empty(_world.Open);
-        Assert.Empty(Record.Refused);
+        Assert.Empty(Heads.Rejected);
         _world.AssertWhole(100, Good(330).Id);
     }
 
@@ -62,8 +63,8 @@ public sealed class SourceDisputeTests
         ReceiveGossip(201);
         _world.Now += TimeSpan.FromMinutes(1);
         _world.ReceiveGossip(Good(202));
-        Assert.Null(Record.Dispute);
-        Assert.Equal(Lost(151).Id, Record.Unsafe?.Id);
+        Assert.Null(Heads.DisputedFrom);
+        Assert.Equal(Lost(151).Id, Heads.Unsafe?.Id);
     }
 
     [Fact]
@@ -81,9 +82,9 @@ public sealed class SourceDisputeTests
         ReportHeads(211, isLost: true);
         ReceiveGossip(211);
         Settle();
-        Assert.Equal(Good(211).Id, Record.ContiguousHead);
-        Assert.NotNull(Record.Dispute);
-        Assert.InRange(Record.Safe!.Value.Id.Number, 130UL, SplitAt - 1);
+        Assert.Equal(Good(211).Id, Heads.ContiguousHead);
+        Assert.NotNull(Heads.DisputedFrom);
+        Assert.InRange(Heads.Safe!.Value.Id.Number, 130UL, SplitAt - 1);
     }
 
     /// <summary>The peers are gone, or the sequencer has changed its key.</summary>
@@ -97,9 +98,9 @@ public sealed class SourceDisputeTests
             Settle();
         }
 
-        Assert.NotNull(Record.Dispute);
-        Assert.True(Record.Finalized?.Id.Number < SplitAt);
-        Assert.Equal(Good(230).Id, Record.ContiguousHead);
+        Assert.NotNull(Heads.DisputedFrom);
+        Assert.True(Heads.Finalized?.Id.Number < SplitAt);
+        Assert.Equal(Good(230).Id, Heads.ContiguousHead);
     }
 
     /// <summary>After a restart, op-node starts below its safe block and derives the same branch again.</summary>
@@ -110,8 +111,8 @@ public sealed class SourceDisputeTests
         ReceiveGossip(231);
         _world.ReportHeads(null, Good(125), Good(110));
         ReportHeads(232, isLost: true);
-        Assert.NotNull(Record.Dispute);
-        Assert.Equal(Good(231).Id, Record.ContiguousHead);
+        Assert.NotNull(Heads.DisputedFrom);
+        Assert.Equal(Good(231).Id, Heads.ContiguousHead);
     }
 
     [Fact]
@@ -120,7 +121,7 @@ public sealed class SourceDisputeTests
         Dispute();
         _world.At(6_000, () => _world.ReportHeads(Lost(6_000), Good(135), Good(110)));   // three hours later
         Settle();
-        Assert.Equal(Good(230).Id, Record.ContiguousHead);
+        Assert.Equal(Good(230).Id, Heads.ContiguousHead);
         _world.Restart();
         for (ulong n = 6_020; n < 6_023; n++)
         {
@@ -128,8 +129,8 @@ public sealed class SourceDisputeTests
             Settle();
         }
 
-        Assert.NotNull(Record.Dispute);
-        Assert.True(Record.Finalized?.Id.Number < SplitAt);
+        Assert.NotNull(Heads.DisputedFrom);
+        Assert.True(Heads.Finalized?.Id.Number < SplitAt);
     }
 
     [Fact]
@@ -142,7 +143,7 @@ public sealed class SourceDisputeTests
             Settle();
         }
 
-        Assert.Equal((null, Good(6_019 - 90).Id), (Record.Dispute, Record.Finalized?.Id));
+        Assert.Equal((null, Good(6_019 - 90).Id), (Heads.DisputedFrom, Heads.Finalized?.Id));
     }
 
     [Fact]
@@ -157,8 +158,8 @@ public sealed class SourceDisputeTests
             Settle();
         }
 
-        Assert.NotNull(Record.Dispute);
-        Assert.True(Record.Finalized?.Id.Number < SplitAt);
+        Assert.NotNull(Heads.DisputedFrom);
+        Assert.True(Heads.Finalized?.Id.Number < SplitAt);
     }
 
     [Fact]
@@ -168,7 +169,7 @@ public sealed class SourceDisputeTests
         _world.ReportHeads(null, Lost(190), Good(110));
         for (ulong n = 201; n <= 230; n++) ReceiveGossip(n);
         for (ulong n = 400; n < 410; n++) ReportHeads(n, isLost: true);
-        Assert.Equal((SplitAt, Good(SplitAt - 1).Id), (Record.Dispute?.First, Record.Safe?.Id));
+        Assert.Equal((SplitAt, Good(SplitAt - 1).Id), (Heads.DisputedFrom, Heads.Safe?.Id));
     }
 
     [Fact]
@@ -177,7 +178,7 @@ public sealed class SourceDisputeTests
         Dispute();
         _world.At(6_000, () => _world.ReportHeads(null, Lost(5_950), Lost(5_910)));
         _world.ReportHeads(null, null, null, Good(SplitAt));   // the source is resyncing
-        Assert.Equal(Good(SplitAt - 1).Id, Record.Safe?.Id);
+        Assert.Equal(Good(SplitAt - 1).Id, Heads.Safe?.Id);
     }
 
     [Fact]
@@ -191,7 +192,7 @@ public sealed class SourceDisputeTests
             Settle();
         }
 
-        Assert.Equal((null, Lost(202).Id), (Record.Dispute, Record.ContiguousHead));
+        Assert.Equal((null, Lost(202).Id), (Heads.DisputedFrom, Heads.ContiguousHead));
     }
 
     [Fact]
@@ -204,12 +205,12 @@ public sealed class SourceDisputeTests
             ReceiveGossip(n);
         }
 
-        Assert.NotNull(Record.Dispute);
+        Assert.NotNull(Heads.DisputedFrom);
         for (ulong n = 211; n <= 220; n++) _world.At(n, () => _world.ReceiveGossip(Lost(n)));
         Settle();
         ReportHeads(221, isLost: true);
         Settle();
-        Assert.Equal((null, Lost(171).Id, Lost(220).Id), (Record.Dispute, Record.Safe?.Id, Record.ContiguousHead));
+        Assert.Equal((null, Lost(171).Id, Lost(220).Id), (Heads.DisputedFrom, Heads.Safe?.Id, Heads.ContiguousHead));
     }
 
     [Fact]
@@ -217,17 +218,17 @@ public sealed class SourceDisputeTests
     {
         Begin();
         _world.ReportHeads(Lost(200), Lost(180), Lost(170));
-        Assert.Equal(Good(110).Id, Record.Finalized?.Id);
+        Assert.Equal(Good(110).Id, Heads.Finalized?.Id);
 
         // The same holds for a service that has just started, with only the source and one signed block.
         FollowWorld young = new();
         young.ReceiveGossip(young.Block(200));
         L2BlockRef LostAt(ulong number) => young.Block(number, fork: 1, splitAt: SplitAt);
         young.ReportHeads(LostAt(200), LostAt(180), LostAt(170));
-        Assert.Null(young.Record.Finalized);
+        Assert.Null(young.Heads.Finalized);
         for (ulong n = 201; n <= 220; n++) young.At(n, () => young.ReceiveGossip(young.Block(n)));
         young.ReportHeads(young.Block(220), young.Block(210), young.Block(170));
-        Assert.Equal(young.Block(170).Id, young.Record.Finalized?.Id);
+        Assert.Equal(young.Block(170).Id, young.Heads.Finalized?.Id);
     }
 
     /// <summary>The source has resynced from a wrong L1, and its blocks are fetched from the top down.</summary>
@@ -238,17 +239,17 @@ public sealed class SourceDisputeTests
         L2BlockRef LostAt(ulong number) => world.Block(number, fork: 1, splitAt: 500);
         world.At(1_210, () => world.ReportHeads(world.Block(1_210), world.Block(900), world.Block(600)));
         world.FillAll();
-        Assert.Equal(world.Block(600).Id, world.Record.Finalized?.Id);
+        Assert.Equal(world.Block(600).Id, world.Heads.Finalized?.Id);
         for (ulong n = 1_211; n <= 1_300; n++)
         {
             world.At(n, () => world.ReportHeads(LostAt(n), LostAt(n - 30), LostAt(n - 110)));
             world.Fetch();
-            Assert.Equal(world.Block(600).Id, world.Record.Finalized?.Id);
+            Assert.Equal(world.Block(600).Id, world.Heads.Finalized?.Id);
         }
 
         world.At(1_301, () => world.ReportHeads(world.Block(1_301), world.Block(1_000), world.Block(700)));
         world.FillAll();
-        Assert.Equal((world.Block(1_301).Id, world.Block(700).Id), (world.Record.ContiguousHead, world.Record.Finalized?.Id));
+        Assert.Equal((world.Block(1_301).Id, world.Block(700).Id), (world.Heads.ContiguousHead, world.Heads.Finalized?.Id));
     }
 
     [Theory]
@@ -263,17 +264,17 @@ public sealed class SourceDisputeTests
             ReceiveGossip(n);
             _world.ReportHeads(Lost(SplitAt), Lost(SplitAt), Good(110));
             _world.FetchWithoutDelay();
-            Assert.Equal(hasMessage ? Lost(SplitAt).Id : Good(n).Id, Record.ContiguousHead);
+            Assert.Equal(hasMessage ? Lost(SplitAt).Id : Good(n).Id, Heads.ContiguousHead);
         }
 
-        Assert.Equal(hasMessage, Record.Dispute is null);
+        Assert.Equal(hasMessage, Heads.DisputedFrom is null);
     }
 
     [Fact]
     public void With_FollowsSourcesInConflict_a_dispute_follows_the_source_but_finalizes_nothing()
     {
         Dispute();
-        BlockId? finalized = Record.Finalized?.Id;
+        BlockId? finalized = Heads.Finalized?.Id;
         _world.Restart(followsSources: true);
         for (ulong n = 250; n <= 260; n++)
         {
@@ -282,7 +283,7 @@ public sealed class SourceDisputeTests
             _world.FetchWithoutDelay();
         }
 
-        Assert.Equal((Lost(210).Id, Lost(210).Id, finalized), (Record.ContiguousHead, Record.Safe?.Id, Record.Finalized?.Id));
+        Assert.Equal((Lost(210).Id, Lost(210).Id, finalized), (Heads.ContiguousHead, Heads.Safe?.Id, Heads.Finalized?.Id));
     }
 
     [Fact]
@@ -297,11 +298,11 @@ public sealed class SourceDisputeTests
         world.FillAll();
         world.Restart(FollowOptions.All);
         world.ReportHeads(world.Block(200), world.Block(190), world.Block(180));
-        Assert.Equal((world.Block(140).Id, "new"), (world.Record.Finalized?.Id, world.Heads.ForkChoice!.Hold?.Node));
+        Assert.Equal((world.Block(140).Id, "new"), (world.Heads.Finalized?.Id, world.Heads.ForkChoice!.Hold?.Node));
 
         world.ReportClientStatus("new", "reth", null, executed: world.Block(200).Id, run: "restarted");
         world.ReportHeads(world.Block(200), world.Block(190), world.Block(180));
-        Assert.Equal((world.Block(180).Id, null), (world.Record.Finalized?.Id, world.Heads.ForkChoice!.Hold));
+        Assert.Equal((world.Block(180).Id, null), (world.Heads.Finalized?.Id, world.Heads.ForkChoice!.Hold));
     }
 
     [Fact]

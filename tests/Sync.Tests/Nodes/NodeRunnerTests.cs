@@ -14,6 +14,7 @@ public sealed class NodeRunnerTests : INodeRunnerHost
     private readonly List<(double At, ClientHeadStatus Word)> _said = [];
     private readonly ClientModel _client;
     private int _delays;
+    private bool _isDown;
 
     public NodeRunnerTests() => _client = new ClientModel(_store.Genesis, ClientKind.Reth);
 
@@ -50,6 +51,23 @@ public sealed class NodeRunnerTests : INodeRunnerHost
         Assert.Equal(0, _delays);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Client_that_rejected_a_block_is_reported_while_it_is_unreachable_after_a_restart(bool isPaused)
+    {
+        _isDown = true;
+        EngineDriver driver = new(new EngineDriverOptions { IsAlone = true, Refused = _store.At(25) }, Now);
+        NodeRunner runner = new("replica", driver, new PersistedNodeState(null, _store.At(25), true, 0), this)
+        {
+            IsPaused = isPaused,
+        };
+
+        await Assert.ThrowsAsync<TimeoutException>(() => runner.RunAsync(CancellationToken.None));
+
+        Assert.InRange(_said.Count, 9, 11);
+    }
+
     /// <summary>Five blocks a second for 92 s, and then none.</summary>
     Task<NodeSyncTarget?> INodeRunnerHost.FindTipAsync(CancellationToken cancellationToken) => Seconds > 300
         ? throw new TimeoutException()
@@ -62,7 +80,9 @@ public sealed class NodeRunnerTests : INodeRunnerHost
     }
 
     Task<NodeStepResult> INodeRunnerHost.DoAsync(NodeStep step, CancellationToken cancellationToken) =>
-        Task.FromResult(_store.Do(step, new SimEngineCalls(_client)));
+        Task.FromResult(_isDown
+            ? new NodeStepResult.Failed(new NodeRpcResponse(NodeStatusCode.Unreachable))
+            : _store.Do(step, new SimEngineCalls(_client)));
 
     Task INodeRunnerHost.PersistAsync(PersistedNodeState memory)
     {

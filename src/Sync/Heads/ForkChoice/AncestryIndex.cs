@@ -30,6 +30,15 @@ public sealed class AncestryIndex
         if (known.IsStored || !_blocks.ContainsKey(hash)) _blocks[hash] = known;
     }
 
+    /// <summary>Adds the blocks that are not null.</summary>
+    public void Add(ReadOnlySpan<L2BlockRef?> blocks)
+    {
+        foreach (ref readonly L2BlockRef? block in blocks)
+        {
+            if (block is { } known) Add(new KnownBlock(known));
+        }
+    }
+
     /// <summary>Adds an ancestor of a block on the way down to a height.</summary>
     public void Add(BlockId block, ulong height, BlockId ancestor)
     {

@@ -15,6 +15,12 @@ public sealed record ChainHeads
 
     public Head? Finalized { get; init; }
 
+    /// <summary>See <see cref="SourceDivergence.DisputedFrom"/>.</summary>
+    public ulong? DisputedFrom => ForkChoice?.Divergence.DisputedFrom;
+
+    /// <summary>See <see cref="ForkChoiceResult.Rejected"/>.</summary>
+    public IReadOnlyList<BlockId> Rejected => ForkChoice?.Rejected ?? [];
+
     /// <summary>The highest block up to which the canonical chain is contiguous.</summary>
     public BlockId? ContiguousHead { get; init; }
 
@@ -25,7 +31,7 @@ public sealed record ChainHeads
     public ulong Missing { get; init; }
 
     /// <summary>A block of the head's chain and the higher-ranked entry that occupies its height; or null.</summary>
-    public (BlockId Wanted, CanonicalEntry Stands)? Obstacle { get; init; }
+    public (BlockId Wanted, CanonicalEntry Existing)? Obstacle { get; init; }
 
     /// <summary>Set if the latest signed block was too high for its timestamp: its height and the maximum.</summary>
     public (ulong Number, ulong Highest)? Impossible { get; init; }

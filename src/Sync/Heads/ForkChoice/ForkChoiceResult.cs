@@ -27,8 +27,8 @@ public sealed record ForkChoiceResult
     /// <summary>The block below which the finalized head is held, or null.</summary>
     public FinalityHold? Hold { get; private init; }
 
-    /// <summary>True if the sources' safe block contradicts the finalized head.</summary>
-    public bool IsContradicted { get; private init; }
+    /// <summary>The sources' safe block if it contradicts the finalized head; otherwise null.</summary>
+    public BlockId? ConflictingSafe { get; private init; }
 
     /// <summary>The lowest rejected blocks. Their descendants are rejected too.</summary>
     public IReadOnlyList<BlockId> Rejected { get; private init; } = [];
@@ -76,7 +76,7 @@ public sealed record ForkChoiceResult
         BlockId? safe = isConflict || isWaiting
             ? Higher(divergence.CommonAncestor, UncontestedSafe(context, divergence, lead, source))
             : source;
-        List<BlockId> replaced = isConflict ? [] : FindReplaced(context, isWaiting ? null : source);
+        List<BlockId> replaced = isConflict ? [] : FindReplaced(context, isWaiting ? null : source, divergence.State);
         rejected.AddRange(replaced);
 
         FinalityHold? hold = FinalityRule.FindHold(context);
@@ -99,7 +99,7 @@ public sealed record ForkChoiceResult
             Signed = lead,
             Divergence = divergence,
             Hold = hold,
-            IsContradicted = isContradicted,
+            ConflictingSafe = isContradicted ? inputs.Safe?.Id : null,
             Rejected = rejected,
             Replaced = replaced,
             Unresolved = unresolved,
@@ -138,20 +138,27 @@ public sealed record ForkChoiceResult
 
     /// <summary>
     /// Returns the signed blocks at the height of the sources' safe block that differ from it. They stay rejected when the safe
-    /// head decreases, as it does after each restart of op-node.
+    /// head decreases, as it does after each restart of op-node, until the sources build on them.
     /// </summary>
-    private static List<BlockId> FindReplaced(ForkChoiceContext context, BlockId? source)
+    private static List<BlockId> FindReplaced(ForkChoiceContext context, BlockId? source, SourceRelation state)
     {
         (ForkChoiceStore inputs, AncestryIndex ancestry) = (context.Inputs, context.Ancestry);
-        List<BlockId> replaced = [.. inputs.Replaced.Where(r => !ancestry.Descends(source, r))];
+        List<BlockId> replaced =
+            [.. inputs.Replaced.Where(r => !ancestry.Descends(source, r) && !ancestry.Descends(inputs.Quorum.Witness, r))];
 
         // A safe block that may contradict the finalized head rejects nothing.
         if (source is not { } safe
             || (inputs.Finalized?.Id is { } final && final.Number >= context.From && !ancestry.Descends(safe, final)))
             return replaced;
-        foreach (BlockId tip in inputs.Signed.Select(static s => s.Tip.Id))
+
+        // During an L1 reorg the sequencer rebuilds its chain before the sources report it. Rejecting that branch would stall the
+        // head until the next batch, so only branches that the sequencer has left are rejected without further evidence.
+        Instant? agreedAt = inputs.Signed.Where(s => ancestry.Descends(s.Tip.Id, safe))
+            .Select(static s => (Instant?)s.HeardAt).Max();
+        foreach ((BlockId tip, Instant at) in inputs.Signed.Select(static s => (s.Tip.Id, s.HeardAt)))
         {
-            if (tip.Number < safe.Number || ancestry.Relate(tip, safe) != Ancestry.Diverged) continue;
+            bool isLeft = state == SourceRelation.FollowingSources || at < agreedAt;
+            if (!isLeft || tip.Number < safe.Number || ancestry.Relate(tip, safe) != Ancestry.Diverged) continue;
             BlockId lowest = ancestry.AncestorAt(tip, safe.Number);
             if (!replaced.Exists(r => ancestry.Descends(lowest, r))) replaced.Add(lowest);
         }

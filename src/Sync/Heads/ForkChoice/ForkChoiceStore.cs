@@ -69,11 +69,11 @@ public sealed record ForkChoiceStore
     public BlockId? HighestSigned => Signed.MaxBy(static s => s.Tip.Id.Number)?.Tip.Id;
 
     /// <summary>All blocks in the store whose parent is known.</summary>
-    public IEnumerable<L2BlockRef> Blocks => Signed.Select(static s => s.Tip).Concat(SourceBlocks).Concat(
-        new[]
-        {
-            Unsafe, Safe, AdminTarget, Finalized, Quorum.Unsafe, Quorum.Safe, Quorum.Finalized, Quorum.At
-        }.OfType<L2BlockRef>());
+    public L2BlockRef?[] Blocks =>
+    [
+        .. Signed.Select(static s => s.Tip), .. SourceBlocks,
+        Unsafe, Safe, AdminTarget, Finalized, Quorum.Unsafe, Quorum.Safe, Quorum.Finalized, Quorum.At,
+    ];
 
     /// <summary>Adapts persisted inputs to a new process. The clock may have been set back in between.</summary>
     public ForkChoiceStore Restore(Instant now) => this with
@@ -185,8 +185,8 @@ public sealed record ForkChoiceStore
     {
         BlockId? top = HighestSigned;
         L2BlockRef? final = choice.Finalized is not { } id || id == Finalized?.Id ? Finalized
-            : Blocks.FirstOrDefault(
-                b => b.Id == id, ancestry.Find(id)?.Block ?? new L2BlockRef(id, default, chain.TimestampOf(id.Number), null, 0));
+            : Array.Find(Blocks, b => b?.Id == id) ?? ancestry.Find(id)?.Block
+                ?? new L2BlockRef(id, default, chain.TimestampOf(id.Number), null, 0);
         ulong settled = final?.Id.Number ?? 0;
         return this with
         {

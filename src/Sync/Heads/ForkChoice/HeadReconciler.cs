@@ -103,7 +103,11 @@ public sealed class HeadReconciler(
     {
         ClientObservation? before = Record.Inputs.Clients.GetValueOrDefault(update.Node);
         Record = Record with { Inputs = Record.Inputs.WithClientStatus(update, now) };
-        _isDirty |= before?.Invalid.Count != Record.Inputs.Clients.GetValueOrDefault(update.Node)?.Invalid.Count;
+        int votes = Record.Inputs.Clients.GetValueOrDefault(update.Node)?.Invalid.Count ?? 0;
+        _isDirty |= before?.Invalid.Count != votes;
+
+        // Persist a vote immediately: it holds finality, and the client may be down after a crash.
+        if (votes > (before?.Invalid.Count ?? 0)) _writtenAt = now - WriteInterval;
     }
 
     /// <summary>Discards the reports of the trusted sources, after the last one was removed.</summary>
@@ -241,7 +245,7 @@ public sealed class HeadReconciler(
     /// <summary>Takes the sources' vote, then runs fork choice.</summary>
     private async ValueTask<ForkChoiceResult> ChooseAsync(Instant now)
     {
-        foreach (L2BlockRef block in Record.Inputs.Blocks) Ancestors.Add(new KnownBlock(block));
+        Ancestors.Add(Record.Inputs.Blocks);
         IReadOnlyList<BlockRun> runs = Record.From is { } from ? await store.ReadRunsAsync(from) : [];
         BlockRun? run = await FindRunAsync(runs);
         if (run is { } lowest && runs[0] == lowest) Record = Record.Prune(lowest.Range.First);

@@ -22,8 +22,11 @@ public readonly record struct SourceDivergence(
     SourceRelation State, BlockId? CommonAncestor, BlockId? FirstDivergent, ulong? Since, ulong? Confirmed,
     BlockId? BlockToFetch = null)
 {
-    /// <summary>True if the conflict has lasted long enough to be reported.</summary>
-    public bool IsConfirmedConflict => State == SourceRelation.Conflict && Confirmed is not null;
+    /// <summary>
+    /// The lowest height known to differ, once a conflict has lasted long enough to be reported; otherwise null.
+    /// </summary>
+    public ulong? DisputedFrom => State == SourceRelation.Conflict && Confirmed is not null
+        ? FirstDivergent?.Number ?? (CommonAncestor?.Number ?? 0) + 1 : null;
 
     /// <param name="source">The sources' safe block, or null.</param>
     /// <param name="signed">The signed branches without their invalid blocks, the highest first.</param>
@@ -56,7 +59,9 @@ public readonly record struct SourceDivergence(
         // Measured in signed blocks, so that neither silence nor a clock change confirms a conflict.
         bool isConfirmed = found.Confirmed is not null || (relation == Ancestry.Diverged
             && chain.TimeOf(lead.Number) - chain.TimeOf(since) >= ForkChoiceTimeouts.Default.SequencerSilence);
-        bool wasFollowing = inputs.Replaced.Exists(r => ancestry.Relate(lead, r) != Ancestry.Diverged);
+        bool wasFollowing = found.Since is null
+            ? inputs.Replaced.Exists(r => ancestry.Descends(lead, r))
+            : inputs.Replaced.Count > 0;   // a conflict would have cleared them
         return found with
         {
             State = !isConfirmed && (!isSigning || wasFollowing) ? SourceRelation.FollowingSources : SourceRelation.Conflict,

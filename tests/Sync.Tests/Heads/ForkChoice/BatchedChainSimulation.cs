@@ -8,17 +8,30 @@ namespace OpSync.Sync.Tests.Heads.ForkChoice;
 
 /// <summary>
 /// Simulates a chain at its real pace, one block per step: the safe head moves once per batch, and the finalized head once per L1
-/// epoch. The faulty sources behave as op-node does. The checks know the canonical chain; the reconciler does not.
+/// epoch. The sequencer and L1 reorg, gossip loses blocks, and peers do not serve blocks that were reorged out.
+/// The faulty sources behave as op-node does. The checks know the canonical chain; the reconciler does not.
 /// </summary>
 internal sealed class BatchedChainSimulation
 {
     private const int EpochBlocks = 192, FinalityBlocks = 2 * EpochBlocks, WindowBlocks = 300, StartBlock = 1_400;
+    private const int LateBlocks = 10;
 
     /// <summary>Time for a poll, a backfill and the expiry of a source's previous reports, in blocks.</summary>
     private const int SettleBlocks = 40;
 
+    /// <summary>
+    /// Time to backfill a reorg that was gossiped, and for the batcher to resubmit after an L1 reorg, in blocks.
+    /// </summary>
+    private const int ReorgBlocks = 12, ResubmitBlocks = 30;
+
+    /// <summary>Gossip accepts blocks of the last minute.</summary>
+    private const int GossipBlocks = 30;
+
     private static readonly DateTimeOffset Genesis = DateTimeOffset.FromUnixTimeSeconds(1_700_000_000);
 
+    private static readonly bool IsTracing = Environment.GetEnvironmentVariable("OPSYNC_TRACE") == "1";
+
+    private readonly List<string> _trace = [];
     private readonly BatchedChainPlan _plan;
     private readonly Random _random;
     private readonly ChainSpec _chain;
@@ -28,11 +41,14 @@ internal sealed class BatchedChainSimulation
     private readonly SimHeadRanges _ranges;
     private readonly List<L2BlockRef> _canonical, _dead = [];
     private readonly HashSet<Hash32> _depositOnly = [];
+    private readonly Dictionary<Hash32, int> _orphanedAt = [];
+    private readonly List<(int At, List<L2BlockRef> Before)> _reorgs = [];
     private readonly SortedSet<string> _faults = new(StringComparer.Ordinal);
     private readonly int _faultAt, _repairAt, _endAt;
     private PersistedHeadState _disk = new();
     private HeadReconciler _reconciler = null!;
-    private int _now, _startedAt, _clientRun, _clientAwayUntil;
+    private int _now, _startedAt, _lostAt, _unopposedAt, _clientRun, _clientAwayUntil;
+    private (int At, int Depth) _l1Reorg, _nextReorg;
     private ulong _safeMax;
     private bool _isReported;
 
@@ -44,7 +60,7 @@ internal sealed class BatchedChainSimulation
             ForkSchedule.FromGenesis(Fork.Lagoon), new BlockTime(0, 2_000));
         _tree = new BlockTree(_chain);
         _store = new SimHeadStore(_rows, _tree, _depositOnly);
-        _ranges = new SimHeadRanges(_rows, _tree.Find, _store.Call);
+        _ranges = new SimHeadRanges(_rows, hash => _orphanedAt.ContainsKey(hash) ? null : _tree.Find(hash), _store.Call);
         _canonical = [new L2BlockRef(_chain.Genesis, default, _chain.GenesisTime, null, 0)];
         _faultAt = StartBlock + 100 + _random.Next(100);
 
@@ -70,22 +86,21 @@ internal sealed class BatchedChainSimulation
     {
         for (_now = 1; _now <= _endAt; _now++)
         {
-            L2BlockRef tip = _tree.Extend(_canonical[^1].Id);
-            _canonical.Add(tip);
+            _canonical.Add(_tree.Extend(_canonical[^1].Id));
             if (_now < StartBlock) continue;
             if (_now == StartBlock || (_now < _repairAt && _random.Next(1_500) == 0)) Start();
-            if (HasGossip)
-            {
-                if (!_reconciler.RequiresAncestryCheck || _rows.Find(tip.Id.Number - 1)?.Hash == tip.ParentHash)
-                    _rows.Append(tip.Id, tip.ParentHash, TrustRank.Signed);
-                await _reconciler.OnSignedBlockAsync(tip, Clock);
-            }
+            int replaced = _plan.HasReorgs ? Reorg() : 0;
+            bool isLost = _now % 2 == 1 && _random.Next(100) == 0;
+            if (isLost) _lostAt = _now;
+            for (int n = _now - Math.Min(replaced, GossipBlocks); HasGossip && !isLost && n <= _now; n++) await GossipAsync(n);
 
+            // Right after a reorg the peers are slow, so that the next one interrupts the backfill.
+            _ranges.PageLength = IsWithin(3, LastReorgAt) ? 4 : 40;
             for (int source = 0; _now % 2 == 0 && source < _plan.Sources; source++) Poll(source);
             for (int pass = 0; pass < 2; pass++)
             {
                 await _reconciler.TickAsync(Clock);
-                _ranges.Advance();
+                if (_ranges.Advance()) _reconciler.Wake();   // as the grain does
             }
 
             ReportClients();
@@ -94,6 +109,45 @@ internal sealed class BatchedChainSimulation
 
         CheckEnd();
         return string.Join(", ", _faults);
+    }
+
+    private int LastReorgAt => _reorgs is [.., var last] ? last.At : 0;
+
+    private bool IsWithin(int blocks, int since) => _now < since + blocks;
+
+    private async Task GossipAsync(int number)
+    {
+        L2BlockRef block = _canonical[number];
+        if (!_reconciler.RequiresAncestryCheck || _rows.Find(block.Id.Number - 1)?.Hash == block.ParentHash)
+            _rows.Append(block.Id, block.ParentHash, TrustRank.Signed);
+        await _reconciler.OnSignedBlockAsync(block, Clock);
+        if (number < _now && number % 4 == 0) await _reconciler.TickAsync(Clock);   // rebuilding a branch takes time
+    }
+
+    /// <summary>
+    /// Sometimes replaces the latest blocks. The sequencer replaces only unsafe ones, and may do so again 6 s later. An L1 reorg
+    /// also removes the batches of that time.
+    /// </summary>
+    /// <returns>The number of replaced blocks below the new one.</returns>
+    private int Reorg()
+    {
+        bool isRepeat = _now == _nextReorg.At;
+        if (!isRepeat && (IsWithin(2 * SettleBlocks, LastReorgAt) || _now > _endAt - (3 * SettleBlocks) || _random.Next(200) > 0))
+            return 0;
+        bool isL1 = !isRepeat && _random.Next(3) == 0;
+        int depth = isRepeat ? _nextReorg.Depth : _random.Next(1, 61);
+        int forkPoint = Math.Max(_now - 1 - depth, Math.Max(isL1 ? 0 : SafeAt(_now), _now >= _faultAt ? _faultAt : 0));
+        if (forkPoint >= _now - 1) return 0;
+        if (isL1) _l1Reorg = (_now, _now - forkPoint);
+        else if (!isRepeat && _random.Next(2) == 0) _nextReorg = (_now + 3, depth + _random.Next(-4, 9));
+        _reorgs.Add((_now, [.. _canonical]));
+        for (int n = forkPoint + 1; n <= _now; n++)
+        {
+            _orphanedAt[_canonical[n].Id.Hash] = _now;
+            _canonical[n] = _tree.Extend(_canonical[n - 1].Id);
+        }
+
+        return _now - 1 - forkPoint;
     }
 
     private void Start()
@@ -120,17 +174,21 @@ internal sealed class BatchedChainSimulation
     {
         bool isSecondNode = source == 0 && _plan.IsLoadBalanced && _now % 4 == 0;
         bool isFaulty = IsFaulty && (_plan.Fault == SourceFault.LostL1 || (source == 0 && !isSecondNode));
-        int seen = _now - (isSecondNode ? 10 : 0);
+        int seen = _now - (isSecondNode ? LateBlocks : 0);
         int derived = isFaulty && _plan.Fault == SourceFault.LostL1 ? _faultAt
             : source == 1 && _plan.Fault == SourceFault.BatchBehind ? seen - _plan.BatchBlocks : seen;
-        (int tip, int safe, int finalized) = (seen, SafeAt(derived), FinalizedAt(derived));
-        Func<int, L2BlockRef> blockAt = n => _canonical[n];
+        bool areBatchesMissing = seen >= _l1Reorg.At && seen < _l1Reorg.At + ResubmitBlocks;
+        int batched = areBatchesMissing ? Math.Min(derived, _l1Reorg.At - _l1Reorg.Depth) : derived;
+        (int tip, int safe, int finalized) = (seen, SafeAt(batched), FinalizedAt(derived));
+        List<L2BlockRef> branch = _reorgs.Find(r => r.At > seen).Before ?? _canonical;
+        Func<int, L2BlockRef> blockAt = n => branch[n];
         if (isFaulty && HasDeadBranch && safe >= _faultAt)
         {
             // It derives one block of its own, and extends it only once the sequencing window has expired.
             tip = safe = Math.Max(_faultAt, seen - WindowBlocks);
             finalized = Math.Min(finalized, safe - 1);
             blockAt = DeadAt;
+            if (_plan is { Sources: 1, IsLoadBalanced: true } && _now <= _faultAt + LateBlocks + 2) _unopposedAt = _now;
         }
         else if (isFaulty && HasDeadBranch)
         {
@@ -147,6 +205,7 @@ internal sealed class BatchedChainSimulation
         bool isMismatch = source == 0 && _plan is { Fault: SourceFault.MissedHardfork, HasRollupConfig: true }
             && _now < _repairAt;
         _isReported |= isMismatch;
+        if (IsTracing) _trace.Add($"{_now} source {source}: {string.Join(' ', heads.Blocks.Select(b => Name(b?.Id)))}");
         _reconciler.Sources.OnResponse(
             $"{source}",
             heads with { IsSupernode = true, TrustedBefore = isMismatch ? _chain.TimestampOf((ulong)_faultAt) : null },
@@ -180,12 +239,16 @@ internal sealed class BatchedChainSimulation
     private bool IsCanonical(BlockId block) =>
         block.Number < (ulong)_canonical.Count && _canonical[(int)block.Number].Id == block;
 
+    /// <summary>True if a block is canonical, or was so recently that OpSync cannot have followed the reorg yet.</summary>
+    private bool WasCanonical(BlockId block, int blocks) =>
+        IsCanonical(block) || (_orphanedAt.ContainsKey(block.Hash) && IsWithin(blocks, LastReorgAt));
+
     /// <summary>One client is upgraded and restarts now and then. The other executes whatever it is sent.</summary>
     private void ReportClients()
     {
         if (_reconciler.Heads.ContiguousHead is not { } head) return;
         if (_random.Next(200) == 0) (_clientRun, _clientAwayUntil) = (_clientRun + 1, _now + 5);
-        bool rejects = _plan.ClientsRejectDeadBranch && _dead.Count > 0 && !IsCanonical(head);
+        bool rejects = _plan.ClientsRejectDeadBranch && _depositOnly.Contains(head.Hash);
         (BlockId? executed, BlockId? rejected) = _now < _clientAwayUntil ? ((BlockId?)null, (BlockId?)null)
             : rejects ? (_canonical[_faultAt - 1].Id, _dead[0].Id) : (head, (BlockId?)null);
         _reconciler.OnClientStatus(new ClientHeadStatus("new", "reth", "a", executed, rejected, $"{_clientRun}"), Clock);
@@ -195,27 +258,46 @@ internal sealed class BatchedChainSimulation
     private void Check()
     {
         ChainHeads heads = _reconciler.Heads;
+        if (IsTracing)
+        {
+            _trace.Add($"{_now} contiguous {Name(heads.ContiguousHead)}, head {Name(heads.Unsafe?.Id)}, "
+                + $"safe {Name(heads.Safe?.Id)}, {heads.ForkChoice?.Divergence.State}, "
+                + $"rejected {string.Join(' ', heads.Rejected.Select(r => Name(r)))}");
+        }
+
         Require(heads.Finalized is not { } final || IsCanonical(final.Id), "dead block finalized");
+
+        // Until the late node behind the URL reports that height, nothing contradicts the first dead block.
+        if (!HasGossip && IsWithin(LateBlocks + ReorgBlocks, _unopposedAt))
+        {
+            _safeMax = 0;
+            return;
+        }
 
         // Only a signature, another node or the source's rollup config can show that its branch is dead.
         bool isDetectable = HasGossip || !HasNoHealthyNode || !HasDeadBranch;
         if (isDetectable || _plan is { Fault: SourceFault.MissedHardfork, HasRollupConfig: true })
         {
-            bool isRepairing = !HasGossip && _now >= _repairAt && _now < _repairAt + SettleBlocks;
-            Require(isRepairing || heads.Safe is not { } safe || IsCanonical(safe.Id), "dead block safe");
-            Require(heads.Safe is not { } now || now.Id.Number >= _safeMax, "safe head decreased");
-            _safeMax = Math.Max(_safeMax, heads.Safe?.Id.Number ?? 0);
+            bool isRepairing = _plan.Gossip != GossipPath.Peers && _now >= _repairAt && _now < _repairAt + SettleBlocks;
+            Require(isRepairing || heads.Safe is not { } safe || WasCanonical(safe.Id, SettleBlocks), "dead block safe");
+            Require(_now == _l1Reorg.At || heads.Safe is not { } now || now.Id.Number >= _safeMax, "safe head decreased");
+            _safeMax = IsWithin(SettleBlocks, _l1Reorg.At) ? 0 : Math.Max(_safeMax, heads.Safe?.Id.Number ?? 0);
         }
 
         bool isGossipResuming = _plan.Gossip == GossipPath.ThroughSource && _now >= _repairAt && _now < _repairAt + 5;
         bool hasTip = _plan.Gossip == GossipPath.Peers || !HasNoHealthyNode
             || _plan.Fault is SourceFault.None or SourceFault.LostL1 or SourceFault.BatchBehind;
-        if (hasTip && heads.ContiguousHead is { } head) Require(IsCanonical(head), "dead block is the head");
-        if (hasTip && _now > _startedAt + SettleBlocks)
-            Require(heads.ContiguousHead?.Number + (HasGossip && !isGossipResuming ? 1UL : 16) >= (ulong)_now, "head is behind");
-        if (_plan.Fault == SourceFault.None && _now == StartBlock + SettleBlocks)
+        int reorgBlocks = HasGossip ? ReorgBlocks : SettleBlocks;
+        if (hasTip && heads.ContiguousHead is { } head) Require(WasCanonical(head, reorgBlocks), "dead block is the head");
+        if (hasTip && _now > _startedAt + SettleBlocks && !IsWithin(reorgBlocks, LastReorgAt))
+        {
+            bool isPrompt = HasGossip && !isGossipResuming && !IsWithin(6, _lostAt);
+            Require(heads.ContiguousHead?.Number + (isPrompt ? 1UL : 16) >= (ulong)_now, "head is behind");
+        }
+
+        if (_plan is { Fault: SourceFault.None, Sources: > 0 } && _now == StartBlock + SettleBlocks)
             Require(heads.Finalized is not null, "no finalized head after the first start");
-        _isReported |= LegacyHeadProjection.ToLegacyState(_reconciler).Dispute is not null;
+        _isReported |= heads.DisputedFrom is not null;
         for (int source = 0; source < _plan.Sources; source++)
         {
             _isReported |= _reconciler.Sources.HealthOf($"{source}", Clock) is SourceHealth.Diverged or SourceHealth.WrongChain;
@@ -227,6 +309,8 @@ internal sealed class BatchedChainSimulation
         ChainHeads heads = _reconciler.Heads;
         int derived = _endAt - SettleBlocks - (_plan.Fault == SourceFault.BatchBehind ? _plan.BatchBlocks : 0);
         Require(heads.ContiguousHead is { } head && IsCanonical(head) && head.Number + 16 >= (ulong)_endAt, "head not recovered");
+        if (heads.ContiguousHead is { } top) Require(_rows.FindBreak(_reconciler.Record.From!.Value, top) is null, "gap remains");
+        if (_plan.Sources == 0) return;
         Require(heads.Safe is { } safe && IsCanonical(safe.Id) && safe.Id.Number >= (ulong)SafeAt(derived), "safe head stalled");
         Require(heads.Finalized?.Id.Number >= (ulong)FinalizedAt(derived), "finalized head stalled");
         if (_plan.Fault == SourceFault.WrongChain || (HasDeadBranch && _plan.Gossip == GossipPath.Peers))
@@ -235,59 +319,12 @@ internal sealed class BatchedChainSimulation
 
     private void Require(bool condition, string fault)
     {
-        if (condition || !_faults.Add(fault) || Environment.GetEnvironmentVariable("OPSYNC_TRACE") != "1") return;
-        ChainHeads heads = _reconciler.Heads;
-        _faults.Add($"{fault} at {_now} (fault {_faultAt}, repair {_repairAt}, start {_startedAt}): contiguous "
-            + $"{heads.ContiguousHead}, obstacle {heads.Obstacle}, "
-            + $"backfills {string.Join(' ', _reconciler.Record.Backfills.Values)}, "
-            + $"runs {string.Join(' ', _rows.Islands(new BlockRange(1, ulong.MaxValue)).Select(static r => r.Range))}, "
-            + $"{heads.ForkChoice}");
+        if (condition || !_faults.Add(fault) || !IsTracing) return;
+        _faults.Add($"{fault} at {_now} (fault {_faultAt}, repair {_repairAt}, start {_startedAt}, "
+            + $"reorgs {string.Join(' ', _reorgs.Select(static r => r.At))}, L1 {_l1Reorg}):\n"
+            + string.Join('\n', _trace.TakeLast(40)));
     }
-}
 
-internal enum GossipPath
-{
-    Peers,
-    None,
-
-    /// <summary>The only peer is the op-node of source 0, which stops relaying when it leaves the canonical chain.</summary>
-    ThroughSource,
-}
-
-internal enum SourceFault
-{
-    None,
-    MissedHardfork,
-
-    /// <summary>The source's client rejects one transaction, so op-node builds that block with deposits only.</summary>
-    RejectedTransaction,
-
-    /// <summary>All sources lose L1 and keep receiving new blocks.</summary>
-    LostL1,
-    WrongChain,
-
-    /// <summary>Source 1 is always one batch behind.</summary>
-    BatchBehind,
-}
-
-/// <param name="IsLoadBalanced">True if source 0 has a second, healthy node that is 20 s late.</param>
-internal sealed record BatchedChainPlan(
-    int Seed, SourceFault Fault, GossipPath Gossip, int Sources = 1, bool IsLoadBalanced = false, int BatchBlocks = 120,
-    bool HasOutputAtBlock = true, bool HasRollupConfig = true, bool ClientsRejectDeadBranch = false, ulong Depth = 0)
-{
-    public static BatchedChainPlan FromSeed(int seed)
-    {
-        Random random = new(seed);
-        BatchedChainPlan plan = new(
-            seed, (SourceFault)random.Next(6),
-            random.Next(24) switch { 0 => GossipPath.ThroughSource, < 12 => GossipPath.None, _ => GossipPath.Peers },
-            random.Next(4) switch { 0 => 2, 1 => 3, _ => 1 }, random.Next(3) == 0,
-            random.Next(4) == 0 ? random.Next(30, 901) : random.Next(30, 151), random.Next(2) == 0, random.Next(2) == 0,
-            random.Next(2) == 0, random.Next(2) == 0 ? 0UL : 200);
-
-        // A lone node without gossip is the only input, unless its rollup config or a client contradicts it.
-        bool isUndetectable = plan is { Gossip: not GossipPath.Peers, Sources: 1, IsLoadBalanced: false }
-            && plan is not { Fault: SourceFault.MissedHardfork, HasRollupConfig: true };
-        return isUndetectable ? plan with { ClientsRejectDeadBranch = true } : plan;
-    }
+    /// <summary>Marks a block that is not canonical with an apostrophe.</summary>
+    private string Name(BlockId? block) => block is not { } b ? "-" : IsCanonical(b) ? $"{b.Number}" : $"{b.Number}'";
 }

@@ -23,6 +23,13 @@ public sealed class BatchedChainTests
         ["source of another chain"] = new(1, SourceFault.WrongChain, GossipPath.Peers),
         ["one of two sources is a batch behind"] =
             new(1, SourceFault.BatchBehind, GossipPath.Peers, Sources: 2, HasOutputAtBlock: false),
+        ["reorgs without a source"] = new(1, SourceFault.None, GossipPath.Peers, Sources: 0, Depth: 200, HasReorgs: true),
+        ["second reorg during the backfill of the first"] = BatchedChainPlan.FromSeed(62),
+        ["L1 reorg that is deeper than gossip"] = BatchedChainPlan.FromSeed(98),
+        ["reorg that a late node behind a load balancer has not seen"] = BatchedChainPlan.FromSeed(186),
+        ["dead node behind a load balancer overtakes the safe head"] = BatchedChainPlan.FromSeed(279),
+        ["dead node behind a load balancer responds first after a restart"] = BatchedChainPlan.FromSeed(1_123),
+        ["node of another chain behind a load balancer"] = BatchedChainPlan.FromSeed(335),
         ["first start"] = new(1, SourceFault.None, GossipPath.Peers, BatchBlocks: 900),
     };
 

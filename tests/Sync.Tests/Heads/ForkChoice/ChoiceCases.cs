@@ -63,7 +63,8 @@ public sealed class ChoiceCases
         world.Sources[0].Mode = SourceMode.Empty;
         await world.RunAsync(300);
         Assert.Equal(
-            (world.Tip.Id, true), (world.Look.Heads.ContiguousHead, world.Look.Heads.ForkChoice!.Divergence.IsConfirmedConflict));
+            (world.Tip.Id, true),
+            (world.Look.Heads.ContiguousHead, world.Look.Heads.ForkChoice!.Divergence.DisputedFrom.HasValue));
     }
 
     [Fact]
@@ -281,9 +282,9 @@ public sealed class ChoiceCases
         Assert.NotNull(world.Look.Heads.ForkChoice!.Divergence.Since);
         world.Skipped = TimeSpan.FromMinutes(1);
         await world.RunAsync(4);
-        Assert.False(world.Look.Heads.ForkChoice!.Divergence.IsConfirmedConflict);
+        Assert.False(world.Look.Heads.ForkChoice!.Divergence.DisputedFrom.HasValue);
         await world.RunAsync(20);
-        Assert.True(world.Look.Heads.ForkChoice!.Divergence.IsConfirmedConflict);
+        Assert.True(world.Look.Heads.ForkChoice!.Divergence.DisputedFrom.HasValue);
     }
 
     [Fact]
@@ -298,7 +299,8 @@ public sealed class ChoiceCases
         world.CallInvalid(block, "geth", "b");
         await world.RunAsync(20);
         ChainHeads heads = world.Look.Heads;
-        Assert.Equal((true, block.Number - 1), (heads.ForkChoice!.Divergence.IsConfirmedConflict, heads.ContiguousHead?.Number));
+        Assert.Equal(
+            (true, block.Number - 1), (heads.ForkChoice!.Divergence.DisputedFrom.HasValue, heads.ContiguousHead?.Number));
     }
 
     /// <summary>

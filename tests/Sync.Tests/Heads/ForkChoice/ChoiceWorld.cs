@@ -308,6 +308,7 @@ internal sealed class ChoiceWorld
         bool isFinal = _madeAt.GetValueOrDefault(final.Id.Hash) <= Now - FinalLag;
         L2BlockRef? at = Look.Heads.ForkChoice?.QueryHeight is { } ask && ask <= top.Id.Number ? Tree.Ancestor(top, ask) : null;
         SourceHeads heads = new(top, safe.Id.Number == 0 ? null : safe, !isFinal || final.Id.Number == 0 ? null : final, at);
+        if (IsTracing) Note($"poll {Name(top.Id)} {Name(heads.Safe?.Id)} {Name(heads.Finalized?.Id)}");
         Look.Report(heads with { IsSupernode = true }, Clock);
     }
 

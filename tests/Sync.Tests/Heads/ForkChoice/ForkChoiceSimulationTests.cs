@@ -27,6 +27,15 @@ public sealed class ForkChoiceSimulationTests
         Assert.True(faults.Length == 0, faults);
     }
 
+    /// <summary>Reorgs and replacements that coincide with a restart of the source, of OpSync, or with a store outage.</summary>
+    [Theory]
+    [InlineData(1_003)]
+    [InlineData(1_255)]
+    [InlineData(2_433)]
+    [InlineData(16_824_168)]
+    public async Task Fork_choice_invariants_hold_in_rare_event_orders(int seed) =>
+        Assert.Null(await PlayAsync(seed, isTracing: false));
+
     private static async Task<string?> PlayAsync(int seed, bool isTracing)
     {
         Random random = new(seed);

@@ -33,16 +33,16 @@ public sealed class HeadReconcilerTests
     [Fact]
     public async Task Source_that_reports_only_genesis_does_not_set_the_lowest_followed_height()
     {
-        HeadReconciler look = Make((Instant)Began);
+        HeadReconciler reconciler = Make((Instant)Began);
         L2BlockRef genesis = new(_chain.Genesis, default, _chain.GenesisTime, null, 0);
-        look.Report(new SourceHeads(genesis, genesis, null), (Instant)Began);
-        await look.TickAsync((Instant)Began);
-        Assert.Null(look.Record.From);
+        reconciler.Report(new SourceHeads(genesis, genesis, null), (Instant)Began);
+        await reconciler.TickAsync((Instant)Began);
+        Assert.Null(reconciler.Record.From);
 
         L2BlockRef tip = Grow(_chain.Genesis, 100);
-        await look.OnSignedBlockAsync(tip, TimeOf(tip));
-        await look.TickAsync(TimeOf(tip));
-        Assert.Equal((tip.Id.Number, tip.Id), (look.Record.From, look.Heads.ContiguousHead));
+        await reconciler.OnSignedBlockAsync(tip, TimeOf(tip));
+        await reconciler.TickAsync(TimeOf(tip));
+        Assert.Equal((tip.Id.Number, tip.Id), (reconciler.Record.From, reconciler.Heads.ContiguousHead));
     }
 
     /// <summary>The only source diverged hours ago. Restoring so many blocks would take a long time.</summary>
@@ -50,12 +50,12 @@ public sealed class HeadReconcilerTests
     public async Task First_source_report_that_conflicts_with_thousands_of_blocks_causes_no_reorg()
     {
         L2BlockRef tip = Grow(_chain.Genesis, Length);
-        HeadReconciler look = Make(TimeOf(tip));
-        await look.OnSignedBlockAsync(tip, TimeOf(tip));
-        await look.TickAsync(TimeOf(tip));
+        HeadReconciler reconciler = Make(TimeOf(tip));
+        await reconciler.OnSignedBlockAsync(tip, TimeOf(tip));
+        await reconciler.TickAsync(TimeOf(tip));
         L2BlockRef other = _tree.Extend(_tree.Ancestor(tip, 10).Id);
-        look.Report(new SourceHeads(other, other, null), TimeOf(tip));
-        await look.TickAsync(TimeOf(tip));
+        reconciler.Report(new SourceHeads(other, other, null), TimeOf(tip));
+        await reconciler.TickAsync(TimeOf(tip));
         BlockRun run = Assert.Single(_rows.Islands(new BlockRange(1, ulong.MaxValue)));
         Assert.Equal((new BlockRange(1, Length), tip.Id.Hash), (run.Range, run.LastHash));
     }
@@ -64,18 +64,18 @@ public sealed class HeadReconcilerTests
     public async Task Signed_tip_becomes_the_head_again_once_the_conflicting_trusted_source_is_removed()
     {
         L2BlockRef tip = Grow(_chain.Genesis, 100);
-        HeadReconciler look = Make(TimeOf(tip));
-        await look.OnSignedBlockAsync(tip, TimeOf(tip));
-        await look.TickAsync(TimeOf(tip));
+        HeadReconciler reconciler = Make(TimeOf(tip));
+        await reconciler.OnSignedBlockAsync(tip, TimeOf(tip));
+        await reconciler.TickAsync(TimeOf(tip));
         L2BlockRef other = _tree.Extend(_tree.Ancestor(tip, 90).Id);
         Instant silent = TimeOf(tip) + TimeSpan.FromSeconds(20);
-        look.Report(new SourceHeads(other, other, null), silent);
-        await look.TickAsync(silent);
-        Assert.NotEqual(tip.Id, look.Heads.ContiguousHead);
+        for (int poll = 0; poll < 2; poll++) reconciler.Report(new SourceHeads(other, other, null), silent);
+        await reconciler.TickAsync(silent);
+        Assert.NotEqual(tip.Id, reconciler.Heads.ContiguousHead);
 
-        look.ClearSources();
-        await look.TickAsync(silent);
-        Assert.Equal((tip.Id, false), (look.Heads.ContiguousHead, look.Heads.ForkChoice!.RequiresAncestryCheck));
+        reconciler.ClearSources();
+        await reconciler.TickAsync(silent);
+        Assert.Equal((tip.Id, false), (reconciler.Heads.ContiguousHead, reconciler.Heads.ForkChoice!.RequiresAncestryCheck));
     }
 
     /// <summary>The clock of the machine was set back while the service was down.</summary>
@@ -84,19 +84,19 @@ public sealed class HeadReconcilerTests
     {
         L2BlockRef tip = Grow(_chain.Genesis, 100);
         Instant now = TimeOf(tip);
-        HeadReconciler look = Make(now);
-        await look.OnSignedBlockAsync(_tree.Ancestor(tip, 90), now);
-        await look.OnSignedBlockAsync(tip, now);
+        HeadReconciler reconciler = Make(now);
+        await reconciler.OnSignedBlockAsync(_tree.Ancestor(tip, 90), now);
+        await reconciler.OnSignedBlockAsync(tip, now);
         foreach (string client in (string[])["reth", "geth"])
-            look.OnClientStatus(new ClientHeadStatus(client, client, client, null, tip.Id, IsKept: true), now);
-        await look.TickAsync(now + TimeSpan.FromSeconds(5));
+            reconciler.OnClientStatus(new ClientHeadStatus(client, client, client, null, tip.Id, IsKept: true), now);
+        await reconciler.TickAsync(now + TimeSpan.FromSeconds(5));
         BlockId below = new(tip.Id.Number - 1, tip.ParentHash);
-        Assert.Equal(below, look.Heads.ContiguousHead);
+        Assert.Equal(below, reconciler.Heads.ContiguousHead);
 
         now -= TimeSpan.FromHours(1);
-        look = Make(now);
-        for (int i = 0; i < 10; i++) await look.TickAsync(now + TimeSpan.FromSeconds(i));
-        Assert.Equal(below, look.Heads.ContiguousHead);
+        reconciler = Make(now);
+        for (int i = 0; i < 10; i++) await reconciler.TickAsync(now + TimeSpan.FromSeconds(i));
+        Assert.Equal(below, reconciler.Heads.ContiguousHead);
     }
 
     /// <summary>
@@ -106,16 +106,16 @@ public sealed class HeadReconcilerTests
     public async Task Block_reported_by_a_trusted_source_is_forgotten_when_the_source_switches_branch()
     {
         L2BlockRef tip = Grow(_chain.Genesis, 100);
-        HeadReconciler look = Make(TimeOf(tip));
-        await look.OnSignedBlockAsync(tip, TimeOf(tip));
+        HeadReconciler reconciler = Make(TimeOf(tip));
+        await reconciler.OnSignedBlockAsync(tip, TimeOf(tip));
         L2BlockRef left = _tree.Ancestor(tip, 95), common = _tree.Ancestor(tip, 90);
-        look.Report(new SourceHeads(left, left, common), TimeOf(tip));
-        await look.TickAsync(TimeOf(tip));
+        reconciler.Report(new SourceHeads(left, left, common), TimeOf(tip));
+        await reconciler.TickAsync(TimeOf(tip));
         L2BlockRef safe = Grow(common.Id, 8);
-        look.Report(new SourceHeads(safe, safe, common), TimeOf(tip));
-        await look.TickAsync(TimeOf(tip));
-        Assert.DoesNotContain(left, look.Record.Inputs.SourceBlocks);
-        Assert.Contains(safe, look.Record.Inputs.SourceBlocks);
+        reconciler.Report(new SourceHeads(safe, safe, common), TimeOf(tip));
+        await reconciler.TickAsync(TimeOf(tip));
+        Assert.DoesNotContain(left, reconciler.Record.Inputs.SourceBlocks);
+        Assert.Contains(safe, reconciler.Record.Inputs.SourceBlocks);
     }
 
     /// <summary>A node may need blocks below the followed range, and no range sync makes a rejected block canonical.</summary>
@@ -123,11 +123,11 @@ public sealed class HeadReconcilerTests
     public async Task Non_canonical_ancestor_of_the_tip_is_restored_even_below_the_lowest_followed_height()
     {
         L2BlockRef tip = Grow(_chain.Genesis, 100);
-        HeadReconciler look = Make(TimeOf(tip));
-        await look.OnSignedBlockAsync(tip, TimeOf(tip));
+        HeadReconciler reconciler = Make(TimeOf(tip));
+        await reconciler.OnSignedBlockAsync(tip, TimeOf(tip));
         _rows.Lower(new BlockRange(40, 40), TrustRank.None);
-        await look.TickAsync(TimeOf(tip));
-        Assert.Equal((100UL, null), (look.Record.From, _rows.FindBreak(1, tip.Id)));
+        await reconciler.TickAsync(TimeOf(tip));
+        Assert.Equal((100UL, null), (reconciler.Record.From, _rows.FindBreak(1, tip.Id)));
     }
 
     /// <summary>Walking down a long branch takes several reconcile passes.</summary>
@@ -138,17 +138,17 @@ public sealed class HeadReconcilerTests
     public async Task Undecided_reconcile_pass_does_not_report_non_canonical_blocks_as_contiguous(ulong last)
     {
         L2BlockRef tip = Grow(_chain.Genesis, 600);
-        HeadReconciler look = Make(TimeOf(tip));
-        await look.OnSignedBlockAsync(_tree.Ancestor(tip, 580), TimeOf(tip));
-        await look.TickAsync(TimeOf(tip));
-        await look.OnSignedBlockAsync(tip, TimeOf(tip));
-        await look.TickAsync(TimeOf(tip));
+        HeadReconciler reconciler = Make(TimeOf(tip));
+        await reconciler.OnSignedBlockAsync(_tree.Ancestor(tip, 580), TimeOf(tip));
+        await reconciler.TickAsync(TimeOf(tip));
+        await reconciler.OnSignedBlockAsync(tip, TimeOf(tip));
+        await reconciler.TickAsync(TimeOf(tip));
         L2BlockRef other = Grow(_tree.Ancestor(tip, 10).Id, 591), safe = _tree.Ancestor(tip, 5);
-        await look.OnSignedBlockAsync(other, TimeOf(other));
-        look.Report(new SourceHeads(safe, safe, null), TimeOf(other));
+        await reconciler.OnSignedBlockAsync(other, TimeOf(other));
+        reconciler.Report(new SourceHeads(safe, safe, null), TimeOf(other));
         _rows.Lower(new BlockRange(590, last), TrustRank.None);
-        await look.TickAsync(TimeOf(other));
-        Assert.Null(look.Heads.ContiguousHead);
+        await reconciler.TickAsync(TimeOf(other));
+        Assert.Null(reconciler.Heads.ContiguousHead);
     }
 
     /// <summary>In the common case, a new block costs one read, and so does an idle tick.</summary>
@@ -156,15 +156,15 @@ public sealed class HeadReconcilerTests
     public async Task Next_signed_block_and_an_idle_tick_each_cost_one_store_call()
     {
         L2BlockRef tip = Grow(_chain.Genesis, 100);
-        HeadReconciler look = Make(TimeOf(tip));
-        await look.OnSignedBlockAsync(tip, TimeOf(tip));
-        await look.TickAsync(TimeOf(tip));
-        await look.TickAsync(TimeOf(tip));
+        HeadReconciler reconciler = Make(TimeOf(tip));
+        await reconciler.OnSignedBlockAsync(tip, TimeOf(tip));
+        await reconciler.TickAsync(TimeOf(tip));
+        await reconciler.TickAsync(TimeOf(tip));
         L2BlockRef next = Grow(tip.Id, 1);
         long before = _store.Calls;
-        await look.OnSignedBlockAsync(next, TimeOf(next));
-        Assert.Equal((next.Id, next.Id, before + 1), (look.Heads.Unsafe?.Id, look.Heads.ContiguousHead, _store.Calls));
-        await look.TickAsync(TimeOf(next));
+        await reconciler.OnSignedBlockAsync(next, TimeOf(next));
+        Assert.Equal((next.Id, next.Id, before + 1), (reconciler.Heads.Unsafe?.Id, reconciler.Heads.ContiguousHead, _store.Calls));
+        await reconciler.TickAsync(TimeOf(next));
         Assert.Equal(before + 2, _store.Calls);
     }
 
@@ -176,14 +176,14 @@ public sealed class HeadReconcilerTests
     public async Task Without_a_signer_a_block_is_finalized_once_a_safe_block_builds_on_it()
     {
         L2BlockRef tip = Grow(_chain.Genesis, 100), below = _tree.Ancestor(tip, 99);
-        HeadReconciler look = Make(TimeOf(tip), new FollowOptions());
-        look.Report(new SourceHeads(tip, tip, tip), TimeOf(tip));
-        for (int minute = 0; minute < 60; minute++) await look.TickAsync(TimeOf(tip) + TimeSpan.FromMinutes(minute));
-        Assert.Equal((tip.Id, null), (look.Heads.Safe?.Id, look.Heads.Finalized));
+        HeadReconciler reconciler = Make(TimeOf(tip), new FollowOptions());
+        reconciler.Report(new SourceHeads(tip, tip, tip), TimeOf(tip));
+        for (int minute = 0; minute < 60; minute++) await reconciler.TickAsync(TimeOf(tip) + TimeSpan.FromMinutes(minute));
+        Assert.Equal((tip.Id, null), (reconciler.Heads.Safe?.Id, reconciler.Heads.Finalized));
 
-        look.Report(new SourceHeads(tip, tip, below), TimeOf(tip) + TimeSpan.FromHours(1));
-        for (int i = 0; i < 2; i++) await look.TickAsync(TimeOf(tip) + TimeSpan.FromHours(1));   // the first pass persists it
-        Assert.Equal(below.Id, look.Heads.Finalized?.Id);
+        reconciler.Report(new SourceHeads(tip, tip, below), TimeOf(tip) + TimeSpan.FromHours(1));
+        for (int i = 0; i < 2; i++) await reconciler.TickAsync(TimeOf(tip) + TimeSpan.FromHours(1));   // the first pass persists it
+        Assert.Equal(below.Id, reconciler.Heads.Finalized?.Id);
     }
 
     /// <summary>Peers serve the current chain. Requesting a replaced block would get them penalized wrongly.</summary>
@@ -191,19 +191,19 @@ public sealed class HeadReconcilerTests
     public async Task Backfill_whose_highest_block_was_reorged_out_is_replaced_by_one_on_the_new_branch()
     {
         L2BlockRef shared = Grow(_chain.Genesis, 100);
-        HeadReconciler look = Make(TimeOf(shared), fetch: static _ => null);
-        await look.OnSignedBlockAsync(shared, TimeOf(shared));
-        await look.TickAsync(TimeOf(shared));
+        HeadReconciler reconciler = Make(TimeOf(shared), fetch: static _ => null);
+        await reconciler.OnSignedBlockAsync(shared, TimeOf(shared));
+        await reconciler.TickAsync(TimeOf(shared));
         L2BlockRef left = shared, taken = shared;
         for (int i = 0; i < 60; i++) (left, taken) = (_tree.Extend(left.Id), _tree.Extend(taken.Id));
-        await look.OnSignedBlockAsync(left, TimeOf(left));
-        await look.TickAsync(TimeOf(left));
-        Assert.Equal(left.Id, Assert.Single(look.Record.Backfills).Value.Top);
+        await reconciler.OnSignedBlockAsync(left, TimeOf(left));
+        await reconciler.TickAsync(TimeOf(left));
+        Assert.Equal(left.Id, Assert.Single(reconciler.Record.Backfills).Value.Top);
 
         L2BlockRef next = _tree.Extend(taken.Id);
-        await look.OnSignedBlockAsync(next, TimeOf(next));
-        await look.TickAsync(TimeOf(next));
-        Assert.Equal(next.Id, Assert.Single(look.Record.Backfills).Value.Top);
+        await reconciler.OnSignedBlockAsync(next, TimeOf(next));
+        await reconciler.TickAsync(TimeOf(next));
+        Assert.Equal(next.Id, Assert.Single(reconciler.Record.Backfills).Value.Top);
     }
 
     /// <summary>A peer serves only the current chain, so a range that has stored part of an abandoned branch is stuck.</summary>
@@ -214,13 +214,13 @@ public sealed class HeadReconcilerTests
         for (int i = 0; i < 60; i++) tip = _tree.Extend(tip.Id);
         BlockId missing = _tree.Ancestor(tip, 130).Id;
         SimHeadRanges ranges = new(_rows, hash => hash == missing.Hash ? null : _tree.Find(hash), _store.Call);
-        HeadReconciler look = new(_chain, new FollowOptions(), _store, ranges, static _ => default, new(), TimeOf(shared));
-        await look.OnSignedBlockAsync(shared, TimeOf(shared));
-        await look.OnSignedBlockAsync(tip, TimeOf(tip));
-        await look.TickAsync(TimeOf(tip));
+        HeadReconciler reconciler = new(_chain, new FollowOptions(), _store, ranges, static _ => default, new(), TimeOf(shared));
+        await reconciler.OnSignedBlockAsync(shared, TimeOf(shared));
+        await reconciler.OnSignedBlockAsync(tip, TimeOf(tip));
+        await reconciler.TickAsync(TimeOf(tip));
         ranges.Advance();
-        await look.TickAsync(TimeOf(tip) + TimeSpan.FromSeconds(2));
-        Assert.Equal(missing, Assert.Single(look.Record.Backfills).Value.Top);
+        await reconciler.TickAsync(TimeOf(tip) + TimeSpan.FromSeconds(2));
+        Assert.Equal(missing, Assert.Single(reconciler.Record.Backfills).Value.Top);
     }
 
     /// <summary>
@@ -232,17 +232,17 @@ public sealed class HeadReconcilerTests
         L2BlockRef tip = Grow(_chain.Genesis, 100), source = _tree.Ancestor(tip, 20);
         for (int i = 0; i < 60; i++) source = _tree.Extend(source.Id);
         BlockId invalid = _tree.Ancestor(tip, 95).Id;
-        HeadReconciler look = Make(TimeOf(tip));
+        HeadReconciler reconciler = Make(TimeOf(tip));
         foreach (string client in (string[])["reth", "geth"])
-            look.OnClientStatus(
+            reconciler.OnClientStatus(
                 new ClientHeadStatus(client, client, client, null, invalid, IsKept: true), TimeOf(tip) - TimeSpan.FromMinutes(1));
         for (int i = 0; i < 30; i++)
         {
             tip = Grow(tip.Id, 1);
-            look.Report(new SourceHeads(source, source, null), TimeOf(tip));
-            await look.OnSignedBlockAsync(tip, TimeOf(tip));
-            await look.TickAsync(TimeOf(tip));
-            Assert.False(look.Heads.Unsafe?.Id.Number >= invalid.Number);
+            reconciler.Report(new SourceHeads(source, source, null), TimeOf(tip));
+            await reconciler.OnSignedBlockAsync(tip, TimeOf(tip));
+            await reconciler.TickAsync(TimeOf(tip));
+            Assert.False(reconciler.Heads.Unsafe?.Id.Number >= invalid.Number);
             Assert.False(_rows.Find(invalid.Number) is { Rank: >= TrustRank.Signed });
         }
     }
@@ -253,19 +253,19 @@ public sealed class HeadReconcilerTests
     {
         TimeSpan ahead = TimeSpan.FromMinutes(5);
         L2BlockRef tip = Grow(_chain.Genesis, 100);
-        HeadReconciler look = Make(TimeOf(tip) + ahead);
-        look.ClockAdjustment = -ahead;
+        HeadReconciler reconciler = Make(TimeOf(tip) + ahead);
+        reconciler.ClockAdjustment = -ahead;
         for (int i = 0; i < 3; i++)
         {
             tip = Grow(tip.Id, 1);
-            await look.OnSignedBlockAsync(tip, TimeOf(tip) + ahead);
-            look.Report(new SourceHeads(tip, _tree.Ancestor(tip, 90), _tree.Ancestor(tip, 80)), TimeOf(tip) + ahead);
-            await look.TickAsync(TimeOf(tip) + ahead);
+            await reconciler.OnSignedBlockAsync(tip, TimeOf(tip) + ahead);
+            reconciler.Report(new SourceHeads(tip, _tree.Ancestor(tip, 90), _tree.Ancestor(tip, 80)), TimeOf(tip) + ahead);
+            await reconciler.TickAsync(TimeOf(tip) + ahead);
         }
 
-        Assert.Equal((TimeOf(tip) + ahead, 80UL), (look.Record.Inputs.LastSignedAt, look.Heads.Finalized?.Id.Number));
+        Assert.Equal((TimeOf(tip) + ahead, 80UL), (reconciler.Record.Inputs.LastSignedAt, reconciler.Heads.Finalized?.Id.Number));
         Assert.Equal(TrustRank.Finalized, _rows.Find(80)?.Rank);
-        Assert.Equal(_chain.TimeOf(tip.Id.Number), look.Heads.Unsafe?.Since);   // otherwise it is reported as minutes late
+        Assert.Equal(_chain.TimeOf(tip.Id.Number), reconciler.Heads.Unsafe?.Since);   // otherwise it is reported as minutes late
     }
 
     /// <summary>
@@ -275,13 +275,13 @@ public sealed class HeadReconcilerTests
     public async Task Reconciler_that_cannot_persist_its_state_throws_and_restores_no_non_canonical_block()
     {
         L2BlockRef tip = Grow(_chain.Genesis, 100);
-        HeadReconciler look = Make(TimeOf(tip));
-        await look.OnSignedBlockAsync(tip, TimeOf(tip));
-        await look.TickAsync(TimeOf(tip));
+        HeadReconciler reconciler = Make(TimeOf(tip));
+        await reconciler.OnSignedBlockAsync(tip, TimeOf(tip));
+        await reconciler.TickAsync(TimeOf(tip));
         _mayWrite = false;
         _rows.Lower(new BlockRange(90, ulong.MaxValue), TrustRank.None);
         for (int i = 1; i < 9; i++)
-            await Assert.ThrowsAsync<IOException>(async () => await look.TickAsync(TimeOf(tip) + TimeSpan.FromSeconds(i)));
+            await Assert.ThrowsAsync<IOException>(async () => await reconciler.TickAsync(TimeOf(tip) + TimeSpan.FromSeconds(i)));
         Assert.Equal(89UL, _rows.Islands(new BlockRange(1, ulong.MaxValue))[^1].Range.Last);
     }
 
@@ -301,16 +301,16 @@ public sealed class HeadReconcilerTests
         }
 
         Instant now = TimeOf(tip);
-        HeadReconciler look = Make(now, new FollowOptions { Depth = FollowOptions.All, Signer = new Address(new byte[20]) });
-        await look.OnSignedBlockAsync(tip, now);
-        for (int i = 0; i < 100 && look.Heads.ContiguousHead != tip.Id; i++)
+        HeadReconciler reconciler = Make(now, new FollowOptions { Depth = FollowOptions.All, Signer = new Address(new byte[20]) });
+        await reconciler.OnSignedBlockAsync(tip, now);
+        for (int i = 0; i < 100 && reconciler.Heads.ContiguousHead != tip.Id; i++)
         {
             long before = _store.Calls;
-            await look.TickAsync(now += TimeSpan.FromMilliseconds(250));
+            await reconciler.TickAsync(now += TimeSpan.FromMilliseconds(250));
             Assert.InRange(_store.Calls - before, 1, 1_500);
         }
 
-        Assert.Equal((tip.Id, null), (look.Heads.ContiguousHead, _rows.FindBreak(1, tip.Id)));
+        Assert.Equal((tip.Id, null), (reconciler.Heads.ContiguousHead, _rows.FindBreak(1, tip.Id)));
     }
 
     private Instant TimeOf(L2BlockRef block) => (Instant)_chain.TimeOf(block.Id.Number);

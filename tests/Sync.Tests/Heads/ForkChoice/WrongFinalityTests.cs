@@ -6,7 +6,7 @@ using OpSync.Sync.Heads.ForkChoice;
 
 namespace OpSync.Sync.Tests.Heads.ForkChoice;
 
-/// <summary>Situations in which a trusted source reports a dead branch as finalized, and no client rejects it.</summary>
+/// <summary>Situations in which a trusted source reports a dead branch as finalized.</summary>
 public sealed class WrongFinalityTests
 {
     /// <summary>The first height of the dead branch.</summary>
@@ -51,7 +51,7 @@ public sealed class WrongFinalityTests
         await RunAsync(200, () => [Heads(_dead) with { TrustedBefore = _chain.TimestampOf(ForkAt) }]);
         Start("a");
         await RunAsync(100, () => [Heads(_dead)]);
-        Assert.InRange(_reconciler.Heads.Finalized!.Value.Id.Number, 1UL, ForkAt - 1UL);
+        AssertFinalizedBelowFork();
         Assert.NotEqual(SourceHealth.Healthy, _reconciler.Sources.HealthOf("a", Clock));
 
         // With a signature or the override, the source's branch turns out to be the canonical one.
@@ -78,7 +78,7 @@ public sealed class WrongFinalityTests
         await RunAsync(80, () => [Heads(_dead), Heads(_canonical) with { IsSupernode = true }]);
         if (isRestarted) Start("plain", "supernode");
         await RunAsync(100, () => [Heads(_dead), null]);
-        Assert.InRange(_reconciler.Heads.Finalized!.Value.Id.Number, 1UL, ForkAt - 1UL);
+        AssertFinalizedBelowFork();
 
         Start("plain");
         await RunAsync(60, () => [Heads(_canonical)]);
@@ -94,12 +94,69 @@ public sealed class WrongFinalityTests
         {
             Start("a", "b");
             await RunAsync(100, () => [null, Heads(_dead)]);
-            Assert.InRange(_reconciler.Heads.Finalized!.Value.Id.Number, 1UL, ForkAt - 1UL);
+            AssertFinalizedBelowFork();
         }
 
         _clockAhead = ForkChoiceTimeouts.Default.MissingVote;
         await RunAsync(20, () => [null, Heads(_dead)]);
         Assert.Equal(Heads(_dead).Finalized?.Id, _reconciler.Heads.Finalized?.Id);
+    }
+
+    [Fact]
+    public async Task Source_whose_first_polls_fail_keeps_its_vote_after_a_start()
+    {
+        Start("a", "b");
+        await RunAsync(50, () => [Heads(_canonical), Heads(_dead)]);
+        _now += 150;
+        Start("a", "b");
+        await RunAsync(10, () => [null, Heads(_dead)]);
+        await RunAsync(50, () => [Heads(_canonical), Heads(_dead)]);
+        AssertFinalizedBelowFork();
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Outvoted_source_finalizes_nothing_while_the_majority_is_down_for_minutes(bool isRestarted)
+    {
+        Start("a", "b", "c");
+        await RunAsync(200, () => [Heads(_canonical), Heads(_canonical), Heads(_dead)]);
+        if (isRestarted) Start("a", "b", "c");
+        await RunAsync(100, () => [null, null, Heads(_dead)]);
+        Assert.Equal(_canonical[290].Id, _reconciler.Heads.Safe?.Id);
+        await RunAsync(20, () => [Heads(_canonical), Heads(_canonical), Heads(_dead)]);
+        AssertFinalityIsCurrent();
+    }
+
+    [Fact]
+    public async Task Finalized_block_below_the_stored_ones_does_not_count_if_another_node_may_have_reported_it()
+    {
+        (_hasGossip, _now, _options) = (true, 300, new FollowOptions());
+        Start("a");
+        await RunAsync(20, () => [Heads(_canonical) with { Finalized = _dead[250], MayMixNodes = true }]);
+        Assert.Null(_reconciler.Heads.Finalized);
+
+        await RunAsync(20, () => [Heads(_canonical) with { MayMixNodes = true }]);
+        AssertFinalityIsCurrent();
+    }
+
+    [Fact]
+    public async Task Rejection_right_before_a_crash_holds_finality_while_the_client_stays_unreachable()
+    {
+        Start("a");
+        await RunAsync(ForkAt - _now + 1, () => [Heads(_dead) with { Finalized = _dead[90] }]);
+        Start("a");
+        _reconciler.OnClientStatus(new ClientHeadStatus("new", "reth", "", _dead[ForkAt - 1].Id, _dead[ForkAt].Id, "1"), Clock);
+        await _reconciler.TickAsync(Clock);
+
+        Start("a");
+        for (int reports = 0; reports < 10; reports++)
+        {
+            _reconciler.OnClientStatus(new ClientHeadStatus("new", "", "", null, null), Clock);
+            await RunAsync(15, () => [Heads(_dead)]);
+        }
+
+        AssertFinalizedBelowFork();
     }
 
     [Fact]
@@ -159,6 +216,8 @@ public sealed class WrongFinalityTests
     }
 
     private SourceHeads Heads(List<L2BlockRef> branch) => new(branch[_now], branch[_now - 10], branch[_now - 30]);
+
+    private void AssertFinalizedBelowFork() => Assert.InRange(_reconciler.Heads.Finalized!.Value.Id.Number, 1UL, ForkAt - 1UL);
 
     private void AssertFinalityIsCurrent() => Assert.Equal(Heads(_canonical).Finalized?.Id, _reconciler.Heads.Finalized?.Id);
 }
