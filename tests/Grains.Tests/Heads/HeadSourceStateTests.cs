@@ -128,7 +128,7 @@ public sealed class HeadSourceStateTests
 
         IEnumerable<string> Codes(Head? head, params NodeReport[] nodes)
         {
-            HeadsReport heads = Report with { Source = sources.ReportAll(new LegacyFollowState(), false), Finalized = head };
+            HeadsReport heads = Report with { Source = sources.ReportAll(new ChainHeads(), false), Finalized = head };
             return SourceHealthRules.Evaluate(new ChainSnapshot(Chain) { Heads = heads, Nodes = nodes }, _time.GetUtcNow())
                 .Select(static f => f.Code);
         }
