@@ -163,7 +163,8 @@ public sealed class HeadReconcilerTests
         L2BlockRef next = Grow(tip.Id, 1);
         long before = _store.Calls;
         await reconciler.OnSignedBlockAsync(next, TimeOf(next));
-        Assert.Equal((next.Id, next.Id, before + 1), (reconciler.Heads.Unsafe?.Id, reconciler.Heads.ContiguousHead, _store.Calls));
+        Assert.Equal(
+            (next.Id, next.Id, before + 1), (reconciler.Heads.Unsafe?.Id, reconciler.Heads.ContiguousHead, _store.Calls));
         await reconciler.TickAsync(TimeOf(next));
         Assert.Equal(before + 2, _store.Calls);
     }
@@ -182,7 +183,8 @@ public sealed class HeadReconcilerTests
         Assert.Equal((tip.Id, null), (reconciler.Heads.Safe?.Id, reconciler.Heads.Finalized));
 
         reconciler.Report(new SourceHeads(tip, tip, below), TimeOf(tip) + TimeSpan.FromHours(1));
-        for (int i = 0; i < 2; i++) await reconciler.TickAsync(TimeOf(tip) + TimeSpan.FromHours(1));   // the first pass persists it
+        // the first pass persists it
+        for (int i = 0; i < 2; i++) await reconciler.TickAsync(TimeOf(tip) + TimeSpan.FromHours(1));
         Assert.Equal(below.Id, reconciler.Heads.Finalized?.Id);
     }
 
@@ -301,7 +303,8 @@ public sealed class HeadReconcilerTests
         }
 
         Instant now = TimeOf(tip);
-        HeadReconciler reconciler = Make(now, new FollowOptions { Depth = FollowOptions.All, Signer = new Address(new byte[20]) });
+        HeadReconciler reconciler = Make(
+            now, new FollowOptions { Depth = FollowOptions.All, Signer = new Address(new byte[20]) });
         await reconciler.OnSignedBlockAsync(tip, now);
         for (int i = 0; i < 100 && reconciler.Heads.ContiguousHead != tip.Id; i++)
         {
