@@ -5,7 +5,7 @@ set -euo pipefail
 root=$(cd "$(dirname "$0")/../../.." && pwd) work=$1
 mkdir -p "$work/bin" "$work/source/docs"
 cp -r "$root/deploy" "$root/k8s" "$root"/{.gitignore,CHANGELOG.md,THIRD-PARTY-NOTICES.md} "$work/source"
-cp "$root"/docs/{installation,systemd,upgrading}.md "$work/source/docs"
+cp "$root"/docs/{installation.md,systemd.md,upgrading.md,opsync.schema.json} "$work/source/docs"
 cat >"$work/bin/dotnet" <<'END'
 #!/usr/bin/env bash
 case "$*" in
