@@ -28,7 +28,7 @@ internal static class LogLevels
         logging.AddFilter("OpSync.Storage.GrainStorage", LogLevel.None);
 
         // It logs each Orleans retry. If all retries fail, the caller gets the exception.
-        Filter("Polly", LogLevel.Error);
+        logging.AddFilter("Polly", LogLevel.None);
 
         // They warn about failed calls, including calls to grains that stopped earlier in the shutdown.
         foreach (string caller in (string[])["OpSync.Grains", "OpSync.Silo.Hosting"])
