@@ -97,7 +97,7 @@ internal sealed class SourceHistory(string name, Instant start)
         // Once that height is finalized, the finalized head itself excludes a dead branch.
         if (context.Options.FollowsSourcesInConflict || Record.Suspect?.Number <= context.Inputs.Finalized?.Id.Number)
             Record = Record with { Suspect = null };
-        if (_isWrongChain || _reports is not [.., var (newest, at)]
+        if (_reports is not [.., var (newest, at)]
             || context.Now - at >= (IsInTie ? Timeouts.MissingVote : Timeouts.ReportLifetime))
             return null;
         foreach ((SourceHeads heads, _) in _reports.TakeLast(_unindexed)) ancestry.Add(heads.Blocks);

@@ -30,6 +30,7 @@ public sealed class BatchedChainTests
         ["dead node behind a load balancer overtakes the safe head"] = BatchedChainPlan.FromSeed(279),
         ["dead node behind a load balancer responds first after a restart"] = BatchedChainPlan.FromSeed(1_123),
         ["node of another chain behind a load balancer"] = BatchedChainPlan.FromSeed(335),
+        ["the same during the backfill of a reorg"] = BatchedChainPlan.FromSeed(30_081),
         ["first start"] = new(1, SourceFault.None, GossipPath.Peers, BatchBlocks: 900),
     };
 
