@@ -12,7 +12,7 @@ namespace OpSync.Sync.Tests.Heads.ForkChoice;
 /// </summary>
 internal sealed class ChoiceWorld
 {
-    private const int BlockSeconds = 2, SafeLag = 20, FinalLag = 60, PollPause = 4, GossipAgeMax = 60;
+    private const int BlockSeconds = 2, SafeLag = 20, FinalLag = 60, PollPause = 4, GossipAgeMax = 60, FetchSeconds = 2;
 
     private static readonly DateTimeOffset Began = DateTimeOffset.FromUnixTimeSeconds(1_700_000_000);
 
@@ -31,6 +31,7 @@ internal sealed class ChoiceWorld
     private BlockId? _last;
     private ulong _finalMax;
     private int _servedAt;   // when the last reconcile pass completed
+    private int _awayAt;     // the last second of a store outage
 
     public ChoiceWorld(bool hasSource = true, Fork fork = Fork.Lagoon)
     {
@@ -220,6 +221,7 @@ internal sealed class ChoiceWorld
         {
             if (HasSource && Now % PollPause == 0) Poll(Sources[++_polls % Sources.Count]);
             _store.IsAway = Now < AwayUntil;
+            if (_store.IsAway) _awayAt = Now;
             await ServeAsync();
             _ranges.Advance();
         }
@@ -342,9 +344,12 @@ internal sealed class ChoiceWorld
         _last = whole;
         if (IsOn(whole, top) || IsOn(top.Id, contiguous)) return;
         if (_servedAt < Now) return;   // the store failed, so the service could not read the blocks to send
-        bool isToldBetter = _reportedSafe.Any(t => Now - t.At > 12 && t.Safe.Id.Number <= whole.Number
+
+        // A report alone moves nothing, and the blocks that support it cannot be fetched during an outage.
+        if (Now <= _awayAt + FetchSeconds) return;
+        bool isCorrected = _reportedSafe.Any(t => Now - t.At > 12 && t.Safe.Id.Number <= whole.Number
             && IsOn(t.Safe.Id, top) && !IsOn(t.Safe.Id, contiguous));
-        if (!isToldBetter) return;
+        if (!isCorrected) return;
         Dead++;
         Note("dead blocks");
     }
