@@ -19,7 +19,7 @@ public sealed class DataDirectoryTests(SharedChains chains)
 
         using Process slow = Opsync.Start([.. sync, "--peer-rate", "20"]);
         Task<string> output = slow.StandardOutput.ReadToEndAsync(TestContext.Current.CancellationToken);
-        await StoreWatch.UntilAsync(temp["target"], 1, slow);
+        await StoreWatch.UntilAsync(temp["target"], 60, slow);   // several commits: progress is counted after each one
         Opsync.Result second = (await Opsync.RunAsync(sync)).ExpectExit(1);
         Assert.Contains(temp["target"], second.Output, StringComparison.Ordinal);
         Assert.Contains("in use", second.Output, StringComparison.Ordinal);
