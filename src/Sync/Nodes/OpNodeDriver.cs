@@ -35,7 +35,7 @@ public sealed class OpNodeDriver(Instant now, ulong? seen = null, ulong genesis 
     private bool _isPolled, _isMissing, _hasNoTip;
     private Instant _movedAt = now;
     private Instant? _awaitsSince;   // since when its client has been stalled below the reported head
-    private BlockId? _resetAt;       // the executed head at the last reset, until it changes
+    private (BlockId Head, BlockId Reported)? _resetAt;   // at the last reset, until the executed head changes
     private int _lost;
     private OpNodeHeadProbe? _probe;   // while it reports no head
     private OpNodeReorgRecovery? _recovery;       // while its head is on a branch that was reorged out
@@ -105,7 +105,7 @@ public sealed class OpNodeDriver(Instant now, ulong? seen = null, ulong genesis 
 
     /// <summary>
     /// Handles an op-node that reports a block that its execution client does not have, and accepts none below it. The client may
-    /// be fetching from its peers. If it stalls, one reset makes op-node continue from the client's head.
+    /// be fetching from its peers. If it stalls, a reset makes op-node continue from the client's head.
     /// </summary>
     private NodeStep AwaitPeers(BlockId head, BlockId reported, Instant now)
     {
@@ -113,14 +113,7 @@ public sealed class OpNodeDriver(Instant now, ulong? seen = null, ulong genesis 
         string gap = $"op-node reports block {reported.Number}, but its execution client has executed only {head.Number}.";
         TimeSpan timeout = PeersMin + ((reported.Number - head.Number) * PeersBlock);
         bool isOverdue = now - (_awaitsSince ??= now) >= timeout;
-        if (isOverdue && _resetAt != head)
-        {
-            (_awaitsSince, _posted, _resetAt) = (null, null, head);
-            return new NodeStep.Reset();
-        }
-
-        // A light op-node reports its source's safe block as its head, and neither payloads nor further resets change that.
-        if (_resetAt == head && (isOverdue || Status.State == NodeState.Stopped))
+        if (_resetAt is not null && (isOverdue || Status.State == NodeState.Stopped))
         {
             SetStatus(
                 NodeState.Stopped, $"{gap} A reset had no effect, as with a light op-node (--l2.follow.source). Add the client's "
@@ -131,7 +124,11 @@ public sealed class OpNodeDriver(Instant now, ulong? seen = null, ulong genesis 
             SetStatus(NodeState.Waiting, $"{gap} The client must fetch the missing blocks from its own peers.", now);
         }
 
-        return new NodeStep.Wait(ShortPollInterval, WakesOnUpdate: false);
+        // A light op-node keeps reporting its source's safe block, and further resets do not change that. A newer reported head
+        // may instead be a gossiped block that arrived before the posted ones, so the next reset can succeed.
+        if (!isOverdue || _resetAt == (head, reported)) return new NodeStep.Wait(ShortPollInterval, WakesOnUpdate: false);
+        (_awaitsSince, _posted, _resetAt) = (null, null, (head, reported));
+        return new NodeStep.Reset();
     }
 
     private NodeStep Begin(OpNodeHeadProbe probe, BlockId top, Instant now)
@@ -158,7 +155,7 @@ public sealed class OpNodeDriver(Instant now, ulong? seen = null, ulong genesis 
         {
             // The node may have rewound, or received newer blocks by gossip.
             bool hasMoved = head.Number > _head?.Number;
-            if (head != _resetAt) _resetAt = null;
+            if (head != _resetAt?.Head) _resetAt = null;
             if (!hasMoved || head.Number >= _posted?.Number) _posted = null;
             (_head, Head, _movedAt) = (head, head, now);
             if (hasMoved) _lost = 0;

@@ -89,6 +89,18 @@ public sealed class ClientTroubleTests
         world.RunUntilTip();
     }
 
+    [Fact]
+    public void Stalled_Nethermind_is_reported_with_its_own_rewind_command()
+    {
+        EngineWorld world = new(kind: ClientKind.Nethermind) { Top = 400 };
+        world.RunUntilTip();
+        world.Engine.Restart(lost: 20, isFrozen: true);
+        world.Top = 405;
+        world.RunUntil(() => world.Queue.Status.State == NodeState.Stopped);
+        Assert.Contains("`debug_resetHead` with the hash of block 380", world.Queue.Status.Text, StringComparison.Ordinal);
+        Assert.DoesNotContain("op-reth", world.Queue.Status.Text, StringComparison.Ordinal);
+    }
+
     /// <summary>op-geth has no state so far below its head.</summary>
     [Fact]
     public void Rewind_command_is_suggested_when_a_client_cannot_reorg_that_deep()

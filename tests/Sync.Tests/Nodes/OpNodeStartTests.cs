@@ -70,6 +70,19 @@ public sealed class OpNodeStartTests
         world.RunUntilTip();
     }
 
+    /// <summary>With <c>--syncmode=execution-layer</c>, op-node reports the first block that it receives as its head.</summary>
+    [Fact]
+    public void Op_node_is_reset_again_when_gossip_arrives_before_the_posted_blocks()
+    {
+        OpNodeWorld world = new(OpNodeKind.OpNode, has: 400);
+        world.Node.IsLeavingSync = true;
+        world.Node.Take(world.At(440), world.At(439).Hash);
+        for (int step = 0; step < 1_000 && world.Node.Resets == 0; step++) world.RunFor(TimeSpan.FromMilliseconds(1));
+        world.Node.Take(world.At(450), world.At(449).Hash);
+        world.RunUntilTip();
+        Assert.Equal(2, world.Node.Resets);
+    }
+
     /// <summary>The second branch ends below the fork point of the first reorg.</summary>
     [Fact]
     public void Node_follows_two_successive_reorgs()
