@@ -129,6 +129,9 @@ internal sealed class ElSyncTracker(EngineDriverOptions options)
     /// <summary>Clears the target after a failed call or a reorg, so that a new one is sent.</summary>
     public void OnFailed() => (_target, _movedAt) = (null, default);
 
+    /// <summary>Ends EL sync after an INVALID response. Starting again immediately would resend the block in a loop.</summary>
+    public void OnRejected(Instant retryAt) => (IsOn, _notBefore) = (false, retryAt > _notBefore ? retryAt : _notBefore);
+
     /// <summary>Ends EL sync.</summary>
     public void End() => IsOn = false;
 }

@@ -464,7 +464,7 @@ public sealed class EngineDriver : NodeDriver
             _blocks.NeedsForkchoice = true;   // op-reth continues after a forkchoice update below the block
             _mustPoll = true;          // a rejection does not prove that it still has that head
             if (_elSync.IsOn || refused == _blocks.Delivered) Reset();
-            _elSync.End();
+            _elSync.OnRejected(_resendAt);
             return;
         }
 

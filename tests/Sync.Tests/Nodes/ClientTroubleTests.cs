@@ -101,6 +101,17 @@ public sealed class ClientTroubleTests
         Assert.DoesNotContain("op-reth", world.Queue.Status.Text, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void Client_that_rejects_the_target_of_execution_layer_sync_is_not_sent_it_in_a_loop()
+    {
+        EngineWorld world = new(
+            new EngineDriverOptions { Mode = NodeSyncMode.ExecutionLayer, SelfSyncMin = 100 }, ClientKind.Reth);
+        world.Engine.OutdatedFrom = 150;
+        world.RunFor(TimeSpan.FromMinutes(1));
+        Assert.InRange(world.Steps.OfType<NodeStep.Push>().Count(p => p.First == world.Top), 1, 6);
+        Assert.Equal((NodeState.Stopped, world.At(150)), (world.Queue.Status.State, world.Queue.Refused));
+    }
+
     /// <summary>op-geth has no state so far below its head.</summary>
     [Fact]
     public void Rewind_command_is_suggested_when_a_client_cannot_reorg_that_deep()
