@@ -37,16 +37,16 @@ internal static class PortCheck
     public static void Check(ServiceConfig plan)
     {
         if (plan is { Role: Role.Up, Postgres: null } && StateDirectory.IsInUse(plan.DataDir)) throw RunsAlready(plan.DataDir);
-        foreach (IPEndPoint endpoint in plan.Gateway?.Listen ?? []) Check(endpoint, "http.listen");
-        if (plan.HealthListen is { } health) Check(health, "health.listen");
-        foreach (Multiaddr address in plan.Silo.Listen) Check(address, "p2p.listen");
-        if (plan.Silo.Network.ClientListen is { } own) Check(own, "eth.listen");
+        foreach (IPEndPoint endpoint in plan.Gateway?.Listen ?? []) Check(endpoint, Settings.HttpListen);
+        if (plan.HealthListen is { } health) Check(health, Settings.HealthListen);
+        foreach (Multiaddr address in plan.Silo.Listen) Check(address, Settings.P2pListen);
+        if (plan.Silo.Network.ClientListen is { } own) Check(own, Settings.EthListen);
     }
 
-    private static void Check(Multiaddr address, string setting) =>
+    private static void Check(Multiaddr address, Setting setting) =>
         Check(new IPEndPoint(address.IpAddress!, address.TcpPort!.Value), setting);
 
-    private static void Check(IPEndPoint endpoint, string setting)
+    private static void Check(IPEndPoint endpoint, Setting setting)
     {
         using Socket socket = new(endpoint.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
         try
@@ -63,7 +63,7 @@ internal static class PortCheck
                 _ => e.Message,
             };
             throw new IOException(
-                $"Cannot listen on {endpoint}: {reason}. Set {setting} ({SettingTable.Find(setting)!.Flag}) to another one.", e);
+                $"Cannot listen on {endpoint}: {reason}. Set {setting.Path} ({setting.Flag}) to another one.", e);
         }
     }
 }

@@ -47,7 +47,7 @@ public sealed class OwnFileTests : IDisposable
         const string part = """{ "http": { "jwtSecret": "elsewhere" } }""";
         await File.WriteAllTextAsync(Config, part, Token);
         await ExistingConfig.AddNodeAsync(Config, Node(3), Token);
-        Assert.Equal("n3", Values().Text("nodes[0].name"));
+        Assert.Equal("n3", Values().Get(Settings.NodeName[0]));
         Assert.Equal(part, await File.ReadAllTextAsync(Config + ".bak", Token));
         Assert.Equal([Config, Config + ".bak"], Directory.GetFiles(_temp.Path).Order(StringComparer.Ordinal));
     }
@@ -84,7 +84,7 @@ public sealed class OwnFileTests : IDisposable
     {
         await File.WriteAllTextAsync(Config, Written.Replace("\"name\": \"two\", ", "", StringComparison.Ordinal), Token);
         await Assert.ThrowsAsync<UsageException>(() => ExistingConfig.RemoveNodeAsync(Config, "one", Token));
-        Assert.Equal("one", Values().Text("nodes[0].name"));
+        Assert.Equal("one", Values().Get(Settings.NodeName[0]));
     }
 
     [Fact]

@@ -45,6 +45,16 @@ public sealed class SettingsTableTests
             $"docs/opsync.schema.json is out of date. To regenerate it:\n{Again}");
     }
 
+    [Fact]
+    public void Setting_requires_an_index_exactly_if_it_belongs_to_a_list_entry()
+    {
+        object?[] fields = [.. typeof(Settings).GetFields().Select(static f => f.GetValue(null))];
+
+        Assert.Equal(SettingTable.All.Where(static s => !s.IsIndexed), fields.OfType<Setting>());
+        Assert.Equal(
+            SettingTable.All.Where(static s => s.IsIndexed), fields.OfType<EntrySetting>().Select(static e => e.Declaration));
+    }
+
     [Theory]
     [InlineData("http.openRead", "--http-open-read", "OPSYNC_HTTP_OPEN_READ")]
     [InlineData("dataDir", "--data-dir", "OPSYNC_DATA_DIR")]
@@ -126,7 +136,7 @@ public sealed class SettingsTableTests
         SettingValues values = new();
         values.AddText("chains[0].sourceHeaders", temp["headers"], "test");
 
-        IReadOnlyList<(string Name, string Value)> headers = new HeaderFile(values).Read("chains[0].sourceHeaders");
+        IReadOnlyList<(string Name, string Value)> headers = new HeaderFile(values).Read(Settings.ChainSourceHeaders[0]);
 
         Assert.Equal(expected, string.Join(';', headers.Select(static h => $"{h.Name}={h.Value}")));
         Assert.Equal(fault is null ? 0 : 1, values.Problems.Count);
@@ -146,7 +156,7 @@ public sealed class SettingsTableTests
         SettingValues values = new();
         values.AddText("fetch.headers", temp["headers"], "test");
 
-        ServerHeaders headers = new HeaderFile(values).ReadServers("fetch.headers");
+        ServerHeaders headers = new HeaderFile(values).ReadServers(Settings.FetchHeaders);
 
         Assert.Empty(values.Problems);
         Assert.Equal([("X-Api-Key", "k1")], headers.For(new Uri("wss://a.example/v2")));
@@ -162,7 +172,7 @@ public sealed class SettingsTableTests
         await File.WriteAllTextAsync(temp["headers"], "X-Api-Key: secret", TestContext.Current.CancellationToken);
         SettingValues values = new();
         values.AddText("fetch.headers", temp["headers"], "test");
-        new HeaderFile(values).ReadServers("fetch.headers");
+        new HeaderFile(values).ReadServers(Settings.FetchHeaders);
         string text = Assert.Single(values.Problems).Text;
         Assert.Contains("put the URL of the server on a line above it", text, StringComparison.Ordinal);
         Assert.DoesNotContain("secret", text, StringComparison.Ordinal);
@@ -178,7 +188,7 @@ public sealed class SettingsTableTests
     {
         SettingValues values = new();
         values.AddEnvironment(new Dictionary<string, string> { ["OPSYNC_CLUSTER_ID"] = given, ["OPSYNC_P2P_KEY"] = given });
-        Assert.Equal((expected, expected), (values.Text("cluster.id"), values.Text("p2p.key")));
+        Assert.Equal((expected, expected), (values.Get(Settings.ClusterId), values.Get(Settings.P2pKey)));
     }
 
     /// <summary>Compose files pass unset variables as empty strings.</summary>
@@ -195,7 +205,9 @@ public sealed class SettingsTableTests
             ["OPSYNC_MEMORY_BUDGET_MIB"] = "",
         });
         values.AddText("otlp.endpoint", "", "--otlp-endpoint");
-        Assert.Equal(("Host=db", false, false), (values.Text("postgres"), values.Has("p2p.key"), values.Has("otlp.endpoint")));
+        Assert.Equal(
+            ("Host=db", false, false),
+            (values.Get(Settings.Postgres), values.Has(Settings.P2pKey), values.Has(Settings.OtlpEndpoint)));
         Assert.Empty(values.Problems);
         Assert.Empty(values.Warnings);
     }
@@ -230,9 +242,9 @@ public sealed class SettingsTableTests
         values.AddText("log.json", "false", "--log-json");
         values.AddText("http.openRead", "yes", "--http-open-read");
 
-        Assert.Equal(["a", "b"], values.List("chains[1].peers"));
+        Assert.Equal(["a", "b"], values.Get(Settings.ChainPeers[1]));
         Assert.Equal([1], values.Entries("chains"));
-        Assert.False(values.Switch("log.json"));
+        Assert.False(values.Get(Settings.LogJson));
         Assert.Contains("Did you mean 'OPSYNC_HTTP_OPEN_READ'?", Assert.Single(values.Warnings).Text, StringComparison.Ordinal);
         Assert.Equal("http.openRead", Assert.Single(values.Problems).Path);
     }

@@ -387,7 +387,7 @@ public sealed class ConfigDiffTests : IDisposable
         Write("opsync.json", Config(more: database));
         ConfigDiff off = Find(source, started);
         Assert.Empty(off.Steps);
-        Assert.Equal(TlsFiles.Settings.Order(), off.Restart.Order());
+        Assert.Equal(TlsFiles.AllSettings.Select(static s => s.Path).Order(), off.Restart.Order());
     }
 
     [Fact]

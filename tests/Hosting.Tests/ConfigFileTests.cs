@@ -48,7 +48,7 @@ public sealed class ConfigFileTests : IDisposable
         Assert.Equal(
             (_temp["d-k1"], "http://h/k1", "http://127.0.0.1/k1", "a${CONFIG_FILE_TESTS_KEY}$b"),
             (config.DataDir, $"{config.Silo.Webhooks.Urls[0]}", $"{config.Chains[0].Gateway.Sources[0].Url}",
-                values.Text("cluster.secret")));
+                values.Get(Settings.ClusterSecret)));
     }
 
     [Theory]
@@ -64,7 +64,10 @@ public sealed class ConfigFileTests : IDisposable
         values.AddFile(_temp["opsync.json"]);
 
         Assert.Empty(values.Problems);
-        Assert.Equal(value, values.Text(path));
+        Setting setting = SettingTable.Get(path).At(0);
+        Assert.Equal(
+            value,
+            setting is Setting<IReadOnlyList<string>> list ? values.Get(list).Single() : values.Get((Setting<string?>)setting));
         Assert.DoesNotContain("hidden", Assert.Single(values.Warnings).ToString(), StringComparison.Ordinal);
     }
 

@@ -42,7 +42,7 @@ internal static class AmbientConfig
         if (values.Note is { } note) Terminal.WriteError(note);
         return values.HasUnreadFile
             ? throw new UsageException(string.Join('\n', values.FormatErrors()))
-            : (values.DataDir, values.Text("postgres"));
+            : (values.DataDir, values.Get(Settings.Postgres));
     }
 
     /// <summary>
@@ -53,9 +53,10 @@ internal static class AmbientConfig
     {
         DataPaths recorded = DataPaths.Read(dataDir);
         SettingValues values = Read();
-        if (values.HasUnreadFile || values.Has("postgres") || !IsSame(values.DataDir, recorded.Root)) return recorded;
-        string? key = !values.IsUnresolved("p2p.key") ? values.Text("p2p.key") ?? recorded.KeyFile
-            : recorded.KeyFile ?? throw new UsageException($"{values.Problems.First(static p => p.Path == "p2p.key")}");
+        if (values.HasUnreadFile || values.Has(Settings.Postgres) || !IsSame(values.DataDir, recorded.Root)) return recorded;
+        string? key = !values.IsUnresolved(Settings.P2pKey) ? values.Get(Settings.P2pKey) ?? recorded.KeyFile
+            : recorded.KeyFile
+                ?? throw new UsageException($"{values.Problems.First(static p => p.Path == Settings.P2pKey.Path)}");
         return new DataPaths(
             dataDir, [.. recorded.Chains, .. Configured(values, recorded)], key, values.ConfigFile ?? recorded.ConfigFile);
     }
@@ -64,7 +65,7 @@ internal static class AmbientConfig
     public static bool HasDatabase(string dataDir)
     {
         SettingValues values = Read();
-        return values.Has("postgres") && IsSame(values.DataDir, dataDir);
+        return values.Has(Settings.Postgres) && IsSame(values.DataDir, dataDir);
     }
 
     /// <summary>Returns the identity file of the locally configured service, or the key directory for a cluster.</summary>
@@ -72,7 +73,8 @@ internal static class AmbientConfig
     {
         SettingValues values = Read();
         return Path.GetFullPath(
-            values.Text("p2p.keyDir") ?? values.Text("p2p.key") ?? Path.Combine(values.DataDir, IdentityFile.DefaultName));
+            values.Get(Settings.P2pKeyDir) ?? values.Get(Settings.P2pKey)
+                ?? Path.Combine(values.DataDir, IdentityFile.DefaultName));
     }
 
     private static bool IsSame(string one, string other) =>
@@ -81,12 +83,12 @@ internal static class AmbientConfig
     /// <summary>Returns the chains that have a separate directory, and those that were moved back from one.</summary>
     private static IEnumerable<KeyValuePair<ulong, string>> Configured(SettingValues values, DataPaths recorded)
     {
-        foreach (string at in values.Entries("chains").Select(static i => $"chains[{i}]"))
+        foreach (int index in values.Entries(Settings.Chains))
         {
-            string? own = values.Text($"{at}.dataDir");
+            string? own = values.Get(Settings.ChainDataDir[index]);
             if (own is null && recorded.Chains.Count == 0) continue;
             ulong id = (own is null ? null : DataDirectory.Identify(own)?.ChainId)
-                ?? ValueParser.Chain(values.Text($"{at}.network"), values.Text($"{at}.rollup")).ChainId;
+                ?? ValueParser.Chain(values.Get(Settings.ChainNetwork[index]), values.Get(Settings.ChainRollup[index])).ChainId;
             string directory = own ?? ChainDirectory.Of(recorded.Root, id);
             if (own is not null || DataDirectory.HasBlocks(directory)) yield return KeyValuePair.Create(id, directory);
         }

@@ -18,30 +18,31 @@ internal sealed class UpOptions
         Description = "Any setting by its path, for example --set chains[1].network=op-sepolia",
         HelpName = "PATH=VALUE"
     };
-    private readonly List<(string Path, Option Option)> _flags = [];
+    private readonly List<(Setting Setting, Option Option)> _flags = [];
     private readonly SyncModeOptions _mode = new();
-    private readonly (string Path, Option Option)[] _firstChain =
+    private readonly (Setting Setting, Option Option)[] _firstChain =
     [
-        ("chains[0].network", CommonOptions.Network()),
-        ("chains[0].rollup", CommonOptions.Rollup()),
-        ("chains[0].peers", CommonOptions.Peers("Peer of the first chain")),
-        ("chains[0].endpoints", Flag.Of<string[]>("--endpoint", "URL",
+        (Settings.ChainNetwork[0], CommonOptions.Network()),
+        (Settings.ChainRollup[0], CommonOptions.Rollup()),
+        (Settings.ChainPeers[0], CommonOptions.Peers("Peer of the first chain")),
+        (Settings.ChainEndpoints[0], Flag.Of<string[]>("--endpoint", "URL",
             "Execution client or provider to fetch blocks of the first chain from; repeatable")),
-        ("chains[0].signer", Flag.Of<string?>("--signer", "ADDRESS", "Address that signs the new blocks of the first chain")),
-        ("chains[0].l1", Flag.Of<string?>("--l1", "URL", "L1 endpoint from which the first chain's signer is read")),
-        ("chains[0].source", Flag.Of<string[]>(
+        (Settings.ChainSigner[0], Flag.Of<string?>(
+            "--signer", "ADDRESS", "Address that signs the new blocks of the first chain")),
+        (Settings.ChainL1[0], Flag.Of<string?>("--l1", "URL", "L1 endpoint from which the first chain's signer is read")),
+        (Settings.ChainSource[0], Flag.Of<string[]>(
             "--source", "URL", "Trusted op-node or execution client of the first chain; repeatable")),
-        ("chains[0].keep", Flag.Of<string?>("--keep", "AMOUNT",
+        (Settings.ChainKeep[0], Flag.Of<string?>("--keep", "AMOUNT",
             "Block retention of the first chain: blocks (100000), days (30d) or a size (50GB)")),
-        ("chains[0].anchors",
+        (Settings.ChainAnchors[0],
             new Option<string[]>("--anchor")
             {
                 Description = "Trusted block of the first chain; repeatable",
                 HelpName = "NUMBER:HASH"
             }),
-        ("nodes[0].engine", Flag.Of<string?>("--engine", "URL",
+        (Settings.NodeEngine[0], Flag.Of<string?>("--engine", "URL",
             "Engine API of an execution client to keep at the tip; list further clients in the configuration file", "--l2")),
-        ("nodes[0].jwtSecret", Flag.Of<string?>(
+        (Settings.NodeJwtSecret[0], Flag.Of<string?>(
             "--engine-jwt", "FILE", "File with the secret of that Engine API", "--l2.jwt-secret")),
     ];
 
@@ -50,7 +51,7 @@ internal sealed class UpOptions
         foreach (Setting setting in SettingTable.All.Where(s => !s.IsIndexed))
         {
             string description = setting.DefaultText.Length == 0 ? setting.Help : $"{setting.Help} [{setting.DefaultText}]";
-            _flags.Add((setting.Path, setting.Kind switch
+            _flags.Add((setting, setting.Kind switch
             {
                 SettingKind.List => new Option<string[]>(setting.Flag) { Description = description, HelpName = "TEXT" },
                 SettingKind.Switch => new Option<bool?>(setting.Flag) { Description = description },
@@ -78,10 +79,10 @@ internal sealed class UpOptions
     public SettingValues Read(ParseResult parsed)
     {
         SettingValues values = AmbientConfig.Read(parsed.GetValue(_config));
-        foreach ((string path, Option option) in _flags.Concat(_firstChain)) Add(values, parsed, path, option);
-        if (_mode.Mode(parsed) is { } mode) values.AddText("nodes[0].syncMode", mode, "--sync-mode");
+        foreach ((Setting setting, Option option) in _flags.Concat(_firstChain)) Add(values, parsed, setting.Path, option);
+        if (_mode.Mode(parsed) is { } mode) values.AddText(Settings.NodeSyncMode[0].Path, mode, "--sync-mode");
         if (_mode.Skips(parsed) is { } skips)
-            values.AddText("nodes[0].skipSyncStartCheck", skips ? "true" : "false", "--skip-sync-start-check");
+            values.AddText(Settings.NodeSkipSyncStartCheck[0].Path, skips ? "true" : "false", "--skip-sync-start-check");
         foreach (string text in parsed.GetValue(_set) ?? [])
         {
             int sign = text.IndexOf('=', StringComparison.Ordinal);

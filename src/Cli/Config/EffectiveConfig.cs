@@ -32,9 +32,8 @@ internal static class EffectiveConfig
     private static IEnumerable<(string Path, IReadOnlyList<string> Items, string Origin)> Rows(SettingValues values) =>
         from section in SettingTable.All.GroupBy(static s => s.Path.Split("[]")[0])
         from index in section.First().IsIndexed ? values.Entries(section.Key) : [0]
-        from setting in section
-        let path = setting.Path.Replace("[]", $"[{index}]", StringComparison.Ordinal)
-        let items = values.Display(path)
+        from setting in section.Select(s => s.At(index))
+        let items = values.Display(setting)
         where items.Count > 0
-        select (path, items, values.Has(path) ? values.SourceOf(path) : "default");
+        select (setting.Path, items, values.Has(setting) ? values.SourceOf(setting) : "default");
 }

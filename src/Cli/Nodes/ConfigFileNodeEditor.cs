@@ -125,7 +125,7 @@ internal sealed class ConfigFileNodeEditor(GatewayClient client, string file)
                 + "Add --save to write it anyway.");
         }
 
-        if (isRunning && _values.Has("pair.url"))
+        if (isRunning && _values.Has(Settings.PairUrl))
         {
             throw new IOException(
                 $"Nothing was changed: the node is defined in {file}, which the other instance of the HA pair does not read. "
@@ -140,7 +140,7 @@ internal sealed class ConfigFileNodeEditor(GatewayClient client, string file)
     /// <param name="canObserveReload">True if the change will be visible in the node's report.</param>
     private void CheckIsServiceFile(bool canObserveReload)
     {
-        if (_values.Has("postgres")) return;   // the loaded file is recorded only in a data directory
+        if (_values.Has(Settings.Postgres)) return;   // the loaded file is recorded only in a data directory
         string? loaded = FindLoadedFile();
         if (loaded is not null && FileStatus.IsSameFile(loaded, file)) return;
 
@@ -167,11 +167,12 @@ internal sealed class ConfigFileNodeEditor(GatewayClient client, string file)
     }
 
     /// <summary>True if no process uses the data directory. A cluster may be running on other machines.</summary>
-    private bool IsStopped() => !_values.HasUnreadFile && !_values.Has("postgres") && !StateDirectory.IsInUse(_values.DataDir);
+    private bool IsStopped() =>
+        !_values.HasUnreadFile && !_values.Has(Settings.Postgres) && !StateDirectory.IsInUse(_values.DataDir);
 
     private void WarnIfPaired()
     {
-        if (_values.Has("pair.url")) Terminal.WriteError("Make the same change on the other instance of the HA pair.");
+        if (_values.Has(Settings.PairUrl)) Terminal.WriteError("Make the same change on the other instance of the HA pair.");
     }
 
     /// <param name="secret">The secret to copy next to the file, or null.</param>

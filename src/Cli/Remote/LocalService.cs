@@ -35,7 +35,7 @@ internal sealed record LocalService(Uri Address, JwtSecret? Secret, string? Iden
     public static LocalService Of(SettingValues values)
     {
         JwtSecret? secret = null;
-        if (values.Text("http.jwtSecret") is { } file) TextFile.TryReadSecret(file, out secret, out _);
+        if (values.Get(Settings.HttpJwtSecret) is { } file) TextFile.TryReadSecret(file, out secret, out _);
         string? config = values.ConfigFile;
         return new LocalService(
             new Uri($"http://{ListenEndpoints(values)[0]}"), secret, config is null ? null : FindIdentity(values), config)
@@ -49,7 +49,7 @@ internal sealed record LocalService(Uri Address, JwtSecret? Secret, string? Iden
     public static IReadOnlyList<IPEndPoint> ListenEndpoints(SettingValues values)
     {
         List<IPEndPoint> endpoints = [];
-        foreach (string text in values.List("http.listen"))
+        foreach (string text in values.Get(Settings.HttpListen))
         {
             if (SettingValues.TryEndPoint(text, out IPEndPoint? endpoint) && endpoint.Port > 0)
                 endpoints.Add(Reachable(endpoint));
@@ -65,8 +65,8 @@ internal sealed record LocalService(Uri Address, JwtSecret? Secret, string? Iden
 
     private static string? FindIdentity(SettingValues values)
     {
-        string file = values.Text("p2p.key") ?? Path.Combine(values.DataDir, IdentityFile.DefaultName);
-        if (values.Has("postgres") || !System.IO.File.Exists(file)) return null;
+        string file = values.Get(Settings.P2pKey) ?? Path.Combine(values.DataDir, IdentityFile.DefaultName);
+        if (values.Has(Settings.Postgres) || !System.IO.File.Exists(file)) return null;
         try
         {
             using PeerIdentity identity = IdentityFile.Load(file);

@@ -25,7 +25,7 @@ internal static class RoleCommand
         command.SetAction(async (parsed, cancellationToken) =>
         {
             SettingValues values = options.Read(parsed);
-            using StartLog log = new(values.Switch("log.json"));
+            using StartLog log = new(values.Get(Settings.LogJson));
             if (values.Note is { } note) log.Note(note);
             ConfigSource source = new(values, role);
             StopSignals.HangUp = source.RequestReload;
@@ -61,10 +61,10 @@ internal static class RoleCommand
     /// </summary>
     private static async Task WaitForDisksAsync(SettingValues values, StartLog log, CancellationToken cancellationToken)
     {
-        if (values.Problems.Count > 0 || values.Has("p2p.keyDir")) return;
+        if (values.Problems.Count > 0 || values.Has(Settings.P2pKeyDir)) return;
         MountCheck disks = new();
         await disks.WaitAsync(values.DataDir, log.Warn, cancellationToken);
-        if (values.Text("p2p.key") is { } key && Path.GetDirectoryName(Path.GetFullPath(key)) is { } directory)
+        if (values.Get(Settings.P2pKey) is { } key && Path.GetDirectoryName(Path.GetFullPath(key)) is { } directory)
             await disks.WaitAsync(directory, log.Warn, cancellationToken);
     }
 

@@ -74,9 +74,10 @@ internal static class HealthCommand
     /// A silo that gets its database from a flag is recognized by the lock file of its identity.
     /// </summary>
     private static bool MayBeSilo(SettingValues values) => values.ConfigFile is null || values.HasUnreadFile
-        || SettingTable.All.Any(s => values.Has(s.Path) && (s.Path is "postgres" or "health.listen" or "p2p.keyDir"
-            || (s.Path.StartsWith("cluster.", StringComparison.Ordinal) && s.Path != "cluster.service")))
-        || File.Exists((values.Text("p2p.key") ?? Path.Combine(values.DataDir, IdentityFile.DefaultName)) + ".lock");
+        || values.Has(Settings.Postgres) || values.Has(Settings.HealthListen) || values.Has(Settings.P2pKeyDir)
+        || SettingTable.All.Any(
+            s => values.Has(s) && s.Path.StartsWith("cluster.", StringComparison.Ordinal) && s != Settings.ClusterService)
+        || File.Exists((values.Get(Settings.P2pKey) ?? Path.Combine(values.DataDir, IdentityFile.DefaultName)) + ".lock");
 
     /// <summary>Probes the first endpoint that accepts a connection. Returns null if none does.</summary>
     private static async Task<ProbeResult?> ProbeAsync(

@@ -30,8 +30,8 @@ internal sealed class RpcEndpointOptions(string description)
     public SyncPlan Complete(SyncPlan plan, ParseResult parsed)
     {
         SettingValues values = new();
-        if (parsed.GetValue(_headers) is { } file) values.AddText("fetch.headers", file, HeadersName);
-        ServerHeaders keys = new HeaderFile(values).ReadServers("fetch.headers");
+        if (parsed.GetValue(_headers) is { } file) values.AddText(Settings.FetchHeaders.Path, file, HeadersName);
+        ServerHeaders keys = new HeaderFile(values).ReadServers(Settings.FetchHeaders);
         if (values.Problems.Count > 0)
             throw new UsageException(string.Join('\n', values.FormatErrors(static p => $"{HeadersName}: {p.Text}")));
         return plan with

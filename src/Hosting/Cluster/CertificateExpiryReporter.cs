@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using OpSync.Contracts.Monitoring;
+using OpSync.Hosting.Configuration;
 using OpSync.Silo.Monitoring;
 
 namespace OpSync.Hosting.Cluster;
@@ -16,7 +17,7 @@ internal sealed class CertificateExpiryReporter(
 {
     private static readonly TimeSpan Period = TimeSpan.FromMinutes(1);
 
-    private static readonly string Own = $"cluster member {Environment.MachineName} ({TlsFiles.CertificateSetting})";
+    private static readonly string Own = $"cluster member {Environment.MachineName} ({Settings.ClusterTlsCertificate.Path})";
 
     /// <inheritdoc/>
     protected override Task ExecuteAsync(CancellationToken stoppingToken) => Loop.RunPeriodicAsync(

@@ -76,11 +76,11 @@ internal sealed class ClusterTls
     {
         identity = null;
         if (!TryReadCertificates(
-                TlsFiles.AuthoritySetting, files.Authority, out _, out X509Certificate2Collection? authorities, out fault)
+                Settings.ClusterTlsCa.Path, files.Authority, out _, out X509Certificate2Collection? authorities, out fault)
             || !TryReadCertificates(
-                TlsFiles.CertificateSetting, files.Certificate, out string? text, out X509Certificate2Collection? chain,
+                Settings.ClusterTlsCertificate.Path, files.Certificate, out string? text, out X509Certificate2Collection? chain,
                 out fault)
-            || !TryReadText(TlsFiles.KeySetting, files.Key, out string? key, out fault))
+            || !TryReadText(Settings.ClusterTlsKey.Path, files.Key, out string? key, out fault))
         {
             return false;
         }
@@ -95,7 +95,7 @@ internal sealed class ClusterTls
             string what = chain[0].PublicKey.Oid.Value is Ed25519 or Ed448
                 ? $"{files.Certificate} has an Ed25519 or Ed448 key, which .NET cannot use for TLS. Use ECDSA or RSA."
                 : $"{files.Key} does not hold the key of {files.Certificate}, in PEM form and without a password.";
-            fault = new ConfigProblem(TlsFiles.KeySetting, "", what);
+            fault = new ConfigProblem(Settings.ClusterTlsKey.Path, "", what);
             return false;
         }
 
@@ -109,7 +109,7 @@ internal sealed class ClusterTls
         policy.ExtraStore.AddRange(chain);
         if (FindFault(own, policy, files) is { } problem)
         {
-            fault = new ConfigProblem(TlsFiles.CertificateSetting, "", problem);
+            fault = new ConfigProblem(Settings.ClusterTlsCertificate.Path, "", problem);
             return false;
         }
 
@@ -176,12 +176,7 @@ internal sealed class ClusterTls
 /// <summary>Paths of a member's certificate, its private key, and the cluster's CA certificates.</summary>
 internal sealed record TlsFiles(string Certificate, string Key, string Authority)
 {
-    public const string CertificateSetting = "cluster.tls.certificate";
-
-    public const string KeySetting = "cluster.tls.key";
-
-    public const string AuthoritySetting = "cluster.tls.ca";
-
     /// <summary>The settings of all three.</summary>
-    public static IReadOnlyList<string> Settings { get; } = [CertificateSetting, KeySetting, AuthoritySetting];
+    public static IReadOnlyList<Setting<string?>> AllSettings { get; } =
+        [Settings.ClusterTlsCertificate, Settings.ClusterTlsKey, Settings.ClusterTlsCa];
 }

@@ -14,33 +14,34 @@ internal sealed class ClusterConfigParser(SettingValues values)
     /// <summary>TLS credentials for connections between cluster members, or null if TLS is disabled.</summary>
     public ClusterTls? Tls { get; private set; }
 
-    public string Service => Name("cluster.service");
+    public string Service => Name(Settings.ClusterService, values.Get(Settings.ClusterService));
 
     public SiloCluster Cluster(Role role)
     {
-        string siloName = Name("cluster.siloName", Environment.MachineName);
-        int siloPort = values.Integer("cluster.siloPort");
-        int gatewayPort = values.Integer("cluster.gatewayPort");
+        string siloName = Name(Settings.ClusterSiloName, values.Get(Settings.ClusterSiloName) ?? Environment.MachineName);
+        int siloPort = values.Get(Settings.ClusterSiloPort);
+        int gatewayPort = values.Get(Settings.ClusterGatewayPort);
         if (siloPort == gatewayPort)
-            values.AddError("cluster.gatewayPort", $"{gatewayPort} is already used by cluster.siloPort.");
+            values.AddError(Settings.ClusterGatewayPort, $"{gatewayPort} is already used by cluster.siloPort.");
         IPAddress? address = Address();
         Tls = ReadTls();
-        if (role == Role.Silo && !values.Has(TlsFiles.CertificateSetting) && (address is null || !IPAddress.IsLoopback(address)))
+        if (role == Role.Silo && !values.Has(Settings.ClusterTlsCertificate)
+            && (address is null || !IPAddress.IsLoopback(address)))
         {
-            values.Warnings.Add(new ConfigProblem(TlsFiles.CertificateSetting, "",
+            values.Warnings.Add(new ConfigProblem(Settings.ClusterTlsCertificate.Path, "",
                 $"Ports {siloPort} and {gatewayPort} of this silo allow full access without a token. "
                 + "Restrict them to silos and gateways, or configure TLS certificates."));
         }
 
         return new SiloCluster
         {
-            ClusterId = Name("cluster.id"),
+            ClusterId = Name(Settings.ClusterId, values.Get(Settings.ClusterId)),
             ServiceId = Service,
             SiloName = siloName,
             Address = address,
             SiloPort = siloPort,
             GatewayPort = gatewayPort,
-            FastFailover = values.Switch("cluster.fastFailover"),
+            FastFailover = values.Get(Settings.ClusterFastFailover),
             Tls = Tls is { } tls ? tls.Configure : null,
         };
     }
@@ -51,14 +52,15 @@ internal sealed class ClusterConfigParser(SettingValues values)
     /// </summary>
     public string KeyFile(string fallback, string siloName)
     {
-        if (values.Text("p2p.keyDir") is not { } directory) return values.Text("p2p.key") ?? fallback;
-        if (values.Has("p2p.key")) values.AddError("p2p.keyDir", "cannot be combined with p2p.key. Set only one of them.");
+        if (values.Get(Settings.P2pKeyDir) is not { } directory) return values.Get(Settings.P2pKey) ?? fallback;
+        if (values.Has(Settings.P2pKey))
+            values.AddError(Settings.P2pKeyDir, "cannot be combined with p2p.key. Set only one of them.");
         string digits = siloName[(siloName.LastIndexOf('-') + 1)..];
         if (!int.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out int ordinal)
             || digits.Length == siloName.Length)
         {
             values.AddError(
-                "p2p.keyDir",
+                Settings.P2pKeyDir,
                 $"The silo's name '{siloName}' must end in a dash and a number, as opsync-silo-0 does: "
                     + $"the number selects its key. Set cluster.siloName.");
         }
@@ -67,35 +69,35 @@ internal sealed class ClusterConfigParser(SettingValues values)
     }
 
     public IPEndPoint HealthListen() =>
-        values.One("health.listen", static t => SettingValues.TryEndPoint(t, out IPEndPoint? endpoint)
+        values.Get(Settings.HealthListen, static t => SettingValues.TryEndPoint(t, out IPEndPoint? endpoint)
             ? endpoint : throw new UsageException($"'{t}' is not ADDRESS:PORT, for example 127.0.0.1:8646 or 0.0.0.0:8646."))
-        ?? IPEndPoint.Parse(SettingTable.Get("health.listen").Default!);
+        ?? IPEndPoint.Parse(Settings.HealthListen.Default!);
 
     private ClusterTls? ReadTls()
     {
-        IReadOnlyList<string> settings = TlsFiles.Settings;
+        IReadOnlyList<Setting<string?>> settings = TlsFiles.AllSettings;
         if (!settings.Any(values.Has)) return null;
-        string[] missing = [.. settings.Where(s => values.Text(s) is null)];
-        foreach (string setting in missing)
+        Setting[] missing = [.. settings.Where(s => !values.Has(s))];
+        foreach (Setting setting in missing)
             values.AddError(setting, "TLS between members needs all three: a certificate, its key, and the CA.");
         if (missing.Length > 0) return null;
-        TlsFiles files = new(values.Text(settings[0])!, values.Text(settings[1])!, values.Text(settings[2])!);
-        if (!ClusterTls.TryOpen(files, out ClusterTls? tls, out ConfigProblem? fault)) values.AddError(fault.Path, fault.Text);
+        TlsFiles files = new(values.Get(settings[0])!, values.Get(settings[1])!, values.Get(settings[2])!);
+        if (!ClusterTls.TryOpen(files, out ClusterTls? tls, out ConfigProblem? fault)) values.AddErrorAt(fault.Path, fault.Text);
         return tls;
     }
 
-    private string Name(string path, string? fallback = null)
+    private string Name(Setting setting, string name)
     {
-        string name = values.Text(path) ?? fallback ?? values.TextOrDefault(path);
         if (name.Length > NameLengthMax || !name.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '.' or '_'))
         {
-            values.AddError(path, $"'{name}' must have at most {NameLengthMax} letters, digits, dashes, dots and underscores.");
+            values.AddError(
+                setting, $"'{name}' must have at most {NameLengthMax} letters, digits, dashes, dots and underscores.");
         }
 
         return name;
     }
 
-    private IPAddress? Address() => values.One("cluster.address", static t =>
+    private IPAddress? Address() => values.Get(Settings.ClusterAddress, static t =>
         IPAddress.TryParse(t, out IPAddress? address) && !address.Equals(IPAddress.Any) && !address.Equals(IPAddress.IPv6Any)
             ? address : throw new UsageException($"'{t}' is not an IP address that others can reach."));
 }

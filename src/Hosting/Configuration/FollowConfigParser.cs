@@ -15,31 +15,32 @@ internal sealed class FollowConfigParser(SettingValues values)
 
     /// <param name="rollup">The chain's rollup config, or null for a known network.</param>
     public FollowOptions Parse(
-        string at, ChainSpec spec, ReadOnlyMemory<byte>? rollup, IReadOnlyList<TrustedSourceSettings> sources, Uri? l1,
+        int index, ChainSpec spec, ReadOnlyMemory<byte>? rollup, IReadOnlyList<TrustedSourceSettings> sources, Uri? l1,
         RetentionPolicy? keep)
     {
         Address? known = Networks.SignerOf(spec.ChainId);
-        Address? configured = values.One<Address?>($"{at}.signer", static t => Address.TryParse(t, out Address address)
-            ? address : throw new UsageException($"'{t}' is not an address: expected 0x and 40 hex digits."));
+        Address? configured = values.Get<Address?>(Settings.ChainSigner[index], static t =>
+            Address.TryParse(t, out Address address)
+                ? address : throw new UsageException($"'{t}' is not an address: expected 0x and 40 hex digits."));
         Address? systemConfig = SystemConfigOf(rollup ?? NetworkRollups.Write(spec));
         if (l1 is not null && systemConfig is null)
             values.AddError(
-                $"{at}.l1",
+                Settings.ChainL1[index],
                 $"The rollup configuration has no {SystemConfigKey}, so the signer cannot be read from L1. "
                     + "Add that key, or set signer.");
-        (bool isOn, ulong depth) = Depth($"{at}.follow.depth");
-        if (keep is { } rule) depth = Clip($"{at}.follow.depth", depth, rule, spec);
+        (bool isOn, ulong depth) = Depth(Settings.ChainFollowDepth[index]);
+        if (keep is { } rule) depth = Clip(Settings.ChainFollowDepth[index], depth, rule, spec);
         return new FollowOptions
         {
             IsOn = isOn,
             Depth = depth,
-            KeepsStates = KeepsStates($"{at}.state.follow", sources.Count > 0),
-            FollowsSourcesInConflict = values.One<bool?>($"{at}.follow.onConflict", static t => t switch
+            KeepsStates = KeepsStates(Settings.ChainStateFollow[index], sources.Count > 0),
+            FollowsSourcesInConflict = values.Get(Settings.ChainFollowOnConflict[index], static t => t switch
             {
                 "sequencer" => false,
                 "sources" => true,
                 _ => throw new UsageException($"Invalid value '{t}': expected sequencer or sources."),
-            }) ?? false,
+            }),
             Signer = configured ?? known,
             IsNetworkSigner = configured is null && known is not null,
             L1 = l1,
@@ -49,15 +50,15 @@ internal sealed class FollowConfigParser(SettingValues values)
     }
 
     /// <summary>Parses the block retention policy. Null retains all blocks.</summary>
-    public RetentionPolicy? Keep(string at)
+    public RetentionPolicy? Keep(int index)
     {
-        RetentionPolicy? keep = values.One<RetentionPolicy?>($"{at}.keep", static t =>
+        RetentionPolicy? keep = values.Get<RetentionPolicy?>(Settings.ChainKeep[index], static t =>
             t.Equals("all", StringComparison.OrdinalIgnoreCase) ? null : Policy(t) ?? throw new UsageException(
                 $"'{t}' is not a retention policy: expected a number of blocks (100000), days (30d), a size (50GB) or all."));
         if (keep is { Unit: RetentionUnit.Blocks, Amount: < (long)RetentionPolicy.NewestKept and var blocks })
         {
             values.AddWarning(
-                $"{at}.keep",
+                Settings.ChainKeep[index],
                 $"{blocks} is a number of blocks, below the minimum of {RetentionPolicy.NewestKept} that are always retained. "
                     + $"For days, write {blocks}d.");
         }
@@ -66,7 +67,7 @@ internal sealed class FollowConfigParser(SettingValues values)
     }
 
     /// <summary>Parses the receipt retention policy. Null retains receipts as long as their blocks.</summary>
-    public RetentionPolicy? Receipts(string at) => values.One<RetentionPolicy?>($"{at}.receipts", static t =>
+    public RetentionPolicy? Receipts(int index) => values.Get<RetentionPolicy?>(Settings.ChainReceipts[index], static t =>
         t.Equals("all", StringComparison.OrdinalIgnoreCase) ? null
         : t.Equals("none", StringComparison.OrdinalIgnoreCase) ? RetentionPolicy.Nothing
         : Policy(t) is { Unit: not RetentionUnit.Bytes } policy ? policy
@@ -76,7 +77,7 @@ internal sealed class FollowConfigParser(SettingValues values)
         RetentionPolicy.TryParse(JsonText.WholeNumber(text) ?? text, out RetentionPolicy policy) ? policy : null;
 
     /// <summary>Limits the follow depth to the retention policy, to avoid fetching blocks that would be pruned.</summary>
-    private ulong Clip(string path, ulong depth, RetentionPolicy keep, ChainSpec spec)
+    private ulong Clip(Setting setting, ulong depth, RetentionPolicy keep, ChainSpec spec)
     {
         switch (keep.Unit)
         {
@@ -86,27 +87,25 @@ internal sealed class FollowConfigParser(SettingValues values)
                 return Math.Min(depth, spec.BlocksIn(TimeSpan.FromDays(keep.Amount), long.MaxValue));
             default:
                 if (depth == FollowOptions.All)
-                    values.AddError(path, $"'all' does not fit into {keep}: give a number of blocks, or leave it out.");
+                    values.AddError(setting, $"'all' does not fit into {keep}: give a number of blocks, or leave it out.");
                 return depth;
         }
     }
 
-    private bool KeepsStates(string path, bool hasSource)
+    private bool KeepsStates(Setting<bool> setting, bool hasSource)
     {
-        if (!values.Switch(path)) return false;
+        if (!values.Get(setting)) return false;
         if (!hasSource)
         {
-            values.Warnings.Add(new ConfigProblem(
-                path, values.SourceOf(path),
-                "Only states of safe blocks are fetched, which requires a trusted source: set source."));
+            values.AddWarning(setting, "Only states of safe blocks are fetched, which requires a trusted source: set source.");
         }
 
         return true;
     }
 
-    private (bool IsOn, ulong Depth) Depth(string path)
+    private (bool IsOn, ulong Depth) Depth(Setting<string> setting)
     {
-        string text = values.TextOrDefault(path).ToLowerInvariant();
+        string text = values.Get(setting).ToLowerInvariant();
         switch (text)
         {
             case "none":
@@ -118,7 +117,7 @@ internal sealed class FollowConfigParser(SettingValues values)
                     JsonText.WholeNumber(text) ?? BlockArgumentParser.Ungroup(text),
                     NumberStyles.None, CultureInfo.InvariantCulture, out ulong depth))
                     return (true, depth);
-                values.AddError(path, $"'{text}' is not a number of blocks, all or none.");
+                values.AddError(setting, $"'{text}' is not a number of blocks, all or none.");
                 return (true, 0);
         }
     }

@@ -9,19 +9,19 @@ namespace OpSync.Hosting.Configuration;
 internal sealed class HeaderFile(SettingValues values)
 {
     /// <summary>Returns the headers in the file that a setting specifies, or none if the setting is absent.</summary>
-    public IReadOnlyList<(string Name, string Value)> Read(string path) => Open(path, ReadHeaders) ?? [];
+    public IReadOnlyList<(string Name, string Value)> Read(Setting<string?> setting) => Open(setting, ReadHeaders) ?? [];
 
     /// <summary>Reads headers for several servers. Each server URL is on its own line, followed by its headers.</summary>
-    public ServerHeaders ReadServers(string path) => Open(path, ReadServers) ?? ServerHeaders.None;
+    public ServerHeaders ReadServers(Setting<string?> setting) => Open(setting, ReadServers) ?? ServerHeaders.None;
 
-    private T? Open<T>(string path, Func<ReadOnlyMemory<byte>, List<string>, T> read)
+    private T? Open<T>(Setting<string?> setting, Func<ReadOnlyMemory<byte>, List<string>, T> read)
         where T : class
     {
-        if (values.Text(path) is not { } file) return null;
+        if (values.Get(setting) is not { } file) return null;
         List<string> faults = [];
         if (!TextFile.TryRead(file, out ReadOnlyMemory<byte> text, out string? error)) faults.Add($"the file {error}.");
         T headers = read(text, faults);
-        foreach (string fault in faults) values.AddError(path, fault);
+        foreach (string fault in faults) values.AddError(setting, fault);
         return headers;
     }
 

@@ -12,15 +12,15 @@ internal sealed class NetworkConfigParser(SettingValues values)
     /// <param name="chains">The chains. Discovery is enabled by default if any of them is a known network.</param>
     public NetworkSettings Parse(IReadOnlyList<ChainConfig> chains, IReadOnlyList<Multiaddr> listen)
     {
-        List<Bootnode> bootnodes = values.List("p2p.bootnodes", static t => Bootnode.TryParse(t, out Bootnode? node)
+        List<Bootnode> bootnodes = values.Get(Settings.P2pBootnodes, static t => Bootnode.TryParse(t, out Bootnode? node)
             ? node : throw new UsageException($"'{t}' is neither enr:... with an address nor enode://KEY@HOST:PORT."));
 
         // A node that listens only on loopback can neither be discovered nor discover remote peers.
         bool isOpen = listen.Any(static a => !IPAddress.IsLoopback(a.IpAddress!));
         bool isKnown = isOpen && chains.Any(static c => c.Rollup is null);
-        bool isOn = values.Has("p2p.discovery") ? values.Switch("p2p.discovery") : isKnown || bootnodes.Count > 0;
+        bool isOn = values.Get(Settings.P2pDiscovery) ?? (isKnown || bootnodes.Count > 0);
         List<DiscoveryNetwork> networks = [];
-        int? basePort = (int?)values.Number("eth.basePort");
+        int? basePort = values.Get(Settings.EthBasePort);
         if (isOn) networks.Add(new(IsOfBase: false, bootnodes.Count > 0 ? bootnodes : KnownBootnodes.All));
         if (isOn && chains.Any(static c => c.Spec.IsBaseChain))
             networks.Add(new(IsOfBase: true, bootnodes.Count > 0 ? bootnodes : KnownBootnodes.OfBase, basePort));
@@ -28,7 +28,7 @@ internal sealed class NetworkConfigParser(SettingValues values)
         return new NetworkSettings
         {
             Networks = networks,
-            Advertise = values.One("p2p.advertise", static t => IPAddress.TryParse(t, out IPAddress? address)
+            Advertise = values.Get(Settings.P2pAdvertise, static t => IPAddress.TryParse(t, out IPAddress? address)
                 ? address : throw new UsageException($"'{t}' is not an IP address.")),
             ServesClients = servesClients,
             ClientListen = own,
@@ -37,8 +37,7 @@ internal sealed class NetworkConfigParser(SettingValues values)
 
     private Multiaddr? ClientListen(IReadOnlyList<Multiaddr> listen, out bool servesClients)
     {
-        const string path = "eth.listen";
-        string? text = values.Text(path);
+        string? text = values.Get(Settings.EthListen);
         servesClients = text is not null ? text != "none" : listen.Count > 0;
         if (text is null or "none") return null;
 
@@ -48,7 +47,8 @@ internal sealed class NetworkConfigParser(SettingValues values)
             ? new IPEndPoint(address, number) : SettingValues.TryEndPoint(text, out IPEndPoint? read) ? read : null;
         if (own is null)
         {
-            values.AddError(path, $"'{text}' is not a port, an address with a port such as 10.0.0.5:30303, or none.");
+            values.AddError(
+                Settings.EthListen, $"'{text}' is not a port, an address with a port such as 10.0.0.5:30303, or none.");
             return null;
         }
 

@@ -7,20 +7,20 @@ internal sealed class PairConfigParser(SettingValues values)
 {
     public PairSettings? Parse()
     {
-        string? file = values.Text("pair.token"), token = null;
+        string? file = values.Get(Settings.PairToken), token = null;
         if (file is not null && !TextFile.TryReadTrimmed(file, out token, out string? error))
-            values.AddError("pair.token", $"{file} {error}.");
+            values.AddError(Settings.PairToken, $"{file} {error}.");
         else if (token.AsSpan().ContainsAnyExceptInRange('!', '~'))
-            values.AddError("pair.token", $"{file} does not contain a token: expected one line of printable ASCII.");
-        if (values.Text("pair.url") is not { } text)
+            values.AddError(Settings.PairToken, $"{file} does not contain a token: expected one line of printable ASCII.");
+        if (values.Get(Settings.PairUrl) is not { } text)
         {
-            if (file is not null) values.AddError("pair.token", "This setting is for pair.url, which is missing.");
+            if (file is not null) values.AddError(Settings.PairToken, "This setting is for pair.url, which is missing.");
             return null;
         }
 
         if (Uri.TryCreate(text, UriKind.Absolute, out Uri? url) && url.Scheme is "http" or "https")
             return new PairSettings(url, token);
-        values.AddError("pair.url", "This is not an http or https URL.");
+        values.AddError(Settings.PairUrl, "This is not an http or https URL.");
         return null;
     }
 }

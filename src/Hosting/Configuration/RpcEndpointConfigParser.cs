@@ -10,23 +10,23 @@ internal sealed class RpcEndpointConfigParser(SettingValues values)
 
     /// <param name="others">The chains parsed so far.</param>
     public IReadOnlyList<BlockEndpoint> Parse(
-        string at, IReadOnlyList<TrustedSourceSettings> sources, IEnumerable<ChainConfig> others)
+        int index, IReadOnlyList<TrustedSourceSettings> sources, IEnumerable<ChainConfig> others)
     {
-        string path = $"{at}.endpoints";
+        Setting<IReadOnlyList<string>> setting = Settings.ChainEndpoints[index];
         List<BlockEndpoint> endpoints = [];
-        foreach (BlockEndpoint endpoint in values.List(path, t => Read(t, sources)))
+        foreach (BlockEndpoint endpoint in values.Get(setting, t => Read(t, sources)))
         {
             if (others.SelectMany(static c => c.Endpoints).Any(e => e.Key == endpoint.Key))
-                values.AddError(path, $"{endpoint.Address} is already an endpoint of another chain.");
+                values.AddError(setting, $"{endpoint.Address} is already an endpoint of another chain.");
             else if (!endpoints.Exists(e => e.Key == endpoint.Key)) endpoints.Add(endpoint);
         }
 
         if (endpoints.Count > EndpointsMax)
-            values.AddError(path, $"{endpoints.Count} endpoints exceed the limit of {EndpointsMax}.");
+            values.AddError(setting, $"{endpoints.Count} endpoints exceed the limit of {EndpointsMax}.");
         return endpoints;
     }
 
-    public RpcEndpointLimits Limits() => new() { Rate = values.Number("fetch.endpointRate") };
+    public RpcEndpointLimits Limits() => new() { Rate = values.Get(Settings.FetchEndpointRate) };
 
     /// <summary>Parses an endpoint URL. The error omits the URL because it may contain an API key.</summary>
     public static Uri Url(string text) =>
@@ -40,7 +40,7 @@ internal sealed class RpcEndpointConfigParser(SettingValues values)
     {
         Uri url = Url(text);
         bool isTrusted = sources.Any(s => url.IdnHost.Equals(s.Url.IdnHost, StringComparison.OrdinalIgnoreCase));
-        PeerPreference order = values.TextOrDefault("fetch.prefer") switch
+        PeerPreference order = values.Get(Settings.FetchPrefer) switch
         {
             "trusted" => isTrusted ? PeerPreference.First : PeerPreference.Usual,
             "p2p" => PeerPreference.Last,

@@ -37,24 +37,24 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role)
         Secret[] secrets = [.. values.FindSecrets()];
         Secret.Register(secrets);   // even if the configuration is invalid
         string dataDir = values.DataDir;
-        if (role == Role.Up && !values.Has("postgres") && !values.HasUnreadFile) InferChains(dataDir);
+        if (role == Role.Up && !values.Has(Settings.Postgres) && !values.HasUnreadFile) InferChains(dataDir);
         IReadOnlyList<ChainConfig> chains = Chains(dataDir);
         NodeConfigParser nodeParser = new(values);
         IReadOnlyDictionary<string, NodeSetup> nodes = role == Role.Gateway
             ? new Dictionary<string, NodeSetup>() : nodeParser.Parse(chains);
         SiloCluster? cluster = role == Role.Up ? null : _cluster.Cluster(role);
         SiloSettings silo = Silo(chains, cluster);
-        LogLevel level = values.One("log.level", Level);
+        LogLevel level = values.Get(Settings.LogLevel, Level);
         string keyFile = KeyFile(dataDir, cluster);
-        Uri? otlp = Url("otlp.endpoint");
+        Uri? otlp = Url(Settings.OtlpEndpoint);
         GatewaySettings? gateway = role == Role.Silo ? null : Gateway(chains, otlp);
         IPEndPoint? health = role == Role.Silo ? _cluster.HealthListen() : null;
         PostgresOptions? postgres = Postgres();
         if (role == Role.Up && postgres is null) WarnOfNetworkDisk(dataDir, chains);
 
         // Gateways share the silos' file, but need not be given the secret's variable.
-        if (role != Role.Silo && values.IsUnresolved("cluster.secret"))
-            values.Problems.RemoveAll(static p => p.Path == "cluster.secret");
+        if (role != Role.Silo && values.IsUnresolved(Settings.ClusterSecret))
+            values.Problems.RemoveAll(static p => p.Path == Settings.ClusterSecret.Path);
         return values.Problems.Count > 0 ? null : new ServiceConfig
         {
             Role = role,
@@ -69,12 +69,12 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role)
             NodeGroups = nodeParser.Groups,
             Silo = silo,
             KeyFile = keyFile,
-            HasKeyDir = role == Role.Silo && values.Has("p2p.keyDir"),
+            HasKeyDir = role == Role.Silo && values.Has(Settings.P2pKeyDir),
             LogLevel = level,
-            JsonLogs = values.Switch("log.json"),
+            JsonLogs = values.Get(Settings.LogJson),
             Gateway = gateway,
             ClusterTls = _cluster.Tls,
-            ClusterSecret = role == Role.Silo ? values.One("cluster.secret", static t => new Secret(t)) : null,
+            ClusterSecret = role == Role.Silo ? values.Get(Settings.ClusterSecret, static t => new Secret(t)) : null,
             HealthListen = health,
             OtlpEndpoint = otlp,
             Fingerprints = [.. values.Fingerprints(_chainNames, _rollups)],
@@ -90,23 +90,23 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role)
         SiloSettings settings = new() { Chains = [], Identity = null!, Cluster = cluster };
         if (role == Role.Gateway) return settings;
         IReadOnlyList<Multiaddr> listen = P2pListen();
-        bool allowOnly = values.Switch("p2p.allowOnly");
-        if (allowOnly && !values.Has("p2p.allow"))
-            values.AddError("p2p.allowOnly", "requires p2p.allow. Otherwise no peer could connect or be dialed.");
+        bool allowOnly = values.Get(Settings.P2pAllowOnly);
+        if (allowOnly && !values.Has(Settings.P2pAllow))
+            values.AddError(Settings.P2pAllowOnly, "requires p2p.allow. Otherwise no peer could connect or be dialed.");
         return settings with
         {
             Listen = listen,
-            Allow = Access("p2p.allow"),
-            Block = Access("p2p.block"),
+            Allow = Access(Settings.P2pAllow),
+            Block = Access(Settings.P2pBlock),
             AllowOnly = allowOnly,
             Network = new NetworkConfigParser(values).Parse(chains, listen),
-            Peers = RateSettings.PeerOptions(values.Number("p2p.peerRate")),
+            Peers = RateSettings.PeerOptions(values.Get(Settings.P2pPeerRate)),
             Endpoints = _endpoints.Limits(),
-            Keys = new HeaderFile(values).ReadServers("fetch.headers"),
+            Keys = new HeaderFile(values).ReadServers(Settings.FetchHeaders),
             Webhooks = new WebhookConfigParser(values).Parse(chains, cluster?.ServiceId),
             Pair = new PairConfigParser(values).Parse(),
-            Serve = RateSettings.ServeOptions(values.Number("p2p.serveRate")),
-            MemoryBudget = (long)values.Integer("memoryBudgetMib") << 20,
+            Serve = RateSettings.ServeOptions(values.Get(Settings.P2pServeRate)),
+            MemoryBudget = (long)values.Get(Settings.MemoryBudgetMib) << 20,
         };
     }
 
@@ -116,14 +116,14 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role)
         string? warning = NetworkDisk.Warning(dataDir) ?? chains
             .Select(static c => NetworkDisk.Warning(c.DataDir, new MountCheck().FormatOf(c.DataDir)))
             .FirstOrDefault(static w => w is not null);
-        if (warning is not null) values.Warnings.Add(new ConfigProblem("dataDir", "", warning));
+        if (warning is not null) values.Warnings.Add(new ConfigProblem(Settings.DataDir.Path, "", warning));
     }
 
     private string KeyFile(string dataDir, SiloCluster? cluster)
     {
         string fallback = Path.Combine(dataDir, IdentityFile.DefaultName);
-        string file = role == Role.Silo ? _cluster.KeyFile(fallback, cluster!.SiloName) : values.Text("p2p.key") ?? fallback;
-        if (values.Has("p2p.key") && Path.Exists(file))
+        string file = role == Role.Silo ? _cluster.KeyFile(fallback, cluster!.SiloName) : values.Get(Settings.P2pKey) ?? fallback;
+        if (values.Has(Settings.P2pKey) && Path.Exists(file))
         {
             try
             {
@@ -131,7 +131,7 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role)
             }
             catch (Exception e) when (e is UsageException or IOException or UnauthorizedAccessException)
             {
-                values.AddError("p2p.key", e.Message);
+                values.AddError(Settings.P2pKey, e.Message);
             }
         }
 
@@ -140,11 +140,11 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role)
 
     private PostgresOptions? Postgres()
     {
-        if (values.Text("postgres") is not { } connection)
+        if (values.Get(Settings.Postgres) is not { } connection)
         {
             if (role != Role.Up)
                 values.AddError(
-                    "postgres",
+                    Settings.Postgres,
                     "A cluster requires a database: set it here or with OPSYNC_POSTGRES. "
                         + "For a single process, use 'opsync up'.");
             return null;
@@ -153,7 +153,7 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role)
         PostgresOptions options = new()
         {
             ConnectionString = connection,
-            MigrateAtStart = values.Switch("postgresMigrate")
+            MigrateAtStart = values.Get(Settings.PostgresMigrate)
         };
         try
         {
@@ -161,7 +161,7 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role)
         }
         catch (DatabaseRefusedException e)
         {
-            values.AddError("postgres", e.Message);
+            values.AddError(Settings.Postgres, e.Message);
         }
 
         return options;
@@ -170,46 +170,50 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role)
     private List<ChainConfig> Chains(string dataDir)
     {
         List<ChainConfig> chains = [];
-        IReadOnlyList<int> entries = values.Entries("chains");
+        IReadOnlyList<int> entries = values.Entries(Settings.Chains);
         if (entries.Count == 0 && !values.HasUnreadFile
-            && !values.Problems.Exists(static p => p.Path.StartsWith("chains", StringComparison.Ordinal)))
-            values.AddError(
-                "chains",
+            && !values.Problems.Exists(static p => p.Path.StartsWith(Settings.Chains, StringComparison.Ordinal)))
+            values.AddErrorAt(
+                Settings.Chains,
                 "At least one chain is needed: {\"network\": \"op-mainnet\"} or {\"rollup\": \"rollup.json\"}; "
                     + "on the command line --network or --rollup.");
-        if (entries.Count > ChainsMax) values.AddError("chains", $"{entries.Count} chains exceed the limit of {ChainsMax}.");
-        foreach (int i in entries.Take(ChainsMax))
+        if (entries.Count > ChainsMax)
+            values.AddErrorAt(Settings.Chains, $"{entries.Count} chains exceed the limit of {ChainsMax}.");
+        foreach (int index in entries.Take(ChainsMax))
         {
-            string at = $"chains[{i}]";
-            if (Spec(at, out ReadOnlyMemory<byte>? rollup) is not { } spec) continue;
-            string name = values.Text($"{at}.name") ?? values.Text($"{at}.network")?.Replace('_', '-') ?? $"chain-{spec.ChainId}";
+            if (Spec(index, out ReadOnlyMemory<byte>? rollup) is not { } spec) continue;
+            string name = values.Get(Settings.ChainName[index]) ?? values.Get(Settings.ChainNetwork[index])?.Replace('_', '-')
+                ?? $"chain-{spec.ChainId}";
             if (name.Length > 64 || name.Any(c => !char.IsAsciiLetterOrDigit(c) && c != '-') || name.All(char.IsAsciiDigit))
             {
                 values.AddError(
-                    $"{at}.name", $"'{name}' must consist of letters, digits and dashes, and not only of digits.");
+                    Settings.ChainName[index], $"'{name}' must consist of letters, digits and dashes, and not only of digits.");
             }
 
             if (chains.Find(
                 c => c.Spec.ChainId == spec.ChainId || c.Name.Equals(name, StringComparison.OrdinalIgnoreCase)) is { } duplicate)
-                values.AddError(at, $"Chain {spec.ChainId} '{name}' has the same ID or name as chain '{duplicate.Name}'.");
-            _chainNames[i] = name;
-            string directory = Path.GetFullPath(values.Text($"{at}.dataDir") ?? ChainDirectory.Of(dataDir, spec.ChainId));
+                values.AddErrorAt(
+                    EntryPath(index), $"Chain {spec.ChainId} '{name}' has the same ID or name as chain '{duplicate.Name}'.");
+            _chainNames[index] = name;
+            string directory = Path.GetFullPath(
+                values.Get(Settings.ChainDataDir[index]) ?? ChainDirectory.Of(dataDir, spec.ChainId));
             if (chains.Find(c => c.DataDir == directory) is { } other)
                 values.AddError(
-                    $"{at}.dataDir", $"'{directory}' is the directory of chain '{other.Name}'. Each chain needs its own.");
-            GatewayChain served = Served(at, name, spec, rollup);
+                    Settings.ChainDataDir[index],
+                    $"'{directory}' is the directory of chain '{other.Name}'. Each chain needs its own.");
+            GatewayChain served = Served(index, name, spec, rollup);
             FollowConfigParser follow = new(values);
-            RetentionPolicy? keep = follow.Keep(at);
+            RetentionPolicy? keep = follow.Keep(index);
             chains.Add(new ChainConfig(
-                name, spec, directory, values.List($"{at}.peers", static t => NamedPeer.Read("Peer", t)), values.List(
-                    $"{at}.anchors", t => Anchor(t, spec)), served)
+                name, spec, directory, values.Get(Settings.ChainPeers[index], static t => NamedPeer.Read("Peer", t)), values.Get(
+                    Settings.ChainAnchors[index], t => Anchor(t, spec)), served)
             {
                 Keep = keep,
-                Receipts = follow.Receipts(at),
-                Following = follow.Parse(at, spec, rollup, served.Sources, Url($"{at}.l1"), keep),
-                Endpoints = _endpoints.Parse(at, served.Sources, chains),
-                Rollup = values.Has($"{at}.rollup") ? rollup : null,
-                RollupFile = values.Text($"{at}.rollup"),
+                Receipts = follow.Receipts(index),
+                Following = follow.Parse(index, spec, rollup, served.Sources, Url(Settings.ChainL1[index]), keep),
+                Endpoints = _endpoints.Parse(index, served.Sources, chains),
+                Rollup = values.Has(Settings.ChainRollup[index]) ? rollup : null,
+                RollupFile = values.Get(Settings.ChainRollup[index]),
             });
         }
 
@@ -222,26 +226,29 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role)
     /// </summary>
     private void InferChains(string dataDir)
     {
-        IReadOnlyList<int> entries = values.Entries("chains");
+        IReadOnlyList<int> entries = values.Entries(Settings.Chains);
         if (entries.Count > 1
-            || (entries is [int first] && (values.Has($"chains[{first}].network") || values.Has($"chains[{first}].rollup"))))
+            || (entries is [int first] && (values.Has(Settings.ChainNetwork[first]) || values.Has(Settings.ChainRollup[first]))))
             return;
         IReadOnlyList<string> known = ChainDirectory.In(dataDir);
         if (entries.Count == 1 && known.Count > 1) return;
         for (int i = 0; i < known.Count; i++)
         {
-            string at = $"chains[{(entries.Count == 1 ? entries[0] : i)}]";
+            int index = entries.Count == 1 ? entries[0] : i;
             try
             {
                 (string? network, string? rollup) = ChainDirectory.NameOf(known[i]);
-                values.SetDerived(network is null ? $"{at}.rollup" : $"{at}.network", network ?? rollup!, known[i]);
+                Setting setting = network is null ? Settings.ChainRollup[index] : Settings.ChainNetwork[index];
+                values.SetDerived(setting.Path, network ?? rollup!, known[i]);
             }
             catch (UsageException e)
             {
-                values.AddError("chains", e.Message);
+                values.AddErrorAt(Settings.Chains, e.Message);
             }
         }
     }
+
+    private static string EntryPath(int index) => $"{Settings.Chains}[{index}]";
 
     private static BlockId Anchor(string text, ChainSpec spec)
     {
@@ -251,29 +258,29 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role)
             : throw new UsageException($"Anchor '{text}' does not belong to this chain, whose genesis block is {spec.Genesis}.");
     }
 
-    private GatewayChain Served(string at, string name, ChainSpec spec, ReadOnlyMemory<byte>? rollup) => new(name, spec)
+    private GatewayChain Served(int index, string name, ChainSpec spec, ReadOnlyMemory<byte>? rollup) => new(name, spec)
     {
         RollupConfigJson = rollup,   // callers also need the keys that do not affect blocks
-        Sources = new SourceConfigParser(values, role).Parse(at),
-        TrustPostedBlocks = values.Switch($"{at}.trustPosted"),
+        Sources = new SourceConfigParser(values, role).Parse(index),
+        TrustPostedBlocks = values.Get(Settings.ChainTrustPosted[index]),
     };
 
-    private ChainSpec? Spec(string at, out ReadOnlyMemory<byte>? rollup)
+    private ChainSpec? Spec(int index, out ReadOnlyMemory<byte>? rollup)
     {
         rollup = null;
+        Setting<string?> network = Settings.ChainNetwork[index], file = Settings.ChainRollup[index];
         try
         {
-            string path = values.Has($"{at}.rollup") ? $"{at}.rollup" : $"{at}.network";
-            ChainSpec chain = ValueParser.Chain(values.Text($"{at}.network"), RollupFile(at), Warn, out rollup);
-            if (values.Has($"{at}.rollup") && rollup is { } rules) _rollups[path] = rules;
+            ChainSpec chain = ValueParser.Chain(values.Get(network), RollupFile(index), Warn, out rollup);
+            if (values.Has(file) && rollup is { } rules) _rollups[file.Path] = rules;
             return chain;
 
-            void Warn(string note) => values.AddWarning(path, note);
+            void Warn(string note) => values.AddWarning(values.Has(file) ? file : network, note);
         }
         catch (UsageException e)
         {
-            string path = values.Has($"{at}.network") ? $"{at}.network" : values.Has($"{at}.rollup") ? $"{at}.rollup" : at;
-            values.AddError(path, e.Message.Replace("--", "", StringComparison.Ordinal));
+            string path = values.Has(network) ? network.Path : values.Has(file) ? file.Path : EntryPath(index);
+            values.AddErrorAt(path, e.Message.Replace("--", "", StringComparison.Ordinal));
             return null;
         }
     }
@@ -282,27 +289,26 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role)
     /// Returns a chain's rollup file. While it is missing, for example on a disk that is not mounted yet, returns the copy saved
     /// at the last start.
     /// </summary>
-    private string? RollupFile(string at)
+    private string? RollupFile(int index)
     {
-        string? file = values.Text($"{at}.rollup");
-        if (file is null || role != Role.Up || values.Has("postgres")
+        string? file = values.Get(Settings.ChainRollup[index]);
+        if (file is null || role != Role.Up || values.Has(Settings.Postgres)
             || TextFile.TryRead(file, out _, out string? error) || error != TextFile.Missing) return file;
-        IReadOnlyList<string> directories = values.Text($"{at}.dataDir") is { } own ? [own] : ChainDirectory.In(values.DataDir);
+        IReadOnlyList<string> directories =
+            values.Get(Settings.ChainDataDir[index]) is { } own ? [own] : ChainDirectory.In(values.DataDir);
         if (ChainDirectory.FindSavedRollup(directories, file) is not { } kept) return file;
         string text = $"The rollup file '{file}' {error}. The copy from the last start is used until it appears.";
         _missing.Add(text);
-        values.AddWarning($"{at}.rollup", text);
+        values.AddWarning(Settings.ChainRollup[index], text);
         return kept;
     }
 
-    private IReadOnlyList<Multiaddr> P2pListen()
-    {
-        const string path = "p2p.listen";
-        return values.List(path) is ["none"] ? [] : values.List(path, static t => ValueParser.ListenAddress(t, "Address"));
-    }
+    private IReadOnlyList<Multiaddr> P2pListen() => values.Get(Settings.P2pListen) is ["none"]
+        ? [] : values.Get(Settings.P2pListen, static t => ValueParser.ListenAddress(t, "Address"));
 
-    private List<AccessEntry> Access(string path) => values.List(path, static t => AccessEntry.TryParse(t, out AccessEntry? entry)
-        ? entry : throw new UsageException($"'{t}' is neither a peer id nor an IP address nor a subnet such as 192.0.2.0/24."));
+    private List<AccessEntry> Access(Setting<IReadOnlyList<string>> setting) => values.Get(setting, static t =>
+        AccessEntry.TryParse(t, out AccessEntry? entry) ? entry : throw new UsageException(
+            $"'{t}' is neither a peer id nor an IP address nor a subnet such as 192.0.2.0/24."));
 
     private static LogLevel Level(string text) => text.ToLowerInvariant() switch
     {
@@ -318,20 +324,20 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role)
         GatewayLimits defaults = new();
         List<GatewayToken> tokens = Tokens();
         JwtSecret? secret = null;
-        string? secretFile = values.Text("http.jwtSecret");
+        string? secretFile = values.Get(Settings.HttpJwtSecret);
         if (secretFile is not null && !TextFile.TryReadSecret(secretFile, out secret, out string? error))
-            values.AddError("http.jwtSecret", $"the file {error}.");
+            values.AddError(Settings.HttpJwtSecret, $"the file {error}.");
         List<IPEndPoint> listen = HttpListen();
         if (tokens.Count == 0 && secret is null && listen.Find(e => !IPAddress.IsLoopback(e.Address)) is { } open)
         {
             values.AddError(
-                "http.listen",
+                Settings.HttpListen,
                 $"{open} can be reached from other machines: "
                     + $"configure a token first ('opsync token new'), or listen on 127.0.0.1.");
         }
 
-        long blockBytes = (long)values.Integer("http.limits.blockBytesMib") << 20;
-        int rpcBlocks = values.Integer("http.limits.rpcBlocks");
+        long blockBytes = (long)values.Get(Settings.LimitBlockBytesMib) << 20;
+        int rpcBlocks = values.Get(Settings.LimitRpcBlocks);
         return new GatewaySettings
         {
             Chains = [.. chains.Select(static c => c.Gateway)],
@@ -340,24 +346,24 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role)
             JwtSecret = secret,
             Hosts = HttpHosts(),
             CorsOrigins = CorsOrigins(),
-            OpenRead = values.Switch("http.openRead"),
+            OpenRead = values.Get(Settings.HttpOpenRead),
             OtlpEndpoint = otlp,
             Limits = defaults with
             {
-                AnonymousRate = values.Integer("http.limits.anonymousRate"),
-                TokenRate = values.Integer("http.limits.tokenRate"),
-                ConnectionsMax = values.Integer("http.limits.connections"),
-                BodyBytesMax = values.Integer("http.limits.bodyBytes"),
-                StreamsMax = values.Integer("http.limits.streams"),
-                CallerStreamsMax = values.Integer("http.limits.callerStreams"),
-                SubscribersMax = values.Integer("http.limits.subscribers"),
-                CallerSubscribersMax = values.Integer("http.limits.callerSubscribers"),
+                AnonymousRate = values.Get(Settings.LimitAnonymousRate),
+                TokenRate = values.Get(Settings.LimitTokenRate),
+                ConnectionsMax = values.Get(Settings.LimitConnections),
+                BodyBytesMax = values.Get(Settings.LimitBodyBytes),
+                StreamsMax = values.Get(Settings.LimitStreams),
+                CallerStreamsMax = values.Get(Settings.LimitCallerStreams),
+                SubscribersMax = values.Get(Settings.LimitSubscribers),
+                CallerSubscribersMax = values.Get(Settings.LimitCallerSubscribers),
                 BlockBytesMax = blockBytes,
                 CallerBlockBytesMax = Math.Min(defaults.CallerBlockBytesMax, blockBytes),
             },
             RpcLimits = new RpcLimits
             {
-                AnswersBytesMax = (long)values.Integer("http.limits.rpcAnswersMib") << 20,
+                AnswersBytesMax = (long)values.Get(Settings.LimitRpcAnswersMib) << 20,
                 BlocksMax = rpcBlocks,
                 CallerBlocksMax = (rpcBlocks + 1) / 2,
             },
@@ -367,11 +373,10 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role)
 
     private IReadOnlyList<string> CorsOrigins()
     {
-        const string path = "http.corsOrigins";
-        IReadOnlyList<string> origins = values.List(path);
+        IReadOnlyList<string> origins = values.Get(Settings.HttpCorsOrigins);
         foreach (string origin in origins.Where(static o => o != GatewaySettings.EveryOrigin && !IsOrigin(o)))
             values.AddError(
-                path,
+                Settings.HttpCorsOrigins,
                 $"'{origin}' is not an origin: expected * or, for example, https://app.example without a path or slash.");
         return origins;
 
@@ -383,42 +388,42 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role)
 
     private IReadOnlyList<string> HttpHosts()
     {
-        const string path = "http.hosts";
-        IReadOnlyList<string> hosts = values.List(path);
+        IReadOnlyList<string> hosts = values.Get(Settings.HttpHosts);
         foreach (string host in hosts.Where(static h => Uri.CheckHostName(h) == UriHostNameType.Unknown))
-            values.AddError(path, $"'{host}' is not a host name. Omit the scheme and port.");
+            values.AddError(Settings.HttpHosts, $"'{host}' is not a host name. Omit the scheme and port.");
         return [.. hosts.Select(static h => h.TrimEnd('.'))];   // a trailing dot denotes the DNS root
     }
 
     private List<IPEndPoint> HttpListen()
     {
-        const string path = "http.listen";
-        List<IPEndPoint> listen = values.List(path, static t => SettingValues.TryEndPoint(t, out IPEndPoint? endpoint)
-            ? endpoint : throw new UsageException($"'{t}' is not ADDRESS:PORT, for example 127.0.0.1:8645 or [::1]:8645."));
-        if (values.List(path).Count == 0) values.AddError(path, "At least one address is needed.");
+        List<IPEndPoint> listen = values.Get(Settings.HttpListen, static t =>
+            SettingValues.TryEndPoint(t, out IPEndPoint? endpoint) ? endpoint
+                : throw new UsageException($"'{t}' is not ADDRESS:PORT, for example 127.0.0.1:8645 or [::1]:8645."));
+        if (values.Get(Settings.HttpListen).Count == 0) values.AddError(Settings.HttpListen, "At least one address is needed.");
         return listen;
     }
 
     private List<GatewayToken> Tokens()
     {
         List<GatewayToken> tokens = [];
-        IReadOnlyList<int> entries = values.Entries("http.tokens");
-        if (entries.Count > TokensMax) values.AddError("http.tokens", $"{entries.Count} tokens exceed the limit of {TokensMax}.");
-        foreach (int i in entries.Take(TokensMax))
+        IReadOnlyList<int> entries = values.Entries(Settings.Tokens);
+        if (entries.Count > TokensMax)
+            values.AddErrorAt(Settings.Tokens, $"{entries.Count} tokens exceed the limit of {TokensMax}.");
+        foreach (int index in entries.Take(TokensMax))
         {
-            string at = $"http.tokens[{i}]";
-            byte[] hash = TokenHash(at);
+            byte[] hash = TokenHash(index);
             GatewayScopes scopes = GatewayScopes.None;
-            foreach (string text in values.List($"{at}.scopes"))
+            foreach (string text in values.Get(Settings.TokenScopes[index]))
             {
                 if (text is "read" or "sync" or "admin") scopes |= Enum.Parse<GatewayScopes>(text, ignoreCase: true);
-                else values.AddError($"{at}.scopes", $"'{text}' is not read, sync or admin.");
+                else values.AddError(Settings.TokenScopes[index], $"'{text}' is not read, sync or admin.");
             }
 
-            if (scopes == GatewayScopes.None) values.AddError($"{at}.scopes", "is empty: expected read, sync or admin.");
-            string name = values.Text($"{at}.name") ?? $"token-{i}";
+            if (scopes == GatewayScopes.None)
+                values.AddError(Settings.TokenScopes[index], "is empty: expected read, sync or admin.");
+            string name = values.Get(Settings.TokenName[index]) ?? $"token-{index}";
             if (name.Length > 64 || tokens.Exists(t => t.Name == name))
-                values.AddError($"{at}.name", $"'{name}' must be unique and have at most 64 characters.");
+                values.AddError(Settings.TokenName[index], $"'{name}' must be unique and have at most 64 characters.");
             tokens.Add(new GatewayToken(name, hash, scopes));
         }
 
@@ -429,24 +434,24 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role)
     /// Reads a token's hash. An inline hash overrides a hash file. An unreadable file yields a hash that matches no token,
     /// because an error would leave the previous token valid.
     /// </summary>
-    private byte[] TokenHash(string at)
+    private byte[] TokenHash(int index)
     {
-        string path = $"{at}.hash";
-        string? text = values.Text(path), error = null;
-        if (text is null && values.Text($"{at}.hashFile") is { } file)
+        Setting<string?> setting = Settings.TokenHash[index];
+        string? text = values.Get(setting), error = null;
+        if (text is null && values.Get(Settings.TokenHashFile[index]) is { } file)
         {
-            path = $"{at}.hashFile";
+            setting = Settings.TokenHashFile[index];
             if (!TextFile.TryReadTrimmed(file, out text, out error))
-                values.AddWarning(path, $"{file} {error}, so this token is not accepted.");
+                values.AddWarning(setting, $"{file} {error}, so this token is not accepted.");
         }
 
         byte[] hash = new byte[32];
         if (error is null && !Hex.TryDecodeExact(text?.Replace("sha256:", "", StringComparison.Ordinal), hash))
-            values.AddError(path, "must be the SHA-256 of the token, 64 hex digits: 'opsync token new' prints it.");
+            values.AddError(setting, "must be the SHA-256 of the token, 64 hex digits: 'opsync token new' prints it.");
         return hash;
     }
 
-    private Uri? Url(string path) => values.One(path, static t =>
+    private Uri? Url(Setting<string?> setting) => values.Get(setting, static t =>
         Uri.TryCreate(t, UriKind.Absolute, out Uri? url) && url.Scheme is "http" or "https" ? url : throw new UsageException(
             "This is not an http or https URL. In a user name or password, write %23 for # and %2F for /."));
 }

@@ -43,7 +43,7 @@ internal enum Secrecy
 /// <param name="Path">Dot-separated names; <c>[]</c> is a placeholder for a list index.</param>
 /// <param name="Default">The value if the setting is unset; null if there is none or it is computed.</param>
 /// <param name="Description">Human-readable description.</param>
-internal sealed record Setting(string Path, SettingKind Kind, string? Default, string Description)
+internal abstract record Setting(string Path, SettingKind Kind, string? Default, string Description)
 {
     /// <summary>Human-readable default; empty if there is none.</summary>
     public string DefaultText { get; init; } = Default ?? "";
@@ -84,6 +84,9 @@ internal sealed record Setting(string Path, SettingKind Kind, string? Default, s
         return match.Success ? Path.Replace("[]", $"[{match.Groups[1].Value}]", StringComparison.Ordinal) : null;
     }
 
+    /// <summary>Returns this setting for one entry of its list.</summary>
+    public Setting At(int index) => this with { Path = Path.Replace("[]", $"[{index}]", StringComparison.Ordinal) };
+
     /// <summary>Removes the indices from a path, to match the format of <see cref="Path"/>.</summary>
     public static string Generic(string path) => Regex.Replace(path, @"\[[0-9]{1,4}\]", "[]");
 
@@ -98,4 +101,27 @@ internal sealed record Setting(string Path, SettingKind Kind, string? Default, s
 
         return words.ToString();
     }
+}
+
+/// <summary>A covariant view of a setting, so that a method can accept text settings with and without a default.</summary>
+internal interface ISetting<out T>
+{
+    string Path { get; }
+}
+
+/// <summary>A setting whose value is read as <typeparamref name="T"/>.</summary>
+/// <param name="Convert">Converts the validated items, of which there are none if there is no value and no default.</param>
+internal sealed record Setting<T>(
+    string Path, SettingKind Kind, string? Default, string Description, Func<IReadOnlyList<string>, T> Convert)
+    : Setting(Path, Kind, Default, Description), ISetting<T>;
+
+/// <summary>A setting that each entry of a list has. It is not a <see cref="Setting"/>, so reading requires an index.</summary>
+internal abstract record EntrySetting(Setting Declaration);
+
+/// <inheritdoc cref="EntrySetting"/>
+internal sealed record EntrySetting<T>(Setting Declaration) : EntrySetting(Declaration)
+{
+    public Setting<T> this[int index] => (Setting<T>)Declaration.At(index);
+
+    public static implicit operator EntrySetting<T>(Setting<T> declaration) => new(Declaration: declaration);
 }

@@ -68,7 +68,7 @@ internal sealed partial class SettingValues
     public IEnumerable<SettingFingerprint> Fingerprints(
         IReadOnlyDictionary<int, string> chains, IReadOnlyDictionary<string, ReadOnlyMemory<byte>> texts)
     {
-        foreach ((string path, (IReadOnlyList<string> items, _)) in _values.Where(v => Has(v.Key)))
+        foreach ((string path, (IReadOnlyList<string> items, _)) in _values.Where(v => Given(v.Key) is not null))
         {
             Setting setting = SettingTable.Find(path)!;
             string owner = "";
@@ -76,8 +76,8 @@ internal sealed partial class SettingValues
             {
                 int index = int.Parse(at.Groups[2].ValueSpan, CultureInfo.InvariantCulture);
                 string list = at.Groups[1].Value;
-                string? name = list == "chains" ? chains.GetValueOrDefault(index) : Text($"{list}[{index}].name");
-                owner = $"{list}[{name ?? $"{(list == "nodes" ? "node" : "token")}-{index}"}]";
+                string? name = list == Settings.Chains ? chains.GetValueOrDefault(index) : Given($"{list}[{index}].name")?[0];
+                owner = $"{list}[{name ?? $"{(list == Settings.Nodes ? "node" : "token")}-{index}"}]";
             }
 
             using IncrementalHash hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
@@ -204,15 +204,18 @@ internal sealed partial class SettingValues
     }
 
     /// <summary>Records an error in the value of a setting.</summary>
-    public void AddError(string path, string text)
+    public void AddError(Setting setting, string text) => AddErrorAt(setting.Path, text);
+
+    /// <summary>Records an error at any path, such as that of a list or of one of its entries.</summary>
+    public void AddErrorAt(string path, string text)
     {
         // An unset variable has been reported, and explains every other error in its value.
         if (!_unresolved.Contains(path)) Problems.Add(new ConfigProblem(path, SourceOf(path), WithoutSecret(path, text)));
     }
 
     /// <summary>Records a warning about the value of a setting.</summary>
-    public void AddWarning(string path, string text) =>
-        Warnings.Add(new ConfigProblem(path, SourceOf(path), WithoutSecret(path, text)));
+    public void AddWarning(Setting setting, string text) =>
+        Warnings.Add(new ConfigProblem(setting.Path, SourceOf(setting), WithoutSecret(setting.Path, text)));
 
     /// <summary>Returns a message about a setting's file, or a substitute if the file name is probably a secret.</summary>
     public string WithoutSecret(string path, string text) => _pasted.ContainsKey(path)
@@ -229,8 +232,8 @@ internal sealed partial class SettingValues
         select secret);
 
     /// <summary>Returns the items of a setting for display, without secrets; the default if it is unset.</summary>
-    public IReadOnlyList<string> Display(string path) => _pasted.ContainsKey(path) ? [Secret.Mask]
-        : [.. List(path).Where(static t => t.Length > 0).Select(t => Secret.Redact(SettingTable.Get(path).Secrecy, t))];
+    public IReadOnlyList<string> Display(Setting setting) => _pasted.ContainsKey(setting.Path) ? [Secret.Mask]
+        : [.. Items(setting.Path).Where(static t => t.Length > 0).Select(t => Secret.Redact(setting.Secrecy, t))];
 
     /// <summary>A message for the user about where the values come from, or null.</summary>
     public string? Note { get; set; }
@@ -248,71 +251,40 @@ internal sealed partial class SettingValues
         IPEndPoint.TryParse(text.LastIndexOf(':') == 0 ? $"0.0.0.0{text}" : text, out endpoint)
         && (text.StartsWith('[') ? text.Contains("]:", StringComparison.Ordinal) : text.Count(static c => c == ':') == 1);
 
-    public string DataDir => Path.GetFullPath(TextOrDefault("dataDir"));
+    public string DataDir => Path.GetFullPath(Get(Settings.DataDir));
 
-    public string SourceOf(string path) => _values.TryGetValue(path, out var value) ? value.Source : "";
+    public string SourceOf(Setting setting) => SourceOf(setting.Path);
 
     /// <summary>
     /// True if the setting has a value. An empty string is treated as unset, because Compose files pass one for each unset
     /// variable.
     /// </summary>
-    public bool Has(string path) => _values.TryGetValue(path, out var value) && value.Items is not [""];
+    public bool Has(Setting setting) => Given(setting.Path) is not null;
 
     /// <summary>True if the value refers to an environment variable that is not set.</summary>
-    public bool IsUnresolved(string path) => _unresolved.Contains(path);
+    public bool IsUnresolved(Setting setting) => _unresolved.Contains(setting.Path);
 
-    public string? Text(string path) =>
-        _values.TryGetValue(path, out var value) && value.Items is [{ Length: > 0 } text] ? text : null;
-
-    /// <summary>Returns the value of a setting that has a default in the table.</summary>
-    public string TextOrDefault(string path) => Text(path) ?? SettingTable.Get(path).Default!;
-
-    /// <summary>Returns the items of a setting, or its default.</summary>
-    public IReadOnlyList<string> List(string path) =>
-        Has(path) ? _values[path].Items : SettingTable.Get(path).Default is { } fallback ? [fallback] : [];
+    /// <summary>
+    /// Returns a setting's value, or its default if it is unset. A number that is out of bounds is recorded as an error, and
+    /// treated as unset.
+    /// </summary>
+    public T Get<T>(Setting<T> setting)
+    {
+        if (setting.Kind is not (SettingKind.Whole or SettingKind.Decimal) || Given(setting.Path) is not [var text])
+            return setting.Convert(Items(setting.Path));
+        double value = double.Parse(text, CultureInfo.InvariantCulture);
+        bool isWhole = setting.Kind == SettingKind.Whole;
+        if ((isWhole ? value >= setting.Min : value > setting.Min) && value <= setting.Max) return setting.Convert([text]);
+        string lower = isWhole ? $"from {setting.Min} to" : $"above {setting.Min} and at most";
+        AddError(setting, $"{text} is not {lower} {setting.Max}.");
+        return setting.Convert(DefaultOf(setting));
+    }
 
     /// <summary>Parses the items of a list. An item that <paramref name="read"/> rejects is recorded as an error.</summary>
-    public List<T> List<T>(string path, Func<string, T> read)
-    {
-        List<T> items = [];
-        foreach (string text in List(path))
-        {
-            try
-            {
-                items.Add(read(text));
-            }
-            catch (UsageException e)
-            {
-                AddError(path, e.Message);
-            }
-        }
-
-        return items;
-    }
+    public List<T> Get<T>(Setting<IReadOnlyList<string>> setting, Func<string, T> read) => Parse(setting.Path, read);
 
     /// <summary>Parses a single value. Returns null if it is invalid, or unset without a default.</summary>
-    public T? One<T>(string path, Func<string, T> read) => List(path, read).FirstOrDefault();
-
-    public bool Switch(string path) => List(path) is ["true"];
-
-    /// <summary>Returns an integer setting that has a default in the table. An invalid value is recorded as an error.</summary>
-    public int Integer(string path) => (int)Number(path)!;
-
-    /// <summary>Returns a numeric setting, or its default if it is unset or out of bounds; null if there is no default.</summary>
-    public double? Number(string path)
-    {
-        Setting setting = SettingTable.Get(path);
-        if (Text(path) is { } text)
-        {
-            double value = double.Parse(text, CultureInfo.InvariantCulture);
-            bool isWhole = setting.Kind == SettingKind.Whole;
-            if ((isWhole ? value >= setting.Min : value > setting.Min) && value <= setting.Max) return value;
-            string lower = isWhole ? $"from {setting.Min} to" : $"above {setting.Min} and at most";
-            AddError(path, $"{text} is not {lower} {setting.Max}.");
-        }
-
-        return setting.Default is null ? null : double.Parse(setting.Default, CultureInfo.InvariantCulture);
-    }
+    public T? Get<T>(ISetting<string?> setting, Func<string, T> read) => Parse(setting.Path, read).FirstOrDefault();
 
     /// <summary>Indices of the entries of a list that have any value, ascending.</summary>
     public IReadOnlyList<int> Entries(string list) =>
@@ -320,6 +292,33 @@ internal sealed partial class SettingValues
         .. _values.Keys.Select(k => Regex.Match(k, "^" + Regex.Escape(list) + @"\[([0-9]{1,4})\]\.")).Where(m => m.Success)
             .Select(m => int.Parse(m.Groups[1].ValueSpan, CultureInfo.InvariantCulture)).Distinct().Order(),
     ];
+
+    private string SourceOf(string path) => _values.TryGetValue(path, out var value) ? value.Source : "";
+
+    private IReadOnlyList<string>? Given(string path) =>
+        _values.TryGetValue(path, out var value) && value.Items is not [""] ? value.Items : null;
+
+    private IReadOnlyList<string> Items(string path) => Given(path) ?? DefaultOf(SettingTable.Get(path));
+
+    private static IReadOnlyList<string> DefaultOf(Setting setting) => setting.Default is { } fallback ? [fallback] : [];
+
+    private List<T> Parse<T>(string path, Func<string, T> read)
+    {
+        List<T> items = [];
+        foreach (string text in Items(path))
+        {
+            try
+            {
+                items.Add(read(text));
+            }
+            catch (UsageException e)
+            {
+                AddErrorAt(path, e.Message);
+            }
+        }
+
+        return items;
+    }
 
     private void AddElement(string path, JsonElement element, string source, string directory)
     {
@@ -355,6 +354,7 @@ internal sealed partial class SettingValues
         }
 
         List<string> items = [];
+        bool isDataDir = setting == Settings.DataDir || setting == Settings.ChainDataDir.Declaration;
         string? pasted = null;
         string text = "";
         foreach (JsonElement item in element.ValueKind == JsonValueKind.Array && setting.Kind == SettingKind.List
@@ -381,10 +381,10 @@ internal sealed partial class SettingValues
             if (isPath) pasted = Expansion.Text(text);
             if (Expansion.HasShellSyntax(text))
                 Warnings.Add(new ConfigProblem(path, source, "is used literally: only the form ${NAME} is expanded."));
-            if (isPath && items is [""] && setting.Path is "dataDir" or "chains[].dataDir" or "http.jwtSecret")
+            if (isPath && items is [""] && (isDataDir || setting == Settings.HttpJwtSecret))
             {
                 // Falling back to the default would hide the stored data, or open the gateway.
-                HasUnreadFile |= setting.Secrecy == Secrecy.None;
+                HasUnreadFile |= isDataDir;
                 Problems.Add(new ConfigProblem(path, source, $"{text} is empty. Set the variable, or remove the key."));
                 return;
             }
@@ -409,7 +409,7 @@ internal sealed partial class SettingValues
             }
 
             _unresolved.Add(path);
-            HasUnreadFile |= setting.Path is "dataDir" or "chains[].dataDir";
+            HasUnreadFile |= isDataDir;
             Problems.Add(new ConfigProblem(
                 path, source, $"The environment variable {name} is not set. For the literal text, write $${{{name}}}."));
         }

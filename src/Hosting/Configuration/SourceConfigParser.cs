@@ -8,12 +8,13 @@ internal sealed class SourceConfigParser(SettingValues values, Role role)
     /// <summary>Maximum number of trusted sources. More would not make the quorum safer.</summary>
     private const int SourcesMax = 16;
 
-    public IReadOnlyList<TrustedSourceSettings> Parse(string at)
+    public IReadOnlyList<TrustedSourceSettings> Parse(int index)
     {
-        string path = $"{at}.source", headers = $"{at}.sourceHeaders";
-        SourceKind? kind = values.One<SourceKind?>($"{at}.sourceKind", static t => KindOf(t));
-        Uri[] urls = [.. Urls(path).DistinctBy(static u => u.AbsoluteUri)];
-        if (urls.Length > SourcesMax) values.AddError(path, $"{urls.Length} sources exceed the limit of {SourcesMax}.");
+        Setting<IReadOnlyList<string>> setting = Settings.ChainSource[index];
+        Setting<string?> headers = Settings.ChainSourceHeaders[index];
+        SourceKind? kind = values.Get<SourceKind?>(Settings.ChainSourceKind[index], static t => KindOf(t));
+        Uri[] urls = [.. Urls(setting).DistinctBy(static u => u.AbsoluteUri)];
+        if (urls.Length > SourcesMax) values.AddError(setting, $"{urls.Length} sources exceed the limit of {SourcesMax}.");
         if (urls.Length > 1 && values.Has(headers))
         {
             values.AddError(
@@ -21,7 +22,7 @@ internal sealed class SourceConfigParser(SettingValues values, Role role)
         }
 
         Uri?[] originals = DuplicateSourceDetector.FindOriginals(urls);
-        WarnOfDuplicates(path, urls, originals);
+        WarnOfDuplicates(setting, urls, originals);
         if (urls.Length != 1)
         {
             // Multiple sources can be of different kinds, so only the supernode kind applies to all of them.
@@ -30,18 +31,17 @@ internal sealed class SourceConfigParser(SettingValues values, Role role)
         }
 
         // Older silos did not need this file. A silo without it relies on the gateways to supply the trusted source.
-        if (role == Role.Silo && values.Text(headers) is { } file && !File.Exists(file)) return [];
+        if (role == Role.Silo && values.Get(headers) is { } file && !File.Exists(file)) return [];
         return [new TrustedSourceSettings(urls[0], kind) { Headers = new HeaderFile(values).Read(headers) }];
     }
 
-    private void WarnOfDuplicates(string path, Uri[] urls, Uri?[] originals)
+    private void WarnOfDuplicates(Setting setting, Uri[] urls, Uri?[] originals)
     {
         foreach ((Uri url, Uri? first) in urls.Zip(originals))
         {
             if (first is null) continue;
-            values.Warnings.Add(new ConfigProblem(
-                path, values.SourceOf(path), $"{url.Authority} is a duplicate of {first.Authority}: they back each "
-                    + "other up, but share one vote on the safe head."));
+            values.AddWarning(setting, $"{url.Authority} is a duplicate of {first.Authority}: they back each "
+                + "other up, but share one vote on the safe head.");
         }
     }
 
@@ -54,10 +54,10 @@ internal sealed class SourceConfigParser(SettingValues values, Role role)
         _ => throw new UsageException($"{name}'{text}' is not opNode, execution or supernode."),
     };
 
-    private IEnumerable<Uri> Urls(string path)
+    private IEnumerable<Uri> Urls(Setting<IReadOnlyList<string>> setting)
     {
         List<string> texts = [];
-        foreach (string text in values.List(path))
+        foreach (string text in values.Get(setting))
         {
             // A comma inside a path or password does not separate URLs.
             if (texts.Count == 0 || text.Contains("://", StringComparison.Ordinal)) texts.Add(text);
@@ -68,7 +68,8 @@ internal sealed class SourceConfigParser(SettingValues values, Role role)
         {
             if (Uri.TryCreate(text, UriKind.Absolute, out Uri? url) && url is { Scheme: "http" or "https", Host.Length: > 0 })
                 yield return url;
-            else values.AddError(path, "is not an http or https URL. In a user name or password, write %23 for # and %2F for /.");
+            else values.AddError(
+                setting, "is not an http or https URL. In a user name or password, write %23 for # and %2F for /.");
         }
     }
 }

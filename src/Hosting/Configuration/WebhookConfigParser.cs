@@ -5,17 +5,16 @@ namespace OpSync.Hosting.Configuration;
 /// <summary>Parses the receivers of alerts and heartbeats.</summary>
 internal sealed class WebhookConfigParser(SettingValues values)
 {
-    private const string Path = "alerts.webhook", HeartbeatPath = "alerts.heartbeat", PagePath = "alerts.page";
     private const int UrlsMax = 16;
 
     /// <param name="service">Name of the service, if it is known already.</param>
     public WebhookSettings Parse(IEnumerable<ChainConfig> chains, string? service)
     {
-        Uri? heartbeat = values.One(HeartbeatPath, static t => Read(t, "This"));
-        Uri? page = values.One(PagePath, static t => Read(t, "This"));
-        if (!values.Has(Path)) return new WebhookSettings { Heartbeat = heartbeat };
-        List<Uri> urls = values.List(Path, static t => Read(t, "One"));
-        if (urls.Count > UrlsMax) values.AddError(Path, $"{urls.Count} URLs exceed the limit of {UrlsMax}.");
+        Uri? heartbeat = values.Get(Settings.AlertsHeartbeat, static t => Read(t, "This"));
+        Uri? page = values.Get(Settings.AlertsPage, static t => Read(t, "This"));
+        if (!values.Has(Settings.AlertsWebhook)) return new WebhookSettings { Heartbeat = heartbeat };
+        List<Uri> urls = values.Get(Settings.AlertsWebhook, static t => Read(t, "One"));
+        if (urls.Count > UrlsMax) values.AddError(Settings.AlertsWebhook, $"{urls.Count} URLs exceed the limit of {UrlsMax}.");
         return new WebhookSettings
         {
             Urls = urls,

@@ -126,20 +126,20 @@ internal sealed record ConfigDiff(
             : null;
         if (gateway is { HasCredentials: true } && !wanted.Gateway!.HasCredentials)
         {
-            restart.Add("http.tokens");
+            restart.Add(Settings.Tokens);
             warnings.Add("The last token was removed, so the gateway rejects all requests that need one. Add a token, or restart "
                 + "to give local callers full access.");
         }
 
         List<ConfigChange> steps = [];
         if (Has("cluster.tls.")) steps.Add(new ConfigChange.Certificate(wanted.ClusterTls!));
-        bool hasOtherRate = changed.Contains("fetch.endpointRate");
+        bool hasOtherRate = changed.Contains(Settings.FetchEndpointRate.Path);
         SiloSettings silo = wanted.Silo with { Pair = started.Silo.Pair is null ? null : wanted.Silo.Pair ?? running.Silo.Pair };
         if (Has("fetch.") || Has("p2p.") || Has("pair.") || Has("alerts.")) steps.Add(new ConfigChange.Silo(silo));
         foreach ((ChainConfig previous, ChainConfig current) in running.Chains.Zip(chains))
         {
             if (previous != current
-                && (changed.Contains($"chains[{current.Name}]") || changed.Contains("fetch.prefer") || hasOtherRate))
+                && (changed.Contains($"chains[{current.Name}]") || changed.Contains(Settings.FetchPrefer.Path) || hasOtherRate))
                 steps.Add(new ConfigChange.Chain(previous, current) { HasOtherRate = hasOtherRate });
         }
 
@@ -187,7 +187,7 @@ internal sealed record ConfigDiff(
 
         static ReadOnlySpan<byte> RollupOf(ChainConfig chain) => chain.Rollup.GetValueOrDefault().Span;
 
-        static bool IsRollup(SettingFingerprint fingerprint) => fingerprint.Setting.Path == "chains[].rollup";
+        static bool IsRollup(SettingFingerprint fingerprint) => fingerprint.Setting == Settings.ChainRollup.Declaration;
 
         bool Has(string start) => changed.Any(c => c.StartsWith(start, StringComparison.Ordinal));
 

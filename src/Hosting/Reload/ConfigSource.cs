@@ -98,7 +98,7 @@ internal sealed class ConfigSource
         return plan;
     }
 
-    private static string[] TlsOf(SettingValues values) => [.. TlsFiles.Settings.Select(values.Text).OfType<string>()];
+    private static string[] TlsOf(SettingValues values) => [.. TlsFiles.AllSettings.Select(values.Get).OfType<string>()];
 
     private ServiceConfig? Parse(out SettingValues values)
     {
