@@ -28,8 +28,8 @@ internal sealed class SourceHistory(string name, Instant start)
     /// <summary>True once a poll has succeeded or failed.</summary>
     public bool IsPolled { get; private set; }
 
-    /// <summary>True once it has reported a safe head.</summary>
-    public bool HasReportedSafe { get; private set; }
+    /// <summary>True if its latest safe head does not count, because of a hardfork mismatch.</summary>
+    public bool IsUntrusted { get; private set; }
 
     /// <summary>Number of recent reports.</summary>
     public int ReportCount => _reports.Count;
@@ -38,9 +38,6 @@ internal sealed class SourceHistory(string name, Instant start)
     public SourceRecord Record { get; private set; } = new("");
 
     public bool IsOutvoted { get; set; }
-
-    /// <summary>True while the sources disagree. Falling silent then does not hand the decision to the other side.</summary>
-    public bool IsInTie { get; set; }
 
     /// <summary>Records a response; null if the poll failed.</summary>
     /// <returns>True if it reports anything new.</returns>
@@ -51,7 +48,6 @@ internal sealed class SourceHistory(string name, Instant start)
         _isWrongChain = !heads.HasUnknownBlockTime
             && heads.Blocks.Any(b => b is { Timestamp: not 0 } block && block.Timestamp != chain.TimestampOf(block.Id.Number));
         if (_isWrongChain) return false;
-        HasReportedSafe |= heads.Safe is not null;
         SourceHeads? last = _reports is [.., var (previous, _)] ? previous : null;
         bool hasDerived = (last?.Safe, last?.L1) != (heads.Safe, heads.L1), hasMoved = hasDerived || last?.Unsafe != heads.Unsafe;
         if (hasDerived) _derivedAt = now;
@@ -97,9 +93,7 @@ internal sealed class SourceHistory(string name, Instant start)
         // Once that height is finalized, the finalized head itself excludes a dead branch.
         if (context.Options.FollowsSourcesInConflict || Record.Suspect?.Number <= context.Inputs.Finalized?.Id.Number)
             Record = Record with { Suspect = null };
-        if (_reports is not [.., var (newest, at)]
-            || context.Now - at >= (IsInTie ? Timeouts.MissingVote : Timeouts.ReportLifetime))
-            return null;
+        if (_reports is not [.., var (newest, at)] || context.Now - at >= Timeouts.ReportLifetime) return null;
         foreach ((SourceHeads heads, _) in _reports.TakeLast(_unindexed)) ancestry.Add(heads.Blocks);
         _unindexed = 0;
 
@@ -109,7 +103,8 @@ internal sealed class SourceHistory(string name, Instant start)
             .Select(h => ToBallot(h, h.TrustedBefore ?? newest.TrustedBefore, context))];
         if (ballots is not [.., var latest]) return null;
         BlockId? untrusted = latest.Heads.Safe is null ? newest.Safe?.Id : null;
-        _isOnSuspectBranch = untrusted is not null && newest.TrustedBefore is null && Record.Suspect is not null;
+        IsUntrusted = untrusted is not null;
+        _isOnSuspectBranch = IsUntrusted && newest.TrustedBefore is null && Record.Suspect is not null;
         if (newest.TrustedBefore is not null) Record = Record with { Suspect = Record.Suspect ?? untrusted };
         SourceBallot[] voting = [.. ballots.Where(static b => b.Heads.Safe is not null)];
 

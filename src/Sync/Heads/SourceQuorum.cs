@@ -23,11 +23,12 @@ public sealed class SourceQuorum(ChainSpec chain, Instant start)
     private readonly OrderedDictionary<string, SourceHistory> _sources = new(StringComparer.Ordinal);
     private readonly Instant _start = start;
     private Instant _chainAdvancedAt = start;
+    private Instant? _disagreedAt;   // when sources were last seen on different branches
 
     /// <summary>Increases with each response.</summary>
     public long Version { get; private set; }
 
-    /// <summary>The undecided disagreement found by the last vote, or null.</summary>
+    /// <summary>The disagreement that no majority has decided yet, or null.</summary>
     public SourceSplit? Split { get; private set; }
 
     /// <summary>The sources' records after the last vote, to be persisted; null if no vote was taken.</summary>
@@ -72,6 +73,7 @@ public sealed class SourceQuorum(ChainSpec chain, Instant start)
         bool isSigned = context.IsSequencerSigning
             && ancestry.Relate(context.CanonicalHead, context.Inputs.HighestSigned) != Ancestry.Diverged;
         SourceBallot[] responding = [.. _sources.Values.Select(s => s.Select(context, isSigned)).OfType<SourceBallot>()];
+        string[] present = [.. from b in responding where b.Heads.Safe is not null || b.Source.IsUntrusted select b.Source.Group];
 
         // Only an op-supernode knows which blocks interop has replaced. While none responds, the others move only the safe head.
         if (_sources.Values.Any(static s => s.Record.IsSupernode)
@@ -84,40 +86,39 @@ public sealed class SourceQuorum(ChainSpec chain, Instant start)
 
         SourceBallot[] all = [.. responding.Where(static b => b.Heads.Safe is not null)];
         ulong highest = all.Where(static b => b.IsOnChain).Select(static b => b.Safe.Number).DefaultIfEmpty().Max();
-        foreach (SourceBallot ballot in all) ballot.Source.TrackLag(ballot.Safe.Number, ballot.IsOnChain ? highest : 0, now);
+        foreach (SourceBallot ballot in all) ballot.Source.TrackLag(ballot.Safe.Number, ballot.IsOffChain ? 0 : highest, now);
 
-        // A slow source on our chain is not awaited. One on another branch may be right, unless the sequencer breaks the tie.
-        SourceBallot[] voters = all.Any(b => b.IsOnChain && !IsSlow(b)) ? [.. all.Where(b => !b.IsOnChain || !IsSlow(b))] : all;
-        int opposed = CountVotes(voters, static b => b.IsOffChain), total = CountVotes(voters, static _ => true);
-        if (isSigned && 2 * opposed <= total) voters = [.. voters.Where(static b => !b.IsOffChain)];
+        // After a disagreement, a majority of all configured sources is required. Otherwise a restart or an outage of the healthy
+        // source would leave the decision to the faulty one. Reports are not persisted, so the same applies after a start.
+        if (context.Inputs.Sources.Exists(static r => r.IsInTie)) _disagreedAt ??= _start;
+        if (FindSplit(all, ancestry) is not null || all.DistinctBy(static b => b.IsOffChain).Count() > 1) _disagreedAt = now;
+        bool hasDisagreed = now - _disagreedAt < Timeouts.MissingVote, awaitsAll = !isSigned && (isStarting || hasDisagreed);
+        int awaited = _sources.Values.Where(s => awaitsAll || !(isSigned || s.IsPolled)).Select(static s => s.Group)
+            .Except(present).Count();
+        Records = _sources.Count == 0 ? null : [.. _sources.Values.Select(s => s.Record with { IsInTie = hasDisagreed })];
 
-        // Reports are not persisted. After a start, a source that has not reported yet counts as a vote against for as long as
-        // its last report would have counted.
-        int awaited = isSigned || now - _start >= Timeouts.MissingVote ? 0 : _sources.Values
-            .Where(s => !s.HasReportedSafe && (isStarting || !s.IsPolled || s.Record.IsInTie)).Select(static s => s.Group)
-            .Except(all.Select(static b => b.Source.Group)).Count();
+        // A slow source is not awaited. One on another branch may be right, unless the sequencer breaks the tie.
+        SourceBallot[] voters =
+            !awaitsAll && all.Any(b => b.IsOnChain && !IsSlow(b)) ? [.. all.Where(b => b.IsOffChain || !IsSlow(b))] : all;
+        if (isSigned && 2 * CountVotes(voters, static b => b.IsOffChain) <= CountVotes(voters, static _ => true))
+            voters = [.. voters.Where(static b => !b.IsOffChain)];
         int majority = ((CountVotes(voters, static _ => true) + (awaited * Vote)) / 2) + 1;
         SourceBallot? winner = voters.OrderByDescending(static b => b.Safe.Number)
             .FirstOrDefault(c => CountVotes(voters, b => b.HasReached(c, ancestry)) >= majority);
 
-        Split = winner is null ? FindSplit(voters, ancestry) : null;
-        bool isTie = Split is not null || (!isSigned && opposed > 0 && opposed < total);
+        if (!awaitsAll || winner?.Safe.Number >= Split?.Number) Split = null;
+        if (winner is null) Split = FindSplit(voters, ancestry) ?? Split;
         foreach (SourceBallot ballot in all)
         {
-            ballot.Source.IsInTie = isTie;
             ballot.Source.IsOutvoted = winner is not null
                 && ((ballot.IsOffChain && winner.IsOnChain) || ancestry.Relate(ballot.Safe, winner.Safe) == Ancestry.Diverged);
         }
 
-        Records = _sources.Count == 0 ? null : [.. _sources.Values.Select(s => s.Record with
-        {
-            IsInTie = (s.Record.IsInTie && winner is null) || (isTie && all.Any(b => b.Source == s)),
-        })];
-
         // The unsafe head does not depend on the vote. A source whose safe head counts is less likely to be on a dead branch.
         L2BlockRef? tip = responding
             .Where(b => b.Unsafe is not null && (b.Heads.Safe is null || !b.Source.IsOutvoted))
-            .MaxBy(b => (b.Heads.Safe is not null && b.Source.IsAdvancing(now), b.Unsafe!.Value.Id.Number))?.Unsafe;
+            .MaxBy(b => (ancestry.Relate(b.Unsafe?.Id, winner?.Safe) != Ancestry.Diverged,
+                b.Heads.Safe is not null && b.Source.IsAdvancing(now), b.Unsafe!.Value.Id.Number))?.Unsafe;
 
         // Reports are not persisted, so after a start a lower safe head waits as it would behind a recent higher report.
         L2BlockRef? current = context.Inputs.Safe;

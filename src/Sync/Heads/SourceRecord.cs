@@ -5,7 +5,7 @@ namespace OpSync.Sync.Heads;
 /// <summary>The facts about a trusted source that survive a restart.</summary>
 /// <param name="Id">A hash of its URL, which may contain an API key.</param>
 /// <param name="IsSupernode">True if it was ever seen to be an op-supernode.</param>
-/// <param name="IsInTie">True if it took part in a disagreement that neither a signature nor a repair has ended.</param>
+/// <param name="IsInTie">True if the chain's sources were on different branches within the last hour.</param>
 /// <param name="Suspect">
 /// The first unsigned safe block that it reported past a mismatched hardfork. An upgrade corrects its hardfork times, but leaves
 /// that branch in its database.

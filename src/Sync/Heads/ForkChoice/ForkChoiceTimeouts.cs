@@ -36,8 +36,8 @@ public sealed record ForkChoiceTimeouts
     public TimeSpan SourceLag { get; } = TimeSpan.FromMinutes(3);
 
     /// <summary>
-    /// How long a missing vote is awaited: that of a source that fell silent during a tie, or of a client that stands right below
-    /// a rejected block.
+    /// How long a missing vote is awaited: that of any source after the sources have disagreed, or of a client whose head is
+    /// right below a rejected block.
     /// </summary>
     public TimeSpan MissingVote { get; } = TimeSpan.FromHours(1);
 

@@ -102,6 +102,48 @@ public sealed class WrongFinalityTests
         Assert.Equal(Heads(_dead).Finalized?.Id, _reconciler.Heads.Finalized?.Id);
     }
 
+    [Theory]
+    [InlineData("no safe head")]
+    [InlineData("safe head below the fork point")]
+    [InlineData("new URL")]
+    public async Task Tie_holds_finality_while_the_healthy_source_is_restarted_or_replaced(string then)
+    {
+        Start("dead", "healthy");
+        await RunAsync(200, () => [Heads(_dead), Heads(_canonical)]);
+        if (then == "new URL") Start("dead", "other");
+        await RunAsync(120, () => [Heads(_dead), then switch
+        {
+            "no safe head" => new SourceHeads(_canonical[_now], null, null),
+            "safe head below the fork point" => new SourceHeads(_canonical[ForkAt - 5], _canonical[ForkAt - 10], null),
+            _ => null,
+        }]);
+        await RunAsync(60, () => [Heads(_dead), null]);
+        AssertFinalizedBelowFork();
+        Assert.Equal(then != "new URL", _reconciler.Sources.Split is not null);
+
+        await RunAsync(60, () => [Heads(_canonical), Heads(_canonical)]);
+        AssertFinalityIsCurrent();
+        Assert.Null(_reconciler.Sources.Split);
+    }
+
+    [Fact]
+    public async Task Source_that_resyncs_below_the_stored_blocks_is_reported_and_does_not_stall_finality()
+    {
+        (_now, _options) = (1_000, new FollowOptions());
+        Start("a", "b");
+        await RunAsync(120, () => [Heads(_canonical), new(_canonical[_now - 900], _canonical[_now - 910], null)]);
+        AssertFinalityIsCurrent();
+        Assert.Equal(SourceHealth.Lagging, _reconciler.Sources.HealthOf("b", Clock));
+    }
+
+    [Fact]
+    public async Task Dead_unsafe_head_of_a_source_with_an_old_safe_head_does_not_stall_the_chain()
+    {
+        Start("a", "b", "c");
+        await RunAsync(200, () => [new(_dead[_now], _dead[90], null), Heads(_canonical), Heads(_canonical)]);
+        Assert.Equal(_canonical[_now].Id, _reconciler.Heads.ContiguousHead);
+    }
+
     [Fact]
     public async Task Source_whose_first_polls_fail_keeps_its_vote_after_a_start()
     {
