@@ -64,7 +64,7 @@ public sealed record GatewaySettings
 
     /// <summary>
     /// Returns a copy with the settings that support hot reload taken from another snapshot. Each chain keeps its name and its
-    /// shared <see cref="GatewayChain.Spec"/>.
+    /// shared <see cref="GatewayChain.LiveSpec"/>.
     /// </summary>
     public GatewaySettings WithReloaded(GatewaySettings updated) => this with
     {
@@ -78,7 +78,7 @@ public sealed record GatewaySettings
         Chains =
         [
             .. Chains.Select(chain => (updated.Chains.FirstOrDefault(c => c.ChainId == chain.ChainId) ?? chain)
-                with { Name = chain.Name, Spec = chain.Spec }),
+                with { Name = chain.Name, LiveSpec = chain.LiveSpec }),
         ],
     };
 }

@@ -314,7 +314,6 @@ public sealed class ConfigDiffTests : IDisposable
         string first = rollup.ToJsonString();
         Write("rollup.json", first);
         (ConfigSource source, ServiceConfig started) = Start("""{ "chains": [ { "rollup": "rollup.json", "name": "mine" } ] }""");
-        ChainSpec served = started.Chains[0].Spec;
         rollup[RollupConfig.KeyOf(Fork.Lagoon)] = Time;
         Write("rollup.json", rollup.ToJsonString());
 
@@ -325,16 +324,13 @@ public sealed class ConfigDiffTests : IDisposable
 
         ConfigDiff early = At(Time - 1, late.Plan);
         Assert.Empty(early.Restart);
-        served.AdoptForkTimes(Assert.Single(early.Steps.OfType<ConfigChange.Chain>()).Current.Spec);
-        Assert.Equal(Fork.Lagoon, served.ForkAt(Time));
+        Assert.Equal(Fork.Lagoon, Assert.Single(early.Steps.OfType<ConfigChange.Chain>()).Current.Spec.ForkAt(Time));
 
         // An activated hardfork cannot be reverted by a reload, and other changes do not affect it.
         Write("rollup.json", first);
         Write("opsync.json", """{ "chains": [ { "rollup": "rollup.json", "name": "mine", "keep": "30d" } ] }""");
         ConfigDiff back = At(Time, early.Plan);
         Assert.Equal(["chains[mine].rollup"], back.Restart);
-        served.AdoptForkTimes(Assert.Single(back.Steps.OfType<ConfigChange.Chain>()).Current.Spec);
-        Assert.Equal(Fork.Lagoon, served.ForkAt(Time));
         Assert.Equal(Fork.Lagoon, Assert.Single(back.Steps.OfType<ConfigChange.Chain>()).Current.Spec.ForkAt(Time));
 
         ConfigDiff At(long time, ServiceConfig running) =>

@@ -6,9 +6,11 @@ using System.Text;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Microsoft.Extensions.DependencyInjection;
+using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Nodes;
 using OpSync.Contracts.Ranges;
+using OpSync.Gateway;
 using OpSync.Model;
 using OpSync.Silo.Chains;
 using OpSync.Sync.Storing;
@@ -49,6 +51,24 @@ public sealed class ReloadSafetyTests : IDisposable
 
         Assert.Equal(["a paused", "b"], await NodesAsync(service));
         await UntilIncidentAsync(service, "configurationNotApplied");
+    }
+
+    [Fact]
+    public async Task Reloaded_hardfork_times_reach_the_silo_and_chains_that_gateway_connections_hold()
+    {
+        Files files = new([], [Operator]);
+        await using RunningService service = await StartAsync(files);
+        ServedChain served = service.Services.GetRequiredService<ChainRegistry>().Get(901);
+        List<GatewayChain> held = [];
+        foreach (ulong? time in (ulong?[])[4_000_000_000, 4_100_000_000, null])
+        {
+            held.Add(service.Services.GetRequiredService<GatewayChains>().Find(901)!);
+
+            await SaveAsync(service, files with { LagoonTime = time });
+
+            Assert.Equal(time, served.Spec.Forks[Fork.Lagoon]);
+            Assert.All(held, chain => Assert.Equal(time, chain.Spec.Forks[Fork.Lagoon]));
+        }
     }
 
     [Fact]
@@ -238,6 +258,8 @@ public sealed class ReloadSafetyTests : IDisposable
     {
         JsonNode rollup = JsonNode.Parse(File.ReadAllText(DevnetBlocks.Rollup))!;
         if (files.IsOtherChain) rollup["l2_chain_id"] = 902;
+        rollup.AsObject().Remove("interop_time");   // the previous key of Lagoon
+        rollup[RollupConfig.KeyOf(Fork.Lagoon)] = files.LagoonTime;
         IEnumerable<string> nodes = files.Nodes.Select(
             n => $$"""{ "name": "{{n}}", "opNode": "http://{{_clients.LocalEndpoint}}/{{n}}" }""");
         IEnumerable<string> tokens = files.Tokens.Select(static t => $$"""
@@ -334,6 +356,8 @@ public sealed class ReloadSafetyTests : IDisposable
         public bool OpenRead { get; init; }
 
         public bool IsOtherChain { get; init; }
+
+        public ulong? LagoonTime { get; init; }
 
         /// <summary>Selects a way to make the file invalid; 0 for none.</summary>
         public int Error { get; init; }

@@ -52,6 +52,10 @@ internal sealed class TestChain
         b => new AppendItem(
             new StoredBlock(b.Facts.Number, b.Facts.Hash, b.Facts.ParentHash, b.Facts.Timestamp, WireAt(b.Facts.Number)), rank))];
 
+    /// <summary>Returns the rules of a chain as they would be without the times of its later hardforks.</summary>
+    public static ChainSpec WithLastFork(ChainSpec spec, Fork last) =>
+        new(spec.ChainId, spec.Genesis, spec.GenesisTime, spec.L1Genesis, ForkSchedule.FromGenesis(last), spec.BlockTimes);
+
     private static SampleChainOptions Options(ulong? splitAt = null, ulong splitSeed = 0) =>
         new() { Profile = SampleProfile.Small, SplitAt = splitAt, SplitSeed = splitSeed };
 }

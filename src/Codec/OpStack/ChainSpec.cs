@@ -3,8 +3,8 @@ using OpSync.Codec.Primitives;
 namespace OpSync.Codec.OpStack;
 
 /// <summary>
-/// The chain rules needed to validate an L2 chain's blocks. One instance is shared by the whole process. Only the times of future
-/// hardforks can change; see <see cref="AdoptForkTimes"/>.
+/// An immutable snapshot of the chain rules needed to validate an L2 chain's blocks. A reload replaces it with one that
+/// <see cref="DiffersOnlyInFutureForks"/>, so read hardfork times only from a snapshot taken for the current operation.
 /// </summary>
 /// <remarks>See <see cref="RollupConfig"/> for files and <see cref="Networks"/> for known chains.</remarks>
 public sealed class ChainSpec
@@ -20,8 +20,6 @@ public sealed class ChainSpec
     private readonly UInt128[] _startTimes;
 
     private readonly ulong? _denimTime;
-
-    private volatile ForkTimes _forkTimes;   // replaced as a whole
 
     /// <summary>Creates a chain.</summary>
     /// <param name="chainId">L2 chain id.</param>
@@ -43,7 +41,7 @@ public sealed class ChainSpec
         Genesis = genesis;
         GenesisTime = genesisTime;
         L1Genesis = l1Genesis;
-        _forkTimes = new ForkTimes(forks, default);
+        Forks = forks;
         _blockTimes = blockTimes.ToArray();
         _startTimes = new UInt128[blockTimes.Length];
         _startTimes[0] = (UInt128)genesisTime * MillisecondsPerSecond;
@@ -72,7 +70,7 @@ public sealed class ChainSpec
     public ulong SequencingWindow { get; init; } = SequencingWindowDefault;
 
     /// <summary>Fork times.</summary>
-    public ForkSchedule Forks => _forkTimes.Forks;
+    public ForkSchedule Forks { get; }
 
     /// <summary>When Denim becomes active, in seconds since 1970; null where it is not planned. Only Base has it.</summary>
     public ulong? DenimTime
@@ -84,11 +82,7 @@ public sealed class ChainSpec
     /// <summary>
     /// Activation times of Base's hardforks before Denim. They do not affect the block format, but are part of the fork ID.
     /// </summary>
-    public (ulong? Azul, ulong? Beryl, ulong? Cobalt) BaseForks
-    {
-        get => _forkTimes.Base;
-        init => _forkTimes = _forkTimes with { Base = value };
-    }
+    public (ulong? Azul, ulong? Beryl, ulong? Cobalt) BaseForks { get; init; }
 
     /// <summary>Whether this is a Base chain, which has its own hardforks and execution clients.</summary>
     public bool IsBaseChain => DenimTime is not null || BaseForks != default;
@@ -106,7 +100,7 @@ public sealed class ChainSpec
     /// earlier validation results remain valid. Denim is excluded, because it changes block times.
     /// </summary>
     /// <param name="unixSeconds">The current Unix time in seconds.</param>
-    public bool CanAdoptForkTimes(ChainSpec other, ulong unixSeconds)
+    public bool DiffersOnlyInFutureForks(ChainSpec other, ulong unixSeconds)
     {
         ArgumentNullException.ThrowIfNull(other);
         return Fixed(this) == Fixed(other) && BlockTimes.SequenceEqual(other.BlockTimes)
@@ -119,8 +113,8 @@ public sealed class ChainSpec
             .Concat([c.BaseForks.Azul, c.BaseForks.Beryl, c.BaseForks.Cobalt]).Select(t => t <= unixSeconds ? t : null);
     }
 
-    /// <summary>Adopts the hardfork times of another spec that <see cref="CanAdoptForkTimes"/> has accepted.</summary>
-    public void AdoptForkTimes(ChainSpec updated) => _forkTimes = updated._forkTimes;
+    /// <summary>Returns true if the other spec has the same rules at all times.</summary>
+    public bool HasSameRules(ChainSpec other) => DiffersOnlyInFutureForks(other, ulong.MaxValue);
 
     /// <summary>The latest fork that is active at a time.</summary>
     public Fork ForkAt(ulong timestamp) => Forks.At(timestamp);
@@ -202,6 +196,4 @@ public sealed class ChainSpec
         _startTimes[entry] + (UInt128)(number - _blockTimes[entry].FromNumber) * _blockTimes[entry].Milliseconds;
 
     private static ulong Saturate(UInt128 value) => value > ulong.MaxValue ? ulong.MaxValue : (ulong)value;
-
-    private sealed record ForkTimes(ForkSchedule Forks, (ulong? Azul, ulong? Beryl, ulong? Cobalt) Base);
 }

@@ -24,6 +24,9 @@ public sealed class GossipedBlockReader(ChainSpec chain)
     private int _length;
     private PayloadVersion _version;
 
+    /// <summary>The rules that this reader applies. A cached reader must be replaced when they are reloaded.</summary>
+    public ChainSpec Chain => chain;
+
     /// <summary>The signature of the last block that broke no rule. Valid until the next read.</summary>
     public ReadOnlySpan<byte> Signature => _scratch.AsSpan(0, BlockSignature.Size);
 

@@ -27,6 +27,9 @@ public sealed class PayloadResponseReader(ChainSpec chain, KeccakBackend backend
     private PayloadVersion _version;
     private bool _isOurFraming;
 
+    /// <summary>The rules that this reader applies. A cached reader must be replaced when they are reloaded.</summary>
+    public ChainSpec Chain => chain;
+
     /// <summary>SSZ of the last block, envelope included; empty when it was not accepted. Valid until the next read.</summary>
     public ReadOnlySpan<byte> Ssz => _scratch.AsSpan(0, _length);
 

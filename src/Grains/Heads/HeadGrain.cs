@@ -50,7 +50,7 @@ internal sealed class HeadGrain(
     private HeadSigners _signers = null!;
     private HeadSourceState _source = null!;
     private HeadPublisher _publisher = null!;
-    private HeadGrainStore _store = null!;
+    private ChainSpec _chain = null!;
     private PersistedHeadState _written = null!;
     private Task _reconciling = Task.CompletedTask;
     private (long Since, TimeSpan For) _offersAwaited;
@@ -64,23 +64,22 @@ internal sealed class HeadGrain(
 
     public override Task OnActivateAsync(CancellationToken cancellationToken)
     {
-        if (poller.Find(ChainId) is not var (chain, followOptions) || stores.Find(ChainId) is not { } store)
-            return Task.CompletedTask;
+        if (poller.Find(ChainId) is not var (chain, followOptions) || stores.Find(ChainId) is null) return Task.CompletedTask;
         _isServed = true;
         _inbox = new HeadInbox(ChainId, log);
         _ranges = new BackfillRanges(ChainId, GrainFactory, poller, time, log);
-        _store = new HeadGrainStore(store, chain, GrainFactory, () => _isDeactivated);
         Follow(chain, followOptions);
         this.RegisterGrainTimer(
             OnTick, new GrainTimerCreationOptions { DueTime = TickPeriod, Period = TickPeriod, KeepAlive = true });
         return Task.CompletedTask;
     }
 
-    /// <summary>Starts following from the persisted state.</summary>
+    /// <summary>Starts following from the persisted state. The cores keep their rules and options until the next call.</summary>
     private void Follow(ChainSpec chain, FollowOptions followOptions)
     {
-        _written = Document.ToRecord();
-        _reconciler = new HeadReconciler(chain, followOptions, _store, _ranges, WriteAsync, _written, _steady.Now);
+        (_chain, _written) = (chain, Document.ToRecord());
+        HeadGrainStore store = new(stores.Find(ChainId)!, chain, GrainFactory, () => _isDeactivated);
+        _reconciler = new HeadReconciler(chain, followOptions, store, _ranges, WriteAsync, _written, _steady.Now);
         _signers = new HeadSigners(followOptions, Document, time);
         _source = new HeadSourceState(followOptions, _reconciler.Sources, _steady)
         {
@@ -221,7 +220,8 @@ internal sealed class HeadGrain(
         await Task.Yield();   // let the caller assign this task to the field first
         try
         {
-            if (poller.Find(ChainId) is var (chain, followOptions) && !followOptions.IsEquivalentTo(_signers.Options))
+            if (poller.Find(ChainId) is var (chain, followOptions)
+                && (chain != _chain || !followOptions.IsEquivalentTo(_signers.Options)))
             {
                 await WriteAsync(_reconciler.Record);   // persist first, so that nothing published can be lost
                 Follow(chain, followOptions);

@@ -215,8 +215,8 @@ internal sealed record ConfigDiff(
     {
         if (wanted.Chains.FirstOrDefault(c => c.Name == previous.Name) is not { } current) return previous;
 
-        // The chain spec of a known network is shared and must not be modified.
-        if (previous.Rollup is null || current.Rollup is null || !previous.Spec.CanAdoptForkTimes(current.Spec, time))
+        // Only a rollup file is reloaded. Switching between a file and a known network requires a restart.
+        if (previous.Rollup is null || current.Rollup is null || !previous.Spec.DiffersOnlyInFutureForks(current.Spec, time))
         {
             if (previous.Rollup is not null || current.Rollup is not null) restart.Add($"chains[{current.Name}].rollup");
             if (current.Spec.ChainId != previous.Spec.ChainId) return previous;
@@ -225,7 +225,7 @@ internal sealed record ConfigDiff(
                 Spec = previous.Spec,
                 Rollup = previous.Rollup,
                 RollupFile = previous.RollupFile,
-                Gateway = current.Gateway with { Spec = previous.Spec, RollupConfigJson = previous.Gateway.RollupConfigJson },
+                Gateway = current.Gateway with { LiveSpec = previous.Spec, RollupConfigJson = previous.Gateway.RollupConfigJson },
             };
         }
 

@@ -188,11 +188,10 @@ internal sealed class ConfigReloader(
                 ReloadableOptions<GatewaySettings> gateway = services.GetRequiredService<ReloadableOptions<GatewaySettings>>();
                 gateway.Publish(gateway.CurrentValue.WithReloaded(updated));
                 break;
-            case ConfigChange.Chain(_, var chain) when started.Role == Role.Gateway:
-                started.Chains.First(c => c.Name == chain.Name).Spec.AdoptForkTimes(chain.Spec);
-                break;
-            case ConfigChange.Chain chain:
-                await ApplyAsync(chain, services.GetRequiredService<ConfigApplier>());
+            case ConfigChange.Chain { Current.Spec: var spec } chain:
+                if (started.Role != Role.Silo)
+                    services.GetRequiredService<GatewayChains>().Find(spec.ChainId)!.LiveSpec.Publish(spec);
+                if (started.Role != Role.Gateway) await ApplyAsync(chain, services.GetRequiredService<ConfigApplier>());
                 break;
             case ConfigChange.Node(var name, null):
                 await services.GetRequiredService<ConfigApplier>().RemoveAsync(name);

@@ -1,6 +1,8 @@
 using System.Security.Cryptography;
 using System.Text;
+using Microsoft.Extensions.Options;
 using OpSync.Codec.OpStack;
+using OpSync.Contracts;
 using OpSync.Silo.StateSync;
 using OpSync.Sync.Storing;
 
@@ -10,12 +12,13 @@ namespace OpSync.Silo.Chains;
 /// <remarks>To read several settings consistently, take <see cref="Options"/> once.</remarks>
 public sealed class ServedChain
 {
+    private readonly ReloadableOptions<ChainSpec> _spec;
     private volatile ChainOptions _options = new();
 
     /// <summary>Binds a chain to its store.</summary>
     public ServedChain(ChainSpec spec, IBlockStore store)
     {
-        Spec = spec;
+        _spec = spec;
         Store = store;
         Rules = FingerprintOf(spec);
         Protocols = [PayloadByNumber.ProtocolId(spec.ChainId), PayloadByNumber.ProtocolIdOfSpec(spec.ChainId)];
@@ -36,8 +39,11 @@ public sealed class ServedChain
         }
     }
 
-    /// <summary>Rules of the chain.</summary>
-    public ChainSpec Spec { get; }
+    /// <summary>The current rules, for one operation. The instance changes only if the rules do.</summary>
+    public ChainSpec Spec => _spec.CurrentValue;
+
+    /// <summary>The rules, for a component that outlives an operation and must follow reloaded hardfork times.</summary>
+    public IOptionsMonitor<ChainSpec> LiveSpec => _spec;
 
     /// <summary>Fingerprint of <see cref="Spec"/>. If it differs from an earlier one, the configuration has changed.</summary>
     public string Rules { get; private set; }
@@ -62,10 +68,10 @@ public sealed class ServedChain
     /// <summary>Both spellings of the protocol id, the one op-node registers first.</summary>
     public IReadOnlyList<string> Protocols { get; }
 
-    /// <summary>Adopts the hardfork times of a reloaded chain spec, and publishes new settings.</summary>
+    /// <summary>Publishes a reloaded chain spec and new settings.</summary>
     public void Reload(ChainSpec spec, ChainOptions options)
     {
-        Spec.AdoptForkTimes(spec);
+        if (!spec.HasSameRules(Spec)) _spec.Publish(spec);
         Rules = FingerprintOf(Spec);
         IsRetentionReloaded |= (options.Retention, options.Receipts) != (_options.Retention, _options.Receipts);
         _options = options;

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Runtime.CompilerServices;
 using System.Text.Json;
+using Microsoft.Extensions.Options;
 using OpSync.Codec.Json;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
@@ -23,7 +24,7 @@ internal sealed class EndpointLink : SourceLink
     private static readonly TimeSpan CooldownMin = TimeSpan.FromSeconds(1);
 
     private readonly BlockEndpoint _endpoint;
-    private readonly ChainSpec _chain;
+    private readonly IOptionsMonitor<ChainSpec> _spec;
     private readonly RpcSyncClient _client, _readers;
     private string _problem = "not checked yet";
     private string _agent = "";
@@ -33,10 +34,10 @@ internal sealed class EndpointLink : SourceLink
 
     /// <param name="readers">Client for requests on behalf of API callers, with a separate rate limit.</param>
     public EndpointLink(
-        BlockEndpoint endpoint, ChainSpec chain, RpcSyncClient client, RpcSyncClient readers, LinkContext context)
+        BlockEndpoint endpoint, IOptionsMonitor<ChainSpec> spec, RpcSyncClient client, RpcSyncClient readers, LinkContext context)
         : base(endpoint.Key, context)
     {
-        (_endpoint, _chain, _client, _readers) = (endpoint, chain, client, readers);
+        (_endpoint, _spec, _client, _readers) = (endpoint, spec, client, readers);
         (client.LimitChanged, readers.ProofCompleted) = (NotifyChanged, OnProofResult);
     }
 
@@ -45,9 +46,11 @@ internal sealed class EndpointLink : SourceLink
     protected override TimeSpan RetryMax => TimeSpan.FromSeconds(20);
 
     protected override LinkState State => new(
-        _isReady, _isReady ? "" : _problem, Identified: true, [_chain.ChainId], _agent, MayGrantMore: true,
-        _endpoint.Order == PeerPreference.Last || _client.Limit is not null ? [] : [_chain.ChainId], Order: _endpoint.Order,
+        _isReady, _isReady ? "" : _problem, Identified: true, [ChainId], _agent, MayGrantMore: true,
+        _endpoint.Order == PeerPreference.Last || _client.Limit is not null ? [] : [ChainId], Order: _endpoint.Order,
         Limit: _client.Limit);
+
+    private ulong ChainId => _spec.CurrentValue.ChainId;
 
     public override void Connect(IReadOnlyList<string> addresses) => Maintain();
 
@@ -69,13 +72,14 @@ internal sealed class EndpointLink : SourceLink
             yield break;
         }
 
+        ChainSpec chain = _spec.CurrentValue;
         for (int i = 0; i < count; i++)
         {
             if (blocks.Read(i, out JsonElement block) is { } fault)
             {
                 yield return SpanPart.Gap(FetchOutcomes.From(fault.Fault));
             }
-            else if (PayloadJson.ReadUnchecked(block, _chain, out byte[]? wire) is { } unreadable)
+            else if (PayloadJson.ReadUnchecked(block, chain, out byte[]? wire) is { } unreadable)
             {
                 // A missing or differently formatted field is not misbehavior. The format may be specific to this endpoint, so
                 // another source is tried.
@@ -124,9 +128,9 @@ internal sealed class EndpointLink : SourceLink
         _problem = problem?.Text ?? "";
 
         // Log only on change. A cooldown is not logged as a failure.
-        if (problem is null && _loggedProblem != "") Log.EndpointResponding(Logger, _endpoint.Address, _chain.ChainId, _agent);
+        if (problem is null && _loggedProblem != "") Log.EndpointResponding(Logger, _endpoint.Address, ChainId, _agent);
         else if (problem is not null && _loggedProblem is null or "")
-            Log.EndpointFailed(Logger, _endpoint.Address, _chain.ChainId, problem.ForLog());
+            Log.EndpointFailed(Logger, _endpoint.Address, ChainId, problem.ForLog());
         _loggedProblem = _problem;
         return problem is null ? null : TimeSpan.Zero;
     }
@@ -152,9 +156,9 @@ internal sealed class EndpointLink : SourceLink
         string digits = text!.StartsWith("0x", StringComparison.Ordinal) ? text[2..] : text;
         if (!ulong.TryParse(digits, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out ulong chainId))
             return new CallProblem("the endpoint returned an invalid chain ID", text);
-        if (chainId != _chain.ChainId)
+        if (chainId != ChainId)
             return new CallProblem(
-                $"the endpoint serves chain {chainId}, expected {_chain.ChainId}: check that it is listed under the right chain");
+                $"the endpoint serves chain {chainId}, expected {ChainId}: check that it is listed under the right chain");
         (string? agent, _) = await _client.CallAsync("web3_clientVersion", Stopped).ConfigureAwait(false);
         _agent = PlainText.ToPrintableAscii(agent, AgentLengthMax);
         return null;

@@ -13,8 +13,8 @@ internal sealed class RpcEndpointTransport(
 
     public SourceLink? Link(PeerKey source, LinkContext context) => Find(source) is not var (endpoint, chain) ? null
         : new EndpointLink(
-            endpoint, chain.Spec, new RpcSyncClient(rpc, endpoint, chain.Spec, limits.CurrentValue, time),
-            new RpcSyncClient(rpc, endpoint, chain.Spec, limits.CurrentValue.OfReaders, time), context);
+            endpoint, chain.LiveSpec, new RpcSyncClient(rpc, endpoint, chain.LiveSpec, limits.CurrentValue, time),
+            new RpcSyncClient(rpc, endpoint, chain.LiveSpec, limits.CurrentValue.OfReaders, time), context);
 
     private (BlockEndpoint Endpoint, ServedChain Chain)? Find(PeerKey source)
     {

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
+using Microsoft.Extensions.Options;
 using OpSync.Codec.Bulk;
 using OpSync.Codec.Json;
 using OpSync.Codec.OpStack;
@@ -26,7 +27,7 @@ namespace OpSync.Silo.Fetching;
 /// </code>
 /// </remarks>
 internal sealed class RpcSyncClient(
-    JsonRpcClient rpc, BlockEndpoint endpoint, ChainSpec chain, RpcEndpointLimits limits, TimeProvider time)
+    JsonRpcClient rpc, BlockEndpoint endpoint, IOptionsMonitor<ChainSpec> spec, RpcEndpointLimits limits, TimeProvider time)
 {
     /// <summary>Maximum response size. The largest block is 20 MiB as JSON.</summary>
     private const int ResponseBytesMax = 48 << 20;
@@ -162,10 +163,13 @@ internal sealed class RpcSyncClient(
     }
 
     /// <summary>Checks a block as if a peer had sent it.</summary>
-    private PeerResponse ReadBlock(JsonElement block, Hash32 hash) =>
-        PayloadJson.ReadUnchecked(block, chain, out byte[]? wire) is null && HexJson.TryReadBlockId(block, out BlockId id)
+    private PeerResponse ReadBlock(JsonElement block, Hash32 hash)
+    {
+        ChainSpec chain = spec.CurrentValue;
+        return PayloadJson.ReadUnchecked(block, chain, out byte[]? wire) is null && HexJson.TryReadBlockId(block, out BlockId id)
             ? FetchOutcomes.From(new GetBlockRequest(id.Number, hash).Check(wire, chain), isOwnForm: false)
             : new PeerResponse(FetchOutcome.Failed);
+    }
 
     /// <summary>Requests headers in descending order and converts them to the format that an OpSync peer sends.</summary>
     private async Task<PeerResponse> GetHeadersAsync(
@@ -177,6 +181,7 @@ internal sealed class RpcSyncClient(
         using RpcBlocks blocks = await GetAsync(
             request.Number - (ulong)(count - 1), count, isFull: false, budget, cancellationToken).ConfigureAwait(false);
         if (blocks.Problem is { } problem) return new PeerResponse(FetchOutcomes.From(problem.Fault));
+        ChainSpec chain = spec.CurrentValue;
         byte[] buffer = ArrayPool<byte>.Shared.Rent(HeadersWriter.SizeMax(count));
         try
         {

@@ -97,10 +97,9 @@ internal sealed class Verifier(
         bool isPlain = fetched.PlainSize > 0;
         ReadOnlySpan<byte> bytes = response.Memory.Span;
         if (isPlain) bytes = bytes[..fetched.PlainSize];
-        if (!readers.TryGetValue(fetched.Range.ChainId, out PayloadResponseReader? reader))
-        {
-            readers[fetched.Range.ChainId] = reader = new PayloadResponseReader(chains.Get(fetched.Range.ChainId).Spec);
-        }
+        ChainSpec spec = chains.Get(fetched.Range.ChainId).Spec;
+        if (!readers.TryGetValue(spec.ChainId, out PayloadResponseReader? reader) || reader.Chain != spec)
+            readers[spec.ChainId] = reader = new PayloadResponseReader(spec);
 
         PayloadFault fault = reader.Read(bytes, fetched.Item.Number, out BlockInfo facts, isPlain);
         if (fault != PayloadFault.None)

@@ -176,8 +176,11 @@ internal sealed class ChainGossip(
         }
     }
 
-    private GossipedBlockReader Rent() =>
-        _readers.TryTake(out GossipedBlockReader? reader) ? reader : new GossipedBlockReader(chain.Spec);
+    private GossipedBlockReader Rent()
+    {
+        ChainSpec spec = chain.Spec;
+        return _readers.TryTake(out GossipedBlockReader? reader) && reader.Chain == spec ? reader : new GossipedBlockReader(spec);
+    }
 
     private StoredBlock Accept(L2BlockRef block, GossipedBlockReader reader)
     {

@@ -62,7 +62,7 @@ internal sealed class HeadSourcePoller(
             bool isAny = chain.Following.Source is not null || offered.Count > 0
                 || chain.Following is { L1: not null, SystemConfig: not null };
             if (isAny && polled.Polling.IsCompleted && !_stopping.IsCancellationRequested)
-                polled.Polling = Task.Run(() => PollLoopAsync(chain.Spec, chain.Following, polled));
+                polled.Polling = Task.Run(() => PollLoopAsync(chains.Get(chainId), polled));
         }
     }
 
@@ -80,9 +80,9 @@ internal sealed class HeadSourcePoller(
 
     public void Dispose() => _stopping.Dispose();
 
-    private async Task PollLoopAsync(ChainSpec chain, FollowOptions following, PolledChain polled)
+    private async Task PollLoopAsync(ServedChain chain, PolledChain polled)
     {
-        ulong chainId = chain.ChainId;
+        ulong chainId = chain.Spec.ChainId;
         Dictionary<string, Asked> sources = [];
         long signerAt = long.MinValue;
         Task signer = Task.CompletedTask;
@@ -90,7 +90,7 @@ internal sealed class HeadSourcePoller(
         {
             try
             {
-                following = Find(chainId)?.Following ?? following;   // the configuration may have changed
+                FollowOptions following = chain.Options.Following;   // the configuration may have changed
                 if (following is { L1: { } l1, SystemConfig: { } contract }
                     && signer.IsCompleted && IsSignerDue(signerAt, polled))
                 {
@@ -107,7 +107,7 @@ internal sealed class HeadSourcePoller(
                     if (!sources.TryGetValue(endpoint.Key, out Asked? source)
                         || !source.Poll.Endpoint.Headers.SequenceEqual(endpoint.Headers))   // its credentials changed
                         sources[endpoint.Key] = source = new Asked(
-                            new TrustedSourceClient(client, endpoint, chain, time, following.L1));
+                            new TrustedSourceClient(client, endpoint, chain.LiveSpec, time, following.L1));
                     if (source.Pending.IsCompleted) source.Pending = PollSourceAsync(chainId, source, height);
                 }
             }

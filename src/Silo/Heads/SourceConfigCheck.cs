@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using System.Text.Json;
+using Microsoft.Extensions.Options;
 using OpSync.Codec.Json;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
@@ -10,7 +11,7 @@ using OpSync.Sync.Heads;
 namespace OpSync.Silo.Heads;
 
 /// <summary>Compares a trusted source's chain and hardfork times with ours.</summary>
-internal sealed class SourceConfigCheck(JsonRpcClient client, ChainSpec chain)
+internal sealed class SourceConfigCheck(JsonRpcClient client, IOptionsMonitor<ChainSpec> spec)
 {
     /// <summary>Responses that count together, so that an outdated node behind a load balancer is not overlooked.</summary>
     private const int ResponsesMax = 10;
@@ -42,6 +43,7 @@ internal sealed class SourceConfigCheck(JsonRpcClient client, ChainSpec chain)
             || problem is null or { Code: CallFaults.NoMethod } or { Fault: CallFault.Unsupported })
             _attemptsLeft = 0;
         if (problem is not null) return;
+        ChainSpec chain = spec.CurrentValue;
         if (isExecution)
         {
             WrongChain = result.Number() is { } id && id != chain.ChainId ? $"it is a node of chain {id}" : null;
@@ -64,6 +66,7 @@ internal sealed class SourceConfigCheck(JsonRpcClient client, ChainSpec chain)
     /// <summary>Adds the result to a report. The comparison is repeated, because our own times can be reloaded.</summary>
     public SourceUpdate Annotate(SourceUpdate update)
     {
+        ChainSpec chain = spec.CurrentValue;
         HardforkMismatch[] all =
         [
             .. _responses.SelectMany(r => HardforkMismatch.Find(chain, r.Spec).Concat(r.Unknown))

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Globalization;
 using System.Text.Json;
+using Microsoft.Extensions.Options;
 using OpSync.Codec.Json;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
@@ -12,10 +13,10 @@ using OpSync.Sync.Heads.ForkChoice;
 namespace OpSync.Silo.Heads;
 
 /// <summary>Polls one trusted source for its heads, and detects the source's kind if it is not configured.</summary>
-/// <param name="chain">The chain to poll, because an op-supernode serves several.</param>
+/// <param name="spec">The chain to poll, because an op-supernode serves several.</param>
 /// <param name="l1">L1 endpoint used to check finality if the source does not report L1 heads, or null.</param>
 internal sealed class TrustedSourceClient(
-    JsonRpcClient client, SourceEndpoint endpoint, ChainSpec chain, TimeProvider time, Uri? l1 = null)
+    JsonRpcClient client, SourceEndpoint endpoint, IOptionsMonitor<ChainSpec> spec, TimeProvider time, Uri? l1 = null)
 {
     private const long NoMethod = CallFaults.NoMethod;
 
@@ -27,7 +28,7 @@ internal sealed class TrustedSourceClient(
     /// <summary>Interval for repeating the probes of kind and rollup config. An error never settles their result.</summary>
     private static readonly TimeSpan ProbePeriod = TimeSpan.FromSeconds(30);
 
-    private readonly SourceConfigCheck _config = new(client, chain);
+    private readonly SourceConfigCheck _config = new(client, spec);
     private long? _probedAt;   // null after a failed poll: the source may have restarted with another version
     private SyncStatus? _previous;
 
@@ -85,7 +86,8 @@ internal sealed class TrustedSourceClient(
         if (await TryAsync(root, SupernodeMethod, "[]", cancellationToken).ConfigureAwait(false) is null)
         {
             _kind = SourceKind.Supernode;
-            if (isOther) _target = root with { Url = new Uri(root.Url, chain.ChainId.ToString(CultureInfo.InvariantCulture)) };
+            string chainId = spec.CurrentValue.ChainId.ToString(CultureInfo.InvariantCulture);
+            if (isOther) _target = root with { Url = new Uri(root.Url, chainId) };
         }
         else if (!isOther) _kind = SourceKind.OpNode;
         else if (_kind is null   // a known op-node may serve blocks too, as another OpSync does
@@ -114,7 +116,7 @@ internal sealed class TrustedSourceClient(
         L2BlockRef? at = null;
         if (height is { } number)
             (at, reported) = await GetBlockAtAsync(number, reported, cancellationToken).ConfigureAwait(false);
-        FinalityCheck check = FinalityCheck.Of(reported, chain);
+        FinalityCheck check = FinalityCheck.Of(reported, spec.CurrentValue);
         return (
             new SourceUpdate(
                 Known(reported.UnsafeL2), check.Derived(Known(reported.SafeL2)),
@@ -131,7 +133,7 @@ internal sealed class TrustedSourceClient(
         L2BlockRef? before = _finalized;
         _finalized = finalized;
         if (finalized is not { } candidate) return null;
-        return candidate.Id == chain.Genesis || candidate.Id.Number < safe.Id.Number ? candidate
+        return candidate.Id == spec.CurrentValue.Genesis || candidate.Id.Number < safe.Id.Number ? candidate
             : before?.Id.Number < safe.Id.Number ? before : null;
     }
 
@@ -173,7 +175,7 @@ internal sealed class TrustedSourceClient(
         }
 
         bool isFinal = await IsFinalAsync(heads[1].Timestamp, cancellationToken).ConfigureAwait(false);
-        FinalityCheck check = FinalityCheck.Of(heads[1], isFinal, chain);
+        FinalityCheck check = FinalityCheck.Of(heads[1], isFinal, spec.CurrentValue);
         return (
             new SourceUpdate(heads[2], check.Derived(heads[0]), ConfirmFinalized(check.Final(heads[1]), heads[0]), null, At: at),
             null);

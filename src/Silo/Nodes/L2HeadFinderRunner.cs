@@ -38,7 +38,7 @@ internal sealed class L2HeadFinderRunner : IReadBudget
         CancellationToken cancellationToken)
     {
         BlockEndpoint l1 = new(chain.Options.Following.L1!, PeerPreference.Usual, []);
-        RpcSyncClient source = new(client, l1, chain.Spec, new RpcEndpointLimits(), time);
+        RpcSyncClient source = new(client, l1, chain.LiveSpec, new RpcEndpointLimits(), time);
         L2HeadFinderRunner runner = new(source, rpc, chain, time);
         L2BlockRef? latest = await runner.FindL2Async(heads.Unsafe).ConfigureAwait(false);
         L2BlockRef? finalized = await runner.FindL2Async(heads.Finalized ?? chain.Spec.Genesis).ConfigureAwait(false);

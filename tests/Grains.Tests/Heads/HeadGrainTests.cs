@@ -5,6 +5,7 @@ using OpSync.Codec.Primitives;
 using OpSync.Contracts.Heads;
 using OpSync.Contracts.Storing;
 using OpSync.Demo.Samples;
+using OpSync.Silo.Chains;
 using OpSync.SiloKit;
 using OpSync.Storage;
 using OpSync.Storage.GrainStorage;
@@ -35,6 +36,24 @@ public sealed class HeadGrainTests
         await world.AssertHoldsAsync(100, 400, TrustRank.Signed);
         HeadsReport report = await Heads(world).GetReport();
         Assert.Equal((100UL, 0UL, HeadSource.Signature), (report.From, report.Missing, report.Unsafe?.By));
+    }
+
+    /// <summary>Varies the block time, because fork choice ignores a block that is too high for its timestamp.</summary>
+    [Fact]
+    public async Task Fork_choice_uses_a_reloaded_chain_spec()
+    {
+        ChainSpec right = TestChain.Right.Spec;
+        ChainSpec slow = new(
+            right.ChainId, right.Genesis, right.GenesisTime, right.L1Genesis, right.Forks, new BlockTime(0, 4_000));
+        await using World world = await World.StartAsync(Signed with { Rules = slow });
+        await GossipAsync(world, TestChain.Right, 100);
+        await UntilAsync(world, static r => r.Text.Contains("is too high", StringComparison.Ordinal));
+
+        ServedChain chain = world.Service<ChainRegistry>().Get(TestChain.Id);
+        chain.Reload(right, chain.Options);
+
+        await GossipAsync(world, TestChain.Right, 101);
+        await UntilStoredAsync(world, TestChain.Right.IdAt(101));
     }
 
     [Fact]

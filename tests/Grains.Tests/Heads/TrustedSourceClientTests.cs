@@ -1,7 +1,9 @@
 using System.Net;
+using System.Text.Json;
 using System.Text.Json.Nodes;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
+using OpSync.Contracts;
 using OpSync.Contracts.Heads;
 using OpSync.Silo.Chains;
 using OpSync.Silo.Heads;
@@ -17,6 +19,7 @@ namespace OpSync.Grains.Tests.Heads;
 /// <summary>Interpretation of the responses of configured trusted sources and L1 endpoints.</summary>
 public sealed class TrustedSourceClientTests : IDisposable
 {
+    private readonly ReloadableOptions<ChainSpec> _spec = Networks.OpMainnet;
     private readonly Endpoint _endpoint = new();
     private readonly JsonRpcClient _client;
     private readonly FakeTime _time = new();
@@ -331,6 +334,20 @@ public sealed class TrustedSourceClientTests : IDisposable
     }
 
     [Fact]
+    public async Task Hardfork_mismatch_is_cleared_when_our_hardfork_time_is_reloaded()
+    {
+        TrustedSourceClient poll = Poll(SourceKind.OpNode);
+        (_endpoint.Result, _endpoint.Config) = (Status(5, 4, 2), JsonNode.Parse(RollupConfig.Write(Networks.OpMainnet)));
+        _endpoint.Config!["lagoon_time"] = Networks.OpMainnet.Forks[Fork.Lagoon] + 60;
+        Assert.NotNull((await poll.PollAsync(null, Token)).Update.HardforkMismatch);
+
+        Assert.True(RollupConfig.TryRead(JsonSerializer.SerializeToUtf8Bytes(_endpoint.Config), out ChainSpec? moved, out _));
+        _spec.Publish(moved);
+
+        Assert.Null((await poll.PollAsync(null, Token)).Update.HardforkMismatch);
+    }
+
+    [Fact]
     public async Task Hardfork_mismatch_of_a_source_is_cleared_only_after_10_matching_probes()
     {
         TrustedSourceClient poll = Poll(SourceKind.OpNode);
@@ -394,7 +411,7 @@ public sealed class TrustedSourceClientTests : IDisposable
         PollOf(new SourceEndpoint(new Uri("http://source.example"), kind, []), l1);
 
     private TrustedSourceClient PollOf(SourceEndpoint endpoint, Uri? l1 = null) =>
-        new(_client, endpoint, Networks.OpMainnet, _time, l1);
+        new(_client, endpoint, _spec, _time, l1);
 
     private static Hash32 Hash(ulong number) => new([.. Enumerable.Repeat((byte)number, Hash32.Size)]);
 

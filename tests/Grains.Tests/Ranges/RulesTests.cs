@@ -2,6 +2,7 @@ using OpSync.Codec.OpStack;
 using OpSync.Contracts.Peers;
 using OpSync.Contracts.Ranges;
 using OpSync.Demo.Samples;
+using OpSync.Silo.Chains;
 using OpSync.SiloKit;
 using Xunit;
 
@@ -32,6 +33,21 @@ public sealed class RulesTests
 
         Assert.Equal(RangeState.Complete, (await world.EndAsync(range)).State);
         await world.AssertHoldsAsync(20, 20);
+        await AssertNobodySuffersAsync(world);
+    }
+
+    [Fact]
+    public async Task Fetched_blocks_are_verified_with_reloaded_hardfork_times()
+    {
+        await using World world = await World.StartAsync(new WorldOptions { Rules = With(Fork.Holocene) });
+        await world.AddAsync([.. s_peers.Select(ScriptedPeer.Honest)]);
+        string range = await world.PostAsync(20, 20);
+        await world.UntilAsync(range, r => r.StallCode == nameof(StallReason.RulesMismatch));
+
+        ServedChain chain = world.Service<ChainRegistry>().Get(TestChain.Id);
+        chain.Reload(TestChain.Right.Spec, chain.Options);
+
+        Assert.Equal(RangeState.Complete, (await world.EndAsync(await world.PostAsync(100, 400))).State);
         await AssertNobodySuffersAsync(world);
     }
 
@@ -82,7 +98,7 @@ public sealed class RulesTests
         }
     }
 
-    private static ChainSpec With(Fork last) => With(ForkSchedule.FromGenesis(last), TestChain.Right.Spec.BlockTimes[0]);
+    private static ChainSpec With(Fork last) => TestChain.WithLastFork(TestChain.Right.Spec, last);
 
     private static ChainSpec With(ForkSchedule forks, BlockTime blockTime)
     {

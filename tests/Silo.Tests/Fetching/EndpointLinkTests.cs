@@ -1,9 +1,12 @@
 using System.Threading.Channels;
 using Microsoft.Extensions.Logging.Abstractions;
 using OpSync.Codec.OpStack;
+using OpSync.Contracts;
+using OpSync.Contracts.Fetching;
 using OpSync.Contracts.Peers;
 using OpSync.Silo.Fetching;
 using OpSync.Silo.Http;
+using OpSync.SiloKit;
 using OpSync.SimulationKit;
 using OpSync.Sync.Fetching;
 using OpSync.Sync.Peers;
@@ -19,6 +22,7 @@ public sealed class EndpointLinkTests : IAsyncDisposable
     private readonly Channel<LinkState> _reported = Channel.CreateBounded<LinkState>(64);
     private readonly RpcEndpoint _endpoint;
     private readonly JsonRpcClient _rpc;
+    private readonly ReloadableOptions<ChainSpec> _spec;
     private readonly EndpointLink _link;
     private volatile object? _refusal;   // an HTTP status and a Retry-After value in seconds
 
@@ -29,6 +33,7 @@ public sealed class EndpointLinkTests : IAsyncDisposable
             Refusal = _ => _refusal is (int status, int seconds) ? (status, "no", seconds) : null,
         };
         Assert.True(RollupConfig.TryRead(File.ReadAllBytes(DevnetBlocks.Rollup), out ChainSpec? chain, out string? error), error);
+        _spec = chain;
         _rpc = new JsonRpcClient(TimeProvider.System);
         BlockEndpoint endpoint = new(_endpoint.Url, PeerPreference.Usual, []);
         IPeerGrain peer = StubProxy.Of<IPeerGrain>((_, args) =>
@@ -37,8 +42,8 @@ public sealed class EndpointLinkTests : IAsyncDisposable
             return Task.FromResult(0L);
         });
         _link = new EndpointLink(
-            endpoint, chain, new RpcSyncClient(_rpc, endpoint, chain, new RpcEndpointLimits(), _time),
-            new RpcSyncClient(_rpc, endpoint, chain, new RpcEndpointLimits(), _time), new LinkContext(
+            endpoint, _spec, new RpcSyncClient(_rpc, endpoint, _spec, new RpcEndpointLimits(), _time),
+            new RpcSyncClient(_rpc, endpoint, _spec, new RpcEndpointLimits(), _time), new LinkContext(
                 StubProxy.Of<IGrainFactory>((_, _) => peer), new PeerEpochs(), _ => { }, new PeerLinkOptions(), _time,
                 NullLogger.Instance, CancellationToken.None));
     }
@@ -85,6 +90,20 @@ public sealed class EndpointLinkTests : IAsyncDisposable
         _time.Advance(TimeSpan.FromSeconds(1.25));
         await WhenToldAsync(isConnected: false);
         Assert.Equal(before + 5 + 1, _endpoint.Requests);
+    }
+
+    [Fact]
+    public async Task Existing_link_checks_blocks_with_reloaded_hardfork_times()
+    {
+        ChainSpec right = _spec.CurrentValue;
+        ReadReservation room = new(new ByteBudget(64 << 20), urgent: false, priority: 0, new PeerLinkOptions(), _time);
+        GetAncestorsRequest request = new(DevnetBlocks.Ids[7].Hash, null, 1);
+        _spec.Publish(TestChain.WithLastFork(right, Fork.Isthmus));
+        Assert.NotEqual(FetchOutcome.Good, (await _link.QueryAsync(_spec.CurrentValue, request, room, Token)).Outcome);
+
+        _spec.Publish(right);
+
+        Assert.Equal(FetchOutcome.Good, (await _link.QueryAsync(right, request, room, Token)).Outcome);
     }
 
     /// <summary>The link's loop always has one timer, so the backoff timer is the second.</summary>

@@ -3,6 +3,7 @@ using System.Text.Json.Nodes;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Codec.Receipts;
+using OpSync.Contracts;
 using OpSync.Contracts.Fetching;
 using OpSync.Libp2p.Protocols.RequestResponse;
 using OpSync.Silo.Fetching;
@@ -33,8 +34,8 @@ public sealed class RpcReceiptsTests : HttpMessageHandler, IReadBudget
     {
         _rpc = new JsonRpcClient(_time, handler: this);
         _client = new RpcSyncClient(
-            _rpc, new BlockEndpoint(new Uri("http://provider.invalid"), PeerPreference.Usual, []), Networks.OpMainnet,
-            new RpcEndpointLimits(), _time);
+            _rpc, new BlockEndpoint(new Uri("http://provider.invalid"), PeerPreference.Usual, []),
+            new ReloadableOptions<ChainSpec>(Networks.OpMainnet), new RpcEndpointLimits(), _time);
     }
 
     public ValueTask ExtendAsync(int moreBytes, CancellationToken cancellationToken) => ValueTask.CompletedTask;

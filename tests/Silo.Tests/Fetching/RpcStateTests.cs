@@ -1,8 +1,10 @@
 using System.Net;
 using System.Text;
 using System.Text.Json.Nodes;
+using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Codec.StateTrie;
+using OpSync.Contracts;
 using OpSync.Contracts.Fetching;
 using OpSync.Contracts.StateSync;
 using OpSync.Libp2p.Protocols.RequestResponse;
@@ -110,7 +112,8 @@ public sealed class RpcStateTests : HttpMessageHandler, IReadBudget
     {
         BlockEndpoint endpoint = new(new Uri("http://client.example"), PeerPreference.Usual, []);
         using JsonRpcClient rpc = new(TimeProvider.System, handler: this);
-        RpcSyncClient client = new(rpc, endpoint, TestChain.Right.Spec, new RpcEndpointLimits(), TimeProvider.System);
+        RpcSyncClient client = new(
+            rpc, endpoint, new ReloadableOptions<ChainSpec>(TestChain.Right.Spec), new RpcEndpointLimits(), TimeProvider.System);
         return await client.QueryAsync(question, this, TestContext.Current.CancellationToken);
     }
 }

@@ -190,8 +190,8 @@ public sealed class RpcSyncClientTests : IReadBudget, IDisposable
 
     private RpcSyncClient Ask(RpcEndpoint endpoint, JsonRpcClient? rpc = null) =>
         new(
-            rpc ?? _rpc, new BlockEndpoint(endpoint.Url, PeerPreference.Usual, []), Chain, new RpcEndpointLimits(),
-            TimeProvider.System);
+            rpc ?? _rpc, new BlockEndpoint(endpoint.Url, PeerPreference.Usual, []), new ReloadableOptions<ChainSpec>(Chain),
+            new RpcEndpointLimits(), TimeProvider.System);
 
     private static ChainSpec ReadChain()
     {

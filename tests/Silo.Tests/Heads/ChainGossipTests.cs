@@ -169,6 +169,18 @@ public sealed class ChainGossipTests : IDisposable
     }
 
     [Fact]
+    public void Gossip_is_validated_with_reloaded_hardfork_times()
+    {
+        ServedChain served = _gossip.Served;
+        served.Reload(TestChain.WithLastFork(Chain.Spec, Fork.Holocene), served.Options);
+        Assert.Equal(GossipRule.OtherLayout, Validate(_sequencer.ToMessage(Blocks[10])));
+
+        served.Reload(Chain.Spec, served.Options);
+
+        Assert.Equal(GossipRule.None, Validate(_sequencer.ToMessage(Blocks[10])));
+    }
+
+    [Fact]
     public void Seventh_block_at_one_height_is_rejected()
     {
         SeenBlocks seen = new();

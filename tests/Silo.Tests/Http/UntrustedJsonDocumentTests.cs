@@ -2,6 +2,7 @@ using System.Net;
 using System.Text;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
+using OpSync.Contracts;
 using OpSync.Contracts.Fetching;
 using OpSync.Libp2p.Protocols.RequestResponse;
 using OpSync.Silo.Fetching;
@@ -72,7 +73,8 @@ public sealed class UntrustedJsonDocumentTests : HttpMessageHandler, IReadBudget
             () => Poll(SourceKind.OpNode).PollAsync(5, Token));
 
         TrustedSourceClient Poll(SourceKind kind) => new(
-            rpc, new SourceEndpoint(url, kind, []), Networks.OpMainnet, TimeProvider.System, url);
+            rpc, new SourceEndpoint(url, kind, []), new ReloadableOptions<ChainSpec>(Networks.OpMainnet),
+            TimeProvider.System, url);
     }
 
     [Fact]
@@ -87,7 +89,8 @@ public sealed class UntrustedJsonDocumentTests : HttpMessageHandler, IReadBudget
         await TryAsync(Whole(block), () => NewClient().QueryAsync(new GetAncestorsRequest(hash, null, 1), this, Token));
         await TryAsync(Whole(block), () => NewClient().QueryAsync(new GetHeadersRequest(7, hash, 1), this, Token));
 
-        RpcSyncClient NewClient() => new(rpc, endpoint, chain, new RpcEndpointLimits(), TimeProvider.System);
+        RpcSyncClient NewClient() => new(
+            rpc, endpoint, new ReloadableOptions<ChainSpec>(chain), new RpcEndpointLimits(), TimeProvider.System);
     }
 
     public ValueTask ExtendAsync(int moreBytes, CancellationToken cancellationToken)

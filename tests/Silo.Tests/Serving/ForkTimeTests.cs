@@ -27,8 +27,21 @@ public sealed class ForkTimeTests
 
         chain.Reload(Chain(0, 0, 0, 0, Time), chain.Options);
 
-        Assert.Equal((PayloadVersion.V2, PayloadVersion.V3), (spec.VersionAt(Time - 1), spec.VersionAt(Time)));
+        Assert.Equal((PayloadVersion.V2, PayloadVersion.V3), (chain.Spec.VersionAt(Time - 1), chain.Spec.VersionAt(Time)));
+        Assert.Equal(PayloadVersion.V2, spec.VersionAt(Time));
         Assert.Equal(Time, network.Members[0].Forks.At(0, 0).Next);
+    }
+
+    /// <summary>A new instance makes the head grain restart fork choice.</summary>
+    [Fact]
+    public void Reload_with_the_same_rules_keeps_the_snapshot()
+    {
+        ChainSpec spec = Chain(0, 0, 0, 0, Time);
+        ServedChain chain = new(spec, null!);
+
+        chain.Reload(Chain(0, 0, 0, 0, Time), chain.Options);
+
+        Assert.Same(spec, chain.Spec);
     }
 
     private static ChainSpec Chain(params ReadOnlySpan<ulong?> times)
