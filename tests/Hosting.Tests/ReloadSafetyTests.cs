@@ -54,6 +54,21 @@ public sealed class ReloadSafetyTests : IDisposable
     }
 
     [Fact]
+    public async Task Config_file_that_is_mounted_alone_and_replaced_on_the_host_raises_an_incident()
+    {
+        await using RunningService service = await StartAsync(new Files([], [Operator]));
+        string mountPoint = _temp["opsync.json"].Replace(" ", @"\040", StringComparison.Ordinal);
+
+        await File.WriteAllTextAsync(_temp["mountinfo"], $"901 880 254:1 /srv/opsync.json//deleted {mountPoint} ro\n", Token);
+        await service.ReloadAsync();
+
+        Assert.Contains(service.Lines, static l => l.Contains("is mounted as a single file", StringComparison.Ordinal));
+        Assert.Contains(
+            "is mounted as a single file", await UntilIncidentAsync(service, "configurationNotApplied"),
+            StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Reloaded_hardfork_times_reach_the_silo_and_chains_that_gateway_connections_hold()
     {
         Files files = new([], [Operator]);
@@ -201,8 +216,8 @@ public sealed class ReloadSafetyTests : IDisposable
         await using RunningService service = await StartAsync(valid);
         await FillAsync(service);
         string[] nodes = valid.Nodes;
-        HashSet<string> paused = ["a"];   // 'a' is in every valid file, so it must stay paused
-        await PauseAsync(service, "a");
+        HashSet<string> paused = ["a", "b"];   // 'a' is in every valid file; 'b' must be paused again whenever it returns
+        foreach (string node in paused) await PauseAsync(service, node);
         List<string> history = [Seeds.Describe(Seed)];
         for (int edit = 0; edit < Rounds.Of(30, 500); edit++)
         {

@@ -27,11 +27,13 @@ internal sealed class RunningService : IHostConsole, ILoggerProvider, ILogger, I
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
+    /// <param name="file">The configuration file. A file named mountinfo beside it lists the mounts.</param>
     public static async Task<RunningService> StartAsync(string file)
     {
         SettingValues values = new();
         values.AddFile(file);
-        RunningService service = new() { _source = new ConfigSource(values, Role.Up) };
+        string mounts = Path.Combine(Path.GetDirectoryName(file)!, "mountinfo");
+        RunningService service = new() { _source = new ConfigSource(values, Role.Up) { MountInfo = mounts } };
         ServiceConfig? config = new ServiceConfigParser(values, Role.Up).Parse();
         Assert.True(config is not null, string.Join('\n', values.FormatErrors()));
         TaskCompletionSource<WebApplication> started = new(TaskCreationOptions.RunContinuationsAsynchronously);

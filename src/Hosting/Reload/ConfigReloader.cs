@@ -94,7 +94,8 @@ internal sealed class ConfigReloader(
         }
 
         if (!_hasFailed) _fault = null;
-        string? notApplied = string.Join(' ', _warnings.Concat(StaleMounts.Find(Source.Files))) is [_, ..] text ? text : null;
+        IEnumerable<string> staleFiles = StaleMounts.Find(Source.Files, Source.MountInfo);
+        string? notApplied = string.Join(' ', _warnings.Concat(staleFiles)) is [_, ..] text ? text : null;
         if (notApplied is not null && notApplied != _status.NotApplied) LogMessages.Warning(log, notApplied);
         _status = _status with { NotApplied = notApplied };
         await ReportStatusAsync(stop);

@@ -36,6 +36,9 @@ internal sealed class ConfigSource
     /// <summary>The files that are watched for changes.</summary>
     public IEnumerable<string> Files => _last.Files;
 
+    /// <summary>The file that lists the mounts of this process, in the format of proc_pid_mountinfo(5).</summary>
+    public string MountInfo { get; init; } = "/proc/self/mountinfo";
+
     /// <summary>Completes when a reload is requested.</summary>
     public Task ReloadRequested => _reloadRequested.Task;
 

@@ -8,7 +8,7 @@ internal static class StaleMounts
 {
     /// <summary>Returns a message for each stale file.</summary>
     /// <param name="mountInfo">A file in the format of proc_pid_mountinfo(5).</param>
-    public static IEnumerable<string> Find(IEnumerable<string> files, string mountInfo = "/proc/self/mountinfo")
+    public static IEnumerable<string> Find(IEnumerable<string> files, string mountInfo)
     {
         try
         {
