@@ -17,8 +17,9 @@ internal sealed class SourceHistory(string name, Instant start)
     private readonly List<(ulong Height, Instant Since)> _missed = [];   // safe heights of others that it has not reached
     private readonly string _id = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(name)), 0, 16);
     private Instant _movedAt = start, _derivedAt = start;
+    private Instant? _flappedAt;   // when its reports last alternated between our chain and another branch
     private int _unindexed;   // number of latest reports whose blocks are not in the ancestry index yet
-    private bool _isWrongChain, _isFlapping, _isOnSuspectBranch;
+    private bool _isWrongChain, _isOnSuspectBranch;
 
     public string Name => name;
 
@@ -73,7 +74,7 @@ internal sealed class SourceHistory(string name, Instant start)
         if (_isWrongChain) return SourceHealth.WrongChain;
         if (_reports is not [.., var (last, at)] || now - at >= Timeouts.ReportLifetime) return SourceHealth.Unresponsive;
         if (_isOnSuspectBranch) return SourceHealth.Suspect;
-        if (IsOutvoted || _isFlapping) return SourceHealth.Diverged;
+        if (IsOutvoted || IsFlapping(now)) return SourceHealth.Diverged;
 
         // A source that has lost L1 may still receive new blocks.
         Instant progress = last.L1 > 0 ? _derivedAt : _movedAt;
@@ -116,30 +117,52 @@ internal sealed class SourceHistory(string name, Instant start)
                 voting[i] = before with { Unsafe = after.Unsafe, At = after.At };
         }
 
-        _isFlapping = voting.Zip(voting.Skip(1)).Count(static p => p.First.IsOffChain != p.Second.IsOffChain) > 2;
-        if (voting is not [.., var last]) return latest;
+        // The published safe head counts as on our chain while a reorg to it is pending, which is no alternation.
+        bool[] sides = [.. voting.Where(static b => b.Relation != Ancestry.Unknown)
+            .Select(b => b.IsOffChain || ancestry.Relate(context.CanonicalHead, b.Safe) == Ancestry.Diverged)];
+        if (sides.Zip(sides.Skip(1)).Count(static p => p.First != p.Second) > 2) _flappedAt = context.Now;
+        SourceBallot ballot = voting.Length == 0 ? latest : Choose(voting, latest, context, isSigned);
+        return !isSigned && IsFlapping(context.Now) ? ballot with { Heads = ballot.Heads with { Finalized = null } } : ballot;
+    }
+
+    /// <summary>A load balancer may pick the same node many times in a row, so this outlasts the reports.</summary>
+    private bool IsFlapping(Instant now) => now - _flappedAt < Timeouts.SourceLag;
+
+    /// <param name="voting">The recent reports that have a safe head, oldest first.</param>
+    /// <param name="latest">The latest report.</param>
+    private SourceBallot Choose(SourceBallot[] voting, SourceBallot latest, ForkChoiceContext context, bool isSigned)
+    {
+        (AncestryIndex ancestry, SourceBallot last) = (context.Ancestry, voting[^1]);
+        bool isFlapping = !isSigned && IsFlapping(context.Now);   // with a signature, a conflict moves nothing
+
+        // A node on another branch is followed once a later report shows that the one on our chain is behind it.
+        int lastOnChain = Array.FindLastIndex(voting, static b => !b.IsOffChain);
+        ulong ours = voting.Where(static b => !b.IsOffChain).Max(static b => b.Unsafe?.Id.Number) ?? 0;
+        if (isFlapping && voting.Take(lastOnChain).LastOrDefault(IsAhead) is { } ahead) return ahead;
 
         // The highest recent report on our chain counts, so that a late node behind the URL does not lower the safe head.
         // It stops counting when the source or the sequencer moves to another branch.
         BlockId? signed = context.Inputs.Signed.MaxBy(static s => s.HeardAt)?.Tip.Id;
         if (context.Inputs.Replaced.Exists(r => ancestry.Descends(signed, r))) signed = null;
         SourceBallot? best = Enumerable.Reverse(voting)
-            .Where(b => !b.IsOffChain && (last.IsOffChain || b.Safe == last.Safe
+            .Where(b => (isFlapping ? b.IsOnChain : !b.IsOffChain) && (last.IsOffChain || b.Safe == last.Safe
                 || (ancestry.Relate(b.Safe, last.Safe) != Ancestry.Diverged
                     && ancestry.Relate(b.Safe, signed) != Ancestry.Diverged)))
             .MaxBy(static b => b.Safe.Number);
+        if (best is null && isFlapping) return new(this, new SourceHeads(latest.Unsafe, null, null), Ancestry.Unknown);
         if (best is null) return last with { Unsafe = latest.Unsafe };
         if (!last.IsOffChain) return best with { Unsafe = latest.Unsafe, At = last.At };
 
-        // A report on another branch counts once it is repeated without interruption, or if it leads further. While the
-        // sequencer signs, a higher one from a source that is not flapping counts immediately, because a conflict moves nothing.
-        int lastOnChain = Array.FindLastIndex(voting, static b => !b.IsOffChain);
+        // A report on another branch counts if it leads further, or once it is repeated without interruption. Without a
+        // signature, one that is behind waits until ours have expired, unless it may be an interop replacement.
         bool isRepeated = lastOnChain < voting.Length - 2
             && !voting[..lastOnChain].Any(b => b.IsOffChain && ancestry.Relate(b.Safe, last.Safe) != Ancestry.Diverged);
-        bool isAccepted = isRepeated
-            || last.Unsafe?.Id.Number > voting.Where(static b => !b.IsOffChain).Max(static b => b.Unsafe?.Id.Number ?? 0)
-            || (isSigned && !_isFlapping && last.Safe.Number > best.Safe.Number);
-        return isAccepted ? last : best;
+        bool mayBeOutdated = !last.Heads.IsSupernode && (last.Heads.MayMixNodes || last.Unsafe?.Id.Number < ours);
+        bool isAccepted = IsAhead(last) || (isRepeated && (isSigned || !mayBeOutdated))
+            || (isSigned && _flappedAt != context.Now && last.Safe.Number > best.Safe.Number);
+        return isAccepted && !isFlapping ? last : best;
+
+        bool IsAhead(SourceBallot b) => b is { IsOffChain: true, Heads.MayMixNodes: false } && b.Unsafe?.Id.Number > ours;
     }
 
     private SourceBallot ToBallot(SourceHeads heads, ulong? trustedBefore, ForkChoiceContext context)
@@ -152,8 +175,9 @@ internal sealed class SourceHistory(string name, Instant start)
         AncestryIndex ancestry = context.Ancestry;
 
         // The published safe head is on our chain even while its branch is still being backfilled.
-        Ancestry relation = safe == context.PreviousSafe && safe.Number >= context.From
-            ? Ancestry.SameBranch : ancestry.Relate(context.CanonicalHead, safe, heads.Unsafe?.Id);
+        bool isStored = safe.Number >= context.From;
+        Ancestry relation = safe == context.PreviousSafe && isStored ? Ancestry.SameBranch
+            : ancestry.Relate(context.CanonicalHead, safe, heads.MayMixNodes && isStored ? null : heads.Unsafe?.Id);
         bool isPastMismatch = trustedBefore is { } limit && context.Chain.TimestampOf(safe.Number) >= limit;
 
         // Leaving the suspect block is not enough: it may have come from a healthy node behind the same URL.

@@ -144,6 +144,41 @@ public sealed class WrongFinalityTests
         Assert.Equal(_canonical[_now].Id, _reconciler.Heads.ContiguousHead);
     }
 
+    /// <param name="share">The share of requests that reach the outdated node.</param>
+    /// <param name="lag">Blocks by which that node is behind.</param>
+    /// <param name="isExecution">True if each head is a separate request, and so comes from a random node.</param>
+    [Theory]
+    [InlineData(1, 0.3, 15, false)]
+    [InlineData(2, 0.5, 15, false)]
+    [InlineData(3, 0.3, 5, false)]
+    [InlineData(4, 0.3, 5, true)]
+    [InlineData(5, 0.5, 15, true)]
+    public async Task Load_balancer_that_picks_an_outdated_node_at_random_is_reported_and_causes_no_reorg(
+        int seed, double share, int lag, bool isExecution)
+    {
+        Random random = new(seed);
+        Start("a");
+        await RunAsync(ForkAt - _now + 20, () => [Heads(_canonical)]);
+        for (int poll = 0; poll < 600; poll++)
+        {
+            await RunAsync(2, () => [isExecution ? Mix() : Pick()], interval: 2);
+            ChainHeads heads = _reconciler.Heads;
+            Assert.All(
+                (BlockId?[])[heads.ContiguousHead, heads.Safe?.Id, heads.Finalized?.Id],
+                head => Assert.Equal(_canonical[(int)head!.Value.Number].Id, head));
+            if (poll >= 30) Assert.Equal(SourceHealth.Diverged, _reconciler.Sources.HealthOf("a", Clock));
+        }
+
+        await RunAsync(120, () => [Heads(_canonical)]);
+        AssertFinalityIsCurrent();
+        Assert.Equal(SourceHealth.Healthy, _reconciler.Sources.HealthOf("a", Clock));
+
+        SourceHeads Mix() => new(Pick().Unsafe, Pick().Safe, Pick().Finalized) { MayMixNodes = true };
+
+        SourceHeads Pick() =>
+            random.NextDouble() < share ? new(_dead[_now - lag], _dead[_now - lag - 4], _dead[_now - 30]) : Heads(_canonical);
+    }
+
     [Fact]
     public async Task Source_whose_first_polls_fail_keeps_its_vote_after_a_start()
     {
