@@ -27,7 +27,7 @@ internal sealed class FollowConfigParser(SettingValues values)
             values.AddError(
                 Settings.ChainL1[index],
                 $"The rollup configuration has no {SystemConfigKey}, so the signer cannot be read from L1. "
-                    + "Add that key, or set signer.");
+                    + "Add that key, or set signer instead of l1.");
         (bool isOn, ulong depth) = Depth(Settings.ChainFollowDepth[index]);
         if (keep is { } rule) depth = Clip(Settings.ChainFollowDepth[index], depth, rule, spec);
         return new FollowOptions

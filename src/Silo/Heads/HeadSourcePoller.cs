@@ -104,8 +104,7 @@ internal sealed class HeadSourcePoller(
                 ulong? height = polled.Height;
                 foreach (SourceEndpoint endpoint in endpoints)
                 {
-                    if (!sources.TryGetValue(endpoint.Key, out Asked? source)
-                        || !source.Poll.Endpoint.Headers.SequenceEqual(endpoint.Headers))   // its credentials changed
+                    if (!sources.TryGetValue(endpoint.Key, out Asked? source) || !source.Poll.HasSettings(endpoint, following.L1))
                         sources[endpoint.Key] = source = new Asked(
                             new TrustedSourceClient(client, endpoint, chain.LiveSpec, time, following.L1));
                     if (source.Pending.IsCompleted) source.Pending = PollSourceAsync(chainId, source, height);

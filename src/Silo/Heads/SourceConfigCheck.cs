@@ -34,15 +34,27 @@ internal sealed class SourceConfigCheck(JsonRpcClient client, IOptionsMonitor<Ch
     public string? WrongChain { get; private set; }
 
     /// <param name="isExecution">True for an execution client, which reports only its chain id.</param>
-    public async Task ProbeAsync(SourceEndpoint target, bool isExecution, ulong now, CancellationToken cancellationToken)
+    /// <returns>
+    /// A temporary failure of an execution client's first check, or null. Nothing else would reveal that its heads belong to
+    /// another chain.
+    /// </returns>
+    public async Task<CallProblem?> ProbeAsync(
+        SourceEndpoint target, bool isExecution, ulong now, CancellationToken cancellationToken)
     {
         (JsonElement result, CallProblem? problem) = await client.CallAsync(
             target, isExecution ? "eth_chainId" : "optimism_rollupConfig", "[]",
             isExecution ? JsonValueKind.String : JsonValueKind.Object, cancellationToken).ConfigureAwait(false);
-        if (isExecution
-            || problem is null or { Code: CallFaults.NoMethod } or { Fault: CallFault.Unsupported })
+        bool isTemporary =
+            problem is { Fault: CallFault.Limited or CallFault.Timeout or CallFault.Unreachable } or { Code: >= 500 and < 600 };
+        if (isExecution && IsPending && isTemporary) return problem;
+        if (isExecution || problem is null or { Code: CallFaults.NoMethod } or { Fault: CallFault.Unsupported })
             _attemptsLeft = 0;
-        if (problem is not null) return;
+        if (problem is null) Record(result, isExecution, now);
+        return null;
+    }
+
+    private void Record(JsonElement result, bool isExecution, ulong now)
+    {
         ChainSpec chain = spec.CurrentValue;
         if (isExecution)
         {

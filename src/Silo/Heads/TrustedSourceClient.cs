@@ -41,6 +41,10 @@ internal sealed class TrustedSourceClient(
     /// <summary>The polled endpoint.</summary>
     public SourceEndpoint Endpoint { get; } = endpoint;
 
+    /// <summary>False if a reload has changed a setting of this source, so that it needs a new client.</summary>
+    public bool HasSettings(SourceEndpoint source, Uri? l1Url) =>
+        source.Kind == Endpoint.Kind && source.Headers.SequenceEqual(Endpoint.Headers) && l1Url?.AbsoluteUri == l1?.AbsoluteUri;
+
     /// <summary>Polls the source once.</summary>
     /// <param name="height">Also request the source's block at this height.</param>
     public async Task<(SourceUpdate Update, CallProblem? Problem)> PollAsync(ulong? height, CancellationToken cancellationToken)
@@ -50,15 +54,17 @@ internal sealed class TrustedSourceClient(
         // The other kinds are inferred from errors, which may be temporary: supernode_syncStatus fails while any chain is down.
         if (_kind is null || (isProbeDue && _kind != SourceKind.Supernode && Endpoint.Kind is null))
             await DetectKindAsync(cancellationToken).ConfigureAwait(false);
+        CallProblem? uncheckedChain = null;
         if (isProbeDue && _kind is not null)
         {
             _probedAt = time.GetTimestamp();
-            await _config.ProbeAsync(
+            uncheckedChain = await _config.ProbeAsync(
                 _target, _kind == SourceKind.Execution, (ulong)time.GetUtcNow().ToUnixTimeSeconds(), cancellationToken)
                 .ConfigureAwait(false);
         }
 
         (SourceUpdate? update, CallProblem? problem) = _config.WrongChain is { } wrong ? (null, new CallProblem(wrong))
+            : uncheckedChain is not null ? (null, uncheckedChain)
             : _kind == SourceKind.Execution ? await PollExecutionAsync(height, cancellationToken).ConfigureAwait(false)
             : await PollOpNodeAsync(height, cancellationToken).ConfigureAwait(false);
         if (problem is not null) _probedAt = null;

@@ -375,6 +375,56 @@ public sealed class TrustedSourceClientTests : IDisposable
     }
 
     [Fact]
+    public async Task Execution_client_reports_no_heads_while_its_chain_id_request_is_rate_limited()
+    {
+        TrustedSourceClient poll = Poll(SourceKind.Execution);
+        _endpoint.Result = new JsonObject { ["hash"] = Hash(5).ToString(), ["number"] = "0x5", ["timestamp"] = "0x5" };
+        _endpoint.LimitedMethod = "eth_chainId";
+        Assert.Null((await poll.PollAsync(null, Token)).Update.Unsafe);
+
+        _endpoint.LimitedMethod = null;
+        Assert.NotNull((await poll.PollAsync(null, Token)).Update.Unsafe);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Reloaded_kind_and_L1_endpoint_of_a_source_take_effect(bool isKindChanged)
+    {
+        _endpoint.Result = new JsonObject { ["hash"] = Hash(5).ToString(), ["number"] = "0x5", ["timestamp"] = "0x5" };
+        _endpoint.OfL1 = new JsonObject { ["timestamp"] = "0x1" };   // has not finalized the block, which is otherwise old enough
+        TaskCompletionSource polled = new(), reloaded = new();
+        IHeadGrain heads = StubProxy.Of<IHeadGrain>((_, arguments) =>
+        {
+            polled.TrySetResult();
+            if (arguments is [SourceUpdate { Unsafe: not null, Safe: null }]) reloaded.TrySetResult();
+            return Task.CompletedTask;
+        });
+        SourceEndpoint source = new(new Uri("http://source.example"), SourceKind.Execution, []);
+        FollowOptions after = new() { Sources = [source], L1 = new Uri("http://l1.example") };
+        FollowOptions before =
+            isKindChanged ? after with { Sources = [source with { Kind = SourceKind.OpNode }] } : after with { L1 = null };
+        ServedChain chain = new(Networks.OpMainnet, null!) { Options = new() { Following = before } };
+        using HeadSourcePoller poller = new(
+            _client, new ChainRegistry([chain]), null!, StubProxy.Of<IGrainFactory>((_, _) => heads),
+            new HeadSourcePollerOptions { SourcePeriod = TimeSpan.FromMilliseconds(10) }, TimeProvider.System,
+            new LogLines<HeadSourcePoller>());
+        poller.KeepPolling(10, []);
+        await polled.Task.WaitAsync(Token);
+        Assert.False(reloaded.Task.IsCompleted);
+
+        chain.Reload(chain.Spec, new() { Following = after });
+        await TestTime.UntilAsync(
+            () =>
+            {
+                poller.KeepPolling(10, []);
+                return Task.FromResult(reloaded.Task.IsCompleted);
+            },
+            static isDone => isDone, static _ => "The source is still polled with its previous settings.");
+        await poller.StopAsync(Token);
+    }
+
+    [Fact]
     public async Task Source_with_another_genesis_reports_no_heads()
     {
         (_endpoint.Result, _endpoint.Config) = (Status(5, 4, 2), JsonNode.Parse(RollupConfig.Write(Networks.OpSepolia)));
@@ -458,6 +508,9 @@ public sealed class TrustedSourceClientTests : IDisposable
         /// <summary>A method that returns a server error, or null.</summary>
         public string? FailingMethod { get; set; }
 
+        /// <summary>A method that returns HTTP 429, or null.</summary>
+        public string? LimitedMethod { get; set; }
+
         /// <summary>The L1 endpoint's result; null to use the default result.</summary>
         public JsonNode? OfL1 { get; set; }
 
@@ -484,6 +537,7 @@ public sealed class TrustedSourceClientTests : IDisposable
             if (Answer == "404") return new HttpResponseMessage(HttpStatusCode.NotFound);
             Path = request.RequestUri!.AbsolutePath;
             string method = (string)JsonNode.Parse(Asked)!["method"]!;
+            if (method == LimitedMethod) return new HttpResponseMessage(HttpStatusCode.TooManyRequests);
             JsonNode? result = OfL1 is not null && request.RequestUri.Host == "l1.example" ? OfL1
                 : Config is not null && method == "optimism_rollupConfig" ? Config
                 : Finalized is not null && Asked.Contains("finalized", StringComparison.Ordinal) ? Finalized : Result;
