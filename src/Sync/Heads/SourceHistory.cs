@@ -117,12 +117,19 @@ internal sealed class SourceHistory(string name, Instant start)
                 voting[i] = before with { Unsafe = after.Unsafe, At = after.At };
         }
 
-        // The published safe head counts as on our chain while a reorg to it is pending, which is no alternation.
-        bool[] sides = [.. voting.Where(static b => b.Relation != Ancestry.Unknown)
-            .Select(b => b.IsOffChain || ancestry.Relate(context.CanonicalHead, b.Safe) == Ancestry.Diverged)];
-        if (sides.Zip(sides.Skip(1)).Count(static p => p.First != p.Second) > 2) _flappedAt = context.Now;
+        if (HasReturnedToOtherBranch(voting, ancestry)) _flappedAt = context.Now;
         SourceBallot ballot = voting.Length == 0 ? latest : Choose(voting, latest, context, isSigned);
         return !isSigned && IsFlapping(context.Now) ? ballot with { Heads = ballot.Heads with { Finalized = null } } : ballot;
+    }
+
+    /// <summary>True if the source went from another branch to our chain and back. Reorgs and restarts do not do that.</summary>
+    private static bool HasReturnedToOtherBranch(SourceBallot[] voting, AncestryIndex ancestry)
+    {
+        if (voting is not [.., { IsOffChain: true } last]) return false;
+        int ours = Array.FindLastIndex(voting, b => b.IsOnChain && (Contradicts(b.Safe) || Contradicts(b.Unsafe?.Id)));
+        return voting.Take(ours).Any(b => b.IsOffChain && !Contradicts(b.Safe));
+
+        bool Contradicts(BlockId? block) => ancestry.Relate(block, last.Safe) == Ancestry.Diverged;
     }
 
     /// <summary>A load balancer may pick the same node many times in a row, so this outlasts the reports.</summary>
@@ -155,12 +162,10 @@ internal sealed class SourceHistory(string name, Instant start)
 
         // A report on another branch counts if it leads further, or once it is repeated without interruption. Without a
         // signature, one that is behind waits until ours have expired, unless it may be an interop replacement.
-        bool isRepeated = lastOnChain < voting.Length - 2
-            && !voting[..lastOnChain].Any(b => b.IsOffChain && ancestry.Relate(b.Safe, last.Safe) != Ancestry.Diverged);
         bool mayBeOutdated = !last.Heads.IsSupernode && (last.Heads.MayMixNodes || last.Unsafe?.Id.Number < ours);
-        bool isAccepted = IsAhead(last) || (isRepeated && (isSigned || !mayBeOutdated))
-            || (isSigned && _flappedAt != context.Now && last.Safe.Number > best.Safe.Number);
-        return isAccepted && !isFlapping ? last : best;
+        bool isConvincing = (lastOnChain < voting.Length - 2 && (isSigned || !mayBeOutdated))
+            || (isSigned && last.Safe.Number > best.Safe.Number);
+        return !isFlapping && (IsAhead(last) || (isConvincing && _flappedAt != context.Now)) ? last : best;
 
         bool IsAhead(SourceBallot b) => b is { IsOffChain: true, Heads.MayMixNodes: false } && b.Unsafe?.Id.Number > ours;
     }

@@ -32,6 +32,9 @@ public sealed class ForkChoiceSimulationTests
     [InlineData(1_003)]
     [InlineData(1_255)]
     [InlineData(2_433)]
+    [InlineData(3_735)]
+    [InlineData(7_918)]
+    [InlineData(12_515)]
     [InlineData(16_824_168)]
     public async Task Fork_choice_invariants_hold_in_rare_event_orders(int seed) =>
         Assert.Null(await PlayAsync(seed, isTracing: false));
