@@ -85,7 +85,7 @@ public sealed class SourceQuorum(ChainSpec chain, Instant start)
         }
 
         SourceBallot[] all = [.. responding.Where(static b => b.Heads.Safe is not null)];
-        ulong highest = all.Where(static b => b.IsOnChain).Select(static b => b.Safe.Number).DefaultIfEmpty().Max();
+        ulong highest = all.Where(static b => !b.IsOffChain).Select(static b => b.Safe.Number).DefaultIfEmpty().Max();
         foreach (SourceBallot ballot in all) ballot.Source.TrackLag(ballot.Safe.Number, ballot.IsOffChain ? 0 : highest, now);
 
         // After a disagreement, a majority of all configured sources is required. Otherwise a restart or an outage of the healthy

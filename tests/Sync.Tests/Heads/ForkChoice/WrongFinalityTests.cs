@@ -129,9 +129,10 @@ public sealed class WrongFinalityTests
     [Fact]
     public async Task Source_that_resyncs_below_the_stored_blocks_is_reported_and_does_not_stall_finality()
     {
-        (_now, _options) = (1_000, new FollowOptions());
+        (_now, _options) = (999, new FollowOptions());
         Start("a", "b");
-        await RunAsync(120, () => [Heads(_canonical), new(_canonical[_now - 900], _canonical[_now - 910], null)]);
+        await RunAsync(
+            120, () => [Heads(_canonical), new(_canonical[_now - 900], _canonical[_now - 910], null)], interval: 3);
         AssertFinalityIsCurrent();
         Assert.Equal(SourceHealth.Lagging, _reconciler.Sources.HealthOf("b", Clock));
     }
