@@ -163,7 +163,6 @@ public sealed class ReloadSafetyTests : IDisposable
         {
             await FillAsync(first);
             await SaveAsync(first, mistyped);
-            await UntilDecidedAsync(first);
         }
 
         await using RunningService second = await StartAsync(mistyped);

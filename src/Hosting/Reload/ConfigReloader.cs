@@ -6,6 +6,7 @@ using OpSync.Contracts;
 using OpSync.Contracts.Heads;
 using OpSync.Contracts.Monitoring;
 using OpSync.Contracts.Nodes;
+using OpSync.Contracts.Storing;
 using OpSync.Gateway;
 using OpSync.Hosting.Configuration;
 using OpSync.Hosting.Stores;
@@ -224,6 +225,9 @@ internal sealed class ConfigReloader(
         foreach (string id in previous.Options.ConfiguredSourceIds.Except(less.ConfiguredSourceIds))
             await applier.ForgetAsync(now, id);
         served.Reload(now.Spec, now.Options);
+
+        // Persists the pruning delay now. Otherwise a restart before the pruner's next pass would delete immediately.
+        if (served.IsRetentionReloaded) await grains.GetPruner(now.Spec.ChainId).Reconcile();
         await applier.ConfigureAsync(now);
         await grains.GetHeads(now.Spec.ChainId).Poke();
         if (started.Postgres is not null || now.Rollup is not { } rules) return;
