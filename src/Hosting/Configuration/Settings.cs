@@ -21,129 +21,207 @@ internal static class Settings
 
     public static readonly Setting<string> DataDir = FilePath("dataDir", "opsync-data", "Directory for all stored data");
     public static readonly Setting<string?> Postgres = Text(
-        "postgres", "Connection string of a PostgreSQL database that stores blocks and state instead of dataDir")
-        with { Secrecy = Secrecy.ConnectionString };
+        "postgres", "Connection string of a PostgreSQL database that stores blocks and state instead of dataDir") with
+    {
+        Secrecy = Secrecy.ConnectionString,
+    };
     public static readonly Setting<bool> PostgresMigrate = Switch(
         "postgresMigrate", true, "Migrate an older database schema at startup");
     public static readonly Setting<int> MemoryBudgetMib = Whole(
-        "memoryBudgetMib", SiloSettings.DefaultMemoryBudget >> 20, "Memory for payloads that are being fetched, in MiB")
-        with { Min = 32, Max = 1 << 20 };
+        "memoryBudgetMib", SiloSettings.DefaultMemoryBudget >> 20, "Memory for payloads that are being fetched, in MiB") with
+    {
+        Min = 32,
+        Max = 1 << 20,
+    };
 
     public static readonly EntrySetting<string?> ChainNetwork = Text(
         "chains[].network", "Name of a known network; for any other chain, set rollup");
     public static readonly EntrySetting<string?> ChainRollup = FilePath(
-        "chains[].rollup", "Rollup config file, in op-node's format") with { IsLive = true };
+        "chains[].rollup", "Rollup config file, in op-node's format") with
+    { IsLive = true };
     public static readonly EntrySetting<string?> ChainName = Text(
-        "chains[].name", "Name in URL paths and messages: letters, digits and dashes")
-        with { DefaultText = "the network's name, or chain-ID" };
+        "chains[].name", "Name in URL paths and messages: letters, digits and dashes") with
+    {
+        DefaultText = "the network's name, or chain-ID",
+    };
     public static readonly EntrySetting<string?> ChainDataDir = FilePath(
-        "chains[].dataDir", "Directory for this chain's blocks") with { DefaultText = "dataDir/CHAIN-ID" };
+        "chains[].dataDir", "Directory for this chain's blocks") with
+    {
+        DefaultText = "dataDir/CHAIN-ID",
+    };
     public static readonly EntrySetting<IReadOnlyList<string>> ChainPeers = List(
         "chains[].peers",
-        "Static peers, dialed at startup and never evicted: multiaddrs with peer IDs, or enode://... of execution clients")
-        with { IsLive = true };
+        "Static peers, dialed at startup and never evicted: multiaddrs with peer IDs, or enode://... of execution clients") with
+    { IsLive = true };
     public static readonly EntrySetting<IReadOnlyList<string>> ChainEndpoints = List(
-        "chains[].endpoints", "URLs of execution clients or RPC providers to fetch blocks from: http, https, ws or wss")
-        with { IsLive = true, Secrecy = Secrecy.Url };
+        "chains[].endpoints", "URLs of execution clients or RPC providers to fetch blocks from: http, https, ws or wss") with
+    {
+        IsLive = true,
+        Secrecy = Secrecy.Url,
+    };
     public static readonly EntrySetting<IReadOnlyList<string>> ChainAnchors = List(
-        "chains[].anchors", "Trusted blocks as NUMBER:HASH") with { IsLive = true };
+        "chains[].anchors", "Trusted blocks as NUMBER:HASH") with
+    { IsLive = true };
     public static readonly EntrySetting<IReadOnlyList<string>> ChainSource = List(
         "chains[].source",
-        "URLs of trusted op-nodes, op-supernodes or execution clients; their majority sets the safe and finalized heads")
-        with { IsLive = true, Secrecy = Secrecy.Url };
+        "URLs of trusted op-nodes, op-supernodes or execution clients; their majority sets the safe and finalized heads") with
+    {
+        IsLive = true,
+        Secrecy = Secrecy.Url,
+    };
     public static readonly EntrySetting<string?> ChainSourceKind = Text(
         "chains[].sourceKind",
-        "Kind of trusted source: opNode, execution, or supernode for an op-supernode and nodes that follow one")
-        with { DefaultText = "detected", IsLive = true };
+        "Kind of trusted source: opNode, execution, or supernode for an op-supernode and nodes that follow one") with
+    {
+        DefaultText = "detected",
+        IsLive = true,
+    };
     public static readonly EntrySetting<string?> ChainSourceHeaders = FilePath(
-        "chains[].sourceHeaders", "File with request headers for a single trusted source, one NAME: VALUE per line")
-        with { IsLive = true, Secrecy = Secrecy.File };
+        "chains[].sourceHeaders", "File with request headers for a single trusted source, one NAME: VALUE per line") with
+    {
+        IsLive = true,
+        Secrecy = Secrecy.File,
+    };
     public static readonly EntrySetting<string?> ChainSigner = Text(
-        "chains[].signer", "Address that signs the chain's new blocks; required to follow the chain by gossip")
-        with { DefaultText = "the known network's signer", IsLive = true };
+        "chains[].signer", "Address that signs the chain's new blocks; required to follow the chain by gossip") with
+    {
+        DefaultText = "the known network's signer",
+        IsLive = true,
+    };
     public static readonly EntrySetting<string?> ChainL1 = Text(
-        "chains[].l1", "URL of an L1 endpoint, from which the signer is read every 10 minutes")
-        with { IsLive = true, Secrecy = Secrecy.Url };
+        "chains[].l1", "URL of an L1 endpoint, from which the signer is read every 10 minutes") with
+    {
+        IsLive = true,
+        Secrecy = Secrecy.Url,
+    };
     public static readonly EntrySetting<string> ChainFollowDepth = Text(
         "chains[].follow.depth", "0",
-        "Blocks to backfill below the first head seen: a number, all, or none to disable following") with { IsLive = true };
+        "Blocks to backfill below the first head seen: a number, all, or none to disable following") with
+    { IsLive = true };
     public static readonly EntrySetting<string> ChainFollowOnConflict = Text(
         "chains[].follow.onConflict", "sequencer",
-        "Whose branch to follow while the trusted sources conflict with the sequencer: sequencer or sources")
-        with { IsLive = true };
+        "Whose branch to follow while the trusted sources conflict with the sequencer: sequencer or sources") with
+    { IsLive = true };
     public static readonly EntrySetting<string> ChainKeep = Text(
         "chains[].keep", "all",
-        "Block retention: a number of blocks (100000), days (30d), a size (50GB) or all. The oldest blocks are pruned")
-        with { IsLive = true };
+        "Block retention: a number of blocks (100000), days (30d), a size (50GB) or all. The oldest blocks are pruned") with
+    { IsLive = true };
     public static readonly EntrySetting<string> ChainReceipts = Text(
         "chains[].receipts", $"{RetentionPolicy.Day}",
         "Retention of receipts and logs, which are fetched once from a node that executed the block: days, a number of "
-        + "blocks, all or none") with { IsLive = true };
+        + "blocks, all or none") with
+    { IsLive = true };
     public static readonly EntrySetting<bool> ChainStateFollow = Switch(
         "chains[].state.follow", false, "Also fetch and store the states of the latest safe blocks, from other OpSync instances")
-        with { IsLive = true };
+        with
+    { IsLive = true };
     public static readonly EntrySetting<bool> ChainTrustPosted = Switch(
-        "chains[].trustPosted", false, "Trust and store blocks that an administrator posts by JSON-RPC") with { IsLive = true };
+        "chains[].trustPosted", false, "Trust and store blocks that an administrator posts by JSON-RPC") with
+    { IsLive = true };
 
     public static readonly EntrySetting<string?> NodeName = Text(
-        "nodes[].name", "Name of a node to keep at the tip: letters, digits, dots, dashes and underscores")
-        with { DefaultText = "node-N", IsLive = true };
+        "nodes[].name", "Name of a node to keep at the tip: letters, digits, dots, dashes and underscores") with
+    {
+        DefaultText = "node-N",
+        IsLive = true,
+    };
     public static readonly EntrySetting<string?> NodeChain = Text(
-        "nodes[].chain", "Name or ID of the node's chain") with { DefaultText = "the only chain", IsLive = true };
+        "nodes[].chain", "Name or ID of the node's chain") with
+    {
+        DefaultText = "the only chain",
+        IsLive = true,
+    };
     public static readonly EntrySetting<string?> NodeEngine = Text(
-        "nodes[].engine", "Engine API of an execution client, for example http://10.0.0.21:8551")
-        with { IsLive = true, Secrecy = Secrecy.Url };
+        "nodes[].engine", "Engine API of an execution client, for example http://10.0.0.21:8551") with
+    {
+        IsLive = true,
+        Secrecy = Secrecy.Url,
+    };
     public static readonly EntrySetting<string?> NodeJwtSecret = FilePath(
-        "nodes[].jwtSecret", "File with the JWT secret of the Engine API, 32 bytes in hex")
-        with { IsLive = true, Secrecy = Secrecy.File };
+        "nodes[].jwtSecret", "File with the JWT secret of the Engine API, 32 bytes in hex") with
+    {
+        IsLive = true,
+        Secrecy = Secrecy.File,
+    };
     public static readonly EntrySetting<string?> NodeRpc = Text(
-        "nodes[].rpc", "The client's JSON-RPC endpoint, for example http://10.0.0.21:8545; used to check hardfork readiness")
-        with { IsLive = true, Secrecy = Secrecy.Url };
+        "nodes[].rpc", "The client's JSON-RPC endpoint, for example http://10.0.0.21:8545; used to check hardfork readiness") with
+    {
+        IsLive = true,
+        Secrecy = Secrecy.Url,
+    };
     public static readonly EntrySetting<string?> NodeOpNode = Text(
-        "nodes[].opNode", "RPC of an op-node that runs with --rpc.enable-admin, instead of engine")
-        with { IsLive = true, Secrecy = Secrecy.Url };
+        "nodes[].opNode", "RPC of an op-node that runs with --rpc.enable-admin, instead of engine") with
+    {
+        IsLive = true,
+        Secrecy = Secrecy.Url,
+    };
     public static readonly EntrySetting<bool> NodeEachAddress = Switch(
         "nodes[].eachAddress", false,
-        "DNS discovery, as for a headless Kubernetes Service: each address of the URL's host is a node named NAME-ADDRESS")
-        with { IsLive = true };
+        "DNS discovery, as for a headless Kubernetes Service: each address of the URL's host is a node named NAME-ADDRESS") with
+    { IsLive = true };
     public static readonly EntrySetting<string> NodeHead = Text(
         "nodes[].head", "newest", "Head that the client follows: newest, safe, finalized, or a delay behind the tip, such as 1h")
-        with { IsLive = true };
+        with
+    { IsLive = true };
     public static readonly EntrySetting<string?> NodeDriver = Text(
         "nodes[].driver", "opsync if the client has no other driver; op-supernode if one drives it and OpSync must only monitor")
-        with { DefaultText = "any", IsLive = true };
+        with
+    {
+        DefaultText = "any",
+        IsLive = true,
+    };
     public static readonly EntrySetting<string> NodeSyncMode = Text(
         "nodes[].syncMode", "consensus-layer",
         "How a client that is far behind gets its blocks: consensus-layer (from OpSync) or execution-layer (from its own peers)")
-        with { IsLive = true };
+        with
+    { IsLive = true };
     public static readonly EntrySetting<bool> NodeSkipSyncStartCheck = Switch(
-        "nodes[].skipSyncStartCheck", false, "Do not search for a common L1 block below the client's safe head")
-        with { IsLive = true };
+        "nodes[].skipSyncStartCheck", false, "Do not search for a common L1 block below the client's safe head") with
+    { IsLive = true };
 
     public static readonly Setting<string> FetchPrefer = Text(
         "fetch.prefer", "trusted",
-        "Data sources to use first: trusted (endpoints on a trusted source's host), p2p (endpoints last), or fastest")
-        with { IsLive = true };
+        "Data sources to use first: trusted (endpoints on a trusted source's host), p2p (endpoints last), or fastest") with
+    { IsLive = true };
     public static readonly Setting<double?> FetchEndpointRate = Number(
-        "fetch.endpointRate", "Calls per second to one endpoint; a block is one call")
-        with { DefaultText = "adaptive", IsLive = true, Max = 1_000_000 };
+        "fetch.endpointRate", "Calls per second to one endpoint; a block is one call") with
+    {
+        DefaultText = "adaptive",
+        IsLive = true,
+        Max = 1_000_000,
+    };
     public static readonly Setting<string?> FetchHeaders = FilePath(
         "fetch.headers",
-        "File with request headers for endpoints, sources, L1 and nodes: a line with a URL, then NAME: VALUE lines")
-        with { IsLive = true, Secrecy = Secrecy.File };
+        "File with request headers for endpoints, sources, L1 and nodes: a line with a URL, then NAME: VALUE lines") with
+    {
+        IsLive = true,
+        Secrecy = Secrecy.File,
+    };
 
     public static readonly Setting<IReadOnlyList<string>> P2pListen = List(
         "p2p.listen", "/ip4/0.0.0.0/tcp/9223", "Listen addresses for libp2p; 'none' for no listener");
     public static readonly Setting<string?> P2pKey = FilePath(
-        "p2p.key", "Identity file, created on first use") with { DefaultText = "dataDir/identity.key", Secrecy = Secrecy.File };
+        "p2p.key", "Identity file, created on first use") with
+    {
+        DefaultText = "dataDir/identity.key",
+        Secrecy = Secrecy.File,
+    };
     public static readonly Setting<string?> P2pKeyDir = FilePath(
         "p2p.keyDir", "Directory with the identities of a cluster's silos, opsync-silo-N.key for the silo whose name ends in -N");
     public static readonly Setting<double?> P2pPeerRate = Number(
-        "p2p.peerRate", "Blocks per second to request from one peer; op-node allows 4")
-        with { DefaultText = "adaptive, starting at 4", IsLive = true, Max = 1_000_000 };
+        "p2p.peerRate", "Blocks per second to request from one peer; op-node allows 4") with
+    {
+        DefaultText = "adaptive, starting at 4",
+        IsLive = true,
+        Max = 1_000_000,
+    };
     public static readonly Setting<double> P2pServeRate = Number(
         "p2p.serveRate", new ServeOptions().PeerRate,
-        "Blocks per second served to one peer; the total for all peers is 20 times that") with { IsLive = true, Max = 1_000_000 };
+        "Blocks per second served to one peer; the total for all peers is 20 times that") with
+    {
+        IsLive = true,
+        Max = 1_000_000,
+    };
     public static readonly Setting<IReadOnlyList<string>> P2pAllow = List(
         "p2p.allow", "Peer IDs, IP addresses and subnets that may always connect, even if blocked or banned");
     public static readonly Setting<IReadOnlyList<string>> P2pBlock = List(
@@ -151,78 +229,150 @@ internal static class Settings
     public static readonly Setting<bool> P2pAllowOnly = Switch(
         "p2p.allowOnly", false, "Accept and dial only the peers in p2p.allow");
     public static readonly Setting<bool?> P2pDiscovery = Switch(
-        "p2p.discovery", "Enable discv5 discovery, on the UDP port of p2p.listen")
-        with { DefaultText = "true for a known network" };
+        "p2p.discovery", "Enable discv5 discovery, on the UDP port of p2p.listen") with
+    {
+        DefaultText = "true for a known network",
+    };
     public static readonly Setting<IReadOnlyList<string>> P2pBootnodes = List(
-        "p2p.bootnodes", "Discovery bootnodes, as enr:... or enode://...; setting them enables discovery for any chain")
-        with { DefaultText = "those of op-reth and op-node" };
+        "p2p.bootnodes", "Discovery bootnodes, as enr:... or enode://...; setting them enables discovery for any chain") with
+    {
+        DefaultText = "those of op-reth and op-node",
+    };
     public static readonly Setting<string?> P2pAdvertise = Text(
-        "p2p.advertise", "Public IP address of this instance") with { DefaultText = "the address that peers observe" };
+        "p2p.advertise", "Public IP address of this instance") with
+    {
+        DefaultText = "the address that peers observe",
+    };
 
     public static readonly Setting<string?> EthListen = Text(
-        "eth.listen", "Port on which execution clients fetch blocks; a separate port suits a fixed fleet. 'none' disables it")
-        with { DefaultText = "the port of p2p.listen" };
+        "eth.listen",
+        "Port on which execution clients fetch blocks; a separate port suits a fixed fleet. 'none' disables it") with
+    {
+        DefaultText = "the port of p2p.listen",
+    };
     public static readonly Setting<int?> EthBasePort = Whole(
-        "eth.basePort", "UDP port for discovery of Base's execution clients, which have their own network")
-        with { DefaultText = "the port of p2p.listen plus 1", Min = 0, Max = ushort.MaxValue };
+        "eth.basePort", "UDP port for discovery of Base's execution clients, which have their own network") with
+    {
+        DefaultText = "the port of p2p.listen plus 1",
+        Min = 0,
+        Max = ushort.MaxValue,
+    };
 
     public static readonly Setting<IReadOnlyList<string>> HttpListen = List(
         "http.listen", $"127.0.0.1:{GatewaySettings.DefaultPort}",
         "Listen addresses of the gateway; any other than loopback requires a token");
     public static readonly Setting<IReadOnlyList<string>> HttpHosts = List(
-        "http.hosts", "Allowed host names, in addition to IP addresses and localhost; if unset, any name is allowed")
-        with { IsLive = true };
+        "http.hosts", "Allowed host names, in addition to IP addresses and localhost; if unset, any name is allowed") with
+    { IsLive = true };
     public static readonly Setting<IReadOnlyList<string>> HttpCorsOrigins = List(
         "http.corsOrigins", "Origins that may call from a browser, for example https://app.example; * for any");
     public static readonly Setting<bool> HttpOpenRead = Switch(
-        "http.openRead", false, "Allow reads without a token") with { IsLive = true };
+        "http.openRead", false, "Allow reads without a token") with
+    { IsLive = true };
     public static readonly Setting<string?> HttpJwtSecret = FilePath(
-        "http.jwtSecret", "File with 32 bytes in hex; an HS256 JWT with iat within 60 s has every scope")
-        with { IsLive = true, Secrecy = Secrecy.File };
+        "http.jwtSecret", "File with 32 bytes in hex; an HS256 JWT with iat within 60 s has every scope") with
+    {
+        IsLive = true,
+        Secrecy = Secrecy.File,
+    };
     public static readonly EntrySetting<string?> TokenName = Text(
-        "http.tokens[].name", "Name of a token, for logs and limits") with { IsLive = true };
+        "http.tokens[].name", "Name of a token, for logs and limits") with
+    { IsLive = true };
     public static readonly EntrySetting<string?> TokenHash = Text(
-        "http.tokens[].hash", "SHA-256 of the token in hex, as 'opsync token new' prints it")
-        with { IsLive = true, Secrecy = Secrecy.Value };
+        "http.tokens[].hash", "SHA-256 of the token in hex, as 'opsync token new' prints it") with
+    {
+        IsLive = true,
+        Secrecy = Secrecy.Value,
+    };
     public static readonly EntrySetting<string?> TokenHashFile = FilePath(
-        "http.tokens[].hashFile", "File with that hash, for example from a mounted Secret")
-        with { IsLive = true, Secrecy = Secrecy.File };
+        "http.tokens[].hashFile", "File with that hash, for example from a mounted Secret") with
+    {
+        IsLive = true,
+        Secrecy = Secrecy.File,
+    };
     public static readonly EntrySetting<IReadOnlyList<string>> TokenScopes = List(
-        "http.tokens[].scopes", "Granted scopes: read, sync, admin") with { IsLive = true };
+        "http.tokens[].scopes", "Granted scopes: read, sync, admin") with
+    { IsLive = true };
     public static readonly Setting<int> LimitAnonymousRate = Whole(
-        "http.limits.anonymousRate", s_limits.AnonymousRate, "Requests per second for a caller without a token")
-        with { IsLive = true, Min = 1, Max = 1_000_000 };
+        "http.limits.anonymousRate", s_limits.AnonymousRate, "Requests per second for a caller without a token") with
+    {
+        IsLive = true,
+        Min = 1,
+        Max = 1_000_000,
+    };
     public static readonly Setting<int> LimitTokenRate = Whole(
-        "http.limits.tokenRate", s_limits.TokenRate, "Requests per second for a caller with a token")
-        with { IsLive = true, Min = 1, Max = 1_000_000 };
+        "http.limits.tokenRate", s_limits.TokenRate, "Requests per second for a caller with a token") with
+    {
+        IsLive = true,
+        Min = 1,
+        Max = 1_000_000,
+    };
     public static readonly Setting<int> LimitConnections = Whole(
-        "http.limits.connections", s_limits.ConnectionsMax, "Maximum open connections; lower if the open file limit is low")
-        with { IsLive = true, Min = 16, Max = 1_000_000 };
+        "http.limits.connections", s_limits.ConnectionsMax, "Maximum open connections; lower if the open file limit is low") with
+    {
+        IsLive = true,
+        Min = 16,
+        Max = 1_000_000,
+    };
     public static readonly Setting<int> LimitBodyBytes = Whole(
-        "http.limits.bodyBytes", s_limits.BodyBytesMax, "Maximum size of a request body, in bytes")
-        with { IsLive = true, Min = 1 << 10, Max = 16 << 20 };
+        "http.limits.bodyBytes", s_limits.BodyBytesMax, "Maximum size of a request body, in bytes") with
+    {
+        IsLive = true,
+        Min = 1 << 10,
+        Max = 16 << 20,
+    };
     public static readonly Setting<int> LimitStreams = Whole(
-        "http.limits.streams", s_limits.StreamsMax, "Maximum block streams in total")
-        with { IsLive = true, Min = 1, Max = 100_000 };
+        "http.limits.streams", s_limits.StreamsMax, "Maximum block streams in total") with
+    {
+        IsLive = true,
+        Min = 1,
+        Max = 100_000,
+    };
     public static readonly Setting<int> LimitCallerStreams = Whole(
-        "http.limits.callerStreams", s_limits.CallerStreamsMax, "Maximum block streams per caller")
-        with { IsLive = true, Min = 1, Max = 100_000 };
+        "http.limits.callerStreams", s_limits.CallerStreamsMax, "Maximum block streams per caller") with
+    {
+        IsLive = true,
+        Min = 1,
+        Max = 100_000,
+    };
     public static readonly Setting<int> LimitSubscribers = Whole(
-        "http.limits.subscribers", s_limits.SubscribersMax, "Maximum event subscribers in total")
-        with { IsLive = true, Min = 1, Max = 100_000 };
+        "http.limits.subscribers", s_limits.SubscribersMax, "Maximum event subscribers in total") with
+    {
+        IsLive = true,
+        Min = 1,
+        Max = 100_000,
+    };
     public static readonly Setting<int> LimitCallerSubscribers = Whole(
-        "http.limits.callerSubscribers", s_limits.CallerSubscribersMax, "Maximum event subscribers per caller")
-        with { IsLive = true, Min = 1, Max = 100_000 };
+        "http.limits.callerSubscribers", s_limits.CallerSubscribersMax, "Maximum event subscribers per caller") with
+    {
+        IsLive = true,
+        Min = 1,
+        Max = 100_000,
+    };
     public static readonly Setting<int> LimitBlockBytesMib = Whole(
-        "http.limits.blockBytesMib", s_limits.BlockBytesMax >> 20, "Memory for blocks that are being sent to callers, in MiB")
-        with { IsLive = true, Min = 16, Max = 1 << 20 };
+        "http.limits.blockBytesMib", s_limits.BlockBytesMax >> 20,
+        "Memory for blocks that are being sent to callers, in MiB") with
+    {
+        IsLive = true,
+        Min = 16,
+        Max = 1 << 20,
+    };
     public static readonly Setting<int> LimitRpcAnswersMib = Whole(
         "http.limits.rpcAnswersMib", s_rpcLimits.AnswersBytesMax >> 20,
-        "Memory for JSON-RPC responses that callers have not read yet, in MiB") with { IsLive = true, Min = 48, Max = 1 << 20 };
+        "Memory for JSON-RPC responses that callers have not read yet, in MiB") with
+    {
+        IsLive = true,
+        Min = 48,
+        Max = 1 << 20,
+    };
     public static readonly Setting<int> LimitRpcBlocks = Whole(
         "http.limits.rpcBlocks", s_rpcLimits.BlocksMax,
-        "Blocks that JSON-RPC decodes concurrently, half of them per caller. Each uses one core")
-        with { IsLive = true, Min = 1, Max = 1_024 };
+        "Blocks that JSON-RPC decodes concurrently, half of them per caller. Each uses one core") with
+    {
+        IsLive = true,
+        Min = 1,
+        Max = 1_024,
+    };
 
     public static readonly Setting<string> ClusterId = Text(
         "cluster.id", "opsync", "Silos and gateways with the same ID and database form one cluster");
@@ -230,26 +380,48 @@ internal static class Settings
         "cluster.service", "opsync",
         "Service name that stays the same across successive clusters; used for reminders and in webhooks");
     public static readonly Setting<string?> ClusterSiloName = Text(
-        "cluster.siloName", "Name of a silo, for messages and to select its identity") with { DefaultText = "the host name" };
+        "cluster.siloName", "Name of a silo, for messages and to select its identity") with
+    {
+        DefaultText = "the host name",
+    };
     public static readonly Setting<string?> ClusterAddress = Text(
-        "cluster.address", "IP address at which silos and gateways reach this silo") with { DefaultText = "the host's address" };
+        "cluster.address", "IP address at which silos and gateways reach this silo") with
+    {
+        DefaultText = "the host's address",
+    };
     public static readonly Setting<int> ClusterSiloPort = Whole(
-        "cluster.siloPort", 11111, "Port of a silo for other silos") with { Min = 1, Max = ushort.MaxValue };
+        "cluster.siloPort", 11111, "Port of a silo for other silos") with
+    {
+        Min = 1,
+        Max = ushort.MaxValue,
+    };
     public static readonly Setting<int> ClusterGatewayPort = Whole(
-        "cluster.gatewayPort", 30000, "Port of a silo for gateways") with { Min = 1, Max = ushort.MaxValue };
+        "cluster.gatewayPort", 30000, "Port of a silo for gateways") with
+    {
+        Min = 1,
+        Max = ushort.MaxValue,
+    };
     public static readonly Setting<bool> ClusterFastFailover = Switch(
         "cluster.fastFailover", false,
         "Declare an unresponsive silo dead after 4 s instead of 7. Must match on all members, so stop the cluster to change it");
     public static readonly Setting<string?> ClusterSecret = Text(
         "cluster.secret", "Long random string, the same for all silos, that encrypts stored secrets. Not needed with p2p.keyDir")
-        with { Secrecy = Secrecy.Value };
+        with
+    {
+        Secrecy = Secrecy.Value,
+    };
     public static readonly Setting<string?> ClusterTlsCertificate = FilePath(
-        "cluster.tls.certificate", "PEM certificate of a silo or gateway; enables mutual TLS between cluster members")
-        with { IsLive = true };
+        "cluster.tls.certificate", "PEM certificate of a silo or gateway; enables mutual TLS between cluster members") with
+    { IsLive = true };
     public static readonly Setting<string?> ClusterTlsKey = FilePath(
-        "cluster.tls.key", "PEM private key of that certificate") with { IsLive = true, Secrecy = Secrecy.File };
+        "cluster.tls.key", "PEM private key of that certificate") with
+    {
+        IsLive = true,
+        Secrecy = Secrecy.File,
+    };
     public static readonly Setting<string?> ClusterTlsCa = FilePath(
-        "cluster.tls.ca", "CA that signs the certificates of all cluster members and no others") with { IsLive = true };
+        "cluster.tls.ca", "CA that signs the certificates of all cluster members and no others") with
+    { IsLive = true };
 
     public static readonly Setting<string> HealthListen = Text(
         "health.listen", "127.0.0.1:8646", "Address of a silo's /healthz, /readyz and /metrics");
@@ -259,24 +431,38 @@ internal static class Settings
     public static readonly Setting<bool> LogJson = Switch("log.json", false, "Log one JSON object per line");
 
     public static readonly Setting<IReadOnlyList<string>> AlertsWebhook = List(
-        "alerts.webhook", "URLs that receive a POST when an incident opens or closes; works with Slack and similar services")
-        with { IsLive = true, Secrecy = Secrecy.Url };
+        "alerts.webhook", "URLs that receive a POST when an incident opens or closes; works with Slack and similar services") with
+    {
+        IsLive = true,
+        Secrecy = Secrecy.Url,
+    };
     public static readonly Setting<string?> AlertsHeartbeat = Text(
         "alerts.heartbeat",
-        "URL that is called every minute while OpSync is working, for services that alert when the calls stop")
-        with { IsLive = true, Secrecy = Secrecy.Url };
+        "URL that is called every minute while OpSync is working, for services that alert when the calls stop") with
+    {
+        IsLive = true,
+        Secrecy = Secrecy.Url,
+    };
     public static readonly Setting<string?> AlertsPage = Text(
-        "alerts.page", "Public URL of the dashboard, for example https://opsync.example; webhooks link to it")
-        with { IsLive = true };
+        "alerts.page", "Public URL of the dashboard, for example https://opsync.example; webhooks link to it") with
+    { IsLive = true };
 
     public static readonly Setting<string?> PairUrl = Text(
-        "pair.url", "Gateway of the other instance of an HA pair, which must point back to this one. Commands apply to both")
-        with { IsLive = true, Secrecy = Secrecy.Url };
+        "pair.url", "Gateway of the other instance of an HA pair, which must point back to this one. Commands apply to both") with
+    {
+        IsLive = true,
+        Secrecy = Secrecy.Url,
+    };
     public static readonly Setting<string?> PairToken = FilePath(
-        "pair.token", "File with a token of the other instance, with the scopes read and admin")
-        with { IsLive = true, Secrecy = Secrecy.File };
+        "pair.token", "File with a token of the other instance, with the scopes read and admin") with
+    {
+        IsLive = true,
+        Secrecy = Secrecy.File,
+    };
 
     public static readonly Setting<string?> OtlpEndpoint = Text(
-        "otlp.endpoint", "OTLP/gRPC endpoint for metrics and traces, for example http://127.0.0.1:4317")
-        with { Secrecy = Secrecy.Url };
+        "otlp.endpoint", "OTLP/gRPC endpoint for metrics and traces, for example http://127.0.0.1:4317") with
+    {
+        Secrecy = Secrecy.Url,
+    };
 }
