@@ -44,6 +44,9 @@ internal sealed class OwnOpNode : IAsyncDisposable
                     client.Choose(block.Id, null, null);
                 });
             }
+
+            // A restarted op-node derives again from the finalized block. That reveals it even if OpSync is always faster.
+            if (IsUp) _client.Do(static client => client.Choose(client.Head, client.Finalized, null));
         }
     }
 }
