@@ -174,7 +174,9 @@ internal sealed class RollupConfigTarget : FuzzTarget
     private static bool IsBase(JsonElement root, ulong first, ulong genesisTime, ulong blockTime)
     {
         if (!root.TryGetProperty("base", out JsonElement forks) || forks.ValueKind == JsonValueKind.Null) return true;
-        if (forks.ValueKind != JsonValueKind.Object || !AreSingle(forks, "denim")) return false;
+        string[] keys = ["azul", "beryl", "cobalt", "denim"];
+        if (forks.ValueKind != JsonValueKind.Object || !AreSingle(forks, keys)) return false;
+        if (!keys.All(key => TryNumber(forks, key, out _))) return false;
         if (!TryNumber(forks, "denim", out ulong? denim)) return false;
         bool isListed = root.TryGetProperty("opsync_block_times", out JsonElement list)
             && list.ValueKind == JsonValueKind.Array && list.GetArrayLength() > 0;
