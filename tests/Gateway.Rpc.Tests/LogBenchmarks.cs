@@ -16,8 +16,8 @@ using Xunit;
 namespace OpSync.Gateway.Rpc.Tests;
 
 /// <summary>
-/// Benchmarks log searches over stored blocks of 100 logs each, and the disk usage of their receipts. The results are for
-/// docs/benchmarks.md; the test fails only on a wrong response.
+/// Benchmarks log searches over stored blocks of 100 logs each, and the disk usage of their receipts. The test prints
+/// the results, and fails only on a wrong response.
 /// </summary>
 [Long]
 public sealed class LogBenchmarks(ITestOutputHelper output)
