@@ -175,7 +175,7 @@ internal sealed class BatchedChainSimulation
         bool isSecondNode = source == 0 && _plan.IsLoadBalanced && _now % 4 == 0;
         bool isFaulty = IsFaulty && (_plan.Fault == SourceFault.LostL1 || (source == 0 && !isSecondNode));
         int seen = _now - (isSecondNode ? LateBlocks : 0);
-        int derived = isFaulty && _plan.Fault == SourceFault.LostL1 ? _faultAt
+        int derived = isFaulty && _plan.Fault == SourceFault.LostL1 ? Math.Min(_faultAt, seen)
             : source == 1 && _plan.Fault == SourceFault.BatchBehind ? seen - _plan.BatchBlocks : seen;
         bool areBatchesMissing = seen >= _l1Reorg.At && seen < _l1Reorg.At + ResubmitBlocks;
         int batched = areBatchesMissing ? Math.Min(derived, _l1Reorg.At - _l1Reorg.Depth) : derived;
