@@ -46,7 +46,12 @@ internal sealed class SourceConfigCheck(JsonRpcClient client, IOptionsMonitor<Ch
             isExecution ? JsonValueKind.String : JsonValueKind.Object, cancellationToken).ConfigureAwait(false);
         bool isTemporary =
             problem is { Fault: CallFault.Limited or CallFault.Timeout or CallFault.Unreachable } or { Code: >= 500 and < 600 };
-        if (isExecution && IsPending && isTemporary) return problem;
+        if (isExecution && IsPending && isTemporary)
+        {
+            _attemptsLeft--;
+            return problem;
+        }
+
         if (isExecution || problem is null or { Code: CallFaults.NoMethod } or { Fault: CallFault.Unsupported })
             _attemptsLeft = 0;
         if (problem is null) Record(result, isExecution, now);

@@ -93,7 +93,8 @@ public sealed class SourceQuorum(ChainSpec chain, Instant start)
         if (context.Inputs.Sources.Exists(static r => r.IsInTie)) _disagreedAt ??= _start;
         if (FindSplit(all, ancestry) is not null || all.DistinctBy(static b => b.IsOffChain).Count() > 1) _disagreedAt = now;
         bool hasDisagreed = now - _disagreedAt < Timeouts.MissingVote, awaitsAll = !isSigned && (isStarting || hasDisagreed);
-        int awaited = _sources.Values.Where(s => awaitsAll || !(isSigned || s.IsPolled)).Select(static s => s.Group)
+        bool awaitsFirstPoll = !isSigned && now - _start < Timeouts.MissingVote;
+        int awaited = _sources.Values.Where(s => awaitsAll || (awaitsFirstPoll && !s.IsPolled)).Select(static s => s.Group)
             .Except(present).Count();
         Records = _sources.Count == 0 ? null : [.. _sources.Values.Select(s => s.Record with { IsInTie = hasDisagreed })];
 

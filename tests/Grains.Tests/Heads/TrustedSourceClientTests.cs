@@ -374,15 +374,17 @@ public sealed class TrustedSourceClientTests : IDisposable
             Assert.Equal(attempt == 150, (await poll.PollAsync(null, Token)).Update.Finalized is not null);
     }
 
-    [Fact]
-    public async Task Execution_client_reports_no_heads_while_its_chain_id_request_is_rate_limited()
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Execution_client_reports_no_heads_for_up_to_150_polls_while_its_chain_id_is_rate_limited(bool isLifted)
     {
         TrustedSourceClient poll = Poll(SourceKind.Execution);
         _endpoint.Result = new JsonObject { ["hash"] = Hash(5).ToString(), ["number"] = "0x5", ["timestamp"] = "0x5" };
         _endpoint.LimitedMethod = "eth_chainId";
-        Assert.Null((await poll.PollAsync(null, Token)).Update.Unsafe);
+        for (int i = 0; i < (isLifted ? 1 : 150); i++) Assert.Null((await poll.PollAsync(null, Token)).Update.Unsafe);
 
-        _endpoint.LimitedMethod = null;
+        if (isLifted) _endpoint.LimitedMethod = null;
         Assert.NotNull((await poll.PollAsync(null, Token)).Update.Unsafe);
     }
 

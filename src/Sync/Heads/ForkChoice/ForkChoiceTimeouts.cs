@@ -32,7 +32,10 @@ public sealed record ForkChoiceTimeouts
     /// </summary>
     public TimeSpan ReportLifetime { get; } = TimeSpan.FromSeconds(30);
 
-    /// <summary>How long the vote waits for a lagging source. Some op-nodes wait for 10 L1 confirmations.</summary>
+    /// <summary>
+    /// How long the vote waits for a lagging source: some op-nodes wait for 10 L1 confirmations. Also how long a source counts as
+    /// flapping after it last alternated between branches.
+    /// </summary>
     public TimeSpan SourceLag { get; } = TimeSpan.FromMinutes(3);
 
     /// <summary>

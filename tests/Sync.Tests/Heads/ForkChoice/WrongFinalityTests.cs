@@ -181,6 +181,18 @@ public sealed class WrongFinalityTests
     }
 
     [Fact]
+    public async Task Source_whose_poll_never_completes_is_awaited_for_an_hour()
+    {
+        Start("a", "never polled");
+        await RunAsync(60, () => [Heads(_canonical)]);
+        Assert.Null(_reconciler.Heads.Finalized);
+
+        _clockAhead = ForkChoiceTimeouts.Default.MissingVote;
+        await RunAsync(60, () => [Heads(_canonical)]);
+        AssertFinalityIsCurrent();
+    }
+
+    [Fact]
     public async Task Source_whose_first_polls_fail_keeps_its_vote_after_a_start()
     {
         Start("a", "b");
