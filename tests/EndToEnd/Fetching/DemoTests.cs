@@ -24,10 +24,12 @@ public sealed class DemoTests
                 output += line + "\n";
             if (line is null) Assert.Fail(output + await errors);
 
+            // Each table lists nodes with an incident first, and the failover incident may or may not be open yet.
             Assert.Equal(
                 ["1 at the tip", "2 at the tip", "3 standby", "1 at the tip", "2 at the tip", "3 at the tip"],
                 Regex.Matches(output, @"^replica-(\d) +(at the tip|\w+)", RegexOptions.Multiline)
-                    .Select(static m => $"{m.Groups[1]} {m.Groups[2]}"));
+                    .Select(static m => $"{m.Groups[1]} {m.Groups[2]}")
+                    .Chunk(3).SelectMany(static table => table.Order(StringComparer.Ordinal)));
             JsonArray nodes = (await Opsync.RunAsync("status", "--gateway", line, "--json"))
                 .ExpectExit(0).Json["nodes"]!.AsArray();
             Assert.Equal(3, nodes.Count(static n => (long)n!["head"]!["number"]! > 1_000));
