@@ -10,16 +10,15 @@ public sealed class FleetTests
     [Fact]
     public void Every_node_reaches_the_tip_or_is_reported_as_outdated_whatever_the_seed()
     {
-        int outdated = 0, played = 0;
+        int outdated = 0;
         string faults = SeedRun.Play(usual: 100, seed =>
         {
-            Interlocked.Increment(ref played);
             FleetWorld world = new(seed);
             string? fault = FleetWorld.Fault(seed, world);
             Interlocked.Add(ref outdated, world.Outdated);
             return fault;
         });
         Assert.True(faults.Length == 0, faults);
-        if (played > 1) Assert.True(outdated > 0, "No node was ever forgotten at an upgrade.");
+        if (SeedRun.UsesDefaultSeeds) Assert.True(outdated > 0, "No node was ever forgotten at an upgrade.");
     }
 }

@@ -10,17 +10,16 @@ public sealed class TurnsTests
     [Fact]
     public void Rolling_restart_terminates_and_keeps_enough_clients_at_the_tip_whatever_the_seed()
     {
-        int restarts = 0, played = 0;
+        int restarts = 0;
         string faults = SeedRun.Play(usual: 20, seed =>
         {
-            Interlocked.Increment(ref played);
             TurnWorld world = new(seed);
             string? fault = TurnWorld.Fault(seed, world);
             Interlocked.Add(ref restarts, world.Restarts);
             return fault;
         });
         Assert.True(faults.Length == 0, faults);
-        if (played > 1) Assert.True(restarts > 0, "No client was ever stuck.");
+        if (SeedRun.UsesDefaultSeeds) Assert.True(restarts > 0, "No client was ever stuck.");
     }
 
     /// <summary>Verifies that the invariant checks detect a violation.</summary>

@@ -21,6 +21,9 @@ public static class SeedRun
     /// <summary>Duration of each kind of simulation in a long run.</summary>
     private static readonly TimeSpan s_long = TimeSpan.FromSeconds(40);
 
+    /// <summary>True unless the environment selects seeds. Only the default seeds are known to include each rare event.</summary>
+    public static bool UsesDefaultSeeds => (Number(SeedVariable) ?? Number(FirstVariable) ?? Number(CountVariable)) is null;
+
     /// <summary>
     /// Runs the seeds that the environment selects: a single seed, a given count, or the default count. A long run continues with
     /// more seeds for a fixed time.
