@@ -25,9 +25,6 @@ public sealed class CatchUpDetector(TimeSpan floor)
     private DateTimeOffset? _newest;
     private DateTimeOffset _receivedAt = DateTimeOffset.MinValue;
 
-    /// <summary>Mean time between the latest blocks; zero while unknown.</summary>
-    public TimeSpan BlockInterval => _gaps.Count < GapsMin ? TimeSpan.Zero : TimeSpan.FromSeconds(_gaps.Average());
-
     /// <summary>Records a verified block that is newer than all previous ones.</summary>
     /// <param name="time">The block's own time.</param>
     /// <param name="blocks">How many blocks it is above the one before.</param>

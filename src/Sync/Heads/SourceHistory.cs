@@ -107,68 +107,17 @@ internal sealed class SourceHistory(string name, Instant start)
         IsUntrusted = untrusted is not null;
         _isOnSuspectBranch = IsUntrusted && newest.TrustedBefore is null && Record.Suspect is not null;
         if (newest.TrustedBefore is not null) Record = Record with { Suspect = Record.Suspect ?? untrusted };
-        SourceBallot[] voting = [.. ballots.Where(static b => b.Heads.Safe is not null)];
+        BallotSelector selector = new(ballots, context);
+        if (selector.HasReturnedToOtherBranch()) _flappedAt = context.Now;
 
-        // A restarted op-node reports a lower safe head, but is still on the branch of its previous one.
-        for (int i = 1; i < voting.Length; i++)
-        {
-            (SourceBallot before, SourceBallot after) = (voting[i - 1], voting[i]);
-            if (after.Safe.Number < before.Safe.Number && ancestry.Descends(after.Unsafe?.Id, before.Safe))
-                voting[i] = before with { Unsafe = after.Unsafe, At = after.At };
-        }
-
-        if (HasReturnedToOtherBranch(voting, ancestry)) _flappedAt = context.Now;
-        SourceBallot ballot = voting.Length == 0 ? latest : Choose(voting, latest, context, isSigned);
-        return !isSigned && IsFlapping(context.Now) ? ballot with { Heads = ballot.Heads with { Finalized = null } } : ballot;
-    }
-
-    /// <summary>True if the source went from another branch to our chain and back. Reorgs and restarts do not do that.</summary>
-    private static bool HasReturnedToOtherBranch(SourceBallot[] voting, AncestryIndex ancestry)
-    {
-        if (voting is not [.., { IsOffChain: true } last]) return false;
-        int ours = Array.FindLastIndex(voting, b => b.IsOnChain && (Contradicts(b.Safe) || Contradicts(b.Unsafe?.Id)));
-        return voting.Take(ours).Any(b => b.IsOffChain && !Contradicts(b.Safe));
-
-        bool Contradicts(BlockId? block) => ancestry.Relate(block, last.Safe) == Ancestry.Diverged;
+        // While the sequencer is signing, a conflict moves nothing, so flapping is harmless.
+        return !isSigned && IsFlapping(context.Now)
+            ? selector.SelectWhileFlapping()
+            : selector.Select(isSigned, isAlternating: _flappedAt == context.Now);
     }
 
     /// <summary>A load balancer may pick the same node many times in a row, so this outlasts the reports.</summary>
     private bool IsFlapping(Instant now) => now - _flappedAt < Timeouts.SourceLag;
-
-    /// <param name="voting">The recent reports that have a safe head, oldest first.</param>
-    /// <param name="latest">The latest report.</param>
-    private SourceBallot Choose(SourceBallot[] voting, SourceBallot latest, ForkChoiceContext context, bool isSigned)
-    {
-        (AncestryIndex ancestry, SourceBallot last) = (context.Ancestry, voting[^1]);
-        bool isFlapping = !isSigned && IsFlapping(context.Now);   // with a signature, a conflict moves nothing
-
-        // A node on another branch is followed once a later report shows that the one on our chain is behind it.
-        int lastOnChain = Array.FindLastIndex(voting, static b => !b.IsOffChain);
-        ulong ours = voting.Where(static b => !b.IsOffChain).Max(static b => b.Unsafe?.Id.Number) ?? 0;
-        if (isFlapping && voting.Take(lastOnChain).LastOrDefault(IsAhead) is { } ahead) return ahead;
-
-        // The highest recent report on our chain counts, so that a late node behind the URL does not lower the safe head.
-        // It stops counting when the source or the sequencer moves to another branch.
-        BlockId? signed = context.Inputs.Signed.MaxBy(static s => s.HeardAt)?.Tip.Id;
-        if (context.Inputs.Replaced.Exists(r => ancestry.Descends(signed, r))) signed = null;
-        SourceBallot? best = Enumerable.Reverse(voting)
-            .Where(b => (isFlapping ? b.IsOnChain : !b.IsOffChain) && (last.IsOffChain || b.Safe == last.Safe
-                || (ancestry.Relate(b.Safe, last.Safe) != Ancestry.Diverged
-                    && ancestry.Relate(b.Safe, signed) != Ancestry.Diverged)))
-            .MaxBy(static b => b.Safe.Number);
-        if (best is null && isFlapping) return new(this, new SourceHeads(latest.Unsafe, null, null), Ancestry.Unknown);
-        if (best is null) return last with { Unsafe = latest.Unsafe };
-        if (!last.IsOffChain) return best with { Unsafe = latest.Unsafe, At = last.At };
-
-        // A report on another branch counts if it leads further, or once it is repeated without interruption. Without a
-        // signature, one that is behind waits until ours have expired, unless it may be an interop replacement.
-        bool mayBeOutdated = !last.Heads.IsSupernode && (last.Heads.MayMixNodes || last.Unsafe?.Id.Number < ours);
-        bool isConvincing = (lastOnChain < voting.Length - 2 && (isSigned || !mayBeOutdated))
-            || (isSigned && last.Safe.Number > best.Safe.Number);
-        return !isFlapping && (IsAhead(last) || (isConvincing && _flappedAt != context.Now)) ? last : best;
-
-        bool IsAhead(SourceBallot b) => b is { IsOffChain: true, Heads.MayMixNodes: false } && b.Unsafe?.Id.Number > ours;
-    }
 
     private SourceBallot ToBallot(SourceHeads heads, ulong? trustedBefore, ForkChoiceContext context)
     {
