@@ -123,9 +123,9 @@ public sealed class SourceQuorum(ChainSpec chain, Instant start)
 
         // Reports are not persisted, so after a start a lower safe head waits as it would behind a recent higher report.
         L2BlockRef? current = context.Inputs.Safe;
-        bool isLower = current?.Id.Number > winner?.Safe.Number
-            && ancestry.Relate(context.CanonicalHead, current?.Id) != Ancestry.Diverged;
-        if (winner is null || (isLower && isStarting)) return new QuorumHeads(tip, null, null);
+        bool isLower = current?.Id.Number > winner?.Safe.Number;
+        if (winner is null || (isLower && isStarting && ancestry.Relate(context.CanonicalHead, current?.Id) != Ancestry.Diverged))
+            return new QuorumHeads(tip, null, null);
 
         // Likewise, a single report from another branch may come from one outdated node behind a load balancer.
         if (isStarting && !isSigned && winner is { IsOffChain: true, Source.ReportCount: 1 }) return default;
@@ -138,7 +138,8 @@ public sealed class SourceQuorum(ChainSpec chain, Instant start)
             a => a is not null && CountVotes(voters, b => side.Contains(b) && b.At == a) >= majority);
 
         // A source that rejoins the vote does not lower the safe head while another one still reports it.
-        bool isHeld = isLower && side.Any(b => b.IsOnChain && b.Safe.Number >= current?.Id.Number);
+        bool isHeld = isLower && side.Any(b => b.IsOnChain && b.Safe.Number >= current?.Id.Number
+            && ancestry.Relate(b.Safe, current?.Id) != Ancestry.Diverged);
         return new QuorumHeads(tip, isHeld ? current : winner.Heads.Safe, finalizing?.Heads.Finalized, at)
         {
             Witness = (finalizing ?? winner).Heads.Unsafe?.Id,

@@ -42,11 +42,10 @@ internal sealed class HeadBackfill(IBackfillRanges ranges)
         foreach ((string id, Gap gap) in filling)
         {
             BackfillProgress progress = progressById[id];
-            bool isWanted = gap.IsClaim
-                ? claim is { } c && gap.Range.Contains(c.Range.Last) && ancestry.Relate(gap.Top, c.Top) != Ancestry.Diverged
-                : ancestry.Relate(choice.Head!.Value, gap.Top) != Ancestry.Diverged && (!branch.IsDone
-                    || (branch.Missing is { } m && gap.Range.First <= m.Number && (gap.Top == m || !progress.IsStuck)));
-            if (isWanted && !progress.IsOver)
+            (BlockId? tip, BlockId? missing) = gap.IsClaim ? (claim?.Top, claim?.Top) : (choice.Head, branch.Missing);
+            bool isCovered = missing is { } m && (gap.IsClaim ? gap.Range.Contains(m.Number) : gap.Range.First <= m.Number);
+            bool isWanted = (!gap.IsClaim && !branch.IsDone) || (isCovered && (gap.Top == missing || !progress.IsStuck));
+            if (isWanted && !progress.IsOver && ancestry.Relate(tip, gap.Top) != Ancestry.Diverged)
             {
                 open.Add(gap);
                 continue;

@@ -296,8 +296,7 @@ public sealed class HeadReconciler(
         foreach (BlockId named in Record.Inputs.SourceBlocks.Select(static n => n.Id).Append(choice.Finalized ?? safe)
             .Where(n => run!.Value.Range.Contains(n.Number)).OrderByDescending(static n => n.Number))
         {
-            bool isRight = relation == Ancestry.Unknown || named == choice.Finalized || Ancestors.Descends(safe, named);
-            if (isRight && await _stored.IsCanonicalAsync(named)) return named;
+            if (await _stored.IsCanonicalAsync(named)) return named;
         }
 
         return null;

@@ -49,7 +49,8 @@ internal sealed class BatchedChainSimulation
     private HeadReconciler _reconciler = null!;
     private int _now, _startedAt, _lostAt, _unopposedAt, _clientRun, _clientAwayUntil;
     private (int At, int Depth) _l1Reorg, _nextReorg;
-    private ulong _safeMax;
+    private ulong _safeMax, _finalizedMax;
+    private ulong _deliveredSafe;   // the highest safe block that clients have received
     private bool _isReported;
 
     public BatchedChainSimulation(BatchedChainPlan plan)
@@ -80,6 +81,9 @@ internal sealed class BatchedChainSimulation
 
     /// <summary>True if the only node that reports the chain is the faulty one.</summary>
     private bool HasNoHealthyNode => _plan is { Sources: 1, IsLoadBalanced: false };
+
+    /// <summary>True while nothing can tell OpSync about a reorg.</summary>
+    private bool HasNoInput => IsFaulty && _plan.Fault == SourceFault.WrongChain && HasNoHealthyNode && !HasGossip;
 
     /// <returns>The violated checks; empty if there are none.</returns>
     public async Task<string> RunAsync()
@@ -262,10 +266,13 @@ internal sealed class BatchedChainSimulation
         {
             _trace.Add($"{_now} contiguous {Name(heads.ContiguousHead)}, head {Name(heads.Unsafe?.Id)}, "
                 + $"safe {Name(heads.Safe?.Id)}, {heads.ForkChoice?.Divergence.State}, "
-                + $"rejected {string.Join(' ', heads.Rejected.Select(r => Name(r)))}");
+                + $"rejected {string.Join(' ', heads.Rejected.Select(r => Name(r)))}, backfills "
+                + string.Join(' ', _reconciler.Record.Backfills.Values.Select(g => $"{g.Range.First}..{Name(g.Top)}")));
         }
 
         Require(heads.Finalized is not { } final || IsCanonical(final.Id), "dead block finalized");
+        Require((heads.Finalized?.Id.Number ?? 0) >= _finalizedMax || heads.ForkChoice is null, "finalized head decreased");
+        _finalizedMax = Math.Max(_finalizedMax, heads.Finalized?.Id.Number ?? 0);
 
         // Until the late node behind the URL reports that height, nothing contradicts the first dead block.
         if (!HasGossip && IsWithin(LateBlocks + ReorgBlocks, _unopposedAt))
@@ -279,9 +286,14 @@ internal sealed class BatchedChainSimulation
         if (isDetectable || _plan is { Fault: SourceFault.MissedHardfork, HasRollupConfig: true })
         {
             bool isRepairing = _plan.Gossip != GossipPath.Peers && _now >= _repairAt && _now < _repairAt + SettleBlocks;
-            Require(isRepairing || heads.Safe is not { } safe || WasCanonical(safe.Id, SettleBlocks), "dead block safe");
+            int settleBlocks = HasNoInput ? _repairAt - LastReorgAt : SettleBlocks;
+            Require(isRepairing || heads.Safe is not { } safe || WasCanonical(safe.Id, settleBlocks), "dead block safe");
             Require(_now == _l1Reorg.At || heads.Safe is not { } now || now.Id.Number >= _safeMax, "safe head decreased");
-            _safeMax = IsWithin(SettleBlocks, _l1Reorg.At) ? 0 : Math.Max(_safeMax, heads.Safe?.Id.Number ?? 0);
+            Require(_now == _l1Reorg.At || !(heads.ContiguousHead?.Number < _deliveredSafe), "head fell below a safe block");
+            if (IsWithin(SettleBlocks, _l1Reorg.At)) _safeMax = 0;
+            else if (heads.Safe?.Id is { } id && IsCanonical(id)) _safeMax = Math.Max(_safeMax, id.Number);
+            bool isDelivered = heads.ContiguousHead is { } top && IsCanonical(top) && top.Number >= _safeMax;
+            _deliveredSafe = isDelivered ? _safeMax : Math.Min(_deliveredSafe, _safeMax);
         }
 
         bool isGossipResuming = _plan.Gossip == GossipPath.ThroughSource && _now >= _repairAt && _now < _repairAt + 5;

@@ -31,6 +31,10 @@ public sealed class BatchedChainTests
         ["dead node behind a load balancer responds first after a restart"] = BatchedChainPlan.FromSeed(1_123),
         ["node of another chain behind a load balancer"] = BatchedChainPlan.FromSeed(335),
         ["the same during the backfill of a reorg"] = BatchedChainPlan.FromSeed(30_081),
+        ["second reorg while the ancestry of the first is being fetched"] = BatchedChainPlan.FromSeed(12_747),
+        ["batch arrives during the backfill of a reorg"] = BatchedChainPlan.FromSeed(13_111),
+        ["repaired source reports a safe head below its dead one"] = BatchedChainPlan.FromSeed(15_770),
+        ["L1 reorg right before the only source changes its chain"] = BatchedChainPlan.FromSeed(16_169),
         ["first start"] = new(1, SourceFault.None, GossipPath.Peers, BatchBlocks: 900),
     };
 
