@@ -73,6 +73,17 @@ public sealed class InitTests : IDisposable
     }
 
     [Fact]
+    public async Task Init_advises_the_Engine_API_for_an_op_node_that_may_be_a_light_node()
+    {
+        await using RpcEndpoint opNode = OpNode();
+        opNode.Method = static m => DevnetOpNode.Answer(m.StartsWith("opp2p_", StringComparison.Ordinal) ? "none" : m);
+
+        Opsync.Result result = await Opsync.RunAsync("init", opNode.Url.ToString(), "--config", Config);
+
+        Assert.Contains("No Engine API is configured", result.ExpectExit(0).Output, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Init_prompts_for_L1_on_a_built_in_network_and_sets_opsync_as_driver_of_a_lone_client()
     {
         await using RpcEndpoint client = new(130, DevnetBlocks.Find)

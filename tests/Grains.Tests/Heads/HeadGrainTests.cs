@@ -1,3 +1,5 @@
+using System.Net;
+using System.Net.Sockets;
 using System.Text;
 using Microsoft.Extensions.Hosting;
 using OpSync.Codec.OpStack;
@@ -54,6 +56,24 @@ public sealed class HeadGrainTests
 
         await GossipAsync(world, TestChain.Right, 101);
         await UntilStoredAsync(world, TestChain.Right.IdAt(101));
+    }
+
+    /// <summary>In a single process, the gateway also offers the source that the silo is configured with.</summary>
+    [Fact]
+    public async Task Only_source_is_dropped_when_a_reload_removes_it_even_if_a_gateway_offered_it()
+    {
+        using TcpListener listener = new(IPAddress.Loopback, 0);
+        listener.Start();
+        SourceEndpoint source = new(new Uri($"http://{listener.LocalEndpoint}/"), SourceKind.OpNode, []);
+        await using World world = await World.StartAsync(
+            new WorldOptions { Following = Signed.Following with { Sources = [source] } });
+        await Heads(world).OfferSource(new GatewaySourceConfig(source.Url.AbsoluteUri, SourceKind.OpNode, []));
+        Assert.NotNull((await Heads(world).GetReport()).Source);
+
+        ServedChain chain = world.Service<ChainRegistry>().Get(TestChain.Id);
+        chain.Reload(chain.Spec, chain.Options with { Following = Signed.Following });
+
+        await TestTime.UntilAsync(Heads(world).GetReport, static r => r.Source is null, static _ => "The source is still used.");
     }
 
     [Fact]

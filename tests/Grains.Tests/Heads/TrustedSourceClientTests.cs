@@ -1,18 +1,15 @@
-using System.Net;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Contracts;
 using OpSync.Contracts.Heads;
-using OpSync.Silo.Chains;
 using OpSync.Silo.Heads;
 using OpSync.Silo.Http;
-using OpSync.SiloKit;
-using OpSync.SimulationKit;
 using OpSync.Sync.Heads;
 using OpSync.TestKit;
 using Xunit;
+using static OpSync.Grains.Tests.Heads.ScriptedSourceHandler;
 
 namespace OpSync.Grains.Tests.Heads;
 
@@ -20,7 +17,7 @@ namespace OpSync.Grains.Tests.Heads;
 public sealed class TrustedSourceClientTests : IDisposable
 {
     private readonly ReloadableOptions<ChainSpec> _spec = Networks.OpMainnet;
-    private readonly Endpoint _endpoint = new();
+    private readonly ScriptedSourceHandler _endpoint = new();
     private readonly JsonRpcClient _client;
     private readonly FakeTime _time = new();
 
@@ -132,47 +129,6 @@ public sealed class TrustedSourceClientTests : IDisposable
         Assert.Equal(
             expected, Networks.HasInterop(
                 chain, DateTimeOffset.FromUnixTimeSeconds((long)Networks.OpMainnet.Forks[Fork.Lagoon]!.Value + seconds)));
-
-    /// <summary>Cross-chain messages can invalidate blocks that a standalone op-node reports as safe.</summary>
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task Source_that_is_not_a_supernode_is_logged_once_even_if_it_starts_late(bool isBeforeLagoon)
-    {
-        _endpoint.Known = ["/ optimism_syncStatus"];
-        _endpoint.Result = Status(0, 0, 0, isKnown: false);
-        IHeadGrain heads = StubProxy.Of<IHeadGrain>(static (_, _) => Task.CompletedTask);
-        LogLines<HeadSourcePoller> log = new();
-        ShiftedTime time = new();
-        DateTimeOffset lagoon = DateTimeOffset.FromUnixTimeSeconds((long)Networks.OpMainnet.Forks[Fork.Lagoon]!.Value);
-        time.SkipWall(lagoon.AddDays(isBeforeLagoon ? -1 : 1) - time.GetUtcNow());
-        using HeadSourcePoller watch = new(
-            _client, new ChainRegistry([new ServedChain(Networks.OpMainnet, null!)]), null!,
-            StubProxy.Of<IGrainFactory>((_, _) => heads),
-            new HeadSourcePollerOptions { SourcePeriod = TimeSpan.FromMilliseconds(1) }, time, log);
-
-        await SaysAsync("does not know its heads yet");
-        _endpoint.Result = Status(5, 4, 2);
-        await SaysAsync("is responding: safe 4");
-        time.SkipWall(TimeSpan.FromDays(2));
-        await SaysAsync("is not an op-supernode");
-        _endpoint.Result = Status(0, 0, 0, isKnown: false);
-        await SaysAsync("does not know its heads yet", times: 2);
-        _endpoint.Result = Status(6, 5, 2);
-        await SaysAsync("is responding: safe 5");
-        await watch.StopAsync(Token);
-        Assert.Equal(1, CountOf("is not an op-supernode"));
-
-        int CountOf(string words) => log.All.Count(l => l.Contains(words, StringComparison.Ordinal));
-
-        Task SaysAsync(string words, int times = 1) => World.UntilAsync(
-            () =>
-            {
-                watch.KeepPolling(10, [new SourceEndpoint(new Uri("http://source.example"), null, [])]);
-                return Task.FromResult(CountOf(words) >= times);
-            },
-            () => string.Join('\n', log.All));
-    }
 
     /// <summary>An op-node reports such heads right after its client has completed execution-layer sync.</summary>
     [Fact]
@@ -388,71 +344,12 @@ public sealed class TrustedSourceClientTests : IDisposable
         Assert.NotNull((await poll.PollAsync(null, Token)).Update.Unsafe);
     }
 
-    [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public async Task Reloaded_kind_and_L1_endpoint_of_a_source_take_effect(bool isKindChanged)
-    {
-        _endpoint.Result = new JsonObject { ["hash"] = Hash(5).ToString(), ["number"] = "0x5", ["timestamp"] = "0x5" };
-        _endpoint.OfL1 = new JsonObject { ["timestamp"] = "0x1" };   // has not finalized the block, which is otherwise old enough
-        TaskCompletionSource polled = new(), reloaded = new();
-        IHeadGrain heads = StubProxy.Of<IHeadGrain>((_, arguments) =>
-        {
-            polled.TrySetResult();
-            if (arguments is [SourceUpdate { Unsafe: not null, Safe: null }]) reloaded.TrySetResult();
-            return Task.CompletedTask;
-        });
-        SourceEndpoint source = new(new Uri("http://source.example"), SourceKind.Execution, []);
-        FollowOptions after = new() { Sources = [source], L1 = new Uri("http://l1.example") };
-        FollowOptions before =
-            isKindChanged ? after with { Sources = [source with { Kind = SourceKind.OpNode }] } : after with { L1 = null };
-        ServedChain chain = new(Networks.OpMainnet, null!) { Options = new() { Following = before } };
-        using HeadSourcePoller poller = new(
-            _client, new ChainRegistry([chain]), null!, StubProxy.Of<IGrainFactory>((_, _) => heads),
-            new HeadSourcePollerOptions { SourcePeriod = TimeSpan.FromMilliseconds(10) }, TimeProvider.System,
-            new LogLines<HeadSourcePoller>());
-        poller.KeepPolling(10, []);
-        await polled.Task.WaitAsync(Token);
-        Assert.False(reloaded.Task.IsCompleted);
-
-        chain.Reload(chain.Spec, new() { Following = after });
-        await TestTime.UntilAsync(
-            () =>
-            {
-                poller.KeepPolling(10, []);
-                return Task.FromResult(reloaded.Task.IsCompleted);
-            },
-            static isDone => isDone, static _ => "The source is still polled with its previous settings.");
-        await poller.StopAsync(Token);
-    }
-
     [Fact]
     public async Task Source_with_another_genesis_reports_no_heads()
     {
         (_endpoint.Result, _endpoint.Config) = (Status(5, 4, 2), JsonNode.Parse(RollupConfig.Write(Networks.OpSepolia)));
         SourceUpdate update = (await Poll(SourceKind.OpNode).PollAsync(null, Token)).Update;
         Assert.Equal((true, null, null), (update.IsWrongChain, update.Unsafe, update.Safe));
-    }
-
-    [Fact]
-    public async Task Source_is_polled_while_the_L1_endpoint_hangs()
-    {
-        (_endpoint.Result, _endpoint.IsL1Hanging) = (Status(5, 4, 2), true);
-        TaskCompletionSource<string> firstCall = new();
-        IHeadGrain heads = StubProxy.Of<IHeadGrain>((method, _) =>
-        {
-            firstCall.TrySetResult(method.Name);
-            return Task.CompletedTask;
-        });
-        FollowOptions following = new() { L1 = new Uri("http://l1.example"), SystemConfig = default(Address) };
-        using HeadSourcePoller poller = new(
-            _client,
-            new ChainRegistry([new ServedChain(Networks.OpMainnet, null!) { Options = new() { Following = following } }]), null!,
-            StubProxy.Of<IGrainFactory>((_, _) => heads), new HeadSourcePollerOptions(), TimeProvider.System,
-            new LogLines<HeadSourcePoller>());
-        poller.KeepPolling(10, [new SourceEndpoint(new Uri("http://source.example"), null, [])]);
-        Assert.Equal(nameof(IHeadGrain.ReportSourceHeads), await firstCall.Task.WaitAsync(Token));
-        await poller.StopAsync(Token);
     }
 
     [Fact]
@@ -464,91 +361,4 @@ public sealed class TrustedSourceClientTests : IDisposable
 
     private TrustedSourceClient PollOf(SourceEndpoint endpoint, Uri? l1 = null) =>
         new(_client, endpoint, _spec, _time, l1);
-
-    private static Hash32 Hash(ulong number) => new([.. Enumerable.Repeat((byte)number, Hash32.Size)]);
-
-    private static JsonObject Status(ulong tip, ulong safe, ulong finalized, bool isKnown = true)
-    {
-        JsonObject L1(ulong number) => new()
-        {
-            ["hash"] = Hash(number).ToString(),
-            ["number"] = number,
-            ["parentHash"] = Hash(number).ToString(),
-            ["timestamp"] = number,
-        };
-        JsonObject L2(ulong number)
-        {
-            JsonObject block = L1(number);
-            block["l1origin"] = new JsonObject { ["hash"] = Hash(isKnown ? 9UL : 0).ToString(), ["number"] = 0 };
-            block["sequenceNumber"] = 0;
-            return block;
-        }
-
-        JsonObject status = [];
-        foreach (string key in (string[])["current_l1", "current_l1_finalized", "head_l1", "safe_l1", "finalized_l1"])
-            status[key] = L1(isKnown ? 9UL : 0);
-        foreach ((string key, ulong number) in ((string, ulong)[])
-            [("unsafe_l2", tip), ("safe_l2", safe), ("finalized_l2", finalized), ("pending_safe_l2", safe), (
-                "cross_unsafe_l2", tip), ("local_safe_l2", safe)])
-            status[key] = L2(number);
-        return status;
-    }
-
-    /// <summary>An HTTP handler that returns a fixed response.</summary>
-    private sealed class Endpoint : HttpMessageHandler
-    {
-        public JsonNode? Result { get; set; }
-
-        /// <summary>The result for the finalized block; null to use the default result.</summary>
-        public JsonNode? Finalized { get; set; }
-
-        /// <summary>The rollup config; null to return <see cref="Result"/>.</summary>
-        public JsonNode? Config { get; set; }
-
-        public bool IsL1Hanging { get; set; }
-
-        /// <summary>A method that returns a server error, or null.</summary>
-        public string? FailingMethod { get; set; }
-
-        /// <summary>A method that returns HTTP 429, or null.</summary>
-        public string? LimitedMethod { get; set; }
-
-        /// <summary>The L1 endpoint's result; null to use the default result.</summary>
-        public JsonNode? OfL1 { get; set; }
-
-        /// <summary>The complete response body, or "404" for that status.</summary>
-        public string? Answer { get; set; }
-
-        public Dictionary<string, string> Headers { get; private set; } = [];
-
-        public string Asked { get; private set; } = "";
-
-        /// <summary>Supported paths and methods; null for all.</summary>
-        public string[]? Known { get; set; }
-
-        /// <summary>The path of the last request.</summary>
-        public string Path { get; private set; } = "";
-
-        protected override async Task<HttpResponseMessage> SendAsync(
-            HttpRequestMessage request, CancellationToken cancellationToken)
-        {
-            if (IsL1Hanging && request.RequestUri!.Host == "l1.example") await Task.Delay(Timeout.Infinite, cancellationToken);
-            Headers = request.Headers.ToDictionary(
-                static h => h.Key, static h => string.Join(' ', h.Value), StringComparer.OrdinalIgnoreCase);
-            Asked = await request.Content!.ReadAsStringAsync(cancellationToken);
-            if (Answer == "404") return new HttpResponseMessage(HttpStatusCode.NotFound);
-            Path = request.RequestUri!.AbsolutePath;
-            string method = (string)JsonNode.Parse(Asked)!["method"]!;
-            if (method == LimitedMethod) return new HttpResponseMessage(HttpStatusCode.TooManyRequests);
-            JsonNode? result = OfL1 is not null && request.RequestUri.Host == "l1.example" ? OfL1
-                : Config is not null && method == "optimism_rollupConfig" ? Config
-                : Finalized is not null && Asked.Contains("finalized", StringComparison.Ordinal) ? Finalized : Result;
-            string text = Known?.Contains($"{Path} {method}") == false
-                ? """{"jsonrpc":"2.0","id":1,"error":{"code":-32601,"message":"the method does not exist"}}"""
-                : method == FailingMethod ? """{"jsonrpc":"2.0","id":1,"error":{"code":-32000,"message":"unavailable"}}"""
-                : Answer
-                ?? new JsonObject { ["jsonrpc"] = "2.0", ["id"] = 1, ["result"] = result?.DeepClone() }.ToJsonString();
-            return new HttpResponseMessage(HttpStatusCode.OK) { Content = new StringContent(text) };
-        }
-    }
 }
