@@ -163,6 +163,9 @@ public sealed class InvalidConfigTests
     [Theory]
     [InlineData("http://127.0.0.1:9545,http://localhost:9545,http://127.0.0.1:9546", 1)]
     [InlineData("https://opt.g.alchemy.com/v2/a,https://opt.g.alchemy.com/v2/b", 1)]
+    [InlineData("http://127.0.0.1:9545,http://localhost:9545/?key=a,http://user:b@localhost:9545", 2)]
+    [InlineData("https://127.0.0.1/?key=a,https://127.0.0.1/?key=b,https://user:c@127.0.0.1/", 2)]
+    [InlineData("https://127.0.0.1/a,https://127.0.0.1/b", 0)]
     [InlineData("https://127.0.0.1/,https://127.0.0.2/", 0)]
     public void Duplicate_sources_cause_a_warning_and_are_kept(string sources, int reported)
     {

@@ -55,5 +55,5 @@ internal sealed class GatewaySourcePublisher(
     private static GatewaySourceConfig OfferOf(TrustedSourceSettings source) => new(
         source.Url.AbsoluteUri, source.Kind ?? SourceKind.OpNode,
         [.. source.Headers.SelectMany(static h => new[] { h.Name, h.Value })],
-        IsKindInferred: source.Kind is null or SourceKind.Supernode, DuplicateOf: source.Voice);
+        IsKindInferred: source.Kind is null or SourceKind.Supernode, DuplicateOf: source.DuplicateOf);
 }

@@ -11,5 +11,5 @@ public sealed record TrustedSourceSettings(Uri Url, SourceKind? Kind)
     public IReadOnlyList<(string Name, string Value)> Headers { get; init; } = [];
 
     /// <summary>URL of an earlier source that this one duplicates and shares a vote with, or null.</summary>
-    public string? Voice { get; init; }
+    public string? DuplicateOf { get; init; }
 }

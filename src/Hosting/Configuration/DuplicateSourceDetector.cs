@@ -22,11 +22,8 @@ internal static class DuplicateSourceDetector
     {
         if (sources.Count < 2) return new Uri?[sources.Count];
         Uri?[] duplicates = Task.Run(() => FindDuplicatesAsync(sources)).GetAwaiter().GetResult();
-        return
-        [
-            .. sources.Select((source, i) => duplicates[i] ?? (ProviderOf(source) is { } provider
-                ? sources.Take(i).FirstOrDefault(s => ProviderOf(s) == provider) : null)),
-        ];
+        string[] keys = [.. sources.Select((s, i) => duplicates[i] ?? s).Select(static s => ProviderOf(s) ?? AddressOf(s))];
+        return [.. keys.Select((key, i) => Array.IndexOf(keys, key) is var first && first < i ? sources[first] : null)];
     }
 
     /// <summary>
@@ -39,13 +36,18 @@ internal static class DuplicateSourceDetector
         try
         {
             return await DuplicateEndpoints.FindAsync(
-                sources, static u => u.IsDefaultPort ? null : u, static _ => nameof(DuplicateSourceDetector), deadline.Token);
+                sources, static u => u.IsDefaultPort ? null : new Uri(AddressOf(u)), static _ => nameof(DuplicateSourceDetector),
+                deadline.Token);
         }
         catch (OperationCanceledException)
         {
             return new Uri?[sources.Count];
         }
     }
+
+    /// <summary>Omits the credentials and the query, which usually hold an API key and select no other node.</summary>
+    private static string AddressOf(Uri source) =>
+        source.GetComponents(UriComponents.SchemeAndServer | UriComponents.Path, UriFormat.UriEscaped);
 
     private static string? ProviderOf(Uri source) => Array.Find(
         Providers, p => source.IdnHost == p || source.IdnHost.EndsWith("." + p, StringComparison.OrdinalIgnoreCase));

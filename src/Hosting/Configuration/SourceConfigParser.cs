@@ -27,7 +27,7 @@ internal sealed class SourceConfigParser(SettingValues values, Role role)
         {
             // Multiple sources can be of different kinds, so only the supernode kind applies to all of them.
             SourceKind? all = kind == SourceKind.Supernode ? kind : null;
-            return [.. urls.Zip(originals, (u, first) => new TrustedSourceSettings(u, all) { Voice = first?.AbsoluteUri })];
+            return [.. urls.Zip(originals, (u, first) => new TrustedSourceSettings(u, all) { DuplicateOf = first?.AbsoluteUri })];
         }
 
         // Older silos did not need this file. A silo without it relies on the gateways to supply the trusted source.
