@@ -108,7 +108,8 @@ internal sealed class SourceHistory(string name, Instant start)
         _isOnSuspectBranch = IsUntrusted && newest.TrustedBefore is null && Record.Suspect is not null;
         if (newest.TrustedBefore is not null) Record = Record with { Suspect = Record.Suspect ?? untrusted };
         BallotSelector selector = new(ballots, context);
-        if (selector.HasReturnedToOtherBranch()) _flappedAt = context.Now;
+        if (selector.HasReturnedToOtherBranch() || (Record.IsFlapping && _flappedAt is null)) _flappedAt = context.Now;
+        Record = Record with { IsFlapping = IsFlapping(context.Now) };
 
         // While the sequencer is signing, a conflict moves nothing, so flapping is harmless.
         return !isSigned && IsFlapping(context.Now)

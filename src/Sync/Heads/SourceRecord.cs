@@ -10,4 +10,6 @@ namespace OpSync.Sync.Heads;
 /// The first unsigned safe block that it reported past a mismatched hardfork. An upgrade corrects its hardfork times, but leaves
 /// that branch in its database.
 /// </param>
-public sealed record SourceRecord(string Id, bool IsSupernode = false, bool IsInTie = false, BlockId? Suspect = null);
+/// <param name="IsFlapping">True if its reports have recently alternated between branches.</param>
+public sealed record SourceRecord(
+    string Id, bool IsSupernode = false, bool IsInTie = false, BlockId? Suspect = null, bool IsFlapping = false);

@@ -269,7 +269,7 @@ public sealed class RefusedBranchTests
         L2BlockRef other = world.Block(112, fork: 1, splitAt: 103);
         for (int poll = 0; poll < 2; poll++) world.ReportHeads(null, other, null);
         world.FillAll();
-        Assert.Equal((world.Block(105).Id, other.Id), (world.Heads.Safe?.Id, world.Heads.ForkChoice?.ConflictingSafe));
+        Assert.Equal((world.Block(110).Id, other.Id), (world.Heads.Safe?.Id, world.Heads.ForkChoice?.ConflictingSafe));
         world.At(121, () => world.ReceiveGossip(world.Block(121)));
         world.FillAll();
         world.AssertWhole(100, world.Block(121).Id);

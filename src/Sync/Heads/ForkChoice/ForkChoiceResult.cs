@@ -73,8 +73,8 @@ public sealed record ForkChoiceResult
         // An unverified safe block waits for the backfill, unless it is below the stored blocks and can never be verified.
         bool isWaiting = divergence.State == SourceRelation.Unverified && context.IsSequencerSigning
             && source is { } reported && reported.Number >= context.From;
-        BlockId? safe = isConflict || isWaiting
-            ? Higher(divergence.CommonAncestor, UncontestedSafe(context, divergence, lead, source))
+        BlockId? safe = isConflict || isWaiting || isContradicted
+            ? Higher(divergence.CommonAncestor, RetainedSafe(context, isConflict, lead))
             : source;
         List<BlockId> replaced = isConflict ? [] : FindReplaced(context, isWaiting ? null : source, divergence.State);
         rejected.AddRange(replaced);
@@ -112,15 +112,15 @@ public sealed record ForkChoiceResult
     private static BlockId? Higher(BlockId? first, BlockId? second) =>
         first is { } a && second is { } b ? (b.Number > a.Number ? b : a) : first ?? second;
 
-    /// <summary>Returns the previous safe head, unless the sequencer or the sources have left it or it is in dispute.</summary>
-    private static BlockId? UncontestedSafe(
-        ForkChoiceContext context, SourceDivergence divergence, BlockId? lead, BlockId? source)
+    /// <summary>
+    /// Returns the previous safe head, unless the sequencer has left it or it may be on the sources' side of a conflict. One that
+    /// a signature covers always stays: a report that contradicts it may come from an outdated node behind a load balancer.
+    /// </summary>
+    private static BlockId? RetainedSafe(ForkChoiceContext context, bool isConflict, BlockId? lead)
     {
         if (context.PreviousSafe is not { } previous || context.Ancestry.Relate(lead, previous) == Ancestry.Diverged) return null;
-        if (divergence.State != SourceRelation.Conflict) return previous;
-        bool isContested = context.Inputs.Replaced.Count > 0 || context.Ancestry.Relate(source, previous) == Ancestry.Diverged
-            || previous.Number >= (divergence.FirstDivergent ?? source)?.Number;
-        return isContested ? null : previous;
+        bool mayBeUnsigned = previous.Number > lead?.Number || context.Inputs.Replaced.Count > 0;
+        return isConflict && mayBeUnsigned && !context.Ancestry.Descends(lead, previous) ? null : previous;
     }
 
     /// <summary>Returns the highest ancestor of a block that descends from no rejected one; null if it is not known.</summary>

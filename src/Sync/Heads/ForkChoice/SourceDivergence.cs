@@ -75,10 +75,11 @@ public readonly record struct SourceDivergence(
     /// Returns the height at which to query the sources: a bisection between C and D. Once the sources are above a silent
     /// sequencer, only the confirmed height can show that they were repaired.
     /// </summary>
-    internal ulong? QueryHeight(BlockId? common, BlockId? source, BlockId? lead)
+    internal ulong? QueryHeight(BlockId? safe, BlockId? source, BlockId? lead)
     {
         bool isPast = source?.Number > lead?.Number;
-        ulong low = common?.Number ?? 0, high = (FirstDivergent ?? (isPast ? null : source))?.Number ?? 0;
+        ulong high = (FirstDivergent ?? (isPast ? null : source))?.Number ?? 0;
+        ulong low = (safe?.Number < high ? safe : CommonAncestor)?.Number ?? 0;
         return State == SourceRelation.Conflict && high > low + 1 ? low + ((high - low) / 2) : isPast ? Confirmed : null;
     }
 

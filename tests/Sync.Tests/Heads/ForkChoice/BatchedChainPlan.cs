@@ -30,7 +30,7 @@ internal enum SourceFault
 internal sealed record BatchedChainPlan(
     int Seed, SourceFault Fault, GossipPath Gossip, int Sources = 1, bool IsLoadBalanced = false, int BatchBlocks = 120,
     bool HasOutputAtBlock = true, bool HasRollupConfig = true, bool ClientsRejectDeadBranch = false, ulong Depth = 0,
-    bool HasReorgs = false)
+    bool HasReorgs = false, bool IsSupernode = true)
 {
     public static BatchedChainPlan FromSeed(int seed)
     {

@@ -210,10 +210,9 @@ internal sealed class BatchedChainSimulation
             && _now < _repairAt;
         _isReported |= isMismatch;
         if (IsTracing) _trace.Add($"{_now} source {source}: {string.Join(' ', heads.Blocks.Select(b => Name(b?.Id)))}");
+        ulong? trustedBefore = isMismatch ? _chain.TimestampOf((ulong)_faultAt) : null;
         _reconciler.Sources.OnResponse(
-            $"{source}",
-            heads with { IsSupernode = true, TrustedBefore = isMismatch ? _chain.TimestampOf((ulong)_faultAt) : null },
-            Clock);
+            $"{source}", heads with { IsSupernode = _plan.IsSupernode, TrustedBefore = trustedBefore }, Clock);
     }
 
     private int SafeAt(int block) => Math.Max(1, (block - 6) / _plan.BatchBlocks * _plan.BatchBlocks);

@@ -53,7 +53,7 @@ public sealed class BatchedChainTests
     {
         string faults = SeedRun.Play(usual: 30, static seed =>
         {
-            BatchedChainPlan plan = BatchedChainPlan.FromSeed(seed);
+            BatchedChainPlan plan = BatchedChainPlan.FromSeed(seed) with { IsSupernode = seed % 2 == 1 };
             string found = new BatchedChainSimulation(plan).RunAsync().GetAwaiter().GetResult();   // completes synchronously
             return found.Length == 0 ? null : $"{plan}: {found}";
         });

@@ -181,6 +181,43 @@ public sealed class WrongFinalityTests
     }
 
     [Fact]
+    public async Task Outdated_node_behind_a_load_balancer_that_responds_first_after_a_restart_finalizes_nothing()
+    {
+        Start("a");
+        await RunAsync(ForkAt - _now + 20, () => [Heads(_canonical)]);
+        await RunAsync(100, () => [_now % 2 == 0 ? Heads(_canonical) : Outdated()]);
+        Start("a");
+        await RunAsync(60, () => [Outdated()]);
+        AssertFinalizedBelowFork();
+
+        await RunAsync(120, () => [Heads(_canonical)]);
+        AssertFinalityIsCurrent();
+
+        SourceHeads Outdated() => new(_dead[_now - 15], _dead[_now - 19], _dead[_now - 30]);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Load_balancer_that_picks_an_outdated_node_at_random_does_not_lower_a_signed_safe_head(bool isSupernode)
+    {
+        Random random = new(1);
+        _hasGossip = true;
+        Start("a");
+        await RunAsync(ForkAt - _now + 20, () => [Heads(_canonical)]);
+        for (int poll = 0; poll < 300; poll++)
+        {
+            ulong before = _reconciler.Heads.Safe!.Value.Id.Number;
+            await RunAsync(2, () => [Pick() with { IsSupernode = isSupernode }], interval: 2);
+            BlockId safe = _reconciler.Heads.Safe!.Value.Id;
+            Assert.InRange(safe.Number, before, (ulong)_now);
+            Assert.Equal(_canonical[(int)safe.Number].Id, safe);
+        }
+
+        SourceHeads Pick() => random.Next(2) == 0 ? Heads(_canonical) : new(_dead[ForkAt], _dead[ForkAt], _dead[ForkAt - 20]);
+    }
+
+    [Fact]
     public async Task Source_whose_poll_never_completes_is_awaited_for_an_hour()
     {
         Start("a", "never polled");
