@@ -16,7 +16,7 @@ internal sealed class SourceHistory(string name, Instant start)
     private readonly List<(SourceHeads Heads, Instant At)> _reports = [];
     private readonly List<(ulong Height, Instant Since)> _missed = [];   // safe heights of others that it has not reached
     private readonly string _id = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(name)), 0, 16);
-    private Instant _movedAt = start, _derivedAt = start;
+    private Instant _movedAt = start, _derivedAt = start, _votedAt = start;
     private Instant? _flappedAt;   // when its reports last alternated between our chain and another branch
     private int _unindexed;   // number of latest reports whose blocks are not in the ancestry index yet
     private bool _isWrongChain, _isOnSuspectBranch;
@@ -35,8 +35,8 @@ internal sealed class SourceHistory(string name, Instant start)
     /// <summary>Number of recent reports.</summary>
     public int ReportCount => _reports.Count;
 
-    /// <summary>Its persisted record, as updated by the last <see cref="Select"/>.</summary>
-    public SourceRecord Record { get; private set; } = new("");
+    /// <summary>Its persisted record, as updated by the last vote.</summary>
+    public SourceRecord Record { get; set; } = new("");
 
     public bool IsOutvoted { get; set; }
 
@@ -53,6 +53,7 @@ internal sealed class SourceHistory(string name, Instant start)
         bool hasDerived = (last?.Safe, last?.L1) != (heads.Safe, heads.L1), hasMoved = hasDerived || last?.Unsafe != heads.Unsafe;
         if (hasDerived) _derivedAt = now;
         if (hasMoved) _movedAt = now;
+        if (heads.Safe is not null) _votedAt = now;
         _reports.RemoveAll(r => now - r.At >= Timeouts.ReportLifetime);
         if (_reports.Count == ReportsMax) _reports.RemoveAt(0);
         _reports.Add((heads, now));
@@ -61,6 +62,9 @@ internal sealed class SourceHistory(string name, Instant start)
     }
 
     public bool IsAdvancing(Instant now) => now - _movedAt < Timeouts.ReportLifetime;
+
+    /// <summary>True if the source keeps its vote while it reports no safe head.</summary>
+    public bool IsAwaited(Instant now) => (!IsPolled || Record.MayDisagree) && now - _votedAt < Timeouts.MissingVote;
 
     /// <summary>Records the highest safe head of the other sources until this one reaches it.</summary>
     public void TrackLag(ulong own, ulong highest, Instant now)

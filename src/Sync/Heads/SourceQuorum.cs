@@ -73,7 +73,8 @@ public sealed class SourceQuorum(ChainSpec chain, Instant start)
         bool isSigned = context.IsSequencerSigning
             && ancestry.Relate(context.CanonicalHead, context.Inputs.HighestSigned) != Ancestry.Diverged;
         SourceBallot[] responding = [.. _sources.Values.Select(s => s.Select(context, isSigned)).OfType<SourceBallot>()];
-        string[] present = [.. from b in responding where b.Heads.Safe is not null || b.Source.IsUntrusted select b.Source.Group];
+        SourceHistory[] absent = [.. _sources.Values.Where(
+            s => !responding.Any(b => b.Source == s && (b.Heads.Safe is not null || s.IsUntrusted)))];
 
         // Only an op-supernode knows which blocks interop has replaced. While none responds, the others move only the safe head.
         if (_sources.Values.Any(static s => s.Record.IsSupernode)
@@ -93,19 +94,25 @@ public sealed class SourceQuorum(ChainSpec chain, Instant start)
         if (context.Inputs.Sources.Exists(static r => r.IsInTie)) _disagreedAt ??= _start;
         if (FindSplit(all, ancestry) is not null || all.DistinctBy(static b => b.IsOffChain).Count() > 1) _disagreedAt = now;
         bool hasDisagreed = now - _disagreedAt < Timeouts.MissingVote, awaitsAll = !isSigned && (isStarting || hasDisagreed);
-        bool awaitsFirstPoll = !isSigned && now - _start < Timeouts.MissingVote;
-        int awaited = _sources.Values.Where(s => awaitsAll || (awaitsFirstPoll && !s.IsPolled)).Select(static s => s.Group)
-            .Except(present).Count();
+
+        // Sources may also be on different branches without proof, if the blocks between their safe heads are not stored.
+        SourceHistory[] awaited = isSigned ? [] : Array.FindAll(absent, s => awaitsAll || s.IsAwaited(now));
+        foreach (SourceBallot a in all)
+        {
+            bool agrees = all.All(b => a.HasReached(b, ancestry) || b.HasReached(a, ancestry));
+            if (!agrees || awaited.Length == 0) a.Source.Record = a.Source.Record with { MayDisagree = !agrees };
+        }
+
         Records = _sources.Count == 0 ? null : [.. _sources.Values.Select(s => s.Record with { IsInTie = hasDisagreed })];
 
         // A slow source is not awaited. One on another branch may be right, unless the sequencer breaks the tie.
         SourceBallot[] voters =
             !awaitsAll && all.Any(b => b.IsOnChain && !IsSlow(b)) ? [.. all.Where(b => b.IsOffChain || !IsSlow(b))] : all;
-        if (isSigned && 2 * CountVotes(voters, static b => b.IsOffChain) <= CountVotes(voters, static _ => true))
+        if (isSigned && CountVotes(static b => b.IsOffChain) <= CountVotes(static b => !b.IsOffChain))
             voters = [.. voters.Where(static b => !b.IsOffChain)];
-        int majority = ((CountVotes(voters, static _ => true) + (awaited * Vote)) / 2) + 1;
+        int majority = (Electorate().Distinct().Count() * Vote / 2) + 1;
         SourceBallot? winner = voters.OrderByDescending(static b => b.Safe.Number)
-            .FirstOrDefault(c => CountVotes(voters, b => b.HasReached(c, ancestry)) >= majority);
+            .FirstOrDefault(c => CountVotes(b => b.HasReached(c, ancestry)) >= majority);
 
         if (!awaitsAll || winner?.Safe.Number >= Split?.Number) Split = null;
         if (winner is null) Split = FindSplit(voters, ancestry) ?? Split;
@@ -133,9 +140,9 @@ public sealed class SourceQuorum(ChainSpec chain, Instant start)
         SourceBallot[] side = [.. voters.Where(b => b.HasReached(winner, ancestry))];
         SourceBallot? finalizing = side.Where(b => b.Heads.Finalized?.Id.Number <= winner.Safe.Number)
             .OrderByDescending(static b => b.Heads.Finalized!.Value.Id.Number).FirstOrDefault(c => majority
-                <= CountVotes(voters, b => side.Contains(b) && b.Heads.Finalized?.Id.Number >= c.Heads.Finalized?.Id.Number));
+                <= CountVotes(b => side.Contains(b) && b.Heads.Finalized?.Id.Number >= c.Heads.Finalized?.Id.Number));
         L2BlockRef? at = side.Select(static b => b.At).FirstOrDefault(
-            a => a is not null && CountVotes(voters, b => side.Contains(b) && b.At == a) >= majority);
+            a => a is not null && CountVotes(b => side.Contains(b) && b.At == a) >= majority);
 
         // A source that rejoins the vote does not lower the safe head while another one still reports it.
         bool isHeld = isLower && side.Any(b => b.IsOnChain && b.Safe.Number >= current?.Id.Number
@@ -147,10 +154,13 @@ public sealed class SourceQuorum(ChainSpec chain, Instant start)
         };
 
         bool IsSlow(SourceBallot b) => b.Source.HealthAt(now, _chainAdvancedAt) is SourceHealth.Stopped or SourceHealth.Lagging;
-    }
 
-    private static int CountVotes(SourceBallot[] voters, Func<SourceBallot, bool> isInFavor) =>
-        voters.GroupBy(static b => b.Source.Group).Sum(g => g.Count(isInFavor) * (Vote / g.Count()));
+        // The group of each source that has a share of a vote. An awaited duplicate keeps its share.
+        IEnumerable<string> Electorate() => voters.Select(static b => b.Source).Concat(awaited).Select(static s => s.Group);
+
+        int CountVotes(Func<SourceBallot, bool> isInFavor) =>
+            voters.Where(isInFavor).Sum(b => Vote / Electorate().Count(group => group == b.Source.Group));
+    }
 
     private static SourceSplit? FindSplit(SourceBallot[] voters, AncestryIndex ancestry)
     {

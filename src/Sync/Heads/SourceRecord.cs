@@ -11,5 +11,7 @@ namespace OpSync.Sync.Heads;
 /// that branch in its database.
 /// </param>
 /// <param name="IsFlapping">True if its reports have recently alternated between branches.</param>
+/// <param name="MayDisagree">True if its last safe head was not known to be on one branch with those of the others.</param>
 public sealed record SourceRecord(
-    string Id, bool IsSupernode = false, bool IsInTie = false, BlockId? Suspect = null, bool IsFlapping = false);
+    string Id, bool IsSupernode = false, bool IsInTie = false, BlockId? Suspect = null, bool IsFlapping = false,
+    bool MayDisagree = false);

@@ -126,6 +126,35 @@ public sealed class WrongFinalityTests
         Assert.Null(_reconciler.Sources.Split);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Tie_below_the_stored_blocks_holds_finality_while_the_healthy_source_is_down(bool isRestarted)
+    {
+        (_now, _options) = (999, new FollowOptions());
+        Start("dead", "healthy");
+        await RunAsync(20, () => [Late(), Heads(_canonical)]);
+        if (isRestarted) Start("dead", "healthy");
+        await RunAsync(200, () => [Late(), null]);
+        Assert.Null(_reconciler.Heads.Finalized);
+
+        await RunAsync(60, () => [Heads(_canonical), Heads(_canonical)]);
+        await RunAsync(60, () => [Heads(_canonical), null]);
+        AssertFinalityIsCurrent();
+
+        SourceHeads Late() => new(_dead[_now - 60], _dead[_now - 70], _dead[_now - 90]);
+    }
+
+    [Fact]
+    public async Task Tie_between_duplicate_sources_holds_finality_while_the_healthy_one_is_down()
+    {
+        Start("dead", "healthy");
+        _reconciler.Sources.SetSources(_names, static _ => "one provider");
+        await RunAsync(200, () => [Heads(_dead), Heads(_canonical)]);
+        await RunAsync(100, () => [Heads(_dead), null]);
+        AssertFinalizedBelowFork();
+    }
+
     [Fact]
     public async Task Source_that_resyncs_below_the_stored_blocks_is_reported_and_does_not_stall_finality()
     {
@@ -178,6 +207,26 @@ public sealed class WrongFinalityTests
 
         SourceHeads Pick() =>
             random.NextDouble() < share ? new(_dead[_now - lag], _dead[_now - lag - 4], _dead[_now - 30]) : Heads(_canonical);
+    }
+
+    /// <summary>The heads may switch once before flapping is detected, but L1 needs much longer to finalize.</summary>
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    [InlineData(2)]
+    [InlineData(3)]
+    [InlineData(4)]
+    public async Task Load_balancer_that_prefers_the_outdated_node_at_the_fork_point_finalizes_no_dead_block(int polls)
+    {
+        const int FinalizedLag = 90;
+        Start("a");
+        await RunAsync(400, () => [polls++ % 5 > 1 ? Report(_dead, 4) : Report(_canonical, 0)], interval: 2);
+        BlockId finalized = _reconciler.Heads.Finalized!.Value.Id, head = _reconciler.Heads.ContiguousHead!.Value;
+        Assert.Equal(_canonical[(int)finalized.Number].Id, finalized);
+        Assert.Equal(_canonical[(int)head.Number].Id, head);
+
+        SourceHeads Report(List<L2BlockRef> branch, int lag) =>
+            new(branch[_now - lag], branch[_now - 4], branch[_now - FinalizedLag]);
     }
 
     [Fact]
