@@ -51,7 +51,7 @@ internal sealed class BatchedChainSimulation
     private (int At, int Depth) _l1Reorg, _nextReorg;
     private ulong _safeMax, _finalizedMax;
     private ulong _deliveredSafe;   // the highest safe block that clients have received
-    private bool _isReported;
+    private bool _isReported, _wasReorgGossiped;
 
     public BatchedChainSimulation(BatchedChainPlan plan)
     {
@@ -145,6 +145,7 @@ internal sealed class BatchedChainSimulation
         if (isL1) _l1Reorg = (_now, _now - forkPoint);
         else if (!isRepeat && _random.Next(2) == 0) _nextReorg = (_now + 3, depth + _random.Next(-4, 9));
         _reorgs.Add((_now, [.. _canonical]));
+        _wasReorgGossiped = HasGossip;
         for (int n = forkPoint + 1; n <= _now; n++)
         {
             _orphanedAt[_canonical[n].Id.Hash] = _now;
@@ -298,7 +299,7 @@ internal sealed class BatchedChainSimulation
         bool isGossipResuming = _plan.Gossip == GossipPath.ThroughSource && _now >= _repairAt && _now < _repairAt + 5;
         bool hasTip = _plan.Gossip == GossipPath.Peers || !HasNoHealthyNode
             || _plan.Fault is SourceFault.None or SourceFault.LostL1 or SourceFault.BatchBehind;
-        int reorgBlocks = HasGossip ? ReorgBlocks : SettleBlocks;
+        int reorgBlocks = HasGossip && _wasReorgGossiped ? ReorgBlocks : SettleBlocks;
         if (hasTip && heads.ContiguousHead is { } head) Require(WasCanonical(head, reorgBlocks), "dead block is the head");
         if (hasTip && _now > _startedAt + SettleBlocks && !IsWithin(reorgBlocks, LastReorgAt))
         {
