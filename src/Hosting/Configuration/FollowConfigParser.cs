@@ -45,7 +45,8 @@ internal sealed class FollowConfigParser(SettingValues values)
             IsNetworkSigner = configured is null && known is not null,
             L1 = l1,
             SystemConfig = systemConfig,
-            Sources = [.. sources.Select(static s => new SourceEndpoint(s.Url, s.Kind, s.Headers) { DuplicateOf = s.DuplicateOf })],
+            Sources =
+                [.. sources.Select(static s => new SourceEndpoint(s.Url, s.Kind, s.Headers) { DuplicateOf = s.DuplicateOf })],
         };
     }
 
