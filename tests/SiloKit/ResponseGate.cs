@@ -1,36 +1,37 @@
 namespace OpSync.SiloKit;
 
-/// <summary>
-/// Lets a fixed number of responses through, across all peers that share it, and withholds the rest until it is opened further. A
-/// test can then act in the middle of a range regardless of timing.
-/// </summary>
-internal sealed class ResponseGate(int open)
+/// <summary>Withholds the responses below a height, so that a test can act in the middle of a range.</summary>
+/// <remarks>
+/// A range stores blocks from the top down. A limit on the number of responses would not guarantee any progress, because a fast
+/// peer could use it up while the top block is still requested from a slow one.
+/// </remarks>
+/// <param name="lowest">The lowest height that is served initially.</param>
+internal sealed class ResponseGate(ulong lowest)
 {
     private readonly Lock _gate = new();
     private TaskCompletionSource _opened = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private int _left = open;
+    private ulong _lowest = lowest;
 
-    /// <summary>Lets more responses through.</summary>
-    public void Open(int more)
+    /// <summary>Serves this many more heights.</summary>
+    public void Open(ulong more)
     {
         lock (_gate)
         {
-            _left += more;
+            _lowest -= Math.Min(more, _lowest);
             _opened.TrySetResult();
             _opened = new(TaskCreationOptions.RunContinuationsAsynchronously);
         }
     }
 
-    /// <summary>Completes when one more response may be sent.</summary>
-    public async Task PassAsync(CancellationToken token)
+    /// <summary>Completes when the block at a height may be sent.</summary>
+    public async Task PassAsync(ulong number, CancellationToken token)
     {
         while (true)
         {
             Task opened;
             lock (_gate)
             {
-                if (_left-- > 0) return;
-                _left++;
+                if (number >= _lowest) return;
                 opened = _opened.Task;
             }
 

@@ -48,7 +48,7 @@ internal sealed class ScriptedPeer(string id, Func<ulong, CancellationToken, Tas
     /// <summary>Overrides the result for a height within a span. Null if the peer does not support spans.</summary>
     public Func<ulong, SpanPart?>? Spans { get; set; }
 
-    /// <summary>Optional gate that limits how many responses are sent.</summary>
+    /// <summary>Optional gate that withholds the lower blocks.</summary>
     public ResponseGate? Tap { get; set; }
 
     /// <summary>Peak number of concurrent requests.</summary>
@@ -109,7 +109,7 @@ internal sealed class ScriptedPeer(string id, Func<ulong, CancellationToken, Tas
         try
         {
             if (_gate is { } gate) await gate.Task.WaitAsync(token);
-            if (Tap is { } tap) await tap.PassAsync(token);
+            if (Tap is { } tap) await tap.PassAsync(number, token);
             return await script(number, token);
         }
         finally

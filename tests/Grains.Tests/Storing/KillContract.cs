@@ -63,7 +63,7 @@ public abstract class KillContract
             ScriptedPeer.Honest("honest-1"), ScriptedPeer.Honest("honest-2"),
             ScriptedPeer.Slow("slow", TimeSpan.FromMilliseconds(5))
         ];
-        ResponseGate tap = new(300);   // enough for the first kill, but too few to complete the range
+        ResponseGate tap = new(Last - 300);   // enough for the first kill, but too few to complete the range
         foreach (ScriptedPeer peer in peers) peer.Tap = tap;
         await world.AddAsync(peers);
         string range = await world.PostAsync(First, Last);
@@ -77,7 +77,7 @@ public abstract class KillContract
             await world.KillAsync();
             HashSet<ulong> acknowledged = [.. store.Durable.Keys];   // snapshot here: an in-flight commit may return later
             int asked = world.Crowd.Log.Length;
-            tap.Open((int)Last * 2);
+            tap.Open(Last);
 
             // Every block that the killed run committed must be present. There may be more, from a commit that returned too late.
             HashSet<ulong> durable = [];

@@ -29,7 +29,7 @@ public sealed class PostgresOutageTests
         };
         await using World world = await World.StartAsync(new WorldOptions { Postgres = postgres });
         ScriptedPeer[] peers = [ScriptedPeer.Honest("honest-1"), ScriptedPeer.Honest("honest-2")];
-        ResponseGate tap = new(100);
+        ResponseGate tap = new(Last - 100);
         foreach (ScriptedPeer peer in peers) peer.Tap = tap;
         await world.AddAsync(peers);
         string range = await world.PostAsync(First, Last);
@@ -53,7 +53,7 @@ public sealed class PostgresOutageTests
             }
         }
 
-        tap.Open((int)Last);
+        tap.Open(Last);
 
         Assert.Equal(RangeState.Complete, (await world.EndAsync(range)).State);
         await world.AssertHoldsAsync(First, Last);
