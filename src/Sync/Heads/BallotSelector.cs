@@ -1,3 +1,4 @@
+using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Sync.Heads.ForkChoice;
 
@@ -76,7 +77,11 @@ internal sealed class BallotSelector(SourceBallot[] ballots, ForkChoiceContext c
         SourceBallot? highest = newestFirst
             .Where(b => b.Safe == last.Safe || !(Diverge(b.Safe, last.Safe) || Diverge(b.Safe, signed)))
             .MaxBy(static b => b.Safe.Number);
-        return highest is null ? null : highest with { Unsafe = _latest.Unsafe, At = last.At };
+
+        // Likewise, a late node's unsafe head must not cancel the backfill of a higher one.
+        L2BlockRef? tip = newestFirst.Prepend(_latest).Select(static b => b.Unsafe)
+            .Where(u => !Diverge(u?.Id, _latest.Unsafe?.Id)).MaxBy(static u => u?.Id.Number);
+        return highest is null ? null : highest with { Unsafe = tip, At = last.At };
     }
 
     private bool IsAhead(SourceBallot ballot) =>

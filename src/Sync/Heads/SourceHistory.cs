@@ -152,7 +152,7 @@ internal sealed class SourceHistory(string name, Instant start)
 /// <param name="Relation">The relation of its safe block to our chain.</param>
 internal sealed record SourceBallot(SourceHistory Source, SourceHeads Heads, Ancestry Relation)
 {
-    /// <summary>The source's latest unsafe head, which may be from a later report.</summary>
+    /// <summary>The source's unsafe head, which may be from another report.</summary>
     public L2BlockRef? Unsafe { get; init; } = Heads.Unsafe;
 
     /// <summary>The source's latest block at the requested height.</summary>

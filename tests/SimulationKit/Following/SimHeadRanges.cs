@@ -17,6 +17,9 @@ public sealed class SimHeadRanges(StoredChain rows, Func<Hash32, L2BlockRef?> fe
     /// <summary>Maximum number of blocks that a range fetches per <see cref="Advance"/>.</summary>
     public int PageLength { get; set; } = 40;
 
+    /// <summary>Number of calls of <see cref="Advance"/> before a new range receives its first block.</summary>
+    public int Latency { get; init; }
+
     public long Fetched { get; private set; }
 
     public ValueTask<(string Id, Gap Gap)?> PostAsync(Gap gap)
@@ -52,6 +55,7 @@ public sealed class SimHeadRanges(StoredChain rows, Func<Hash32, L2BlockRef?> fe
         if (before == 0) return false;
         foreach ((string id, Open range) in _open.ToArray())
         {
+            if (range.Age++ < Latency) continue;
             for (int i = 0; i < PageLength; i++)
             {
                 L2BlockRef? found = fetch(range.At.Hash);
@@ -79,5 +83,7 @@ public sealed class SimHeadRanges(StoredChain rows, Func<Hash32, L2BlockRef?> fe
         public BlockId At { get; set; } = gap.Top;
 
         public bool IsStuck { get; set; }
+
+        public int Age { get; set; }
     }
 }

@@ -28,7 +28,7 @@ public sealed record ForkChoiceTimeouts
 
     /// <summary>
     /// How long a source's report counts, and how long a source may report nothing new. Covers several polls, so that each node
-    /// behind a load balancer responds, and two L1 blocks.
+    /// behind a load balancer responds, and two L1 blocks. Also how long backfill waits for a head that has been superseded.
     /// </summary>
     public TimeSpan ReportLifetime { get; } = TimeSpan.FromSeconds(30);
 

@@ -16,6 +16,31 @@ internal sealed class HeadBackfill(IBackfillRanges ranges)
     private const ulong StepMin = 256;
 
     private readonly HashSet<BlockId> _unavailable = [];   // no peer served these on the last attempt
+    private (BlockId? Block, Instant Since) _pending;      // the last target, if it was not stored
+
+    /// <summary>
+    /// Selects the block to sync to while the head is not stored. An earlier head stays the target until it arrives: slow or
+    /// lagging peers never deliver the latest one in time, and the gaps below a block are visible only once it is stored.
+    /// </summary>
+    public BlockId SelectTarget(ForkChoiceResult choice, AncestryIndex ancestry, Instant now)
+    {
+        BlockId head = choice.Head!.Value;
+        if (_pending.Block is not { } earlier || earlier.Number >= head.Number
+            || now - _pending.Since >= ForkChoiceTimeouts.Default.ReportLifetime) return head;
+        return ancestry.Relate(head, earlier) switch
+        {
+            Ancestry.SameBranch => earlier,
+            Ancestry.Unknown when !choice.RequiresAncestryCheck && ancestry.Relate(earlier, choice.Safe) != Ancestry.Diverged
+                => earlier,
+            _ => head,
+        };
+    }
+
+    /// <summary>Records the target of this reconcile pass; null if it is stored.</summary>
+    public void SetPending(BlockId? target, Instant now)
+    {
+        if (target != _pending.Block) _pending = (target, now);
+    }
 
     /// <summary>Cancels obsolete ranges and posts the missing ones.</summary>
     /// <param name="branch">The state of the head's chain in the store.</param>

@@ -36,7 +36,7 @@ public sealed class HeadReconciler(
     private PersistedHeadState _written = record;
     private Instant _writtenAt = now, _nextReconcile = now;
     private Instant _contiguousAt = now;   // when the chain was last contiguous up to the head
-    private Instant? _headMissingSince;    // since when the head itself is not canonical
+    private Instant? _headMissingSince;    // since when the sync target is not canonical
     private long _sourcesSeen;
     private bool _isDirty = true;   // there is input that no reconcile pass has seen
 
@@ -187,20 +187,23 @@ public sealed class HeadReconciler(
 
         Record = Record.WithStart(head, chain, following.Depth);
         HeadBranchStatus branch = await _stored.WalkAsync(head, Record.From);
+        BlockId target = branch.Missing == head ? _fetch.SelectTarget(choice, Ancestors, now) : head;
+        if (target != head) branch = await _stored.WalkAsync(target, Record.From);
+        _fetch.SetPending(branch.Missing == target ? target : null, now);
         _headMissingSince = branch.IsHeadCanonical ? null : _headMissingSince ?? now;
         (BlockId, CanonicalEntry)? obstacle = null;
         for (int round = 0; round < RoundsMax && branch is { NonCanonical.Count: > 0, IsDone: true } && obstacle is null
             && (branch.Missing is null || now - _headMissingSince > ForkChoiceTimeouts.Default.BackfillGrace); round++)
         {
-            obstacle = await _stored.MakeCanonicalAsync(branch.NonCanonical, head);
-            branch = await _stored.WalkAsync(head, Record.From);
+            obstacle = await _stored.MakeCanonicalAsync(branch.NonCanonical, target);
+            branch = await _stored.WalkAsync(target, Record.From);
         }
 
         if (await _stored.FindRejectedAsync(choice, head, branch) is { } lowest)
         {
             await WriteAsync(now);   // persist the reason first
             await _stored.RemoveCanonicalAsync(lowest);
-            branch = await _stored.WalkAsync(head, Record.From);
+            branch = await _stored.WalkAsync(target, Record.From);
         }
 
         await _stored.RankAsync(choice.Safe, final, head);
@@ -239,7 +242,8 @@ public sealed class HeadReconciler(
             && choice.Divergence.State == SourceRelation.Agreed
             && Record.Inputs.Clients.Values.All(static c => c.Invalid.IsEmpty);
         TimeSpan delay = isIdle ? IdleInterval : contiguous != head && lacking < BusyInterval ? lacking : BusyInterval;
-        (_isDirty, _nextReconcile) = (!branch.IsDone || isMoved || choice.Finalized != final, now + delay);
+        bool needsNextTarget = target != head && branch.Missing != target;
+        (_isDirty, _nextReconcile) = (!branch.IsDone || isMoved || needsNextTarget || choice.Finalized != final, now + delay);
     }
 
     /// <summary>Takes the sources' vote, then runs fork choice.</summary>

@@ -27,11 +27,22 @@ internal enum SourceFault
 
 /// <param name="IsLoadBalanced">True if source 0 has a second, healthy node that is 20 s late.</param>
 /// <param name="HasReorgs">True if the sequencer and L1 reorg every few minutes.</param>
+/// <param name="PeerLatency">Response time of the peers, in blocks.</param>
+/// <param name="PeerLag">Number of blocks by which the peers are behind the sources.</param>
+/// <param name="IsBalancerRandom">False for round robin.</param>
 internal sealed record BatchedChainPlan(
     int Seed, SourceFault Fault, GossipPath Gossip, int Sources = 1, bool IsLoadBalanced = false, int BatchBlocks = 120,
     bool HasOutputAtBlock = true, bool HasRollupConfig = true, bool ClientsRejectDeadBranch = false, ulong Depth = 0,
-    bool HasReorgs = false, bool IsSupernode = true)
+    bool HasReorgs = false, bool IsSupernode = true, int PeerLatency = 0, int PeerLag = 0, bool IsBalancerRandom = false)
 {
+    public static BatchedChainPlan WithSlowNetwork(int seed) => FromSeed(seed) with
+    {
+        IsSupernode = seed % 2 == 1,
+        PeerLatency = seed / 2 % 4,
+        PeerLag = seed / 8 % 4,
+        IsBalancerRandom = true,
+    };
+
     public static BatchedChainPlan FromSeed(int seed)
     {
         Random random = new(seed);

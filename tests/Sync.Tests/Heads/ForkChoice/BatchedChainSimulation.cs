@@ -61,7 +61,7 @@ internal sealed class BatchedChainSimulation
             ForkSchedule.FromGenesis(Fork.Lagoon), new BlockTime(0, 2_000));
         _tree = new BlockTree(_chain);
         _store = new SimHeadStore(_rows, _tree, _depositOnly);
-        _ranges = new SimHeadRanges(_rows, hash => _orphanedAt.ContainsKey(hash) ? null : _tree.Find(hash), _store.Call);
+        _ranges = new SimHeadRanges(_rows, Serve, _store.Call) { Latency = 2 * plan.PeerLatency };
         _canonical = [new L2BlockRef(_chain.Genesis, default, _chain.GenesisTime, null, 0)];
         _faultAt = StartBlock + 100 + _random.Next(100);
 
@@ -69,6 +69,9 @@ internal sealed class BatchedChainSimulation
         _repairAt = _faultAt + (plan.Gossip == GossipPath.ThroughSource ? 5_500 : plan.BatchBlocks + 700);
         _endAt = _repairAt + plan.BatchBlocks + 150;
     }
+
+    /// <summary>False to check the unsafe and safe heads only at the end. The finalized head is always checked.</summary>
+    public bool ChecksEveryHead { get; init; } = true;
 
     private Instant Clock => (Instant)_chain.TimeOf((ulong)_now);
 
@@ -118,6 +121,11 @@ internal sealed class BatchedChainSimulation
     private int LastReorgAt => _reorgs is [.., var last] ? last.At : 0;
 
     private bool IsWithin(int blocks, int since) => _now < since + blocks;
+
+    private L2BlockRef? Serve(Hash32 hash) =>
+        !_orphanedAt.ContainsKey(hash) && _tree.Find(hash) is { } block && block.Id.Number <= (ulong)(_now - _plan.PeerLag)
+            ? block
+            : null;
 
     private async Task GossipAsync(int number)
     {
@@ -174,10 +182,11 @@ internal sealed class BatchedChainSimulation
         return default;
     }
 
-    /// <summary>Source 0 has the fault. Behind a load balancer, every other response is from its second node.</summary>
+    /// <summary>Source 0 has the fault. Behind a load balancer, half of the responses are from its second node.</summary>
     private void Poll(int source)
     {
-        bool isSecondNode = source == 0 && _plan.IsLoadBalanced && _now % 4 == 0;
+        bool isSecondNode = source == 0 && _plan.IsLoadBalanced
+            && (_plan.IsBalancerRandom ? _random.Next(2) == 0 : _now % 4 == 0);
         bool isFaulty = IsFaulty && (_plan.Fault == SourceFault.LostL1 || (source == 0 && !isSecondNode));
         int seen = _now - (isSecondNode ? LateBlocks : 0);
         int derived = isFaulty && _plan.Fault == SourceFault.LostL1 ? Math.Min(_faultAt, seen)
@@ -273,6 +282,7 @@ internal sealed class BatchedChainSimulation
         Require(heads.Finalized is not { } final || IsCanonical(final.Id), "dead block finalized");
         Require((heads.Finalized?.Id.Number ?? 0) >= _finalizedMax || heads.ForkChoice is null, "finalized head decreased");
         _finalizedMax = Math.Max(_finalizedMax, heads.Finalized?.Id.Number ?? 0);
+        if (!ChecksEveryHead) return;
 
         // Until the late node behind the URL reports that height, nothing contradicts the first dead block.
         if (!HasGossip && IsWithin(LateBlocks + ReorgBlocks, _unopposedAt))
@@ -320,12 +330,14 @@ internal sealed class BatchedChainSimulation
     {
         ChainHeads heads = _reconciler.Heads;
         int derived = _endAt - SettleBlocks - (_plan.Fault == SourceFault.BatchBehind ? _plan.BatchBlocks : 0);
-        Require(heads.ContiguousHead is { } head && IsCanonical(head) && head.Number + 16 >= (ulong)_endAt, "head not recovered");
+        ulong lag = (ulong)(16 + (2 * (_plan.PeerLatency + _plan.PeerLag)));
+        Require(
+            heads.ContiguousHead is { } head && IsCanonical(head) && head.Number + lag >= (ulong)_endAt, "head not recovered");
         if (heads.ContiguousHead is { } top) Require(_rows.FindBreak(_reconciler.Record.From!.Value, top) is null, "gap remains");
         if (_plan.Sources == 0) return;
         Require(heads.Safe is { } safe && IsCanonical(safe.Id) && safe.Id.Number >= (ulong)SafeAt(derived), "safe head stalled");
         Require(heads.Finalized?.Id.Number >= (ulong)FinalizedAt(derived), "finalized head stalled");
-        if (_plan.Fault == SourceFault.WrongChain || (HasDeadBranch && _plan.Gossip == GossipPath.Peers))
+        if (ChecksEveryHead && (_plan.Fault == SourceFault.WrongChain || (HasDeadBranch && _plan.Gossip == GossipPath.Peers)))
             Require(_isReported, "faulty source not reported");
     }
 

@@ -35,6 +35,9 @@ public sealed class BatchedChainTests
         ["batch arrives during the backfill of a reorg"] = BatchedChainPlan.FromSeed(13_111),
         ["repaired source reports a safe head below its dead one"] = BatchedChainPlan.FromSeed(15_770),
         ["L1 reorg right before the only source changes its chain"] = BatchedChainPlan.FromSeed(16_169),
+        ["peers are 6 s behind the source"] = new(1, SourceFault.None, GossipPath.None, PeerLag: 3),
+        ["reorgs while peers need 6 s to respond"] = BatchedChainPlan.FromSeed(192) with { PeerLatency = 3 },
+        ["recovery from a dead branch with lagging peers"] = BatchedChainPlan.FromSeed(179) with { PeerLag = 3 },
         ["first start"] = new(1, SourceFault.None, GossipPath.Peers, BatchBlocks: 900),
     };
 
@@ -55,6 +58,27 @@ public sealed class BatchedChainTests
         {
             BatchedChainPlan plan = BatchedChainPlan.FromSeed(seed) with { IsSupernode = seed % 2 == 1 };
             string found = new BatchedChainSimulation(plan).RunAsync().GetAwaiter().GetResult();   // completes synchronously
+            return found.Length == 0 ? null : $"{plan}: {found}";
+        });
+        Assert.True(faults.Length == 0, faults);
+    }
+
+    [Fact]
+    public async Task Stuck_node_behind_a_load_balancer_does_not_cancel_a_slow_backfill()
+    {
+        BatchedChainPlan plan = BatchedChainPlan.FromSeed(110) with { IsSupernode = false, PeerLatency = 3 };
+
+        Assert.DoesNotContain("dead block", await new BatchedChainSimulation(plan).RunAsync(), StringComparison.Ordinal);
+    }
+
+    /// <summary>A random load balancer can hide its healthy node for any length of time, so no deadline applies.</summary>
+    [Fact]
+    public void Slow_peers_and_a_random_load_balancer_cause_no_wrong_finality_and_no_lasting_stall()
+    {
+        string faults = SeedRun.Play(usual: 30, static seed =>
+        {
+            BatchedChainPlan plan = BatchedChainPlan.WithSlowNetwork(seed);
+            string found = new BatchedChainSimulation(plan) { ChecksEveryHead = false }.RunAsync().GetAwaiter().GetResult();
             return found.Length == 0 ? null : $"{plan}: {found}";
         });
         Assert.True(faults.Length == 0, faults);
