@@ -74,7 +74,7 @@ internal sealed class ForkChoiceStoreEntry
         IsSupernode = IsSupernode ?? Replaced.Count > 0,
         Sources = [.. Sources ?? []],
         SourceBlocks = [.. Named],
-        Clients = Clients.ToImmutableDictionary(static c => c.Said.Node),
+        Clients = Clients.ToImmutableDictionary(static c => c.Status.Node),
         Replaced = [.. Replaced],
         DivergedAt = Apart,
         Disputed = Disputed,

@@ -47,7 +47,7 @@ internal sealed class HeadInbox(ulong chainId, ILogger log)
         foreach (ClientHeadStatus status in _clients)
         {
             if (status.Refused is { } rejected
-                && reconciler.Record.Inputs.Clients.GetValueOrDefault(status.Node)?.Said.Refused != rejected)
+                && reconciler.Record.Inputs.Clients.GetValueOrDefault(status.Node)?.Status.Refused != rejected)
                 Log.ClientReportedInvalid(log, chainId, status.Node, status.Client, rejected);
             reconciler.OnClientStatus(status, steady.Now);
         }

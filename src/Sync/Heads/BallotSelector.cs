@@ -72,7 +72,7 @@ internal sealed class BallotSelector(SourceBallot[] ballots, ForkChoiceContext c
         SourceBallot last = _voting[^1];
         IEnumerable<SourceBallot> newestFirst = Enumerable.Reverse(_voting).Where(isEligible);
         if (last.IsOffChain) return newestFirst.MaxBy(static b => b.Safe.Number);
-        BlockId? signed = context.Inputs.Signed.MaxBy(static s => s.HeardAt)?.Tip.Id;
+        BlockId? signed = context.Inputs.Signed.MaxBy(static s => s.ReceivedAt)?.Tip.Id;
         if (context.Inputs.Replaced.Exists(r => context.Ancestry.Descends(signed, r))) signed = null;
         SourceBallot? highest = newestFirst
             .Where(b => b.Safe == last.Safe || !(Diverge(b.Safe, last.Safe) || Diverge(b.Safe, signed)))

@@ -49,12 +49,12 @@ internal static class FinalityRule
         ulong finalized = inputs.Finalized?.Id.Number ?? 0;
         IEnumerable<FinalityHold?> holds =
             from client in inputs.Clients.Values
-            where client.Said is not { IsKept: true, Executed: null }   // from an older release: it could never be cleared
+            where client.Status is not { IsKept: true, Executed: null }   // from an older release: it could never be cleared
             from block in client.Invalid.Select(static i => i.Block).Concat(client.Retracted ?? [])
             where block.Number > finalized && block.Number <= safe.Number && ancestry.Relate(safe, block) != Ancestry.Diverged
                 && !client.HasExecuted(block, ancestry) && !inputs.Signed.Exists(s => Covers(s.Tip.Id, block))
-            orderby block.Number, client.Said.Node
-            select (FinalityHold?)new FinalityHold(block, client.Said.Node);
+            orderby block.Number, client.Status.Node
+            select (FinalityHold?)new FinalityHold(block, client.Status.Node);
         return holds.FirstOrDefault();
 
         // Unknown ancestry is enough while finality requires a signed descendant anyway.

@@ -59,8 +59,8 @@ public sealed record ForkChoiceResult
             .. from branch in inputs.Signed
                let tip = HighestValidAncestor(branch.Tip.Id, rejected, ancestry)
                where tip is not null
-               orderby tip.Value.Number descending, branch.HeardAt
-               select (tip.Value, branch.HeardAt),
+               orderby tip.Value.Number descending, branch.ReceivedAt
+               select (tip.Value, branch.ReceivedAt),
         ];
         SourceDivergence divergence = SourceDivergence.Find(context, source, signed);
         bool isConflict = divergence.State == SourceRelation.Conflict;
@@ -86,7 +86,7 @@ public sealed record ForkChoiceResult
             && signed.Any(b => b.Tip.Number > s.Number && ancestry.Relate(b.Tip, s) == Ancestry.Diverged));
 
         HeadCandidates candidates = new(ancestry, safe, rejected, requiresAncestryCheck);
-        foreach (SignedBranch branch in inputs.Signed.OrderBy(static s => s.HeardAt)) candidates.Add(branch.Tip.Id);
+        foreach (SignedBranch branch in inputs.Signed.OrderBy(static s => s.ReceivedAt)) candidates.Add(branch.Tip.Id);
         if (!isConflict && divergence.Confirmed is null) candidates.Add(inputs.Unsafe?.Id);
         candidates.Add(inputs.AdminTarget?.Id);
         candidates.Add(safe);
@@ -154,8 +154,8 @@ public sealed record ForkChoiceResult
         // During an L1 reorg the sequencer rebuilds its chain before the sources report it. Rejecting that branch would stall the
         // head until the next batch, so only branches that the sequencer has left are rejected without further evidence.
         Instant? agreedAt = inputs.Signed.Where(s => ancestry.Descends(s.Tip.Id, safe))
-            .Select(static s => (Instant?)s.HeardAt).Max();
-        foreach ((BlockId tip, Instant at) in inputs.Signed.Select(static s => (s.Tip.Id, s.HeardAt)))
+            .Select(static s => (Instant?)s.ReceivedAt).Max();
+        foreach ((BlockId tip, Instant at) in inputs.Signed.Select(static s => (s.Tip.Id, s.ReceivedAt)))
         {
             bool isLeft = state == SourceRelation.FollowingSources || at < agreedAt;
             if (!isLeft || tip.Number < safe.Number || ancestry.Relate(tip, safe) != Ancestry.Diverged) continue;

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.Json.Serialization;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 
@@ -7,7 +8,7 @@ namespace OpSync.Sync.Heads.ForkChoice;
 /// <summary>The immutable inputs of fork choice: signed blocks, source reports, client results and previous decisions.</summary>
 public sealed record ForkChoiceStore
 {
-    private const int SignedMax = 32, ReplacedMax = 64, NamedMax = 32, ClientsMax = 1_024, InvalidMax = 8;
+    private const int SignedMax = 32, ReplacedMax = 64, SourceBlocksMax = 32, ClientsMax = 1_024, InvalidMax = 8;
 
     private static readonly ForkChoiceTimeouts Timeouts = ForkChoiceTimeouts.Default;
 
@@ -81,11 +82,11 @@ public sealed record ForkChoiceStore
         LastSignedAt = IsSequencerInactive ? now - Timeouts.SequencerAbsence : now,
         HighestSignedAt = default,
         ClockAdjustment = default,
-        Signed = [.. Signed.Select(s => s with { HeardAt = Earlier(s.HeardAt, now) })],
+        Signed = [.. Signed.Select(s => s with { ReceivedAt = Earlier(s.ReceivedAt, now) })],
         Clients = Clients.ToImmutableDictionary(static c => c.Key, c => c.Value with
         {
             At = now,
-            Waits = null,
+            Pending = null,
             Invalid = [.. c.Value.Invalid.Select(i => i with { Since = Earlier(i.Since, now) })],
         }),
     };
@@ -117,11 +118,11 @@ public sealed record ForkChoiceStore
     public ForkChoiceStore WithQuorum(in QuorumHeads quorum)
     {
         L2BlockRef? safe = quorum.Safe ?? Safe;
-        SortedDictionary<ulong, L2BlockRef> named = [];
+        SortedDictionary<ulong, L2BlockRef> reported = [];
         L2BlockRef? at = quorum.Safe is null ? null : quorum.At;   // otherwise it may be on another branch
         foreach (L2BlockRef? block in (L2BlockRef?[])[.. SourceBlocks, quorum.Finalized, quorum.Safe, at])
         {
-            if (block is { } b && !(b.Id.Number > safe?.Id.Number)) named[b.Id.Number] = b;
+            if (block is { } b && !(b.Id.Number > safe?.Id.Number)) reported[b.Id.Number] = b;
         }
 
         return this with
@@ -130,7 +131,7 @@ public sealed record ForkChoiceStore
             Unsafe = quorum.Unsafe ?? Unsafe,
             Safe = safe,
             IsSupernode = quorum.Safe is null ? IsSupernode : quorum.IsSupernode,
-            SourceBlocks = [.. named.Values],
+            SourceBlocks = [.. reported.Values],
         };
     }
 
@@ -139,31 +140,31 @@ public sealed record ForkChoiceStore
     {
         ClientObservation? before = Clients.GetValueOrDefault(status.Node);
         if (before is null && Clients.Count >= ClientsMax) return this;
-        ClientPendingBlock? waits = status.IsWitness || status.Executed is not { } head ? null
-            : before?.Said.Run == status.Run && before.Waits?.On == head ? before.Waits : new ClientPendingBlock(head, now);
+        ClientPendingBlock? pending = status.IsWitness || status.Executed is not { } head ? null
+            : before?.Status.Run == status.Run && before.Pending?.On == head ? before.Pending : new ClientPendingBlock(head, now);
 
         // A rewound client has still executed its previous blocks, unless it now rejects one. A witness cannot reject, so only
         // its current head counts.
-        if (before?.Said.Executed is { } had && had.Number > (status.Executed?.Number ?? 0)
+        if (before?.Status.Executed is { } had && had.Number > (status.Executed?.Number ?? 0)
             && !(status.Refused?.Number <= had.Number) && (!status.IsWitness || status.Executed is null))
             status = status with { Executed = had };
-        ImmutableList<InvalidBlockVote> invalid = before?.Said.Run == status.Run ? before.Invalid : [];
+        ImmutableList<InvalidBlockVote> invalid = before?.Status.Run == status.Run ? before.Invalid : [];
         if (status.Refused is { } block && !invalid.Exists(i => i.Block == block))
             invalid = invalid.RemoveRange(0, Math.Max(0, invalid.Count - InvalidMax + 1)).Add(new InvalidBlockVote(block, now));
-        ImmutableList<BlockId>? retracted = before is null || before.Said.Run == status.Run || before.Invalid.IsEmpty
+        ImmutableList<BlockId>? retracted = before is null || before.Status.Run == status.Run || before.Invalid.IsEmpty
             ? before?.Retracted
             : [.. (before.Retracted ?? []).Union(before.Invalid.Select(static i => i.Block)).TakeLast(InvalidMax)];
         return this with
         {
-            Clients = Clients.SetItem(status.Node, new ClientObservation(status, invalid, now, waits, retracted))
+            Clients = Clients.SetItem(status.Node, new ClientObservation(status, invalid, now, pending, retracted))
         };
     }
 
     /// <summary>Removes clients that are no longer reported.</summary>
     public ForkChoiceStore ExpireClients(Instant now)
     {
-        string[] gone =
-            [.. Clients.Where(c => !c.Value.Said.IsKept && now - c.Value.At >= Timeouts.ClientExpiry).Select(static c => c.Key)];
+        string[] gone = [.. Clients.Where(c => !c.Value.Status.IsKept && now - c.Value.At >= Timeouts.ClientExpiry)
+            .Select(static c => c.Key)];
         return gone.Length == 0 ? this : this with { Clients = Clients.RemoveRange(gone) };
     }
 
@@ -205,7 +206,7 @@ public sealed record ForkChoiceStore
                     Retracted = c.Value.Retracted?.RemoveAll(b => b.Number <= settled),
                 })
                 : Clients,
-            SourceBlocks = Near(
+            SourceBlocks = Trim(
                 SourceBlocks.RemoveAll(
                     n => n.Id.Number < settled || ancestry.Relate(Safe?.Id, n.Id) == Ancestry.Diverged),
                 choice.Divergence.FirstDivergent),
@@ -213,12 +214,12 @@ public sealed record ForkChoiceStore
     }
 
     /// <summary>Limits the reported blocks to those around the fork point.</summary>
-    private static ImmutableList<L2BlockRef> Near(ImmutableList<L2BlockRef> named, BlockId? differs)
+    private static ImmutableList<L2BlockRef> Trim(ImmutableList<L2BlockRef> reported, BlockId? differs)
     {
-        if (named.Count <= NamedMax) return named;
-        int at = differs is { } d ? named.FindIndex(n => n.Id == d) + 1 : named.Count;
-        int first = Math.Max(0, at - (NamedMax / 2));
-        return named.GetRange(first, Math.Min(NamedMax, named.Count - first));
+        if (reported.Count <= SourceBlocksMax) return reported;
+        int at = differs is { } d ? reported.FindIndex(n => n.Id == d) + 1 : reported.Count;
+        int first = Math.Max(0, at - (SourceBlocksMax / 2));
+        return reported.GetRange(first, Math.Min(SourceBlocksMax, reported.Count - first));
     }
 
     private static Instant Earlier(Instant one, Instant other) => one < other ? one : other;
@@ -226,21 +227,21 @@ public sealed record ForkChoiceStore
 
 /// <summary>A branch that the sequencer signed.</summary>
 /// <param name="Tip">Its newest block.</param>
-public sealed record SignedBranch(L2BlockRef Tip, Instant HeardAt);
+public sealed record SignedBranch(L2BlockRef Tip, [property: JsonPropertyName("HeardAt")] Instant ReceivedAt);
 
 /// <summary>The last status of an execution client.</summary>
 /// <param name="Invalid">Blocks for which it returned INVALID.</param>
-/// <param name="Waits">Null while it is unreachable, and for a witness.</param>
+/// <param name="Pending">Null while it is unreachable, and for a witness.</param>
 /// <param name="Retracted">
 /// Blocks that it rejected before a restart, an upgrade or a pause. They hold finality until it executes them.
 /// </param>
 public sealed record ClientObservation(
-    ClientHeadStatus Said, ImmutableList<InvalidBlockVote> Invalid, Instant At, ClientPendingBlock? Waits = null,
-    ImmutableList<BlockId>? Retracted = null)
+    [property: JsonPropertyName("Said")] ClientHeadStatus Status, ImmutableList<InvalidBlockVote> Invalid, Instant At,
+    [property: JsonPropertyName("Waits")] ClientPendingBlock? Pending = null, ImmutableList<BlockId>? Retracted = null)
 {
     /// <summary>True if a block is an ancestor of the client's highest block ever, or of its current head.</summary>
     public bool HasExecuted(BlockId block, AncestryIndex ancestry) =>
-        ancestry.Descends(Said.Executed, block) || ancestry.Descends(Waits?.On, block);
+        ancestry.Descends(Status.Executed, block) || ancestry.Descends(Pending?.On, block);
 }
 
 /// <summary>The block at which a client is waiting for the next block, and when the wait began.</summary>

@@ -54,9 +54,9 @@ internal sealed class HeadBackfill(IBackfillRanges ranges)
         ulong lowest)
     {
         // Sorted, because dictionary order differs between processes.
-        KeyValuePair<string, Gap>[] filling = [.. record.Backfills.OrderBy(static f => f.Key, StringComparer.Ordinal)];
+        KeyValuePair<string, Gap>[] backfills = [.. record.Backfills.OrderBy(static f => f.Key, StringComparer.Ordinal)];
         Dictionary<string, BackfillProgress> progressById = [];
-        foreach ((string id, Gap gap) in filling)
+        foreach ((string id, Gap gap) in backfills)
         {
             BackfillProgress progress = progressById[id] = await ranges.FindAsync(id);
             if (gap.IsClaim && IsUnavailable(progress)) _unavailable.Add(gap.Top);
@@ -64,7 +64,7 @@ internal sealed class HeadBackfill(IBackfillRanges ranges)
 
         Gap? claim = FindClaim(ancestry, choice, lowest);
         List<Gap> open = [];
-        foreach ((string id, Gap gap) in filling)
+        foreach ((string id, Gap gap) in backfills)
         {
             BackfillProgress progress = progressById[id];
             (BlockId? tip, BlockId? missing) = gap.IsClaim ? (claim?.Top, claim?.Top) : (choice.Head, branch.Missing);
@@ -99,8 +99,8 @@ internal sealed class HeadBackfill(IBackfillRanges ranges)
         ulong lowest, List<Gap> open)
     {
         if (branch.Missing is not { } missing) return null;
-        Gap[] filling = [.. open.Where(static g => !g.IsClaim)];
-        if (Array.Exists(filling, g => g.Range.Contains(missing.Number))) return null;
+        Gap[] backfills = [.. open.Where(static g => !g.IsClaim)];
+        if (Array.Exists(backfills, g => g.Range.Contains(missing.Number))) return null;
         if (missing.Number < record.From || runs.Any(r => r.Range.Contains(missing.Number)))
         {
             ulong step = Math.Max(StepMin, (ulong)branch.NonCanonical.Count);
@@ -115,11 +115,11 @@ internal sealed class HeadBackfill(IBackfillRanges ranges)
                 .LastOrDefault(record.From!.Value);
         }
 
-        foreach (Gap other in filling.Where(g => g.Range.Last < missing.Number)) first = Math.Max(first, other.Range.Last + 1);
+        foreach (Gap other in backfills.Where(g => g.Range.Last < missing.Number)) first = Math.Max(first, other.Range.Last + 1);
         bool isAttached = contiguous is { } top && top.Number + 1 == first
             && ancestry.Relate(choice.Head!.Value, top) != Ancestry.Diverged;
         GapPurpose purpose =
-            Array.Exists(filling, static g => g.Purpose == GapPurpose.Chain) ? GapPurpose.Beside : GapPurpose.Chain;
+            Array.Exists(backfills, static g => g.Purpose == GapPurpose.Chain) ? GapPurpose.Beside : GapPurpose.Chain;
         BlockRange heights = new(Math.Min(first, missing.Number), missing.Number);
         return new Gap(heights, missing.Hash, isAttached ? contiguous : null, Purpose: purpose);
     }

@@ -24,7 +24,7 @@ internal sealed class HeadCandidates(
     /// The top of the canonical chain. At equal height it loses only to the parent of a rejected block, because only a client at
     /// that parent can show that the block is valid.
     /// </param>
-    public (BlockId? Head, List<BlockId> Unsure) Choose(BlockId? canonicalHead)
+    public (BlockId? Head, List<BlockId> Unresolved) Choose(BlockId? canonicalHead)
     {
         List<BlockId> unresolved = [], parents = [];
         if (canonicalHead is { } current)

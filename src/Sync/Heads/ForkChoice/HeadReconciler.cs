@@ -237,11 +237,11 @@ public sealed class HeadReconciler(
 
         // A new gap is usually filled quickly, so the interval starts short.
         if (contiguous == head) _contiguousAt = now;
-        TimeSpan lacking = (now - _contiguousAt) / 4;
+        TimeSpan backoff = (now - _contiguousAt) / 4;
         bool isIdle = contiguous == head && Record.Backfills.IsEmpty && !choice.RequiresAncestryCheck
             && choice.Divergence.State == SourceRelation.Agreed
             && Record.Inputs.Clients.Values.All(static c => c.Invalid.IsEmpty);
-        TimeSpan delay = isIdle ? IdleInterval : contiguous != head && lacking < BusyInterval ? lacking : BusyInterval;
+        TimeSpan delay = isIdle ? IdleInterval : contiguous != head && backoff < BusyInterval ? backoff : BusyInterval;
         bool needsNextTarget = target != head && branch.Missing != target;
         (_isDirty, _nextReconcile) = (!branch.IsDone || isMoved || needsNextTarget || choice.Finalized != final, now + delay);
     }
@@ -297,10 +297,10 @@ public sealed class HeadReconciler(
         Ancestry relation = await _stored.RelateAsync(contiguous, safe);
         bool isOverdue = choice.RequiresAncestryCheck && now - _headMissingSince > ForkChoiceTimeouts.Default.BackfillGrace;
         if (relation == Ancestry.SameBranch || (relation == Ancestry.Unknown && !isOverdue)) return contiguous;
-        foreach (BlockId named in Record.Inputs.SourceBlocks.Select(static n => n.Id).Append(choice.Finalized ?? safe)
+        foreach (BlockId reported in Record.Inputs.SourceBlocks.Select(static n => n.Id).Append(choice.Finalized ?? safe)
             .Where(n => run!.Value.Range.Contains(n.Number)).OrderByDescending(static n => n.Number))
         {
-            if (await _stored.IsCanonicalAsync(named)) return named;
+            if (await _stored.IsCanonicalAsync(reported)) return reported;
         }
 
         return null;
@@ -309,13 +309,13 @@ public sealed class HeadReconciler(
     private async ValueTask<Head?> DescribeAsync(BlockId? block, Head? before, Instant now)
     {
         if (block is not { } id || id == before?.Id) return block is null ? null : before;
-        L2BlockRef named = (Ancestors.Find(id) ?? await _stored.FindAsync(id))?.Block
+        L2BlockRef reported = (Ancestors.Find(id) ?? await _stored.FindAsync(id))?.Block
             ?? new L2BlockRef(id, default, chain.TimestampOf(id.Number), null, 0);
         ForkChoiceStore inputs = Record.Inputs;
         HeadSource by = id == inputs.AdminTarget?.Id ? HeadSource.Administrator
             : id == inputs.Unsafe?.Id || id.Number <= inputs.Safe?.Id.Number ? HeadSource.TrustedSource
             : HeadSource.Signature;
-        return new Head(named, by, now.TimeOfDay(ClockAdjustment));
+        return new Head(reported, by, now.TimeOfDay(ClockAdjustment));
     }
 
     private async ValueTask WriteAsync(Instant now)

@@ -19,10 +19,10 @@ internal static class InvalidBlockQuorum
         if (inputs.Clients.Values.All(static c => c.Invalid.IsEmpty)) return invalidBlocks;
 
         // Sorted, because dictionary order differs between processes.
-        ClientObservation[] clients = [.. inputs.Clients.Values.OrderBy(static c => c.Said.Node, StringComparer.Ordinal)];
-        foreach (var against in clients.Where(c => c.Said.Client.Length > 0 && !IsOutdated(c))
-            .SelectMany(static c => c.Invalid, static (client, invalid) => (client.Said, invalid.Block, invalid.Since))
-            .GroupBy(static c => c.Block, static c => (c.Said, c.Since)))
+        ClientObservation[] clients = [.. inputs.Clients.Values.OrderBy(static c => c.Status.Node, StringComparer.Ordinal)];
+        foreach (var against in clients.Where(c => c.Status.Client.Length > 0 && !IsOutdated(c))
+            .SelectMany(static c => c.Invalid, static (client, invalid) => (client.Status, invalid.Block, invalid.Since))
+            .GroupBy(static c => c.Block, static c => (c.Status, c.Since)))
         {
             BlockId block = against.Key;
             bool isPassed = inputs.Unsafe?.Id is { } source && source.Number >= block.Number
@@ -44,15 +44,16 @@ internal static class InvalidBlockQuorum
 
     /// <param name="isNew">True if the block is recent. After a chain halt, every client has waited for a long time.</param>
     private static bool IsVotePending(ClientObservation client, BlockId block, bool isNew, AncestryIndex ancestry, Instant now) =>
-        client.Waits is { } waits && waits.On.Number + 1 == block.Number && (isNew || now - waits.Since < Timeouts.MissingVote)
-        && !client.Invalid.Exists(i => i.Block == block) && ancestry.Descends(block, waits.On);
+        client.Pending is { } pending && pending.On.Number + 1 == block.Number
+        && (isNew || now - pending.Since < Timeouts.MissingVote)
+        && !client.Invalid.Exists(i => i.Block == block) && ancestry.Descends(block, pending.On);
 
     private static bool HasTwoVotes(
-        IEnumerable<(ClientHeadStatus Said, Instant Since)> votes, Func<ClientHeadStatus, string> nameOf, Instant now)
+        IEnumerable<(ClientHeadStatus Status, Instant Since)> votes, Func<ClientHeadStatus, string> nameOf, Instant now)
     {
         Instant[] since =
         [
-            .. votes.Where(w => nameOf(w.Said).Length > 0).GroupBy(w => nameOf(w.Said), StringComparer.OrdinalIgnoreCase)
+            .. votes.Where(w => nameOf(w.Status).Length > 0).GroupBy(w => nameOf(w.Status), StringComparer.OrdinalIgnoreCase)
                 .Select(static g => g.Min(static w => w.Since)).Order(),
         ];
         return since.Length > 1 && now - since[1] >= Timeouts.InvalidBlockGrace;

@@ -11,7 +11,7 @@ internal sealed class StoredBranches(IHeadStore store, ChainSpec chain)
     private const int StepsMax = 256;
 
     private (BlockId? Safe, BlockId? Final) _ranked;
-    private (List<BlockId> Hidden, BlockId Next)? _walked;   // where the last pass ended its walk
+    private (List<BlockId> NonCanonical, BlockId Next)? _walked;   // where the last pass ended its walk
     private int _stepsLeft;
 
     /// <summary>The known parent links.</summary>
@@ -84,9 +84,9 @@ internal sealed class StoredBranches(IHeadStore store, ChainSpec chain)
             }
 
             if (at.Number < from && !await IsObstructedAsync(at)) break;
-            if (_walked is { } before && before.Hidden[0] == at)
+            if (_walked is { } before && before.NonCanonical[0] == at)
             {
-                nonCanonical.AddRange(before.Hidden);
+                nonCanonical.AddRange(before.NonCanonical);
                 (at, _walked) = (before.Next, null);
                 continue;
             }
