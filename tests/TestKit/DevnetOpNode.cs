@@ -1,3 +1,5 @@
+using System.Net;
+using System.Net.Sockets;
 using System.Text.Json;
 
 namespace OpSync.TestKit;
@@ -5,6 +7,9 @@ namespace OpSync.TestKit;
 /// <summary>Responses of the recorded op-node in tests/Vectors/devnet, for an <see cref="RpcEndpoint"/>.</summary>
 public static class DevnetOpNode
 {
+    /// <summary>Bound but not listening. The recorded peers get its port, so that no test dials another program.</summary>
+    private static readonly Socket s_closedPort = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+
     private static readonly Lazy<Dictionary<string, string>> s_answers = new(static () =>
     {
         Dictionary<string, string> methods = new()
@@ -16,7 +21,10 @@ public static class DevnetOpNode
             ["peers"] = "opp2p_peers",
         };
         string file = RepositoryRoot.Combine("tests", "Vectors", "devnet", "op-node-answers.json");
-        using JsonDocument json = JsonDocument.Parse(File.ReadAllBytes(file));
+        s_closedPort.Bind(new IPEndPoint(IPAddress.Loopback, 0));
+        string port = $"/tcp/{((IPEndPoint)s_closedPort.LocalEndPoint!).Port}/";
+        using JsonDocument json = JsonDocument.Parse(File.ReadAllText(file)
+            .Replace("/tcp/9700/", port, StringComparison.Ordinal).Replace("/tcp/9568/", port, StringComparison.Ordinal));
         return json.RootElement.EnumerateArray()
             .Where(c => methods.ContainsKey(c.GetProperty("case").GetString()!))
             .ToDictionary(
