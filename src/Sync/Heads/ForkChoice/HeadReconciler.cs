@@ -309,13 +309,13 @@ public sealed class HeadReconciler(
     private async ValueTask<Head?> DescribeAsync(BlockId? block, Head? before, Instant now)
     {
         if (block is not { } id || id == before?.Id) return block is null ? null : before;
-        L2BlockRef reported = (Ancestors.Find(id) ?? await _stored.FindAsync(id))?.Block
+        L2BlockRef blockRef = (Ancestors.Find(id) ?? await _stored.FindAsync(id))?.Block
             ?? new L2BlockRef(id, default, chain.TimestampOf(id.Number), null, 0);
         ForkChoiceStore inputs = Record.Inputs;
         HeadSource by = id == inputs.AdminTarget?.Id ? HeadSource.Administrator
             : id == inputs.Unsafe?.Id || id.Number <= inputs.Safe?.Id.Number ? HeadSource.TrustedSource
             : HeadSource.Signature;
-        return new Head(reported, by, now.TimeOfDay(ClockAdjustment));
+        return new Head(blockRef, by, now.TimeOfDay(ClockAdjustment));
     }
 
     private async ValueTask WriteAsync(Instant now)
