@@ -1,3 +1,5 @@
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
 namespace OpSync.Hosting;
@@ -5,12 +7,14 @@ namespace OpSync.Hosting;
 /// <summary>Configures log filters: OpSync logs at the chosen level, libraries log only failures.</summary>
 internal static class LogLevels
 {
-    /// <param name="isStopping">
-    /// Returns whether the process is shutting down. Calls between components then fail, which is of interest only when
-    /// debugging. May be null.
-    /// </param>
-    public static ILoggingBuilder SetLevels(this ILoggingBuilder logging, LogLevel chosen, Func<bool>? isStopping = null)
+    /// <remarks>Calls between components fail while the host shuts down, which is logged only when debugging.</remarks>
+    /// <param name="stop">Signals a shutdown that begins before the host has started.</param>
+    public static ILoggingBuilder SetLevels(this ILoggingBuilder logging, LogLevel chosen, CancellationToken stop)
     {
+        // The host's lifetime depends on logging, so the filters cannot depend on it. It is resolved when the host is built.
+        CancellationToken stopping = default;
+        logging.Services.AddOptions<HostOptions>()
+            .Configure<IHostApplicationLifetime>((_, lifetime) => stopping = lifetime.ApplicationStopping);
         logging.SetMinimumLevel(chosen);
         foreach (string library in (string[])["Microsoft", "System", "Orleans"]) Filter(library, LogLevel.Warning);
 
@@ -38,7 +42,7 @@ internal static class LogLevels
         void Filter(string category, LogLevel least) =>
             logging.AddFilter(category, level => level >= Stricter(chosen, least) && !IsQuiet());
 
-        bool IsQuiet() => chosen > LogLevel.Debug && isStopping?.Invoke() == true;
+        bool IsQuiet() => chosen > LogLevel.Debug && (stop.IsCancellationRequested || stopping.IsCancellationRequested);
     }
 
     private static LogLevel Stricter(LogLevel a, LogLevel b) => a > b ? a : b;

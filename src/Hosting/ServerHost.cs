@@ -148,9 +148,7 @@ internal static class ServerHost
         stop.ThrowIfCancellationRequested();
         WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(
             new WebApplicationOptions { ApplicationName = "opsync" });
-        bool isStopping = false;
-        console.AddLogging(
-            builder.Logging.SetLevels(plan.LogLevel, () => isStopping || stop.IsCancellationRequested), plan.JsonLogs);
+        console.AddLogging(builder.Logging.SetLevels(plan.LogLevel, stop), plan.JsonLogs);
         RedactingLoggerFactory.AddTo(builder.Services);
         builder.Services.AddSingleton(plan);
         builder.Services.AddSingleton<IHostLifetime, CommandLifetime>();
@@ -195,7 +193,6 @@ internal static class ServerHost
             plan.ClusterTls, s.GetRequiredService<CertificateExpiryTracker>(), s.GetRequiredService<IGrainFactory>(),
             s.GetRequiredService<TimeProvider>(), s.GetRequiredService<ILogger<CertificateExpiryReporter>>()));
         WebApplication app = builder.Build();
-        app.Lifetime.ApplicationStopping.Register(() => isStopping = true);
         return plan.Gateway is null ? app.UseSiloHealthServer() : app.UseOpSyncGateway();
     }
 

@@ -90,7 +90,8 @@ internal static class DemoCommand
                 {
                     LogLevel level = parsed.GetValue(verbose) ? LogLevel.Information : LogLevel.Error;
                     bool isDone = await DemoTour.RunAsync(
-                        directory, log => log.SetLevels(level).AddProvider(new StderrLoggerProvider(level)), cancellationToken);
+                        directory, log => log.SetLevels(level, cancellationToken).AddProvider(new StderrLoggerProvider(level)),
+                        cancellationToken);
                     if (isDone) PrintNextSteps("");
                     return isDone ? ExitCode.Done : ExitCode.Incomplete;
                 }
