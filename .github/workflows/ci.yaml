@@ -5,6 +5,8 @@ on:
     branches: [main]
     tags: ["v*"]
   pull_request:
+  schedule:
+    - cron: "17 3 * * *"
 
 permissions:
   contents: read
@@ -27,6 +29,17 @@ jobs:
           global-json-file: global.json
       # The image test uses this machine's /usr as its base image, and expects dotnet in /usr/bin.
       - run: ln -s "$DOTNET_ROOT/dotnet" /usr/bin/dotnet && .ci/run
+
+  fuzz:
+    if: github.event_name == 'schedule'
+    runs-on: ubuntu-latest
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-dotnet@v4
+        with:
+          global-json-file: global.json
+      - run: .ci/fuzz
 
   # Builds the archives, the .NET tool and the image. The checksums are not signed: the repository holds no key.
   release:
