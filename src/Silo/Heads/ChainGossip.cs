@@ -116,17 +116,31 @@ internal sealed class ChainGossip(
     /// <param name="stored">The block in its stored format.</param>
     /// <param name="receivedAt">Timestamp at which it was received.</param>
     /// <param name="from">The sending peer, if it was received by gossip.</param>
-    /// <returns>False if the block is not known to link to the chain. It is then reported but not stored.</returns>
+    /// <returns>False if the block is not known to link to the chain. It is hidden until fork choice selects it.</returns>
     public async ValueTask<bool> ImportAsync(L2BlockRef block, StoredBlock stored, long receivedAt, PeerId? from = null)
     {
-        if (chain.IsOnlyLinked && !await IsLinkedAsync(block).ConfigureAwait(false))
+        bool isLinked = !chain.IsOnlyLinked || await IsLinkedAsync(block).ConfigureAwait(false);
+        if (isLinked)
         {
-            Add(new GossipedBlock(block, IsStored: false, IsCanonical: false, from?.ToString()));
-            return false;
+            _lastAccepted = block.Id.Hash;
+            payloads.OnSignedBlock(chain.Spec, stored);
         }
 
-        Import(block, stored, receivedAt, from);
-        return true;
+        // An unlinked block is stored too. Otherwise, after one lost block, backfill would have to overtake gossip.
+        AppendItem item = new(stored, isLinked ? TrustRank.Signed : TrustRank.Doubted);
+        BudgetLease? lease = BudgetLease.TryTake(budget, stored.Wire.Length, urgent: true);
+        if (lease is not null && writer.TryEnqueue(new StoreJob(ChainId, item, null, lease, Report))) return isLinked;
+        lease?.Dispose();
+        Report(null);
+        return isLinked;
+
+        // A block that was not stored is still reported, and is fetched later like any other.
+        void Report(AppendResult? result)
+        {
+            if (result is not null) SiloGossipMetrics.Stored(time.GetElapsedTime(receivedAt));
+            Add(new GossipedBlock(
+                block, IsStored: result is not null, IsCanonical: isLinked && result is { Conflict: null }, from?.ToString()));
+        }
     }
 
     /// <summary>True if the parent is canonical or queued for storage.</summary>
@@ -136,19 +150,6 @@ internal sealed class ChainGossip(
         CanonicalEntry? below = await chain.Store.GetCanonicalAsync(
             block.Id.Number - 1, CancellationToken.None).ConfigureAwait(false);
         return below is { Rank: >= TrustRank.Signed } entry && entry.Hash == block.ParentHash;
-    }
-
-    private void Import(L2BlockRef block, StoredBlock stored, long receivedAt, PeerId? from)
-    {
-        _lastAccepted = block.Id.Hash;
-        payloads.OnSignedBlock(chain.Spec, stored);
-        BudgetLease? lease = BudgetLease.TryTake(budget, stored.Wire.Length, urgent: true);
-        if (lease is not null && writer.TryEnqueue(
-            new StoreJob(
-                ChainId, new AppendItem(stored, TrustRank.Signed), null, lease, r => OnStored(block, r, receivedAt, from))))
-            return;
-        lease?.Dispose();
-        OnStored(block, null, receivedAt, from);
     }
 
     /// <summary>Removes the pending blocks and returns them as a report for the head grain.</summary>
@@ -194,16 +195,6 @@ internal sealed class ChainGossip(
         foreach (PeerId offender in offenders) penalize(offender, ChainId);
         return new StoredBlock(
             block.Id.Number, block.Id.Hash, block.ParentHash, block.Timestamp, reader.ToWire(), reader.Signature.ToArray());
-    }
-
-    /// <param name="result">
-    /// Null if the block was not stored. The head is still reported, and the block is fetched later like any other.
-    /// </param>
-    private void OnStored(L2BlockRef block, AppendResult? result, long receivedAt, PeerId? from)
-    {
-        if (result is not null) SiloGossipMetrics.Stored(time.GetElapsedTime(receivedAt));
-        Add(new GossipedBlock(
-            block, IsStored: result is not null, IsCanonical: result is { Conflict: null }, from?.ToString()));
     }
 
     private void Add(GossipedBlock block)

@@ -80,5 +80,5 @@ internal sealed class AncestorPages(ServedChain chain, AncestorsRequest request,
     /// </summary>
     private async ValueTask<bool> IsRefusedAsync(StoredBlock block, CancellationToken cancellationToken) =>
         await chain.Store.GetCanonicalAsync(block.Number, cancellationToken).ConfigureAwait(false) is { } entry
-            && (entry.Hash == block.Hash ? entry.Rank == TrustRank.None : chain.IsOnlyLinked);
+            && (entry.Hash == block.Hash && entry.Rank != TrustRank.Doubted ? entry.Rank == TrustRank.None : chain.IsOnlyLinked);
 }

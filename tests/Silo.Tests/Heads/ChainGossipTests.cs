@@ -139,8 +139,7 @@ public sealed class ChainGossipTests : IDisposable
 
         Assert.Equal(GossipRule.Unlinked, await JudgeAsync(10));
         Assert.True(GossipRule.Unlinked.IsIgnored());
-        Assert.Empty(_store.Jobs);
-        Assert.False(Assert.Single(gossip.DrainReceived(1, "silo").Blocks).IsStored);
+        Assert.Equal(TrustRank.Doubted, Assert.Single(_store.Jobs).Item.Rank);
 
         SampleBlock below = Blocks[11];
         At(below);
@@ -153,7 +152,7 @@ public sealed class ChainGossipTests : IDisposable
             ],
             TestContext.Current.CancellationToken);
         Assert.Equal((GossipRule.None, GossipRule.None), (await JudgeAsync(12), await JudgeAsync(13)));
-        Assert.Equal(2, _store.Jobs.Count);
+        Assert.Equal([TrustRank.Doubted, TrustRank.Signed, TrustRank.Signed], _store.Jobs.Select(static j => j.Item.Rank));
         Assert.Empty(_blamed);
     }
 

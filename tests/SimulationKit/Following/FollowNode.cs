@@ -133,15 +133,11 @@ public sealed class FollowNode
 
         After(_world.Short(), () =>
         {
-            // While any branch is rejected, silos store only children of a canonical block or of the last stored block.
-            bool isLinked = block.ParentHash == _taken
+            // While any branch is rejected, silos trust only children of a canonical block or of the last trusted block.
+            bool isLinked = !_reconciler.RequiresAncestryCheck || block.ParentHash == _taken
                 || (Store.Find(block.Id.Number - 1) is { Rank: >= TrustRank.Signed } below && below.Hash == block.ParentHash);
-            if (isLinked || !_reconciler.RequiresAncestryCheck)
-            {
-                _taken = block.Id.Hash;
-                Store.Append(block.Id, block.ParentHash, TrustRank.Signed);
-            }
-
+            if (isLinked) _taken = block.Id.Hash;
+            Store.Append(block.Id, block.ParentHash, isLinked ? TrustRank.Signed : TrustRank.Doubted);
             After(_world.Short(), () => Take(block));
         });
     }

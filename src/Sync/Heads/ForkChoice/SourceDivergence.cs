@@ -110,7 +110,7 @@ public readonly record struct SourceDivergence(
             || chain.TimeOf(lead.Number) - chain.TimeOf(source.Number) >= ForkChoiceTimeouts.Default.SequencerAbsence)
             return false;
 
-        // Blocks on top of a replaced one are not stored, so the links from the tip may be incomplete.
+        // Gaps above a replaced block are not backfilled, so the links from the tip may be incomplete.
         if (ancestry.Relate(lead, source) == Ancestry.Unknown && context.Inputs.Replaced is [.., var replaced]) lead = replaced;
         ulong height = Math.Min(source.Number, lead.Number);
         (BlockId theirs, BlockId signed) = (ancestry.AncestorAt(source, height), ancestry.AncestorAt(lead, height));

@@ -179,13 +179,7 @@ internal sealed class ChoiceWorld
     public void ReceiveGossip(L2BlockRef block)
     {
         if (!IsGossiping || Now < DownUntil) return;
-        if (Now >= AwayUntil)
-        {
-            bool isLinked = Rows.Find(block.Id.Number - 1) is { Rank: >= TrustRank.Signed } below
-                && below.Hash == block.ParentHash;
-            if (isLinked || !Look.RequiresAncestryCheck) Rows.Append(block.Id, block.ParentHash, TrustRank.Signed);
-        }
-
+        if (Now >= AwayUntil) Rows.AppendGossiped(block, Look.RequiresAncestryCheck);
         _received.Enqueue(block);
     }
 
