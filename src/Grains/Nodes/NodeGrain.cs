@@ -32,6 +32,7 @@ internal sealed partial class NodeGrain(
     private static readonly TimeSpan MigrationIntervalMin = TimeSpan.FromMinutes(5);
 
     private NodeDriver? _driver;
+    private NodeRunner? _runner;
     private (NodeAddress Node, ChainSpec Chain) _driven;   // the target of the current driver
     private NodeSyncTarget? _tip;
     private HeadsReport? _heads;
@@ -280,6 +281,7 @@ internal sealed partial class NodeGrain(
         }
 
         ExchangeOpNodeStatus();
+        _runner?.RepeatRejectionAsync().Ignore();
 
         // The chain keeps advancing while the node is busy, unresponsive or in a backoff.
         if (_heads is not null) targets.RefreshAsync(Document.ChainId).Ignore();
@@ -311,7 +313,7 @@ internal sealed partial class NodeGrain(
         await _stop.CancelAsync();
         await _running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         Document.Head = _driver?.Head ?? Document.Head;
-        (_driver, _tip) = (null, null);
+        (_driver, _runner, _tip) = (null, null, null);
         opNodes.Remove(Name);
     }
 
@@ -328,13 +330,14 @@ internal sealed partial class NodeGrain(
             (_driver, _driven) = (CreateDriver(chain.Spec), (node, chain.Spec));
             PersistedNodeState persisted =
                 new(Document.Head, Document.Refused, Document.IsAlone, Document.Returns, Document.OpenFailover);
-            await new NodeRunner(Name, _driver, persisted, this)
+            _runner = new NodeRunner(Name, _driver, persisted, this)
             {
                 IsPaused = Document.IsHalted,
                 PausedAt = Document.PausedAt,
                 IsKeptSafe = FollowDistance?.Rank > TrustRank.Signed,
                 Spread = Spread,
-            }.RunAsync(stop);
+            };
+            await _runner.RunAsync(stop);
         }
         catch (OperationCanceledException) when (stop.IsCancellationRequested)
         {

@@ -49,6 +49,9 @@ public sealed class NodeRunner(string name, NodeDriver driver, PersistedNodeStat
         }
     }
 
+    /// <summary>Keeps a rejection from expiring while a step hangs. The host calls it every few seconds.</summary>
+    public Task RepeatRejectionAsync() => driver.Refused is null ? Task.CompletedTask : ReportAsync();
+
     /// <summary>Persists the head once a minute, and any other change immediately.</summary>
     private Task PersistAsync()
     {
@@ -72,9 +75,11 @@ public sealed class NodeRunner(string name, NodeDriver driver, PersistedNodeStat
         if (driver.Refused is null && (driver.Client is null || (IsPaused && driver.Report.Executed is null)))
             return Task.CompletedTask;
         bool canValidate = driver is EngineDriver;
+
+        // Fork choice may have lost a persisted rejection in a crash. Without a client name, it only holds finality.
+        BlockId? rejected = driver.Client is null ? driver.Refused : canValidate ? driver.Report.Refused : null;
         ClientHeadStatus status = new(
-            name, driver.Client ?? "", driver.Server?.Address ?? "", driver.Report.Executed,
-            canValidate ? driver.Report.Refused : null,
+            name, driver.Client ?? "", driver.Server?.Address ?? "", driver.Report.Executed, rejected,
             Run: $"{driver.Software?.Version} {PausedAt:O} {persisted.Reconnects}", IsWitness: !canValidate || IsKeptSafe);
         TimeSpan interval = status == _lastReported ? RepeatReportInterval : ReportInterval * (1 - (Spread / 4));
         if (_lastReported is not null && _lastReported.Refused == status.Refused && host.Now - _reportedAt < interval)

@@ -66,6 +66,18 @@ public sealed class NodeRunnerTests : INodeRunnerHost
         await Assert.ThrowsAsync<TimeoutException>(() => runner.RunAsync(CancellationToken.None));
 
         Assert.InRange(_said.Count, 9, 11);
+        Assert.All(_said, s => Assert.Equal(("", _store.At(25)), (s.Word.Client, s.Word.Refused)));
+    }
+
+    [Fact]
+    public async Task Rejection_is_repeated_while_no_step_completes()
+    {
+        EngineDriver driver = new(new EngineDriverOptions { IsAlone = true, Refused = _store.At(25) }, Now);
+        NodeRunner runner = new("replica", driver, new PersistedNodeState(null, _store.At(25), true, 0), this);
+
+        for (; Seconds < 100; Now += TimeSpan.FromSeconds(2)) await runner.RepeatRejectionAsync();
+
+        Assert.Equal([0, 30, 60, 90], _said.Select(static s => (int)s.At));
     }
 
     /// <summary>Five blocks a second for 92 s, and then none.</summary>
