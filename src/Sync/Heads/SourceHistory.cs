@@ -96,21 +96,21 @@ internal sealed class SourceHistory(string name, Instant start)
         if (_reports.Exists(static r => r.Heads.IsSupernode)) Record = Record with { IsSupernode = true };
 
         // Once that height is finalized, the finalized head itself excludes a dead branch.
-        if (context.Options.FollowsSourcesInConflict || Record.Suspect?.Number <= context.Inputs.Finalized?.Id.Number)
-            Record = Record with { Suspect = null };
+        if (context.Options.FollowsSourcesInConflict
+            || (Record.Suspect?.Number ?? Record.MismatchHeight) <= context.Inputs.Finalized?.Id.Number)
+            Record = Record with { Suspect = null, MismatchHeight = null };
         if (_reports is not [.., var (newest, at)] || context.Now - at >= Timeouts.ReportLifetime) return null;
         foreach ((SourceHeads heads, _) in _reports.TakeLast(_unindexed)) ancestry.Add(heads.Blocks);
         _unindexed = 0;
+        TrackMismatch(newest, context);
 
         // Two nodes may have contributed to one response.
         SourceBallot[] ballots = [.. _reports.Select(static r => r.Heads)
             .Where(h => ancestry.Relate(h.Safe?.Id, h.Finalized?.Id) != Ancestry.Diverged)
             .Select(h => ToBallot(h, h.TrustedBefore ?? newest.TrustedBefore, context))];
         if (ballots is not [.., var latest]) return null;
-        BlockId? untrusted = latest.Heads.Safe is null ? newest.Safe?.Id : null;
-        IsUntrusted = untrusted is not null;
+        IsUntrusted = latest.Heads.Safe is null && newest.Safe is not null;
         _isOnSuspectBranch = IsUntrusted && newest.TrustedBefore is null && Record.Suspect is not null;
-        if (newest.TrustedBefore is not null) Record = Record with { Suspect = Record.Suspect ?? untrusted };
         BallotSelector selector = new(ballots, context);
         if (selector.HasReturnedToOtherBranch() || (Record.IsFlapping && _flappedAt is null)) _flappedAt = context.Now;
         Record = Record with { IsFlapping = IsFlapping(context.Now) };
@@ -119,6 +119,20 @@ internal sealed class SourceHistory(string name, Instant start)
         return !isSigned && IsFlapping(context.Now)
             ? selector.SelectWhileFlapping()
             : selector.Select(isSigned, isAlternating: _flappedAt == context.Now);
+    }
+
+    /// <summary>A mismatch ends without a suspect block only if the upgraded source is seen below the hardfork.</summary>
+    private void TrackMismatch(SourceHeads heads, ForkChoiceContext context)
+    {
+        if (Record.Suspect is not null) return;
+        ChainSpec chain = context.Chain;
+        if (heads.TrustedBefore is { } time)
+            Record = Record with { MismatchHeight = (chain.ExpectedNumberAt(Math.Max(time, 1) - 1) ?? chain.Genesis.Number) + 1 };
+        if (Record.MismatchHeight is not { } height || heads.Safe?.Id is not { } safe) return;
+        if (safe.Number >= height && !context.Ancestry.Descends(context.Inputs.HighestSigned, safe))
+            Record = Record with { Suspect = safe };
+        else if (heads.TrustedBefore is null)
+            Record = Record with { MismatchHeight = null };
     }
 
     /// <summary>A load balancer may pick the same node many times in a row, so this outlasts the reports.</summary>
@@ -140,11 +154,18 @@ internal sealed class SourceHistory(string name, Instant start)
         bool isPastMismatch = trustedBefore is { } limit && context.Chain.TimestampOf(safe.Number) >= limit;
 
         // Leaving the suspect block is not enough: it may have come from a healthy node behind the same URL.
-        bool isSuspect = Record.Suspect is { } suspect
-            && (relation != Ancestry.SameBranch || ancestry.Relate(safe, suspect) != Ancestry.Diverged);
+        bool isSuspect = Record.Suspect is { } suspect && (relation != Ancestry.SameBranch || !HasLeft(suspect));
         return !(isPastMismatch || isSuspect) || ancestry.Descends(context.Inputs.HighestSigned, safe)
             ? new SourceBallot(this, heads, relation)
             : new SourceBallot(this, heads with { Safe = null, Finalized = null }, Ancestry.Unknown);
+
+        // A restarted op-node derives its latest blocks again, so compare as near the activation block as links allow.
+        bool HasLeft(BlockId block)
+        {
+            ulong finalized = context.Inputs.Finalized?.Id.Number ?? 0;
+            ulong height = Record.MismatchHeight is { } mismatch && mismatch > finalized ? mismatch : block.Number;
+            return height + 1 >= context.From && ancestry.Relate(safe, ancestry.AncestorAt(block, height)) == Ancestry.Diverged;
+        }
     }
 }
 

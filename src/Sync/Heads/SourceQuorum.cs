@@ -105,11 +105,11 @@ public sealed class SourceQuorum(ChainSpec chain, Instant start)
 
         Records = _sources.Count == 0 ? null : [.. _sources.Values.Select(s => s.Record with { IsInTie = hasDisagreed })];
 
-        // A slow source is not awaited. One on another branch may be right, unless the sequencer breaks the tie.
+        // A slow source is not awaited. One on another branch may be right, unless a signature or finality breaks the tie.
         SourceBallot[] voters =
             !awaitsAll && all.Any(b => b.IsOnChain && !IsSlow(b)) ? [.. all.Where(b => b.IsOffChain || !IsSlow(b))] : all;
-        if (isSigned && CountVotes(static b => b.IsOffChain) <= CountVotes(static b => !b.IsOffChain))
-            voters = [.. voters.Where(static b => !b.IsOffChain)];
+        if (CountVotes(IsContradicted) <= CountVotes(b => !IsContradicted(b)))
+            voters = [.. voters.Where(b => !IsContradicted(b))];
         int majority = (Electorate().Distinct().Count() * Vote / 2) + 1;
         SourceBallot? winner = voters.OrderByDescending(static b => b.Safe.Number)
             .FirstOrDefault(c => CountVotes(b => b.HasReached(c, ancestry)) >= majority);
@@ -152,6 +152,9 @@ public sealed class SourceQuorum(ChainSpec chain, Instant start)
             Witness = (finalizing ?? winner).Heads.Unsafe?.Id,
             IsSupernode = side.Any(static b => b.Heads.IsSupernode),
         };
+
+        bool IsContradicted(SourceBallot b) =>
+            (isSigned && b.IsOffChain) || ancestry.Relate(b.Safe, context.Inputs.Finalized?.Id) == Ancestry.Diverged;
 
         bool IsSlow(SourceBallot b) => b.Source.HealthAt(now, _chainAdvancedAt) is SourceHealth.Stopped or SourceHealth.Lagging;
 

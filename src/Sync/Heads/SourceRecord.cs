@@ -12,6 +12,7 @@ namespace OpSync.Sync.Heads;
 /// </param>
 /// <param name="IsFlapping">True if its reports have recently alternated between branches.</param>
 /// <param name="MayDisagree">True if its last safe head was not known to be on one branch with those of the others.</param>
+/// <param name="MismatchHeight">The activation height of a hardfork that it may have passed with a wrong time.</param>
 public sealed record SourceRecord(
     string Id, bool IsSupernode = false, bool IsInTie = false, BlockId? Suspect = null, bool IsFlapping = false,
-    bool MayDisagree = false);
+    bool MayDisagree = false, ulong? MismatchHeight = null);

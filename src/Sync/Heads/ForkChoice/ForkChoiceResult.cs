@@ -85,7 +85,7 @@ public sealed record ForkChoiceResult
         bool requiresAncestryCheck = rejected.Count > 0 || (!isConflict && safe is { } s
             && signed.Any(b => b.Tip.Number > s.Number && ancestry.Relate(b.Tip, s) == Ancestry.Diverged));
 
-        HeadCandidates candidates = new(ancestry, safe, rejected, requiresAncestryCheck);
+        HeadCandidates candidates = new(ancestry, safe, rejected, requiresAncestryCheck, context.From);
         foreach (SignedBranch branch in inputs.Signed.OrderBy(static s => s.ReceivedAt)) candidates.Add(branch.Tip.Id);
         if (!isConflict && divergence.Confirmed is null) candidates.Add(inputs.Unsafe?.Id);
         candidates.Add(inputs.AdminTarget?.Id);

@@ -150,10 +150,10 @@ public sealed record ForkChoiceStore
             status = status with { Executed = had };
         ImmutableList<InvalidBlockVote> invalid = before?.Status.Run == status.Run ? before.Invalid : [];
         if (status.Refused is { } block && !invalid.Exists(i => i.Block == block))
-            invalid = invalid.RemoveRange(0, Math.Max(0, invalid.Count - InvalidMax + 1)).Add(new InvalidBlockVote(block, now));
+            invalid = LimitVotes(invalid.Add(new InvalidBlockVote(block, now)), static i => i.Block);
         ImmutableList<BlockId>? retracted = before is null || before.Status.Run == status.Run || before.Invalid.IsEmpty
             ? before?.Retracted
-            : [.. (before.Retracted ?? []).Union(before.Invalid.Select(static i => i.Block)).TakeLast(InvalidMax)];
+            : LimitVotes([.. (before.Retracted ?? []).Union(before.Invalid.Select(static i => i.Block))], static b => b);
         return this with
         {
             Clients = Clients.SetItem(status.Node, new ClientObservation(status, invalid, now, pending, retracted))
@@ -220,6 +220,13 @@ public sealed record ForkChoiceStore
         int at = differs is { } d ? reported.FindIndex(n => n.Id == d) + 1 : reported.Count;
         int first = Math.Max(0, at - (SourceBlocksMax / 2));
         return reported.GetRange(first, Math.Min(SourceBlocksMax, reported.Count - first));
+    }
+
+    /// <summary>Keeps the latest votes, and the lowest one because it holds finality.</summary>
+    private static ImmutableList<T> LimitVotes<T>(ImmutableList<T> votes, Func<T, BlockId> blockOf)
+    {
+        BlockId lowest = votes.Select(blockOf).MinBy(static b => b.Number);
+        return [.. votes.Where((vote, i) => i >= votes.Count - InvalidMax || blockOf(vote) == lowest)];
     }
 
     private static Instant Earlier(Instant one, Instant other) => one < other ? one : other;

@@ -6,8 +6,9 @@ namespace OpSync.Sync.Heads.ForkChoice;
 /// <param name="safe">The head must descend from this block.</param>
 /// <param name="rejected">The head must descend from none of these.</param>
 /// <param name="requiresAncestryCheck">True if a candidate is skipped until its ancestry is known.</param>
+/// <param name="from">The first stored height. No links lead to a safe block below it.</param>
 internal sealed class HeadCandidates(
-    AncestryIndex ancestry, BlockId? safe, IReadOnlyList<BlockId> rejected, bool requiresAncestryCheck)
+    AncestryIndex ancestry, BlockId? safe, IReadOnlyList<BlockId> rejected, bool requiresAncestryCheck, ulong from)
 {
     private readonly List<BlockId> _blocks = [];
 
@@ -39,7 +40,7 @@ internal sealed class HeadCandidates(
             _blocks.Remove(block);
             if (block.Number < safe?.Number) break;
             Ancestry toSafe = safe is null ? Ancestry.SameBranch : ancestry.Relate(block, safe);
-            bool isRejected = false, isUnknown = toSafe == Ancestry.Unknown;
+            bool isRejected = false, isUnknown = toSafe == Ancestry.Unknown && safe is { } s && s.Number + 1 >= from;
             foreach (BlockId root in rejected.Where(w => w.Number <= block.Number))
             {
                 Ancestry toRoot = ancestry.Relate(block, root);

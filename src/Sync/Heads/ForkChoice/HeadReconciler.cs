@@ -229,7 +229,7 @@ public sealed class HeadReconciler(
 
         PersistedHeadState fetching = await _fetch.RunAsync(
             Record, Ancestors, choice, branch, contiguous, runs, chain.Genesis.Number + 1);
-        if (!ReferenceEquals(fetching, Record) || choice.Finalized != final)
+        if (!ReferenceEquals(fetching, Record) || choice.Finalized != final || Record.Inputs.Safe != _written.Inputs.Safe)
         {
             Record = fetching;
             await WriteAsync(now);
@@ -257,7 +257,7 @@ public sealed class HeadReconciler(
         ForkChoiceContext context = new(Record.Inputs, Ancestors, chain, following, now)
         {
             CanonicalHead = TopOf(run),
-            PreviousSafe = Heads.Safe?.Id,
+            PreviousSafe = Heads.ForkChoice is null ? await FindStoredSafeAsync() : Heads.Safe?.Id,
             From = Record.From ?? 0,
             IsGossipUnavailable = IsGossipUnavailable,
         };
@@ -268,6 +268,10 @@ public sealed class HeadReconciler(
             Record = Record with { Inputs = Record.Inputs with { Sources = records } };
         return await _stored.ComputeAsync(() => ForkChoiceResult.Compute(context with { Inputs = Record.Inputs }));
     }
+
+    /// <summary>Finds the safe head from before a restart. Gossip has a gap then, so it cannot be verified again yet.</summary>
+    private async ValueTask<BlockId?> FindStoredSafeAsync() =>
+        await store.ReadRunsAsync(Record.Inputs.Finalized?.Id.Number ?? 0, TrustRank.Safe) is [.., var run] ? TopOf(run) : null;
 
     /// <summary>Finds the canonical run that contains the contiguous head. A gap far below it holds up no client.</summary>
     private async ValueTask<BlockRun?> FindRunAsync(IReadOnlyList<BlockRun> runs)

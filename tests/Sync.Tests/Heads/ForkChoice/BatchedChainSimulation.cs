@@ -47,7 +47,7 @@ internal sealed class BatchedChainSimulation
     private readonly int _faultAt, _repairAt, _endAt;
     private PersistedHeadState _disk = new();
     private HeadReconciler _reconciler = null!;
-    private int _now, _startedAt, _lostAt, _unopposedAt, _clientRun, _clientAwayUntil;
+    private int _now, _startedAt, _lostAt, _inputLostAt, _unopposedAt, _unprovenAt, _clientRun, _clientAwayUntil;
     private (int At, int Depth) _l1Reorg, _nextReorg;
     private ulong _safeMax, _finalizedMax;
     private ulong _deliveredSafe;   // the highest safe block that clients have received
@@ -70,8 +70,19 @@ internal sealed class BatchedChainSimulation
         _endAt = _repairAt + plan.BatchBlocks + 150;
     }
 
-    /// <summary>False to check the unsafe and safe heads only at the end. The finalized head is always checked.</summary>
-    public bool ChecksEveryHead { get; init; } = true;
+    /// <summary>Extends each deadline by the round trips of a backfill. Zero unless the peers are slow.</summary>
+    private int NetworkBlocks => 6 * (_plan.PeerLatency + _plan.PeerLag);
+
+    private bool HasMismatch => _plan is { Fault: SourceFault.MissedHardfork, HasRollupConfig: true };
+
+    /// <summary>Until the late node behind the URL reports that height, nothing contradicts the first dead block.</summary>
+    private bool IsUnopposed => !HasGossip && IsWithin(LateBlocks + ReorgBlocks + NetworkBlocks, _unopposedAt);
+
+    /// <summary>A random load balancer can hide the only healthy node for any length of time, so no deadline applies.</summary>
+    private bool MayHideHealthyNode =>
+        _plan is { Sources: 1, IsLoadBalanced: true, IsBalancerRandom: true, Gossip: not GossipPath.Peers }
+        && (HasDeadBranch || _plan.Fault == SourceFault.WrongChain)
+        && _now >= _faultAt && IsWithin(SettleBlocks + NetworkBlocks, _repairAt);
 
     private Instant Clock => (Instant)_chain.TimeOf((ulong)_now);
 
@@ -99,6 +110,7 @@ internal sealed class BatchedChainSimulation
             int replaced = _plan.HasReorgs ? Reorg() : 0;
             bool isLost = _now % 2 == 1 && _random.Next(100) == 0;
             if (isLost) _lostAt = _now;
+            if (HasNoInput) _inputLostAt = _now;
             for (int n = _now - Math.Min(replaced, GossipBlocks); HasGossip && !isLost && n <= _now; n++) await GossipAsync(n);
 
             // Right after a reorg the peers are slow, so that the next one interrupts the backfill.
@@ -130,8 +142,7 @@ internal sealed class BatchedChainSimulation
     private async Task GossipAsync(int number)
     {
         L2BlockRef block = _canonical[number];
-        if (!_reconciler.RequiresAncestryCheck || _rows.Find(block.Id.Number - 1)?.Hash == block.ParentHash)
-            _rows.Append(block.Id, block.ParentHash, TrustRank.Signed);
+        _rows.AppendGossiped(block, _reconciler.RequiresAncestryCheck);
         await _reconciler.OnSignedBlockAsync(block, Clock);
         if (number < _now && number % 4 == 0) await _reconciler.TickAsync(Clock);   // rebuilding a branch takes time
     }
@@ -152,6 +163,7 @@ internal sealed class BatchedChainSimulation
         if (forkPoint >= _now - 1) return 0;
         if (isL1) _l1Reorg = (_now, _now - forkPoint);
         else if (!isRepeat && _random.Next(2) == 0) _nextReorg = (_now + 3, depth + _random.Next(-4, 9));
+        if (isL1) AllowL1Rewind();
         _reorgs.Add((_now, [.. _canonical]));
         _wasReorgGossiped = HasGossip;
         for (int n = forkPoint + 1; n <= _now; n++)
@@ -172,7 +184,8 @@ internal sealed class BatchedChainSimulation
         };
         string[] names = [.. Enumerable.Range(0, _plan.Sources).Select(static i => $"{i}")];
         _reconciler.Sources.SetSources(names);
-        (_startedAt, _safeMax) = (_now, 0);
+        _startedAt = _now;
+        if (_rows.Find(_safeMax) is not { Rank: >= TrustRank.Signed }) _safeMax = 0;   // only a stored safe head is restored
         _clientRun++;
     }
 
@@ -216,9 +229,7 @@ internal sealed class BatchedChainSimulation
         ulong? height = _reconciler.Heads.ForkChoice?.QueryHeight;
         L2BlockRef? at = _plan.HasOutputAtBlock && height <= (ulong)tip ? blockAt((int)height) : null;
         SourceHeads heads = new(blockAt(tip), blockAt(safe), blockAt(finalized), at, (ulong)(derived / 6));
-        bool isMismatch = source == 0 && _plan is { Fault: SourceFault.MissedHardfork, HasRollupConfig: true }
-            && _now < _repairAt;
-        _isReported |= isMismatch;
+        bool isMismatch = source == 0 && HasMismatch && _now < _repairAt;
         if (IsTracing) _trace.Add($"{_now} source {source}: {string.Join(' ', heads.Blocks.Select(b => Name(b?.Id)))}");
         ulong? trustedBefore = isMismatch ? _chain.TimestampOf((ulong)_faultAt) : null;
         _reconciler.Sources.OnResponse(
@@ -254,7 +265,10 @@ internal sealed class BatchedChainSimulation
 
     /// <summary>True if a block is canonical, or was so recently that OpSync cannot have followed the reorg yet.</summary>
     private bool WasCanonical(BlockId block, int blocks) =>
-        IsCanonical(block) || (_orphanedAt.ContainsKey(block.Hash) && IsWithin(blocks, LastReorgAt));
+        IsCanonical(block) || (_orphanedAt.TryGetValue(block.Hash, out int at)
+            && IsWithin(blocks + NetworkBlocks, Math.Max(_inputLostAt, at == LastReorgAt - 3 ? LastReorgAt : at)));
+
+    private bool IsDead(BlockId block) => _depositOnly.Contains(block.Hash);
 
     /// <summary>One client is upgraded and restarts now and then. The other executes whatever it is sent.</summary>
     private void ReportClients()
@@ -282,41 +296,9 @@ internal sealed class BatchedChainSimulation
         Require(heads.Finalized is not { } final || IsCanonical(final.Id), "dead block finalized");
         Require((heads.Finalized?.Id.Number ?? 0) >= _finalizedMax || heads.ForkChoice is null, "finalized head decreased");
         _finalizedMax = Math.Max(_finalizedMax, heads.Finalized?.Id.Number ?? 0);
-        if (!ChecksEveryHead) return;
-
-        // Until the late node behind the URL reports that height, nothing contradicts the first dead block.
-        if (!HasGossip && IsWithin(LateBlocks + ReorgBlocks, _unopposedAt))
-        {
-            _safeMax = 0;
-            return;
-        }
-
-        // Only a signature, another node or the source's rollup config can show that its branch is dead.
-        bool isDetectable = HasGossip || !HasNoHealthyNode || !HasDeadBranch;
-        if (isDetectable || _plan is { Fault: SourceFault.MissedHardfork, HasRollupConfig: true })
-        {
-            bool isRepairing = _plan.Gossip != GossipPath.Peers && _now >= _repairAt && _now < _repairAt + SettleBlocks;
-            int settleBlocks = HasNoInput ? _repairAt - LastReorgAt : SettleBlocks;
-            Require(isRepairing || heads.Safe is not { } safe || WasCanonical(safe.Id, settleBlocks), "dead block safe");
-            Require(_now == _l1Reorg.At || heads.Safe is not { } now || now.Id.Number >= _safeMax, "safe head decreased");
-            Require(_now == _l1Reorg.At || !(heads.ContiguousHead?.Number < _deliveredSafe), "head fell below a safe block");
-            if (IsWithin(SettleBlocks, _l1Reorg.At)) _safeMax = 0;
-            else if (heads.Safe?.Id is { } id && IsCanonical(id)) _safeMax = Math.Max(_safeMax, id.Number);
-            bool isDelivered = heads.ContiguousHead is { } top && IsCanonical(top) && top.Number >= _safeMax;
-            _deliveredSafe = isDelivered ? _safeMax : Math.Min(_deliveredSafe, _safeMax);
-        }
-
-        bool isGossipResuming = _plan.Gossip == GossipPath.ThroughSource && _now >= _repairAt && _now < _repairAt + 5;
-        bool hasTip = _plan.Gossip == GossipPath.Peers || !HasNoHealthyNode
-            || _plan.Fault is SourceFault.None or SourceFault.LostL1 or SourceFault.BatchBehind;
-        int reorgBlocks = HasGossip && _wasReorgGossiped ? ReorgBlocks : SettleBlocks;
-        if (hasTip && heads.ContiguousHead is { } head) Require(WasCanonical(head, reorgBlocks), "dead block is the head");
-        if (hasTip && _now > _startedAt + SettleBlocks && !IsWithin(reorgBlocks, LastReorgAt))
-        {
-            bool isPrompt = HasGossip && !isGossipResuming && !IsWithin(6, _lostAt);
-            Require(heads.ContiguousHead?.Number + (isPrompt ? 1UL : 16) >= (ulong)_now, "head is behind");
-        }
-
+        if (MayHideHealthyNode) return;
+        CheckSafeHead(heads);
+        CheckUnsafeHead(heads);
         if (_plan is { Fault: SourceFault.None, Sources: > 0 } && _now == StartBlock + SettleBlocks)
             Require(heads.Finalized is not null, "no finalized head after the first start");
         _isReported |= heads.DisputedFrom is not null;
@@ -324,6 +306,60 @@ internal sealed class BatchedChainSimulation
         {
             _isReported |= _reconciler.Sources.HealthOf($"{source}", Clock) is SourceHealth.Diverged or SourceHealth.WrongChain;
         }
+    }
+
+    private void CheckSafeHead(ChainHeads heads)
+    {
+        // Only a signature, another node or the source's rollup config can show that its branch is dead.
+        bool isUndetectable = HasDeadBranch && HasNoHealthyNode && !HasMismatch && _plan.Gossip != GossipPath.Peers;
+        bool mayBeDead = (IsUnopposed && !HasMismatch)
+            || (isUndetectable && IsWithin((HasGossip ? ReorgBlocks : SettleBlocks) + NetworkBlocks, _repairAt));
+        if (heads.Safe?.Id is { } safe)
+        {
+            Require(WasCanonical(safe, SettleBlocks) || (mayBeDead && IsDead(safe)), "dead block safe");
+
+            // Until the new branch is backfilled, only the finalized block may be known to have survived an L1 reorg.
+            bool isForkPointUnknown = IsWithin(ReorgBlocks + NetworkBlocks, _l1Reorg.At) && safe == heads.Finalized?.Id;
+            Require(safe.Number >= _safeMax || isForkPointUnknown, "safe head decreased");
+
+            // Rule 4: a late node may lower the safe head from the common ancestor to its last batch.
+            bool isTentative = _plan is { IsLoadBalanced: true, IsBalancerRandom: true }
+                && safe.Number % (ulong)_plan.BatchBlocks != 0;
+            if (IsCanonical(safe) && !isTentative) _safeMax = Math.Max(_safeMax, safe.Number);
+        }
+
+        // Rule 9: if slow peers delay the return from a dead branch, clients wait at a lower block that the sources reported.
+        bool isLeavingDeadBranch = mayBeDead && NetworkBlocks > 0;
+        Require(isLeavingDeadBranch || !(heads.ContiguousHead?.Number < _deliveredSafe), "head fell below a safe block");
+        if (heads.ContiguousHead is { } top && IsCanonical(top) && top.Number >= _safeMax) _deliveredSafe = _safeMax;
+        if (IsWithin(SettleBlocks, _l1Reorg.At)) AllowL1Rewind();
+    }
+
+    /// <summary>An L1 reorg lowers the safe head to the last batch that remains, and no further.</summary>
+    private void AllowL1Rewind()
+    {
+        ulong remaining = (ulong)SafeAt(_l1Reorg.At - _l1Reorg.Depth);
+        (_safeMax, _deliveredSafe) = (Math.Min(_safeMax, remaining), Math.Min(_deliveredSafe, remaining));
+    }
+
+    private void CheckUnsafeHead(ChainHeads heads)
+    {
+        bool hasTip = _plan.Gossip == GossipPath.Peers || !HasNoHealthyNode
+            || _plan.Fault is SourceFault.None or SourceFault.LostL1 or SourceFault.BatchBehind;
+        if (!hasTip) return;
+        int reorgBlocks = HasGossip && _wasReorgGossiped ? ReorgBlocks : SettleBlocks;
+        if (heads.ContiguousHead is { } head)
+            Require(WasCanonical(head, reorgBlocks) || (IsUnopposed && IsDead(head)), "dead block is the head");
+        if (IsWithin(SettleBlocks + 1 + NetworkBlocks, _startedAt) || IsWithin(reorgBlocks + NetworkBlocks, LastReorgAt)) return;
+
+        // A documented limit: slow peers cannot prove the ancestry of a source's head before the next poll replaces it.
+        if (NetworkBlocks > 0 && !HasGossip && _reconciler.RequiresAncestryCheck) _unprovenAt = _now;
+        if (IsWithin(SettleBlocks + NetworkBlocks, _unprovenAt)) return;
+        bool isGossipResuming = _plan.Gossip == GossipPath.ThroughSource && _now >= _repairAt
+            && IsWithin(5 + NetworkBlocks, _repairAt);
+        bool isPrompt = HasGossip && !isGossipResuming && !IsWithin(6 + NetworkBlocks, _lostAt);
+        int lowest = _now - (isPrompt ? 1 : 16 + NetworkBlocks);
+        Require(IsUnopposed || heads.ContiguousHead?.Number >= (ulong)lowest, "head is behind");
     }
 
     private void CheckEnd()
@@ -337,7 +373,9 @@ internal sealed class BatchedChainSimulation
         if (_plan.Sources == 0) return;
         Require(heads.Safe is { } safe && IsCanonical(safe.Id) && safe.Id.Number >= (ulong)SafeAt(derived), "safe head stalled");
         Require(heads.Finalized?.Id.Number >= (ulong)FinalizedAt(derived), "finalized head stalled");
-        if (ChecksEveryHead && (_plan.Fault == SourceFault.WrongChain || (HasDeadBranch && _plan.Gossip == GossipPath.Peers)))
+
+        // A hardfork mismatch is reported by the poller, which is not part of this simulation.
+        if (_plan.Fault == SourceFault.WrongChain || (HasDeadBranch && !HasMismatch && _plan.Gossip == GossipPath.Peers))
             Require(_isReported, "faulty source not reported");
     }
 

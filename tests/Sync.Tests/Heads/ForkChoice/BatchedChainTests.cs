@@ -38,6 +38,12 @@ public sealed class BatchedChainTests
         ["peers are 6 s behind the source"] = new(1, SourceFault.None, GossipPath.None, PeerLag: 3),
         ["reorgs while peers need 6 s to respond"] = BatchedChainPlan.FromSeed(192) with { PeerLatency = 3 },
         ["recovery from a dead branch with lagging peers"] = BatchedChainPlan.FromSeed(179) with { PeerLag = 3 },
+        ["lost gossip after an L1 reorg, with lagging peers"] = BatchedChainPlan.WithSlowNetwork(89),
+        ["restart while gossip has a gap"] = BatchedChainPlan.WithSlowNetwork(214),
+        ["crash right after a batch"] = BatchedChainPlan.FromSeed(504),
+        ["stuck node behind a load balancer, with slow peers"] =
+            BatchedChainPlan.FromSeed(110) with { IsSupernode = false, PeerLatency = 3 },
+        ["upgraded node whose dead branch was never stored"] = BatchedChainPlan.FromSeed(3123),
         ["first start"] = new(1, SourceFault.None, GossipPath.Peers, BatchBlocks: 900),
     };
 
@@ -64,21 +70,12 @@ public sealed class BatchedChainTests
     }
 
     [Fact]
-    public async Task Stuck_node_behind_a_load_balancer_does_not_cancel_a_slow_backfill()
-    {
-        BatchedChainPlan plan = BatchedChainPlan.FromSeed(110) with { IsSupernode = false, PeerLatency = 3 };
-
-        Assert.DoesNotContain("dead block", await new BatchedChainSimulation(plan).RunAsync(), StringComparison.Ordinal);
-    }
-
-    /// <summary>A random load balancer can hide its healthy node for any length of time, so no deadline applies.</summary>
-    [Fact]
-    public void Slow_peers_and_a_random_load_balancer_cause_no_wrong_finality_and_no_lasting_stall()
+    public void Heads_with_slow_peers_and_a_random_load_balancer_stay_canonical_and_recover()
     {
         string faults = SeedRun.Play(usual: 30, static seed =>
         {
             BatchedChainPlan plan = BatchedChainPlan.WithSlowNetwork(seed);
-            string found = new BatchedChainSimulation(plan) { ChecksEveryHead = false }.RunAsync().GetAwaiter().GetResult();
+            string found = new BatchedChainSimulation(plan).RunAsync().GetAwaiter().GetResult();
             return found.Length == 0 ? null : $"{plan}: {found}";
         });
         Assert.True(faults.Length == 0, faults);

@@ -78,6 +78,24 @@ public sealed class HeadReconcilerTests
         Assert.Equal((tip.Id, false), (reconciler.Heads.ContiguousHead, reconciler.Heads.ForkChoice!.RequiresAncestryCheck));
     }
 
+    [Fact]
+    public async Task Invalid_block_lowers_the_head_only_to_its_parent_while_the_safe_head_is_below_the_stored_blocks()
+    {
+        L2BlockRef tip = Grow(_chain.Genesis, 100);
+        _rows.Lose(new BlockRange(1, 89));
+        Instant now = TimeOf(tip);
+        HeadReconciler reconciler = Make(now, fetch: static _ => null);
+        await reconciler.OnSignedBlockAsync(_tree.Ancestor(tip, 90), now);
+        await reconciler.OnSignedBlockAsync(tip, now);
+        reconciler.Report(new SourceHeads(_tree.Ancestor(tip, 99), _tree.Ancestor(tip, 50), null), now);
+        foreach (string client in (string[])["reth", "geth"])
+            reconciler.OnClientStatus(new ClientHeadStatus(client, client, client, null, tip.Id), now);
+
+        await reconciler.TickAsync(now + TimeSpan.FromSeconds(5));
+
+        Assert.Equal(new BlockId(99, tip.ParentHash), reconciler.Heads.ContiguousHead);
+    }
+
     /// <summary>The clock of the machine was set back while the service was down.</summary>
     [Fact]
     public async Task Invalid_block_stays_non_canonical_after_a_restart_with_an_earlier_clock()

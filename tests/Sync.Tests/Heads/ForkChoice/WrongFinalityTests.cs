@@ -145,6 +145,70 @@ public sealed class WrongFinalityTests
         SourceHeads Late() => new(_dead[_now - 60], _dead[_now - 70], _dead[_now - 90]);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Source_that_is_upgraded_while_OpSync_is_down_counts_only_if_it_has_not_passed_the_hardfork(bool isLate)
+    {
+        Start("a");
+        await RunAsync(50, () => [Heads(_dead) with { TrustedBefore = _chain.TimestampOf(ForkAt) }]);
+        _now += isLate ? 150 : 20;
+        Start("a");
+        if (isLate)
+        {
+            await RunAsync(50, () => [Heads(_dead)]);
+            AssertFinalizedBelowFork();
+            Assert.Equal(SourceHealth.Suspect, _reconciler.Sources.HealthOf("a", Clock));
+        }
+
+        await RunAsync(100, () => [Heads(_canonical)]);
+        AssertFinalityIsCurrent();
+    }
+
+    [Fact]
+    public async Task Upgraded_source_that_derives_again_above_its_dead_activation_block_finalizes_nothing()
+    {
+        Start("a");
+        await RunAsync(50, () => [Heads(_dead)]);
+        _now += 100;
+        await RunAsync(20, () => [Heads(_dead) with { TrustedBefore = _chain.TimestampOf(ForkAt) }]);
+        for (int n = ForkAt + 10; n < _dead.Count; n++) _dead[n] = _tree.Extend(_dead[n - 1].Id);
+        await RunAsync(100, () => [Heads(_dead)]);
+        AssertFinalizedBelowFork();
+
+        await RunAsync(100, () => [Heads(_canonical)]);
+        AssertFinalityIsCurrent();
+    }
+
+    [Fact]
+    public async Task Source_that_contradicts_the_finalized_head_causes_no_tie()
+    {
+        Start("healthy");
+        await RunAsync(200, () => [Heads(_canonical)]);
+        Start("healthy", "dead");
+        await RunAsync(100, () => [Heads(_canonical) with { Unsafe = _canonical[_now - 1] }, Heads(_dead)]);
+        AssertFinalityIsCurrent();
+        Assert.Equal(_canonical[_now - 1].Id, _reconciler.Heads.ContiguousHead);
+        Assert.Equal(SourceHealth.Diverged, _reconciler.Sources.HealthOf("dead", Clock));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Client_that_rejects_many_blocks_holds_finality_below_the_lowest(bool restarts)
+    {
+        Start("a");
+        await RunAsync(ForkAt - _now, () => [Heads(_dead)]);
+        for (int run = 0; run < 60; run++)
+        {
+            _reconciler.OnClientStatus(
+                new ClientHeadStatus("new", "reth", "", _dead[ForkAt - 1].Id, _dead[_now].Id, restarts ? $"{run}" : ""), Clock);
+            await RunAsync(1, () => [Heads(_dead)]);
+        }
+
+        AssertFinalizedBelowFork();
+    }
+
     [Fact]
     public async Task Tie_between_duplicate_sources_holds_finality_while_the_healthy_one_is_down()
     {
