@@ -296,9 +296,12 @@ internal sealed class BatchedChainSimulation
         Require(heads.Finalized is not { } final || IsCanonical(final.Id), "dead block finalized");
         Require((heads.Finalized?.Id.Number ?? 0) >= _finalizedMax || heads.ForkChoice is null, "finalized head decreased");
         _finalizedMax = Math.Max(_finalizedMax, heads.Finalized?.Id.Number ?? 0);
-        if (MayHideHealthyNode) return;
-        CheckSafeHead(heads);
-        CheckUnsafeHead(heads);
+        if (!MayHideHealthyNode)
+        {
+            CheckSafeHead(heads);
+            CheckUnsafeHead(heads);
+        }
+
         if (_plan is { Fault: SourceFault.None, Sources: > 0 } && _now == StartBlock + SettleBlocks)
             Require(heads.Finalized is not null, "no finalized head after the first start");
         _isReported |= heads.DisputedFrom is not null;
