@@ -121,7 +121,7 @@ internal sealed class SourceHistory(string name, Instant start)
             : selector.Select(isSigned, isAlternating: _flappedAt == context.Now);
     }
 
-    /// <summary>A mismatch ends without a suspect block only if the upgraded source is seen below the hardfork.</summary>
+    /// <summary>An upgraded source gets no suspect block if its safe head is signed or still below the hardfork.</summary>
     private void TrackMismatch(SourceHeads heads, ForkChoiceContext context)
     {
         if (Record.Suspect is not null) return;
