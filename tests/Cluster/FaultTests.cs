@@ -6,17 +6,20 @@ using Xunit;
 namespace OpSync.Cluster;
 
 /// <summary>
-/// Syncs a range while silos are killed, stopped and frozen and the database is unavailable. Prints one line of JSON with the
+/// Syncs ranges while silos are killed, stopped and frozen and the database is unavailable. Prints one line of JSON with the
 /// stall caused by each fault and the number of blocks fetched twice.
 /// </summary>
 [Long]
 public sealed class FaultTests(ClusterFixture fixture)
 {
     /// <summary>
-    /// Number of blocks that must become durable after a fault to count as recovery. Larger than one in-flight commit of a killed
-    /// process.
+    /// Each fault interrupts a range of its own. The other silos continue while one restarts, so a single range would complete
+    /// before the last faults on a slow machine.
     /// </summary>
-    private const int Overcome = 50;
+    private const int BlocksPerFault = 800;
+
+    /// <summary>Number of blocks of a range that are durable before its fault is injected.</summary>
+    private const int BlocksBeforeFault = 50;
 
     /// <summary>How long a silo is frozen: longer than the other silos need to declare it dead.</summary>
     private static readonly TimeSpan s_freezeTime = TimeSpan.FromSeconds(12);
@@ -26,7 +29,6 @@ public sealed class FaultTests(ClusterFixture fixture)
     [Fact]
     public async Task Range_completes_despite_killed_stopped_and_frozen_silos_and_database_outages()
     {
-        const int blocks = 5_000;   // the other silos continue while one is down, and work must remain for the next fault
         Func<Member, (string, Func<Task>)>[] plan =
         [
             silo => ("SIGKILL", () => RestartAsync(silo, silo.KillAsync)),
@@ -36,25 +38,24 @@ public sealed class FaultTests(ClusterFixture fixture)
             _ => ("database crash", () => RestartDatabaseAsync(crash: true)),
             _ => ("database freeze", FreezeDatabaseAsync),
         ];
+        int rounds = plan.Length * Rounds.Of(1, 3), blocks = rounds * BlocksPerFault;
+
+        // Fast failover evicts live silos on a busy machine, so only the release run uses it.
         await using Deployment deployment = await Deployment.StartAsync(
-            fixture.Postgres, new SampleBlocks(blocks), peers: 3, silos: 3);
+            fixture.Postgres, new SampleBlocks(blocks), peers: 3, silos: 3, isFast: Rounds.AreMany);
         long started = TimeProvider.System.GetTimestamp();
-        string range = await deployment.PostAsync();
         List<Fault> faults = [];
-        long next = Overcome;
-        for (int i = 0; next + Overcome <= blocks && i < Rounds.Of(plan.Length, blocks); i++)
+        for (int i = 0; i < rounds; i++)
         {
-            await deployment.StoredAsync(next);
-            foreach (Member member in deployment.Silos) await member.ReviveAsync();
-            if (await deployment.CountAsync() + Overcome > blocks) break;   // too little work remains for another fault
-            faults.Add(
-                await StallAsync(deployment, range, blocks, plan[i % plan.Length](deployment.Silos[i % deployment.Silos.Count])));
-            next = await deployment.CountAsync() + Overcome;
+            int stored = i * BlocksPerFault, goal = stored + BlocksPerFault;
+            await ReviveAsync(deployment);
+            string range = await deployment.PostAsync(first: blocks - goal + 1);
+            await deployment.StoredAsync(stored + BlocksBeforeFault);
+            Member silo = deployment.Silos[i % deployment.Silos.Count];
+            faults.Add(await StallAsync(deployment, range, goal, plan[i % plan.Length](silo)));
+            Assert.Equal("complete", (string?)(await deployment.EndAsync(range))["state"]);
         }
 
-        deployment.Hurry();
-        Assert.Equal([.. plan.Take(3).Select(p => p(deployment.Silos[0]).Item1)], faults.Take(3).Select(f => f.Signal));
-        Assert.Equal("complete", (string?)(await deployment.EndAsync(range))["state"]);
         TimeSpan took = TimeProvider.System.GetElapsedTime(started);
         await deployment.AssertCompleteAsync();
         ulong[] asked = [.. deployment.Asked().SelectMany(a => a)];
@@ -69,6 +70,11 @@ public sealed class FaultTests(ClusterFixture fixture)
             fetchedTwice = asked.Length - distinct,
             askedByTwo = deployment.Peers.Sum(p => p.AskedByTwo),
         }));
+    }
+
+    private static async Task ReviveAsync(Deployment deployment)
+    {
+        foreach (Member silo in deployment.Silos) await silo.ReviveAsync();
     }
 
     private async Task RestartAsync(Member silo, Func<Task> end)
@@ -99,16 +105,15 @@ public sealed class FaultTests(ClusterFixture fixture)
         await fixture.Postgres.FreezeAsync(on: false);
     }
 
-    /// <summary>Measures the longest time without a new durable block between the fault and recovery.</summary>
-    private async Task<Fault> StallAsync(Deployment deployment, string range, int blocks, (string Signal, Func<Task> Do) what)
+    /// <summary>Measures the longest time without a new durable block between the fault and the end of the range.</summary>
+    private async Task<Fault> StallAsync(Deployment deployment, string range, int goal, (string Signal, Func<Task> Do) what)
     {
         ulong[][] before = deployment.Asked();
         _ended = () => before = deployment.Asked();   // include the requests that the process sent while stopping
-        long last = TimeProvider.System.GetTimestamp(),
-            count = await deployment.CountAsync(), goal = Math.Min(count + Overcome, blocks);
+        long last = TimeProvider.System.GetTimestamp(), count = await deployment.CountAsync();
         TimeSpan longest = TimeSpan.Zero;
         Task fault = what.Do();
-        while (!fault.IsCompleted || count < goal)
+        while (count < goal)
         {
             await Task.Delay(TimeSpan.FromMilliseconds(Rounds.Of(100, 10)), TestContext.Current.CancellationToken);
             long now = await CountAsync(deployment) ?? count;
@@ -117,6 +122,7 @@ public sealed class FaultTests(ClusterFixture fixture)
             if (now > count) last = TimeProvider.System.GetTimestamp();
             count = now;
             if (fault.IsFaulted) break;
+            if (fault.IsCompleted) await ReviveAsync(deployment);
         }
 
         await fault;

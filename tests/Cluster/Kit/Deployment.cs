@@ -12,7 +12,6 @@ namespace OpSync.Cluster.Kit;
 /// <summary>A deployment with its own database: the processes, their peers, and direct database access for assertions.</summary>
 internal sealed class Deployment : IAsyncDisposable
 {
-
     /// <summary>Peer response latency with one silo and with several.</summary>
     private static readonly TimeSpan s_peerLatency = TimeSpan.FromMilliseconds(320),
         s_peerLatencyOfMany = TimeSpan.FromMilliseconds(500);
@@ -188,7 +187,7 @@ internal sealed class Deployment : IAsyncDisposable
                 await GetAsync(path);
                 return TimeProvider.System.GetElapsedTime(since);
             }
-            catch (HttpRequestException)
+            catch (HttpRequestException) when (TimeProvider.System.GetElapsedTime(since) < TestTime.Max)
             {
                 await Task.Delay(TimeSpan.FromMilliseconds(50), Token);
             }

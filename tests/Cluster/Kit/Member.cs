@@ -17,7 +17,6 @@ internal sealed class Member(string[] arguments, params string[] launcher) : IAs
     /// <summary>TCP_LISTEN in the kernel's tables.</summary>
     private const string Listening = "0A";
 
-
     private readonly ConcurrentQueue<string> _said = new();
     private Process? _process;
 
@@ -85,7 +84,7 @@ internal sealed class Member(string[] arguments, params string[] launcher) : IAs
     {
         if (!Running.HasExited) return;
         await EndAsync();
-        await StartAsync();
+        await StartAsync(tries: 3);
     }
 
     /// <summary>SIGSTOP.</summary>
