@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
 using System.Security.Cryptography;
@@ -7,22 +8,30 @@ namespace OpSync.TestKit;
 /// <summary>Finds ports for processes that are given a fixed port and reuse it after being killed.</summary>
 public static class FreePort
 {
-    // Below the Linux ephemeral range (ip_local_port_range), so the port is not reassigned while its owner is down.
-    private const int First = 12_000, End = 32_000;
+    // Below the Linux ephemeral range (ip_local_port_range), so the port is not reassigned while its owner is down, and above
+    // the fixed ports of tests/K8s/Images/cluster.sh.
+    private const int First = 16_000, Count = 8_000;
 
-    /// <summary>Returns an unused loopback port.</summary>
+    /// <summary>
+    /// A port looks free until its owner starts. Binding the UDP port <see cref="Count"/> above it reserves it against all test
+    /// processes, until this one exits.
+    /// </summary>
+    private static readonly ConcurrentBag<UdpClient> s_reservations = [];
+
+    /// <summary>Returns an unused loopback port that no other test has been given.</summary>
     public static int Find()
     {
-        while (true)
+        for (int attempt = 1; ; attempt++)
         {
-            int port = RandomNumberGenerator.GetInt32(First, End);
+            int port = First + RandomNumberGenerator.GetInt32(Count);
             using TcpListener listener = new(IPAddress.Loopback, port);
             try
             {
+                s_reservations.Add(new UdpClient(new IPEndPoint(IPAddress.Loopback, port + Count)));
                 listener.Start();
                 return port;
             }
-            catch (SocketException)
+            catch (SocketException) when (attempt < Count)
             {
                 // In use; try another port.
             }
