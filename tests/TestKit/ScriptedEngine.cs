@@ -57,6 +57,9 @@ public sealed class ScriptedEngine : IAsyncDisposable
     /// <summary>True to hang on every new payload while responding to all other calls.</summary>
     public bool IsStuck { get; set; }
 
+    /// <summary>True once a call hangs because of <see cref="IsStuck"/>.</summary>
+    public bool HasStuckCall { get; private set; }
+
     /// <summary>
     /// True while it has all blocks but still indexes transactions (op-geth) or downloads history (Nethermind).
     /// </summary>
@@ -143,7 +146,11 @@ public sealed class ScriptedEngine : IAsyncDisposable
         using JsonDocument call = await JsonDocument.ParseAsync(body);
         string method = call.RootElement.GetProperty("method").GetString()!;
         if (IsStuck && method.StartsWith("engine_newPayload", StringComparison.Ordinal))
+        {
+            HasStuckCall = true;
             await Task.Delay(Timeout.Infinite, _end.Token);
+        }
+
         lock (_lock) return Encoding.UTF8.GetBytes(Answer(call.RootElement));
     }
 

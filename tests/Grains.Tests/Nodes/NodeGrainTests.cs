@@ -447,6 +447,36 @@ public sealed class NodeGrainTests
             "The chain got no report from a paused client.");
     }
 
+    [Fact]
+    public async Task Rejection_is_repeated_to_the_head_grain_while_the_client_hangs()
+    {
+        NodeReportRecorder reports = new();
+        ShiftedTime time = new();
+        await using World world = await StartAsync(300, options: new WorldOptions
+        {
+            Following = new FollowOptions { Depth = FollowOptions.All },
+            Services = services => services.AddSingleton<IIncomingGrainCallFilter>(reports),
+            Time = time,
+        });
+        await using ScriptedEngine engine = new(TestChain.Right.Spec);
+        engine.Model.Bad.Add(TestChain.Right.HashAt(250));
+        await ReportHeadsAsync(world, 300, 200, 100);
+        await FeedAsync(world, engine, "http", isSoleDriver: true);
+        await World.UntilAsync(() => Task.FromResult(Rejections() > 0), "The rejection was not reported.");
+        engine.IsStuck = true;
+        await World.UntilAsync(() => Task.FromResult(engine.HasStuckCall), "The block was not resent.");
+
+        // Twice, because the first report may have been sent before the client hung.
+        for (int i = 0; i < 2; i++)
+        {
+            int before = Rejections();
+            time.Skip(TimeSpan.FromSeconds(30));
+            await World.UntilAsync(() => Task.FromResult(Rejections() > before), "The rejection was not repeated.");
+        }
+
+        int Rejections() => reports.All.Count(static r => r.Rejected == TestChain.Right.IdAt(250));
+    }
+
     /// <summary>Initially, the silo that starts first hosts all nodes.</summary>
     [Fact]
     public async Task Nodes_are_spread_over_the_silos()

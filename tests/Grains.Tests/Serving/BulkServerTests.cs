@@ -210,6 +210,21 @@ public sealed class BulkServerTests : IAsyncLifetime
         Assert.Equal((20.0, 40, 32), (status.BlocksPerSecond, status.Burst, status.HeadersPerBlock));
     }
 
+    [Theory]
+    [InlineData(TrustRank.Doubted, true, BulkCode.NotFound)]
+    [InlineData(TrustRank.Doubted, false, BulkCode.Success)]
+    [InlineData(TrustRank.Signed, true, BulkCode.Success)]
+    public async Task Unlinked_block_is_not_served_by_hash_while_a_branch_is_rejected(
+        TrustRank rank, bool isOnlyLinked, BulkCode expected)
+    {
+        await _directory.Blocks.AppendAsync(TestChain.Right.ItemsOf(450, 450, rank), Token);
+        await RestartAsync(new ServeOptions(), isOnlyLinked);
+
+        AncestorsReply reply = await AncestorsAsync(new AncestorsRequest(TestChain.Right.HashAt(450), 1, int.MaxValue));
+
+        Assert.Equal(expected, reply.Code);
+    }
+
     [Fact]
     public async Task Ancestors_are_served_from_a_hash_down_to_the_first_gap()
     {
@@ -363,12 +378,12 @@ public sealed class BulkServerTests : IAsyncLifetime
         return response.Memory.ToArray();
     }
 
-    private async Task RestartAsync(ServeOptions options)
+    private async Task RestartAsync(ServeOptions options, bool isOnlyLinked = false)
     {
         if (_client is not null) await _client.DisposeAsync();
         if (_server is not null) await _server.DisposeAsync();
         Assert.True(Multiaddr.TryParse("/ip4/127.0.0.1/tcp/0", out Multiaddr? listen));
-        ChainRegistry chains = new([new ServedChain(TestChain.Right.Spec, _directory.Blocks)]);
+        ChainRegistry chains = new([new ServedChain(TestChain.Right.Spec, _directory.Blocks) { IsOnlyLinked = isOnlyLinked }]);
         _server = await ServeNode.StartAsync(
             chains, _serverIdentity, [listen], options, new SwarmOptions(), TimeProvider.System, NullLogger.Instance, Token);
         _client = new Swarm(new SwarmOptions(), _clientIdentity, NullLogger.Instance, TimeProvider.System);
