@@ -14,8 +14,8 @@ public sealed class FailoverTests
 {
     private const int Blocks = 3_000, Silos = 2;
 
-    /// <summary>Deadline for the gateway and a silo to report that storage is read-only, even with other tests running.</summary>
-    private static readonly TimeSpan s_reportDeadline = TimeSpan.FromSeconds(20);
+    /// <summary>Deadline for the gateway and a silo to report that storage is read-only.</summary>
+    private static readonly TimeSpan s_reportDeadline = TestTime.Deadline(20);
 
     [Fact]
     public async Task Range_resumes_automatically_once_the_host_name_resolves_to_the_new_primary()

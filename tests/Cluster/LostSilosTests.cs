@@ -11,16 +11,15 @@ public sealed class LostSilosTests(ClusterFixture fixture)
     private const int Silos = 3, Ranges = 24, Blocks = 3_000;
 
     /// <summary>
-    /// Deadline for all calls to succeed again after two of three silos are lost, even with other tests running. The test prints
-    /// the actual time.
+    /// Deadline for all calls to succeed again after two of three silos are lost. The test prints the actual time.
     /// </summary>
-    private static readonly TimeSpan s_answered = TimeSpan.FromSeconds(40);
+    private static readonly TimeSpan s_answered = TestTime.Deadline(40);
 
     /// <summary>
-    /// Maximum wait of a caller while a silo joins, and the time after which the join is complete. The limit is above the delay
-    /// on a busy machine and below that of a call to a dead silo. The actual wait is only reported.
+    /// Maximum wait of a caller while a silo joins, and the time after which the join is complete. The limit is below the delay
+    /// of a call to a dead silo.
     /// </summary>
-    private static readonly TimeSpan s_waited = TimeSpan.FromSeconds(10), s_settled = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan s_waited = TestTime.Deadline(10), s_settled = TimeSpan.FromSeconds(5);
 
     /// <summary>High enough that work remains when the silos are killed and when they are declared dead.</summary>
     private static readonly TimeSpan s_latency = TimeSpan.FromSeconds(3);
@@ -57,7 +56,7 @@ public sealed class LostSilosTests(ClusterFixture fixture)
     }
 
     [Fact]
-    public async Task Gateway_callers_wait_at_most_10_seconds_while_a_silo_rejoins()
+    public async Task Gateway_callers_are_served_while_a_silo_rejoins()
     {
         SampleBlocks blocks = new(Silos * 100);
         await using Deployment deployment = await Deployment.StartAsync(fixture.Postgres, blocks, peers: 1, Silos, isFast: false);

@@ -11,10 +11,8 @@ public sealed class SilentSiloTests
 {
     private const int Silos = 3, Ranges = 24;
 
-    /// <summary>
-    /// Deadline for all calls to succeed again, even with other tests running. The test prints the actual time.
-    /// </summary>
-    private static readonly TimeSpan s_answered = TimeSpan.FromSeconds(25);
+    /// <summary>Deadline for all calls to succeed again. The test prints the actual time.</summary>
+    private static readonly TimeSpan s_answered = TestTime.Deadline(25);
 
     private static readonly TimeSpan s_retryAfter = TimeSpan.FromMilliseconds(50);
 

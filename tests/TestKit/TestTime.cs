@@ -8,6 +8,12 @@ internal static class TestTime
     /// </summary>
     public static readonly TimeSpan Max = TimeSpan.FromMinutes(4);
 
+    /// <summary>
+    /// A limit on real time that the product should meet. Only the release run applies it. Other runs share their cores with
+    /// builds, so they use <see cref="Max"/>.
+    /// </summary>
+    public static TimeSpan Deadline(int seconds) => Rounds.AreMany ? TimeSpan.FromSeconds(seconds) : Max;
+
     /// <summary>Polls until the result is as expected, and returns that result.</summary>
     /// <param name="ask">Polls once.</param>
     /// <param name="isSo">Returns whether a result is as expected.</param>

@@ -81,7 +81,7 @@ public sealed class SourceTests : IDisposable
         await UntilAsync(service, static codes => codes.Length == 0);
         await TestTime.UntilAsync(
             () => Task.FromResult(client.Model.Safe), safe => safe?.Number > split + 40, static safe => $"safe is {safe}");
-        Assert.True(TimeProvider.System.GetElapsedTime(repairedAt) < TimeSpan.FromSeconds(60));
+        Assert.True(TimeProvider.System.GetElapsedTime(repairedAt) < TestTime.Deadline(60));
         await TestTime.UntilAsync(
             async () => (await service.Http.GetFromJsonAsync<JsonNode>("/v1/chains", Token))!["items"]![0]!,
             static chain => (int)chain["openRanges"]! == 0, static chain => $"Ranges are left over: {chain}");
