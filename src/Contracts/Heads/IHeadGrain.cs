@@ -182,6 +182,9 @@ public sealed record SourceUpdate(
 
     /// <inheritdoc cref="SourceReport.LacksHardforkTimes"/>
     [Id(14)] public bool LacksHardforkTimes { get; init; }
+
+    /// <summary>True if its latest rollup config has all our hardfork times; false also if none was read.</summary>
+    [Id(15)] public bool HasOurHardforkTimes { get; init; }
 }
 
 /// <summary>Result of reading the signer from the L1 endpoint.</summary>

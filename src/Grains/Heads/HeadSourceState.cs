@@ -66,6 +66,7 @@ internal sealed class HeadSourceState(FollowOptions options, SourceQuorum quorum
         {
             IsSupernode = update.Kind == SourceKind.Supernode,
             TrustedBefore = update.TrustedBefore,
+            HasOurHardforkTimes = update.HasOurHardforkTimes,
             MayMixNodes = update.Kind == SourceKind.Execution,
             HasUnknownBlockTime = update is { HardforkMismatch: not null, TrustedBefore: null } or { Kind: SourceKind.Execution },
         };
@@ -185,7 +186,7 @@ internal sealed class HeadSourceState(FollowOptions options, SourceQuorum quorum
             Conditions.SourceElsewhere.Code,
             "the source derived blocks with different hardfork times and may still be on that branch, so its safe and finalized "
                 + "heads are ignored: resync its execution client, or, if you have verified its branch, set "
-                + "chains[].follow.onConflict to \"sources\" until the finalized head advances"),
+                + "chains[].follow.onConflict to \"sources\" until the finalized head advances, then set it back"),
         SourceHealth.WrongChain => (
             Conditions.SourceWrongChain.Code,
             "the trusted source is ignored because "

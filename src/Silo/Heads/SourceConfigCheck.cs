@@ -89,7 +89,13 @@ internal sealed class SourceConfigCheck(JsonRpcClient client, IOptionsMonitor<Ch
             .. _responses.SelectMany(r => HardforkMismatch.Find(chain, r.Spec).Concat(r.Unknown))
                 .OrderBy(static m => m.Ours is null).ThenBy(static m => m.Time),
         ];
-        update = update with { LacksHardforkTimes = _responses.Count == 0, Finalized = IsPending ? null : update.Finalized };
+        update = update with
+        {
+            LacksHardforkTimes = _responses.Count == 0,
+            HasOurHardforkTimes = _responses.Count > 0
+                && HardforkMismatch.Find(chain, _responses.Last().Spec).All(static m => m.TrustedBefore is null),
+            Finalized = IsPending ? null : update.Finalized,
+        };
         return all is not [var first, ..] ? update : update with
         {
             HardforkMismatch = first.Describe(),

@@ -16,6 +16,12 @@ public sealed record SourceHeads(
     public ulong? TrustedBefore { get; init; }
 
     /// <summary>
+    /// True if its latest rollup config has all our hardfork times; false also if none was read. <see cref="TrustedBefore"/>
+    /// outlasts an upgrade by minutes, because an outdated node may remain behind the URL.
+    /// </summary>
+    public bool HasOurHardforkTimes { get; init; }
+
+    /// <summary>
     /// True if its timestamps cannot be checked: it schedules a hardfork that OpSync does not know, or it is an execution client,
     /// which may run a development chain with irregular block times. Its chain ID is checked in either case.
     /// </summary>

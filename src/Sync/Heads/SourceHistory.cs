@@ -95,9 +95,7 @@ internal sealed class SourceHistory(string name, Instant start)
         Record = context.Inputs.Sources.Find(r => r.Id == _id) ?? new SourceRecord(_id);
         if (_reports.Exists(static r => r.Heads.IsSupernode)) Record = Record with { IsSupernode = true };
 
-        // Once that height is finalized, the finalized head itself excludes a dead branch.
-        if (context.Options.FollowsSourcesInConflict
-            || (Record.Suspect?.Number ?? Record.MismatchHeight) <= context.Inputs.Finalized?.Id.Number)
+        if (context.Options.FollowsSourcesInConflict || !Record.HasMismatchAbove(context.Inputs.Finalized?.Id))
             Record = Record with { Suspect = null, MismatchHeight = null };
         if (_reports is not [.., var (newest, at)] || context.Now - at >= Timeouts.ReportLifetime) return null;
         foreach ((SourceHeads heads, _) in _reports.TakeLast(_unindexed)) ancestry.Add(heads.Blocks);
@@ -126,12 +124,12 @@ internal sealed class SourceHistory(string name, Instant start)
     {
         if (Record.Suspect is not null) return;
         ChainSpec chain = context.Chain;
-        if (heads.TrustedBefore is { } time)
+        if (heads is { TrustedBefore: { } time, HasOurHardforkTimes: false })
             Record = Record with { MismatchHeight = (chain.ExpectedNumberAt(Math.Max(time, 1) - 1) ?? chain.Genesis.Number) + 1 };
         if (Record.MismatchHeight is not { } height || heads.Safe?.Id is not { } safe) return;
         if (safe.Number >= height && !context.Ancestry.Descends(context.Inputs.HighestSigned, safe))
             Record = Record with { Suspect = safe };
-        else if (heads.TrustedBefore is null)
+        else if (heads.HasOurHardforkTimes)
             Record = Record with { MismatchHeight = null };
     }
 

@@ -18,6 +18,8 @@ public sealed class SourceQuorum(ChainSpec chain, Instant start)
     /// <summary>Parts of a vote. Up to 16 duplicates can share it evenly.</summary>
     private const int Vote = 720_720;
 
+    private const int RemovedMax = 64;
+
     private static readonly ForkChoiceTimeouts Timeouts = ForkChoiceTimeouts.Default;
 
     private readonly OrderedDictionary<string, SourceHistory> _sources = new(StringComparer.Ordinal);
@@ -76,7 +78,7 @@ public sealed class SourceQuorum(ChainSpec chain, Instant start)
         SourceHistory[] absent = [.. _sources.Values.Where(
             s => !responding.Any(b => b.Source == s && (b.Heads.Safe is not null || s.IsUntrusted)))];
 
-        // Only an op-supernode knows which blocks interop has replaced. While none responds, the others move only the safe head.
+        // Only an op-supernode knows which blocks interop has replaced. While none responds, the others finalize nothing.
         if (_sources.Values.Any(static s => s.Record.IsSupernode)
             && Networks.HasInterop(chain.ChainId, now.TimeOfDay(context.Inputs.ClockAdjustment)))
         {
@@ -103,7 +105,8 @@ public sealed class SourceQuorum(ChainSpec chain, Instant start)
             if (!agrees || awaited.Length == 0) a.Source.Record = a.Source.Record with { MayDisagree = !agrees };
         }
 
-        Records = _sources.Count == 0 ? null : [.. _sources.Values.Select(s => s.Record with { IsInTie = hasDisagreed })];
+        Records = _sources.Count == 0 ? null
+            : [.. _sources.Values.Select(s => s.Record with { IsInTie = hasDisagreed }), .. FindRemoved(context.Inputs)];
 
         // A slow source is not awaited. One on another branch may be right, unless a signature or finality breaks the tie.
         SourceBallot[] voters =
@@ -112,7 +115,7 @@ public sealed class SourceQuorum(ChainSpec chain, Instant start)
             voters = [.. voters.Where(b => !IsContradicted(b))];
         int majority = (Electorate().Distinct().Count() * Vote / 2) + 1;
         SourceBallot? winner = voters.OrderByDescending(static b => b.Safe.Number)
-            .FirstOrDefault(c => CountVotes(b => b.HasReached(c, ancestry)) >= majority);
+            .FirstOrDefault(c => CountVotes(b => Supports(b, c)) >= majority);
 
         if (!awaitsAll || winner?.Safe.Number >= Split?.Number) Split = null;
         if (winner is null) Split = FindSplit(voters, ancestry) ?? Split;
@@ -137,7 +140,7 @@ public sealed class SourceQuorum(ChainSpec chain, Instant start)
         // Likewise, a single report from another branch may come from one outdated node behind a load balancer.
         if (isStarting && !isSigned && winner is { IsOffChain: true, Source.ReportCount: 1 }) return default;
 
-        SourceBallot[] side = [.. voters.Where(b => b.HasReached(winner, ancestry))];
+        SourceBallot[] side = [.. voters.Where(b => Supports(b, winner))];
         SourceBallot? finalizing = side.Where(b => b.Heads.Finalized?.Id.Number <= winner.Safe.Number)
             .OrderByDescending(static b => b.Heads.Finalized!.Value.Id.Number).FirstOrDefault(c => majority
                 <= CountVotes(b => side.Contains(b) && b.Heads.Finalized?.Id.Number >= c.Heads.Finalized?.Id.Number));
@@ -153,6 +156,11 @@ public sealed class SourceQuorum(ChainSpec chain, Instant start)
             IsSupernode = side.Any(static b => b.Heads.IsSupernode),
         };
 
+        // A branch that contradicts the sequencer is not stored, so its blocks cannot be compared. The result is only a conflict.
+        bool Supports(SourceBallot b, SourceBallot candidate) => b.HasReached(candidate, ancestry)
+            || (isSigned && b.IsOffChain && candidate.IsOffChain && b.Safe.Number > candidate.Safe.Number
+                && ancestry.Relate(b.Safe, candidate.Safe) == Ancestry.Unknown);
+
         bool IsContradicted(SourceBallot b) =>
             (isSigned && b.IsOffChain) || ancestry.Relate(b.Safe, context.Inputs.Finalized?.Id) == Ancestry.Diverged;
 
@@ -164,6 +172,11 @@ public sealed class SourceQuorum(ChainSpec chain, Instant start)
         int CountVotes(Func<SourceBallot, bool> isInFavor) =>
             voters.Where(isInFavor).Sum(b => Vote / Electorate().Count(group => group == b.Source.Group));
     }
+
+    /// <summary>A source that was removed for its upgrade may be added again with its dead branch.</summary>
+    private IEnumerable<SourceRecord> FindRemoved(ForkChoiceStore inputs) => inputs.Sources
+        .Where(r => r.HasMismatchAbove(inputs.Finalized?.Id) && _sources.Values.All(s => s.Record.Id != r.Id))
+        .Select(static r => r with { IsInTie = false }).Take(RemovedMax);
 
     private static SourceSplit? FindSplit(SourceBallot[] voters, AncestryIndex ancestry)
     {

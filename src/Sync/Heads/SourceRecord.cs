@@ -15,4 +15,8 @@ namespace OpSync.Sync.Heads;
 /// <param name="MismatchHeight">The activation height of a hardfork that it may have passed with a wrong time.</param>
 public sealed record SourceRecord(
     string Id, bool IsSupernode = false, bool IsInTie = false, BlockId? Suspect = null, bool IsFlapping = false,
-    bool MayDisagree = false, ulong? MismatchHeight = null);
+    bool MayDisagree = false, ulong? MismatchHeight = null)
+{
+    /// <summary>Once the height of a mismatch is finalized, the finalized head itself excludes a dead branch.</summary>
+    public bool HasMismatchAbove(BlockId? finalized) => (Suspect?.Number ?? MismatchHeight) > (finalized?.Number ?? 0);
+}

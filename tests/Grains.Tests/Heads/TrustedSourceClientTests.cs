@@ -311,7 +311,8 @@ public sealed class TrustedSourceClientTests : IDisposable
         _endpoint.Config!["lagoon_time"] = null;
         for (int probe = 0; probe <= 10; probe++)
         {
-            Assert.Equal(probe < 10, (await poll.PollAsync(null, Token)).Update.TrustedBefore is not null);
+            SourceUpdate update = (await poll.PollAsync(null, Token)).Update;
+            Assert.Equal((probe < 10, probe > 0), (update.TrustedBefore is not null, update.HasOurHardforkTimes));
             _endpoint.Config = JsonNode.Parse(RollupConfig.Write(Networks.OpMainnet));
             _time.Advance(TimeSpan.FromSeconds(30));
         }

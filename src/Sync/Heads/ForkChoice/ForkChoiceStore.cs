@@ -32,7 +32,7 @@ public sealed record ForkChoiceStore
     /// <summary>The result of the sources' last vote. Not persisted.</summary>
     public QuorumHeads Quorum { get; init; }
 
-    /// <summary>What is remembered about each configured source.</summary>
+    /// <summary>What is remembered about each configured source, and about removed ones that may be on a dead branch.</summary>
     public ImmutableList<SourceRecord> Sources { get; init; } = [];
 
     /// <summary>The last unsafe head that the sources reported.</summary>

@@ -112,6 +112,13 @@ public readonly record struct SourceDivergence(
 
         // Gaps above a replaced block are not backfilled, so the links from the tip may be incomplete.
         if (ancestry.Relate(lead, source) == Ancestry.Unknown && context.Inputs.Replaced is [.., var replaced]) lead = replaced;
+        return IsReplacementBelow(context, source, lead, out toFetch);
+    }
+
+    private static bool IsReplacementBelow(ForkChoiceContext context, BlockId source, BlockId lead, out BlockId? toFetch)
+    {
+        AncestryIndex ancestry = context.Ancestry;
+        toFetch = null;
         ulong height = Math.Min(source.Number, lead.Number);
         (BlockId theirs, BlockId signed) = (ancestry.AncestorAt(source, height), ancestry.AncestorAt(lead, height));
         for (; height > 0 && theirs.Number == height && signed.Number == height && theirs != signed; height--)
@@ -128,9 +135,12 @@ public readonly record struct SourceDivergence(
             (theirs, signed) = (below, other);
         }
 
-        // The fork point is not known yet: continue down the sources' branch.
+        // The fork point is not known yet: continue down the sources' branch, or below a gap in the signed one. Peers that
+        // have applied the replacement cannot fill that gap.
         if (theirs.Number > height) toFetch = theirs;
-        return false;
+        return toFetch is null && signed.Number > height
+            && context.Inputs.Signed.Where(s => s.Tip.Id.Number <= height).MaxBy(static s => s.Tip.Id.Number) is { } lower
+            && IsReplacementBelow(context, theirs, lower.Tip.Id, out toFetch);
     }
 }
 

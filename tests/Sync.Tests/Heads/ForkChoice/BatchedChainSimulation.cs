@@ -232,8 +232,8 @@ internal sealed class BatchedChainSimulation
         bool isMismatch = source == 0 && HasMismatch && _now < _repairAt;
         if (IsTracing) _trace.Add($"{_now} source {source}: {string.Join(' ', heads.Blocks.Select(b => Name(b?.Id)))}");
         ulong? trustedBefore = isMismatch ? _chain.TimestampOf((ulong)_faultAt) : null;
-        _reconciler.Sources.OnResponse(
-            $"{source}", heads with { IsSupernode = _plan.IsSupernode, TrustedBefore = trustedBefore }, Clock);
+        heads = heads with { IsSupernode = _plan.IsSupernode, TrustedBefore = trustedBefore, HasOurHardforkTimes = !isMismatch };
+        _reconciler.Sources.OnResponse($"{source}", heads, Clock);
     }
 
     private int SafeAt(int block) => Math.Max(1, (block - 6) / _plan.BatchBlocks * _plan.BatchBlocks);

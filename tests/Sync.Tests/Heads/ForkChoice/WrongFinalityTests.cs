@@ -22,6 +22,7 @@ public sealed class WrongFinalityTests
     private readonly SimHeadStore _store;
     private readonly SimHeadRanges _ranges;
     private readonly List<L2BlockRef> _canonical, _dead;
+    private readonly HashSet<Hash32> _replacements = [], _unserved = [];
     private FollowOptions _options = new() { Depth = FollowOptions.All };
     private PersistedHeadState _disk = new();
     private HeadReconciler _reconciler = null!;
@@ -33,8 +34,8 @@ public sealed class WrongFinalityTests
     public WrongFinalityTests()
     {
         _tree = new BlockTree(_chain);
-        _store = new SimHeadStore(_rows, _tree, new HashSet<Hash32>());
-        _ranges = new SimHeadRanges(_rows, _tree.Find, _store.Call);
+        _store = new SimHeadStore(_rows, _tree, _replacements);
+        _ranges = new SimHeadRanges(_rows, hash => _unserved.Contains(hash) ? null : _tree.Find(hash), _store.Call);
         _canonical = [new L2BlockRef(_chain.Genesis, default, _chain.GenesisTime, null, 0)];
         _dead = [.. _canonical];
     }
@@ -48,7 +49,7 @@ public sealed class WrongFinalityTests
     public async Task Source_that_missed_a_hardfork_finalizes_past_it_only_after_resync_signature_or_override(string remedy)
     {
         Start("a");
-        await RunAsync(200, () => [Heads(_dead) with { TrustedBefore = _chain.TimestampOf(ForkAt) }]);
+        await RunAsync(200, () => [Outdated(_dead)]);
         Start("a");
         await RunAsync(100, () => [Heads(_dead)]);
         AssertFinalizedBelowFork();
@@ -151,7 +152,7 @@ public sealed class WrongFinalityTests
     public async Task Source_that_is_upgraded_while_OpSync_is_down_counts_only_if_it_has_not_passed_the_hardfork(bool isLate)
     {
         Start("a");
-        await RunAsync(50, () => [Heads(_dead) with { TrustedBefore = _chain.TimestampOf(ForkAt) }]);
+        await RunAsync(50, () => [Outdated(_dead)]);
         _now += isLate ? 150 : 20;
         Start("a");
         if (isLate)
@@ -165,13 +166,104 @@ public sealed class WrongFinalityTests
         AssertFinalityIsCurrent();
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Source_upgraded_just_before_the_hardfork_counts_unless_an_outdated_node_responds_again(bool isMixed)
+    {
+        List<L2BlockRef> branch = isMixed ? _dead : _canonical;
+        Start("a");
+        await RunAsync(80, () => [Outdated(branch)]);
+        await RunAsync(150, () => [Outdated(branch) with { HasOurHardforkTimes = !(isMixed && _now == 250) }]);
+        AssertFinalizedBelowFork();
+
+        await RunAsync(50, () => [Heads(branch)]);
+        if (isMixed) AssertFinalizedBelowFork();
+        else AssertFinalityIsCurrent();
+    }
+
+    [Fact]
+    public async Task Unreadable_rollup_config_after_a_restart_does_not_count_as_an_upgrade()
+    {
+        Start("a");
+        await RunAsync(50, () => [Outdated(_dead)]);
+        Start("a");
+        await RunAsync(100, () => [Heads(_dead) with { HasOurHardforkTimes = false }]);
+        await RunAsync(50, () => [Heads(_dead)]);
+        AssertFinalizedBelowFork();
+    }
+
+    [Theory]
+    [InlineData(50)]    // removed before the hardfork
+    [InlineData(150)]
+    public async Task Source_that_is_removed_for_its_upgrade_and_added_again_finalizes_no_dead_block(int blocks)
+    {
+        Start("a", "b");
+        await RunAsync(blocks, () => [Outdated(_dead), Outdated(_dead)]);
+        Start("b");
+        await RunAsync(100, () => [Outdated(_dead)]);
+        Start("a", "b");
+        await RunAsync(50, () => [Heads(_dead), Outdated(_dead)]);
+        AssertFinalizedBelowFork();
+
+        Start("c");
+        await RunAsync(100, () => [Heads(_canonical)]);
+        AssertFinalityIsCurrent();
+        Assert.Single(_disk.Inputs.Sources);
+    }
+
+    [Fact]
+    public async Task Two_diverged_sources_at_different_safe_heights_are_in_conflict_with_the_sequencer()
+    {
+        _hasGossip = true;
+        Start("a", "b");
+        await RunAsync(200, () => [Derived(0), Derived(5)], interval: 2);
+        AssertFinalizedBelowFork();
+        Assert.NotNull(_reconciler.Heads.ForkChoice!.Divergence.DisputedFrom);
+        Assert.Equal(_canonical[_now].Id, _reconciler.Heads.ContiguousHead);
+
+        // A new batch every 10 blocks, so the reports do not link to each other.
+        SourceHeads Derived(int lag)
+        {
+            int safe = (_now / 10 * 10) - 10 - lag;
+            return new SourceHeads(_dead[safe], _dead[safe], _dead[safe - 20]);
+        }
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Interop_replacement_below_a_gossip_gap_is_followed_only_with_an_executing_message(bool hasMessage)
+    {
+        _hasGossip = true;
+        Start("a");
+        await RunAsync(ForkAt - 1 - _now, () => [Heads(_canonical) with { IsSupernode = true }]);
+        _canonical.Add(_tree.Extend(_canonical[^1].Id));
+        _dead.Add(_tree.Extend(_dead[^1].Id));
+        if (hasMessage) _store.ExecutingMessages.Add(_canonical[ForkAt].Id.Hash);
+        _replacements.Add(_dead[ForkAt].Id.Hash);
+        await RunAsync(8, () => [Heads(_canonical) with { IsSupernode = true }]);
+
+        // Nobody serves the signed block that is missed during the restart.
+        _now++;
+        Start("a");
+        await RunAsync(60, () =>
+        {
+            _unserved.Add(_canonical[ForkAt + 8].Id.Hash);
+            return [Heads(_dead) with { IsSupernode = true }];
+        });
+
+        AssertFinalizedBelowFork();
+        Assert.Equal((hasMessage ? _dead : _canonical)[_now].Id, _reconciler.Heads.Unsafe?.Id);
+    }
+
     [Fact]
     public async Task Upgraded_source_that_derives_again_above_its_dead_activation_block_finalizes_nothing()
     {
         Start("a");
         await RunAsync(50, () => [Heads(_dead)]);
         _now += 100;
-        await RunAsync(20, () => [Heads(_dead) with { TrustedBefore = _chain.TimestampOf(ForkAt) }]);
+        await RunAsync(20, () => [Outdated(_dead)]);
         for (int n = ForkAt + 10; n < _dead.Count; n++) _dead[n] = _tree.Extend(_dead[n - 1].Id);
         await RunAsync(100, () => [Heads(_dead)]);
         AssertFinalizedBelowFork();
@@ -455,7 +547,11 @@ public sealed class WrongFinalityTests
         }
     }
 
-    private SourceHeads Heads(List<L2BlockRef> branch) => new(branch[_now], branch[_now - 10], branch[_now - 30]);
+    private SourceHeads Heads(List<L2BlockRef> branch) =>
+        new(branch[_now], branch[_now - 10], branch[_now - 30]) { HasOurHardforkTimes = true };
+
+    private SourceHeads Outdated(List<L2BlockRef> branch) =>
+        Heads(branch) with { TrustedBefore = _chain.TimestampOf(ForkAt), HasOurHardforkTimes = false };
 
     private void AssertFinalizedBelowFork() => Assert.InRange(_reconciler.Heads.Finalized!.Value.Id.Number, 1UL, ForkAt - 1UL);
 
