@@ -140,53 +140,6 @@ public sealed record ClientHeadUpdate(
 public sealed record SignerSet(
     [property: Id(0)] string? Current, [property: Id(1)] string? Previous = null, [property: Id(2)] bool OnlyLinked = false);
 
-/// <summary>A response from a trusted source.</summary>
-/// <param name="Unsafe">Its latest block, or null if unknown.</param>
-/// <param name="Safe">Its safe block, or null.</param>
-/// <param name="Finalized">Its finalized block, or null.</param>
-/// <param name="StatusJson">The <c>optimism_syncStatus</c> response in UTF-8; null for an execution client.</param>
-/// <param name="Problem">
-/// Human-readable reason for a failure, in which case the response fields are null; null on success.
-/// </param>
-/// <param name="LocalSafe">Its latest block derived from L1. With interop, the safe head also waits for other chains.</param>
-/// <param name="Source">URL that identifies the trusted source; null for the first one.</param>
-/// <param name="At">Its block at the requested height, if one was requested.</param>
-/// <param name="L1">The L1 height it reports; 0 if not reported.</param>
-/// <param name="Kind">The detected kind of source.</param>
-[GenerateSerializer, Immutable, Alias("opsync.source-news")]
-public sealed record SourceUpdate(
-    [property: Id(0)] L2BlockRef? Unsafe,
-    [property: Id(1)] L2BlockRef? Safe,
-    [property: Id(2)] L2BlockRef? Finalized,
-    [property: Id(3)] byte[]? StatusJson,
-    [property: Id(4)] string? Problem = null,
-    [property: Id(5)] L2BlockRef? LocalSafe = null,
-    [property: Id(6)] string? Source = null,
-    [property: Id(7)] L2BlockRef? At = null,
-    [property: Id(8)] ulong L1 = 0,
-    [property: Id(9)] SourceKind? Kind = null)
-{
-    /// <summary>True if <see cref="Problem"/> is that the source belongs to another chain.</summary>
-    [Id(10)] public bool IsWrongChain { get; init; }
-
-    /// <inheritdoc cref="SourceReport.HardforkMismatch"/>
-    [Id(11)] public string? HardforkMismatch { get; init; }
-
-    /// <inheritdoc cref="SourceReport.HardforkTime"/>
-    [Id(12)] public ulong? HardforkTime { get; init; }
-
-    /// <summary>
-    /// Unix time from which its safe and finalized heads count only if they are signed; null if they always do.
-    /// </summary>
-    [Id(13)] public ulong? TrustedBefore { get; init; }
-
-    /// <inheritdoc cref="SourceReport.LacksHardforkTimes"/>
-    [Id(14)] public bool LacksHardforkTimes { get; init; }
-
-    /// <summary>True if its latest rollup config has all our hardfork times; false also if none was read.</summary>
-    [Id(15)] public bool HasOurHardforkTimes { get; init; }
-}
-
 /// <summary>Result of reading the signer from the L1 endpoint.</summary>
 /// <param name="Signer">Address in hex, or null if the read failed.</param>
 /// <param name="Problem">Human-readable reason for the failure.</param>
