@@ -51,7 +51,12 @@ internal sealed class FileOwnership : IDisposable
     {
         string existing = Path.TrimEndingDirectorySeparator(Path.GetFullPath(path));
         string? missing = null;
-        while (!Path.Exists(existing) && Path.GetDirectoryName(existing) is { } parent) (missing, existing) = (existing, parent);
+        while (!Path.Exists(existing) && Path.GetDirectoryName(existing) is { } parent)
+        {
+            missing = existing;
+            existing = parent;
+        }
+
         return (existing, missing);
     }
 

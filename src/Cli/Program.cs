@@ -101,8 +101,11 @@ public static class Program
         {
             if (!isReported) Terminal.WriteError(reason);
             if (args.Contains("--json"))
+            {
                 await Console.Out.WriteLineAsync(
                     JsonSerializer.Serialize(new ErrorJson { Result = result, Reason = reason }, CliJson.Default.ErrorJson));
+            }
+
             return exitCode;
         }
     }

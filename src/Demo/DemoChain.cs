@@ -22,7 +22,8 @@ public static class DemoChain
         await using DataDirectory store = DataDirectory.OpenWriter(dataDir, ChainIdentity.Of(chain.Spec));
         PayloadResponseReader reader = new(chain.Spec);
         List<AppendItem> group = [];
-        long groupBytes = 0, bytes = 0;
+        long groupBytes = 0;
+        long bytes = 0;
         BlockId tip = default;
         foreach (SampleBlock block in chain.Blocks((ulong)blocks))
         {
@@ -32,7 +33,9 @@ public static class DemoChain
             StoredBlock stored = new(
                 facts.Number, facts.Hash, facts.ParentHash, facts.Timestamp, wire, Header: reader.Header.ToArray());
             group.Add(new AppendItem(stored, TrustRank.Configured));
-            (groupBytes, bytes, tip) = (groupBytes + wire.Length, bytes + facts.SszLength, facts.Id);
+            groupBytes = groupBytes + wire.Length;
+            bytes = bytes + facts.SszLength;
+            tip = facts.Id;
             if (group.Count < GroupBlocks && groupBytes < GroupBytes) continue;
             await store.Blocks.AppendAsync(group, cancellationToken);
             group.Clear();

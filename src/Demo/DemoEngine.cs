@@ -23,7 +23,8 @@ internal sealed class DemoEngine : IAsyncDisposable
     /// <param name="targetHeight">The height at which <see cref="Done"/> completes.</param>
     public DemoEngine(ulong chainId, BlockId head, ulong targetHeight = ulong.MaxValue)
     {
-        (_chainId, _targetHeight) = (chainId, targetHeight);
+        _chainId = chainId;
+        _targetHeight = targetHeight;
         Import(head);
         Url = $"http://127.0.0.1:{FindFreePort()}/";
         _listener.Prefixes.Add(Url);
@@ -99,7 +100,11 @@ internal sealed class DemoEngine : IAsyncDisposable
         }
     }
 
-    private void Add(string hash, ulong height) => (_heights[hash], _hashes[$"0x{height:x}"]) = (height, hash);
+    private void Add(string hash, ulong height)
+    {
+        _heights[hash] = height;
+        _hashes[$"0x{height:x}"] = hash;
+    }
 
     private static string Status(bool isValid) => $"{{\"status\":\"{(isValid ? "VALID" : "SYNCING")}\"}}";
 

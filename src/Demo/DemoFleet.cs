@@ -36,13 +36,16 @@ public sealed class DemoFleet : IAsyncDisposable
     /// <returns>The URL of OpSync's dashboard and API.</returns>
     public async Task<Uri> StartAsync(string directory, bool verbose, CancellationToken cancellationToken)
     {
-        string rollup = Path.Combine(directory, "rollup.json"), sequencerData = Path.Combine(directory, "sequencer");
+        string rollup = Path.Combine(directory, "rollup.json");
+        string sequencerData = Path.Combine(directory, "sequencer");
         string[] sequencer = (await StartProcessAsync(
             "demo-sequencer", "--rollup", rollup, "--data-dir", sequencerData, "--profile", "small", "--block-ms", "1000",
             "--blocks", InitialBlocks.ToString(CultureInfo.InvariantCulture))).Split(' ');
         if (!RollupConfig.TryRead(
             await File.ReadAllBytesAsync(rollup, cancellationToken), out ChainSpec? chain, out string? error))
+        {
             throw new IOException($"The demo sequencer wrote an invalid rollup config: {error}.");
+        }
 
         _sequencerStore = DataDirectory.OpenReader(sequencerData, ChainIdentity.Of(chain));
         BlockId tip = await _sequencerStore.Blocks.GetHeadAsync(TrustRank.Signed, cancellationToken)

@@ -29,10 +29,15 @@ public static class DemoSequencer
         string rollup, string dataDir, SampleProfile profile, ulong past, ulong withhold, ulong milliseconds, ulong? splitAt,
         CancellationToken cancellationToken)
     {
-        ulong now = (ulong)TimeProvider.System.GetUtcNow().ToUnixTimeSeconds(), genesis = now - (past * milliseconds / 1_000);
+        ulong now = (ulong)TimeProvider.System.GetUtcNow().ToUnixTimeSeconds();
+        ulong genesis = now - (past * milliseconds / 1_000);
         if (splitAt is not null && RollupConfig.TryRead(
             await File.ReadAllBytesAsync(rollup, cancellationToken), out ChainSpec? previous, out _))
-            (genesis, past) = (previous.GenesisTime, (now - previous.GenesisTime) * 1_000 / milliseconds);
+        {
+            genesis = previous.GenesisTime;
+            past = (now - previous.GenesisTime) * 1_000 / milliseconds;
+        }
+
         SampleChain chain = new(new SampleChainOptions
         {
             Profile = profile,

@@ -15,7 +15,8 @@ namespace OpSync.Demo;
 /// </summary>
 internal static class DemoStateAct
 {
-    private const int Leaves = 10_000, AppendMax = 4_096;
+    private const int Leaves = 10_000;
+    private const int AppendMax = 4_096;
 
     /// <returns>False on timeout.</returns>
     public static async Task<bool> PlayAsync(string directory, CancellationToken cancellationToken)
@@ -26,7 +27,8 @@ internal static class DemoStateAct
         Hash32 root = items[^1].Key.Hash;
         SampleChain chain = new(new SampleChainOptions { Profile = SampleProfile.Small, StateRoot = root });
         SampleBlock block = chain.Blocks(1).Single();
-        string rollup = Path.Combine(directory, "state.json"), serverDir = Path.Combine(directory, "giving");
+        string rollup = Path.Combine(directory, "state.json");
+        string serverDir = Path.Combine(directory, "giving");
         await File.WriteAllBytesAsync(rollup, RollupConfig.Write(chain.Spec), cancellationToken);
         await using (DataDirectory first = await CreateStoreAsync(serverDir, chain, block, cancellationToken))
             await FillAsync(first.OpenTrie(TrieLinks.Below), new StateRoot(block.Facts.Id, root), items, cancellationToken);

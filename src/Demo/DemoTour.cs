@@ -18,7 +18,9 @@ namespace OpSync.Demo;
 /// <summary>Demonstrates what the service does automatically, in a sequence of acts.</summary>
 public static class DemoTour
 {
-    private const int BlocksBefore = 60, BlocksWithheld = 12, BlockMilliseconds = 500;
+    private const int BlocksBefore = 60;
+    private const int BlocksWithheld = 12;
+    private const int BlockMilliseconds = 500;
 
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromMinutes(3);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(10);

@@ -37,7 +37,8 @@ internal static class IdentityFile
         List<byte[]> keys = [];
         if (clusterSecret is { } text)
         {
-            (byte[] secret, byte[] use) = (Encoding.UTF8.GetBytes(text), Encoding.UTF8.GetBytes(purpose));
+            byte[] secret = Encoding.UTF8.GetBytes(text);
+            byte[] use = Encoding.UTF8.GetBytes(purpose);
             keys.Add(HKDF.DeriveKey(HashAlgorithmName.SHA256, secret, 32, info: use));
         }
 

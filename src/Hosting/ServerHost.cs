@@ -93,8 +93,8 @@ internal static class ServerHost
         await AnnounceAsync(app, console);
         new SystemdNotifier().Notify(ServiceState.Ready);   // a no-op unless systemd expects a notification
         onStarted?.Invoke(app);
-        Task<string> end = BackgroundServiceSupervisor.WaitForExitAsync(app, cancellationToken),
-            lost = LostAsync(stores, cancellationToken);
+        Task<string> end = BackgroundServiceSupervisor.WaitForExitAsync(app, cancellationToken);
+        Task<string> lost = LostAsync(stores, cancellationToken);
         Task<string> first = await Task.WhenAny(end, lost);
         if (first.IsCompletedSuccessfully && !cancellationToken.IsCancellationRequested) failed.SetResult(await first);
         else LogMessages.Stopping(app.Services.GetRequiredService<ILogger<ServiceConfig>>());

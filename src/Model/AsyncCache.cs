@@ -5,7 +5,8 @@ namespace OpSync.Model;
 public sealed class AsyncCache<T>(TimeProvider time)
 {
     private readonly Lock _lock = new();
-    private Task<T>? _current, _lastSuccess;
+    private Task<T>? _current;
+    private Task<T>? _lastSuccess;
     private long _startedAt;
     private TimeSpan _duration;
 
@@ -32,7 +33,8 @@ public sealed class AsyncCache<T>(TimeProvider time)
             if (_current is null || IsExpired(_current))
             {
                 if (StaleAfter is not null && _current is { IsCompletedSuccessfully: true }) _lastSuccess = _current;
-                (_startedAt, _duration) = (time.GetTimestamp(), TimeSpan.Zero);
+                _startedAt = time.GetTimestamp();
+                _duration = TimeSpan.Zero;
                 _current = DurationFactor > 0 ? MeasureAsync(load, _startedAt) : load();
             }
 

@@ -6,7 +6,11 @@ namespace OpSync.Model;
 public readonly record struct LookupResult<T>
     where T : struct
 {
-    internal LookupResult(T? value, string? problem) => (Value, Problem) = (value, problem);
+    internal LookupResult(T? value, string? problem)
+    {
+        Value = value;
+        Problem = problem;
+    }
 
     /// <summary>The item, if it was found.</summary>
     public T? Value { get; }

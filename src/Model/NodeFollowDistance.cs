@@ -28,7 +28,11 @@ public readonly record struct NodeFollowDistance(TrustRank Rank, TimeSpan Age)
 
         int minutes = text[^1] switch { 'm' => 1, 'h' => 60, 'd' => 1440, _ => 0 };
         if (!uint.TryParse(text.AsSpan(0, text.Length - 1), NumberStyles.None, CultureInfo.InvariantCulture, out uint count)
-            || count * (long)minutes is not (> 0 and var age) || age > AgeMax.TotalMinutes) return false;
+            || count * (long)minutes is not (> 0 and var age) || age > AgeMax.TotalMinutes)
+        {
+            return false;
+        }
+
         trail = new NodeFollowDistance(TrustRank.Signed, TimeSpan.FromMinutes(age));
         return true;
     }

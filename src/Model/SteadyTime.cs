@@ -40,7 +40,8 @@ public sealed class SteadyTime(TimeProvider time)
     /// </summary>
     public Instant RestoreEnd(DateTimeOffset start, DateTimeOffset until)
     {
-        TimeSpan left = until - time.GetUtcNow(), length = until - start;
+        TimeSpan left = until - time.GetUtcNow();
+        TimeSpan length = until - start;
         return Now + Shorter(Shorter(left, length), LengthMax);
     }
 

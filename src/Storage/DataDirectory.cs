@@ -16,7 +16,10 @@ namespace OpSync.Storage;
 /// </remarks>
 public sealed class DataDirectory : IAsyncDisposable
 {
-    internal const string StateFile = "state.db", BlocksFile = "blocks.db", TrieFile = "trie.db", ReceiptsFile = "receipts.db";
+    internal const string StateFile = "state.db";
+    internal const string BlocksFile = "blocks.db";
+    internal const string TrieFile = "trie.db";
+    internal const string ReceiptsFile = "receipts.db";
 
     /// <summary>Suffix for a corrupt file that is no longer used.</summary>
     private const string DamagedSuffix = ".damaged";
@@ -101,8 +104,10 @@ public sealed class DataDirectory : IAsyncDisposable
         (path, options) = Prepare(path, options);
         return Guard(path, () =>
         {
-            string blocks = System.IO.Path.Combine(path, BlocksFile), state = System.IO.Path.Combine(path, StateFile);
-            string trie = System.IO.Path.Combine(path, TrieFile), receipts = System.IO.Path.Combine(path, ReceiptsFile);
+            string blocks = System.IO.Path.Combine(path, BlocksFile);
+            string state = System.IO.Path.Combine(path, StateFile);
+            string trie = System.IO.Path.Combine(path, TrieFile);
+            string receipts = System.IO.Path.Combine(path, ReceiptsFile);
             bool areReceiptsDamaged = false;
             if (!File.Exists(blocks))
             {

@@ -15,9 +15,11 @@ public sealed class DataPaths
     /// <summary>File name of the identity key in a data directory.</summary>
     public const string KeyName = "identity.key";
 
-    internal const string FileName = "places", DiskMarkerSuffix = ".on-disk";
+    internal const string FileName = "places";
+    internal const string DiskMarkerSuffix = ".on-disk";
 
-    private const string KeyEntry = "key", ConfigEntry = "config";
+    private const string KeyEntry = "key";
+    private const string ConfigEntry = "config";
 
     /// <param name="root">The data directory.</param>
     /// <param name="chains">Chain directories by chain ID; the last entry for an ID wins.</param>

@@ -58,7 +58,9 @@ internal sealed class DirectoryLock : IDisposable
     /// </summary>
     private static bool IsHeld(IOException e)
     {
-        const int sharingViolation = unchecked((int)0x8007_0020), linuxWouldBlock = 11, bsdWouldBlock = 35;
+        const int sharingViolation = unchecked((int)0x8007_0020);
+        const int linuxWouldBlock = 11;
+        const int bsdWouldBlock = 35;
         int held = OperatingSystem.IsWindows() ? sharingViolation : OperatingSystem.IsLinux() ? linuxWouldBlock : bsdWouldBlock;
         return e.HResult == held;
     }

@@ -138,8 +138,11 @@ public sealed class DirectorySnapshot : IDisposable
 
                 File.Delete(copy);
 
-                if (attempt == AttemptsMax) throw new PayloadGoneException(
-                    $"{directory}: payload files referenced by the index are missing.");
+                if (attempt == AttemptsMax)
+                {
+                    throw new PayloadGoneException(
+                        $"{directory}: payload files referenced by the index are missing.");
+                }
             }
             finally
             {

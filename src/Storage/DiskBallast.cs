@@ -58,7 +58,8 @@ public sealed class DiskBallast : IAsyncDisposable
         try
         {
             DriveInfo disk = new(Path.GetDirectoryName(file)!);
-            long size = Math.Min(SizeMax, disk.TotalSize / DiskShare), free = disk.AvailableFreeSpace;
+            long size = Math.Min(SizeMax, disk.TotalSize / DiskShare);
+            long free = disk.AvailableFreeSpace;
             bool exists = File.Exists(file);
             if (exists && free < size / 4 && IsOurs(file)) File.Delete(file);
             if (exists || !mayCreate || free < 4 * size) return;

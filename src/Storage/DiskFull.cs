@@ -8,7 +8,9 @@ internal static class DiskFull
     /// <summary>Below this much free space, any failed write is treated as a full disk, whatever its error code.</summary>
     private const long FreeBytesLow = 1L << 20;
 
-    private const int NoSpace = 28, QuotaExceeded = 122, WindowsDiskFull = unchecked((int)0x8007_0070);
+    private const int NoSpace = 28;
+    private const int QuotaExceeded = 122;
+    private const int WindowsDiskFull = unchecked((int)0x8007_0070);
 
     /// <summary>True if an operation in a directory failed because the disk is full.</summary>
     public static bool Is(IOException e, string directory) =>

@@ -18,7 +18,8 @@ public static class StagingMarkers
     /// <summary>True if a restore was interrupted while moving its files into the directory, so that some are missing.</summary>
     public static bool IsPartlyRestored(string directory)
     {
-        string from = Path.Combine(directory, Partial), list = Path.Combine(from, Moved);
+        string from = Path.Combine(directory, Partial);
+        string list = Path.Combine(from, Moved);
         return File.Exists(list) && File.ReadLines(list).Any(n => Path.Exists(Path.Combine(from, n)));
     }
 }

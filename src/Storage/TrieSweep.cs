@@ -44,7 +44,9 @@ internal sealed class TrieSweep(Func<ReadOnlyMemory<byte>, IReadOnlyList<Hash32>
     /// <returns>The number of items deleted.</returns>
     public static async Task<long> RunAsync(Func<ValueTask<(int Deleted, long Left)>> step, Action<double> progress)
     {
-        long deleted = 0, first = 0, left;
+        long deleted = 0;
+        long first = 0;
+        long left;
         do
         {
             (int count, left) = await step().ConfigureAwait(false);

@@ -61,9 +61,11 @@ internal sealed record ChainLocation(ChainSpec Chain, string Directory, ReadOnly
     public void CheckHeight(string option, ulong height)
     {
         if (height < Chain.Genesis.Number)
+        {
             throw new UsageException(
                 $"{option} {height} is below the genesis block {Chain.Genesis.Number} of chain {Chain.ChainId}: "
                 + $"its blocks begin there.");
+        }
     }
 
     public DataDirectory OpenReader() => DataDirectory.OpenReader(Directory, ChainIdentity.Of(Chain));

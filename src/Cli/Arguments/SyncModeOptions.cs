@@ -32,8 +32,12 @@ internal sealed class SyncModeOptions
     public string? Mode(ParseResult parsed)
     {
         string? mode = parsed.GetValue(_mode);
-        if (parsed.GetValue(_engineSync) is not { } isOn) return mode is null || SyncModeText.Find(mode) is not null
-            ? mode : throw new UsageException($"--sync-mode '{mode}' is not consensus-layer or execution-layer.");
+        if (parsed.GetValue(_engineSync) is not { } isOn)
+        {
+            return mode is null || SyncModeText.Find(mode) is not null
+                ? mode : throw new UsageException($"--sync-mode '{mode}' is not consensus-layer or execution-layer.");
+        }
+
         if (mode is not null)
             throw new UsageException("--l2.engine-sync and --sync-mode cannot be combined: use only --sync-mode.");
         return SyncModeText.Format(isOn ? NodeSyncMode.ExecutionLayer : NodeSyncMode.ConsensusLayer);

@@ -33,7 +33,8 @@ internal static class BackupCommands
         };
         command.SetAction(async (parsed, cancellationToken) =>
         {
-            string to = parsed.GetValue(target)!, from = FindSource(parsed.GetValue(dataDir));
+            string to = parsed.GetValue(target)!;
+            string from = FindSource(parsed.GetValue(dataDir));
             if (to == Pipe && !Console.IsOutputRedirected)
                 throw new UsageException("Cannot write a backup to a terminal. Redirect it: opsync backup - >FILE");
             DataPaths paths = AmbientConfig.Paths(from);
@@ -65,8 +66,10 @@ internal static class BackupCommands
                     Terminal.WriteError($"Copied chain {chain} from {directory}.");
                 if (config.Missing is { } missing) Terminal.WriteError(missing);
                 if (!hasSecrets)
+                {
                     Terminal.WriteError(
                         "Not copied: the identity key. Without it, nodes that were added by command must be added again.");
+                }
                 else if (paths.KeyFile is { } key)
                 {
                     Terminal.WriteError(File.Exists(key)
@@ -95,12 +98,16 @@ internal static class BackupCommands
         Command command = new("restore", "Restore a backup into a service's data directory.") { source, dataDir };
         command.SetAction(async (parsed, cancellationToken) =>
         {
-            string from = parsed.GetValue(source)!, to = parsed.GetValue(dataDir) ?? AmbientConfig.Stores().DataDir;
+            string from = parsed.GetValue(source)!;
+            string to = parsed.GetValue(dataDir) ?? AmbientConfig.Stores().DataDir;
             if (from != Pipe && !IsData(from)) throw new UsageException($"'{from}' is not a backup: it contains no OpSync data.");
             using RestoreTargets copy = new(AmbientConfig.Paths(to), new MountCheck());
             using Progress progress = new(from == Pipe ? 0 : Files(from).Sum(static f => new FileInfo(f).Length));
             BackupChecksums sums = new();
-            if (from == Pipe) await ReadTarAsync(Console.OpenStandardInput(), copy.Root, ReadAsync, cancellationToken);
+            if (from == Pipe)
+            {
+                await ReadTarAsync(Console.OpenStandardInput(), copy.Root, ReadAsync, cancellationToken);
+            }
             else
             {
                 foreach (string file in Files(from))

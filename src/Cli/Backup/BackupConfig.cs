@@ -28,7 +28,11 @@ internal sealed class BackupConfig
     private readonly DataPaths _paths;
     private readonly bool _hasSecrets;
 
-    private BackupConfig(DataPaths paths, bool hasSecrets) => (_paths, _hasSecrets) = (paths, hasSecrets);
+    private BackupConfig(DataPaths paths, bool hasSecrets)
+    {
+        _paths = paths;
+        _hasSecrets = hasSecrets;
+    }
 
     /// <summary>The files, by their names in the backup.</summary>
     public IReadOnlyList<(string Name, byte[] Content)> Files => _files;
@@ -153,8 +157,9 @@ internal sealed class BackupConfig
             return null;
         }
 
-        string name = Path.GetFileName(full), free = name;
-        for (int i = 2; free == AmbientConfig.DefaultFile || Find(free) is { } other && !text.Span.SequenceEqual(other); i++)
+        string name = Path.GetFileName(full);
+        string free = name;
+        for (int i = 2; free == AmbientConfig.DefaultFile || (Find(free) is { } other && !text.Span.SequenceEqual(other)); i++)
             free = $"{i}-{name}";
         if (Find(free) is null) _files.Add(($"{Directory}/{free}", text.ToArray()));
         return free;

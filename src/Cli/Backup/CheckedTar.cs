@@ -9,7 +9,8 @@ namespace OpSync.Cli.Backup;
 /// </summary>
 internal sealed class CheckedTar(Stream source) : ReadStream(source)
 {
-    private const int BlockSize = 512, ExtendedMax = 1 << 20;
+    private const int BlockSize = 512;
+    private const int ExtendedMax = 1 << 20;
 
     private readonly byte[] _header = new byte[BlockSize];
     private int _filled;

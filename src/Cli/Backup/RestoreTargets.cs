@@ -29,7 +29,8 @@ internal sealed class RestoreTargets : IDisposable
     /// <exception cref="DiskNotMountedException">Its disk is not mounted.</exception>
     public RestoreTargets(DataPaths paths, MountCheck disks)
     {
-        (_paths, _disks) = (paths, disks);
+        _paths = paths;
+        _disks = disks;
         disks.Check(paths.Root);
         foreach (string path in paths.All.Concat([paths.KeyFile, paths.Root + StagingMarkers.Partial]).OfType<string>())
             FileOwnership.Track(path, paths.Root);
@@ -37,7 +38,10 @@ internal sealed class RestoreTargets : IDisposable
         foreach (string directory in Directory.Exists(paths.Root) ? Directory.GetDirectories(paths.Root) : [])
         {
             if (ulong.TryParse(Path.GetFileName(directory), CultureInfo.InvariantCulture, out ulong chain)
-                && StagingDirectory.IsUnused(directory)) _chains.TryAdd(chain, directory);
+                && StagingDirectory.IsUnused(directory))
+            {
+                _chains.TryAdd(chain, directory);
+            }
         }
 
         _mountPoints =

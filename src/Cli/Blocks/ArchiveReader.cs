@@ -22,8 +22,11 @@ internal sealed class ArchiveReader : BlockReader
         ArchiveReader reader = new(stream, payloads);
         if (!reader.TryTake(ArchiveHeader.Size, out ReadOnlySpan<byte> head)
             || ArchiveHeader.Read(head, out reader._header) != OperationStatus.Done)
+        {
             throw new IOException(
                 $"{name} has an unsupported format. Expected an OpSync export file of a supported version, or RLP blocks.");
+        }
+
         if (reader._header.ChainId != chain.ChainId || reader._header.GenesisHash != chain.Genesis.Hash)
         {
             throw new IOException(

@@ -19,8 +19,13 @@ internal sealed class BlockFile : IDisposable
     private readonly PayloadResponseReader _payloads;
     private GZipStream? _unpacked;
 
-    private BlockFile(string name, Stream bytes, ChainSpec chain) =>
-        (_name, _bytes, _chain, _payloads) = (name, bytes, chain, new PayloadResponseReader(chain));
+    private BlockFile(string name, Stream bytes, ChainSpec chain)
+    {
+        _name = name;
+        _bytes = bytes;
+        _chain = chain;
+        _payloads = new PayloadResponseReader(chain);
+    }
 
     /// <summary>Opens a block file of this chain.</summary>
     /// <param name="path">A file, a pipe or <see cref="Stdin"/>.</param>

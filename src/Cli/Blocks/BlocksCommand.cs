@@ -38,9 +38,16 @@ internal static class BlocksCommand
                 ChainId = store.Blocks.ChainId,
                 Islands = [.. found.Select(i => new StoreJson.Span(i.Range.First, i.Range.Last, i.LastHash.ToString()))],
             };
-            if (found.Count == 0 && !parsed.GetValue(stores.Json)) Terminal.WriteError("No blocks are stored.");
-            else Print(parsed.GetValue(stores.Json), result, string.Join('\n', found.Select(
-                static i => $"{i.Range.First}..{i.Range.Last}  {i.Range.Count} blocks, top {i.LastHash}")));
+            if (found.Count == 0 && !parsed.GetValue(stores.Json))
+            {
+                Terminal.WriteError("No blocks are stored.");
+            }
+            else
+            {
+                Print(parsed.GetValue(stores.Json), result, string.Join('\n', found.Select(
+                    static i => $"{i.Range.First}..{i.Range.Last}  {i.Range.Count} blocks, top {i.LastHash}")));
+            }
+
             return ExitCode.Done;
         }
 
@@ -77,7 +84,9 @@ internal static class BlocksCommand
                 L1Origin = OriginOf(reader.Ssz, facts.Version, chain),
             };
             if (parsed.GetValue(stores.Json))
+            {
                 Console.Out.WriteLine(JsonSerializer.Serialize(result, CliJson.Default.StoredBlockJson));
+            }
             else
             {
                 Console.Out.WriteLine(

@@ -15,7 +15,8 @@ namespace OpSync.Cli.Blocks;
 /// <summary><c>opsync export</c>: writes a range of stored blocks to a file.</summary>
 internal static class ExportCommand
 {
-    private const string Own = "opsync", Rlp = "rlp";
+    private const string Own = "opsync";
+    private const string Rlp = "rlp";
 
     public static Command Create()
     {
@@ -39,7 +40,8 @@ internal static class ExportCommand
         };
         command.SetAction(async (parsed, cancellationToken) =>
         {
-            ulong from = parsed.GetValue(first), to = parsed.GetValue(last);
+            ulong from = parsed.GetValue(first);
+            ulong to = parsed.GetValue(last);
             if (from > to) throw new UsageException($"--first {from} is above --last {to}.");
             ChainLocation location = ChainLocation.Find(
                 parsed.GetValue(dataDir), parsed.GetValue(network), parsed.GetValue(rollup));

@@ -126,11 +126,15 @@ internal static class GapCommands
     private static async Task PrintAsync(bool json, ulong chainId, IReadOnlyList<StoreJson.Span> gaps)
     {
         if (json || gaps.Count > 0)
+        {
             BlocksCommand.Print(
                 json, new StoreJson { ChainId = chainId, Missing = gaps },
                 string.Join('\n', gaps.Select(static g => $"{g.First}..{g.Last}  {g.Last - g.First + 1} blocks")));
+        }
         else
+        {
             Terminal.WriteError(
                 "Nothing is missing between the lowest and the highest stored block. Use --first N to include lower heights.");
+        }
     }
 }

@@ -90,7 +90,10 @@ internal static class ImportCommand
         if (trusted is not null) return TrustRank.Configured;
         if (await store.GetCanonicalAsync(top.Number, cancellationToken) is { } same
             && same.Hash == top.Hash && same.Rank >= TrustRank.Signed)
+        {
             return same.Rank;
+        }
+
         if (await store.GetAsync(top.Number + 1, TrustRank.Signed, cancellationToken) is { } child
             && child.ParentHash == top.Hash)
         {
@@ -106,11 +109,14 @@ internal static class ImportCommand
         BlockReader reader, IBlockStore store, TrustRank rank, ulong last, CancellationToken cancellationToken)
     {
         List<AppendItem> group = new(GroupBlocks);
-        long inserted = 0, conflicts = 0;
-        BlockId? first = null, top = null;
+        long inserted = 0;
+        long conflicts = 0;
+        BlockId? first = null;
+        BlockId? top = null;
         while (reader.Read() is { } block && block.Number <= last)
         {
-            (first, top) = (first ?? block.Id, block.Id);
+            first = first ?? block.Id;
+            top = block.Id;
             group.Add(new AppendItem(block, rank));
             if (group.Count == GroupBlocks) await FlushAsync();
         }

@@ -19,10 +19,14 @@ internal static class LinkedBlocks
         {
             IReadOnlyList<StoredBlock> page = await store.ReadAsync(
                 new BlockRange(next, range.Last), TrustRank.Signed, PageBlocks, PageBytes, cancellationToken);
-            if (page.Count == 0) throw new IOException(next == chain.Genesis.Number
-                ? $"The genesis block is not stored yet. Fetch it through a running service: "
-                    + $"'opsync sync --first {next} --last {next} --anchor {chain.Genesis} --gateway URL'."
-                : $"Height {next} is not stored. 'opsync blocks runs' lists the stored blocks.");
+            if (page.Count == 0)
+            {
+                throw new IOException(next == chain.Genesis.Number
+                    ? $"The genesis block is not stored yet. Fetch it through a running service: "
+                        + $"'opsync sync --first {next} --last {next} --anchor {chain.Genesis} --gateway URL'."
+                    : $"Height {next} is not stored. 'opsync blocks runs' lists the stored blocks.");
+            }
+
             if (below is not null && page[0].ParentHash != below.Hash)
             {
                 throw new IOException(

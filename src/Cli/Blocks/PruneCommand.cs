@@ -38,7 +38,9 @@ internal static class PruneCommand
         command.SetAction(async (parsed, cancellationToken) =>
         {
             ulong end = parsed.GetValue(below);
-            bool isDry = parsed.GetValue(dryRun), isForced = parsed.GetValue(force), json = parsed.GetValue(stores.Json);
+            bool isDry = parsed.GetValue(dryRun);
+            bool isForced = parsed.GetValue(force);
+            bool json = parsed.GetValue(stores.Json);
             bool isConfirmed = isForced || parsed.GetValue(yes);
             if (remote.IsGiven(parsed, stores.Local))
             {
@@ -91,7 +93,8 @@ internal static class PruneCommand
     /// <summary>Describes which blocks are deleted and which are retained when pruning below a height.</summary>
     public static string Describe(IReadOnlyList<BlockRange> stored, ulong below)
     {
-        ulong all = CountBelow(stored, ulong.MaxValue), deletedCount = CountBelow(stored, below);
+        ulong all = CountBelow(stored, ulong.MaxValue);
+        ulong deletedCount = CountBelow(stored, below);
         return deletedCount == 0
             ? $"No block below {below} is stored; all {all} are retained."
             : $"{deletedCount} blocks to delete, "

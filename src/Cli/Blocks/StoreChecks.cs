@@ -43,9 +43,12 @@ internal static class StoreChecks
                     if (facts.Hash != block.Hash)
                         return (verified, $"height {block.Number} is listed as {block.Hash} but hashes to {facts.Hash}");
                     if (facts.ParentHash != parent)
+                    {
                         return (
                             verified,
                             $"height {block.Number} has parent hash {facts.ParentHash}, but the previous block is {parent}");
+                    }
+
                     parent = facts.Hash;
                     verified++;
                 }

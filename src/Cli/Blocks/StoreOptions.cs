@@ -9,8 +9,9 @@ namespace OpSync.Cli.Blocks;
 internal sealed class StoreOptions
 {
     private readonly Option<string> _dataDir = CommonOptions.DataDir();
-    private readonly Option<string?> _postgres = CommonOptions.Postgres(),
-        _network = CommonOptions.Network(), _rollup = CommonOptions.Rollup();
+    private readonly Option<string?> _postgres = CommonOptions.Postgres();
+    private readonly Option<string?> _network = CommonOptions.Network();
+    private readonly Option<string?> _rollup = CommonOptions.Rollup();
 
     public Option<bool> Json { get; } = CommonOptions.Json();
 
@@ -29,14 +30,16 @@ internal sealed class StoreOptions
     /// <summary>Opens the specified store, or by default that of the locally configured service.</summary>
     public Task<StoredBlocks> OpenAsync(ParseResult parsed, CancellationToken cancellationToken, bool isWriter = false)
     {
-        string? path = parsed.GetValue(_dataDir), database = parsed.GetValue(_postgres);
+        string? path = parsed.GetValue(_dataDir);
+        string? database = parsed.GetValue(_postgres);
         if (path is null && database is null)
         {
             (path, database) = AmbientConfig.Stores();
             if (database is not null || !Directory.Exists(path)) path = null;
         }
 
-        string? network = parsed.GetValue(_network), rollup = parsed.GetValue(_rollup);
+        string? network = parsed.GetValue(_network);
+        string? rollup = parsed.GetValue(_rollup);
         return StoredBlocks.OpenAsync(
             path, database, network is null && rollup is null ? null : ValueParser.Chain(network, rollup),
             isWriter, cancellationToken);

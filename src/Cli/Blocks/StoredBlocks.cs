@@ -18,8 +18,13 @@ internal sealed class StoredBlocks : IAsyncDisposable
     private readonly Func<ChainSpec> _chain;
     private readonly StateTries _states;
 
-    private StoredBlocks(IAsyncDisposable owner, IBlockStore blocks, Func<ChainSpec> chain, StateTries states) =>
-        (_owner, Blocks, _chain, _states) = (owner, blocks, chain, states);
+    private StoredBlocks(IAsyncDisposable owner, IBlockStore blocks, Func<ChainSpec> chain, StateTries states)
+    {
+        _owner = owner;
+        Blocks = blocks;
+        _chain = chain;
+        _states = states;
+    }
 
     public IBlockStore Blocks { get; }
 

@@ -38,7 +38,8 @@ internal static class ExistingConfig
         if (!hasDataDir && previous.ContainsKey("dataDir")) wanted.Remove("dataDir");
         if (previous["p2p"] is JsonObject network && network.ContainsKey("discovery")) wanted.Remove("p2p");
         string directory = Path.GetDirectoryName(Path.GetFullPath(file))!;
-        JsonObject[] chains = Entries(previous, "chains"), nodes = Entries(previous, "nodes");
+        JsonObject[] chains = Entries(previous, "chains");
+        JsonObject[] nodes = Entries(previous, "nodes");
         foreach (JsonObject chain in Entries(wanted, "chains"))
         {
             if (Array.Find(chains, c => IsSameChain(c, chain, directory)) is not { } known) continue;
@@ -71,7 +72,8 @@ internal static class ExistingConfig
                 continue;
             }
 
-            string first = Text(node, "name")!, name = first;
+            string first = Text(node, "name")!;
+            string name = first;
             for (int i = 2; !taken.Add(name); i++) name = $"{first}-{i}";
             node["name"] = name;
         }

@@ -22,7 +22,11 @@ internal sealed class JsonMerge
     private readonly Func<JsonObject, JsonObject, bool> _isSame;
     private readonly List<(int Start, int End, string Text)> _edits = [];
 
-    private JsonMerge(byte[] text, Func<JsonObject, JsonObject, bool> isSame) => (_text, _isSame) = (text, isSame);
+    private JsonMerge(byte[] text, Func<JsonObject, JsonObject, bool> isSame)
+    {
+        _text = text;
+        _isSame = isSame;
+    }
 
     /// <param name="text">A JSON object in UTF-8. Comments and trailing commas are allowed.</param>
     /// <param name="wanted">The values to set. Arrays of objects are merged; any other value is replaced.</param>
@@ -62,13 +66,15 @@ internal sealed class JsonMerge
     public static string Remove(ReadOnlyMemory<byte> text, params object[] path)
     {
         JsonMerge merge = new(text.ToArray(), static (_, _) => false);
-        Part above = merge.Read(), part = above;
+        Part above = merge.Read();
+        Part part = above;
         foreach (object step in path)
         {
             Part? next =
                 step is int index ? part.Children.ElementAtOrDefault(index) : part.Children.Find(c => step.Equals(c.Name));
             if (next is null) return merge.Write();
-            (above, part) = (part, next);
+            above = part;
+            part = next;
         }
 
         merge.Cut(above, above.Children.IndexOf(part));
@@ -79,7 +85,9 @@ internal sealed class JsonMerge
     private void Cut(Part above, int index)
     {
         Part part = above.Children[index];
-        int comma = CommaAfter(index), begin = part.Begin, end = comma == part.End ? comma + 1 : part.End;
+        int comma = CommaAfter(index);
+        int begin = part.Begin;
+        int end = comma == part.End ? comma + 1 : part.End;
         if (comma < 0 && index > 0) comma = CommaAfter(index - 1);
         if (comma >= 0 && comma != part.End) _edits.Add((comma, comma + 1, ""));
         int before = _text.AsSpan(0, begin).LastIndexOfAnyExcept(" \t"u8);
@@ -171,7 +179,8 @@ internal sealed class JsonMerge
         int close = part.End - 1;
         if (part.Children.Count == 0)
         {
-            string outer = IndentAt(part.Begin), inner = outer + "  ";
+            string outer = IndentAt(part.Begin);
+            string inner = outer + "  ";
             _edits.Add((close, close, string.Join(',', texts.Select(t => $"\n{inner}{Indent(t, inner)}")) + $"\n{outer}"));
             return;
         }
@@ -185,7 +194,10 @@ internal sealed class JsonMerge
             int at = comma < 0 ? last.End : comma + 1;
             _edits.Add((at, at, string.Join(',', texts.Select(t => " " + Indent(t, indent)))));
         }
-        else _edits.Add((line, line, string.Join(',', texts.Select(t => $"\n{indent}{Indent(t, indent)}"))));
+        else
+        {
+            _edits.Add((line, line, string.Join(',', texts.Select(t => $"\n{indent}{Indent(t, indent)}"))));
+        }
     }
 
     /// <summary>Finds the comma after a value and the end of its line, skipping comments. Each is -1 if absent.</summary>
@@ -207,7 +219,8 @@ internal sealed class JsonMerge
     /// <summary>Returns the indentation of the line that contains a position.</summary>
     private string IndentAt(int at)
     {
-        int line = _text.AsSpan(0, at).LastIndexOf((byte)'\n') + 1, end = line;
+        int line = _text.AsSpan(0, at).LastIndexOf((byte)'\n') + 1;
+        int end = line;
         while (end < at && _text[end] is (byte)' ' or (byte)'\t') end++;
         return Encoding.UTF8.GetString(_text, line, end - line);
     }
@@ -227,7 +240,8 @@ internal sealed class JsonMerge
             {
                 while (reader.Read() && reader.TokenType != JsonTokenType.EndObject)
                 {
-                    (int at, string member) = ((int)reader.TokenStartIndex, reader.GetString()!);
+                    int at = (int)reader.TokenStartIndex;
+                    string member = reader.GetString()!;
                     reader.Read();
                     children.Add(Read(ref reader, at, member));
                 }

@@ -66,7 +66,8 @@ internal static class DemoCommand
         };
         command.SetAction(async (parsed, cancellationToken) =>
         {
-            int count = parsed.GetValue(blocks), peerCount = parsed.GetValue(peers);
+            int count = parsed.GetValue(blocks);
+            int peerCount = parsed.GetValue(peers);
             if (count is < 1 or > 10_000_000) throw new UsageException($"--blocks {count} must be between 1 and 10000000.");
             if (peerCount is < 1 or > 64) throw new UsageException($"--peers {peerCount} must be between 1 and 64.");
             if (parsed.GetValue(spanBlocks) is < 1 or > 1_024)
@@ -117,7 +118,8 @@ internal static class DemoCommand
         string directory, int count, int peerCount, SampleProfile profile,
         PeerLinkOptions links, bool json, bool verbose, CancellationToken cancellationToken)
     {
-        string rollup = Path.Combine(directory, "rollup.json"), source = Path.Combine(directory, "source");
+        string rollup = Path.Combine(directory, "rollup.json");
+        string source = Path.Combine(directory, "source");
         if (!json) WriteMessage("Part 1: download a range of blocks from untrusted peers, and verify it.");
         WriteMessage($"Generating a chain of {count} blocks ({profile.ToString().ToLowerInvariant()} profile) ...");
         (BlockId tip, long sszBytes) = await MakeChainAsync(rollup, source, count, profile, cancellationToken);
@@ -185,7 +187,8 @@ internal static class DemoCommand
         (SyncJson? next, double nextSeconds) = outcome.ExitCode == ExitCode.Done
             ? await NextPeerAsync(directory, target, tip, Math.Min(count, NextPeerBlocksMax), cancellationToken)
             : (null, 0);
-        long nextBlocks = (long)(next?.Stored ?? 0), quarantined = next?.Quarantined ?? 0;
+        long nextBlocks = (long)(next?.Stored ?? 0);
+        long quarantined = next?.Quarantined ?? 0;
         bool ok = outcome.ExitCode == ExitCode.Done && problem is null
             && verified == count && nextBlocks == Math.Min(count, NextPeerBlocksMax);
         DemoJson result = new()

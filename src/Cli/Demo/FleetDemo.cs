@@ -11,7 +11,8 @@ namespace OpSync.Cli.Demo;
 /// <summary>The second part of <c>opsync demo</c>: a catch-up and a failover, shown as <c>opsync status</c> shows them.</summary>
 internal static class FleetDemo
 {
-    private static readonly TimeSpan StepTimeout = TimeSpan.FromMinutes(2), PollInterval = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan StepTimeout = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
 
     /// <param name="onDone">Called when all replicas are at the tip, before waiting for Ctrl+C.</param>
     /// <returns>The exit code.</returns>

@@ -21,7 +21,8 @@ namespace OpSync.Cli.Diagnostics;
 internal sealed class ConfigChecks(
     ServiceConfig plan, NodeProber prober, TimeProvider time, TimeSpan recheckDelay, bool sendsAlert)
 {
-    private const long FreeMin = 1_000_000_000, FreeLow = 10_000_000_000;
+    private const long FreeMin = 1_000_000_000;
+    private const long FreeLow = 10_000_000_000;
 
     /// <summary>Runs the checks and returns their results in configuration order.</summary>
     public async Task<IReadOnlyList<CheckResult>> RunAsync(CancellationToken cancellationToken)
@@ -55,9 +56,12 @@ internal sealed class ConfigChecks(
         }
 
         if (plan.Silo.Webhooks.Heartbeat is { } heartbeat)
+        {
             checks.Add(CheckReceiverAsync(
                 "heartbeat", heartbeat,
                 "Correct alerts.heartbeat, or the heartbeat service raises false alerts.", cancellationToken));
+        }
+
         if (plan.Silo.Network.Networks.Count > 0 && plan.Silo.Listen.Count > 0)
         {
             int? port = plan.Silo.Listen[0].TcpPort;

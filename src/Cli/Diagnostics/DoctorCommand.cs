@@ -35,8 +35,11 @@ internal static class DoctorCommand
             if (remote.IsGiven(parsed, config) || (parsed.GetValue(config) is null && !AmbientConfig.HasFile))
             {
                 if (parsed.GetValue(sendAlert))
+                {
                     throw new UsageException(
                         "--send-alert requires the configuration with the receivers. Specify --config FILE.");
+                }
+
                 using GatewayClient client = remote.Connect(parsed);
                 (IReadOnlyList<CheckResult> checks, string text) = await ServiceChecks.RunAsync(client, cancellationToken);
                 return CheckPrinter.Print(checks, json, text);

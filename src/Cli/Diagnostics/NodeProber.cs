@@ -178,12 +178,18 @@ internal sealed class NodeProber(JsonRpcClient rpc, TimeProvider time)
         (JsonElement response, NodeRpcResponse? problem) = await node.CallAsync("opp2p_peers", "[true]");
         if (problem is not null || !response.TryGetProperty("peers", out JsonElement peers)
             || peers.ValueKind != JsonValueKind.Object)
+        {
             return [];
+        }
+
         List<string> others = [];
         foreach (JsonProperty peer in peers.EnumerateObject().Take(PeersMax))
         {
             if (peer.Value.ValueKind == JsonValueKind.Object && TryReadPeer(peer.Value, out PeerId? id)
-                && AddressesOf(peer.Value).FirstOrDefault() is { } address) others.Add(address.WithPeerId(id).ToString());
+                && AddressesOf(peer.Value).FirstOrDefault() is { } address)
+            {
+                others.Add(address.WithPeerId(id).ToString());
+            }
         }
 
         return others;
@@ -219,7 +225,10 @@ internal sealed class NodeProber(JsonRpcClient rpc, TimeProvider time)
         foreach (JsonElement item in list.EnumerateArray().Take(PeersMax))
         {
             if (item.Text() is { } text && Multiaddr.TryParse(text, out Multiaddr? address)
-                && address.TcpPort is not null) yield return address;
+                && address.TcpPort is not null)
+            {
+                yield return address;
+            }
         }
     }
 }

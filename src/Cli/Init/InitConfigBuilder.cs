@@ -47,7 +47,8 @@ internal static class InitConfigBuilder
         string directory)
     {
         List<string> summary = [];
-        JsonArray chainList = [], nodeList = [];
+        JsonArray chainList = [];
+        JsonArray nodeList = [];
         HashSet<string> names = [];
         foreach (InitChain chain in chains)
         {
@@ -96,7 +97,10 @@ internal static class InitConfigBuilder
     private static JsonObject Chain(InitChain chain, ProbedNode[] nodes, string[] peers, int chains, List<string> summary)
     {
         JsonObject json = [];
-        if (chain.Rollup is null) json["network"] = chain.Network;
+        if (chain.Rollup is null)
+        {
+            json["network"] = chain.Network;
+        }
         else
         {
             json["rollup"] = RollupName(chain, chains);
@@ -113,8 +117,10 @@ internal static class InitConfigBuilder
                 : $"the majority of {string.Join(", ", chain.Sources.Select(static s => s.DisplayUrl))}";
             summary.Add($"follows {chain.Name}, and trusts {trusted} for safe and finalized heads");
             if ((chain.Signer ?? chain.L1) is null && Networks.SignerOf(chain.Id) is null)
+            {
                 summary.Add(
                     "receives no new blocks while that source is down. Set a signer to accept blocks that the sequencer signed");
+            }
         }
         else
         {
@@ -199,7 +205,8 @@ internal static class InitConfigBuilder
     /// <summary>Returns a relative path if it is inside the directory, otherwise an absolute path.</summary>
     public static string Within(string path, string directory)
     {
-        string full = Path.GetFullPath(path), relative = Path.GetRelativePath(directory, full);
+        string full = Path.GetFullPath(path);
+        string relative = Path.GetRelativePath(directory, full);
         return relative.StartsWith("..", StringComparison.Ordinal) ? full : relative;
     }
 

@@ -84,7 +84,11 @@ internal sealed class InitDialog(InitAnswers answers, NodeProber prober, Func<st
     {
         if (node is not { Kind: ProbedNodeKind.Engine, Fault: null, Head: { } head }
             || TimeProvider.System.GetUtcNow() - head.Time <= NodeChecks.AgeMax
-            || all.Any(n => n.Kind == ProbedNodeKind.OpNode && n.Url.IdnHost == node.Url.IdnHost)) return node;
+            || all.Any(n => n.Kind == ProbedNodeKind.OpNode && n.Url.IdnHost == node.Url.IdnHost))
+        {
+            return node;
+        }
+
         await Task.Delay(DriverRecheckDelay, cancellationToken);
         return node with { HasNoDriver = (await prober.ProbeAsync(node.Url, _secrets, cancellationToken)).Head == head };
     }

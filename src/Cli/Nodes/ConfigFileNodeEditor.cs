@@ -108,7 +108,8 @@ internal sealed class ConfigFileNodeEditor(GatewayClient client, string file)
         if (hasOtherSource || !nodes.Any(n => n.Name == name)) return false;
         if (nodes.Any(n => n.Name == name && n.IsConfigured)) CheckIsServiceFile(canObserveReload: true);
         await ExistingConfig.RemoveNodeAsync(file, name, cancellationToken);
-        string secret = SecretOf(name), text = await File.ReadAllTextAsync(file, cancellationToken);
+        string secret = SecretOf(name);
+        string text = await File.ReadAllTextAsync(file, cancellationToken);
         if (!text.Contains(Path.GetFileName(secret), StringComparison.Ordinal)) File.Delete(secret);   // unless others use it
         NodeReport? remaining = await UntilAsync(name, static n => n is not { IsConfigured: true }, cancellationToken);
         WarnIfPaired();

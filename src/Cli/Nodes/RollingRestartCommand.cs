@@ -37,7 +37,8 @@ internal static class RollingRestartCommand
         command.Aliases.Add("turn");
         return command.WithRemoteAction(remote, async (parsed, client, isJson, cancellationToken) =>
         {
-            string[] script = ScriptOf(parsed), given = parsed.GetValue(names) ?? [];
+            string[] script = ScriptOf(parsed);
+            string[] given = parsed.GetValue(names) ?? [];
             string[] nodes = given[..^script.Length];
             if (script.Length == 0)
                 throw new UsageException("Missing script. Example: opsync nodes rolling-restart --all -- ./upgrade.sh");

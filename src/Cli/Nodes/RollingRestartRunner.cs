@@ -17,7 +17,8 @@ internal sealed class RollingRestartRunner(GatewayClient client, string[] script
     /// <summary>The exit code that shells use for a program that cannot be started.</summary>
     private const int NotStarted = 127;
 
-    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(2), AbortTimeout = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan AbortTimeout = TimeSpan.FromSeconds(5);
 
     private readonly Dictionary<string, Process?> _scripts = [];
     private readonly Dictionary<string, RollingRestartStage> _reportedStages = [];

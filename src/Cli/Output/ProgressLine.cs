@@ -27,7 +27,8 @@ internal sealed class ProgressLine : IDisposable
             _rate = _rate == 0 ? now : (0.8 * _rate) + (0.2 * now);
         }
 
-        (_sampled, _sampledAt) = (report.Stored, elapsed);
+        _sampled = report.Stored;
+        _sampledAt = elapsed;
         _line.Explain(report.IsStalled ? Terminal.Clean(report.StallText) : null);
         double share = all == 0 ? 1 : (double)report.Stored / all;
         int filled = (int)(share * BarWidth);

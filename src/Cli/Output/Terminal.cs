@@ -67,7 +67,9 @@ internal static class Terminal
     {
         foreach (string line in text.Split('\n'))
         {
-            string rest = line.TrimStart(' '), margin = line[..^rest.Length], next = new(' ', Math.Max(indent, margin.Length));
+            string rest = line.TrimStart(' ');
+            string margin = line[..^rest.Length];
+            string next = new(' ', Math.Max(indent, margin.Length));
             if (width is not { } columns) output.WriteLine(line);
             else output.WriteLine(margin + string.Join('\n' + next, Wrap(rest, Math.Max(TextWidthMin, columns - next.Length))));
         }

@@ -25,11 +25,15 @@ internal static class BlockCommands
         return new Command(name, description) { subjectArgument }
             .WithRemoteAction(remote, (parsed, client, isJson, cancellationToken) =>
             {
-                string subject = parsed.GetValue(subjectArgument)!, escaped = Uri.EscapeDataString(subject);
+                string subject = parsed.GetValue(subjectArgument)!;
+                string escaped = Uri.EscapeDataString(subject);
                 if (!subject.AsSpan().ContainsAny('.', ':'))   // a peer id has neither
+                {
                     return peers.FindAsync(client, subject, found => peers.SendAsync(
                         client, HttpMethod.Post, $"/{Uri.EscapeDataString(found)}/{name}", null, isJson, cancellationToken),
                         cancellationToken);
+                }
+
                 if (name == "unblock")
                     return blocked.DeleteAsync(client, $"?network={escaped}", subject, "Unblocked", isJson, cancellationToken);
                 return blocked.SendAsync(

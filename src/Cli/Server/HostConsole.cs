@@ -20,8 +20,11 @@ internal sealed class HostConsole : IHostConsole
     public static bool IsJournal => Environment.GetEnvironmentVariable("JOURNAL_STREAM")?.Split(':') is [_, var inode]
         && new FileInfo("/proc/self/fd/2").LinkTarget?.EndsWith($":[{inode}]", StringComparison.Ordinal) == true;
 
-    public static void ConfigureJson(JsonConsoleFormatterOptions options) =>
-        (options.UseUtcTimestamp, options.TimestampFormat) = (true, "yyyy-MM-ddTHH:mm:ss.fffZ");
+    public static void ConfigureJson(JsonConsoleFormatterOptions options)
+    {
+        options.UseUtcTimestamp = true;
+        options.TimestampFormat = "yyyy-MM-ddTHH:mm:ss.fffZ";
+    }
 
     public void AddLogging(ILoggingBuilder logging, bool json)
     {
@@ -30,18 +33,27 @@ internal sealed class HostConsole : IHostConsole
             logging.AddConsole(static o => o.FormatterName = JournalJsonFormatter.FormatterName)
                 .AddConsoleFormatter<JournalJsonFormatter, ConsoleFormatterOptions>();
         }
-        else if (json) logging.AddJsonConsole(ConfigureJson);
+        else if (json)
+        {
+            logging.AddJsonConsole(ConfigureJson);
+        }
         else if (IsJournal || Environment.GetEnvironmentVariable("SYSTEMD_EXEC_PID") == $"{Environment.ProcessId}")
+        {
             logging.AddSystemdConsole();   // includes priorities that the journal can filter by
+        }
         else if (Terminal.ErrorWidth is not null)
         {
             logging.Services.TryAddSingleton(TimeProvider.System);
             logging.AddConsole(static o => o.FormatterName = PlainFormatter.FormatterName)
                 .AddConsoleFormatter<PlainFormatter, ConsoleFormatterOptions>();
         }
-        else logging.AddSimpleConsole(o => (o.SingleLine, o.UseUtcTimestamp, o.TimestampFormat, o.ColorBehavior) =
-            (true, true, "yyyy-MM-dd HH:mm:ss.fff ",
-                Terminal.HasErrorColors ? LoggerColorBehavior.Enabled : LoggerColorBehavior.Disabled));
+        else
+        {
+            logging.AddSimpleConsole(o => (o.SingleLine, o.UseUtcTimestamp, o.TimestampFormat, o.ColorBehavior) =
+                (true, true, "yyyy-MM-dd HH:mm:ss.fff ",
+                    Terminal.HasErrorColors ? LoggerColorBehavior.Enabled : LoggerColorBehavior.Disabled));
+        }
+
         logging.Services.Configure<ConsoleLoggerOptions>(o => o.LogToStandardErrorThreshold = LogLevel.Trace);
     }
 

@@ -13,7 +13,9 @@ internal sealed class StopSignals : IDisposable
 
     private readonly CancellationTokenSource _stopRequested = new();
     private readonly TaskCompletionSource<int> _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly PosixSignalRegistration _interrupt, _terminate, _hangUp;
+    private readonly PosixSignalRegistration _interrupt;
+    private readonly PosixSignalRegistration _terminate;
+    private readonly PosixSignalRegistration _hangUp;
 
     /// <summary>The descriptors of stdin and stderr, if they were terminals at startup.</summary>
     private readonly int[] _terminals = Array.FindAll([0, 2], SpecialFile.IsTerminal);
@@ -61,7 +63,10 @@ internal sealed class StopSignals : IDisposable
 
     private void OnSignal(PosixSignalContext context)
     {
-        const int killed = 128, hangUp = 1, interrupt = 2, terminate = 15;
+        const int killed = 128;
+        const int hangUp = 1;
+        const int interrupt = 2;
+        const int terminate = 15;
         context.Cancel = true;
         if (_stopRequested.IsCancellationRequested) return;
         int code = killed + context.Signal switch

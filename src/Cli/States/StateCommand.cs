@@ -69,8 +69,14 @@ internal static class StateCommand
         }
 
         StatesJson result = new() { ChainId = store.Blocks.ChainId, States = found };
-        if (parsed.GetValue(stores.Json)) Print(json: true, result, "");
-        else if (found.Count == 0) await Console.Out.WriteLineAsync("No state is stored.");
+        if (parsed.GetValue(stores.Json))
+        {
+            Print(json: true, result, "");
+        }
+        else if (found.Count == 0)
+        {
+            await Console.Out.WriteLineAsync("No state is stored.");
+        }
         else
         {
             TextTable.Print(

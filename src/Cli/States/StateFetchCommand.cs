@@ -49,8 +49,11 @@ internal static class StateFetchCommand
             if (remote.IsGiven(parsed, [.. stores.Local, .. endpoints.All]))
             {
                 if (endpoints.AnyIn(parsed))
+                {
                     throw new UsageException(
                         "--endpoint cannot be used with --gateway. Set a service's endpoints in its configuration.");
+                }
+
                 double timeoutSeconds = RemoteSync.CheckTimeout(parsed.GetValue(timeout));
                 using GatewayClient client = remote.Connect(parsed, timeoutSeconds);
                 string chain = await stores.FindChainAsync(parsed, client, cancellationToken);

@@ -20,7 +20,12 @@ internal sealed class StateFile : IDisposable
     private readonly LogLines _log = new();
     private byte[] _piece = [];
 
-    private StateFile(string name, Stream source, Stream text) => (_name, _source, _text) = (name, source, text);
+    private StateFile(string name, Stream source, Stream text)
+    {
+        _name = name;
+        _source = source;
+        _text = text;
+    }
 
     /// <summary>Fraction of the file read so far, or null if its length is unknown.</summary>
     public double? Share => _source.CanSeek && _source.Length > 0 ? (double)_source.Position / _source.Length : null;

@@ -52,7 +52,9 @@ internal sealed class StateImporter(ITrieStore store, StateRoot root, int groupC
                 await StoreAsync(_import.Take(item), cancellationToken);
                 if (item is StateDumpItem.Account { HasSeparateCode: true, CodeHash: { } code }
                     && !await HasCodeAsync(code, cancellationToken))
+                {
                     return $"Bytecodes lacks the code {code} of an account: a page is missing, or --len was too small.";
+                }
             }
 
             // An error in the items before the truncation may identify the cause better.

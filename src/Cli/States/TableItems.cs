@@ -22,8 +22,12 @@ internal sealed class TableItems : IStateItems
     private readonly Queue<TableRows> _codes;
     private readonly List<StateDumpItem> _items = [];
 
-    private TableItems(Queue<TableRows> accounts, Queue<TableRows> slots, Queue<TableRows> codes) =>
-        (_accounts, _slots, _codes) = (accounts, slots, codes);
+    private TableItems(Queue<TableRows> accounts, Queue<TableRows> slots, Queue<TableRows> codes)
+    {
+        _accounts = accounts;
+        _slots = slots;
+        _codes = codes;
+    }
 
     public string? Fault { get; private set; }
 
@@ -39,8 +43,11 @@ internal sealed class TableItems : IStateItems
             if (await rows.PeekAsync(cancellationToken) is { } first)
             {
                 if (!TableRows.IsRow(first))
+                {
                     throw new UsageException(
                         $"'{name}' is not an op-reth table. A full state dump must be the only file specified.");
+                }
+
                 tables.Add((first, rows));
             }
             else if (!rows.IsEmpty)
@@ -49,7 +56,8 @@ internal sealed class TableItems : IStateItems
             }
         }
 
-        Queue<TableRows> accounts = Of<StateDumpItem.Account>("HashedAccounts"), slots = Of<StateDumpItem.Slot>("HashedStorages");
+        Queue<TableRows> accounts = Of<StateDumpItem.Account>("HashedAccounts");
+        Queue<TableRows> slots = Of<StateDumpItem.Slot>("HashedStorages");
         return new TableItems(accounts, slots, Of<StateDumpItem.Bytecode>("Bytecodes"));
 
         // Order pages by their first keys, regardless of file names.
@@ -81,10 +89,18 @@ internal sealed class TableItems : IStateItems
                 : TableRows.SortKeyOf(slot).Key.CompareTo(TableRows.SortKeyOf(account).Key);
             if (Fault is not null || (account is null && slot is null)) break;
             if (order < 0)
+            {
                 Fault = $"HashedStorages has slots of the account with the key {TableRows.SortKeyOf(slot!).Key}, which "
                     + "HashedAccounts lacks: a page is missing, or the client ran between the commands.";
-            else if (order == 0) Take(_slots, slot!);
-            else Take(_accounts, account!);
+            }
+            else if (order == 0)
+            {
+                Take(_slots, slot!);
+            }
+            else
+            {
+                Take(_accounts, account!);
+            }
         }
 
         return _items.Count > 0 ? _items : null;

@@ -17,7 +17,12 @@ internal sealed class TableRows(DumpItems file)
     /// <summary>Returns the next row without consuming it, or null at the end or on an error.</summary>
     public async ValueTask<StateDumpItem?> PeekAsync(CancellationToken cancellationToken)
     {
-        if (_next == _rows.Count) (_rows, _next) = (await file.NextAsync(cancellationToken) ?? [], 0);
+        if (_next == _rows.Count)
+        {
+            _rows = await file.NextAsync(cancellationToken) ?? [];
+            _next = 0;
+        }
+
         return _next < _rows.Count ? _rows[_next] : null;
     }
 

@@ -118,7 +118,8 @@ internal sealed class StatusView(int? width, bool isColored)
 
     private void Add(string text, Tone tone = Tone.Plain, int indent = 0)
     {
-        string margin = new(' ', indent), next = margin + (indent > 0 ? "  " : "");
+        string margin = new(' ', indent);
+        string next = margin + (indent > 0 ? "  " : "");
         text = Terminal.Clean(text);
         IEnumerable<string> lines = width is { } available ? Terminal.Wrap(text, Math.Max(20, available - next.Length)) : [text];
         foreach ((int i, string line) in lines.Index())

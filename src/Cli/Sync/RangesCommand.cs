@@ -52,8 +52,11 @@ internal static class RangesCommand
     {
         Line("stored", $"{range.Stored} of {range.Total} blocks");
         if (range.State < RangeState.Complete)
+        {
             Line("speed", string.Create(
                 CultureInfo.InvariantCulture, $"{range.BlocksPerSecond:F1} blocks/s, {range.BytesPerSecond / 1e6:F1} MB/s"));
+        }
+
         if (range.State == RangeState.Running)
             Line("time left", RemoteSync.TimeLeft(range.TimeLeft) ?? range.TimeLeft.Unknown ?? "unknown");
         Line("priority", range.Priority.ToString(CultureInfo.InvariantCulture));
@@ -66,8 +69,10 @@ internal static class RangesCommand
         foreach (HashConflict c in range.Contradictions)
             Line("hash conflict", $"block {c.Number} must be {c.Expected}, {c.Source} has {c.Found}");
         foreach (PeerContribution share in range.Shares)
+        {
             Line("from", string.Create(
                 CultureInfo.InvariantCulture, $"{share.Peer}  {share.Blocks} blocks, {share.Bytes / 1e6:F1} MB"));
+        }
 
         static void Time(string name, DateTimeOffset? time)
         {

@@ -123,7 +123,8 @@ internal static class RemoteSync
         if (timeLeft is not { LowSeconds: { } low, HighSeconds: { } high }) return null;
         (int size, string unit) =
             high < 100 ? (1, "s") : high < 6_000 ? (60, "min") : high < 172_800 ? (3_600, "h") : (86_400, "days");
-        double from = Math.Round(low / size), to = Math.Ceiling(high / size);
+        double from = Math.Round(low / size);
+        double to = Math.Ceiling(high / size);
         return FormattableString.Invariant($"{(from == to ? "" : from == 0 ? "up to " : $"{from:F0} to ")}{to:F0} {unit}");
     }
 

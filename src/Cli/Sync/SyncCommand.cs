@@ -65,8 +65,11 @@ internal static class SyncCommand
             if (remote.IsGiven(parsed, [dataDir, source, sourceKind, signer, peerRate, .. endpoints.All]))
             {
                 if (endpoints.AnyIn(parsed))
+                {
                     throw new UsageException(
                         "--endpoint cannot be used with --gateway. Set a service's endpoints in its configuration.");
+                }
+
                 double timeoutSeconds = RemoteSync.CheckTimeout(parsed.GetValue(timeout));
                 BlockId? trusted = parsed.GetValue(anchor) is { } given ? ValueParser.Block("--anchor", given) : null;
                 using GatewayClient client = remote.Connect(parsed, timeoutSeconds);
@@ -74,8 +77,11 @@ internal static class SyncCommand
                     client, parsed.GetValue(network), parsed.GetValue(rollup), cancellationToken);
                 await RemoteSync.AddPeersAsync(client, chain, ValueParser.Items(parsed.GetValue(peers)), cancellationToken);
                 if (parsed.GetValue(to) is { } goal)
+                {
                     return await RemoteSync.SyncToTargetAsync(
                         client, chain, goal, parsed.GetValue(first), timeoutSeconds, parsed.GetValue(json), cancellationToken);
+                }
+
                 RangeReport range = await RemoteSync.PostAsync(
                     client, chain, parsed.GetValue(first)!.Value, parsed.GetValue(last), trusted, cancellationToken);
                 return await RemoteSync.WatchAsync(client, range, timeoutSeconds, parsed.GetValue(json), cancellationToken);
@@ -83,9 +89,12 @@ internal static class SyncCommand
 
             string[] addresses = ValueParser.Items(parsed.GetValue(peers));
             if (addresses.Length == 0 && !endpoints.AnyIn(parsed))
+            {
                 throw new UsageException(
                     "No block source specified. "
                     + "Use --peer PEER or --endpoint URL, or --gateway URL to sync in a running service.");
+            }
+
             ChainLocation location = ChainLocation.Find(
                 parsed.GetValue(dataDir), parsed.GetValue(network), parsed.GetValue(rollup));
             SyncPlan plan = endpoints.Complete(MakePlan(
@@ -106,8 +115,11 @@ internal static class SyncCommand
             }
 
             if (plan.Anchor is null && plan.Signer is null)
+            {
                 throw new UsageException(
                     "Cannot verify blocks without a trusted block or signer. Specify --anchor NUMBER:HASH or --signer ADDRESS.");
+            }
+
             location.CheckHeight("--first", plan.First);
             await using DataDirectory store = location.OpenWriter();
             using PeerIdentity identity = IdentityFile.LoadOrCreate(Path.Combine(location.Directory, IdentityFile.DefaultName));
@@ -129,8 +141,11 @@ internal static class SyncCommand
         if (!isHash && to is not ("safe" or "finalized" or "unsafe"))
             throw new UsageException($"--to '{to}' is not safe, finalized, unsafe, or a block hash: 0x and 64 hex digits.");
         if (!isHash && plan.Source is null && (to != "unsafe" || plan.Signer is null))
+        {
             throw new UsageException(
                 $"No source for the {to} head. Specify --source URL or a block hash; for unsafe, --signer ADDRESS also works.");
+        }
+
         await using DataDirectory store = location.OpenWriter();
         using PeerIdentity identity = IdentityFile.LoadOrCreate(Path.Combine(location.Directory, IdentityFile.DefaultName));
         using ProgressLine progress = new();
@@ -167,8 +182,11 @@ internal static class SyncCommand
     private static void CheckAnchor(ulong last, BlockId anchor)
     {
         if (anchor.Number < last)
+        {
             throw new UsageException(
                 $"--anchor {anchor.Number} is below --last {last}: an anchor cannot verify the blocks above it.");
+        }
+
         if (anchor.Number - last > RangeTarget.AnchorDistanceMax)
         {
             throw new UsageException(

@@ -37,8 +37,11 @@ internal sealed record SyncOutcome(RangeReport Report, IReadOnlyList<PeerReport>
         {
             if (Report.State == RangeState.Complete) return Report.StallText;
             if (Interrupted && Report.State < RangeState.Complete)
+            {
                 return $"Interrupted with {Report.Stored} of {Report.Last - Report.First + 1} blocks stored; "
                     + "run the same command again to resume.";
+            }
+
             if (Report.State == RangeState.AnchorMismatch && Report.Contradictions is [.., { } c])
             {
                 return $"anchor mismatch at height {c.Number}: the anchor is {c.Expected}, but {c.Source} has {c.Found}. "

@@ -55,9 +55,12 @@ internal static class SyncPrinter
             $"{result.Result}: {result.Stored} of {result.Last - result.First + 1} blocks stored, {result.Bytes / 1e6:F1} MB "
                 + $"in {result.Seconds:F1} s{speed}, peak memory {result.PeakMemoryBytes / 1e6:F0} MB"));
         if (result.HeadersLinked > 0)
+        {
             Terminal.WriteOutput(string.Create(
                 CultureInfo.InvariantCulture,
                 $"{result.HeadersLinked} headers were linked to the anchor ahead of their blocks."));
+        }
+
         if (result.Reason.Length > 0) Terminal.WriteOutput(result.Reason);
     }
 

@@ -149,10 +149,16 @@ internal sealed class SyncSession(ChainSpec chain, DataDirectory store, PeerIden
         Stopwatch watch, Func<Task<(bool HasEnded, object Mark)>> poll, CancellationToken cancellationToken,
         bool endsInTime = false)
     {
-        (object? last, TimeSpan movedAt) = (null, default);
+        object? last = null;
+        TimeSpan movedAt = default;
         while (await poll() is (false, var mark) && !cancellationToken.IsCancellationRequested)
         {
-            if (!mark.Equals(last)) (last, movedAt) = (mark, watch.Elapsed);
+            if (!mark.Equals(last))
+            {
+                last = mark;
+                movedAt = watch.Elapsed;
+            }
+
             bool isOver = plan.Timeout is null
                 ? watch.Elapsed - movedAt >= StallTimeout
                 : !endsInTime && watch.Elapsed >= plan.Timeout;

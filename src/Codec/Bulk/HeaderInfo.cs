@@ -38,7 +38,8 @@ public readonly record struct HeaderInfo(ulong Number, Hash32 Hash, Hash32 Paren
         if (!reader.TryReadList(out RlpReader fields) || !reader.IsEnd) return false;
 
         Hash32 parent = default;
-        ulong number = 0, timestamp = 0;
+        ulong number = 0;
+        ulong timestamp = 0;
         int count = 0;
         for (; !fields.IsEnd; count++)
         {

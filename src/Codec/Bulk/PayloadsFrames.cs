@@ -97,7 +97,8 @@ public struct PayloadsFrames
         BulkFault fault = BulkResponse.ReadEnd(part[4..], out BulkEnd end, out TimeSpan retryAfter);
         if (fault == BulkFault.None && Count == 0) fault = BulkFault.Senseless;
         if (fault != BulkFault.None) return Fail(fault);
-        (End, RetryAfter) = (end, retryAfter);
+        End = end;
+        RetryAfter = retryAfter;
         return PayloadsFrame.End;
     }
 
@@ -126,7 +127,8 @@ public struct PayloadsFrames
 
     private PayloadsFrame Next(ParserState state, int bytesNeeded)
     {
-        (_state, BytesNeeded) = (state, bytesNeeded);
+        _state = state;
+        BytesNeeded = bytesNeeded;
         return PayloadsFrame.More;
     }
 }

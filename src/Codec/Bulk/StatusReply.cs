@@ -66,8 +66,8 @@ public sealed record StatusReply(IReadOnlyList<AvailableSpan> Available, double 
                 return BulkFault.Senseless;
         }
 
-        int burst = BinaryPrimitives.ReadInt32LittleEndian(source[9..]),
-            headers = BinaryPrimitives.ReadInt32LittleEndian(source[13..]);
+        int burst = BinaryPrimitives.ReadInt32LittleEndian(source[9..]);
+        int headers = BinaryPrimitives.ReadInt32LittleEndian(source[13..]);
         if (burst < 0 || headers < 0) return BulkFault.Senseless;
         reply = new StatusReply(available, BinaryPrimitives.ReadUInt64LittleEndian(source[1..]) / 1_000.0, burst, headers);
         return BulkFault.None;

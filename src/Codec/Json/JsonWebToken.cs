@@ -24,9 +24,11 @@ public static class JsonWebToken
     /// <summary>Checks signature first, then header and time.</summary>
     public static bool IsValid(string text, JwtSecret secret, DateTimeOffset now)
     {
-        int first = text.IndexOf('.', StringComparison.Ordinal), second = text.LastIndexOf('.');
+        int first = text.IndexOf('.', StringComparison.Ordinal);
+        int second = text.LastIndexOf('.');
         if (first <= 0 || second <= first) return false;
-        Span<byte> given = stackalloc byte[HMACSHA256.HashSizeInBytes], expected = stackalloc byte[HMACSHA256.HashSizeInBytes];
+        Span<byte> given = stackalloc byte[HMACSHA256.HashSizeInBytes];
+        Span<byte> expected = stackalloc byte[HMACSHA256.HashSizeInBytes];
         ReadOnlySpan<char> signature = text.AsSpan(second + 1);
         if (!TryDecode(signature, given, out int length) || length != given.Length) return false;
         HMACSHA256.HashData(secret.Bytes, Encoding.ASCII.GetBytes(text, 0, second), expected);

@@ -97,7 +97,8 @@ public static class ReceiptJson
     public static string? ReadOne(JsonElement json, out Receipt receipt)
     {
         HexFields fields = new(json);
-        ulong type = fields.Has("type") ? fields.UInt64("type") : 0, status = fields.UInt64("status");
+        ulong type = fields.Has("type") ? fields.UInt64("type") : 0;
+        ulong status = fields.UInt64("status");
         if (type > 0x7f || status > 1) fields.Fail("type or status: invalid for a receipt");
         receipt = new Receipt(
             (byte)type, status == 1, fields.UInt64("cumulativeGasUsed"), ReadLogs(fields),

@@ -14,17 +14,16 @@ internal static class TransactionFields
     /// <summary>Bytes by which the RLP can exceed the JSON size, because of defaults for missing fields.</summary>
     private const int ExtraBufferSize = 512;
 
-    private static readonly string[]
-        s_legacy = ["nonce", "gasPrice", "gas", "to", "value", "input", "v", "r", "s"],
-        s_deposit = ["sourceHash", "from", "to", "mint", "value", "gas", "isSystemTx", "input"],
-        s_accessList = ["chainId", "nonce", "gasPrice", "gas", "to", "value", "input", "accessList", "yParity", "r", "s"],
-        s_dynamicFee =
+    private static readonly string[] s_legacy = ["nonce", "gasPrice", "gas", "to", "value", "input", "v", "r", "s"];
+    private static readonly string[] s_deposit = ["sourceHash", "from", "to", "mint", "value", "gas", "isSystemTx", "input"];
+    private static readonly string[] s_accessList = ["chainId", "nonce", "gasPrice", "gas", "to", "value", "input", "accessList", "yParity", "r", "s"];
+    private static readonly string[] s_dynamicFee =
         [
             "chainId", "nonce", "maxPriorityFeePerGas", "maxFeePerGas", "gas", "to", "value", "input", "accessList",
             "yParity", "r", "s",
-        ],
-        s_setCode = [.. s_dynamicFee[..^3], "authorizationList", "yParity", "r", "s"],
-        s_feeCurrency = [.. s_dynamicFee[..^3], "feeCurrency", "yParity", "r", "s"];
+        ];
+    private static readonly string[] s_setCode = [.. s_dynamicFee[..^3], "authorizationList", "yParity", "r", "s"];
+    private static readonly string[] s_feeCurrency = [.. s_dynamicFee[..^3], "feeCurrency", "yParity", "r", "s"];
 
     /// <param name="bytes">The encoded transaction; unusable after an error.</param>
     /// <returns>An error message with the field name, or null.</returns>

@@ -33,9 +33,14 @@ internal readonly unsafe struct Avx2Lanes : IKeccakBatchLanes<Word>
     {
         for (int word = 0; word < 16; word += 4)
         {
-            Word r0 = Row(blocks[0], word), r1 = Row(blocks[1], word), r2 = Row(blocks[2], word), r3 = Row(blocks[3], word);
-            Word even01 = Avx2.UnpackLow(r0, r1), odd01 = Avx2.UnpackHigh(r0, r1);
-            Word even23 = Avx2.UnpackLow(r2, r3), odd23 = Avx2.UnpackHigh(r2, r3);
+            Word r0 = Row(blocks[0], word);
+            Word r1 = Row(blocks[1], word);
+            Word r2 = Row(blocks[2], word);
+            Word r3 = Row(blocks[3], word);
+            Word even01 = Avx2.UnpackLow(r0, r1);
+            Word odd01 = Avx2.UnpackHigh(r0, r1);
+            Word even23 = Avx2.UnpackLow(r2, r3);
+            Word odd23 = Avx2.UnpackHigh(r2, r3);
             Add(state + word + 0, keep, Avx2.Permute2x128(even01, even23, 0x20));
             Add(state + word + 1, keep, Avx2.Permute2x128(odd01, odd23, 0x20));
             Add(state + word + 2, keep, Avx2.Permute2x128(even01, even23, 0x31));

@@ -49,8 +49,14 @@ internal readonly unsafe struct Avx512Lanes : IKeccakBatchLanes<Word>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static void AbsorbEight(Word* state, byte** blocks, int word, Word keep)
     {
-        Word r0 = Row(blocks[0], word), r1 = Row(blocks[1], word), r2 = Row(blocks[2], word), r3 = Row(blocks[3], word);
-        Word r4 = Row(blocks[4], word), r5 = Row(blocks[5], word), r6 = Row(blocks[6], word), r7 = Row(blocks[7], word);
+        Word r0 = Row(blocks[0], word);
+        Word r1 = Row(blocks[1], word);
+        Word r2 = Row(blocks[2], word);
+        Word r3 = Row(blocks[3], word);
+        Word r4 = Row(blocks[4], word);
+        Word r5 = Row(blocks[5], word);
+        Word r6 = Row(blocks[6], word);
+        Word r7 = Row(blocks[7], word);
         AddFour(state + word, keep,
             Avx512F.UnpackLow(r0, r1), Avx512F.UnpackLow(r2, r3), Avx512F.UnpackLow(r4, r5), Avx512F.UnpackLow(r6, r7));
         AddFour(state + word + 1, keep,
@@ -61,8 +67,10 @@ internal readonly unsafe struct Avx512Lanes : IKeccakBatchLanes<Word>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static void AddFour(Word* state, Word keep, Word pair0, Word pair1, Word pair2, Word pair3)
     {
-        Word even01 = Avx512F.Shuffle4x128(pair0, pair1, EvenQuarters), odd01 = Avx512F.Shuffle4x128(pair0, pair1, OddQuarters);
-        Word even23 = Avx512F.Shuffle4x128(pair2, pair3, EvenQuarters), odd23 = Avx512F.Shuffle4x128(pair2, pair3, OddQuarters);
+        Word even01 = Avx512F.Shuffle4x128(pair0, pair1, EvenQuarters);
+        Word odd01 = Avx512F.Shuffle4x128(pair0, pair1, OddQuarters);
+        Word even23 = Avx512F.Shuffle4x128(pair2, pair3, EvenQuarters);
+        Word odd23 = Avx512F.Shuffle4x128(pair2, pair3, OddQuarters);
         Add(state + 0, keep, Avx512F.Shuffle4x128(even01, even23, EvenQuarters));
         Add(state + 2, keep, Avx512F.Shuffle4x128(odd01, odd23, EvenQuarters));
         Add(state + 4, keep, Avx512F.Shuffle4x128(even01, even23, OddQuarters));

@@ -32,7 +32,9 @@ internal static class ChainRulesMismatchFinder
         if (wireVersion > WireVersionMax) return null;
         if (SnappyFraming.Decode(response[PayloadByNumber.ResponseHeaderSize..], scratch, out int length, out _)
             != SnappyFault.None)
+        {
             return null;
+        }
 
         ReadOnlySpan<byte> ssz = scratch[..length];
         ulong timeExpected = chain.TimestampOf(number);
@@ -42,10 +44,16 @@ internal static class ChainRulesMismatchFinder
         {
             if (version.ToWire() != wireVersion
                 || ExecutionPayloadView.Read(ssz, version, out ExecutionPayloadView payload) != PayloadFault.None)
+            {
                 continue;
+            }
+
             if (payload.BlockNumber != number || payload.Transactions.ContainsEmpty()
                 || payload.ComputeBlockHash(backend) != payload.BlockHash)
+            {
                 return null;
+            }
+
             return Compare(chain, version, in payload);
         }
 
@@ -64,12 +72,16 @@ internal static class ChainRulesMismatchFinder
 
     private static ChainRulesMismatch? Compare(ChainSpec chain, PayloadVersion found, in ExecutionPayloadView payload)
     {
-        ulong number = payload.BlockNumber, timeExpected = chain.TimestampOf(number);
+        ulong number = payload.BlockNumber;
+        ulong timeExpected = chain.TimestampOf(number);
         PayloadVersion expected = chain.VersionAt(timeExpected);
         if (payload.Timestamp != timeExpected)
+        {
             return new ChainRulesMismatch(
                 ChainRulesMismatchKind.OtherTime, number, payload.BlockHash, default,
                 false, payload.Timestamp, timeExpected, BlockTimeOf(chain, in payload));
+        }
+
         if (found == expected) return null;
         Fork fork = FirstWith(found > expected ? found : expected);
         return new ChainRulesMismatch(

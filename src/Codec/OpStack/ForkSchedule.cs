@@ -57,8 +57,11 @@ public sealed class ForkSchedule : IEquatable<ForkSchedule>
     public Fork At(ulong timestamp)
     {
         for (Fork fork = (Fork)(Count - 1); fork > Fork.Bedrock; fork--)
+        {
             if (_times[(int)fork] <= timestamp)
                 return fork;
+        }
+
         return Fork.Bedrock;
     }
 

@@ -13,8 +13,11 @@ namespace OpSync.Codec.OpStack;
 /// </remarks>
 public static class NextBaseFee
 {
-    private const uint DefaultElasticity = 6, DefaultDenominator = 50, DefaultDenominatorFromCanyon = 250;
-    private const int ParametersSize = 9, MinBaseFeeSize = 8;
+    private const uint DefaultElasticity = 6;
+    private const uint DefaultDenominator = 50;
+    private const uint DefaultDenominatorFromCanyon = 250;
+    private const int ParametersSize = 9;
+    private const int MinBaseFeeSize = 8;
 
     /// <param name="payload">The block.</param>
     /// <param name="chain">Its chain.</param>
@@ -24,7 +27,8 @@ public static class NextBaseFee
         bool isCanyon = chain.VersionAt(chain.TimestampOf(payload.BlockNumber + 1)) >= PayloadVersion.V2;
         uint denominator = isCanyon ? DefaultDenominatorFromCanyon : DefaultDenominator;
         uint elasticity = DefaultElasticity;
-        ulong minBaseFee = 0, used = payload.GasUsed;
+        ulong minBaseFee = 0;
+        ulong used = payload.GasUsed;
         if (chain.Forks[Fork.Holocene] <= payload.Timestamp && extra.Length >= ParametersSize)
         {
             denominator = BinaryPrimitives.ReadUInt32BigEndian(extra[1..]);

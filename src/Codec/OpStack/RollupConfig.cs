@@ -132,9 +132,12 @@ public static class RollupConfig
         if (!TryReadId("genesis.l2", genesis.L2, out BlockId l2, out error)) return null;
         if (genesis.L2Time is not { } genesisTime) return Fail("genesis.l2_time: missing", out error);
         if (genesisTime > TimeMax)
+        {
             return Fail(
                 $"genesis.l2_time: {genesisTime} is beyond the year 5000; it is a number of seconds, not milliseconds",
                 out error);
+        }
+
         if (file.L2ChainId is not { } id || id is { Number: 0, Name: null }) return Fail("l2_chain_id: missing or 0", out error);
         ulong chainId = id.Name is null ? id.Number : SuperchainRegistry.FindId(l2) ?? 0;
         if (chainId == 0)

@@ -10,7 +10,9 @@ namespace OpSync.Codec.OpStack;
 /// </remarks>
 internal static class RollupVariants
 {
-    private const ulong VoltaMilliseconds = 500, FourierMilliseconds = 250, DenimMilliseconds = 200;
+    private const ulong VoltaMilliseconds = 500;
+    private const ulong FourierMilliseconds = 250;
+    private const ulong DenimMilliseconds = 200;
 
     /// <summary>Sets the hardforks that change the payload format to the time at which the variant adopts that format.</summary>
     public static void AdjustForks(RollupConfigFile file, Span<ulong?> times)

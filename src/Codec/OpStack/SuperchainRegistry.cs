@@ -45,7 +45,8 @@ public static class SuperchainRegistry
     {
         chain = null;
         rollup = default;
-        byte[]? copied = Copied.Value.GetValueOrDefault(name), added = Added.Value.GetValueOrDefault(name);
+        byte[]? copied = Copied.Value.GetValueOrDefault(name);
+        byte[]? added = Added.Value.GetValueOrDefault(name);
         if ((copied is null || added is null ? copied ?? added : Merge(copied, added)) is not { } json) return false;
         if (!RollupConfig.TryReadOf(name, json, out chain, out string? error))
             throw new InvalidOperationException($"{name}: {error}");

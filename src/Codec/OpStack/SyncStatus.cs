@@ -47,7 +47,8 @@ public sealed record SyncStatus
     {
         status = null;
         SyncStatusReader reader = new(json);
-        L2BlockRef unsafeL2 = reader.L2("unsafe_l2"), safeL2 = reader.L2("safe_l2");
+        L2BlockRef unsafeL2 = reader.L2("unsafe_l2");
+        L2BlockRef safeL2 = reader.L2("safe_l2");
         SyncStatus read = new()
         {
             CurrentL1 = reader.L1("current_l1"),

@@ -44,7 +44,11 @@ internal sealed class SyncStatusReader(JsonElement json)
     private Hash32 Hash(JsonElement block, string key, string name)
     {
         if (block.TryGetProperty(name, out JsonElement value)
-            && value.ValueKind == JsonValueKind.String && Hash32.TryParse(value.GetString(), out Hash32 hash)) return hash;
+            && value.ValueKind == JsonValueKind.String && Hash32.TryParse(value.GetString(), out Hash32 hash))
+        {
+            return hash;
+        }
+
         Error ??= $"{key}.{name}: not a 32-byte hash";
         return default;
     }
@@ -52,7 +56,11 @@ internal sealed class SyncStatusReader(JsonElement json)
     private ulong Number(JsonElement block, string key, string name)
     {
         if (block.TryGetProperty(name, out JsonElement value)
-            && value.ValueKind == JsonValueKind.Number && value.TryGetUInt64(out ulong number)) return number;
+            && value.ValueKind == JsonValueKind.Number && value.TryGetUInt64(out ulong number))
+        {
+            return number;
+        }
+
         Error ??= $"{key}.{name}: not a number";
         return 0;
     }

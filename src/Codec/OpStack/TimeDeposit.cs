@@ -18,7 +18,10 @@ public static class TimeDeposit
     /// <summary>Its size in bytes.</summary>
     public const int Size = 122;
 
-    private const int SourceHashAt = 4, SenderAt = 37, SelectorAt = 86, MillisecondsAt = Size - sizeof(ushort);
+    private const int SourceHashAt = 4;
+    private const int SenderAt = 37;
+    private const int SelectorAt = 86;
+    private const int MillisecondsAt = Size - sizeof(ushort);
     private const int WordSize = 32;
     private const byte SourceDomain = 3;
 

@@ -43,8 +43,11 @@ public readonly ref struct TransactionList
     internal bool ContainsEmpty()
     {
         for (int i = 1; i < _offsets.Length; i++)
+        {
             if (_offsets[i] == _offsets[i - 1])
                 return true;
+        }
+
         return _offsets.Length > 0 && _offsets[^1] == _list.Length;
     }
 

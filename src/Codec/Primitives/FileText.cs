@@ -35,9 +35,11 @@ public static class FileText
     {
         char[] letters = new char[bytes.Length / sizeof(char)];
         for (int i = 0; i < letters.Length; i++)
+        {
             letters[i] = isBigEndian
                 ? (char)(bytes[2 * i] << 8 | bytes[2 * i + 1])
                 : (char)(bytes[2 * i + 1] << 8 | bytes[2 * i]);
+        }
 
         // A UTF-16 code unit needs at most 3 bytes. NUL is valid UTF-16 but never appears in text, so it indicates UTF-32 or
         // binary data.
@@ -69,7 +71,9 @@ public static class FileText
         {
             if (before[i].Equals(lineFeed)
                 || (before[i].Equals(carriageReturn) && !(i + 1 < before.Length && before[i + 1].Equals(lineFeed))))
+            {
                 line++;
+            }
         }
 
         return line;

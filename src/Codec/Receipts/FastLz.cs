@@ -24,7 +24,9 @@ internal static class FastLz
 
     public static uint CompressedLength(ReadOnlySpan<byte> data)
     {
-        int limit = data.Length < TailSize ? 0 : data.Length - TailSize, at = 2, copied = 0;
+        int limit = data.Length < TailSize ? 0 : data.Length - TailSize;
+        int at = 2;
+        int copied = 0;
         uint length = 0;
         int[] positions = ArrayPool<int>.Shared.Rent(1 << HashBits);
         Array.Clear(positions, 0, 1 << HashBits);

@@ -34,7 +34,11 @@ public static class GasRefunds
 
         Dictionary<ulong, ulong> refunds = [];
         while (entries.TryReadList(out RlpReader entry)
-            && entry.TryReadUInt64(out ulong index) && entry.TryReadUInt64(out ulong gas)) refunds.TryAdd(index, gas);
+            && entry.TryReadUInt64(out ulong index) && entry.TryReadUInt64(out ulong gas))
+        {
+            refunds.TryAdd(index, gas);
+        }
+
         return refunds;
     }
 }

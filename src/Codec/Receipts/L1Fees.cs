@@ -11,15 +11,19 @@ namespace OpSync.Codec.Receipts;
 public sealed class L1Fees
 {
     private const int WordSize = 32;
-    private const int ZeroGas = 4, ByteGas = 16;
+    private const int ZeroGas = 4;
+    private const int ByteGas = 16;
 
     /// <summary>Before Regolith 68 bytes were added for the signature.</summary>
     private const int SignatureBytes = 68;
 
-    private const long SizeMin = 100_000_000, SizeBase = -42_585_600, SizeFactor = 836_500;   // millionths of a byte
+    private const long SizeMin = 100_000_000;
+    private const long SizeBase = -42_585_600;
+    private const long SizeFactor = 836_500;   // millionths of a byte
 
     private readonly Fork _fork;
-    private readonly BigInteger _overhead, _scalar;
+    private readonly BigInteger _overhead;
+    private readonly BigInteger _scalar;
 
     private L1Fees(ReadOnlySpan<byte> call, Fork fork)
     {

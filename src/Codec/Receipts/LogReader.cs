@@ -31,7 +31,9 @@ public ref struct LogReader(ReadOnlySpan<byte> items)
         {
             if (count == TopicsMax || !topics.TryReadString(out ReadOnlySpan<byte> topic, Hash32.Size)
                 || topic.Length != Hash32.Size)
+            {
                 return false;
+            }
         }
 
         if (!fields.TryReadString(out ReadOnlySpan<byte> data) || !fields.IsEnd) return false;

@@ -49,7 +49,8 @@ public static class ReceiptList
             }
 
             int logsEnd = end - fields.Rest.Length;
-            ulong nonce = 0, version = 0;
+            ulong nonce = 0;
+            ulong version = 0;
             UInt256 baseFee = default;
             bool hasFee = type == (ulong)TransactionType.FeeCurrency && !fields.IsEnd && fields.TryReadUInt256(out baseFee);
             bool hasNonce = !fields.IsEnd && fields.TryReadUInt64(out nonce);

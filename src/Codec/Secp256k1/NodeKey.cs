@@ -65,7 +65,8 @@ public sealed class NodeKey : IDisposable
     /// <param name="signature">Receives r and s, 64 bytes, and the recovery id if there is room for it.</param>
     public void Sign(ReadOnlySpan<byte> hash, Span<byte> signature)
     {
-        Span<byte> signed = stackalloc byte[RecoverableSize], scalars = signature[..NodePublicKey.SignatureSize];
+        Span<byte> signed = stackalloc byte[RecoverableSize];
+        Span<byte> scalars = signature[..NodePublicKey.SignatureSize];
         if (hash.Length != Hash32.Size) throw new ArgumentException($"A hash has {Hash32.Size} bytes.", nameof(hash));
         if (!Secp256k1Ecdsa.Library.EcdsaSignRecoverable(signed, hash, _secret)) throw Disposed();
         Secp256k1Ecdsa.Library.EcdsaRecoverableSignatureSerializeCompact(scalars, out int recoveryId, signed);
@@ -75,7 +76,8 @@ public sealed class NodeKey : IDisposable
     /// <summary>Signs a hash in DER, as libp2p has it.</summary>
     public byte[] SignDer(ReadOnlySpan<byte> hash)
     {
-        Span<byte> signed = stackalloc byte[NodePublicKey.SignatureSize], der = stackalloc byte[DerSizeMax];
+        Span<byte> signed = stackalloc byte[NodePublicKey.SignatureSize];
+        Span<byte> der = stackalloc byte[DerSizeMax];
         if (hash.Length != Hash32.Size) throw new ArgumentException($"A hash has {Hash32.Size} bytes.", nameof(hash));
         if (!Secp256k1Ecdsa.Library.EcdsaSign(signed, hash, _secret)) throw Disposed();
         nuint size = DerSizeMax;

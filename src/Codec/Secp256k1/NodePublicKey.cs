@@ -96,7 +96,8 @@ public sealed class NodePublicKey : IEquatable<NodePublicKey>
     /// <summary>The same for a signature in DER, as libp2p has it: with a low or a high s.</summary>
     public bool VerifyDer(ReadOnlySpan<byte> hash, ReadOnlySpan<byte> signature)
     {
-        Span<byte> read = stackalloc byte[SignatureSize], low = stackalloc byte[SignatureSize];
+        Span<byte> read = stackalloc byte[SignatureSize];
+        Span<byte> low = stackalloc byte[SignatureSize];
         if (hash.Length != Hash32.Size || signature.IsEmpty) return false;
         if (!Secp256k1Ecdsa.Library.EcdsaSignatureParseDer(read, signature)) return false;
         Secp256k1Ecdsa.Library.EcdsaSignatureNormalize(low, read);

@@ -38,7 +38,8 @@ public static class Secp256k1Ecdsa
     {
         ThrowIfTooSmall(publicKey);
         if (hash.Length != HashSize || signature.Length != SignatureSize || signature[64] > 1) return false;
-        Span<byte> read = stackalloc byte[NativeSignatureSize], point = stackalloc byte[NativePointSize];
+        Span<byte> read = stackalloc byte[NativeSignatureSize];
+        Span<byte> point = stackalloc byte[NativePointSize];
         return Library.EcdsaRecoverableSignatureParseCompact(read, signature[..64], signature[64])
             && Library.EcdsaRecover(point, read, hash) && TryWrite(point, publicKey);
     }

@@ -27,7 +27,9 @@ public static class Crc32C
                 ReadOnlySpan<ulong> first = MemoryMarshal.Cast<byte, ulong>(data[..LaneSize]);
                 ReadOnlySpan<ulong> second = MemoryMarshal.Cast<byte, ulong>(data.Slice(LaneSize, LaneSize));
                 ReadOnlySpan<ulong> third = MemoryMarshal.Cast<byte, ulong>(data.Slice(2 * LaneSize, LaneSize));
-                uint a = sum, b = 0, c = 0;
+                uint a = sum;
+                uint b = 0;
+                uint c = 0;
                 for (int i = 0; i < first.Length && i < second.Length && i < third.Length; i++)
                 {
                     a = BitOperations.Crc32C(a, LittleEndian(first[i]));
@@ -65,7 +67,8 @@ public static class Crc32C
             for (int i = 0; i < LaneSize / sizeof(ulong); i++) sum = BitOperations.Crc32C(sum, 0ul);
 
             // Every entry is the sum of the entries of its single bits.
-            int start = 256 * (bit / 8), step = 1 << (bit % 8);
+            int start = 256 * (bit / 8);
+            int step = 1 << (bit % 8);
             for (int low = 0; low < step; low++) table[start + step + low] = table[start + low] ^ sum;
         }
 

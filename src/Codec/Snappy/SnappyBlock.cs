@@ -28,8 +28,10 @@ public static class SnappyBlock
     public static int Compress(ReadOnlySpan<byte> source, Span<byte> target)
     {
         if (target.Length < CompressedSizeMax(source.Length))
+        {
             throw new ArgumentException(
                 $"{source.Length} bytes need a target of {CompressedSizeMax(source.Length)}.", nameof(target));
+        }
 
         return Snappier.Snappy.Compress(source, target);
     }

@@ -39,8 +39,10 @@ public static class SnappyFraming
     public static int Encode(ReadOnlySpan<byte> source, Span<byte> target)
     {
         if (target.Length < EncodedSizeMax(source.Length))
+        {
             throw new ArgumentException(
                 $"{source.Length} bytes need a target of {EncodedSizeMax(source.Length)}.", nameof(target));
+        }
 
         StreamIdentifier.CopyTo(target);
         int written = StreamIdentifier.Length;

@@ -170,7 +170,8 @@ internal sealed class StateDumpParser
                 return null;
             case ParserState.Storage when _field == Field.HashedStorage:
                 _state = ParserState.Slot;
-                (_slotPreimage, _slotValue) = (null, null);
+                _slotPreimage = null;
+                _slotValue = null;
                 return null;
             case ParserState.Line or ParserState.Account when _field == Field.Unknown:
                 _skipTo = depth;

@@ -37,7 +37,8 @@ public sealed class StateDumpReader
         if (!_isFormatKnown)
         {
             // A snapshot has no addresses and uses hashed slot keys, but this is detectable only after the first storage object.
-            bool hasAddress = bytes.IndexOf("\"address\""u8) >= 0, hasKey = bytes.IndexOf("\"key\""u8) >= 0;
+            bool hasAddress = bytes.IndexOf("\"address\""u8) >= 0;
+            bool hasKey = bytes.IndexOf("\"key\""u8) >= 0;
             _isFormatKnown = hasAddress || hasKey || isLast || bytes.Length > ValueSizeMax;
             _parser.IsSnapshot = hasKey && !hasAddress;
             if (!_isFormatKnown)

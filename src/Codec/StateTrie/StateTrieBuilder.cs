@@ -150,7 +150,12 @@ public sealed class StateTrieBuilder(TrieNodeSink sink)
 
         public int Depth { get; private set; }
 
-        public void Begin(int depth) => (Depth, _size, _next) = (depth, 0, 0);
+        public void Begin(int depth)
+        {
+            Depth = depth;
+            _size = 0;
+            _next = 0;
+        }
 
         public void Add(int nibble, ReadOnlySpan<byte> reference)
         {

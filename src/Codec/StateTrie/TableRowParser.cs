@@ -33,8 +33,16 @@ internal sealed class TableRowParser
     /// <param name="depth">Depth of its list.</param>
     public void Begin(int depth)
     {
-        (_depth, _name, _key, _slot, _codeHash) = (depth, "", null, null, null);
-        (_value, _balance, _nonce, _code, _codeSize) = (null, null, 0, null, null);
+        _depth = depth;
+        _name = "";
+        _key = null;
+        _slot = null;
+        _codeHash = null;
+        _value = null;
+        _balance = null;
+        _nonce = 0;
+        _code = null;
+        _codeSize = null;
     }
 
     /// <summary>Processes one token of a row.</summary>
@@ -107,9 +115,13 @@ internal sealed class TableRowParser
     {
         if (_key is not { } key) return "The table has a row without a key.";
         if (_balance is { } balance)
+        {
             items.Add(new StateDumpItem.Account(key, null, _nonce, balance, null, _codeHash, default) { HasSeparateCode = true });
+        }
         else if (_slot is { } slot && _value is { } value)
+        {
             items.Add(new StateDumpItem.Slot(slot, value) { Owner = key });
+        }
         else if (_code is { } code)
         {
             // The code may be zero-padded for the interpreter.

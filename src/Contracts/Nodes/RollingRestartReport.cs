@@ -35,13 +35,13 @@ public sealed record RollingRestartReport
 
     /// <summary>True while a node is being restarted deliberately, by this instance or the other one.</summary>
     public bool Restarts(string node) =>
-        IsHeld && Nodes.Any(n => n.IsOut && n.Name == node) || Elsewhere?.Out.Contains(node) == true;
+        (IsHeld && Nodes.Any(n => n.IsOut && n.Name == node)) || Elsewhere?.Out.Contains(node) == true;
 
     /// <summary>
     /// True if load balancers should drain a node. The only node of a chain stays in rotation as long as it is fresh.
     /// </summary>
-    public bool IsOut(string node) => IsHeld && Nodes.Any(n => n.IsOut && !n.IsAlone && n.Name == node)
-        || Elsewhere?.Out.Contains(node) == true && !Elsewhere.Alone.Contains(node);
+    public bool IsOut(string node) => (IsHeld && Nodes.Any(n => n.IsOut && !n.IsAlone && n.Name == node))
+        || (Elsewhere?.Out.Contains(node) == true && !Elsewhere.Alone.Contains(node));
 }
 
 /// <summary>Progress of one node in a rolling restart.</summary>

@@ -34,7 +34,10 @@ public static class NetworkText
         if (slash >= 0
             && (!int.TryParse(text.AsSpan(slash + 1), NumberStyles.None, CultureInfo.InvariantCulture, out bits)
                 || bits > Bits(address)))
+        {
             return false;
+        }
+
         network = Of(address, bits);
         return true;
     }

@@ -6,7 +6,10 @@ namespace OpSync.Demo.Samples;
 /// <summary>xoshiro256** (Blackman and Vigna): fast, deterministic across machines, and not cryptographically secure.</summary>
 internal struct SampleRandom
 {
-    private ulong _a, _b, _c, _d;
+    private ulong _a;
+    private ulong _b;
+    private ulong _c;
+    private ulong _d;
 
     /// <summary>Creates a generator for one block, or any other item identified by the seed and number.</summary>
     public SampleRandom(ulong seed, ulong number)

@@ -12,7 +12,10 @@ namespace OpSync.Demo.Samples;
 /// <remarks>Nodes are generated on demand. Only the account keys and one account's storage are held in memory.</remarks>
 public sealed class SampleState
 {
-    private const int LeavesPerAccount = 4, AccountsPerContract = 5, ContractsPerCode = 64, CodeSizeMax = 24_576;
+    private const int LeavesPerAccount = 4;
+    private const int AccountsPerContract = 5;
+    private const int ContractsPerCode = 64;
+    private const int CodeSizeMax = 24_576;
 
     /// <summary>Balance of the first account in wei. The n-th account has n times as much.</summary>
     private const ulong Unit = 1_000_000_000_000;
@@ -62,7 +65,8 @@ public sealed class SampleState
             yield return (new StateItemKey(codes[i], IsCode: true), code);
         }
 
-        StateTrieBuilder storage = new(OnNode), state = new(OnNode);
+        StateTrieBuilder storage = new(OnNode);
+        StateTrieBuilder state = new(OnNode);
         byte[] value = new byte[StateTrieBuilder.ValueSizeMax];
         foreach ((Hash32 key, int number) in _accounts)
         {

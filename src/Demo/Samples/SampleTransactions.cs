@@ -65,14 +65,18 @@ internal static class SampleTransactions
     /// <returns>Bytes written.</returns>
     public static int WriteTransfer(ref SampleRandom random, ulong chainId, int size, Span<byte> target)
     {
-        ulong nonce = random.Next() >> 46, tip = random.Next() >> 40, gas = random.Next() >> 44;
+        ulong nonce = random.Next() >> 46;
+        ulong tip = random.Next() >> 40;
+        ulong gas = random.Next() >> 44;
 
         // Clients reject a transaction whose max fee is below its priority fee. This one also covers the base fee.
         ulong fee = tip + BaseFeeMax + (random.Next() >> 32);
         ulong value = random.Next();
         Span<byte> blob = stackalloc byte[Address.Size + 2 * Hash32.Size];
         random.Fill(blob);
-        Span<byte> to = blob[..Address.Size], r = blob.Slice(Address.Size, Hash32.Size), s = blob[^Hash32.Size..];
+        Span<byte> to = blob[..Address.Size];
+        Span<byte> r = blob.Slice(Address.Size, Hash32.Size);
+        Span<byte> s = blob[^Hash32.Size..];
 
         // The x coordinate of any curve point is a valid r. Ethereum requires s in the lower half (EIP-2), and RLP forbids
         // leading zeros.

@@ -59,20 +59,31 @@ internal sealed class AesBlocks : IDisposable
     private void ApplyInstructions(Span<Block> data, UInt128 counter)
     {
         ReadOnlySpan<Block> keys = MemoryMarshal.Cast<uint, Block>(_keys);
-        Block first = keys[0], last = keys[^1];
+        Block first = keys[0];
+        Block last = keys[^1];
         keys = keys[1..^1];
 
         // An instruction takes several cycles, but the next one can start at once if it is for another block.
         for (; data.Length >= 8; data = data[8..], counter += 8)
         {
-            Block a = CounterBlock(counter) ^ first, b = CounterBlock(counter + 1) ^ first;
-            Block c = CounterBlock(counter + 2) ^ first, d = CounterBlock(counter + 3) ^ first;
-            Block e = CounterBlock(counter + 4) ^ first, f = CounterBlock(counter + 5) ^ first;
-            Block g = CounterBlock(counter + 6) ^ first, h = CounterBlock(counter + 7) ^ first;
+            Block a = CounterBlock(counter) ^ first;
+            Block b = CounterBlock(counter + 1) ^ first;
+            Block c = CounterBlock(counter + 2) ^ first;
+            Block d = CounterBlock(counter + 3) ^ first;
+            Block e = CounterBlock(counter + 4) ^ first;
+            Block f = CounterBlock(counter + 5) ^ first;
+            Block g = CounterBlock(counter + 6) ^ first;
+            Block h = CounterBlock(counter + 7) ^ first;
             foreach (Block key in keys)
             {
-                (a, b, c, d) = (Next(a, key), Next(b, key), Next(c, key), Next(d, key));
-                (e, f, g, h) = (Next(e, key), Next(f, key), Next(g, key), Next(h, key));
+                a = Next(a, key);
+                b = Next(b, key);
+                c = Next(c, key);
+                d = Next(d, key);
+                e = Next(e, key);
+                f = Next(f, key);
+                g = Next(g, key);
+                h = Next(h, key);
             }
 
             data[0] ^= Instructions.EncryptLast(a, last);

@@ -7,7 +7,8 @@ namespace OpSync.Devp2p.Discovery;
 /// <remarks>Requests never stop, so that the node can rejoin after a network outage.</remarks>
 internal sealed class Bootstrap
 {
-    private static readonly TimeSpan BackoffMin = TimeSpan.FromSeconds(1), BackoffMax = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan BackoffMin = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan BackoffMax = TimeSpan.FromMinutes(5);
 
     private readonly List<Entry> _nodes = [];
 
@@ -37,7 +38,9 @@ internal sealed class Bootstrap
     public void OnResponse(Hash32 node, TimeSpan now)
     {
         if (_nodes.Find(n => n.Node.Key.Id == node) is not { } entry) return;
-        (entry.IsLive, entry.Backoff, entry.NextRequestAt) = (true, BackoffMin, now + BackoffMax);
+        entry.IsLive = true;
+        entry.Backoff = BackoffMin;
+        entry.NextRequestAt = now + BackoffMax;
     }
 
     private sealed class Entry(NodeContact node)

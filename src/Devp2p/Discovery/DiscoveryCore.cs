@@ -30,15 +30,21 @@ internal sealed class DiscoveryCore : IDisposable
     private readonly PacketRateLimiter _rateLimiter;
     private readonly RecordCache _records = new();
     private readonly Bootstrap _bootstrap = new();
-    private readonly EndpointVote _vote4 = new(), _vote6 = new();
+    private readonly EndpointVote _vote4 = new();
+    private readonly EndpointVote _vote6 = new();
     private List<NodeRecord> _found = [];
     private Lookup? _lookup;
-    private TimeSpan _lookupAt, _lookupInterval, _checkAt;
+    private TimeSpan _lookupAt;
+    private TimeSpan _lookupInterval;
+    private TimeSpan _checkAt;
 
     /// <param name="key">The node key. The caller retains ownership.</param>
     public DiscoveryCore(NodeKey key, LocalRecord local, DiscoveryOptions options, RandomNumberGenerator random)
     {
-        (Local, _options, _random, _lookupInterval) = (local, options, random, options.SearchPauseMin);
+        Local = local;
+        _options = options;
+        _random = random;
+        _lookupInterval = options.SearchPauseMin;
         _table = new NodeTable(key.PublicKey.Id, options.RecheckTime);
         _rateLimiter = new PacketRateLimiter(options.PacketRatePerHost, options.PacketBurstPerHost);
         _sessions = new SessionLayer(key, local, _table, options, random);

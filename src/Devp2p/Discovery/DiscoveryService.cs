@@ -27,7 +27,8 @@ namespace OpSync.Devp2p.Discovery;
 /// </remarks>
 public sealed class DiscoveryService : IAsyncDisposable
 {
-    private static readonly TimeSpan TickInterval = TimeSpan.FromMilliseconds(100), ErrorBackoff = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan TickInterval = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan ErrorBackoff = TimeSpan.FromSeconds(1);
 
     /// <summary>Time without any responsive node after which a warning is logged.</summary>
     private static readonly TimeSpan IsolationWarningDelay = TimeSpan.FromSeconds(30);
@@ -53,7 +54,11 @@ public sealed class DiscoveryService : IAsyncDisposable
         DiscoverySocket socket, NodeKey key, LocalRecord local, DiscoveryOptions options, RecordFeed feed, TimeProvider time,
         ILogger logger)
     {
-        (_socket, _options, _feed, _time, _logger) = (socket, options, feed, time, logger);
+        _socket = socket;
+        _options = options;
+        _feed = feed;
+        _time = time;
+        _logger = logger;
         _startedAt = time.GetTimestamp();
         _loggedRecord = local.Record;
         _core = new DiscoveryCore(key, local, options, _random);
@@ -196,7 +201,8 @@ public sealed class DiscoveryService : IAsyncDisposable
         if (proven > 0)
         {
             if (_isolatedSince is not null) Log.Reached(_logger);
-            (_isolatedSince, _isIsolationLogged) = (null, false);
+            _isolatedSince = null;
+            _isIsolationLogged = false;
         }
         else if (now - (_isolatedSince ??= now) >= IsolationWarningDelay && !_isIsolationLogged && _options.Bootnodes.Count > 0)
         {

@@ -10,7 +10,8 @@ internal sealed class DiscoverySocket : IDisposable
 {
     private readonly Socket _socket;
     private readonly ILogger _logger;
-    private readonly SocketAddress _sender, _receiver;
+    private readonly SocketAddress _sender;
+    private readonly SocketAddress _receiver;
 
     public DiscoverySocket(IPEndPoint listen, ILogger logger)
     {
@@ -28,7 +29,8 @@ internal sealed class DiscoverySocket : IDisposable
         }
 
         Local = (IPEndPoint)_socket.LocalEndPoint!;
-        (_sender, _receiver) = (new SocketAddress(listen.AddressFamily), new SocketAddress(listen.AddressFamily));
+        _sender = new SocketAddress(listen.AddressFamily);
+        _receiver = new SocketAddress(listen.AddressFamily);
     }
 
     public IPEndPoint Local { get; }

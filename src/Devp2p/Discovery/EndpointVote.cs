@@ -20,7 +20,8 @@ internal sealed class EndpointVote
         // On a private network or loopback, each endpoint votes separately.
         var key = voter.Reach == AddressReach.Public ? (voter.Subnet, (ushort)0) : (voter.Ip, voter.Port);
         _votes.Set(key, (seen, now + lifetime));
-        int all = 0, agreed = 0;
+        int all = 0;
+        int agreed = 0;
         foreach ((UdpAddress other, TimeSpan until) in _votes.Values)
         {
             if (until <= now) continue;

@@ -9,7 +9,8 @@ internal struct GcraLimiter
 
     public bool TryTake(TimeSpan now, int perSecond, int burst)
     {
-        long interval = TimeSpan.TicksPerSecond / perSecond, nextArrival = Math.Max(_theoreticalArrival, now.Ticks) + interval;
+        long interval = TimeSpan.TicksPerSecond / perSecond;
+        long nextArrival = Math.Max(_theoreticalArrival, now.Ticks) + interval;
         if (nextArrival - now.Ticks > burst * interval) return false;
         _theoreticalArrival = nextArrival;
         return true;

@@ -34,7 +34,11 @@ public sealed class BodyMatcher(IReadOnlyList<ReadOnlyMemory<byte>> headers)
     {
         block = default;
         if (!BodyRlp.TryRead(body, _transactions)
-            || !HeaderRlp.TryRead(headers[index].Span, out BlockHeaderView header)) return false;
+            || !HeaderRlp.TryRead(headers[index].Span, out BlockHeaderView header))
+        {
+            return false;
+        }
+
         block = Join(index, header, body);
         return true;
     }

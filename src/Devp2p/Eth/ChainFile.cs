@@ -12,7 +12,8 @@ namespace OpSync.Devp2p.Eth;
 public sealed class ChainFile : IEthBlocks
 {
     // A body without a transaction, as genesis has it.
-    private static readonly byte[] s_emptyBody = [0xc2, 0xc0, 0xc0], s_emptyBodyWithWithdrawals = [0xc3, 0xc0, 0xc0, 0xc0];
+    private static readonly byte[] s_emptyBody = [0xc2, 0xc0, 0xc0];
+    private static readonly byte[] s_emptyBodyWithWithdrawals = [0xc3, 0xc0, 0xc0, 0xc0];
 
     private readonly List<(ReadOnlyMemory<byte> Header, ReadOnlyMemory<byte> Body)> _blocks = [];
     private readonly Dictionary<Hash32, int> _indexByHash = [];

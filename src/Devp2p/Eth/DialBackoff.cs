@@ -20,7 +20,8 @@ public sealed class DialBackoff
 
     private static readonly TimeSpan s_soon = TimeSpan.FromSeconds(35);
     private static readonly TimeSpan s_minutes = TimeSpan.FromMinutes(5);
-    private static readonly TimeSpan s_hour = TimeSpan.FromHours(1), s_hours = TimeSpan.FromHours(6);
+    private static readonly TimeSpan s_hour = TimeSpan.FromHours(1);
+    private static readonly TimeSpan s_hours = TimeSpan.FromHours(6);
     private static readonly TimeSpan s_day = TimeSpan.FromDays(1);
 
     private readonly Dictionary<Hash32, DialRecord> _records = [];

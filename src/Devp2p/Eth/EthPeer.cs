@@ -34,12 +34,17 @@ public sealed class EthPeer
         RlpxConnection connection, int firstId, HelloMessage hello, EthStatus status, bool isInbound, IEthBlocks blocks,
         ResponseMemoryBudget budget, ServedBlockRange announced, ILogger logger, TimeProvider time)
     {
-        (_connection, _firstId, _blocks, _time) = (connection, firstId, blocks, time);
+        _connection = connection;
+        _firstId = firstId;
+        _blocks = blocks;
+        _time = time;
         _responses = new ResponseQueue(connection, firstId, new EthServer(blocks, time), budget, logger);
         _rangeUpdates = new RangeUpdateSchedule(announced.Range, time.GetTimestamp());
         _range = status.Range;
         _usedAt = time.GetTimestamp();
-        (ClientName, ForkId, IsInbound) = (hello.ClientName, status.ForkId, isInbound);
+        ClientName = hello.ClientName;
+        ForkId = status.ForkId;
+        IsInbound = isInbound;
     }
 
     public NodePublicKey Key => _connection.Remote;
@@ -102,7 +107,8 @@ public sealed class EthPeer
     /// <summary>Reads and serves until the connection ends, then disposes it.</summary>
     internal async Task RunAsync()
     {
-        Task serving = _responses.RunAsync(_ended.Token), announcing = SendRangeUpdatesAsync();
+        Task serving = _responses.RunAsync(_ended.Token);
+        Task announcing = SendRangeUpdatesAsync();
         while (true)
         {
             RlpxMessage message = await _connection.ReadAsync(CancellationToken.None);

@@ -48,7 +48,8 @@ public sealed record GenesisFile(EthChain Chain, ReadOnlyMemory<byte> Header, ul
     /// <summary>Treats every config field that ends in Block or Time as a hardfork.</summary>
     private static (List<ulong> Blocks, List<ulong> Times) ForksOf(GenesisFields config)
     {
-        List<ulong> blocks = [], times = [];
+        List<ulong> blocks = [];
+        List<ulong> times = [];
         foreach (string name in config.Names)
         {
             List<ulong>? forks = name.EndsWith("Block", StringComparison.Ordinal) ? blocks

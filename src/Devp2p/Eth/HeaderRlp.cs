@@ -39,8 +39,10 @@ public static class HeaderRlp
         if (!fields.TryReadUInt256(out UInt256 baseFee)) return false;
 
         PayloadVersion version = PayloadVersion.V1;
-        Hash32 withdrawalsRoot = default, beaconRoot = default;
-        ulong blobGasUsed = 0, excessBlobGas = 0;
+        Hash32 withdrawalsRoot = default;
+        Hash32 beaconRoot = default;
+        ulong blobGasUsed = 0;
+        ulong excessBlobGas = 0;
         if (!fields.IsEnd)
         {
             version = PayloadVersion.V2;

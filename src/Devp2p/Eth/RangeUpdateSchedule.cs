@@ -26,5 +26,9 @@ internal sealed class RangeUpdateSchedule(EthRange lastSent, long sentAt)
         return sinceSent >= s_intervalMax || (blocks >= BlocksMin && sinceSent >= s_intervalMin);
     }
 
-    public void MarkSent(EthRange served, long at) => (lastSent, SentAt) = (served, at);
+    public void MarkSent(EthRange served, long at)
+    {
+        lastSent = served;
+        SentAt = at;
+    }
 }

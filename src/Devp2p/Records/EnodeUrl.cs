@@ -16,7 +16,8 @@ namespace OpSync.Devp2p.Records;
 /// <param name="UdpPort">The discovery port. Defaults to the TCP port; 0 for none.</param>
 public sealed record EnodeUrl(NodePublicKey PublicKey, string Host, int TcpPort, int UdpPort)
 {
-    private const string Scheme = "enode://", PortKey = "?discport=";
+    private const string Scheme = "enode://";
+    private const string PortKey = "?discport=";
 
     /// <summary>Longest text that is read, in characters: the key, a name and two ports.</summary>
     private const int LengthMax = 512;
@@ -41,7 +42,8 @@ public sealed record EnodeUrl(NodePublicKey PublicKey, string Host, int TcpPort,
         if (at != 2 * point.Length) return false;
         if (Convert.FromHexString(rest[..at], point, out _, out _) != OperationStatus.Done) return false;
 
-        ReadOnlySpan<char> authority = rest[(at + 1)..], udpText = default;
+        ReadOnlySpan<char> authority = rest[(at + 1)..];
+        ReadOnlySpan<char> udpText = default;
         int queryStart = authority.IndexOf('?');
         if (queryStart >= 0)
         {

@@ -85,7 +85,8 @@ public sealed class ForkList
     /// <summary>Validates a remote fork ID according to EIP-2124. Only the local head is considered.</summary>
     public ForkIdVerdict Validate(ForkId remote, ulong number, ulong timestamp)
     {
-        int passed = CountPassed(number, timestamp), theirs = Array.IndexOf(_sums, remote.Hash);
+        int passed = CountPassed(number, timestamp);
+        int theirs = Array.IndexOf(_sums, remote.Hash);
         if (theirs < 0) return ForkIdVerdict.Unknown;
         if (theirs > passed) return ForkIdVerdict.Fits;   // we are behind, and know the remote's forks
         if (theirs < passed) return remote.Next == _forks[theirs] ? ForkIdVerdict.Fits : ForkIdVerdict.RemoteOutdated;

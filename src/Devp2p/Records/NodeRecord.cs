@@ -31,7 +31,10 @@ public sealed class NodeRecord
 
     private NodeRecord(byte[] bytes, int entries, ulong seq, NodePublicKey publicKey)
     {
-        (_bytes, _entries, Seq, PublicKey) = (bytes, entries, seq, publicKey);
+        _bytes = bytes;
+        _entries = entries;
+        Seq = seq;
+        PublicKey = publicKey;
         ForkId = ReadForkId("eth") ?? ReadForkId("opel");
     }
 

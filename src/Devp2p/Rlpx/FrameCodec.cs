@@ -23,8 +23,12 @@ internal sealed class FrameCodec(AesCtr send, FrameMac sendMac, AesCtr receive, 
     {
         Span<byte> header = frame[..Block];
         header.Clear();
-        (header[0], header[1], header[2]) = ((byte)(dataSize >> 16), (byte)(dataSize >> 8), (byte)dataSize);
-        (header[3], header[4], header[5]) = (0xc2, 0x80, 0x80);   // a list of two zeros, which once had a meaning
+        header[0] = (byte)(dataSize >> 16);
+        header[1] = (byte)(dataSize >> 8);
+        header[2] = (byte)dataSize;
+        header[3] = 0xc2;
+        header[4] = 0x80;
+        header[5] = 0x80;   // a list of two zeros, which once had a meaning
         send.Apply(header);
         sendMac.ComputeHeaderMac(header, frame[Block..HeadSize]);
 

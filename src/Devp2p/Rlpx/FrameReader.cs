@@ -40,7 +40,11 @@ internal sealed class FrameReader(Stream transport, FrameCodec codec, int dataSi
     /// <summary>Reads what still comes and drops it, until the stream ends.</summary>
     public async ValueTask DrainAsync(CancellationToken cancellationToken)
     {
-        do (_start, _end) = (0, 0);
+        do
+        {
+            _start = 0;
+            _end = 0;
+        }
         while (await TryFillAsync(cancellationToken));
     }
 
@@ -49,7 +53,8 @@ internal sealed class FrameReader(Stream transport, FrameCodec codec, int dataSi
     {
         if (_buffer.Length > 0) ArrayPool<byte>.Shared.Return(_buffer);
         _buffer = [];
-        (_start, _end) = (0, 0);
+        _start = 0;
+        _end = 0;
     }
 
     /// <summary>Takes the next frame if all of it is there. After a fault the data are empty.</summary>
@@ -112,7 +117,8 @@ internal sealed class FrameReader(Stream transport, FrameCodec codec, int dataSi
             _buffer.AsSpan(_start, buffered).CopyTo(_buffer);
         }
 
-        (_start, _end) = (0, buffered);
+        _start = 0;
+        _end = buffered;
     }
 
     private bool Fail(EndCause fault)

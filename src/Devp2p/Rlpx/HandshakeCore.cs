@@ -89,7 +89,8 @@ internal sealed class HandshakeCore(NodeKey key, NodeKey ephemeralKey, Hash32 no
 
         FrameMac fromInitiator = Begin(macSecret, listenerNonce, auth);
         FrameMac fromListener = Begin(macSecret, initiatorNonce, ack);
-        AesCtr send = new(cipherSecret.Bytes), receive = new(cipherSecret.Bytes);
+        AesCtr send = new(cipherSecret.Bytes);
+        AesCtr receive = new(cipherSecret.Bytes);
         return isInitiator
             ? new FrameCodec(send, fromInitiator, receive, fromListener)
             : new FrameCodec(send, fromListener, receive, fromInitiator);

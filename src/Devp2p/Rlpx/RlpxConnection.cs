@@ -13,7 +13,10 @@ namespace OpSync.Devp2p.Rlpx;
 /// </remarks>
 internal sealed class RlpxConnection : IAsyncDisposable
 {
-    private const int HelloId = 0, DisconnectId = 1, PingId = 2, PongId = 3;
+    private const int HelloId = 0;
+    private const int DisconnectId = 1;
+    private const int PingId = 2;
+    private const int PongId = 3;
 
     /// <summary>Maximum number of pending pongs. reth treats a burst of more than 5 pings as a protocol breach.</summary>
     private const int PongsDueMax = 16;
@@ -50,7 +53,11 @@ internal sealed class RlpxConnection : IAsyncDisposable
 
     public RlpxConnection(Stream transport, FrameCodec codec, NodePublicKey remote, RlpxOptions options, TimeProvider time)
     {
-        (_transport, _codec, _options, _time, Remote) = (transport, codec, options, time, remote);
+        _transport = transport;
+        _codec = codec;
+        _options = options;
+        _time = time;
+        Remote = remote;
         _reader = new FrameReader(transport, codec, SnappyBlock.CompressedSizeMax(MessageSizeMax));
         _writer = new FrameWriter(transport, codec);
         TimeSpan period = options.PingAfter / TicksPerPing;

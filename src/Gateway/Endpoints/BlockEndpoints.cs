@@ -78,8 +78,11 @@ internal static class BlockEndpoints
 
         using BlockLoader.Loaded? loaded = await loader.LoadAsync(Caller.Of(context), blockFormat, read, context.RequestAborted);
         if (loaded is null)
+        {
             return Problem.Of(
                 StatusCodes.Status503ServiceUnavailable, "busy", "Too many concurrent block reads; try again.");
+        }
+
         if (loaded.Block is not { } stored)
             return Problem.NotFound("no-such-block", $"Block {block} is not stored; post a range that has it.");
         string tag = TagOf(stored.Block.Hash, blockFormat);

@@ -43,11 +43,15 @@ internal static class ChainEndpoints
     private static async Task<IResult> ListAsync(string? cursor, int? limit, GatewayChains chains, ChainViewCache views)
     {
         GatewayChain[] all = [.. chains.All];
-        int first = cursor is null ? 0 : Array.FindIndex(all, c => c.Name == cursor) + 1, count = limit ?? int.MaxValue;
+        int first = cursor is null ? 0 : Array.FindIndex(all, c => c.Name == cursor) + 1;
+        int count = limit ?? int.MaxValue;
         if (count < 1) return Problem.Bad("bad-limit", "limit must be a whole number, 1 or more.");
         if (cursor is not null && first == 0)
+        {
             return Problem.Bad(
                 "bad-cursor", $"cursor must be the 'next' value of the previous page, not '{CallerText.Short(cursor)}'.");
+        }
+
         GatewayChain[] shown = [.. all.Skip(first).Take(count)];
         return TypedResults.Ok(
             new PageJson<ChainJson>(await views.ListAsync(shown), first + shown.Length < all.Length ? shown[^1].Name : null));

@@ -56,7 +56,9 @@ internal sealed class IdempotencyCache(GatewayLimits limits, TimeProvider time)
     {
         while (_entries.Count > 0 && (_entries.Count >= limits.IdempotencyKeysMax
             || time.GetElapsedTime(_entries.GetAt(0).Value.At) > limits.IdempotencyAge))
+        {
             _entries.RemoveAt(0);
+        }
     }
 
     private sealed record Entry(object? Body, Task<object?> Response, long At);

@@ -17,7 +17,8 @@ internal static class MonitoringEndpoints
     /// <summary>Zero-pads IDs so that they sort numerically as strings.</summary>
     private const string IdKey = "D20";
 
-    private const int HoursMax = 168, HoursDefault = 24;
+    private const int HoursMax = 168;
+    private const int HoursDefault = 24;
 
     public static readonly string HoursAllowed = $"a whole number from 1 to {HoursMax}";
 

@@ -49,23 +49,35 @@ internal static class NodeEndpoints
     private static async Task<IResult> AddAsync(NodePostJson body, GatewayChains chains, IGrainFactory grains)
     {
         if (!NodeGrainKey.IsValidName(body.Name))
+        {
             return Problem.Bad(
                 "bad-name", $"name must be at most {NodeGrainKey.NameLengthMax} letters, digits, dots, dashes and underscores.");
+        }
+
         if (chains.Find(body.Chain) is not { } chain) return ChainEndpoints.NoChain(body.Chain);
         if (body.Engine is null == body.OpNode is null)
             return Problem.Bad("bad-node", "Specify either engine (the Engine API of an execution client) or opNode.");
         if (!NodeSetup.TryReadUrl(body.Engine ?? body.OpNode, out Uri? url))
+        {
             return Problem.Bad(
                 "bad-url", $"{(body.Engine is null ? "opNode" : "engine")} must be an http, https, ws or wss URL.");
+        }
+
         if (body.Rpc is not null && !NodeSetup.TryReadUrl(body.Rpc, out _))
             return Problem.Bad("bad-url", "rpc must be an http, https, ws or wss URL.");
         string? head = body.Head == "newest" ? null : body.Head;
         if (head is not null && (body.Engine is null || !NodeFollowDistance.TryParse(head, out _)))
+        {
             return Problem.Bad(
                 "bad-head", "head requires engine, and must be newest, safe, finalized, or a delay of up to 30 days such as 1h.");
+        }
+
         if (body.Driver is not (null or NodeSetup.Supernode or NodeSetup.SoleDriver)
             || body is { Driver: not null, Engine: null })
+        {
             return Problem.Bad("bad-driver", $"driver requires engine, and is {NodeSetup.SoleDriver} or {NodeSetup.Supernode}.");
+        }
+
         JwtSecret? secret = null;
         if (body.JwtSecret is not null && !JwtSecret.TryParse(body.JwtSecret, out secret))
             return Problem.Bad("bad-secret", "jwtSecret must be the content of the client's JWT secret file: 64 hex digits.");

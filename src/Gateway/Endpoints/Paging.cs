@@ -25,8 +25,11 @@ internal static class Paging
         int count = limit ?? LimitDefault;
         if (count is < 1 or > LimitMax) return Problem.Bad("bad-limit", $"limit must be {LimitAllowed}.");
         if (cursor is not null && !isKey(cursor))
+        {
             return Problem.Bad(
                 "bad-cursor", $"cursor must be the 'next' value of the previous page, not '{CallerText.Short(cursor)}'.");
+        }
+
         List<(string Key, T Item)> rest =
         [
             .. all.Select(i => (key(i), i)).Where(p => cursor is null || string.CompareOrdinal(p.Item1, cursor) < 0)

@@ -8,7 +8,8 @@ namespace OpSync.Gateway.Endpoints;
 internal static class PeerAddress
 {
     private const string Base58 = "123456789ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz";
-    private const int AddressLengthMax = 256, EnodeLengthMax = 512;
+    private const int AddressLengthMax = 256;
+    private const int EnodeLengthMax = 512;
 
     /// <summary>
     /// Returns the peer ID of a TCP multiaddr or the execution client ID of an enode URL, or null for any other text.

@@ -56,8 +56,11 @@ internal static class RangeEndpoints
         if (body.Deadline <= time.GetUtcNow())
             return Problem.Bad("bad-deadline", $"deadline {body.Deadline:O} has already passed.");
         if (Math.Abs((long)(body.Priority ?? 0)) > RangePostJson.PriorityMax)
+        {
             return Problem.Bad(
                 "bad-priority", $"priority must be from -{RangePostJson.PriorityMax} to {RangePostJson.PriorityMax}.");
+        }
+
         if (!TryRead(body.Anchor, out BlockId? anchor))
             return Problem.Bad("bad-hash", "anchor.hash must be 0x and 64 hex digits.");
         if (!TryRead(body.LowerLink, out BlockId? lowerLink))

@@ -20,7 +20,10 @@ internal static class RouteExtensions
         {
             if (built.Metadata.OfType<IHttpMethodMetadata>().LastOrDefault()?.HttpMethods is not [var only]
                 || !HttpMethods.IsGet(only))
+            {
                 return;
+            }
+
             foreach (object methods in built.Metadata.Where(static m => m is IHttpMethodMetadata).ToArray())
                 built.Metadata.Remove(methods);
             built.Metadata.Add(new HttpMethodMetadata([HttpMethods.Get, HttpMethods.Head]));

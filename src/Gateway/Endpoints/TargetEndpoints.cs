@@ -47,18 +47,28 @@ internal static class TargetEndpoints
             _ => (TrustRank.Configured, null),
         };
         Hash32 hash;
-        if (head is { } known) hash = known.Id.Hash;
+        if (head is { } known)
+        {
+            hash = known.Id.Hash;
+        }
         else if (rank != TrustRank.Configured)
+        {
             return Problem.Refused(
                 "no-head",
                 ($"The chain has no {body.To} head yet: "
                     + $"neither a trusted source nor the signer has reported one. {heads.Text}").TrimEnd());
+        }
         else if (!Hash32.TryParse(body.To, out hash))
+        {
             return Problem.Bad("bad-target", "to must be safe, finalized, unsafe, or a block hash: 0x and 64 hex digits.");
+        }
         else if (!Caller.May(context.User, Policies.Admin))
+        {
             return Problem.Of(
                 StatusCodes.Status403Forbidden, "forbidden",
                 "Syncing to a hash makes it trusted, so it requires a token with the scope admin.");
+        }
+
         TargetPostResult posted = await grains.GetSyncManager(found.ChainId).Post(
             new TargetPost(hash, head?.Id.Number ?? body.Number, rank, body.First, body.Source, body.Deadline));
         return posted.Report is { } report

@@ -165,7 +165,8 @@ public static class GatewayHosting
         app.UseMiddleware<QueryGuard>();
         app.UseMiddleware<BodyGuard>();
 
-        RouteGroupBuilder routes = app.MapGroup("").WithHead(), v1 = routes.MapGroup("/v1");
+        RouteGroupBuilder routes = app.MapGroup("").WithHead();
+        RouteGroupBuilder v1 = routes.MapGroup("/v1");
         ((IEndpointConventionBuilder)v1).Add(QueryGuard.Describe);
         StatusEndpoints.Map(v1);
         MonitoringEndpoints.Map(v1);

@@ -102,7 +102,10 @@ internal static class GatewayOpenApi
                 ?? (context.ParameterDescription?.ParameterDescriptor as IParameterInfoParameterDescriptor)?.ParameterInfo;
             if (source?.GetCustomAttributes(
                 typeof(AllowedValuesAttribute), inherit: false) is [AllowedValuesAttribute allowed, ..])
+            {
                 schema.Enum = [.. allowed.Values.Select(static v => (JsonNode)JsonValue.Create((string)v!))];
+            }
+
             Type type = TypeOf(context.JsonTypeInfo);
             if (IsText(type)) schema.Type = JsonSchemaType.String;
             if (!SharedNames.ContainsKey(type) || type.IsGenericType || schema.Required is { Count: > 0 })
@@ -133,7 +136,10 @@ internal static class GatewayOpenApi
         {
             if (operation.Responses?.GetValueOrDefault($"{produced.StatusCode}")
                 is not OpenApiResponse { Content: null or { Count: 0 } } response)
+            {
                 continue;
+            }
+
             response.Content = produced.ContentTypes.ToDictionary(static t => t, static _ => new OpenApiMediaType());
         }
     }

@@ -18,7 +18,8 @@ internal sealed class LiveFeed(LiveSubject subject, string epoch, LiveSource sou
 
     public override async Task RunAsync(CancellationToken cancellationToken)
     {
-        long pulsedAt = time.GetTimestamp(), watchedAt = pulsedAt;
+        long pulsedAt = time.GetTimestamp();
+        long watchedAt = pulsedAt;
         using PeriodicTimer timer = new(Period, time);
         do
         {

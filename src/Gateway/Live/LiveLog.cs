@@ -62,7 +62,11 @@ internal sealed class LiveLog(string epoch, int keysMax)
     {
         TaskCompletionSource changed;
         lock (_lock)
-            (changed, _changed) = (_changed, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
+        {
+            changed = _changed;
+            _changed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        }
+
         changed.TrySetResult();
     }
 
@@ -89,7 +93,10 @@ internal sealed class LiveLog(string epoch, int keysMax)
         if (lastEventId is null || !lastEventId.StartsWith(epoch + "-", StringComparison.Ordinal)) return 0;
         if (!long.TryParse(
             lastEventId.AsSpan(epoch.Length + 1), NumberStyles.None, CultureInfo.InvariantCulture, out long sequence))
+        {
             return 0;
+        }
+
         lock (_lock) return sequence < _dropped || sequence > _sequence ? 0 : sequence;
     }
 
@@ -116,7 +123,8 @@ internal sealed class LiveLog(string epoch, int keysMax)
 
     private int IndexAfter(long sequence)
     {
-        int low = 0, high = _events.Count;
+        int low = 0;
+        int high = _events.Count;
         while (low < high)
         {
             int middle = (low + high) / 2;

@@ -53,13 +53,17 @@ internal static partial class BadRequestText
 
     private static string OfBody(JsonException e)
     {
-        string text = e.Message, location = e.Path is { Length: > 1 } path ? $" at {path}" : "";
+        string text = e.Message;
+        string location = e.Path is { Length: > 1 } path ? $" at {path}" : "";
         if (text.Contains("could not be mapped", StringComparison.Ordinal))
             return $"The body has an unknown field{location}{Quoted(text)}.";
         int missing = text.IndexOf("including: ", StringComparison.Ordinal);
         if (missing >= 0)
+        {
             return $"The body is missing required fields{location}: "
                 + $"{text[(missing + "including: ".Length)..].Split(". ")[0].TrimEnd('.')}.";
+        }
+
         if (text.Contains("could not be converted", StringComparison.Ordinal))
             return $"The body has a value of the wrong type or out of range{location}.";
         if (text.StartsWith("Duplicate", StringComparison.Ordinal))
@@ -76,9 +80,12 @@ internal static partial class BadRequestText
     {
         if (text.StartsWith("Implicit body", StringComparison.Ordinal)) return "The body is missing.";
         if (Missing().Match(text) is { Success: true } missing)
+        {
             return missing.Groups[1].Value == "body"
                 ? "The body is missing."
                 : $"The parameter '{missing.Groups[1].Value}' is missing.";
+        }
+
         return Unreadable().Match(text) is { Success: true } unreadable
             ? $"The parameter '{unreadable.Groups[1].Value}' cannot be '{unreadable.Groups[2].Value}'."
             : text;

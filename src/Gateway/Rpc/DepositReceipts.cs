@@ -39,7 +39,8 @@ internal sealed class DepositReceipts(BlockResolver blocks, BlockLogs logs, Time
     /// <param name="only">Index of the single transaction to write; null for all.</param>
     public async Task WriteAsync(RpcCall call, BlockSelector? name, int? only, Writer write)
     {
-        bool hasTime = call.Caller.Waited < 2 * WaitMax, isLeftOut = !hasTime && IsSlow(call.Chain.ChainId);
+        bool hasTime = call.Caller.Waited < 2 * WaitMax;
+        bool isLeftOut = !hasTime && IsSlow(call.Chain.ChainId);
         ReceiptsBlockRef? missing = null;
         await blocks.WriteAsync(call, name, (result, payload) =>
         {

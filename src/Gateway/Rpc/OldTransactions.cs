@@ -42,7 +42,11 @@ internal sealed class OldTransactions(IGrainFactory grains, BlockResolver blocks
     {
         ulong chainId = call.Chain.ChainId;
         if (FindCached(chainId, transaction).Location is { } cached
-            && await grains.GetReader(chainId).GetRank(cached.Block.Block) is not null) return LookupResult.Found(cached);
+            && await grains.GetReader(chainId).GetRank(cached.Block.Block) is not null)
+        {
+            return LookupResult.Found(cached);
+        }
+
         Hash32? block;
         try
         {

@@ -83,8 +83,11 @@ public static class RpcHosting
             .WithName("callRpc")
             .WithSummary("Ethereum JSON-RPC call or batch. Also served at /rpc and / if there is only one chain.");
         foreach (string path in (string[])["/rpc", "/"])
+        {
             group.MapPost(path, static (HttpContext context, RpcEndpoint endpoint) => endpoint.HandleAsync(context, null))
                 .ExcludeFromDescription();
+        }
+
         return group;
     }
 }

@@ -53,8 +53,10 @@ internal static class RpcOpenApi
             ("404", "No such chain."), ("408", "Timed out receiving the body."), ("413", "The body is too long."),
             ("415", "The content type is not JSON."), ("503", "Too many concurrent request bodies.")
         ])
+        {
             operation.Responses[status] =
                 new OpenApiResponse { Description = description, Content = Json(new OpenApiMediaType { Schema = answer }) };
+        }
     }
 
     private static Dictionary<string, OpenApiMediaType> Json(OpenApiMediaType type) =>

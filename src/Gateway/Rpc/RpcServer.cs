@@ -71,7 +71,8 @@ internal sealed class RpcServer(
             return;
         }
 
-        bool isCounted = caller.IsCounted, hasResponse = false;
+        bool isCounted = caller.IsCounted;
+        bool hasResponse = false;
         long started = time.GetTimestamp();
         int index = 0;
         foreach (JsonElement request in batch.EnumerateArray())
@@ -201,13 +202,19 @@ internal sealed class RpcServer(
         {
             if (given.ValueKind is not (JsonValueKind.String or JsonValueKind.Number or JsonValueKind.Null)
                 || given.GetRawText().Length > IdLengthMax)
+            {
                 return RpcError.InvalidRequest($"the id must be a string, number or null of up to {IdLengthMax} bytes");
+            }
+
             id = given;
         }
 
         if (!request.TryGetProperty("jsonrpc"u8, out JsonElement version)
             || version.ValueKind != JsonValueKind.String || !version.ValueEquals("2.0"u8))
+        {
             return RpcError.InvalidRequest("jsonrpc must be \"2.0\"");
+        }
+
         return request.TryGetProperty("method"u8, out JsonElement method) && method.ValueKind == JsonValueKind.String
             && method.GetString() is { Length: > 0 and <= MethodLengthMax }
             ? null

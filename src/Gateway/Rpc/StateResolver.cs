@@ -28,7 +28,10 @@ internal sealed class StateResolver(IGrainFactory grains, BlockResolver blocks)
         // If the block is stored, an RPC endpoint may supply proofs for its state.
         if (named.Length == 0 && (number is not null || hash is not null)
             && await grains.GetStateReader(call.Chain.ChainId).Locate(hash is null ? number : null, hash) is { } elsewhere)
+        {
             return elsewhere;
+        }
+
         string what = hash?.ToString() ?? number?.ToString(CultureInfo.InvariantCulture) ?? "latest";
         throw RpcException.Server(named.Length > 0
             ? $"the state of block {what} is stored, but a different block is canonical at its height"
@@ -51,7 +54,8 @@ internal sealed class StateResolver(IGrainFactory grains, BlockResolver blocks)
     {
         if (RpcCall.TryReadHash(block, out Hash32 id)) return (default, id, false);
         if (block.ValueKind != JsonValueKind.Object) return (block, null, true);
-        JsonElement number = RpcCall.Member(block, "blockNumber"), hash = RpcCall.Member(block, "blockHash");
+        JsonElement number = RpcCall.Member(block, "blockNumber");
+        JsonElement hash = RpcCall.Member(block, "blockHash");
         if (hash.ValueKind == JsonValueKind.Undefined && number.ValueKind != JsonValueKind.Undefined) return (number, null, true);
         return number.ValueKind == JsonValueKind.Undefined && RpcCall.TryReadHash(hash, out id)
             ? (default, id, RpcCall.Member(block, "requireCanonical").ValueKind == JsonValueKind.True)

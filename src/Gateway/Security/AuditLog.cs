@@ -12,7 +12,9 @@ internal sealed class AuditLog(RequestDelegate next, ILogger<AuditLog> log)
         HttpRequest request = context.Request;
         if (HttpMethods.IsGet(request.Method) || HttpMethods.IsHead(request.Method)
             || HttpMethods.IsOptions(request.Method) || !RoutedAuthorization.IsRouted(context))
+        {
             return;
+        }
 
         // JSON-RPC uses POST for reads too, so log only requests that were marked as mutating.
         bool mayRead = context.GetEndpoint()?.Metadata.GetMetadata<RpcReadsByPost>() is not null;

@@ -133,7 +133,8 @@ internal sealed class CallerBudget(Func<(long Total, long PerCaller)> limits)
     private bool Fits(Share share, long amount)
     {
         (long total, long perCaller) = limits();
-        long smallLimit = total / 64 * 2, reserve = Math.Min(total / 64 * 8, total - perCaller);
+        long smallLimit = total / 64 * 2;
+        long reserve = Math.Min(total / 64 * 8, total - perCaller);
         return share.Held + amount <= perCaller && _used + amount <= total - (share.Held + amount <= smallLimit ? 0 : reserve);
     }
 

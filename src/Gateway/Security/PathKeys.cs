@@ -42,9 +42,9 @@ internal sealed class PathKeys(RequestDelegate next)
     private static int? FindKey(string path)
     {
         string[] parts = path.Split('/');
-        bool hasKey = parts is ["", var rpc, { Length: > 0 }, _] && Is(rpc, "rpc")
-            || parts is ["", var v1, var nodes, _, var health, _] && Is(v1, "v1") && Is(nodes, "nodes")
-                && (Is(health, "health") || Is(health, "alive"));
+        bool hasKey = (parts is ["", var rpc, { Length: > 0 }, _] && Is(rpc, "rpc"))
+            || (parts is ["", var v1, var nodes, _, var health, _] && Is(v1, "v1") && Is(nodes, "nodes")
+                && (Is(health, "health") || Is(health, "alive")));
         return hasKey ? path.LastIndexOf('/') + 1 : null;
     }
 

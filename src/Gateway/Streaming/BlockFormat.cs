@@ -40,6 +40,7 @@ internal static class BlockFormats
     public static BlockFormat? Of(HttpRequest request, string? format, bool stream)
     {
         if (format is not null)
+        {
             return format switch
             {
                 "ssz" => BlockFormat.Ssz,
@@ -48,6 +49,8 @@ internal static class BlockFormats
                 "header" => BlockFormat.Header,
                 _ => null
             };
+        }
+
         StringValues accept = request.Headers.Accept;
         if (accept.Count == 0) return BlockFormat.Ssz;
         if (!MediaTypeHeaderValue.TryParseList(accept, out IList<MediaTypeHeaderValue>? wanted)) return null;

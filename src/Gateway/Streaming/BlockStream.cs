@@ -93,7 +93,10 @@ internal sealed class BlockStream(
         {
             cancellationToken.ThrowIfCancellationRequested();
             bool hasSent = await SendPageAsync(reader, target, caller, query, cursor, cancellationToken);
-            if (hasSent) sentAt = time.GetTimestamp();
+            if (hasSent)
+            {
+                sentAt = time.GetTimestamp();
+            }
             else if (time.GetElapsedTime(sentAt) >= KeepAliveInterval && query.Format is BlockFormat.Json or BlockFormat.Header)
             {
                 // Keep-alive: leading whitespace does not affect the next JSON line.
@@ -182,7 +185,10 @@ internal sealed class BlockStream(
     {
         if (await budget.TakeAsync(
             caller, bytes, settings.CurrentValue.Limits.RequestTimeout, time, cancellationToken) is { } lease)
+        {
             return lease;
+        }
+
         metrics.Refused(nameof(GatewayLimits.BlockBytesMax));
         throw new BudgetTimeoutException();
     }
@@ -211,10 +217,20 @@ internal sealed class BlockStream(
 
         public bool Accepts(StoredPayload block) => !(IsBroken = isLinked && _last is { } last && block.ParentHash != last);
 
-        public void Advance(StoredPayload block) => (Next, _last, IsNew) = (block.Block.Number + 1, block.Block.Hash, false);
+        public void Advance(StoredPayload block)
+        {
+            Next = block.Block.Number + 1;
+            _last = block.Block.Hash;
+            IsNew = false;
+        }
 
         /// <summary>Resumes at a height without checking that block's parent.</summary>
-        public void ResumeAt(ulong next) => (Next, _last, IsBroken) = (next, null, false);
+        public void ResumeAt(ulong next)
+        {
+            Next = next;
+            _last = null;
+            IsBroken = false;
+        }
     }
 }
 

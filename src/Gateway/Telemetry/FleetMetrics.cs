@@ -30,7 +30,9 @@ internal sealed class FleetMetrics : IDisposable
 
     public FleetMetrics(GatewayChains chains, GrainReportReader reports, HealthSummaryCache healthCache)
     {
-        (_chains, _reports, _healthCache) = (chains, reports, healthCache);
+        _chains = chains;
+        _reports = reports;
+        _healthCache = healthCache;
         Node("lag", "s", "Age of the node's head block.", static n => n.LagSeconds);
         Node("behind", "{block}", "Blocks between the node's head and the latest known block.", static n => n.Behind);
         Node("block.duration", "s", "The client's recent execution time per block.", static n => n.BlockSeconds);

@@ -16,14 +16,16 @@ internal sealed class GatewayMetrics : IDisposable
     private readonly GrainReportReader _reports;
     private readonly FleetMetrics _fleet;
     private volatile ChainJson[] _chains = [];
-    private volatile Measurement<int>[] _open = [], _stalled = [];
+    private volatile Measurement<int>[] _open = [];
+    private volatile Measurement<int>[] _stalled = [];
     private volatile Measurement<long>[] _reorgs = [];
 
     public GatewayMetrics(
         BlockStream streams, CallerBudget budget, LiveFeeds feeds,
         GatewayClock clock, GrainReportReader reports, FleetMetrics fleet)
     {
-        (_reports, _fleet) = (reports, fleet);
+        _reports = reports;
+        _fleet = fleet;
         _meter.CreateObservableGauge(
             "opsync.gateway.streams", () => streams.Open, "{stream}", "Open block streams.");
         _meter.CreateObservableGauge(
@@ -60,7 +62,8 @@ internal sealed class GatewayMetrics : IDisposable
     public async Task RefreshAsync(GatewayChains chains, ChainViewCache views)
     {
         _chains = [.. (await views.ListAsync(chains.All)).Where(static c => c.Problem is null)];
-        List<Measurement<int>> all = [], stalled = [];
+        List<Measurement<int>> all = [];
+        List<Measurement<int>> stalled = [];
         List<Measurement<long>> reorgs = [];
         foreach (ChainJson chain in _chains)
         {
@@ -75,7 +78,9 @@ internal sealed class GatewayMetrics : IDisposable
                     reason.Value, ChainLabels.Of(chain.ChainId, chain.Name, "reason", reason.Key))));
         }
 
-        (_open, _stalled, _reorgs) = ([.. all], [.. stalled], [.. reorgs]);
+        _open = [.. all];
+        _stalled = [.. stalled];
+        _reorgs = [.. reorgs];
         await _fleet.RefreshAsync();
     }
 

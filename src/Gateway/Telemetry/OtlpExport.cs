@@ -65,8 +65,10 @@ internal sealed class OtlpExport(Uri endpoint, string version, ILogger<OtlpExpor
     /// </summary>
     public async Task StoppedAsync(CancellationToken cancellationToken)
     {
-        (MeterProvider? metrics, TracerProvider? traces) = (_metrics, _traces);
-        (_metrics, _traces) = (null, null);
+        MeterProvider? metrics = _metrics;
+        TracerProvider? traces = _traces;
+        _metrics = null;
+        _traces = null;
         try
         {
             await Task.WhenAll(

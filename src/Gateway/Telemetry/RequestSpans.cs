@@ -15,7 +15,10 @@ internal sealed class RequestSpans(RequestDelegate next)
         await next(context);
         if (span is not { IsAllDataRequested: true }
             || (context.GetEndpoint() as RouteEndpoint)?.RoutePattern.RawText is not { } route)
+        {
             return;
+        }
+
         span.DisplayName = $"{context.Request.Method} {route}";
         span.SetTag("http.request.method", context.Request.Method).SetTag("http.route", route)
             .SetTag("http.response.status_code", context.Response.StatusCode);

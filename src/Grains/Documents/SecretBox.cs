@@ -19,7 +19,10 @@ namespace OpSync.Grains.Documents;
 /// </param>
 public sealed class SecretBox(IReadOnlyList<byte[]> keys)
 {
-    private const int KeySize = 32, NonceSize = 12, TagSize = 16, HeadSize = NonceSize + TagSize;
+    private const int KeySize = 32;
+    private const int NonceSize = 12;
+    private const int TagSize = 16;
+    private const int HeadSize = NonceSize + TagSize;
 
     /// <summary>False if documents are not encrypted.</summary>
     public bool HasKeys => keys.Count > 0;

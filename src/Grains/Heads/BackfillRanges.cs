@@ -37,7 +37,10 @@ internal sealed class BackfillRanges(
         // parallel at a lower priority, because the lower blocks may be unavailable.
         int priority = 1;
         if (gap.Range.Count > StepMax && !gap.IsClaim && await FindSignedAsync(gap.Range.First + StepMax - 1) is { } step)
-            (gap, priority) = (gap with { Range = new BlockRange(gap.Range.First, step.Number), Last = step.Hash }, 2);
+        {
+            gap = gap with { Range = new BlockRange(gap.Range.First, step.Number), Last = step.Hash };
+            priority = 2;
+        }
 
         string? sender = gap.Last == LastReceived.Parent ? LastReceived.From : null;
         RangePostResult posted = await grains.GetChain(chainId).PostRange(new RangePost(

@@ -77,7 +77,8 @@ internal sealed class HeadGrain(
     /// <summary>Starts following from the persisted state. The cores keep their rules and options until the next call.</summary>
     private void Follow(ChainSpec chain, FollowOptions followOptions)
     {
-        (_chain, _written) = (chain, Document.ToRecord());
+        _chain = chain;
+        _written = Document.ToRecord();
         HeadGrainStore store = new(stores.Find(ChainId)!, chain, GrainFactory, () => _isDeactivated);
         _reconciler = new HeadReconciler(chain, followOptions, store, _ranges, WriteAsync, _written, _steady.Now);
         _signers = new HeadSigners(followOptions, Document, time);
@@ -154,8 +155,11 @@ internal sealed class HeadGrain(
     public Task ReportInvalidBlock(InvalidBlock claim)
     {
         if (_isServed)
+        {
             _inbox.AddClientStatus(
                 new ClientHeadStatus(claim.Node, claim.Client, claim.Machine ?? "", null, claim.Block, IsKept: true));
+        }
+
         return Task.CompletedTask;
     }
 
@@ -181,7 +185,12 @@ internal sealed class HeadGrain(
 
         // A stopping silo waits for all pending calls, so end this wait on shutdown and shorten any later ones.
         CancellationToken stopping = lifetime.ApplicationStopping;
-        if (stopping.IsCancellationRequested) (wait, stopping) = (TickPeriod, default);
+        if (stopping.IsCancellationRequested)
+        {
+            wait = TickPeriod;
+            stopping = default;
+        }
+
         // Another silo may serve the chain soon.
         Task changed = _isServed ? _publisher.Changed : new TaskCompletionSource().Task;
         await changed.WaitAsync(wait < WaitMax ? wait : WaitMax, time, stopping).ConfigureAwait(

@@ -48,7 +48,10 @@ internal sealed class HeadInbox(ulong chainId, ILogger log)
         {
             if (status.Refused is { } rejected
                 && reconciler.Record.Inputs.Clients.GetValueOrDefault(status.Node)?.Status.Refused != rejected)
+            {
                 Log.ClientReportedInvalid(log, chainId, status.Node, status.Client, rejected);
+            }
+
             reconciler.OnClientStatus(status, steady.Now);
         }
 

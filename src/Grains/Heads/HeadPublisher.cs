@@ -60,7 +60,8 @@ internal sealed class HeadPublisher(
         foreach (Reorg reorg in reconciler.Record.Reorgs.Where(r => r.Sequence > _lastReorgSequence))
             Log.ChainReorged(log, chain.ChainId, reorg.First, reorg.Left, reorg.Taken);
         _lastReorgSequence = LatestOf(reconciler.Record);
-        FollowState previous = _published.Item1, state = EvaluateStatus(now).State;
+        FollowState previous = _published.Item1;
+        FollowState state = EvaluateStatus(now).State;
         var current = (
             state, View.ContiguousHead, View.Unsafe?.Id, View.Safe?.Id, View.Finalized?.Id, _lastReorgSequence,
             View.IsUnconfirmed);
@@ -126,8 +127,11 @@ internal sealed class HeadPublisher(
         string text = status.State == FollowState.Behind
             ? $"{status.Text} {ranges.DescribeStall(reconciler.Record.Backfills)}".TrimEnd() : status.Text;
         if (silos.UnknownSigner is { } unknownSigner && status.State != FollowState.Live)
+        {
             text +=
                 $" Peers send blocks signed by {unknownSigner}, but the expected signer is {signers.Set.Current}.";
+        }
+
         if (View.Rejected is [.., var root] && status.State != FollowState.Live)
         {
             text += $" Block {root} and its descendants are rejected: the trusted source has a different block there, or "
@@ -148,7 +152,10 @@ internal sealed class HeadPublisher(
         bool isReported = outage is not null && status.Text.EndsWith(outage, StringComparison.Ordinal);
         if (!isReported && source is { HasSources: true, IsAnyResponding: false }
             && ReportSources()?.Problem is { } sourceProblem)
+        {
             text += $" {char.ToUpperInvariant(sourceProblem[0])}{sourceProblem[1..]}.";
+        }
+
         if (signers.Problem is { } problem) text += $" The signer cannot be read from L1: {problem}.";
         return status with { Text = text.TrimStart() };
     }

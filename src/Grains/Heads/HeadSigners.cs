@@ -65,8 +65,9 @@ internal sealed class HeadSigners
     public void Save(HeadDocument document)
     {
         BlockSigners signers = _rotation.At(_time.GetUtcNow());
-        (document.Signer, document.PreviousSigner, document.SignerChangedAt) = (
-            signers.Current?.ToString(), signers.Previous?.ToString(), _rotation.ChangedAt);
+        document.Signer = signers.Current?.ToString();
+        document.PreviousSigner = signers.Previous?.ToString();
+        document.SignerChangedAt = _rotation.ChangedAt;
     }
 
     private static Address? Parse(string? text) => Address.TryParse(text, out Address address) ? address : null;

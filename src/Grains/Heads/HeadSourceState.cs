@@ -61,7 +61,8 @@ internal sealed class HeadSourceState(FollowOptions options, SourceQuorum quorum
             return;
         }
 
-        (_responses[key], _localSafe) = (new Answer(update, steady.Now), update.LocalSafe?.Id);
+        _responses[key] = new Answer(update, steady.Now);
+        _localSafe = update.LocalSafe?.Id;
         SourceHeads heads = new(update.Unsafe, update.Safe, update.Finalized, update.At, update.L1)
         {
             IsSupernode = update.Kind == SourceKind.Supernode,

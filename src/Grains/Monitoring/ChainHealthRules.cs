@@ -110,8 +110,12 @@ internal static class ChainHealthRules
     private static IEnumerable<HealthFinding> CheckSources(HeadsReport heads, bool isReported)
     {
         if (isReported && heads.Source?.Problem is not null) return [];
-        if (heads.Sources is []) return heads.Source?.Problem is { } silent   // older silos report only the combined status
-            ? [new HealthFinding(Conditions.SourceSilent, Sentence(silent))] : [];
+        if (heads.Sources is [])
+        {
+            return heads.Source?.Problem is { } silent   // older silos report only the combined status
+                ? [new HealthFinding(Conditions.SourceSilent, Sentence(silent))] : [];
+        }
+
         bool areAllUnresponsive = heads.Sources.All(static s => s.Trouble == "sourceSilent");
         return heads.Sources.Where(static s => s.Trouble is not null).GroupBy(static s => s.Trouble!).Select(g =>
         {

@@ -8,7 +8,8 @@ internal static class CompactTimeSeries
 {
     public const int StepsMax = 2_016;
 
-    private const double Least = 0.01, Ratio = 1.1;
+    private const double Least = 0.01;
+    private const double Ratio = 1.1;
 
     public static byte Encode(double? value) => value switch
     {

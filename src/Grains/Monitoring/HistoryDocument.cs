@@ -36,7 +36,8 @@ internal sealed class HistoryDocument : IDocument
         if (steps < -1) Step += steps;   // a one-second clock adjustment can go back one step
         if (steps <= 0) return false;
         Step += steps;
-        (Speed, Lag) = (CompactTimeSeries.Move(Speed, steps), CompactTimeSeries.Move(Lag, steps));
+        Speed = CompactTimeSeries.Move(Speed, steps);
+        Lag = CompactTimeSeries.Move(Lag, steps);
         foreach ((string name, byte[] series) in Nodes.ToArray())
         {
             Nodes[name] = CompactTimeSeries.Move(series, steps);
@@ -61,8 +62,8 @@ internal sealed class HistoryDocument : IDocument
     /// <summary>Returns the last hours, merging steps if there are more than a chart can show.</summary>
     public HistoryReport Report(ulong chain, int hours)
     {
-        int steps = Math.Min(CompactTimeSeries.StepsMax, hours * 3_600 / StepSeconds),
-            group = (steps + StepsShown - 1) / StepsShown;
+        int steps = Math.Min(CompactTimeSeries.StepsMax, hours * 3_600 / StepSeconds);
+        int group = (steps + StepsShown - 1) / StepsShown;
         int shown = steps / group;
         return new HistoryReport
         {

@@ -34,7 +34,8 @@ internal sealed class HistoryGrain(
     private async Task MoveAsync()
     {
         if (!Document.MoveTo(time.GetUtcNow())) return;
-        (_sum, _count) = (0, 0);
+        _sum = 0;
+        _count = 0;
         await TryAsync(WriteAsync());
     }
 }

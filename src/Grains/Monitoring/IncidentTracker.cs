@@ -85,7 +85,8 @@ internal sealed class IncidentTracker(HealthMonitorDocument document)
                 _problems.Add(finding.Key, problem = new TrackedProblem(began) { BeganAt = clock - (now - began) });
             }
 
-            (problem.SeenAt, problem.SeenLast) = (now, clock);
+            problem.SeenAt = now;
+            problem.SeenLast = clock;
             if (clock - _startedAt >= StartupTime) problem.IsUnconfirmed = false;
             if (problem.Incident is null && clock - problem.BeganAt >= finding.GracePeriod) lasting.Add(finding.Cause);
         }
@@ -114,11 +115,17 @@ internal sealed class IncidentTracker(HealthMonitorDocument document)
         {
             if (problem.Incident is { } held && isUnknown?.Invoke(held) == true)
             {
-                (problem.SeenAt, problem.SeenLast) = (now, clock);
+                problem.SeenAt = now;
+                problem.SeenLast = clock;
                 if (!problem.IsUnconfirmed) present.Add(held);
             }
 
-            if (problem.SeenAt is null) (problem.SeenAt, problem.SeenLast) = (now, clock);   // opened before a restart
+            if (problem.SeenAt is null)
+            {
+                problem.SeenAt = now;
+                problem.SeenLast = clock;   // opened before a restart
+            }
+
             if (problem.Incident is not null && clock - problem.SeenLast < ResolveDelay) continue;
             _problems.Remove(key);
             if (problem.Incident is not { } open) continue;

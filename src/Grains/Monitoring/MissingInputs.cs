@@ -20,10 +20,10 @@ internal sealed class MissingInputs(
         if (incident.Node is { } node)
         {
             (string? name, NodeReport? report) = fleet?.FirstOrDefault(n => n.Name == node) ?? default;
-            return fleet is null || name is not null && report is null
-                || condition == Conditions.NodeBehind && chain is { Heads: null }
-                || condition == Conditions.NodeUnreachable && report is { HasSlowCall: true, BlocksPerSecond: 0 }
-                || condition == Conditions.NodeFailover && restart?.Restarts(node) == true;
+            return fleet is null || (name is not null && report is null)
+                || (condition == Conditions.NodeBehind && chain is { Heads: null })
+                || (condition == Conditions.NodeUnreachable && report is { HasSlowCall: true, BlocksPerSecond: 0 })
+                || (condition == Conditions.NodeFailover && restart?.Restarts(node) == true);
         }
 
         if (condition == Conditions.CertificateEnds) return uptime < CertificateReportInterval;

@@ -122,7 +122,7 @@ internal static class NodeHealthRules
     private static bool IsBackfillAdvancing(NodeReport node, IReadOnlyList<RangeReport> ranges) =>
         node.Head?.Number + 1 is { } next && ranges.Any(r => r.State == RangeState.Running && r.First <= next && next <= r.Last
             && (r.BlocksPerSecond > 0
-                || r.Stall == StallReason.WaitingForOtherRange && ranges.Any(static other => other.BlocksPerSecond > 0)));
+                || (r.Stall == StallReason.WaitingForOtherRange && ranges.Any(static other => other.BlocksPerSecond > 0))));
 
     private static HealthFinding Behind(NodeReport node, string note) => new(
         Conditions.NodeBehind,

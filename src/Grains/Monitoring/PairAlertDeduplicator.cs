@@ -53,8 +53,8 @@ internal sealed class PairAlertDeduplicator(IEnumerable<Incident> suppressed, Ti
             TimeSpan? last = isPrimaryReachable && other!.Told.Contains(KeyOf(incident)) ? clock : alertedAt;
             _suppressed[incident.Id] = (incident, since, last);
             // It may resolve here slightly later than there.
-            bool isSuppressed = isPrimaryReachable && clock - last < GracePeriod
-                || other is not null && clock - since < GracePeriod;  // after startup, no message has arrived yet
+            bool isSuppressed = (isPrimaryReachable && clock - last < GracePeriod)
+                || (other is not null && clock - since < GracePeriod);  // after startup, no message has arrived yet
             if (!isSuppressed && _suppressed.Remove(incident.Id)) toSend.Add(incident);
         }
 

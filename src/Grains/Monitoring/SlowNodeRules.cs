@@ -26,7 +26,8 @@ internal static class SlowNodeRules
         string? slow = known.Select(static n => n.Version).Distinct().FirstOrDefault(v => IsSlow(known, v));
         foreach (NodeReport node in known)
         {
-            double executionTime = node.BlockSeconds!.Value, others = Median(known.Where(n => n != node));
+            double executionTime = node.BlockSeconds!.Value;
+            double others = Median(known.Where(n => n != node));
             string? text = executionTime > blockTime
                 ? $"Block execution takes {FormatSeconds(executionTime)}, but the block time is {FormatSeconds(blockTime)}: "
                     + $"the client cannot keep up."
@@ -37,12 +38,14 @@ internal static class SlowNodeRules
                 ? $"Block execution takes {FormatSeconds(executionTime)}; other nodes take {FormatSeconds(others)}."
                 : null;
             if (text is not null)
+            {
                 yield return new HealthFinding(executionTime > blockTime ? Conditions.NodeTooSlow : Conditions.NodeSlow, text)
                 {
                     ChainId = chain.ChainId,
                     Node = node.Name,
                     GracePeriod = GracePeriod,
                 };
+            }
         }
     }
 

@@ -15,7 +15,8 @@ internal sealed class FleetGrain(
     [PersistentState("turn", GrainStorageNames.OpSync)] IPersistentState<StateBlob> state, IPairLink pair, TimeProvider time)
     : GrainWithDocument<FleetDocument>(state, new FencingEpoch(time)), IFleetGrain, IRemindable
 {
-    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1), TickInterval = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan TickInterval = TimeSpan.FromSeconds(2);
 
     /// <summary>Timeout for each grain call.</summary>
     private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(3);
@@ -51,7 +52,8 @@ internal sealed class FleetGrain(
         // hour. Time conversion is accurate to a second.
         _stored = Document.Restarts.Where(r => r.Value < time.GetUtcNow() + TimeSpan.FromSeconds(1))
             .ToDictionary(static r => r.Key, r => _steady.RestoreStart(r.Value));
-        (_controller, _stuck) = (new RollingRestartController(Document.Order, Now), new StuckClientRestartPolicy(_stored));
+        _controller = new RollingRestartController(Document.Order, Now);
+        _stuck = new StuckClientRestartPolicy(_stored);
         if (Document.Pause is { } pause) _pauseEnd = _bootClock.RestoreEnd(pause.Begun ?? time.GetUtcNow(), pause.Until);
         this.RegisterGrainTimer(OnTick, TickInterval, TickInterval);
         return Task.CompletedTask;
@@ -144,8 +146,8 @@ internal sealed class FleetGrain(
     private async Task PauseNewAsync(string[] previous)
     {
         if (Document.Pause is not { } pause) return;
-        string[] names = [.. (await GrainFactory.GetNodeRegistry().List()).Union(previous)],
-            added = [.. names.Except(pause.Names)];
+        string[] names = [.. (await GrainFactory.GetNodeRegistry().List()).Union(previous)];
+        string[] added = [.. names.Except(pause.Names)];
         if (added.Length == 0) return;
         // The clock may have been adjusted.
         DateTimeOffset until = _pauseEnd is { } end ? _bootClock.TimeOfDay(end) : pause.Until;
@@ -224,7 +226,7 @@ internal sealed class FleetGrain(
     };
 
     private static bool IsInPlace(NodeReport node) => node.State is NodeState.AtTip or NodeState.Ahead
-        || node.LateSeconds < AtTipLagSecondsMax && node.State is NodeState.Syncing or NodeState.Waiting or NodeState.Standby;
+        || (node.LateSeconds < AtTipLagSecondsMax && node.State is NodeState.Syncing or NodeState.Waiting or NodeState.Standby);
 
     private static TimeSpan? Seconds(double? count) => count is { } seconds ? TimeSpan.FromSeconds(seconds) : null;
 

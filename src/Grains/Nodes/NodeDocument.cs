@@ -66,7 +66,11 @@ internal sealed record NodeDocument : IDocument
         set
         {
             if (value is not var (isPaused, at, until, reason)) return;
-            (IsPaused, PausedAt, PausedUntil, PausedFor, _hasIndividualPause) = (isPaused, at, until, reason, true);
+            IsPaused = isPaused;
+            PausedAt = at;
+            PausedUntil = until;
+            PausedFor = reason;
+            _hasIndividualPause = true;
         }
     }
 
@@ -86,7 +90,7 @@ internal sealed record NodeDocument : IDocument
     [JsonPropertyName("PausedUntil")]
     public DateTimeOffset? FormerPausedUntil
     {
-        get => HasSupernode || IsPaused && PausedUntil is null ? null
+        get => HasSupernode || (IsPaused && PausedUntil is null) ? null
             : IsPaused && !(PausedWithAll?.Until > PausedUntil) ? PausedUntil : PausedWithAll?.Until;
         set => PausedUntil = _hasIndividualPause ? PausedUntil : value;
     }

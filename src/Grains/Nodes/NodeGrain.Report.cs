@@ -31,8 +31,10 @@ internal sealed partial class NodeGrain
             : seen ?? new NodeStatusView(NodeState.Starting, "", now);
         if (Document.Lacks is { } lacks && status.State == NodeState.Refusing) status = status with { Text = lacks };
         HeadsReport? heads = targets.Latest(Document.ChainId);
-        BlockId? head = _driver?.Head ?? Document.Head, top = heads?.Stored ?? _tip?.Top;
-        (FollowState chain, ulong? newest) = (heads?.State ?? FollowState.Off, heads?.Unsafe?.Id.Number);
+        BlockId? head = _driver?.Head ?? Document.Head;
+        BlockId? top = heads?.Stored ?? _tip?.Top;
+        FollowState chain = heads?.State ?? FollowState.Off;
+        ulong? newest = heads?.Unsafe?.Id.Number;
         if (head?.Number > top?.Number && _tip?.Top.Number > top?.Number && _tip?.Top.Number <= newest)
         {
             // The node is above a gap, which keeps the chain from being live but does not affect the node.
@@ -44,7 +46,9 @@ internal sealed partial class NodeGrain
         if (FollowDistance is { } distance)
         {
             newest ??= top?.Number;
-            (top, chain, due) = (_tip?.Top, FollowState.Off, _tip?.Top.Number);   // newer blocks are not sent to this node
+            top = _tip?.Top;
+            chain = FollowState.Off;
+            due = _tip?.Top.Number;   // newer blocks are not sent to this node
             if (status is { State: NodeState.AtTip, Text: "" }) status = status with { Text = $"The client is kept {distance}." };
         }
 

@@ -313,7 +313,9 @@ internal sealed partial class NodeGrain(
         await _stop.CancelAsync();
         await _running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         Document.Head = _driver?.Head ?? Document.Head;
-        (_driver, _runner, _tip) = (null, null, null);
+        _driver = null;
+        _runner = null;
+        _tip = null;
         opNodes.Remove(Name);
     }
 
@@ -327,7 +329,8 @@ internal sealed partial class NodeGrain(
                 Document.ChainId, Document.Kind, new Uri(Document.Url),
                 Document.JwtSecret is { } secret ? new JwtSecret(secret) : null, Document.SkipsStartCheck,
                 Document.Rpc is { } rpc ? new Uri(rpc) : null);
-            (_driver, _driven) = (CreateDriver(chain.Spec), (node, chain.Spec));
+            _driver = CreateDriver(chain.Spec);
+            _driven = (node, chain.Spec);
             PersistedNodeState persisted =
                 new(Document.Head, Document.Refused, Document.IsAlone, Document.Returns, Document.OpenFailover);
             _runner = new NodeRunner(Name, _driver, persisted, this)
@@ -451,9 +454,15 @@ internal sealed partial class NodeGrain(
         if (_rangeId is { } open)
         {
             RangeReport range = await GrainFactory.GetRange(Document.ChainId, open).GetReport();
-            if (range.State == RangeState.Unknown || range.State.HasEnded()) _rangeId = null;
-            else return new NodeStepResult.Ordered(
-                $"{blocks} yet. They are being fetched: {range.Stored} so far. {range.StallText}".TrimEnd());
+            if (range.State == RangeState.Unknown || range.State.HasEnded())
+            {
+                _rangeId = null;
+            }
+            else
+            {
+                return new NodeStepResult.Ordered(
+                    $"{blocks} yet. They are being fetched: {range.Stored} so far. {range.StallText}".TrimEnd());
+            }
         }
 
         RangePostResult posted = await chain.PostRange(

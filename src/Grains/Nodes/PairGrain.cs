@@ -23,7 +23,11 @@ internal sealed class PairGrain(
     [PersistentState("pair", GrainStorageNames.OpSync)] IPersistentState<StateBlob> state, IPairLink link, TimeProvider time)
     : GrainWithDocument<PairDocument>(state, new FencingEpoch(time)), IPairGrain
 {
-    private const string All = "all", Node = "node/", Pause = "pause/", Paused = "paused ", Resumed = "on";
+    private const string All = "all";
+    private const string Node = "node/";
+    private const string Pause = "pause/";
+    private const string Paused = "paused ";
+    private const string Resumed = "on";
 
     /// <summary>Marks a node defined in the local configuration, which takes precedence over any command.</summary>
     private const string Configured = "configured";
@@ -171,7 +175,8 @@ internal sealed class PairGrain(
         foreach ((string name, NodeOverrides? node) in names.Zip(overrides))
         {
             if (node is null) continue;   // its encryption keys are lost
-            string setup = Fingerprint(node.Setup), pause = Pause + name;
+            string setup = Fingerprint(node.Setup);
+            string pause = Pause + name;
             _setups[name] = node.Setup;
             if (node.ExemptSince >= restart.Pause?.Begun) _exempt.Add(name);
 
@@ -189,7 +194,7 @@ internal sealed class PairGrain(
             PairDecision? known = _replica.Find(pause);
             // re-added to the file: not an operator decision
             bool isBack = node is { Setup.IsConfigured: true } && node.At == default;
-            if (known is { Mark: null } || isBack && known is not null) await ApplyDecisionAsync(pause, null);
+            if (known is { Mark: null } || (isBack && known is not null)) await ApplyDecisionAsync(pause, null);
             else _replica.RecordLocal(pause, Fingerprint(node), ValueOf(node), Now + node.Left, Now);
         }
 
@@ -205,8 +210,8 @@ internal sealed class PairGrain(
     {
         if (_replica.Find(key) is not { } decision) return;   // evicted in favor of newer decisions
         TimeSpan? remaining = decision.End - Now;
-        bool isResumed = decision.Value == Resumed,
-            isOn = decision.Value.Length > 0 && !isResumed && !(remaining <= TimeSpan.Zero);
+        bool isResumed = decision.Value == Resumed;
+        bool isOn = decision.Value.Length > 0 && !isResumed && !(remaining <= TimeSpan.Zero);
         string reason = decision.Value.Length > Paused.Length ? decision.Value[Paused.Length..] : "";
         if (key == All)
         {

@@ -8,7 +8,8 @@ namespace OpSync.Grains.Nodes;
 /// <summary>Provides the sync target for a silo's nodes. They share it until the chain's heads change.</summary>
 public sealed class SyncTargetWatcher(IGrainFactory grains, INodeLinks links, TimeProvider time)
 {
-    private static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(10), RefreshInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan RefreshInterval = TimeSpan.FromSeconds(1);
 
     /// <summary>Maximum age of a shared target. Some changes, such as a failing source, do not wake the waiters.</summary>
     private static readonly TimeSpan TargetAgeMax = TimeSpan.FromMilliseconds(100);
@@ -59,7 +60,7 @@ public sealed class SyncTargetWatcher(IGrainFactory grains, INodeLinks links, Ti
             lock (_lock)
             {
                 bool isExpired = _expiry.Update.IsCompleted || time.GetElapsedTime(_expiry.Since) >= TargetAgeMax;
-                return _target is null || _target.IsCompleted && isExpired ? _target = Task.Run(LoadAsync) : _target;
+                return _target is null || (_target.IsCompleted && isExpired) ? _target = Task.Run(LoadAsync) : _target;
             }
         }
 

@@ -137,7 +137,10 @@ internal sealed class ClusterGrain(
 
         if (_blocklist.TryBlockPeer(ToEntry(update), now)
             || (_fullLoggedAt is { } loggedAt && time.GetElapsedTime(loggedAt) < FullWarningInterval))
+        {
             return;
+        }
+
         _fullLoggedAt = time.GetTimestamp();
         Log.BanListFull(log, options.Value.BannedPeersMax, update.PeerId);
     }
@@ -176,6 +179,8 @@ internal sealed class ClusterGrain(
     {
         foreach (string expired in _silos.Where(s => time.GetElapsedTime(s.Value.AskedAt) > BlocklistOptions.SiloSilenceMax)
             .Select(s => s.Key).ToArray())
+        {
             _silos.Remove(expired);
+        }
     }
 }

@@ -15,7 +15,8 @@ internal sealed partial class PeerGrain
     /// </summary>
     private static readonly TimeSpan ResolveInterval = TimeSpan.FromSeconds(2), ResolveIntervalMax = TimeSpan.FromMinutes(1);
 
-    private TimeSpan _resolveAt, _resolveInterval = ResolveInterval;
+    private TimeSpan _resolveAt;
+    private TimeSpan _resolveInterval = ResolveInterval;
     private PendingPenalty? _resolvedLast;
 
     public async Task ReportHashMismatch(HashMismatchReport report)

@@ -283,7 +283,8 @@ internal sealed partial class PeerGrain(
             // Together, these calls close the connection and stop dialing without leaving the peer blocked.
             links.Block(Key, time.GetUtcNow(), []);
             links.Unblock(Key);
-            (_link, _isDialed) = (_link with { Connected = false, Problem = "removed" }, false);
+            _link = _link with { Connected = false, Problem = "removed" };
+            _isDialed = false;
         }
 
         await FlushAsync();
@@ -355,7 +356,8 @@ internal sealed partial class PeerGrain(
         _isBanned = until is not null;
         if (until is { } end)
         {
-            (_link, _isDialed) = (Banned(_link), false);
+            _link = Banned(_link);
+            _isDialed = false;
             if (!wasBanned || end != _bannedUntil)
             {
                 IReadOnlyList<string> from = links.Block(Key, end == DateTimeOffset.MaxValue ? null : end, Document.KeptOutFrom);

@@ -31,7 +31,10 @@ internal sealed class ChainAnchors(ChainDocument document, IBlockStore? store)
         // An L1 reorg can revert a safe head, but never a finalized one.
         if (isHead && anchor.Rank < TrustRank.Finalized && document.Anchors.Exists(
             a => a.IsHead && a.Number == anchor.Number && a.Rank == anchor.Rank && a.Hash != anchor.Hash))
+        {
             _set.Remove(anchor.Number);
+        }
+
         AnchorAddResult result = _set.Add(anchor, source, out conflict);
         if (result is AnchorAddResult.Contradicted or AnchorAddResult.Full)
             return new AnchorPostResult(false, conflict?.Expected);
@@ -128,7 +131,9 @@ internal sealed class ChainAnchors(ChainDocument document, IBlockStore? store)
         // Cancel any running walk, which would raise the ranks again.
         await _raiseStop.CancelAsync();
         await _raised.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
-        (_raising, _raised, _raiseStop) = (null, Task.CompletedTask, new CancellationTokenSource());
+        _raising = null;
+        _raised = Task.CompletedTask;
+        _raiseStop = new CancellationTokenSource();
         List<ChainDocument.AnchorEntry> removed = [];
         foreach (ChainDocument.AnchorEntry anchor in document.Anchors)
         {
@@ -158,7 +163,10 @@ internal sealed class ChainAnchors(ChainDocument document, IBlockStore? store)
         {
             bool isOperatorAnchor = document.Anchors.Exists(a => !a.IsHead && a.ToAnchor() == anchor);
             if (isOperatorAnchor && await store!.GetCanonicalAsync(anchor.Number, CancellationToken.None) is { } canonical
-                && canonical.Hash == anchor.Hash && canonical.Rank >= TrustRank.Signed) return anchor.Number + 1;
+                && canonical.Hash == anchor.Hash && canonical.Rank >= TrustRank.Signed)
+            {
+                return anchor.Number + 1;
+            }
         }
 
         return range.First;

@@ -37,7 +37,9 @@ internal sealed partial class ChainGrain
         RangePost post = new(target.Range.First, target.Range.Last, null, TrustRank.None, null, range.Priority);
         if (await _anchors.ChooseAsync(post) is not { } next || next.Hash == previous.Hash) return null;
         Log.AnchorReplaced(log, range.Id, previous.Block, next.Block);
-        (range.Target.AnchorNumber, range.Target.AnchorHash, range.Target.AnchorRank) = (next.Number, next.Hash, next.Rank);
+        range.Target.AnchorNumber = next.Number;
+        range.Target.AnchorHash = next.Hash;
+        range.Target.AnchorRank = next.Rank;
         await WriteAsync();
         await NotifyRangesAsync();
         return null;

@@ -70,8 +70,10 @@ internal sealed partial class ChainGrain(
 
         if (RangePostRules.Check(post) is { } refusal) return Refuse(refusal);
         if (await _anchors.ChooseAsync(post) is not { } anchor)
+        {
             return Refuse(
                 "The chain has no anchor at the last height or up to 8,192 blocks above it. Specify an anchor with the range.");
+        }
 
         if (_anchors.At(anchor.Number) is { } own && own.Hash != anchor.Hash && own.Rank >= anchor.Rank)
         {
@@ -89,7 +91,10 @@ internal sealed partial class ChainGrain(
 
         // Internal ranges skip this check: their anchors were signed or reported by the trusted source.
         if (post.Purpose is null && stores.SpecOf(ChainId) is { } spec && RangePostRules.CheckTime(
-            anchor.Number, spec, (await _anchors.FindHeadAsync())?.Number, time.GetUtcNow()) is { } early) return Refuse(early);
+            anchor.Number, spec, (await _anchors.FindHeadAsync())?.Number, time.GetUtcNow()) is { } early)
+        {
+            return Refuse(early);
+        }
 
         RangeTarget target = new(new BlockRange(post.First, post.Last), anchor, post.LowerLink);
         if (Document.Ranges.Find(r => r.Wish == post.Purpose && IsSame(r.Target, target, post.Deadline)) is { } same)
@@ -290,7 +295,8 @@ internal sealed partial class ChainGrain(
         string? preferred = post.PreferredPeer ?? range.Target.PreferredPeer;
         if ((priority, preferred) == (range.Priority, range.Target.PreferredPeer)) return;
         await ConfirmEpochAsync();
-        (range.Priority, range.Target.PreferredPeer) = (priority, preferred);
+        range.Priority = priority;
+        range.Target.PreferredPeer = preferred;
         await WriteAsync();
         await NotifyRangesAsync();
     }

@@ -53,7 +53,10 @@ internal sealed class HeaderDownloader(
     {
         if (_isRequesting || _sources.Count == 0 || cursor is not { } missing
             || headerCursor.Next(missing) is not var (from, count))
+        {
             return;
+        }
+
         _isRequesting = true;
         HeadersResponse? found = null;
         bool isTooSmall = false;

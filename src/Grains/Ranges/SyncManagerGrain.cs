@@ -108,8 +108,10 @@ internal sealed class SyncManagerGrain(
     private void EnsureTimer()
     {
         if (Open.Any())
+        {
             _timer ??= this.RegisterGrainTimer(
                 OnTick, new GrainTimerCreationOptions { DueTime = TimeSpan.Zero, Period = TickPeriod, KeepAlive = true });
+        }
     }
 
     private async Task OnTick()
@@ -167,7 +169,8 @@ internal sealed class SyncManagerGrain(
             return target.Deadline <= time.GetUtcNow() && await EndAsync(target, TargetState.DeadlinePassed);
         using BudgetLease lease = new(budget, urgent: false);
         List<StoredBlock> held = [];   // newest first
-        (Hash32 hash, ulong? number) = (target.Hash, target.Number);
+        Hash32 hash = target.Hash;
+        ulong? number = target.Number;
         while (await TargetStoreLookup.FindOnChainAsync(store, hash) is null)
         {
             if (target is { First: { } first, Number: not null }) return await BackfillAsync(target, first);
@@ -187,7 +190,8 @@ internal sealed class SyncManagerGrain(
                 return await BackfillAsync(target, below + 1);
             held.AddRange(blocks);
             if (held[^1].Number == 0) break;
-            (hash, number) = (held[^1].ParentHash, held[^1].Number - 1);
+            hash = held[^1].ParentHash;
+            number = held[^1].Number - 1;
         }
 
         if (!await TryStoreAsync(held, target.Rank, lease)) return false;
@@ -209,7 +213,8 @@ internal sealed class SyncManagerGrain(
         ulong lowest = Math.Min(first ?? top.Number, top.Number);
         RangePostResult posted = await GrainFactory.GetChain(ChainId).PostRange(
             new RangePost(lowest, top.Number, top, target.Rank, null, 1, target.Source, target.Deadline));
-        (target.RangeId, target.Text) = (posted.RangeId, posted.Refusal);
+        target.RangeId = posted.RangeId;
+        target.Text = posted.Refusal;
         if (posted.Refusal is not { } refusal)
         {
             await WriteAsync();
@@ -307,7 +312,8 @@ internal sealed class SyncManagerGrain(
             if (block is null) outcome = TargetState.Contradicted;
         }
 
-        (target.State, target.Ended) = (outcome, time.GetUtcNow());
+        target.State = outcome;
+        target.Ended = time.GetUtcNow();
         await WriteAsync();
         Log.TargetEnded(log, target.Hash, ChainId, outcome, target.Asked.Count);
         return true;

@@ -273,7 +273,8 @@ internal sealed partial class SyncRangeGrain(
             document.Stored = end?.Stored ?? 0;
             document.Shares = [.. (end?.Shares ?? []).Select(RangeDocument.ShareEntry.From)];
             document.Contradictions = [.. _conflicts];
-            (document.Priority, document.Bytes) = (_runner?.Priority ?? 0, _bytes);
+            document.Priority = _runner?.Priority ?? 0;
+            document.Bytes = _bytes;
             await WriteEndAsync(result.ToState());
             if (_runner is not null) NotifyChain();   // a deactivated grain cannot make calls; the chain will poll
         }
@@ -289,7 +290,8 @@ internal sealed partial class SyncRangeGrain(
 
     private Task WriteEndAsync(RangeState end)
     {
-        (_beforeEnd, Document.State) = (Document.State, end);
+        _beforeEnd = Document.State;
+        Document.State = end;
         return _endWrite = WriteAsync();
     }
 

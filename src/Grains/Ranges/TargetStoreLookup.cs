@@ -50,14 +50,17 @@ internal static class TargetStoreLookup
                 new BlockRange(first, edge - 1), TrustRank.Signed, CancellationToken.None);
             if (runs.Count == 0)
             {
-                (edge, step, parent) = (first, step * 2, null);
+                edge = first;
+                step = step * 2;
+                parent = null;
                 continue;
             }
 
             BlockRun run = runs[^1];
             if (parent is null || run.Range.Last != edge - 1) return run.Range.Last;
             if (run.LastHash != parent) return null;   // another branch, without a gap
-            (edge, parent) = (run.Range.First, run.FirstParentHash);
+            edge = run.Range.First;
+            parent = run.FirstParentHash;
             full++;
         }
 

@@ -21,11 +21,13 @@ internal sealed class ReceiptPrefetchGrain(IBlockStores stores, TimeProvider tim
     : Grain, IReceiptPrefetchGrain
 {
     private static readonly TimeSpan TickPeriod = TimeSpan.FromMilliseconds(50);
-    private static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(5), RetryAfter = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(500);
 
     private ReceiptPrefetcher? _prefetcher;
     private long _sequence;
-    private bool _hasPending, _hasFailed;
+    private bool _hasPending;
+    private bool _hasFailed;
 
     private ulong ChainId => ChainGrainKey.Parse(this);
 

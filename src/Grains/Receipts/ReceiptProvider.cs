@@ -39,7 +39,8 @@ public sealed class ReceiptProvider(IBlockStores stores, ReceiptCache cache, ILo
     private readonly Dictionary<Hash32, (Task<ReceiptsPage> Page, int Index)> _inFlight = [];
     private readonly Dictionary<ulong, SemaphoreSlim> _slots =
         stores.ChainIds.ToDictionary(static id => id, static _ => new SemaphoreSlim(SearchesMax));
-    private bool _cannotRead, _cannotStore;   // log once: the failure would repeat with every block
+    private bool _cannotRead;
+    private bool _cannotStore;   // log once: the failure would repeat with every block
 
     /// <summary>Requests the receipts of blocks from clients.</summary>
     /// <param name="isNew">Whether clients may still be executing some of the blocks.</param>
@@ -191,7 +192,10 @@ public sealed class ReceiptProvider(IBlockStores stores, ReceiptCache cache, ILo
     {
         if (stores.Find(chainId) is not { Receipts: { } receiptStore } store
             || stores.ReceiptRetentionOf(chainId) is { IsNothing: true })
+        {
             return;
+        }
+
         List<StoredReceipts> items = [];
         for (int i = 0; i < refs.Length; i++)
         {
@@ -222,7 +226,11 @@ public sealed class ReceiptProvider(IBlockStores stores, ReceiptCache cache, ILo
         try
         {
             if (!PayloadResponse.TryUnpack(
-                block.Wire.Span, chain.VersionAt(block.Timestamp), out ExecutionPayloadView payload, out ssz)) return null;
+                block.Wire.Span, chain.VersionAt(block.Timestamp), out ExecutionPayloadView payload, out ssz))
+            {
+                return null;
+            }
+
             Hash32[] hashes = new Hash32[payload.Transactions.Count];
             for (int i = 0; i < hashes.Length; i++) hashes[i] = Keccak256.Hash(payload.Transactions[i]);
             return hashes;

@@ -58,7 +58,12 @@ internal sealed class StateFetchRunner
     public StateFetchRunner(
         ulong chainId, Hash32 root, ITrieStore store, long bytesMax, IGrainFactory grains, TimeProvider time, ILogger log)
     {
-        (_chainId, _store, _grains, _time, _log, _start) = (chainId, store, grains, time, log, time.GetTimestamp());
+        _chainId = chainId;
+        _store = store;
+        _grains = grains;
+        _time = time;
+        _log = log;
+        _start = time.GetTimestamp();
         _root = root;
         _core = new StateFetcher(root, new StateFetchOptions { BytesMax = bytesMax }, root.GetHashCode());
     }

@@ -94,13 +94,18 @@ internal sealed class StateSyncGrain(
         {
             block = await _targetFinder.FindSafeAsync();
             if (block is null)
+            {
                 return new StateSyncPostResult(
                     null, "No safe block is known. Specify a block, or configure a trusted source.");
+            }
         }
 
         if (await tries.FindRootAsync(ChainId, block.Value, CancellationToken.None) is not { } root)
+        {
             return new StateSyncPostResult(
                 null, $"Block {block} is not stored here, so its state root is not known: sync it first.");
+        }
+
         if (_queue.Requested is { } same && same.Hash == block.Value.Hash) return new StateSyncPostResult(ReportOf(same));
         if (_queue.Requested is { } newer && newer.Number > block.Value.Number)
         {

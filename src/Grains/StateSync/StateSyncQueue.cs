@@ -48,9 +48,13 @@ internal sealed class StateSyncQueue(StatesDocument document, TimeProvider time)
     /// <param name="status">Status of the running fetch, or null. It may belong to a different state.</param>
     public void End(StatesDocument.StateEntry entry, StateSyncState outcome, string text, StateFetchStatus? status)
     {
-        (entry.State, entry.Ended, entry.Text) = (outcome, time.GetUtcNow(), text);
+        entry.State = outcome;
+        entry.Ended = time.GetUtcNow();
+        entry.Text = text;
         if (status?.Root != entry.Root) return;
-        (entry.Stored, entry.StoredBytes, entry.FetchedBytes) = (status.Stored, status.StoredBytes, status.FetchedBytes);
+        entry.Stored = status.Stored;
+        entry.StoredBytes = status.StoredBytes;
+        entry.FetchedBytes = status.FetchedBytes;
     }
 
     /// <summary>

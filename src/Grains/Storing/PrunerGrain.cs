@@ -29,10 +29,14 @@ internal sealed class PrunerGrain(
     /// </summary>
     private const int MissesMax = 3;
 
-    private readonly RetentionChangeDelay _blockDelay = new(), _receiptDelay = new();
-    private string? _pendingBlocks, _pendingReceipts;   // deletions that wait for those delays
+    private readonly RetentionChangeDelay _blockDelay = new();
+    private readonly RetentionChangeDelay _receiptDelay = new();
+    private string? _pendingBlocks;
+    private string? _pendingReceipts;   // deletions that wait for those delays
     private ulong _receiptsEnd;   // receipts below this height have been deleted
-    private Task _pruning = Task.CompletedTask, _deciding = Task.CompletedTask, _pruningReceipts = Task.CompletedTask;
+    private Task _pruning = Task.CompletedTask;
+    private Task _deciding = Task.CompletedTask;
+    private Task _pruningReceipts = Task.CompletedTask;
     private ulong? _end;   // exclusive end of the heights being pruned
     private bool _cannotPruneReceipts;   // log once: reconcile passes are frequent
     private RetentionPolicy? _policy;   // the policy that the next two fields refer to; it can be reloaded
@@ -59,7 +63,14 @@ internal sealed class PrunerGrain(
         // Health probes wait for this response, so prune in the background: an unresponsive node must not delay it.
         if (!usage.IsReadOnly && _pruning.IsCompleted && _deciding.IsCompleted)
         {
-            if (policy != _policy) (_policy, _isAnnounced, _misses, _pendingBlocks) = (policy, false, 0, null);
+            if (policy != _policy)
+            {
+                _policy = policy;
+                _isAnnounced = false;
+                _misses = 0;
+                _pendingBlocks = null;
+            }
+
             if (policy is { } retention && _misses < MissesMax) _deciding = DecideAsync(store, chain, retention, usage);
         }
 
@@ -131,7 +142,8 @@ internal sealed class PrunerGrain(
             {
                 // Checking the retention holds takes many calls and passes are frequent, so prune at least a minute's blocks at a
                 // time.
-                (_holdReason, _pendingBlocks) = (null, null);
+                _holdReason = null;
+                _pendingBlocks = null;
                 return;
             }
 

@@ -20,9 +20,11 @@ internal sealed class ClusterTls
     /// </summary>
     private const string Name = "opsync";
 
-    private const string ServerUse = "1.3.6.1.5.5.7.3.1", ClientUse = "1.3.6.1.5.5.7.3.2";
+    private const string ServerUse = "1.3.6.1.5.5.7.3.1";
+    private const string ClientUse = "1.3.6.1.5.5.7.3.2";
 
-    private const string Ed25519 = "1.3.101.112", Ed448 = "1.3.101.113";
+    private const string Ed25519 = "1.3.101.112";
+    private const string Ed448 = "1.3.101.113";
 
     private volatile Identity _current;
 
@@ -121,7 +123,8 @@ internal sealed class ClusterTls
     private static string? FindFault(X509Certificate2 own, X509ChainPolicy policy, TlsFiles files)
     {
         DateTime now = TimeProvider.System.GetUtcNow().UtcDateTime;
-        (string first, string last) = (Text(own.NotBefore), Text(own.NotAfter));
+        string first = Text(own.NotBefore);
+        string last = Text(own.NotAfter);
         if (own.NotAfter.ToUniversalTime() < now) return $"{files.Certificate} expired at {last}. Renew it.";
         if (own.NotBefore.ToUniversalTime() > now) return $"{files.Certificate} is not valid before {first}.";
         if (own.Extensions.OfType<X509EnhancedKeyUsageExtension>().FirstOrDefault() is { } uses

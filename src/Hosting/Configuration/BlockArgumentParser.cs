@@ -24,7 +24,10 @@ internal static partial class BlockArgumentParser
         block = default;
         if (end <= 0 || !TryHeight(text[..end].TrimEnd(':', ' ', '\t', '\n', '\r'), out ulong number)
             || !Hash32.TryParse(text[(end + 1)..], out Hash32 hash))
+        {
             return false;
+        }
+
         block = new BlockId(number, hash);
         return true;
     }

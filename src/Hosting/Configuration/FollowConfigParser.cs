@@ -24,10 +24,13 @@ internal sealed class FollowConfigParser(SettingValues values)
                 ? address : throw new UsageException($"'{t}' is not an address: expected 0x and 40 hex digits."));
         Address? systemConfig = SystemConfigOf(rollup ?? NetworkRollups.Write(spec));
         if (l1 is not null && systemConfig is null)
+        {
             values.AddError(
                 Settings.ChainL1[index],
                 $"The rollup configuration has no {SystemConfigKey}, so the signer cannot be read from L1. "
                     + "Add that key, or set signer instead of l1.");
+        }
+
         (bool isOn, ulong depth) = Depth(Settings.ChainFollowDepth[index]);
         if (keep is { } rule) depth = Clip(Settings.ChainFollowDepth[index], depth, rule, spec);
         return new FollowOptions
@@ -117,7 +120,10 @@ internal sealed class FollowConfigParser(SettingValues values)
                 if (ulong.TryParse(
                     JsonText.WholeNumber(text) ?? BlockArgumentParser.Ungroup(text),
                     NumberStyles.None, CultureInfo.InvariantCulture, out ulong depth))
+                {
                     return (true, depth);
+                }
+
                 values.AddError(setting, $"'{text}' is not a number of blocks, all or none.");
                 return (true, 0);
         }

@@ -65,7 +65,8 @@ internal sealed class HeaderFile(SettingValues values)
     private static (string Name, string Value)? Header(string line)
     {
         int colon = line.IndexOf(':', StringComparison.Ordinal);
-        string name = colon < 0 ? "" : line[..colon].Trim(), value = line[(colon + 1)..].Trim();
+        string name = colon < 0 ? "" : line[..colon].Trim();
+        string value = line[(colon + 1)..].Trim();
         using HttpRequestMessage request = new();
         return value.Length > 0 && !value.Any(static c => char.IsControl(c) || !char.IsAscii(c))
             && request.Headers.TryAddWithoutValidation(name, value) ? (name, value) : null;

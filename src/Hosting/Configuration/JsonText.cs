@@ -21,9 +21,15 @@ internal static partial class JsonText
         if (fault.LineNumber is not { } line) return $"has a duplicate key: {reason}";
         if (OtherFormat().IsMatch(Encoding.UTF8.GetString(text))) return "is not JSON: the file must be JSON, not YAML or TOML";
         if (fault.Message.Contains("is invalid after a value", StringComparison.Ordinal)
-            && reason is ['\'', '"' or '{' or '[', ..]) reason = "missing comma";
+            && reason is ['\'', '"' or '{' or '[', ..])
+        {
+            reason = "missing comma";
+        }
         else if (fault.Message.Contains("invalid JSON literal", StringComparison.Ordinal))
+        {
             reason = "text must be in double quotes";
+        }
+
         return $"is not JSON, line {line + 1}: {reason}";
     }
 

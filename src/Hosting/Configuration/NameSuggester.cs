@@ -23,7 +23,8 @@ internal static class NameSuggester
             {
                 int cost = char.ToLowerInvariant(a[i - 1]) == char.ToLowerInvariant(b[j - 1]) ? 0 : 1;
                 int best = Math.Min(Math.Min(row[j], row[j - 1]) + 1, diagonal + cost);
-                (diagonal, row[j]) = (row[j], best);
+                diagonal = row[j];
+                row[j] = best;
             }
         }
 

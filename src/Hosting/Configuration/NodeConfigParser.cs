@@ -23,13 +23,18 @@ internal sealed class NodeConfigParser(SettingValues values)
         {
             string name = values.Get(Settings.NodeName[index]) ?? $"node-{index}";
             if (!NodeGrainKey.IsValidName(name))
+            {
                 values.AddError(
                     Settings.NodeName[index], $"'{name}' must consist of letters, digits, dots, dashes and underscores.");
+            }
+
             if (Read(index, chains) is { } node)
             {
                 NodeGroup? group = values.Get(Settings.NodeEachAddress[index]) ? new NodeGroup(name, node) : null;
-                if (nodes.ContainsKey(name) || _groups.Exists(g => g.Has(name)) || group is not null && nodes.Keys.Any(group.Has))
+                if (nodes.ContainsKey(name) || _groups.Exists(g => g.Has(name)) || (group is not null && nodes.Keys.Any(group.Has)))
+                {
                     values.AddError(Settings.NodeName[index], $"'{name}' is the name of another node too.");
+                }
                 else if (group is null
                     && nodes.FirstOrDefault(n => (n.Value.Kind, n.Value.Url) == (node.Kind, node.Url)).Key is { } duplicate)
                 {
@@ -39,8 +44,14 @@ internal sealed class NodeConfigParser(SettingValues values)
                         values.SourceOf(node.Kind == NodeKind.Engine ? Settings.NodeEngine[index] : Settings.NodeOpNode[index]),
                         $"'{name}' is skipped: it has the same URL as '{duplicate}'."));
                 }
-                else if (group is not null) Add(index, group);
-                else nodes.Add(name, node);
+                else if (group is not null)
+                {
+                    Add(index, group);
+                }
+                else
+                {
+                    nodes.Add(name, node);
+                }
             }
         }
 
@@ -52,12 +63,18 @@ internal sealed class NodeConfigParser(SettingValues values)
     private void Add(int index, NodeGroup group)
     {
         if (group.Name.Length > NodeGroup.NameLengthMax)
+        {
             values.AddError(
                 Settings.NodeName[index],
                 $"'{group.Name}' has more than {NodeGroup.NameLengthMax} characters, which leaves no room for an address.");
+        }
+
         if (NodeSetup.TryReadUrl(group.Setup.Rpc, out Uri? rpc) && rpc.IdnHost != group.Host)
+        {
             values.AddError(
                 Settings.NodeRpc[index], "With eachAddress, the host must be that of engine, because both belong to one client.");
+        }
+
         _groups.Add(group);
     }
 
@@ -68,10 +85,14 @@ internal sealed class NodeConfigParser(SettingValues values)
             : chains.FirstOrDefault(
                 c => c.Name.Equals(named, StringComparison.OrdinalIgnoreCase) || $"{c.Spec.ChainId}" == named);
         if (chain is null && chains.Count > 0)
+        {
             values.AddError(
                 Settings.NodeChain[index], named is null
                     ? "is required, because several chains are configured." : $"'{named}' is not a configured chain.");
-        string? engine = values.Get(Settings.NodeEngine[index]), opNode = values.Get(Settings.NodeOpNode[index]);
+        }
+
+        string? engine = values.Get(Settings.NodeEngine[index]);
+        string? opNode = values.Get(Settings.NodeOpNode[index]);
         if (engine is null == opNode is null)
         {
             values.AddErrorAt(
@@ -90,27 +111,40 @@ internal sealed class NodeConfigParser(SettingValues values)
             values.AddError(Settings.NodeSyncMode[index], $"'{mode}' is not consensus-layer or execution-layer.");
         string? head = values.Get(Settings.NodeHead[index]) is not "newest" and var text ? text : null;
         if (head is not null && !NodeFollowDistance.TryParse(head, out _))
+        {
             values.AddError(
                 Settings.NodeHead[index],
                 $"'{head}' is not newest, safe, finalized, or a time up to 30 days such as 90m, 1h or 2d.");
+        }
         else if (head is not null && engine is null)
+        {
             values.AddError(
                 Settings.NodeHead[index],
                 "Only an execution client (engine) can follow a lagging head: an op-node reads L1 itself.");
+        }
+
         string? driver = values.Get(Settings.NodeDriver[index]);
         if (driver is not (null or NodeSetup.Supernode or NodeSetup.SoleDriver))
+        {
             values.AddError(Settings.NodeDriver[index], $"'{driver}' is not {NodeSetup.Supernode} or {NodeSetup.SoleDriver}. "
                 + "Omit the setting for a client that has its own op-node.");
+        }
         else if (driver is not null && engine is null)
+        {
             values.AddError(Settings.NodeDriver[index], "Only an execution client (engine) has a driver.");
+        }
+
         JwtSecret? secret = null;
         string? missingSecret = null;
         if (values.Get(Settings.NodeJwtSecret[index]) is { } file && !TextFile.TryReadSecret(file, out secret, out string? error))
         {
             // A client generates its secret on first start. The file is picked up once it exists.
             if (error is TextFile.Missing or TextFile.Empty)
+            {
                 missingSecret = values.WithoutSecret(
                     Settings.NodeJwtSecret[index].Path, $"The client's JWT secret is missing: {file} {error}.");
+            }
+
             if (missingSecret is null) values.AddError(Settings.NodeJwtSecret[index], $"{file} {error}.");
             else values.AddWarning(Settings.NodeJwtSecret[index], missingSecret);
         }

@@ -7,7 +7,8 @@ internal sealed class PairConfigParser(SettingValues values)
 {
     public PairSettings? Parse()
     {
-        string? file = values.Get(Settings.PairToken), token = null;
+        string? file = values.Get(Settings.PairToken);
+        string? token = null;
         if (file is not null && !TextFile.TryReadTrimmed(file, out token, out string? error))
             values.AddError(Settings.PairToken, $"{file} {error}.");
         else if (token.AsSpan().ContainsAnyExceptInRange('!', '~'))

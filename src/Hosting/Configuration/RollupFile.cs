@@ -24,7 +24,10 @@ internal sealed record RollupFile(ChainSpec Chain, ReadOnlyMemory<byte> Json, IR
             // A saved response of optimism_rollupConfig has the rollup config under "result".
             if (root.ValueKind == JsonValueKind.Object && !root.TryGetProperty("genesis", out _)
                 && root.TryGetProperty("result", out JsonElement result) && result.ValueKind == JsonValueKind.Object)
+            {
                 root = result;
+            }
+
             json = JsonText.ToStrict(root);
         }
         catch (JsonException e)

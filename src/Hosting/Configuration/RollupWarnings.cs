@@ -73,9 +73,12 @@ internal static class RollupWarnings
         if (!root.TryGetProperty(old, out JsonElement value) || value.ValueKind != JsonValueKind.Number) return null;
         bool isUsed = chain.Forks[Fork.Lagoon] == value.GetUInt64();
         if (Has(root, key))
+        {
             return isUsed
                 ? null
                 : $"{old} {value} is ignored because its replacement, {key}, is set to {chain.Forks[Fork.Lagoon]}.";
+        }
+
         return isUsed
             ? $"{old} is deprecated and is read as {key}. Rename it, because current versions of op-node ignore it."
             : $"{old} {value} is ignored. It is the old name of {key}, and Lagoon requires {RollupConfig.KeyOf(Fork.Karst)} "

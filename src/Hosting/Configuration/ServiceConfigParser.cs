@@ -143,10 +143,13 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role)
         if (values.Get(Settings.Postgres) is not { } connection)
         {
             if (role != Role.Up)
+            {
                 values.AddError(
                     Settings.Postgres,
                     "A cluster requires a database: set it here or with OPSYNC_POSTGRES. "
                         + "For a single process, use 'opsync up'.");
+            }
+
             return null;
         }
 
@@ -173,10 +176,13 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role)
         IReadOnlyList<int> entries = values.Entries(Settings.Chains);
         if (entries.Count == 0 && !values.HasUnreadFile
             && !values.Problems.Exists(static p => p.Path.StartsWith(Settings.Chains, StringComparison.Ordinal)))
+        {
             values.AddErrorAt(
                 Settings.Chains,
                 "At least one chain is needed: {\"network\": \"op-mainnet\"} or {\"rollup\": \"rollup.json\"}; "
                     + "on the command line --network or --rollup.");
+        }
+
         if (entries.Count > ChainsMax)
             values.AddErrorAt(Settings.Chains, $"{entries.Count} chains exceed the limit of {ChainsMax}.");
         foreach (int index in entries.Take(ChainsMax))
@@ -192,15 +198,21 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role)
 
             if (chains.Find(
                 c => c.Spec.ChainId == spec.ChainId || c.Name.Equals(name, StringComparison.OrdinalIgnoreCase)) is { } duplicate)
+            {
                 values.AddErrorAt(
                     EntryPath(index), $"Chain {spec.ChainId} '{name}' has the same ID or name as chain '{duplicate.Name}'.");
+            }
+
             _chainNames[index] = name;
             string directory = Path.GetFullPath(
                 values.Get(Settings.ChainDataDir[index]) ?? ChainDirectory.Of(dataDir, spec.ChainId));
             if (chains.Find(c => c.DataDir == directory) is { } other)
+            {
                 values.AddError(
                     Settings.ChainDataDir[index],
                     $"'{directory}' is the directory of chain '{other.Name}'. Each chain needs its own.");
+            }
+
             GatewayChain served = Served(index, name, spec, rollup);
             FollowConfigParser follow = new(values);
             RetentionPolicy? keep = follow.Keep(index);
@@ -229,7 +241,10 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role)
         IReadOnlyList<int> entries = values.Entries(Settings.Chains);
         if (entries.Count > 1
             || (entries is [int first] && (values.Has(Settings.ChainNetwork[first]) || values.Has(Settings.ChainRollup[first]))))
+        {
             return;
+        }
+
         IReadOnlyList<string> known = ChainDirectory.In(dataDir);
         if (entries.Count == 1 && known.Count > 1) return;
         for (int i = 0; i < known.Count; i++)
@@ -268,7 +283,8 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role)
     private ChainSpec? Spec(int index, out ReadOnlyMemory<byte>? rollup)
     {
         rollup = null;
-        Setting<string?> network = Settings.ChainNetwork[index], file = Settings.ChainRollup[index];
+        Setting<string?> network = Settings.ChainNetwork[index];
+        Setting<string?> file = Settings.ChainRollup[index];
         try
         {
             ChainSpec chain = ValueParser.Chain(values.Get(network), RollupFile(index), Warn, out rollup);
@@ -293,7 +309,11 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role)
     {
         string? file = values.Get(Settings.ChainRollup[index]);
         if (file is null || role != Role.Up || values.Has(Settings.Postgres)
-            || TextFile.TryRead(file, out _, out string? error) || error != TextFile.Missing) return file;
+            || TextFile.TryRead(file, out _, out string? error) || error != TextFile.Missing)
+        {
+            return file;
+        }
+
         IReadOnlyList<string> directories =
             values.Get(Settings.ChainDataDir[index]) is { } own ? [own] : ChainDirectory.In(values.DataDir);
         if (ChainDirectory.FindSavedRollup(directories, file) is not { } kept) return file;
@@ -375,9 +395,12 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role)
     {
         IReadOnlyList<string> origins = values.Get(Settings.HttpCorsOrigins);
         foreach (string origin in origins.Where(static o => o != GatewaySettings.EveryOrigin && !IsOrigin(o)))
+        {
             values.AddError(
                 Settings.HttpCorsOrigins,
                 $"'{origin}' is not an origin: expected * or, for example, https://app.example without a path or slash.");
+        }
+
         return origins;
 
         // Browser extensions have their own URL schemes.
@@ -437,7 +460,8 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role)
     private byte[] TokenHash(int index)
     {
         Setting<string?> setting = Settings.TokenHash[index];
-        string? text = values.Get(setting), error = null;
+        string? text = values.Get(setting);
+        string? error = null;
         if (text is null && values.Get(Settings.TokenHashFile[index]) is { } file)
         {
             setting = Settings.TokenHashFile[index];

@@ -85,7 +85,10 @@ internal sealed partial class SettingValues
             {
                 hash.AppendData(Encoding.UTF8.GetBytes($"{item}\n"));
                 if (texts.TryGetValue(path, out ReadOnlyMemory<byte> text)
-                    || setting.HasContent && TextFile.TryRead(item, out text, out _)) hash.AppendData(text.Span);
+                    || (setting.HasContent && TextFile.TryRead(item, out text, out _)))
+                {
+                    hash.AppendData(text.Span);
+                }
             }
 
             yield return new SettingFingerprint(owner, setting, Convert.ToHexString(hash.GetHashAndReset()));
@@ -168,12 +171,16 @@ internal sealed partial class SettingValues
             string text = Variables.WithoutQuotes((string)variables[name]!);
             if (path is null && _referenced.Contains(name)) continue;
             if (path is null)
+            {
                 Warnings.Add(new ConfigProblem(
                     name, "",
                     "is not a known setting and is ignored."
                         + NameSuggester.Hint(name, SettingTable.All.Select(s => s.Variable))));
+            }
             else if (text.Length > 0 || SettingTable.Find(path)!.Kind == SettingKind.List)
+            {
                 SetDerived(path, text, $"variable {name}");
+            }
         }
     }
 
@@ -442,10 +449,15 @@ internal sealed partial class SettingValues
                 && double.IsFinite(number),
             _ => true,
         };
-        if (fits) _values[path] = (items, source);
+        if (fits)
+        {
+            _values[path] = (items, source);
+        }
         else
+        {
             Problems.Add(
                 new ConfigProblem(path, source, $"must be {DescribeKind(setting.Kind)}, not '{string.Join(',', items)}'."));
+        }
     }
 
     /// <summary>Creates the error for an unknown setting, or for a section that was given a value of the wrong type.</summary>

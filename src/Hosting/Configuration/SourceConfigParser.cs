@@ -67,9 +67,14 @@ internal sealed class SourceConfigParser(SettingValues values, Role role)
         foreach (string text in texts)
         {
             if (Uri.TryCreate(text, UriKind.Absolute, out Uri? url) && url is { Scheme: "http" or "https", Host.Length: > 0 })
+            {
                 yield return url;
-            else values.AddError(
-                setting, "is not an http or https URL. In a user name or password, write %23 for # and %2F for /.");
+            }
+            else
+            {
+                values.AddError(
+                    setting, "is not an http or https URL. In a user name or password, write %23 for # and %2F for /.");
+            }
         }
     }
 }

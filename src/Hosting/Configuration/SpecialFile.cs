@@ -11,9 +11,12 @@ internal static partial class SpecialFile
         if (!OperatingSystem.IsLinux()) return path.StartsWith("/dev/", StringComparison.Ordinal);
 
         // See statx(2): STATX_TYPE requests the file type, which is in the upper bits of stx_mode.
-        const int CurrentDirectory = -100, ModeAt = 28, Size = 256;
+        const int CurrentDirectory = -100;
+        const int ModeAt = 28;
+        const int Size = 256;
         const uint Type = 1;
-        const ushort TypeMask = 0xf000, Regular = 0x8000;
+        const ushort TypeMask = 0xf000;
+        const ushort Regular = 0x8000;
         Span<byte> status = stackalloc byte[Size];
         return GetStatus(CurrentDirectory, path, 0, Type, ref MemoryMarshal.GetReference(status)) == 0
             && (MemoryMarshal.Read<ushort>(status[ModeAt..]) & TypeMask) != Regular;

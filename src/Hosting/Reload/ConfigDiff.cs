@@ -140,13 +140,16 @@ internal sealed record ConfigDiff(
         {
             if (previous != current
                 && (changed.Contains($"chains[{current.Name}]") || changed.Contains(Settings.FetchPrefer.Path) || hasOtherRate))
+            {
                 steps.Add(new ConfigChange.Chain(previous, current) { HasOtherRate = hasOtherRate });
+            }
         }
 
         if (gateway is not null && (Has("http.") || Has("chains["))) steps.Add(new ConfigChange.Access(gateway));
         foreach (string name in running.Nodes.Keys.Union(nodes.Keys))
         {
-            NodeSetup? previous = running.Nodes.GetValueOrDefault(name), current = nodes.GetValueOrDefault(name);
+            NodeSetup? previous = running.Nodes.GetValueOrDefault(name);
+            NodeSetup? current = nodes.GetValueOrDefault(name);
             if (AreEqual(previous, current)) continue;
             changed.Add($"nodes[{name}]");
             steps.Add(new ConfigChange.Node(name, current) { AppliesAfterClientRestart = HasOtherSecret(previous, current) });

@@ -29,9 +29,11 @@ internal sealed class ConfigReloader(
     ServiceConfig started, IServiceProvider services, IGrainFactory grains, TimeProvider time, ILogger<ConfigReloader> log)
     : BackgroundService
 {
-    private const int LoggedNamesMax = 20, NodeConcurrencyMax = 16;
+    private const int LoggedNamesMax = 20;
+    private const int NodeConcurrencyMax = 16;
 
-    private static readonly TimeSpan Period = TimeSpan.FromSeconds(2), ReportInterval = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan Period = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan ReportInterval = TimeSpan.FromMinutes(1);
 
     private static readonly TimeSpan PeriodMin = TimeSpan.FromMilliseconds(100);
 
@@ -48,7 +50,8 @@ internal sealed class ConfigReloader(
     private ConfigReloadStatus _status = new("", null, [], [.. started.Missing]);
     private ConfigReloadStatus? _lastReported;
     private IReadOnlyList<string> _warnings = [];   // from the last valid configuration
-    private long _reportedAt, _readAt;
+    private long _reportedAt;
+    private long _readAt;
     private string? _fault;
     private bool _hasFailed;   // in the current reconcile pass
 
@@ -61,7 +64,8 @@ internal sealed class ConfigReloader(
     private void LogFailure(Exception fault)
     {
         if (fault.Message != _fault) LogMessages.Warning(log, $"Failed to apply the configuration; retrying: {fault.Message}");
-        (_fault, _hasFailed) = (fault.Message, true);
+        _fault = fault.Message;
+        _hasFailed = true;
     }
 
     private async Task ReconcileAsync(CancellationToken stop)
@@ -86,8 +90,8 @@ internal sealed class ConfigReloader(
         // Remove nodes first, because a new node may use the same client, then configure nodes in parallel. Groups come last,
         // because a group may reuse the name of a removed node.
         _hasFailed = false;
-        ParallelOptions parallel = new() { MaxDegreeOfParallelism = NodeConcurrencyMax },
-            sequential = new() { MaxDegreeOfParallelism = 1 };
+        ParallelOptions parallel = new() { MaxDegreeOfParallelism = NodeConcurrencyMax };
+        ParallelOptions sequential = new() { MaxDegreeOfParallelism = 1 };
         foreach (IGrouping<int, ConfigChange> phase in _steps.ToArray().GroupBy(PhaseOf).OrderBy(static p => p.Key))
         {
             await Parallel.ForEachAsync(
@@ -152,7 +156,8 @@ internal sealed class ConfigReloader(
         if (read is not { } wanted) return;
         foreach (string warning in wanted.Warnings.Except((_running ?? started).Warnings)) LogMessages.Warning(log, warning);
         ConfigDiff changes = ConfigDiff.Find(started, _running ?? started, wanted, time);
-        (_running, _warnings) = (changes.Plan, changes.Warnings);
+        _running = changes.Plan;
+        _warnings = changes.Warnings;
         foreach (ConfigChange step in changes.Steps)
         {
             int at = _steps.FindIndex(s => s.Subject == step.Subject);
@@ -246,8 +251,12 @@ internal sealed class ConfigReloader(
         if (_status.IsHealthy
             ? _lastReported is null
             : _lastReported == _status && time.GetElapsedTime(_reportedAt) < ReportInterval)
+        {
             return;
+        }
+
         await grains.GetHealthMonitor().ReportConfiguration(_status with { Process = started.ProcessName }).WaitAsync(stop);
-        (_lastReported, _reportedAt) = (_status.IsHealthy ? null : _status, time.GetTimestamp());
+        _lastReported = _status.IsHealthy ? null : _status;
+        _reportedAt = time.GetTimestamp();
     }
 }

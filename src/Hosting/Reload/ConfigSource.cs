@@ -23,7 +23,10 @@ internal sealed class ConfigSource
     /// <summary>Must be created before the configuration is parsed, so that no change in between is missed.</summary>
     public ConfigSource(SettingValues values, Role role)
     {
-        (_first, _last, _role, _tls) = (values, values, role, TlsOf(values));
+        _first = values;
+        _last = values;
+        _role = role;
+        _tls = TlsOf(values);
         _lastHash = HashFiles(out _lastValidFiles);
     }
 
@@ -49,7 +52,8 @@ internal sealed class ConfigSource
     public bool HasChanged()
     {
         byte[] now = HashFiles(out _);
-        bool isRequested = ReloadRequested.IsCompleted, isNew = isRequested || !now.AsSpan().SequenceEqual(_lastHash);
+        bool isRequested = ReloadRequested.IsCompleted;
+        bool isNew = isRequested || !now.AsSpan().SequenceEqual(_lastHash);
         if (isRequested) _reloadRequested = new(TaskCreationOptions.RunContinuationsAsynchronously);
         _lastHash = now;
         return isNew;
@@ -73,7 +77,11 @@ internal sealed class ConfigSource
             errors = plan is null ? string.Join(' ', values.FormatErrors()) : "";
             if (!values.HasUnreadFile) _last = values;   // the set of referenced files may have changed
             if (plan is not null)
-                (_lastValidFiles, _tls) = (texts.IntersectBy(values.Files, static t => t.Key).ToDictionary(), TlsOf(values));
+            {
+                _lastValidFiles = texts.IntersectBy(values.Files, static t => t.Key).ToDictionary();
+                _tls = TlsOf(values);
+            }
+
             if (!HashFiles(out _).AsSpan().SequenceEqual(before)) continue;
             _lastHash = before;
             break;
@@ -95,7 +103,11 @@ internal sealed class ConfigSource
         {
             Dictionary<string, ReadOnlyMemory<byte>> mixed = new(_lastValidFiles);
             foreach (string file in together) mixed[file] = texts[file];
-            if (TextFile.ReadWithOverrides(mixed, () => Parse(out _)) is { } renewed) (plan, _lastValidFiles) = (renewed, mixed);
+            if (TextFile.ReadWithOverrides(mixed, () => Parse(out _)) is { } renewed)
+            {
+                plan = renewed;
+                _lastValidFiles = mixed;
+            }
         }
 
         return plan;

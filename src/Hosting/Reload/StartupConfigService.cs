@@ -19,7 +19,8 @@ internal sealed class StartupConfigService(
     /// </summary>
     private static readonly TimeSpan RetryTimeout = TimeSpan.FromSeconds(60);
 
-    private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1), DeferredRetryInterval = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan DeferredRetryInterval = TimeSpan.FromSeconds(5);
 
     private readonly CancellationTokenSource _stop = new();
 

@@ -16,7 +16,8 @@ namespace OpSync.Hosting.Stores;
 /// </code></remarks>
 internal static class ChainDirectory
 {
-    private const string RollupName = "chain.json", FromName = "chain.from";
+    private const string RollupName = "chain.json";
+    private const string FromName = "chain.from";
 
     /// <summary>
     /// Returns a chain's directory: <paramref name="root"/> itself, or a subdirectory if it is a service's data directory.
@@ -65,8 +66,11 @@ internal static class ChainDirectory
         string rollup = Path.Combine(directory, RollupName);
         if (File.Exists(rollup)) return (null, rollup);
         if (DataDirectory.Identify(directory) is not { } chain)
+        {
             throw new UsageException(
                 $"Give --network NAME or --rollup FILE: '{directory}' does not identify a chain yet.");
+        }
+
         return (
             ValueParser.NetworkOf(chain)
                 ?? throw new UsageException(

@@ -11,7 +11,8 @@ namespace OpSync.Hosting.Stores;
 /// </summary>
 internal class DeferredStoreProxy : DispatchProxy
 {
-    private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(10), CloseMax = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan CloseMax = TimeSpan.FromSeconds(2);
 
     private readonly Lock _lock = new();
     private ChainIdentity _chain;
@@ -28,7 +29,9 @@ internal class DeferredStoreProxy : DispatchProxy
     {
         IBlockStore store = Create<IBlockStore, DeferredStoreProxy>();
         var proxy = (DeferredStoreProxy)(object)store;
-        (proxy._chain, proxy._open, proxy._reason) = (chain, open, reason);
+        proxy._chain = chain;
+        proxy._open = open;
+        proxy._reason = reason;
         proxy._opening = proxy.AwaitOpenAsync(first);
         StateTries tries = new((make, cancellationToken) => proxy.Find() is { } found
             ? found.Tries.FindAsync(make, cancellationToken).AsTask() : throw new StoreUnavailableException(proxy._reason));

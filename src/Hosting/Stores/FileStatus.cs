@@ -9,7 +9,13 @@ internal sealed partial record FileStatus(uint Owner, uint Group, uint Links, ul
     /// <summary>Returns null if the path cannot be examined, and on systems other than Linux.</summary>
     public static FileStatus? Of(string path)
     {
-        const int CurrentDirectory = -100, LinksAt = 16, OwnerAt = 20, GroupAt = 24, InodeAt = 32, DeviceAt = 136, Size = 256;
+        const int CurrentDirectory = -100;
+        const int LinksAt = 16;
+        const int OwnerAt = 20;
+        const int GroupAt = 24;
+        const int InodeAt = 32;
+        const int DeviceAt = 136;
+        const int Size = 256;
         const uint BasicStats = 0x7ff;
         Span<byte> status = stackalloc byte[Size];
         return OperatingSystem.IsLinux() && GetStatus(CurrentDirectory, path, 0, BasicStats, ref status[0]) == 0

@@ -55,7 +55,8 @@ internal sealed partial class MountCheck(string mounted = "/proc/self/mounts", s
     /// <summary>Records a directory's disk, unless the record file is on the same disk.</summary>
     public void RecordMount(string directory, string recordFile)
     {
-        string disk = NameOf(directory), text = $"{directory}\n{disk}\n";
+        string disk = NameOf(directory);
+        string text = $"{directory}\n{disk}\n";
         try
         {
             if (disk == NameOf(recordFile)) File.Delete(recordFile);

@@ -18,7 +18,9 @@ namespace OpSync.Hosting.Stores;
 /// </remarks>
 internal sealed class StagingDirectory : IDisposable
 {
-    private const string Partial = StagingMarkers.Partial, Running = StagingMarkers.Running, Moved = StagingMarkers.Moved;
+    private const string Partial = StagingMarkers.Partial;
+    private const string Running = StagingMarkers.Running;
+    private const string Moved = StagingMarkers.Moved;
 
     /// <summary>Directory that a file system creates at its root.</summary>
     private const string LostAndFound = "lost+found";
@@ -31,8 +33,13 @@ internal sealed class StagingDirectory : IDisposable
     private readonly FileStream _lockFile;
     private string[] _mountPoints = [];
 
-    private StagingDirectory(string target, bool isInside, string location, FileStream lockFile) =>
-        (_target, _isInside, Location, _lockFile) = (target, isInside, location, lockFile);
+    private StagingDirectory(string target, bool isInside, string location, FileStream lockFile)
+    {
+        _target = target;
+        _isInside = isInside;
+        Location = location;
+        _lockFile = lockFile;
+    }
 
     public string Location { get; }
 
@@ -110,7 +117,10 @@ internal sealed class StagingDirectory : IDisposable
     {
         foreach (string directory in
             (string[])[Location, .. Directory.GetDirectories(Location, "*", SearchOption.AllDirectories)])
+        {
             DirectorySync.Flush(directory);
+        }
+
         if (!_isInside)
         {
             _lockFile.Dispose();
@@ -187,7 +197,8 @@ internal sealed class StagingDirectory : IDisposable
     {
         string list = Path.Combine(Location, Moved);
         if (!_isInside || !File.Exists(list)) return;
-        string[] moved = File.ReadAllLines(list), present = [.. EntriesOf(_target).Except(_mountPoints)];
+        string[] moved = File.ReadAllLines(list);
+        string[] present = [.. EntriesOf(_target).Except(_mountPoints)];
         if (present.Except(moved).Any()) return;
         foreach (string name in present) Delete(Path.Combine(_target, name));
     }
@@ -201,8 +212,14 @@ internal sealed class StagingDirectory : IDisposable
     /// <summary>Moves a file or directory, merging a directory into an existing one.</summary>
     private static void Move(string from, string to)
     {
-        if (File.Exists(from)) File.Move(from, to);
-        else if (!Directory.Exists(to)) Directory.Move(from, to);
+        if (File.Exists(from))
+        {
+            File.Move(from, to);
+        }
+        else if (!Directory.Exists(to))
+        {
+            Directory.Move(from, to);
+        }
         else
         {
             foreach (string name in EntriesOf(from)) Move(Path.Combine(from, name), Path.Combine(to, name));

@@ -19,7 +19,8 @@ internal static class Ed25519
 
     public static void Sign(ReadOnlySpan<byte> seed, ReadOnlySpan<byte> message, Span<byte> signature)
     {
-        Span<byte> publicKey = stackalloc byte[KeySize], expanded = stackalloc byte[Geralt.Ed25519.PrivateKeySize];
+        Span<byte> publicKey = stackalloc byte[KeySize];
+        Span<byte> expanded = stackalloc byte[Geralt.Ed25519.PrivateKeySize];
         Geralt.Ed25519.GenerateKeyPair(publicKey, expanded, seed);
         Geralt.Ed25519.Sign(signature, message, expanded);
         CryptographicOperations.ZeroMemory(expanded);

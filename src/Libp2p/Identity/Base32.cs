@@ -11,7 +11,8 @@ internal static class Base32
     public static bool TryDecode(ReadOnlySpan<char> text, Span<byte> target, out int written)
     {
         written = 0;
-        int bits = 0, held = 0;
+        int bits = 0;
+        int held = 0;
         foreach (char c in text)
         {
             int digit = Alphabet.IndexOf(c, StringComparison.Ordinal);

@@ -37,9 +37,11 @@ internal static class PeerKeyFile
         CryptographicOperations.ZeroMemory(bytes);
         Span<byte> key = stackalloc byte[PeerIdentity.PrivateKeySize];
         if (Hex.TryDecodeExact(text, key))
+        {
             return PeerIdentity.TryFromPrivateKey(KeyType.Secp256k1, key, out identity)
                 ? KeyFileFault.None
                 : KeyFileFault.Malformed;
+        }
 
         byte[] message = new byte[text.Length];
         return Convert.TryFromBase64String(text, message, out int written)

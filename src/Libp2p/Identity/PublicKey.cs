@@ -115,12 +115,16 @@ public sealed class PublicKey : IEquatable<PublicKey>
                     && node.VerifyDer(SHA256.HashData(message), signature);
             case KeyType.Rsa:
                 using (RSA? rsa = OpenRsa(_data))
+                {
                     return rsa is not null
                         && rsa.VerifyData(message, signature, HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1);
+                }
             default:
                 using (ECDsa? ecdsa = OpenEcdsa(_data))
+                {
                     return ecdsa is not null
                         && ecdsa.VerifyData(message, signature, HashAlgorithmName.SHA256, DSASignatureFormat.Rfc3279DerSequence);
+                }
         }
     }
 

@@ -75,7 +75,9 @@ internal struct MultiaddrBuilder
     private bool TrySetHost(HostKind kind, string host, IPAddress? ip)
     {
         if (_kind != HostKind.None || _peer is not null) return false;
-        (_kind, _host, _ip) = (kind, host, ip);
+        _kind = kind;
+        _host = host;
+        _ip = ip;
         return true;
     }
 

@@ -40,7 +40,9 @@ internal static class NoisePayload
     {
         key = null;
         muxers = [];
-        ReadOnlySpan<byte> identity = default, signature = default, extensions = default;
+        ReadOnlySpan<byte> identity = default;
+        ReadOnlySpan<byte> signature = default;
+        ReadOnlySpan<byte> extensions = default;
         ProtobufReader reader = new(payload);
         while (reader.Next())
         {

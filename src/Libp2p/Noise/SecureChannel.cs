@@ -201,7 +201,8 @@ public sealed class SecureChannel : ISecureChannel
             _buffer.AsSpan(_start, buffered).CopyTo(_buffer);
         }
 
-        (_start, _end) = (0, buffered);
+        _start = 0;
+        _end = buffered;
     }
 
     /// <summary>Encrypts head and body as one run of bytes into whole frames and returns their size.</summary>
@@ -250,6 +251,7 @@ public sealed class SecureChannel : ISecureChannel
     {
         if (_buffer.Length > 0) ArrayPool<byte>.Shared.Return(_buffer);
         _buffer = [];
-        (_start, _end) = (0, 0);
+        _start = 0;
+        _end = 0;
     }
 }

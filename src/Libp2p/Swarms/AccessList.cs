@@ -183,7 +183,10 @@ public sealed class AccessList(TimeProvider time, int rulesMax = AccessList.Rule
         foreach ((RuleKey key, DateTimeOffset? ruleEnd) in _rules)
         {
             if (ruleEnd is { } sooner && sooner <= end)
-                (first, end) = (key, sooner);
+            {
+                first = key;
+                end = sooner;
+            }
         }
         if (first is not { } evicted)
             return false;

@@ -240,8 +240,10 @@ internal sealed class ConnectionTable(SwarmOptions options, TimeProvider time) :
     /// <param name="candidateCount">Number of connections from the candidate's subnet, including the candidate.</param>
     private Connection? FindEvictable(IPAddress candidateSubnet, int candidateCount)
     {
-        Connection? found = null, used = null;
-        int foundSubnetCount = 0, usedSubnetCount = 0;
+        Connection? found = null;
+        Connection? used = null;
+        int foundSubnetCount = 0;
+        int usedSubnetCount = 0;
         foreach (List<Connection> list in _byPeer.Values)
         {
             foreach (Connection connection in list)
@@ -253,13 +255,23 @@ internal sealed class ConnectionTable(SwarmOptions options, TimeProvider time) :
                 if (sameSubnet >= DominantSubnetFactor * candidateCount
                     && sameSubnet > options.InboundConnectionsMax / DominantSubnetDivisor
                     && (used is null || sameSubnet > usedSubnetCount))
-                    (used, usedSubnetCount) = (connection, sameSubnet);
+                {
+                    used = connection;
+                    usedSubnetCount = sameSubnet;
+                }
+
                 if (sameSubnet < candidateCount
                     || connection.IdleTime < (sameSubnet > candidateCount ? options.CrowdGrace : options.IdleGrace))
+                {
                     continue;
+                }
+
                 if (found is null || sameSubnet > foundSubnetCount
                     || (sameSubnet == foundSubnetCount && connection.IdleTime > found.IdleTime))
-                    (found, foundSubnetCount) = (connection, sameSubnet);
+                {
+                    found = connection;
+                    foundSubnetCount = sameSubnet;
+                }
             }
         }
         return found ?? used;

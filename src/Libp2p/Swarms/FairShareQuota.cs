@@ -21,10 +21,12 @@ public sealed class FairShareQuota(long capacity)
     /// <summary>Reserves an amount for an address. Release it with <see cref="Return"/>.</summary>
     public bool TryTake(IPAddress address, long amount)
     {
-        (IPAddress host, IPAddress subnet) = (AddressScope.Host(address), AddressScope.Subnet(address));
+        IPAddress host = AddressScope.Host(address);
+        IPAddress subnet = AddressScope.Subnet(address);
         lock (_gate)
         {
-            long bySubnet = _bySubnet.GetValueOrDefault(subnet), byHost = _byHost.GetValueOrDefault(host);
+            long bySubnet = _bySubnet.GetValueOrDefault(subnet);
+            long byHost = _byHost.GetValueOrDefault(host);
             long subnetMax = (capacity - _used - (capacity / 8)) / 4;
             if (_used + amount > capacity
                 || (bySubnet > 0 && bySubnet + amount > subnetMax)

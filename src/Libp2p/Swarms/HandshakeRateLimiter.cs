@@ -30,7 +30,11 @@ internal sealed class HandshakeRateLimiter(SwarmOptions options, TimeProvider ti
             if (!_old.TryGetValue(subnet, out rate))
                 rate = new Rate(options, time);
             if (_young.Count >= SubnetsMax)
-                (_old, _young) = (_young, []);
+            {
+                _old = _young;
+                _young = [];
+            }
+
             _young.Add(subnet, rate);
         }
         if (!rate.TryTake())

@@ -53,7 +53,8 @@ internal sealed class StreamServer(SwarmOptions options, ILogger logger, TimePro
     {
         // Bytes may be here already: without a yield the handler would run inside the connection's accept loop.
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
-        string protocol = "", outcome = "served";
+        string protocol = "";
+        string outcome = "served";
         bool isUse = false;
         using Deadline deadline = new(options.NegotiateTimeout, time, connection.Ended);
         try
@@ -114,7 +115,8 @@ internal sealed class StreamServer(SwarmOptions options, ILogger logger, TimePro
         byte[] dropped = ArrayPool<byte>.Shared.Rent(1024);
         try
         {
-            int read, sum = 0;
+            int read;
+            int sum = 0;
             do
                 sum += read = await stream.ReadAsync(dropped, cancellationToken);
             while (read > 0 && sum <= LingerBytesMax);

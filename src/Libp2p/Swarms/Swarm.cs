@@ -93,7 +93,10 @@ public sealed class Swarm : IAsyncDisposable, ILimitSource
             IReadOnlyList<SwarmListener> listeners = Volatile.Read(ref _listeners);
             if (Volatile.Read(ref _seen) is { } seen && seen.Listeners == listeners
                 && _time.GetElapsedTime(seen.At) < AddressCacheTtl)
+            {
                 return seen.Addresses;
+            }
+
             Multiaddr[] addresses =
                 [.. listeners.SelectMany(static l => LocalAddresses.Enumerate(l.EndPoint)).Select(a => a.WithPeerId(LocalPeer))];
             Volatile.Write(ref _seen, new SeenAddresses(listeners, addresses, _time.GetTimestamp()));
@@ -217,13 +220,19 @@ public sealed class Swarm : IAsyncDisposable, ILimitSource
     /// <summary>Registers and runs an upgraded connection, or closes its session if it is rejected.</summary>
     internal async ValueTask<DialResult> AttachAsync(UpgradeResult upgraded, Multiaddr address, IPAddress ip, bool isInbound)
     {
-        (YamuxSession session, PeerId remote) = (upgraded.Session!, upgraded.Remote!);
+        YamuxSession session = upgraded.Session!;
+        PeerId remote = upgraded.Remote!;
         DialOutcome outcome = DialOutcome.Connected;
-        Connection? connection = null, replaced = null;
+        Connection? connection = null;
+        Connection? replaced = null;
         if (remote == LocalPeer)
+        {
             outcome = DialOutcome.SelfDial;
+        }
         else if (!Access.IsAllowed(remote, ip))
+        {
             outcome = DialOutcome.Forbidden;
+        }
         else
         {
             var info = new ConnectionInfo(

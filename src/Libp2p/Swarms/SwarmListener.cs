@@ -63,7 +63,8 @@ internal sealed class SwarmListener(
     private async Task UpgradeAsync(Handshake handshake, WorkTracker work, CancellationToken stop)
     {
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
-        (Socket socket, IPAddress ip) = (handshake.Socket, handshake.Address);
+        Socket socket = handshake.Socket;
+        IPAddress ip = handshake.Address;
         bool isOpen = false;
         string detail = "too slow";
         try

@@ -27,7 +27,8 @@ internal sealed class DnsAddrExpansion(ITxtLookup records)
         if (!addresses.Any(static a => a.HostKind == HostKind.DnsAddr)) return addresses;
         List<Multiaddr> found = [];
         Stack<(Multiaddr Address, bool IsListed)> open = new(addresses.Reverse().Select(static a => (a, false)));
-        int lookups = 0, listed = 0;
+        int lookups = 0;
+        int listed = 0;
         while (open.TryPop(out (Multiaddr Address, bool IsListed) next))
         {
             if (next.Address.HostKind != HostKind.DnsAddr)

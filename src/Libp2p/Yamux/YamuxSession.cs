@@ -158,10 +158,15 @@ public sealed class YamuxSession : IAsyncDisposable
         bool reachable = reason is YamuxEnd.LocalClose or >= YamuxEnd.Silent;
         uint code = reason >= YamuxEnd.BadFrame ? 1u : 0u;   // go-away codes: 0 normal, 1 protocol error
         if (reachable)
+        {
             _closeDeadline = _time.CreateTimer(
                 static channel => ((ISecureChannel)channel!).Abort(), _channel, _options.CloseTimeout, Timeout.InfiniteTimeSpan);
+        }
         else
+        {
             _channel.Abort();
+        }
+
         _output.Close(reachable ? new YamuxHeader(YamuxType.GoAway, YamuxFlags.None, 0, code) : null);
     }
 
@@ -201,7 +206,10 @@ public sealed class YamuxSession : IAsyncDisposable
         stream = null;
         if (Volatile.Read(ref _pendingPenalty) != 0
             && Nuisance(Interlocked.Exchange(ref _pendingPenalty, 0)) is var end && end != YamuxEnd.None)
+        {
             return end;
+        }
+
         switch (header.Type)
         {
             case YamuxType.Ping:

@@ -25,7 +25,8 @@ internal sealed class EndpointLink : SourceLink
 
     private readonly BlockEndpoint _endpoint;
     private readonly IOptionsMonitor<ChainSpec> _spec;
-    private readonly RpcSyncClient _client, _readers;
+    private readonly RpcSyncClient _client;
+    private readonly RpcSyncClient _readers;
     private string _problem = "not checked yet";
     private string _agent = "";
     private string? _proofProblem;
@@ -37,7 +38,10 @@ internal sealed class EndpointLink : SourceLink
         BlockEndpoint endpoint, IOptionsMonitor<ChainSpec> spec, RpcSyncClient client, RpcSyncClient readers, LinkContext context)
         : base(endpoint.Key, context)
     {
-        (_endpoint, _spec, _client, _readers) = (endpoint, spec, client, readers);
+        _endpoint = endpoint;
+        _spec = spec;
+        _client = client;
+        _readers = readers;
         (client.LimitChanged, readers.ProofCompleted) = (NotifyChanged, OnProofResult);
     }
 
@@ -157,8 +161,11 @@ internal sealed class EndpointLink : SourceLink
         if (!ulong.TryParse(digits, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out ulong chainId))
             return new CallProblem("the endpoint returned an invalid chain ID", text);
         if (chainId != ChainId)
+        {
             return new CallProblem(
                 $"the endpoint serves chain {chainId}, expected {ChainId}: check that it is listed under the right chain");
+        }
+
         (string? agent, _) = await _client.CallAsync("web3_clientVersion", Stopped).ConfigureAwait(false);
         _agent = PlainText.ToPrintableAscii(agent, AgentLengthMax);
         return null;

@@ -34,7 +34,8 @@ internal static class Libp2pSpanReader
     {
         await using ExchangeStream exchange = new(swarm, peer, BulkProtocols.Payloads(chainId), limits, cancellationToken);
         PayloadsFrames frames = new(in request);
-        byte[] buffer = new byte[PayloadsFrames.BytesNeededMax], requestBytes = new byte[PayloadsRequest.Size];
+        byte[] buffer = new byte[PayloadsFrames.BytesNeededMax];
+        byte[] requestBytes = new byte[PayloadsRequest.Size];
         request.Write(requestBytes);
         ExchangeOutcome outcome = await exchange.RequestAsync(requestBytes).ConfigureAwait(false);
         TimeSpan firstByte = default;
@@ -53,7 +54,8 @@ internal static class Libp2pSpanReader
                         await exchange.ReadPartAsync(frames.WireLength, reservation.ForNext).ConfigureAwait(false);
                     if (wire is null) break;
                     yield return new SpanPart(wire, firstByte, exchange.Spent, Signature: signature);
-                    (firstByte, signature) = (default, null);
+                    firstByte = default;
+                    signature = null;
                     if (request.First + (ulong)frames.Count <= request.Last) break;
                     await exchange.FinishAsync().ConfigureAwait(false);
                     yield break;

@@ -342,8 +342,11 @@ internal sealed class RpcSyncClient(
         TimeSpan wait;
         lock (_rate) isGranted = _rate.TryReserve(count, WaitMax, Now, out wait);
         if (!isGranted)
+        {
             return new RpcBlocks(
                 new CallProblem("the endpoint's rate limit is reached", Fault: CallFault.Spared, RetryAfter: wait));
+        }
+
         if (wait > TimeSpan.Zero) await Task.Delay(wait, time, cancellationToken).ConfigureAwait(false);
 
         TimeSpan sentAt = Now;
@@ -374,9 +377,14 @@ internal sealed class RpcSyncClient(
             // Some providers do not support batches, and report that with various errors.
             if (count > 1
                 && blocks.Problem?.Fault is CallFault.TooMany or CallFault.Failed or CallFault.Unsupported or CallFault.Timeout)
+            {
                 _rate.OnTooMany(count);
+            }
             else if (blocks.Problem is null or { Fault: CallFault.Limited })
+            {
                 _rate.OnResponse(count, blocks.Limited, blocks.Problem?.RetryAfter ?? TimeSpan.Zero, sentAt, Now);
+            }
+
             hasChanged = _rate.Limit is { } limit
                 ? !(Math.Abs(limit - (_reportedLimit ?? 0)) < limit * LimitChangeMin) : _reportedLimit is not null;
             if (hasChanged) _reportedLimit = _rate.Limit;

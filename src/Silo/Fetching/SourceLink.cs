@@ -37,7 +37,8 @@ internal abstract class SourceLink : IFetchSource
 
     protected SourceLink(PeerKey key, LinkContext context)
     {
-        (Key, _context) = (key, context);
+        Key = key;
+        _context = context;
         _stop = CancellationTokenSource.CreateLinkedTokenSource(context.Stopping);
         Stopped = _stop.Token;
     }

@@ -28,7 +28,9 @@ namespace OpSync.Silo.Fetching;
 /// </remarks>
 internal sealed class SpanFetch
 {
-    private const int Waiting = 0, Overdue = 1, Ended = 2;
+    private const int Waiting = 0;
+    private const int Overdue = 1;
+    private const int Ended = 2;
 
     private readonly IByteBudget _budget;
     private readonly Verifier _verifier;
@@ -60,8 +62,17 @@ internal sealed class SpanFetch
         IByteBudget budget, Verifier verifier, FetchReporter reports, PeerLinkOptions options, TimeProvider time, ILogger log,
         IFetchSource source, RangeKey range, BlockRequest[] items, ReplyTimeout timeout, CancellationTokenSource abort)
     {
-        (_budget, _verifier, _reports, _options, _time, _log) = (budget, verifier, reports, options, time, log);
-        (_source, _range, _items, _timeout, _abort) = (source, range, items, timeout, abort);
+        _budget = budget;
+        _verifier = verifier;
+        _reports = reports;
+        _options = options;
+        _time = time;
+        _log = log;
+        _source = source;
+        _range = range;
+        _items = items;
+        _timeout = timeout;
+        _abort = abort;
         _states = new int[items.Length];
         _timeouts = new TimeSpan[items.Length];
         _left = items.Length;
@@ -86,7 +97,8 @@ internal sealed class SpanFetch
         try
         {
             await reservation.ExtendAsync(Plan(), _abort.Token).ConfigureAwait(false);
-            (_started, _waitedBefore) = (_time.GetTimestamp(), reservation.Waited);
+            _started = _time.GetTimestamp();
+            _waitedBefore = reservation.Waited;
 
             // Block sizes vary. A response capped at the expected size would lack its last block half of the time.
             int bytesMax = (int)Math.Min(2 * reservation.Lease.Count, int.MaxValue);

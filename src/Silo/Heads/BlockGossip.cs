@@ -50,7 +50,13 @@ internal sealed class BlockGossip : IGossipHandler, IAsyncDisposable
         SwarmEventDispatcher signal, SignedBlockFetcher signed,
         ClockSkewMonitor clock, TimeProvider time, ILogger<BlockGossip> log)
     {
-        (_settings, _signers, _grains, _events, _signed, _time, _log) = (settings, signers, grains, signal, signed, time, log);
+        _settings = settings;
+        _signers = signers;
+        _grains = grains;
+        _events = signal;
+        _signed = signed;
+        _time = time;
+        _log = log;
         _clock = clock;
         _chains = chains.Chains.Where(static c => c.Options.Following.IsOn)
             .Select(c => new ChainGossip(c, signers, budget, writer, payloads, Penalize, time))
@@ -161,7 +167,9 @@ internal sealed class BlockGossip : IGossipHandler, IAsyncDisposable
             {
                 if (_signers.Get(chain.ChainId).Current is not null
                     && await _signed.FindLatestAsync(chain.Served, _stopping.Token).ConfigureAwait(false) is { } found)
+                {
                     await chain.ImportAsync(found.Block, found.Stored, _time.GetTimestamp()).ConfigureAwait(false);
+                }
             }
             catch (Exception e) when (e is IOException or OperationCanceledException)
             {

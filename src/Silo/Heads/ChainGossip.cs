@@ -93,8 +93,14 @@ internal sealed class ChainGossip(
                 lock (_lock) rule = _seen[version].Validate(block.Id);
             }
 
-            if (rule == GossipRule.None) stored = Accept(block, reader);
-            else if (rule.ProvesMisbehavior()) penalize(message.From, ChainId);
+            if (rule == GossipRule.None)
+            {
+                stored = Accept(block, reader);
+            }
+            else if (rule.ProvesMisbehavior())
+            {
+                penalize(message.From, ChainId);
+            }
             else if (rule is GossipRule.TooEarly or GossipRule.TooOld)
             {
                 lock (_lock) _clock.OnRejected(reader.Timestamp, now);
@@ -204,7 +210,8 @@ internal sealed class ChainGossip(
         {
             if (_received.Count == ReceivedMax) _received.Dequeue();
             _received.Enqueue(block);
-            (signal, _signal) = (_signal, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
+            signal = _signal;
+            _signal = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         }
 
         signal.TrySetResult();

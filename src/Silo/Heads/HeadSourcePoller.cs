@@ -57,7 +57,9 @@ internal sealed class HeadSourcePoller(
         PolledChain polled = _polled.GetOrAdd(chainId, static _ => new PolledChain());
         lock (polled)
         {
-            (polled.Offered, polled.IsSignerInDoubt, polled.Height) = (offered, isSignerInDoubt, height);
+            polled.Offered = offered;
+            polled.IsSignerInDoubt = isSignerInDoubt;
+            polled.Height = height;
             polled.RenewedAt = time.GetTimestamp();
             bool isAny = chain.Following.Source is not null || offered.Count > 0
                 || chain.Following is { L1: not null, SystemConfig: not null };
@@ -105,8 +107,11 @@ internal sealed class HeadSourcePoller(
                 foreach (SourceEndpoint endpoint in endpoints)
                 {
                     if (!sources.TryGetValue(endpoint.Key, out Asked? source) || !source.Poll.HasSettings(endpoint, following.L1))
+                    {
                         sources[endpoint.Key] = source = new Asked(
                             new TrustedSourceClient(client, endpoint, chain.LiveSpec, time, following.L1));
+                    }
+
                     if (source.Pending.IsCompleted) source.Pending = PollSourceAsync(chainId, source, height);
                 }
             }

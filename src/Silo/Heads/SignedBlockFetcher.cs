@@ -30,7 +30,9 @@ internal sealed class SignedBlockFetcher(PeerLinks links, SourceFailoverClient c
         {
             if (response.Value is ulong latest && latest > known
                 && await FindAsync(chain.Spec, latest, [peer], cancellationToken).ConfigureAwait(false) is { } found)
+            {
                 return found;
+            }
         }
 
         return null;
@@ -59,7 +61,11 @@ internal sealed class SignedBlockFetcher(PeerLinks links, SourceFailoverClient c
             || signers.Check(chain.ChainId, reader.Ssz, sent.Signature) is not { } signature
             || ExecutionPayloadView.Read(reader.Ssz, facts.Version, out ExecutionPayloadView payload) != PayloadFault.None
             || !TimeDeposit.IsValid(chain, in payload)
-            || !L2BlockRef.TryRead(payload, chain, out L2BlockRef block)) return null;
+            || !L2BlockRef.TryRead(payload, chain, out L2BlockRef block))
+        {
+            return null;
+        }
+
         return (block, new StoredBlock(
             facts.Number, facts.Hash, facts.ParentHash, facts.Timestamp, sent.Wire, signature));
     }

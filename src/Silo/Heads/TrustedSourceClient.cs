@@ -23,7 +23,8 @@ internal sealed class TrustedSourceClient(
     /// <summary>A method that only an op-supernode supports.</summary>
     public const string SupernodeMethod = "supernode_syncStatus";
 
-    private const string StatusMethod = "optimism_syncStatus", BlockMethod = "eth_getBlockByNumber";
+    private const string StatusMethod = "optimism_syncStatus";
+    private const string BlockMethod = "eth_getBlockByNumber";
 
     /// <summary>Interval for repeating the probes of kind and rollup config. An error never settles their result.</summary>
     private static readonly TimeSpan ProbePeriod = TimeSpan.FromSeconds(30);
@@ -71,7 +72,12 @@ internal sealed class TrustedSourceClient(
         else if (_kind is not null) _config.OnPollSucceeded();
 
         // A different implementation may now run at this address.
-        if (problem?.Code == NoMethod && IsAutoDetected) (_kind, _target) = (null, Endpoint);
+        if (problem?.Code == NoMethod && IsAutoDetected)
+        {
+            _kind = null;
+            _target = Endpoint;
+        }
+
         update = update is not null ? _config.Annotate(update)
             : new SourceUpdate(null, null, null, null, problem!.Text) { IsWrongChain = _config.WrongChain is not null };
         return (update with { Source = Endpoint.Key, Kind = Endpoint.Kind ?? _kind }, problem);
@@ -95,10 +101,15 @@ internal sealed class TrustedSourceClient(
             string chainId = spec.CurrentValue.ChainId.ToString(CultureInfo.InvariantCulture);
             if (isOther) _target = root with { Url = new Uri(root.Url, chainId) };
         }
-        else if (!isOther) _kind = SourceKind.OpNode;
+        else if (!isOther)
+        {
+            _kind = SourceKind.OpNode;
+        }
         else if (_kind is null   // a known op-node may serve blocks too, as another OpSync does
             && await TryAsync(Endpoint, BlockMethod, "[\"latest\",false]", cancellationToken).ConfigureAwait(false) is null)
+        {
             _kind = SourceKind.Execution;
+        }
     }
 
     private async Task<CallProblem?> TryAsync(

@@ -12,8 +12,13 @@ public sealed class SiloAddresses
     private readonly ExecutionNetwork _nodes;
     private readonly IPAddress? _advertised;
 
-    internal SiloAddresses(SwarmHolder swarm, PeerFinder finder, ExecutionNetwork nodes, IPAddress? advertised) =>
-        (_swarm, _finder, _nodes, _advertised) = (swarm, finder, nodes, advertised);
+    internal SiloAddresses(SwarmHolder swarm, PeerFinder finder, ExecutionNetwork nodes, IPAddress? advertised)
+    {
+        _swarm = swarm;
+        _finder = finder;
+        _nodes = nodes;
+        _advertised = advertised;
+    }
 
     /// <summary>The swarm's listen addresses, with the assigned ports. Empty until the swarm has started.</summary>
     public IReadOnlyList<Multiaddr> Listen => _swarm.IsReady ? [.. _swarm.Value.ListenAddresses] : [];

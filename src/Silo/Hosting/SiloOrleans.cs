@@ -43,10 +43,15 @@ internal static class SiloOrleans
     /// <summary>Adds reminders, and keeps them where grain state is.</summary>
     public static void AddReminders(ISiloBuilder silo, SiloSettings settings)
     {
-        if (settings.State is { } state) silo.AddReminders().Services.AddSingleton<IReminderTable>(new StateReminderTable(state));
+        if (settings.State is { } state)
+        {
+            silo.AddReminders().Services.AddSingleton<IReminderTable>(new StateReminderTable(state));
+        }
         else
+        {
             silo.UseAdoNetReminderService(
                 o => (o.Invariant, o.DataSource) = (PostgresDatabase.Invariant, DatabaseOf(settings).Source));
+        }
     }
 
     /// <summary>Adds Orleans with the grain state of the settings. The caller adds the cluster and the reminders.</summary>
@@ -68,8 +73,10 @@ internal static class SiloOrleans
 
         // Orleans schedules idle grain collection by wall-clock time, and would fail all activations after the clock is set back.
         foreach (string area in (string[])[TimeProviderNames.ActivationManagement, TimeProviderNames.Messaging])
+        {
             builder.Services.AddKeyedSingleton<TimeProvider>(
                 area, static (s, _) => new SteadyTimeProvider(s.GetRequiredService<TimeProvider>()));
+        }
     }
 
     private static PostgresDatabase DatabaseOf(SiloSettings settings) =>

@@ -127,8 +127,10 @@ internal sealed class SwarmService(
         await executionNetwork.DisposeAsync().ConfigureAwait(false);
         await blocklistSync.StopAsync().ConfigureAwait(false);
         if (holder.IsReady)
+        {
             await holder.Value.DisposeAsync().AsTask().WaitAsync(cancellationToken)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
     }
 
     /// <summary>
@@ -136,7 +138,8 @@ internal sealed class SwarmService(
     /// </summary>
     private async Task DrainRequestsAsync(CancellationToken cancellationToken)
     {
-        long started = time.GetTimestamp(), changedAt = started;
+        long started = time.GetTimestamp();
+        long changedAt = started;
         (int Open, long Used) last = (sender.Open, budget.Used);
         while (last != (0, 0) && (last.Open > 0 || time.GetElapsedTime(changedAt) < DrainQuietPeriod)
             && time.GetElapsedTime(started) < DrainTimeout
@@ -162,7 +165,9 @@ internal sealed class SwarmService(
     /// </summary>
     private async Task SettleAsync(CancellationToken cancellationToken)
     {
-        long started = time.GetTimestamp(), changedAt = started, used = budget.Used;
+        long started = time.GetTimestamp();
+        long changedAt = started;
+        long used = budget.Used;
         while (used > 0 && time.GetElapsedTime(changedAt) < SettledAfter
             && time.GetElapsedTime(started) < SettleMax && !cancellationToken.IsCancellationRequested)
         {

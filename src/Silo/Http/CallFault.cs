@@ -78,7 +78,8 @@ internal static class CallFaults
     /// <summary>Classifies a JSON-RPC error object.</summary>
     public static CallFault Classify(JsonElement error)
     {
-        (long code, string errorText) = (CodeOf(error), MessageOf(error));
+        long code = CodeOf(error);
+        string errorText = MessageOf(error);
         return Array.Find(
             s_rules, r => (r.Codes is [] || r.Codes.Contains(code)) && (r.Phrases is [] || r.IsMentionedIn(errorText)))?.Fault
             ?? CallFault.Failed;

@@ -17,8 +17,11 @@ internal sealed class CertificateValidationException(string text) : Authenticati
         if (errors == SslPolicyErrors.None) return null;
         if (certificate is null) return new CertificateValidationException("the server presented no certificate");
         if (certificate.NotAfter < now)
+        {
             return new CertificateValidationException(
                 $"the server certificate expired on {Text(certificate.NotAfter)}: renew it");
+        }
+
         if (certificate.NotBefore > now)
         {
             return new CertificateValidationException(

@@ -37,8 +37,12 @@ internal sealed class OutboundHttpHandler : HttpMessageHandler
     /// <param name="resolve">Resolves a host name; null for the system resolver.</param>
     public OutboundHttpHandler(
         TimeProvider time, CertificateExpiryTracker? certificates = null,
-        Func<string, CancellationToken, Task<IPAddress[]>>? resolve = null) =>
-        (_time, _certificates, _dns) = (time, certificates, new DnsCache(resolve ?? AddressRace.ResolveAsync, time));
+        Func<string, CancellationToken, Task<IPAddress[]>>? resolve = null)
+    {
+        _time = time;
+        _certificates = certificates;
+        _dns = new DnsCache(resolve ?? AddressRace.ResolveAsync, time);
+    }
 
     /// <inheritdoc/>
     protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
@@ -93,7 +97,10 @@ internal sealed class OutboundHttpHandler : HttpMessageHandler
                 // In-flight calls finish on the old connections, which close when idle.
                 bool mayMove = _movedAt is not { } at || owner._time.GetElapsedTime(at) >= SwitchCooldown;
                 if (mayMove && now.Length > 0 && _pool.Reached.Keys.Except(now).Any())
-                    (_pool, _movedAt) = (new ConnectionPool(owner, name), owner._time.GetTimestamp());
+                {
+                    _pool = new ConnectionPool(owner, name);
+                    _movedAt = owner._time.GetTimestamp();
+                }
             }
             catch (Exception e) when (e is SocketException or ArgumentException or OperationCanceledException)
             {
@@ -115,7 +122,8 @@ internal sealed class OutboundHttpHandler : HttpMessageHandler
 
         public ConnectionPool(OutboundHttpHandler owner, string name)
         {
-            (_owner, _name) = (owner, name);
+            _owner = owner;
+            _name = name;
             Calls = new HttpMessageInvoker(new SocketsHttpHandler
             {
                 // Redirects are not followed: the request and its credentials are only for the configured server.

@@ -29,8 +29,11 @@ public sealed class ServerHeaders
     {
         (string Name, string Value)[] headers = [.. For(url), .. more];
         if (url.UserInfo is { Length: > 0 } user && !Has("Authorization"))
+        {
             yield return (
                 "Authorization", "Basic " + Convert.ToBase64String(Encoding.UTF8.GetBytes(Uri.UnescapeDataString(user))));
+        }
+
         if (url.Scheme is "https" or "wss" && PinnedUrl.NameIn(url) is { } host && !Has("Host"))
             yield return ("Host", url.IsDefaultPort ? host : $"{host}:{url.Port}");
         foreach ((string, string) header in headers) yield return header;

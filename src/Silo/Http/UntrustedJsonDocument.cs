@@ -27,7 +27,11 @@ internal sealed class UntrustedJsonDocument : IDisposable
     private readonly JsonDocument _document;
     private byte[]? _text;
 
-    private UntrustedJsonDocument(byte[] text, JsonDocument document) => (_text, _document) = (text, document);
+    private UntrustedJsonDocument(byte[] text, JsonDocument document)
+    {
+        _text = text;
+        _document = document;
+    }
 
     /// <summary>The root element, valid until disposal.</summary>
     public JsonElement Root => _document.RootElement;
@@ -50,7 +54,8 @@ internal sealed class UntrustedJsonDocument : IDisposable
                 int read = await source.ReadAsync(text.AsMemory(length), cancellationToken).ConfigureAwait(false);
                 if (read == 0) break;
                 int more = CountRows(text.AsSpan(length, read));
-                (length, rows) = (length + read, rows + more);
+                length = length + read;
+                rows = rows + more;
                 if (length > bytesMax || rows * RowBytes > bytesMax) throw new TooLargeException();
                 if (budget is not null)
                     await budget.ExtendAsync(read + (more * RowBytes), cancellationToken).ConfigureAwait(false);

@@ -101,7 +101,8 @@ internal sealed class IncidentOutbox(
         lock (_lock)
         {
             foreach (Incident incident in incidents) _delivered[incident.Id] = StateOf(incident);
-            (_alertsSentAt, _attempts) = (isAlertmanager ? time.GetTimestamp() : null, 0);
+            _alertsSentAt = isAlertmanager ? time.GetTimestamp() : null;
+            _attempts = 0;
         }
     }
 }

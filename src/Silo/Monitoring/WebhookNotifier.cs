@@ -31,7 +31,9 @@ internal sealed class WebhookNotifier : BackgroundService, IIncidentNotifier
         WebhookSettings settings, ReloadableOptions<ServerHeaders> keys, TimeProvider time, ILogger<WebhookNotifier> log,
         HttpMessageHandler? handler = null)
     {
-        (_keys, _time, _log) = (keys, time, log);
+        _keys = keys;
+        _time = time;
+        _log = log;
         _http = new HttpMessageInvoker(handler ?? new OutboundHttpHandler(time));
         Reload(settings);
     }

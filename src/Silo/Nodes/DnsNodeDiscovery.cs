@@ -64,7 +64,8 @@ internal sealed class DnsNodeDiscovery(
         try
         {
             string[] all = await grains.GetNodeRegistry().List().ConfigureAwait(false);
-            HashSet<string> nodes = [.. all.Where(n => group.AddressOf(n) is not null)], unreachable = [];
+            HashSet<string> nodes = [.. all.Where(n => group.AddressOf(n) is not null)];
+            HashSet<string> unreachable = [];
             foreach (string missed in nodes.Where(n => resolved?.Contains(n) != true).ToArray())
             {
                 NodeReport? report = await grains.GetNode(missed).GetReport().ConfigureAwait(false);

@@ -45,8 +45,11 @@ internal sealed class EngineCalls(NodeRpc rpc, ChainSpec chain) : NodeCalls(rpc,
         (JsonElement result, NodeRpcResponse? failure) = await Rpc.WorkAsync(
             "engine_forkchoiceUpdatedV3", parameters, JsonValueKind.Object).ConfigureAwait(false);
         if (failure is not null)
+        {
             return failure.Status is NodeStatusCode.BadHeads or NodeStatusCode.TooDeep
                 ? new NodeStepResult.Chosen(failure) : new NodeStepResult.Failed(failure);
+        }
+
         return new NodeStepResult.Chosen(
             result.TryGetProperty("payloadStatus", out JsonElement status) ? ReadStatus(status)
                 : new NodeRpcResponse(NodeStatusCode.Failed, "the response has no payloadStatus"));

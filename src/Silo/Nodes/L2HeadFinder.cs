@@ -45,7 +45,8 @@ internal sealed class L2HeadFinder(
         if (HasSynced(latest, safe, finalized) || latest.Id.Number < finalized.Id.Number || latest.Id.Number < safe.Id.Number)
             return new NodeStepResult.Found(new NodeHeads(latest.Id, latest.Id, latest.Id));
         L2BlockRef at = latest;
-        L2BlockRef? top = null, canonical = null;   // the unsafe head, and the highest block below which all is canonical
+        L2BlockRef? top = null;
+        L2BlockRef? canonical = null;   // the unsafe head, and the highest block below which all is canonical
         L1BlockRef? l1 = null;
         while (true)
         {
@@ -57,7 +58,8 @@ internal sealed class L2HeadFinder(
                 Hash32? known = l1?.ParentHash == origin.Hash ? origin.Hash : null;
                 (bool responded, L1BlockRef? found) = await findL1(origin.Number, known).ConfigureAwait(false);
                 if (!responded) return null;
-                (l1, isL1Ahead) = (found, found is null);
+                l1 = found;
+                isL1Ahead = found is null;
             }
 
             bool isCanonical = l1?.Id.Hash == origin.Hash;
@@ -66,13 +68,25 @@ internal sealed class L2HeadFinder(
             {
                 top = at;
                 if (origin.Number + (WindowsLostMax * chain.SequencingWindow) < OriginOf(latest))
+                {
                     return Impossible(
                         $"The L1 reorg is deeper than {WindowsLostMax} sequencing windows. Is l1 the right network?");
+                }
             }
 
-            if (isL1Ahead) canonical = null;
-            else if (isCanonical) canonical ??= at;
-            else (top, canonical) = (null, null);
+            if (isL1Ahead)
+            {
+                canonical = null;
+            }
+            else if (isCanonical)
+            {
+                canonical ??= at;
+            }
+            else
+            {
+                top = null;
+                canonical = null;
+            }
 
             bool isFarBelow = canonical is { } highest && origin.Number + chain.SequencingWindow < OriginOf(highest);
             bool isNextSafe = at.Id.Number <= safe.Id.Number && isFarBelow && at.SequenceNumber == 0;
@@ -85,8 +99,11 @@ internal sealed class L2HeadFinder(
 
             BlockId below = new(at.Id.Number - 1, at.ParentHash);
             if (await findL2(below).ConfigureAwait(false) is not { } parent)
+            {
                 return new NodeStepResult.Failed(
                     new NodeRpcResponse(NodeStatusCode.Failed, $"it did not return its block {below.Number}"));
+            }
+
             if (FindBreak(at, parent, isCanonical ? l1 : null) is { } wrong) return Impossible(wrong);
             if (isNextSafe) return Found(parent);
             at = parent;

@@ -26,8 +26,13 @@ internal sealed class L2HeadFinderRunner : IReadBudget
     private readonly TimeProvider _time;
     private readonly Dictionary<ulong, L1BlockRef> _l1Blocks = [];
 
-    private L2HeadFinderRunner(RpcSyncClient l1, NodeRpc rpc, ServedChain chain, TimeProvider time) =>
-        (_l1, _rpc, _chain, _time) = (l1, rpc, chain, time);
+    private L2HeadFinderRunner(RpcSyncClient l1, NodeRpc rpc, ServedChain chain, TimeProvider time)
+    {
+        _l1 = l1;
+        _rpc = rpc;
+        _chain = chain;
+        _time = time;
+    }
 
     /// <summary>Finds the heads that are consistent with L1.</summary>
     /// <returns>

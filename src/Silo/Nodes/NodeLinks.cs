@@ -99,7 +99,8 @@ internal sealed class NodeLinks(
         NodeLinks links, RecentPayloadCache payloads, NodeAddress node, ServedChain chain, NodeRpc rpc, NodeCalls calls,
         CancellationToken cancellationToken) : INodeCalls
     {
-        private ArrayBufferWriter<byte> _buffer = new(), _spareBuffer = new();
+        private ArrayBufferWriter<byte> _buffer = new();
+        private ArrayBufferWriter<byte> _spareBuffer = new();
         private ReadOnlyMemory<byte> _following;
 
         public async Task<(NodeHeads? Heads, NodeRpcResponse? Error)> GetHeadsAsync()

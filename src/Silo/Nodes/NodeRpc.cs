@@ -59,8 +59,11 @@ internal sealed class NodeRpc(JsonRpcClient rpc, NodeAddress node, TimeProvider 
         while (missedProbes < MissedProbesMax)
         {
             if (missedProbes == 0)
+            {
                 await done.WaitAsync(LivenessProbeDelay, time, cancellationToken)
                     .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+
             if (work.IsCompleted) return await work.ConfigureAwait(false);
             (_, NodeRpcResponse? failure) = await CallAsync("eth_blockNumber", "[]", JsonValueKind.String).ConfigureAwait(false);
             missedProbes = failure?.Status is NodeStatusCode.Timeout or NodeStatusCode.Unreachable ? missedProbes + 1 : 0;

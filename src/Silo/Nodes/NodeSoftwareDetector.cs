@@ -20,7 +20,8 @@ internal sealed class NodeSoftwareDetector(TimeProvider time)
 
     private const int TimesMax = 64;
 
-    private const int AnnouncedMax = 16, NameLengthMax = 32;
+    private const int AnnouncedMax = 16;
+    private const int NameLengthMax = 32;
 
     private readonly ConcurrentDictionary<(Uri Url, Uri? Rpc, ulong ChainId), (NodeSoftwareInfo Program, long At)> _known = new();
 

@@ -33,7 +33,8 @@ internal sealed class OpNodeCalls(NodeRpc rpc, ChainSpec chain, Uri url, Concurr
         if (failure is not null) return (null, failure);
         if (SyncStatus.Read(result, out SyncStatus? status) is { } fault)
             return (null, new NodeRpcResponse(NodeStatusCode.Failed, fault));
-        BlockId? safe = Known(status!.SafeL2), finalized = Known(status.FinalizedL2);
+        BlockId? safe = Known(status!.SafeL2);
+        BlockId? finalized = Known(status.FinalizedL2);
         BlockId? head = Known(status.UnsafeL2);
         (BlockId? executed, failure) = client == ClientName.OpNode ? default : await BlockAsync("latest").ConfigureAwait(false);
 
@@ -41,8 +42,11 @@ internal sealed class OpNodeCalls(NodeRpc rpc, ChainSpec chain, Uri url, Concurr
         if (client == ClientName.OpNode || failure?.Status == NodeStatusCode.HardforkMismatch)
         {
             if (head is not { } own)
+            {
                 return (null, new NodeRpcResponse(
                     NodeStatusCode.NotReady, "op-node reports no head yet: it is starting or in execution-layer sync."));
+            }
+
             return await CheckAsync(new NodeHeads(own, safe, finalized, Client: ClientName.OpNode)).ConfigureAwait(false);
         }
 
@@ -81,8 +85,11 @@ internal sealed class OpNodeCalls(NodeRpc rpc, ChainSpec chain, Uri url, Concurr
         // Search down from the reported head in steps of 1, 2, 4 and so on, then bisect. A height that returns an error may be
         // pruned, so the search continues above it.
         NodeHeads unverified = heads with { ReportsExecuted = false };
-        (ulong genesis, ulong reported) = (Chain.Genesis.Number, heads.Unsafe.Number);
-        (ulong lowestMissing, ulong? below, BlockId? has) = (reported + 1, null, null);
+        ulong genesis = Chain.Genesis.Number;
+        ulong reported = heads.Unsafe.Number;
+        ulong lowestMissing = reported + 1;
+        ulong? below = null;
+        BlockId? has = null;
         for (ulong step = 1; below is null || lowestMissing - below > 1; step *= 2)
         {
             ulong at = below is { } low
@@ -90,9 +97,19 @@ internal sealed class OpNodeCalls(NodeRpc rpc, ChainSpec chain, Uri url, Concurr
                 : lowestMissing - Math.Min(step, lowestMissing - genesis);
             (BlockId? block, NodeRpcResponse? failure) = await BlockAsync(at).ConfigureAwait(false);
             if (failure?.Status is NodeStatusCode.Timeout or NodeStatusCode.Unreachable && at < reported) return (null, failure);
-            if (failure?.Status != NodeStatusCode.Lacking) (below, has) = (at, block?.Number == at ? block : null);
-            else if (at > genesis) lowestMissing = at;
-            else return (unverified, null);
+            if (failure?.Status != NodeStatusCode.Lacking)
+            {
+                below = at;
+                has = block?.Number == at ? block : null;
+            }
+            else if (at > genesis)
+            {
+                lowestMissing = at;
+            }
+            else
+            {
+                return (unverified, null);
+            }
         }
 
         return (has is { } executed ? heads with { Unsafe = executed, Reported = heads.Unsafe } : unverified, null);

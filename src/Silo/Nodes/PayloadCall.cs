@@ -37,7 +37,8 @@ internal static class PayloadCall
 
     private static void WriteEngine(Utf8JsonWriter writer, ExecutionPayloadView payload)
     {
-        bool isEcotone = payload.Version >= PayloadVersion.V3, isIsthmus = payload.Version >= PayloadVersion.V4;
+        bool isEcotone = payload.Version >= PayloadVersion.V3;
+        bool isIsthmus = payload.Version >= PayloadVersion.V4;
         writer.WriteString(
             "method"u8, isIsthmus ? "engine_newPayloadV4"u8 : isEcotone ? "engine_newPayloadV3"u8 : "engine_newPayloadV2"u8);
         writer.WriteStartArray("params"u8);

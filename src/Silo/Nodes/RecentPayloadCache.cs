@@ -44,7 +44,8 @@ internal sealed class RecentPayloadCache
             for (int i = count - 1; i >= 0; i--)
             {
                 if (!_blocks.TryGetValue(last, out CachedPayload? found)) return null;
-                (blocks[i], last) = (found.Block, found.Block.ParentHash);
+                blocks[i] = found.Block;
+                last = found.Block.ParentHash;
             }
         }
 

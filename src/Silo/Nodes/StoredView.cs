@@ -33,7 +33,11 @@ internal sealed class StoredView(
     {
         int count = (int)(range.Last - range.First) + 1;
         if (await FindAsync(range.Last).ConfigureAwait(false) is { Rank: >= TrustRank.Signed } last
-            && payloads.FindBranch(last.Hash, count) is { } cached) return cached;
+            && payloads.FindBranch(last.Hash, count) is { } cached)
+        {
+            return cached;
+        }
+
         IReadOnlyList<StoredBlock> blocks = await chain.Store.ReadAsync(
             range, TrustRank.Signed, count, PageBytesMax, cancellationToken).ConfigureAwait(false);
         foreach (StoredBlock block in count <= CachedRangeMax ? blocks : []) payloads.Add(chain.Spec, block);

@@ -38,7 +38,9 @@ internal sealed class BlocklistSync(
         {
             if (!_known.TryGetValue(entry.Subject, out BlockedEntry? known)
                 || known.Until != entry.Until || !known.From.SequenceEqual(entry.From))
+            {
                 Block(entry);
+            }
         }
 
         _version = changes.Version;

@@ -32,8 +32,9 @@ internal sealed class PeerFinder(
 
     private const int DialsMax = 4;
 
-    private static readonly TimeSpan RefreshInterval = TimeSpan.FromMinutes(1), LostAfter = TimeSpan.FromDays(1),
-        RetryAfter = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan RefreshInterval = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan LostAfter = TimeSpan.FromDays(1);
+    private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(1);
 
     /// <summary>Maximum wait at shutdown for a grain call, which may target a silo that has just died.</summary>
     private static readonly TimeSpan ShutdownTimeout = TimeSpan.FromSeconds(1);
@@ -139,7 +140,9 @@ internal sealed class PeerFinder(
     {
         if (settings.Network is { ServesClients: true, ClientListen: null }
             && executionNetwork.Members.FirstOrDefault(m => m.Chain.Spec.IsBaseChain == network.IsOfBase) is { } member)
+        {
             record.SetForkId(member.ForkId);
+        }
     }
 
     private Task DialAsync(Swarm swarm, DiscoveryService discovery) => Parallel.ForEachAsync(
@@ -212,7 +215,10 @@ internal sealed class PeerFinder(
             {
                 PeerReport peer = await grains.GetPeer(id).GetReport().ConfigureAwait(false);
                 if (!peer.Found) continue;
-                if (peer.Connected) _lostSince.Remove(id);
+                if (peer.Connected)
+                {
+                    _lostSince.Remove(id);
+                }
                 else if (!_lostSince.TryAdd(id, time.GetTimestamp()) && time.GetElapsedTime(_lostSince[id]) >= LostAfter)
                 {
                     _lostSince.Remove(id);

@@ -30,7 +30,13 @@ internal sealed class PeerLink : SourceLink
     private bool _mayGrantMore;
 
     public PeerLink(PeerKey key, PeerId id, SwarmHolder swarm, ChainRegistry chains, ClusterPeerIds own, LinkContext context)
-        : base(key, context) => (Id, _swarm, _chainsServed, _own) = (id, swarm, chains, own);
+        : base(key, context)
+    {
+        Id = id;
+        _swarm = swarm;
+        _chainsServed = chains;
+        _own = own;
+    }
 
     public PeerId Id { get; }
 

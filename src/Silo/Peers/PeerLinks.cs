@@ -68,7 +68,9 @@ internal sealed class PeerLinks(
         // The peer does not identify again on the same connection, so cache the message in case its grain is reactivated.
         if (link is PeerLink { Identify: { } info } peerLink && _identifyCache.Count < IdentifyCacheMax
             && swarm.IsReady && swarm.Value.IsConnected(peerLink.Id))
+        {
             _identifyCache[peerLink.Id] = info;
+        }
     }
 
     public void Unblock(PeerKey peer)
@@ -110,7 +112,9 @@ internal sealed class PeerLinks(
         {
             foreach (ArraySegment<BlockRequest> span in SpanPlan.Cut(
                 items, options.Value with { SpanBlocksMax = blocksMax, SpanBytesMax = link.SpanBytesMax }))
+            {
                 sender.Start(link, range, [.. span], timeout, token);
+            }
         }
         else
         {

@@ -19,8 +19,13 @@ public sealed class ChainFileNode : IAsyncDisposable
     private readonly NodeKey _key;
     private readonly DiscoveryService _discovery;
 
-    private ChainFileNode(Swarm swarm, EthNode node, NodeKey key, DiscoveryService discovery) =>
-        (_swarm, _node, _key, _discovery) = (swarm, node, key, discovery);
+    private ChainFileNode(Swarm swarm, EthNode node, NodeKey key, DiscoveryService discovery)
+    {
+        _swarm = swarm;
+        _node = node;
+        _key = key;
+        _discovery = discovery;
+    }
 
     /// <summary>The enode URL for execution clients.</summary>
     public string Enode => EnodeUrl.From(_discovery.Record)!.ToString();
@@ -41,7 +46,8 @@ public sealed class ChainFileNode : IAsyncDisposable
             EthNode.IsRlpx,
             (connection, from) => DetachedWork.Run(() => node.AcceptAsync(connection, from).AsTask()));
         foreach (Multiaddr address in listen) await swarm.ListenAsync(address, cancellationToken).ConfigureAwait(false);
-        (IPAddress ip, int port) = (swarm.ListenAddresses[0].IpAddress!, swarm.ListenAddresses[0].TcpPort!.Value);
+        IPAddress ip = swarm.ListenAddresses[0].IpAddress!;
+        int port = swarm.ListenAddresses[0].TcpPort!.Value;
         node.Port = port;
         NodeRecordBuilder entries = new NodeRecordBuilder()
             .SetForkId(chain.Forks.At(blocks.Served.Last, blocks.Served.LastTimestamp));

@@ -16,7 +16,8 @@ namespace OpSync.Silo.Serving;
 internal sealed class HeaderPages(ServedChain chain, HeadersRequest request, BulkOptions limits)
     : ResponsePages(request.BytesMax - (1 + LengthSize + BulkProtocols.EndSize))
 {
-    private const int LengthSize = 2, StoredMax = 64;
+    private const int LengthSize = 2;
+    private const int StoredMax = 64;
 
     private readonly int _count = (int)Math.Min(
         (ulong)Math.Min(request.Count, limits.HeadersMax), request.Number - chain.Spec.Genesis.Number + 1);
@@ -41,7 +42,8 @@ internal sealed class HeaderPages(ServedChain chain, HeadersRequest request, Bul
         int tokens, BlockBufferScope buffers, CancellationToken cancellationToken)
     {
         Memory<byte> page = buffers.Take((int)SizeExpected);
-        int last = Math.Min(_count, _sent + limits.HeadersPerBlock), written = 0;
+        int last = Math.Min(_count, _sent + limits.HeadersPerBlock);
+        int written = 0;
         BulkEnd? end = null;
         for (long read = 0; _sent < last && read < limits.HeaderBytesPerBlock && end is null;)
         {

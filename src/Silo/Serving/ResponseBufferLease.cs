@@ -16,7 +16,8 @@ internal sealed class ResponseBufferLease : IDisposable
     /// <param name="requester">The address whose share is used.</param>
     public ResponseBufferLease(FairShareQuota shares, IPAddress requester)
     {
-        (_shares, _requester) = (shares, requester);
+        _shares = shares;
+        _requester = requester;
         Buffers = new BlockBufferScope(length => TryReserve(_used += length));
     }
 

@@ -108,7 +108,11 @@ internal sealed class ServeLeases(
         (double Rate, int Burst) limits =
             (Math.Max(options.PeerRate / LocalPart, 0.1), Math.Max(options.PeerBurst / LocalPart, 1));
         if (_local is null || limits != _localLimits)
-            (_local, _localLimits) = (new BucketTable<PeerId>(limits.Rate, limits.Burst, options.PeersMax), limits);
+        {
+            _local = new BucketTable<PeerId>(limits.Rate, limits.Burst, options.PeersMax);
+            _localLimits = limits;
+        }
+
         return _local.Get(peer, now);
     }
 
@@ -135,8 +139,16 @@ internal sealed class ServeLeases(
             Held held = Find(peer);
             bool isGood = Now < held.Until;
             int taken = isGood ? Math.Min(held.Tokens, max) : 0;
-            if (!isGood) (held.Tokens, held.Ahead) = (0, 1);
-            else if (taken == 0) held.Ahead = Math.Min(held.Ahead * 2, LeaseMax);
+            if (!isGood)
+            {
+                held.Tokens = 0;
+                held.Ahead = 1;
+            }
+            else if (taken == 0)
+            {
+                held.Ahead = Math.Min(held.Ahead * 2, LeaseMax);
+            }
+
             held.Tokens -= taken;
             ahead = held.Ahead;
             return taken;

@@ -90,14 +90,16 @@ internal sealed class ServeProtocol(
                 if (code == ResultCode.NotFound && missing is not null
                     && await missing.FindAsync(chain, number, inbound.Peer, cancellationToken).ConfigureAwait(false) is { } found)
                 {
-                    (code, wire) = (ResultCode.Success, found);
+                    code = ResultCode.Success;
+                    wire = found;
                 }
             }
 
             // A slow reader holds its response in memory, so all in-flight responses share one budget.
             if (!lease.TryReserve(wire.Length))
             {
-                (code, wire) = (ResultCode.Unknown, default);
+                code = ResultCode.Unknown;
+                wire = default;
                 _metrics?.Refused(nameof(ServeOptions.AnswerBytesMax));
             }
 

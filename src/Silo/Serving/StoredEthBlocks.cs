@@ -91,7 +91,9 @@ internal sealed class StoredEthBlocks(ServedChain chain, TimeProvider time, Canc
                 foreach (StoredBlock above in await chain.Store.ReadAsync(
                     new BlockRange(block.Number + 1, block.Number + (ulong)left), TrustRank.Signed, left, PageBytes, buffers,
                     cancellationToken).ConfigureAwait(false))
+                {
                     next.Enqueue(above);
+                }
             }
         }
         finally
@@ -245,11 +247,15 @@ internal sealed class StoredEthBlocks(ServedChain chain, TimeProvider time, Canc
         try
         {
             if (await chain.Store.GetHeadAsync(TrustRank.Signed, stopping).ConfigureAwait(false) is not { } head)
+            {
                 Volatile.Write(ref _held, [GenesisOf(chain.Spec)]);
+            }
             else
+            {
                 Volatile.Write(ref _held, [new ServedBlockRange(
                     await FindFirstAsync(head.Number).ConfigureAwait(false), head.Number, head.Hash,
                     chain.Spec.TimestampOf(head.Number))]);
+            }
         }
         catch (Exception e) when (e is IOException or DbException or OperationCanceledException or ObjectDisposedException)
         {

@@ -15,7 +15,8 @@ public static class PostgresGrainStorageExtensions
         string provider = name + "-adonet";
         services.AddAdoNetGrainStorage(provider, options =>
         {
-            (options.Invariant, options.DataSource) = (PostgresDatabase.Invariant, database.Source);
+            options.Invariant = PostgresDatabase.Invariant;
+            options.DataSource = database.Source;
             options.GrainStorageSerializer = StateSerializer.Instance;
             options.DeleteStateOnClear = true;
         });

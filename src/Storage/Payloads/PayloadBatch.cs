@@ -9,7 +9,8 @@ internal sealed class PayloadBatch(PayloadFiles files)
     private readonly List<Memory<byte>> _targets = [];
     private byte[]? _gap;
     private int _file;
-    private long _offset, _end;
+    private long _offset;
+    private long _end;
 
     /// <summary>
     /// Adds a payload. Its bytes are available after <see cref="Read"/>, which is called here for the earlier payloads if they
@@ -19,8 +20,16 @@ internal sealed class PayloadBatch(PayloadFiles files)
     {
         long gap = location.Offset - _end;
         if (_targets.Count > 0 && (location.File != _file || gap is < 0 or > GapMax)) Read();
-        if (_targets.Count == 0) (_file, _offset) = (location.File, location.Offset);
-        else if (gap > 0) _targets.Add((_gap ??= new byte[GapMax]).AsMemory(0, (int)gap));
+        if (_targets.Count == 0)
+        {
+            _file = location.File;
+            _offset = location.Offset;
+        }
+        else if (gap > 0)
+        {
+            _targets.Add((_gap ??= new byte[GapMax]).AsMemory(0, (int)gap));
+        }
+
         _targets.Add(target);
         _end = location.Offset + location.Length;
     }

@@ -28,7 +28,8 @@ internal static class PayloadRecord
 
     private const uint Magic = 0x3142_504f;
 
-    private const int SignatureSize = 65, ChecksumAt = 96;
+    private const int SignatureSize = 65;
+    private const int ChecksumAt = 96;
 
     /// <summary>Bytes of a block's record before its wire bytes.</summary>
     public static int PrefixSize(StoredBlock block) => HeadSize + (block.Signature?.Length ?? 0) + (block.Header?.Length ?? 0);
@@ -56,7 +57,8 @@ internal static class PayloadRecord
     /// <summary>Reads the lengths from a record's head. Returns false if the head is invalid.</summary>
     public static bool TryReadHead(ReadOnlySpan<byte> head, out int prefix, out int wire)
     {
-        (prefix, wire) = (0, BinaryPrimitives.ReadInt32LittleEndian(head[4..]));
+        prefix = 0;
+        wire = BinaryPrimitives.ReadInt32LittleEndian(head[4..]);
         int header = BinaryPrimitives.ReadInt32LittleEndian(head[8..]);
         if (BinaryPrimitives.ReadUInt32LittleEndian(head) != Magic || wire is < 1 or > WireMax || header is < 0 or > HeaderMax
             || head[12] is not (0 or SignatureSize))
@@ -74,7 +76,11 @@ internal static class PayloadRecord
         ReadOnlySpan<byte> head = record.Span[..prefix];
         ReadOnlyMemory<byte> wire = record[prefix..];
         if (BinaryPrimitives.ReadUInt64LittleEndian(head[ChecksumAt..]) != Checksum(head, wire.Span, file, offset,
-            hash)) return null;
+            hash))
+        {
+            return null;
+        }
+
         int headerAt = HeadSize + head[12];
         StoredBlock block = new(
             BinaryPrimitives.ReadUInt64LittleEndian(head[16..]), new Hash32(head[32..64]), new Hash32(head[64..ChecksumAt]),

@@ -41,7 +41,8 @@ internal sealed class PayloadWriter(PayloadFiles files, StorageOptions options, 
     private readonly XxHash3 _hash = new(filesId);
     private readonly List<(StoredBlock Block, TrustRank Rank)> _group = [];
     private SafeFileHandle? _handle;
-    private long _pending, _cachedFrom;
+    private long _pending;
+    private long _cachedFrom;
     private long _committed;   // end offset committed to the index
 
     /// <summary>The file being appended to; 0 before the first.</summary>
@@ -87,7 +88,8 @@ internal sealed class PayloadWriter(PayloadFiles files, StorageOptions options, 
                 throw DiskFull.At(files.PathOf(File), "the disk is full except for the space reserved for the service");
             _handle ??= Open();
             List<ReadOnlyMemory<byte>> buffers = new(BuffersMax);
-            long at = End, written = End;
+            long at = End;
+            long written = End;
             int used = 0;
             for (int i = 0; i < _group.Count; i++)
             {
@@ -168,7 +170,8 @@ internal sealed class PayloadWriter(PayloadFiles files, StorageOptions options, 
                 + "its blocks again.");
         }
 
-        (File, End) = (file, end);
+        File = file;
+        End = end;
         foreach (int next in files.List().Where(f => f >= file))
         {
             long completeEnd = next == file ? end : 0;
@@ -185,12 +188,14 @@ internal sealed class PayloadWriter(PayloadFiles files, StorageOptions options, 
                 group.Add(entry);
                 if (!entry.IsLast) continue;
                 completeEnd = after;
-                (File, End) = (next, completeEnd);
+                File = next;
+                End = completeEnd;
                 yield return group;
                 group = [];
             }
 
-            (File, End) = (next, completeEnd);
+            File = next;
+            End = completeEnd;
         }
 
         if (File == 0) yield break;
@@ -224,7 +229,11 @@ internal sealed class PayloadWriter(PayloadFiles files, StorageOptions options, 
     {
         if (_handle is { } full) PageCache.Drop(full, _cachedFrom, length: 0);
         _handle?.Dispose();
-        (_handle, File, End, _cachedFrom, _committed) = (null, File + 1, 0, 0, 0);
+        _handle = null;
+        File = File + 1;
+        End = 0;
+        _cachedFrom = 0;
+        _committed = 0;
     }
 
     private SafeFileHandle Open()

@@ -85,7 +85,9 @@ internal sealed class AppendGroup
         {
             if (!existing.ContainsKey(claim.Block.Number) && changes[claim.Block.Number] is var last
                 && (last.Block.Hash, last.Rank) == (claim.Block.Hash, claim.Rank))
+            {
                 changes.Remove(claim.Block.Number);
+            }
         }
 
         return (results, [.. changes.Values]);

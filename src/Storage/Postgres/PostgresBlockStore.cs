@@ -247,7 +247,8 @@ public sealed class PostgresBlockStore : PostgresStore, IBlockStore
     /// </remarks>
     public async ValueTask<long> PruneBelowAsync(ulong number, CancellationToken cancellationToken)
     {
-        long end = (long)Math.Min(number, StoreRules.NumberMax), deleted = 0;
+        long end = (long)Math.Min(number, StoreRules.NumberMax);
+        long deleted = 0;
         IReadOnlyList<long> partitions = await ReadAsync(c => _partitions.ListAsync(c), cancellationToken).ConfigureAwait(false);
         foreach (long page in partitions.Where(p => _partitions.LastOf(p) < end))
         {

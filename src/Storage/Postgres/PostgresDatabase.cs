@@ -14,7 +14,8 @@ public sealed class PostgresDatabase : IAsyncDisposable
     /// <summary>The driver's invariant name for the Orleans providers.</summary>
     public const string Invariant = "Npgsql";
 
-    private static readonly TimeSpan FirstDelay = TimeSpan.FromMilliseconds(50), DelayMax = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan FirstDelay = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan DelayMax = TimeSpan.FromSeconds(1);
 
     private readonly StandbySessionEvictor _standby;
     private readonly PostgresOptions _options;

@@ -52,8 +52,10 @@ public static class PostgresMembers
         string names = string.Join(
             ", ", others.Select(static o => $"{o.Name} (contract {o.Contract}, last heartbeat {o.Age} s ago)"));
         if (names.Length > 0)
+        {
             throw new DatabaseRefusedException(
                 reason, $"{explain(names)} A killed silo is still considered active for {HeartbeatTimeout.TotalSeconds:F0} s.");
+        }
     }
 
     private static async Task<IReadOnlyList<Member>> ReadLiveAsync(NpgsqlConnection connection, string clusterId)

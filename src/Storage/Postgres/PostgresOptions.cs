@@ -77,8 +77,12 @@ public sealed record PostgresOptions
         if (!IsGiven(text, "Maximum Pool Size")) text.MaxPoolSize = ConnectionsMax;
         if (!IsGiven(text, "Command Timeout")) text.CommandTimeout = (int)CommandTimeout.TotalSeconds;
         bool hasSeveralHosts = text.Host!.Contains(',', StringComparison.Ordinal);
-        if (!IsGiven(text, "Timeout")) text.Timeout = hasSeveralHosts ? HostTimeoutSeconds
-            : (int)Math.Ceiling(CommandTimeout.TotalSeconds);
+        if (!IsGiven(text, "Timeout"))
+        {
+            text.Timeout = hasSeveralHosts ? HostTimeoutSeconds
+                : (int)Math.Ceiling(CommandTimeout.TotalSeconds);
+        }
+
         if (!IsGiven(text, "Read Buffer Size")) text.ReadBufferSize = 1 << 16;
         if (!IsGiven(text, "Write Buffer Size")) text.WriteBufferSize = 1 << 16;
         text.ApplicationName ??= "opsync";

@@ -104,8 +104,10 @@ internal sealed class PostgresPartitions
     {
         HashSet<long> changed = [];
         foreach (BlockRange span in spans)
+        {
             for (long partition = (long)span.First / Length; partition <= (long)span.Last / Length; partition++)
                 changed.Add(partition);
+        }
 
         // A session that drops a partition holds its row and waits for tables that the caller has read, so waiting for the row
         // would deadlock. A trigger replaces the 0 with the sum.
@@ -154,7 +156,8 @@ internal sealed class PostgresPartitions
     /// <returns>The number of blocks deleted; null if other sessions hold locks on the tables.</returns>
     public async Task<long?> TryDropAsync(NpgsqlConnection connection, long partition)
     {
-        (string canonical, string blocks) = ($"{Canonical}_{partition}", $"{Blocks}_{partition}");
+        string canonical = $"{Canonical}_{partition}";
+        string blocks = $"{Blocks}_{partition}";
         try
         {
             await using NpgsqlTransaction transaction = await connection.BeginTransactionAsync().ConfigureAwait(false);
@@ -188,7 +191,8 @@ internal sealed class PostgresPartitions
 
     private async Task CreateAsync(NpgsqlConnection connection, long partition)
     {
-        (string canonical, string blocks) = ($"{Canonical}_{partition}", $"{Blocks}_{partition}");
+        string canonical = $"{Canonical}_{partition}";
+        string blocks = $"{Blocks}_{partition}";
         await using NpgsqlTransaction transaction = await connection.BeginTransactionAsync().ConfigureAwait(false);
         // The row acts as a lock: a second writer waits for it and then finds the partition created.
         int inserted = await connection.ExecuteAsync(

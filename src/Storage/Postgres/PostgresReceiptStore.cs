@@ -93,7 +93,8 @@ public sealed class PostgresReceiptStore : PostgresStore, IReceiptStore
 
     public async ValueTask<long> SizeFromAsync(ulong number, CancellationToken cancellationToken)
     {
-        long first = (long)Math.Min(number, StoreRules.NumberMax), section = first >> ReceiptRules.SectionShift;
+        long first = (long)Math.Min(number, StoreRules.NumberMax);
+        long section = first >> ReceiptRules.SectionShift;
         return (long)(await ReadAsync(
             c => c.ScalarAsync(
                 """

@@ -81,7 +81,8 @@ internal static class PostgresSchema
         int applied = 0;
         while (await reader.ReadAsync(cancellationToken).ConfigureAwait(false))
         {
-            (int number, string name) = (reader.GetInt32(0), reader.GetString(1));
+            int number = reader.GetInt32(0);
+            string name = reader.GetString(1);
             if (number > known.Count)
             {
                 throw new DatabaseRefusedException(DatabaseRefusal.NewerSchema,

@@ -17,7 +17,8 @@ public sealed class PostgresSchemaLock : IAsyncDisposable
     /// <summary>How long to wait for the lock of a just-killed predecessor to be released.</summary>
     private static readonly TimeSpan TakeTimeout = TimeSpan.FromSeconds(10);
 
-    private static readonly TimeSpan TakePeriod = TimeSpan.FromMilliseconds(200), WatchPeriod = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan TakePeriod = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan WatchPeriod = TimeSpan.FromSeconds(2);
 
     private readonly PostgresDatabase _database;
     private readonly TimeProvider _time;
@@ -28,8 +29,12 @@ public sealed class PostgresSchemaLock : IAsyncDisposable
 
     private readonly string _lock;
 
-    private PostgresSchemaLock(PostgresDatabase database, TimeProvider time, bool isShared) =>
-        (_database, _time, _lock) = (database, time, isShared ? "pg_try_advisory_lock_shared" : "pg_try_advisory_lock");
+    private PostgresSchemaLock(PostgresDatabase database, TimeProvider time, bool isShared)
+    {
+        _database = database;
+        _time = time;
+        _lock = isShared ? "pg_try_advisory_lock_shared" : "pg_try_advisory_lock";
+    }
 
     /// <summary>Completes when another process has acquired the lock. This process must then exit.</summary>
     public Task Lost => _lost.Task;
@@ -49,8 +54,11 @@ public sealed class PostgresSchemaLock : IAsyncDisposable
             if (use._time.GetElapsedTime(started) >= TakeTimeout)
             {
                 if (taken is null)
+                {
                     throw new StoreUnavailableException(
                         $"{database.Server} does not accept writes. {PostgresFaults.ReadOnlyAdvice}");
+                }
+
                 throw new DatabaseRefusedException(DatabaseRefusal.InUse,
                     $"{database.Server} is in use by {(isShared ? "'opsync up'" : "another OpSync service")}. "
                         + "Stop that service, or use another database or schema.");

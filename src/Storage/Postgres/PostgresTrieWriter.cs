@@ -134,7 +134,8 @@ internal sealed class PostgresTrieWriter(long chain, Func<ReadOnlyMemory<byte>, 
         TrieSweep sweep = new(childrenOf, await HasRootsAsync(connection, isComplete: true).ConfigureAwait(false));
         foreach (TrieSweep.Item item in items) sweep.Visit(item, needed.Contains(item.Prefix));
 
-        long[] dead = [.. sweep.Dead.Select(i => i.Id)], met = [.. sweep.Visited];
+        long[] dead = [.. sweep.Dead.Select(i => i.Id)];
+        long[] met = [.. sweep.Visited];
         await connection.ExecuteAsync(
             $"DELETE FROM {_items} WHERE chain_id = $1 AND id = ANY ($2)", chain, dead).ConfigureAwait(false);
         await connection.ExecuteAsync(

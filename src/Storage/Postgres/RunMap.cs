@@ -62,7 +62,8 @@ internal sealed class RunMap(List<StoredRun> runs)
         List<StoredRun> clipped = [];
         foreach (StoredRun run in runs.Where(r => r.Range.Overlaps(part)))
         {
-            (Hash32 lastHash, Hash32 firstParent) = (run.LastHash, run.FirstParent);
+            Hash32 lastHash = run.LastHash;
+            Hash32 firstParent = run.FirstParent;
             // A partition that was just dropped has no rows, even in an older snapshot.
             if (run.Range.Contains(part.First))
             {

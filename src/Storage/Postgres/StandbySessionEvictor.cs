@@ -36,7 +36,10 @@ internal sealed class StandbySessionEvictor(TimeProvider time)
         long recheckedAt = Volatile.Read(ref _recheckedAt);
         if (Source is not NpgsqlMultiHostDataSource several
             || (recheckedAt != 0 && time.GetElapsedTime(recheckedAt) < RecheckInterval))
+        {
             return;
+        }
+
         Volatile.Write(ref _recheckedAt, Math.Max(1, time.GetTimestamp()));
         several.ClearDatabaseStates();
     }

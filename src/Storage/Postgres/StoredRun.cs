@@ -26,7 +26,8 @@ internal readonly record struct StoredRun(BlockRange Range, TrustRank Rank, int 
             Hash32 firstParent = run.FirstParent;
             if (last is { } below && below.LinksTo(run))
             {
-                (first, firstParent) = (islands[^1].Range.First, islands[^1].FirstParentHash);
+                first = islands[^1].Range.First;
+                firstParent = islands[^1].FirstParentHash;
                 islands.RemoveAt(islands.Count - 1);
             }
 

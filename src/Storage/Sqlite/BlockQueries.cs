@@ -12,7 +12,9 @@ internal sealed class BlockQueries
     public const string IsMoving =
         "SELECT (SELECT value FROM meta WHERE name = 'unmoved') < (SELECT value FROM meta WHERE name = 'unmoved_end')";
 
-    private const int FirstWithHeaders = 2, FirstWithFiles = 3, FirstWithChanges = 4;
+    private const int FirstWithHeaders = 2;
+    private const int FirstWithFiles = 3;
+    private const int FirstWithChanges = 4;
 
     public BlockQueries(Database database)
     {

@@ -26,7 +26,10 @@ internal sealed class BlockStoreIntegrityCheck(Database database, PayloadFiles f
         while (isRight && rows.Step())
         {
             Run next = Sqlite.Run.Read(rows);
-            if (open is { } run && run.IsFollowedBy(next)) open = run with { Last = next.Last, Hash = next.Hash };
+            if (open is { } run && run.IsFollowedBy(next))
+            {
+                open = run with { Last = next.Last, Hash = next.Hash };
+            }
             else
             {
                 isRight = open is null || (runs.Step() && Sqlite.Run.Read(runs) == open);

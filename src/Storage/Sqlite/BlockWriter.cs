@@ -32,7 +32,12 @@ internal sealed class BlockWriter : IDisposable
     private readonly FreePageReclaimer _freePages;
     private readonly HashIndex _hashes;
     private readonly LegacyHashIndex _legacyHashes;
-    private readonly Statement _insertBlock, _addSignature, _insertHeader, _lowest, _bytesBelow, _hashesBelow;
+    private readonly Statement _insertBlock;
+    private readonly Statement _addSignature;
+    private readonly Statement _insertHeader;
+    private readonly Statement _lowest;
+    private readonly Statement _bytesBelow;
+    private readonly Statement _hashesBelow;
     private readonly Action<DiskStep, int>? _beforeStep;
     private readonly SortedSet<int> _unwanted = [];   // files removed from the index but not yet deleted
     private bool _isDurable;   // whether the open transaction is synced
@@ -42,7 +47,8 @@ internal sealed class BlockWriter : IDisposable
 
     public BlockWriter(string file, PayloadFiles files, StorageOptions options)
     {
-        (_files, _beforeStep) = (files, options.BeforeStep);
+        _files = files;
+        _beforeStep = options.BeforeStep;
         FlushLog(file);
         _database = Database.OpenWriter(file, options.BusyTimeout);
         _wal = new WalSizeLimiter(_database, options);
@@ -265,7 +271,8 @@ internal sealed class BlockWriter : IDisposable
     private void Commit(Action append)
     {
         _canonical.DiscardChanges();
-        (_needsIndexSync, _appendedBytes) = (false, 0);
+        _needsIndexSync = false;
+        _appendedBytes = 0;
         _database.Transact(() =>
         {
             _hashes.Load();

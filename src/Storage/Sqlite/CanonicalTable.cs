@@ -12,8 +12,21 @@ internal sealed class CanonicalTable
     private readonly Database _database;
     private readonly RunTable _runs;
     private readonly List<ulong> _changed = [];   // heights inserted or changed since the last refresh
-    private readonly Statement _row, _upwards, _downwards, _insert, _point, _raise, _setRank, _raiseSpan, _above;
-    private readonly Statement _side, _insertSide, _deleteSide, _parent, _insertReorg, _trimReorgs;
+    private readonly Statement _row;
+    private readonly Statement _upwards;
+    private readonly Statement _downwards;
+    private readonly Statement _insert;
+    private readonly Statement _point;
+    private readonly Statement _raise;
+    private readonly Statement _setRank;
+    private readonly Statement _raiseSpan;
+    private readonly Statement _above;
+    private readonly Statement _side;
+    private readonly Statement _insertSide;
+    private readonly Statement _deleteSide;
+    private readonly Statement _parent;
+    private readonly Statement _insertReorg;
+    private readonly Statement _trimReorgs;
 
     public CanonicalTable(Database database)
     {

@@ -33,14 +33,16 @@ internal sealed class FreePageReclaimer(Database database) : IDisposable
     /// <summary>Releases the free pages if there are many new ones and no reader holds an older snapshot.</summary>
     public void Release()
     {
-        long size = database.Scalar("PRAGMA page_size"), free = FreeBytes;
+        long size = database.Scalar("PRAGMA page_size");
+        long free = FreeBytes;
         if (free < _released) _released = free;
         if (!HasMany) return;
 
         // The main file's freelist is accurate only after a complete checkpoint.
         if (database.Scalar("PRAGMA wal_checkpoint(TRUNCATE)") != 0) return;
         _file ??= File.OpenHandle(database.File, FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite | FileShare.Delete);
-        long first = -1, next = -1;
+        long first = -1;
+        long next = -1;
         foreach (long page in List((int)size).Order().Append(long.MaxValue))
         {
             if (page == next)
@@ -50,7 +52,8 @@ internal sealed class FreePageReclaimer(Database database) : IDisposable
             }
 
             if (next > first && Punch(_file, KeepSizeAndPunchHole, (first - 1) * size, (next - first) * size) != 0) return;
-            (first, next) = (page, page + 1);
+            first = page;
+            next = page + 1;
         }
 
         _released = free;
@@ -58,7 +61,9 @@ internal sealed class FreePageReclaimer(Database database) : IDisposable
 
     private List<long> List(int size)
     {
-        const int trunkAt = 32, entrySize = 4, entriesAt = 8;
+        const int trunkAt = 32;
+        const int entrySize = 4;
+        const int entriesAt = 8;
         List<long> pages = [];
         byte[] page = new byte[size];
         Read(1, page);

@@ -17,8 +17,15 @@ internal sealed class HashIndex
 
     private readonly Database _database;
     private readonly long _capacity;   // of level 0
-    private readonly Level[] _levels = new Level[LevelCount], _stored = new Level[LevelCount];
-    private readonly Statement _load, _save, _insert, _delete, _end, _copy, _drop;
+    private readonly Level[] _levels = new Level[LevelCount];
+    private readonly Level[] _stored = new Level[LevelCount];
+    private readonly Statement _load;
+    private readonly Statement _save;
+    private readonly Statement _insert;
+    private readonly Statement _delete;
+    private readonly Statement _end;
+    private readonly Statement _copy;
+    private readonly Statement _drop;
 
     public HashIndex(Database database, long capacity)
     {

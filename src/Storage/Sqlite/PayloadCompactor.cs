@@ -25,14 +25,20 @@ internal sealed class PayloadCompactor : IDisposable
     private readonly Database _database;
     private readonly FileTable _table;
     private readonly PayloadWriter _payloads;
-    private readonly Statement _unmoved, _delete, _insert, _moved, _find;
+    private readonly Statement _unmoved;
+    private readonly Statement _delete;
+    private readonly Statement _insert;
+    private readonly Statement _moved;
+    private readonly Statement _find;
     private readonly long _unmovedEnd;
     private int _sparseFile;
     private IEnumerator<(PayloadEntry Entry, long End)>? _scan;
 
     public PayloadCompactor(Database database, FileTable table, PayloadWriter payloads)
     {
-        (_database, _table, _payloads) = (database, table, payloads);
+        _database = database;
+        _table = table;
+        _payloads = payloads;
         _unmovedEnd = database.Scalar("SELECT value FROM meta WHERE name = 'unmoved_end'");
         HasUnmoved = database.Scalar("SELECT value FROM meta WHERE name = 'unmoved'") < _unmovedEnd;
         _unmoved = database.Prepare("""

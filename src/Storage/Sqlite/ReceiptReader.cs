@@ -7,7 +7,10 @@ namespace OpSync.Storage.Sqlite;
 internal sealed class ReceiptReader : IDisposable
 {
     private readonly Database _database;
-    private readonly Statement _get, _find, _above, _part;
+    private readonly Statement _get;
+    private readonly Statement _find;
+    private readonly Statement _above;
+    private readonly Statement _part;
 
     public ReceiptReader(string file, StorageOptions options)
     {

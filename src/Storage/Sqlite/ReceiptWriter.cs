@@ -11,7 +11,14 @@ internal sealed class ReceiptWriter : IDisposable
     private readonly Database _database;
     private readonly WalSizeLimiter _wal;
     private readonly FreePageReclaimer _freePages;
-    private readonly Statement _has, _insert, _count, _lead, _lowest, _oldest, _delete, _discount;
+    private readonly Statement _has;
+    private readonly Statement _insert;
+    private readonly Statement _count;
+    private readonly Statement _lead;
+    private readonly Statement _lowest;
+    private readonly Statement _oldest;
+    private readonly Statement _delete;
+    private readonly Statement _discount;
 
     public ReceiptWriter(string file, StorageOptions options)
     {

@@ -18,7 +18,11 @@ internal sealed class RunTable
     private const ulong GapMax = 16;
 
     private readonly Database _database;
-    private readonly Statement _at, _links, _insert, _delete, _entry;
+    private readonly Statement _at;
+    private readonly Statement _links;
+    private readonly Statement _insert;
+    private readonly Statement _delete;
+    private readonly Statement _entry;
 
     public RunTable(Database database)
     {
@@ -50,7 +54,8 @@ internal sealed class RunTable
     public void Refresh(ulong first, ulong last)
     {
         // Keep the parts of overlapping runs that are outside the span.
-        Run? below = first == 0 ? null : At(first - 1), above = At(last);
+        Run? below = first == 0 ? null : At(first - 1);
+        Run? above = At(last);
         if (below is { } b)
         {
             if (b.Last + 1 < first) below = null;

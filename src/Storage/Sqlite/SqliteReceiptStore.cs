@@ -23,7 +23,9 @@ public sealed class SqliteReceiptStore : IReceiptStore, IAsyncDisposable
 
     internal SqliteReceiptStore(string file, ChainIdentity chain, bool isReadOnly, StorageOptions options)
     {
-        (_file, _chain, _isReadOnly) = (file, chain, isReadOnly);
+        _file = file;
+        _chain = chain;
+        _isReadOnly = isReadOnly;
         _options = options with { ReaderCount = Math.Min(2, options.ReaderCount) };
     }
 
@@ -33,7 +35,10 @@ public sealed class SqliteReceiptStore : IReceiptStore, IAsyncDisposable
         string directory = Path.GetDirectoryName(_file)!;
         if (items.Count == 0
             || DiskFull.AvailableBytes(directory, ReserveTimes * _options.ReserveBytes) < DiskFull.AvailableBytesMin(directory))
+        {
             return;
+        }
+
         await Open(create: true)!.WriteAsync(w => w.Append(items, head), cancellationToken).ConfigureAwait(false);
     }
 
@@ -49,7 +54,8 @@ public sealed class SqliteReceiptStore : IReceiptStore, IAsyncDisposable
 
     public async ValueTask DeleteAsync(ulong blocksBelow, ulong fetchedBelow, CancellationToken cancellationToken)
     {
-        (blocksBelow, fetchedBelow) = (Math.Min(blocksBelow, StoreRules.NumberMax), Math.Min(fetchedBelow, StoreRules.NumberMax));
+        blocksBelow = Math.Min(blocksBelow, StoreRules.NumberMax);
+        fetchedBelow = Math.Min(fetchedBelow, StoreRules.NumberMax);
         if (Open(create: false) is not { } threads) return;
         while (await threads.WriteAsync(w => w.Delete(blocksBelow, fetchedBelow), cancellationToken).ConfigureAwait(false))
         {

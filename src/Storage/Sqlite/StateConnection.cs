@@ -6,8 +6,14 @@ namespace OpSync.Storage.Sqlite;
 internal sealed class StateConnection : IDisposable
 {
     private readonly Database _database;
-    private readonly Statement _read, _write, _clear, _nextVersion;
-    private readonly Statement _writeReminder, _deleteReminder, _grainReminders, _allReminders;
+    private readonly Statement _read;
+    private readonly Statement _write;
+    private readonly Statement _clear;
+    private readonly Statement _nextVersion;
+    private readonly Statement _writeReminder;
+    private readonly Statement _deleteReminder;
+    private readonly Statement _grainReminders;
+    private readonly Statement _allReminders;
 
     public StateConnection(string file, StorageOptions options)
     {

@@ -13,7 +13,9 @@ internal sealed class TrieReader : IDisposable
         "hash_levels l CROSS JOIN hash_index h CROSS JOIN items i WHERE h.level = l.level AND h.prefix = ?1 AND i.id = h.item";
 
     private readonly Database _database;
-    private readonly Statement _item, _any, _roots;
+    private readonly Statement _item;
+    private readonly Statement _any;
+    private readonly Statement _roots;
 
     public TrieReader(string file, StorageOptions options)
     {

@@ -13,9 +13,17 @@ internal sealed class TrieWriter : IDisposable
     private readonly FreePageReclaimer _freePages;
     private readonly Func<ReadOnlyMemory<byte>, IReadOnlyList<Hash32>> _childrenOf;
     private readonly HashIndex _index;
-    private readonly Statement _same, _insert, _delete;
-    private readonly Statement _addRoot, _forgetRoot, _roots, _hasNode;
-    private readonly Statement _older, _isNeeded, _need, _met;
+    private readonly Statement _same;
+    private readonly Statement _insert;
+    private readonly Statement _delete;
+    private readonly Statement _addRoot;
+    private readonly Statement _forgetRoot;
+    private readonly Statement _roots;
+    private readonly Statement _hasNode;
+    private readonly Statement _older;
+    private readonly Statement _isNeeded;
+    private readonly Statement _need;
+    private readonly Statement _met;
 
     public TrieWriter(string file, StorageOptions options, Func<ReadOnlyMemory<byte>, IReadOnlyList<Hash32>> childrenOf)
     {
@@ -75,7 +83,8 @@ internal sealed class TrieWriter : IDisposable
         {
             if (!HasWanted) throw TrieRules.NothingWanted();
             _index.Load();
-            long before = _database.Scalar("SELECT max(id) FROM items"), id = before;
+            long before = _database.Scalar("SELECT max(id) FROM items");
+            long id = before;
             foreach (TrieItem item in items)
             {
                 long prefix = StoreRules.Prefix(item.Hash);

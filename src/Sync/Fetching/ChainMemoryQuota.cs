@@ -18,7 +18,8 @@ public static class ChainMemoryQuota
     public static long Compute(long limit, IReadOnlyCollection<long> others)
     {
         long reserved = Math.Max(1, limit / ReservedDivisor / others.Count);
-        long all = others.Sum(o => Math.Max(o, reserved)), least = Math.Max(others.Min(), reserved);
+        long all = others.Sum(o => Math.Max(o, reserved));
+        long least = Math.Max(others.Min(), reserved);
         return Math.Max(reserved, limit - (all - least));
     }
 }

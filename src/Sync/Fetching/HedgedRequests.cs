@@ -92,7 +92,9 @@ internal sealed class HedgedRequests(
     {
         if (window[request.Offset].Open >= RequestsPerHeightMax
             || _inFlight.IsFull || !IsDue(After(request.RequestedAt, delay), now))
+        {
             return;
+        }
 
         // A peer that failed earlier may serve the block this time, but a peer that lacks it will not.
         Span<ulong> lacking = window.Lacking(request.Offset);
@@ -100,8 +102,10 @@ internal sealed class HedgedRequests(
 
         // One response may be stuck while the peer responds to other requests. In that case the same peer may be retried.
         if (peer < 0 && now >= After(request.RequestedAt, StuckDelayFactor * HedgeDelay(request)))
+        {
             peer = picker.Pick(
                 request.Offset, WithRequested(lacking, request.Offset, onlySilent: true), urgency, TimeSpan.MaxValue);
+        }
 
         // Skip a hedge that would take far longer than the wait so far, because it would probably lose.
         if (peer >= 0 && peers.EstimateResponseTime(peer, bytes.SizeExpected) <= 2 * (now - request.RequestedAt))

@@ -34,7 +34,9 @@ internal struct MissingRangeEstimator
             return;
         }
 
-        (_low, _high, _count) = (Math.Min(_low, height), Math.Max(_high, height), _count + 1);
+        _low = Math.Min(_low, height);
+        _high = Math.Max(_high, height);
+        _count = _count + 1;
     }
 
     /// <summary>Records that the peer served a height.</summary>
@@ -42,8 +44,14 @@ internal struct MissingRangeEstimator
     public bool OnServed(ulong height)
     {
         if (_count == 0) return false;
-        if (height > _high) _heldAbove = Math.Min(_heldAbove ?? height, height);
-        else if (height < _low) _heldBelow = Math.Max(_heldBelow ?? height, height);
+        if (height > _high)
+        {
+            _heldAbove = Math.Min(_heldAbove ?? height, height);
+        }
+        else if (height < _low)
+        {
+            _heldBelow = Math.Max(_heldBelow ?? height, height);
+        }
         else
         {
             bool wasGuess = _count >= RunMin;

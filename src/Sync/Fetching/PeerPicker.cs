@@ -73,7 +73,9 @@ internal sealed class PeerPicker(HeightOrder order, RequestWindow window, PeerTa
             _eligible[word] = peers.Holding(word, _height, isRetry) & ~excluded[word];
         if (Preferred is { } key && peers.TryFind(key, out int preferred)
             && Has(peers.Free, preferred) && Has(_eligible, preferred))
+        {
             return urgency is RequestUrgency.Cursor or RequestUrgency.Near || Has(peers.BatchReady, preferred) ? preferred : -1;
+        }
 
         if (peers.First.ContainsAnyExcept(0UL))
         {
@@ -173,7 +175,8 @@ internal sealed class PeerPicker(HeightOrder order, RequestWindow window, PeerTa
                 if (isRunning && number == _run.Peer && entry.ServesRuns) return number;
                 double cost = urgency == RequestUrgency.Far ? 0 : Cost(number);
                 if (best >= 0 && (cost > bestCost || (cost == bestCost && !IsLessLoaded(in entry, in peers[best])))) continue;
-                (best, bestCost) = (number, cost);
+                best = number;
+                bestCost = cost;
             }
         }
 
@@ -218,7 +221,8 @@ internal sealed class PeerPicker(HeightOrder order, RequestWindow window, PeerTa
     /// <summary>Picks a peer uniformly at random, preferring peers of unknown speed.</summary>
     private int Explore(RequestUrgency urgency)
     {
-        int chosen = -1, seen = 0;
+        int chosen = -1;
+        int seen = 0;
         bool isUnknown = false;
         for (int word = 0; word < _eligible.Length; word++)
         {
@@ -230,7 +234,12 @@ internal sealed class PeerPicker(HeightOrder order, RequestWindow window, PeerTa
                 if (isUnknown && !unknown) continue;
                 if (!peers.IsUseful(number) && (entry.InFlight > 0 || (urgency != RequestUrgency.Far && entry.Blocks == 0)))
                     continue;
-                if (unknown && !isUnknown) (isUnknown, seen) = (true, 0);
+                if (unknown && !isUnknown)
+                {
+                    isUnknown = true;
+                    seen = 0;
+                }
+
                 if (_random.Next(++seen) == 0) chosen = number;
             }
         }
@@ -242,7 +251,8 @@ internal sealed class PeerPicker(HeightOrder order, RequestWindow window, PeerTa
 
     private static bool IsLessLoaded(in PeerEntry a, in PeerEntry b)
     {
-        long mine = (long)a.InFlight * b.InFlightMax, other = (long)b.InFlight * a.InFlightMax;
+        long mine = (long)a.InFlight * b.InFlightMax;
+        long other = (long)b.InFlight * a.InFlightMax;
         return mine != other ? mine < other : a.Order < b.Order;
     }
 }

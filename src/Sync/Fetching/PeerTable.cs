@@ -148,7 +148,12 @@ internal sealed class PeerTable
             }
 
             ref PeerEntry entry = ref _entries[number];
-            if (!entry.IsPresent) (entry.IsUnsupported, entry.MissingRange, entry.NotFoundStreak) = (false, default, 0);
+            if (!entry.IsPresent)
+            {
+                entry.IsUnsupported = false;
+                entry.MissingRange = default;
+                entry.NotFoundStreak = 0;
+            }
 
             // The peer's penalties were cleared, so end its cooldowns.
             if (offer.Pardons > entry.Pardons)
@@ -226,7 +231,12 @@ internal sealed class PeerTable
         bool gained = false;
         for (int word = 0; word << 6 < _numbers.Count; word++)
         {
-            ulong present = 0, available = 0, free = 0, batchReady = 0, first = 0, last = 0;
+            ulong present = 0;
+            ulong available = 0;
+            ulong free = 0;
+            ulong batchReady = 0;
+            ulong first = 0;
+            ulong last = 0;
             for (int bit = 0; bit < 64; bit++)
             {
                 ref PeerEntry entry = ref _entries[(word << 6) + bit];

@@ -59,7 +59,11 @@ internal struct RateMeter
         TimeSpan end = _end ??= now + s_reading;
         if (now >= end + (EmptyMax * s_reading))
         {
-            (Blocks, Bytes, _variance, _blocks, _bytes) = (0, 0, 0, 0, 0);
+            Blocks = 0;
+            Bytes = 0;
+            _variance = 0;
+            _blocks = 0;
+            _bytes = 0;
             _end = now + s_reading;
             return;
         }
@@ -71,7 +75,8 @@ internal struct RateMeter
             _variance = (1 - weight) * (_variance + (weight * difference * difference));
             Blocks += weight * difference;
             Bytes += weight * (_bytes - Bytes);
-            (_blocks, _bytes) = (0, 0);
+            _blocks = 0;
+            _bytes = 0;
         }
 
         _end = end;

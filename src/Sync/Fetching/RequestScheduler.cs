@@ -57,7 +57,8 @@ internal sealed class RequestScheduler
     public RequestScheduler(
         RequestOptions options, HeightOrder order, int seed, List<RequestBatch> batches, List<RequestCancellation> cancels)
     {
-        (_options, _order) = (options, order);
+        _options = options;
+        _order = order;
         Peers = new PeerTable(options.PeersMax, seed);
         Window = new RequestWindow(options.WindowBlocksMax, order.Count, Peers.Words);
         Bytes = new WindowBudget(options.WindowBytesMax, options.SizeExpectedFirst);

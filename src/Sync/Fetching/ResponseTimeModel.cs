@@ -45,7 +45,8 @@ internal struct ResponseTimeModel
     /// <param name="taken">Time from the request to the end of the response.</param>
     public void AddSample(long bytes, TimeSpan taken)
     {
-        double size = bytes / Scale, seconds = taken.TotalSeconds;
+        double size = bytes / Scale;
+        double seconds = taken.TotalSeconds;
         if (!IsKnown)
         {
             _perScale = PerByteFirst * Scale;

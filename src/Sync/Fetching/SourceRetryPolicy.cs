@@ -58,7 +58,8 @@ public sealed class SourceRetryPolicy(SourceRetryOptions rules)
     public TimeSpan? EndRound(TimeSpan now)
     {
         if (!_mayRetry || _round == rules.RetryRoundsMax) return null;
-        (_attempts, _mayRetry) = (0, false);
+        _attempts = 0;
+        _mayRetry = false;
         return Within(new Backoff(InitialBackoff, rules.RetryRoundsMax).After(_round++), now);
     }
 

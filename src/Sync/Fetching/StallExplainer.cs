@@ -75,8 +75,11 @@ internal sealed class StallExplainer(HeightOrder order, RequestWindow window, Pe
         double wait = Math.Max(0, (peers.NextCooldownEnd(now) - now).TotalSeconds);
         string until = wait < TimeSpan.FromDays(1).TotalSeconds ? $" The next is available in {wait:0.#} s." : "";
         if (!reasons.Contains(RefusalReason.RateLimited) && !reasons.Contains(RefusalReason.InFlightFull))
+        {
             return (StallReason.NoPeers,
                 $"None of {peers.Count} peers is available for block {height} ({string.Join(", ", reasons)}).{until}");
+        }
+
         return (StallReason.RateLimited, (peers.Count == 1
             ? $"The only peer that could serve block {height} is at its limit."
             : $"All {peers.Count} peers that could serve block {height} are at their limits.") + until + Known());

@@ -23,7 +23,12 @@ internal sealed class WindowBudget
 
     /// <param name="bytesMax">Maximum size of the window in bytes.</param>
     /// <param name="sizeFirst">Assumed block size until the first block arrives.</param>
-    public WindowBudget(long bytesMax, int sizeFirst) => (_bytesMax, _allowed, _sizeExpected) = (bytesMax, bytesMax, sizeFirst);
+    public WindowBudget(long bytesMax, int sizeFirst)
+    {
+        _bytesMax = bytesMax;
+        _allowed = bytesMax;
+        _sizeExpected = sizeFirst;
+    }
 
     /// <summary>Bytes expected from in-flight requests.</summary>
     public long Requested { get; set; }

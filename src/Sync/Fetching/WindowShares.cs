@@ -91,7 +91,8 @@ public sealed class WindowShares(long bytes, int blocks, int chains = 1)
     private static long Divide(
         IReadOnlyCollection<Claim> claims, Claim mine, long total, long leastWanted, Func<Claim, long> part)
     {
-        long least = Math.Min(leastWanted, total / 2 / claims.Count), remaining = total;
+        long least = Math.Min(leastWanted, total / 2 / claims.Count);
+        long remaining = total;
         List<long> equals = [];
         foreach (Claim claim in claims)
         {

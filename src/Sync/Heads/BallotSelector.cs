@@ -55,7 +55,8 @@ internal sealed class BallotSelector(SourceBallot[] ballots, ForkChoiceContext c
         SourceBallot[] voting = Array.FindAll(ballots, static b => b.Heads.Safe is not null);
         for (int i = 1; i < voting.Length; i++)
         {
-            (SourceBallot before, SourceBallot after) = (voting[i - 1], voting[i]);
+            SourceBallot before = voting[i - 1];
+            SourceBallot after = voting[i];
             if (after.Safe.Number < before.Safe.Number && ancestry.Descends(after.Unsafe?.Id, before.Safe))
                 voting[i] = before with { Unsafe = after.Unsafe, At = after.At };
         }

@@ -18,7 +18,8 @@ public sealed class CatchUpDetector(TimeSpan floor)
 {
     private const int GapsKept = 10;
     private const int GapsMin = 3;
-    private const double FarBehind = 100, FarBehindSeconds = 200;
+    private const double FarBehind = 100;
+    private const double FarBehindSeconds = 200;
     private const double IntervalShare = 0.6;
 
     private readonly Queue<double> _gaps = new();   // seconds
@@ -49,9 +50,12 @@ public sealed class CatchUpDetector(TimeSpan floor)
     {
         if (_newest is not { } newest) return false;
         if (_receivedAt > now) _receivedAt = now;   // the local clock moved backward
-        double silence = (now - _receivedAt).TotalSeconds, age = (now - newest).TotalSeconds, least = floor.TotalSeconds;
+        double silence = (now - _receivedAt).TotalSeconds;
+        double age = (now - newest).TotalSeconds;
+        double least = floor.TotalSeconds;
         if (_gaps.Count < GapsMin) return silence >= least;
-        double gap = _gaps.Average(), far = Math.Max(FarBehind * gap, FarBehindSeconds);
+        double gap = _gaps.Average();
+        double far = Math.Max(FarBehind * gap, FarBehindSeconds);
         if (age > far) return silence >= Math.Max(least, age / FarBehind);
         double share = Math.Clamp(age / far, 0, 1);
         return silence >= (IntervalShare * gap) + (share * (least - (IntervalShare * gap)));

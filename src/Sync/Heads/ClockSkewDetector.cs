@@ -20,5 +20,9 @@ public sealed class ClockSkewDetector
     }
 
     /// <summary>Records an accepted block.</summary>
-    public void OnAccepted() => (_blocks, Ahead) = (0, null);
+    public void OnAccepted()
+    {
+        _blocks = 0;
+        Ahead = null;
+    }
 }

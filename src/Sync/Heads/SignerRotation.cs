@@ -12,12 +12,17 @@ public sealed class SignerRotation
     /// <summary>How long the previous signer is accepted, as in op-node.</summary>
     public static readonly TimeSpan Grace = TimeSpan.FromHours(3);
 
-    private Address? _current, _previous;
+    private Address? _current;
+    private Address? _previous;
     private DateTimeOffset _changedAt;
 
     /// <summary>Restores the persisted signers.</summary>
-    public SignerRotation(Address? current, Address? previous, DateTimeOffset changedAt) =>
-        (_current, _previous, _changedAt) = (current, previous, changedAt);
+    public SignerRotation(Address? current, Address? previous, DateTimeOffset changedAt)
+    {
+        _current = current;
+        _previous = previous;
+        _changedAt = changedAt;
+    }
 
     /// <summary>Time of the last signer change.</summary>
     public DateTimeOffset ChangedAt => _changedAt;
@@ -34,7 +39,9 @@ public sealed class SignerRotation
     public bool Set(Address signer, DateTimeOffset now)
     {
         if (_current == signer) return false;
-        (_previous, _current, _changedAt) = (_current, signer, now);
+        _previous = _current;
+        _current = signer;
+        _changedAt = now;
         return true;
     }
 }

@@ -16,10 +16,13 @@ internal sealed class SourceHistory(string name, Instant start)
     private readonly List<(SourceHeads Heads, Instant At)> _reports = [];
     private readonly List<(ulong Height, Instant Since)> _missed = [];   // safe heights of others that it has not reached
     private readonly string _id = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(name)), 0, 16);
-    private Instant _movedAt = start, _derivedAt = start, _votedAt = start;
+    private Instant _movedAt = start;
+    private Instant _derivedAt = start;
+    private Instant _votedAt = start;
     private Instant? _flappedAt;   // when its reports last alternated between our chain and another branch
     private int _unindexed;   // number of latest reports whose blocks are not in the ancestry index yet
-    private bool _isWrongChain, _isOnSuspectBranch;
+    private bool _isWrongChain;
+    private bool _isOnSuspectBranch;
 
     public string Name => name;
 
@@ -50,7 +53,8 @@ internal sealed class SourceHistory(string name, Instant start)
             && heads.Blocks.Any(b => b is { Timestamp: not 0 } block && block.Timestamp != chain.TimestampOf(block.Id.Number));
         if (_isWrongChain) return false;
         SourceHeads? last = _reports is [.., var (previous, _)] ? previous : null;
-        bool hasDerived = (last?.Safe, last?.L1) != (heads.Safe, heads.L1), hasMoved = hasDerived || last?.Unsafe != heads.Unsafe;
+        bool hasDerived = (last?.Safe, last?.L1) != (heads.Safe, heads.L1);
+        bool hasMoved = hasDerived || last?.Unsafe != heads.Unsafe;
         if (hasDerived) _derivedAt = now;
         if (hasMoved) _movedAt = now;
         if (heads.Safe is not null) _votedAt = now;
@@ -141,7 +145,10 @@ internal sealed class SourceHistory(string name, Instant start)
         // Below the stored blocks, only the other heads of the same node can link a finalized block to our chain.
         if (heads.MayMixNodes && heads.Finalized?.Id is { } final
             && final.Number < context.From && final != context.Chain.Genesis)
+        {
             heads = heads with { Finalized = null };
+        }
+
         if (heads.Safe?.Id is not { } safe) return new SourceBallot(this, heads, Ancestry.Unknown);
         AncestryIndex ancestry = context.Ancestry;
 

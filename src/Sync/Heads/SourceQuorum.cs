@@ -66,7 +66,8 @@ public sealed class SourceQuorum(ChainSpec chain, Instant start)
     /// <summary>Takes the vote. It may be repeated as more ancestry becomes known.</summary>
     public QuorumHeads Compute(ForkChoiceContext context)
     {
-        (AncestryIndex ancestry, Instant now) = (context.Ancestry, context.Now);
+        AncestryIndex ancestry = context.Ancestry;
+        Instant now = context.Now;
 
         // After a start, the first source to respond may be the faulty one.
         bool isStarting = now - _start < Timeouts.ReportLifetime;
@@ -95,7 +96,8 @@ public sealed class SourceQuorum(ChainSpec chain, Instant start)
         // source would leave the decision to the faulty one. Reports are not persisted, so the same applies after a start.
         if (context.Inputs.Sources.Exists(static r => r.IsInTie)) _disagreedAt ??= _start;
         if (FindSplit(all, ancestry) is not null || all.DistinctBy(static b => b.IsOffChain).Count() > 1) _disagreedAt = now;
-        bool hasDisagreed = now - _disagreedAt < Timeouts.MissingVote, awaitsAll = !isSigned && (isStarting || hasDisagreed);
+        bool hasDisagreed = now - _disagreedAt < Timeouts.MissingVote;
+        bool awaitsAll = !isSigned && (isStarting || hasDisagreed);
 
         // Sources may also be on different branches without proof, if the blocks between their safe heads are not stored.
         SourceHistory[] awaited = isSigned ? [] : Array.FindAll(absent, s => awaitsAll || s.IsAwaited(now));

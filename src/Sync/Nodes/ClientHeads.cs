@@ -28,9 +28,11 @@ internal sealed class ClientHeads
 {
     private readonly SafeFinalizedTracker _safeFinalized = new();
     private NodeStep.Choose? _pending;
-    private BlockId? _seen, _acceptedHead;
+    private BlockId? _seen;
+    private BlockId? _acceptedHead;
     private (BlockId Head, TrustRank Rank, ulong? RunEnd)? _ranked;   // the head at the last poll, if it was canonical
-    private (BlockId? Safe, BlockId? Finalized) _tags, _rejectedTags;
+    private (BlockId? Safe, BlockId? Finalized) _tags;
+    private (BlockId? Safe, BlockId? Finalized) _rejectedTags;
     private bool _wereTagsKnown;
     private int _unmoved;
 
@@ -52,7 +54,8 @@ internal sealed class ClientHeads
     /// <param name="tip">The sync target.</param>
     public NodeStep? Next(PayloadDeliveryCursor blocks, NodeSyncTarget tip, Instant now)
     {
-        (BlockId taken, NodeHeads heads) = (blocks.Delivered!.Value, Known!);
+        BlockId taken = blocks.Delivered!.Value;
+        NodeHeads heads = Known!;
 
         // A client that stays below the safe or finalized head gets its own head in their place.
         if (_ranked is var (head, rank, runEnd) && head == taken)
@@ -105,11 +108,14 @@ internal sealed class ClientHeads
             ? (heads.Safe, heads.Finalized)
             : (heads.Safe ?? _tags.Safe, heads.Finalized ?? _tags.Finalized);
         heads = heads with { Safe = _tags.Safe, Finalized = _tags.Finalized };
-        (BlockId? expected, BlockId? before) = (blocks.Delivered is null ? null : Known?.Unsafe, _seen);
-        (_seen, Relation) = (heads.Unsafe, relation);
+        BlockId? expected = blocks.Delivered is null ? null : Known?.Unsafe;
+        BlockId? before = _seen;
+        _seen = heads.Unsafe;
+        Relation = relation;
         if (heads.Unsafe == expected)
         {
-            (Known, _unmoved) = (heads, 0);
+            Known = heads;
+            _unmoved = 0;
             return HeadsComparison.AsSent;
         }
 
@@ -135,7 +141,9 @@ internal sealed class ClientHeads
     /// <returns>True for the first one since a reset, after which its head must be polled: it may not have moved.</returns>
     public bool Accept()
     {
-        (bool isFirst, NodeHeads heads, NodeStep.Choose sent) = (_acceptedHead is null, Known!, _pending!);
+        bool isFirst = _acceptedHead is null;
+        NodeHeads heads = Known!;
+        NodeStep.Choose sent = _pending!;
         _acceptedHead = sent.Head;
         _tags = (sent.Safe ?? heads.Safe, sent.Finalized ?? heads.Finalized);
         Known = heads with { Unsafe = sent.Head, Safe = _tags.Safe, Finalized = _tags.Finalized };
@@ -155,7 +163,8 @@ internal sealed class ClientHeads
     /// <summary>Marks the client's heads as unknown.</summary>
     public void Reset()
     {
-        (Known, _acceptedHead) = (null, null);
+        Known = null;
+        _acceptedHead = null;
         _safeFinalized.Reset();
     }
 }

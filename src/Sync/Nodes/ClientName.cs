@@ -33,7 +33,11 @@ public static class ClientName
         ArgumentNullException.ThrowIfNull(version);
         if (version.Contains("reth", StringComparison.OrdinalIgnoreCase)) return Reth;
         if (version.Contains("geth", StringComparison.OrdinalIgnoreCase)
-            || version.Contains("go-ethereum", StringComparison.OrdinalIgnoreCase)) return Geth;
+            || version.Contains("go-ethereum", StringComparison.OrdinalIgnoreCase))
+        {
+            return Geth;
+        }
+
         return new string([.. version.TakeWhile(static c => c > ' ' && c is not '/' and <= '~').Take(LengthMax)]);
     }
 }

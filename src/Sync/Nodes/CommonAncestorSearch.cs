@@ -19,7 +19,8 @@ namespace OpSync.Sync.Nodes;
 internal sealed class CommonAncestorSearch(ulong newest, ulong genesis, ulong deeper = 0)
 {
     private BlockId? _low;
-    private ulong? _nextHeight, _high;
+    private ulong? _nextHeight;
+    private ulong? _high;
     private ulong _step = 1;
     private bool _isLast;
 
@@ -58,7 +59,8 @@ internal sealed class CommonAncestorSearch(ulong newest, ulong genesis, ulong de
     {
         if (theirs is not { } block)
         {
-            (HasLost, IsOver) = (true, true);
+            HasLost = true;
+            IsOver = true;
             return;
         }
 
@@ -69,20 +71,30 @@ internal sealed class CommonAncestorSearch(ulong newest, ulong genesis, ulong de
     /// <summary>Records that the node cannot report its block at that height.</summary>
     public void OnUnavailable(BlockId? ours)
     {
-        if (ours is { } block && block.Number < newest) OnMatch(block, isAssumed: true, isBlind: true);
-        else (IsUnavailable, IsOver) = (true, true);
+        if (ours is { } block && block.Number < newest)
+        {
+            OnMatch(block, isAssumed: true, isBlind: true);
+        }
+        else
+        {
+            IsUnavailable = true;
+            IsOver = true;
+        }
     }
 
     private void OnMatch(BlockId block, bool isAssumed, bool isBlind)
     {
-        (_low, IsAssumed, IsBlind) = (block, isAssumed, isBlind);
+        _low = block;
+        IsAssumed = isAssumed;
+        IsBlind = isBlind;
         if (_high is { } high && !_isLast) Bisect(block, high);
         else End(block);
     }
 
     private void OnMismatch(ulong at)
     {
-        (_high, _isLast) = (at, false);
+        _high = at;
+        _isLast = false;
         if (_low is { } low && low.Number < at)
         {
             Bisect(low, at);
@@ -102,7 +114,15 @@ internal sealed class CommonAncestorSearch(ulong newest, ulong genesis, ulong de
 
     private void End(BlockId found)
     {
-        if (!IsBlind || _isLast || deeper == 0 || found.Number <= genesis) (Found, IsOver) = (found, true);
-        else (_nextHeight, _isLast) = (found.Number - Math.Min(deeper, found.Number - genesis), true);
+        if (!IsBlind || _isLast || deeper == 0 || found.Number <= genesis)
+        {
+            Found = found;
+            IsOver = true;
+        }
+        else
+        {
+            _nextHeight = found.Number - Math.Min(deeper, found.Number - genesis);
+            _isLast = true;
+        }
     }
 }

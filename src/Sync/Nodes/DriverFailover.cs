@@ -19,7 +19,8 @@ internal sealed class DriverFailover(EngineDriverOptions options)
     /// <summary>A driver at the tip delivers a new block within this time, even if it is probing.</summary>
     private static readonly TimeSpan UsualDelay = TimeSpan.FromSeconds(3);
 
-    private static readonly TimeSpan StallMin = TimeSpan.FromSeconds(5), StallMax = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan StallMin = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan StallMax = TimeSpan.FromMinutes(5);
 
     /// <summary>Duration of a probe. It is jittered so that of two OpSyncs that probe together, one sees the other.</summary>
     private static readonly TimeSpan ProbeMin = TimeSpan.FromMilliseconds(500), ProbeJitter = TimeSpan.FromMilliseconds(1_500);
@@ -44,9 +45,11 @@ internal sealed class DriverFailover(EngineDriverOptions options)
     private (ulong Head, ulong Safe, ulong Finalized) _known;   // as polled, or as sent since
     private Instant _movedAt;                                   // when the head last changed
     private Instant? _newerAt;                                  // since when the client is missing stored blocks
-    private bool _hasEvidence, _hasUnexpectedHeads;
+    private bool _hasEvidence;
+    private bool _hasUnexpectedHeads;
     private bool _hadOtherDriver = options.OpenFailover is not null;
-    private Instant _evidenceAt, _probeNotBefore;
+    private Instant _evidenceAt;
+    private Instant _probeNotBefore;
     private TimeSpan _probeBackoff = ProbeBackoffMin;
     private Instant? _routineProbeAt;
     private (int Times, Instant At) _failbacks;                 // consecutive failbacks, and the time of the latest
@@ -96,9 +99,11 @@ internal sealed class DriverFailover(EngineDriverOptions options)
         bool hasRisen = isCompared && polled.Head > _known.Head;
 
         // A lower safe head counts too: a restarted op-node resets it and derives upward again.
-        bool isUnexpected = hasRisen || isCompared && (polled.Safe, polled.Finalized) != (_known.Safe, _known.Finalized);
+        bool isUnexpected = hasRisen || (isCompared && (polled.Safe, polled.Finalized) != (_known.Safe, _known.Finalized));
         if (_seen != (heads.Unsafe, heads.Progress)) _movedAt = now;
-        (_seen, _isComparable, _known) = ((heads.Unsafe, heads.Progress), !isBusy, polled);
+        _seen = (heads.Unsafe, heads.Progress);
+        _isComparable = !isBusy;
+        _known = polled;
         if (!isUnexpected || IsStandby) return;
 
         // A single change may be a late response or an operator's action.
@@ -108,7 +113,8 @@ internal sealed class DriverFailover(EngineDriverOptions options)
             return;
         }
 
-        (_hasUnexpectedHeads, IsAlone) = (true, false);
+        _hasUnexpectedHeads = true;
+        IsAlone = false;
         AddEvidence(now);
     }
 
@@ -119,7 +125,11 @@ internal sealed class DriverFailover(EngineDriverOptions options)
     }
 
     /// <summary>The client did not respond, so its next heads cannot be attributed to a driver.</summary>
-    public void OnUnreachable() => (_seen, _isComparable) = (null, false);
+    public void OnUnreachable()
+    {
+        _seen = null;
+        _isComparable = false;
+    }
 
     /// <summary>Returns whether OpSync may send payloads and forkchoice updates now.</summary>
     /// <param name="top">The highest stored block.</param>
@@ -130,24 +140,28 @@ internal sealed class DriverFailover(EngineDriverOptions options)
         bool hasAll = behind == 0 && !isReorgedOut;
         _newerAt = hasAll ? null : _newerAt ?? now;
         bool isFar = behind * options.BlockTime >= _stallThreshold;
-        TimeSpan stalledFor = now - _movedAt, newer = now - (_newerAt ?? now);
+        TimeSpan stalledFor = now - _movedAt;
+        TimeSpan newer = now - (_newerAt ?? now);
         switch (_stage)
         {
             case Stage.Active:
-                if (hasAll || isFar || !(_hasEvidence && now >= _probeNotBefore || _routineProbeAt <= now)) return true;
-                (_stage, _newerAt) = (Stage.Probing, now);
+                if (hasAll || isFar || !((_hasEvidence && now >= _probeNotBefore) || _routineProbeAt <= now)) return true;
+                _stage = Stage.Probing;
+                _newerAt = now;
                 return false;
             case Stage.Probing when hasAll:   // the withheld block was reorged out, which proves nothing
                 return Activate(now);
             case Stage.Probing when newer >= ProbeMin + (_jitter * ProbeJitter):
-                (_probeNotBefore, _probeBackoff) = (now + _probeBackoff, Min(2 * _probeBackoff, RoutineProbeInterval));
+                _probeNotBefore = now + _probeBackoff;
+                _probeBackoff = Min(2 * _probeBackoff, RoutineProbeInterval);
                 IsAlone = !_hadOtherDriver && !_hasEvidence;
                 return Activate(now);
             case Stage.Starting when stalledFor >= (IsAlone || isFar ? UsualDelay : _stallThreshold)
                 && (hasAll || newer >= UsualDelay):
                 return Activate(now);
             case Stage.Standby when stalledFor >= FailoverDelay(now) && newer >= UsualDelay:
-                (Latest, _probeBackoff) = (new Failover((Latest?.Count ?? 0) + 1, now, _known.Head), ProbeBackoffMin);
+                Latest = new Failover((Latest?.Count ?? 0) + 1, now, _known.Head);
+                _probeBackoff = ProbeBackoffMin;
                 return Activate(now);
             default:
                 return false;
@@ -161,13 +175,16 @@ internal sealed class DriverFailover(EngineDriverOptions options)
     private void AddEvidence(Instant now)
     {
         if (now - _evidenceAt >= RoutineProbeInterval) _probeBackoff = ProbeBackoffMin;
-        (_hasEvidence, _evidenceAt) = (true, now);
+        _hasEvidence = true;
+        _evidenceAt = now;
     }
 
     private bool Activate(Instant now)
     {
         _jitter = ((_jitter * 997) + 0.37) % 1;
-        (_stage, _hasEvidence, _hasUnexpectedHeads) = (Stage.Active, false, false);
+        _stage = Stage.Active;
+        _hasEvidence = false;
+        _hasUnexpectedHeads = false;
         _routineProbeAt = IsAlone ? null : now + (RoutineProbeInterval * (1 + _jitter));
         return true;
     }
@@ -180,7 +197,9 @@ internal sealed class DriverFailover(EngineDriverOptions options)
             _failbacks = (now - _failbacks.At < FlapWindow ? _failbacks.Times + 1 : 0, now);
         }
 
-        (_stage, _hadOtherDriver, IsAlone) = (Stage.Standby, true, false);
+        _stage = Stage.Standby;
+        _hadOtherDriver = true;
+        IsAlone = false;
     }
 
     /// <summary>Grows while the other driver flaps. Jittered, so that one of two OpSyncs takes over first.</summary>

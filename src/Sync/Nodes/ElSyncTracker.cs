@@ -27,10 +27,19 @@ internal sealed class ElSyncTracker(EngineDriverOptions options)
     /// <summary>Delay before EL sync is attempted again after it made no progress.</summary>
     private static readonly TimeSpan RetryDelay = TimeSpan.FromHours(1);
 
-    private bool _hasBegun, _isForkchoiceSent, _isDue, _isStaged, _isMissing, _isReth;
-    private BlockId? _pushing, _target;
+    private bool _hasBegun;
+    private bool _isForkchoiceSent;
+    private bool _isDue;
+    private bool _isStaged;
+    private bool _isMissing;
+    private bool _isReth;
+    private BlockId? _pushing;
+    private BlockId? _target;
     private (BlockId Head, string?) _seen;
-    private Instant _movedAt, _pollAt, _offerAt, _notBefore;
+    private Instant _movedAt;
+    private Instant _pollAt;
+    private Instant _offerAt;
+    private Instant _notBefore;
 
     /// <summary>True during EL sync.</summary>
     public bool IsOn { get; private set; }
@@ -45,15 +54,24 @@ internal sealed class ElSyncTracker(EngineDriverOptions options)
     public void OnHeads(NodeHeads heads, Instant now)
     {
         // The stall timer starts when a target is sent, and restarts after each failure.
-        if (IsOn && _target is null || _movedAt == default || _seen != (heads.Unsafe, heads.Progress)) _movedAt = now;
-        (_seen, _pollAt, _isDue) = ((heads.Unsafe, heads.Progress), now + PollInterval, true);
+        if ((IsOn && _target is null) || _movedAt == default || _seen != (heads.Unsafe, heads.Progress)) _movedAt = now;
+        _seen = (heads.Unsafe, heads.Progress);
+        _pollAt = now + PollInterval;
+        _isDue = true;
         _isReth = heads.Client == ClientName.Reth;
         bool wasStaged = _isStaged;
         _isStaged = heads.Progress is not null;
         if (!IsOn) return;
-        if (!_isStaged && now - _movedAt >= EngineDriverOptions.StuckAfter) (IsOn, _notBefore) = (false, now + RetryDelay);
+        if (!_isStaged && now - _movedAt >= EngineDriverOptions.StuckAfter)
+        {
+            IsOn = false;
+            _notBefore = now + RetryDelay;
+        }
         // The client ignores forkchoice updates while it runs its stages.
-        else if (wasStaged && !_isStaged || heads.Unsafe == _target) _isForkchoiceSent = false;
+        else if ((wasStaged && !_isStaged) || heads.Unsafe == _target)
+        {
+            _isForkchoiceSent = false;
+        }
     }
 
     /// <summary>
@@ -64,14 +82,18 @@ internal sealed class ElSyncTracker(EngineDriverOptions options)
         if (options.Mode != NodeSyncMode.ExecutionLayer || IsOn || heads.Unsafe.Number >= top.Number) return false;
         bool isNew = heads.AreTagsKnown && !(heads.Finalized?.Number > options.Genesis);
         bool isFar = top.Number - heads.Unsafe.Number > options.SelfSyncMin && (isNew || heads.Client != ClientName.Geth);
-        return (isFar || isNew && !_hasBegun) && TryBegin(now);
+        return (isFar || (isNew && !_hasBegun)) && TryBegin(now);
     }
 
     /// <summary>Starts EL sync, if allowed, for a client that is missing blocks that cannot be sent to it.</summary>
     public bool TryBegin(Instant now)
     {
         if (IsOn || options.Mode != NodeSyncMode.ExecutionLayer || now < _notBefore) return false;
-        (IsOn, _hasBegun, _target, _movedAt, _isMissing) = (true, true, null, now, false);
+        IsOn = true;
+        _hasBegun = true;
+        _target = null;
+        _movedAt = now;
+        _isMissing = false;
         return true;
     }
 
@@ -94,12 +116,14 @@ internal sealed class ElSyncTracker(EngineDriverOptions options)
     public NodeStep Next(BlockId top, Instant now)
     {
         if (now >= _pollAt) return new NodeStep.Look();
-        (ulong next, bool isNear) = (_seen.Head.Number + 1, top.Number <= _seen.Head.Number + options.SelfSyncMin);
+        ulong next = _seen.Head.Number + 1;
+        bool isNear = top.Number <= _seen.Head.Number + options.SelfSyncMin;
         IsOffering = next <= top.Number && now >= _offerAt
             && now - _movedAt >= (isNear ? NearGracePeriod : EngineDriverOptions.StuckAfter);
         if (IsOffering)
         {
-            (_offerAt, _notBefore) = (now + ResendInterval, now + RetryDelay);
+            _offerAt = now + ResendInterval;
+            _notBefore = now + RetryDelay;
             return _isMissing && _isReth
                 ? new NodeStep.Choose(_seen.Head, null, null) : new NodeStep.Push(next, next, _seen.Head.Hash);
         }
@@ -115,7 +139,11 @@ internal sealed class ElSyncTracker(EngineDriverOptions options)
     }
 
     /// <summary>Records that the tip was sent.</summary>
-    public void OnPushed() => (_target, _isForkchoiceSent) = (_pushing, false);
+    public void OnPushed()
+    {
+        _target = _pushing;
+        _isForkchoiceSent = false;
+    }
 
     /// <summary>
     /// Records that the block after the client's head is not stored. op-reth is then tested with a forkchoice update to its own
@@ -124,13 +152,25 @@ internal sealed class ElSyncTracker(EngineDriverOptions options)
     public void OnMissing() => _isMissing = true;
 
     /// <summary>Records that the client received its target and is syncing to it.</summary>
-    public void OnForkchoiceUpdated() => (_isForkchoiceSent, _isDue) = (true, false);
+    public void OnForkchoiceUpdated()
+    {
+        _isForkchoiceSent = true;
+        _isDue = false;
+    }
 
     /// <summary>Clears the target after a failed call or a reorg, so that a new one is sent.</summary>
-    public void OnFailed() => (_target, _movedAt) = (null, default);
+    public void OnFailed()
+    {
+        _target = null;
+        _movedAt = default;
+    }
 
     /// <summary>Ends EL sync after an INVALID response. Starting again immediately would resend the block in a loop.</summary>
-    public void OnRejected(Instant retryAt) => (IsOn, _notBefore) = (false, retryAt > _notBefore ? retryAt : _notBefore);
+    public void OnRejected(Instant retryAt)
+    {
+        IsOn = false;
+        _notBefore = retryAt > _notBefore ? retryAt : _notBefore;
+    }
 
     /// <summary>Ends EL sync.</summary>
     public void End() => IsOn = false;

@@ -38,7 +38,8 @@ public sealed class EngineDriver : NodeDriver
     private readonly DriverFailover _failover;
 
     private Instant _polledAt;
-    private bool _mustPoll, _isChecked;
+    private bool _mustPoll;
+    private bool _isChecked;
     private bool _hasTrustedHeads;               // a trusted source supplies the safe or finalized head
     private CommonAncestorSearch? _common;
     private ulong? _unavailableHeight;                // the query for this height failed
@@ -46,15 +47,18 @@ public sealed class EngineDriver : NodeDriver
     private bool _keepsOldBranch;                  // it keeps reorged-out blocks until it gets new ones
 
     private ulong _deeper;                 // how far below the assumed common ancestor to resume
-    private int _syncings, _resends;       // unexpected SYNCING responses; resends that they caused
+    private int _syncings;
+    private int _resends;       // unexpected SYNCING responses; resends that they caused
     private (BlockId Top, Instant Until) _barred;
     private Instant _resendAt;       // when the rejected block is sent again
     private (ulong To, Instant Since)? _pendingRewind;   // a rewind that the client does not perform
 
     public EngineDriver(EngineDriverOptions options, Instant now) : base(now)
     {
-        (_options, _elSync, _blocks, _failover) =
-            (options, new ElSyncTracker(options), new PayloadDeliveryCursor(options), new DriverFailover(options));
+        _options = options;
+        _elSync = new ElSyncTracker(options);
+        _blocks = new PayloadDeliveryCursor(options);
+        _failover = new DriverFailover(options);
         Refused = options.Refused;
         if (Refused is not null) Reconnects++;   // it may have been upgraded while OpSync was down
     }
@@ -91,13 +95,18 @@ public sealed class EngineDriver : NodeDriver
                 break;
             case NodeStepResult.Compared both when _common is { } common:
                 common.OnCompared(both.Theirs, both.Ours);
-                if (both.Number <= _unavailableHeight) (_unavailableHeight, UnavailableInfo) = (null, null);
+                if (both.Number <= _unavailableHeight)
+                {
+                    _unavailableHeight = null;
+                    UnavailableInfo = null;
+                }
+
                 OnCompared(common, now);
                 break;
             case NodeStepResult.Unavailable unavailable when _common is { } common:
                 common.OnUnavailable(unavailable.Ours);
-                (_unavailableHeight, UnavailableInfo) =
-                    (unavailable.Number, $"The client's blocks at and below height {unavailable.Number}.");
+                _unavailableHeight = unavailable.Number;
+                UnavailableInfo = $"The client's blocks at and below height {unavailable.Number}.";
                 OnCompared(common, now);
                 break;
             case NodeStepResult.Compared both: Review(both.Ours); break;
@@ -133,14 +142,18 @@ public sealed class EngineDriver : NodeDriver
 
         // Fork choice hides a block that clients rejected. Only a new attempt shows that this client was upgraded.
         if (Refused is { } rejected && now >= _resendAt && !(tip?.Top.Number >= rejected.Number)
-            && heads.Unsafe.Number + 1 == rejected.Number) return new NodeStep.Resend(rejected);
+            && heads.Unsafe.Number + 1 == rejected.Number)
+        {
+            return new NodeStep.Resend(rejected);
+        }
+
         if (tip is not { } known) return Postpone("No blocks are stored for this node yet.", now);
 
         bool isReorgedOut = _heads.Relation is HeadRelation.Left or HeadRelation.Replaced;
         if (!_failover.MayDrive(known.Top, isReorgedOut, now)) return Observe(heads, known.Top, now);
         if (_heads.MayLoseTags && known.Finalized is null)
             return Postpone("Queries for the client's safe and finalized blocks fail. An update would erase them.", now);
-        if (_elSync.IsOn || _blocks.Delivered is null && _elSync.TryBegin(heads, known.Top, now))
+        if (_elSync.IsOn || (_blocks.Delivered is null && _elSync.TryBegin(heads, known.Top, now)))
         {
             SetStatus(NodeState.Syncing, _elSync.Describe(now), now);
             NodeStep step = _elSync.Next(known.Top, now);
@@ -180,10 +193,19 @@ public sealed class EngineDriver : NodeDriver
     private NodeStep Observe(NodeHeads heads, BlockId top, Instant now)
     {
         if (_failover.IsStandby)
+        {
             SetStatus(
                 NodeState.Standby, "Another driver advances this client. OpSync takes over if its head stalls.", now);
-        else if (heads.Progress is not null) SetStatus(NodeState.Syncing, _elSync.Describe(now), now);
-        else if (heads.Unsafe == top) SetStatus(NodeState.AtTip, "", now);
+        }
+        else if (heads.Progress is not null)
+        {
+            SetStatus(NodeState.Syncing, _elSync.Describe(now), now);
+        }
+        else if (heads.Unsafe == top)
+        {
+            SetStatus(NodeState.AtTip, "", now);
+        }
+
         TimeSpan delay = _failover.PollInterval - (now - _polledAt);
         return delay > TimeSpan.Zero ? new NodeStep.Wait(delay, WakesOnUpdate: false) : new NodeStep.Look();
     }
@@ -211,9 +233,10 @@ public sealed class EngineDriver : NodeDriver
             SetStatus(NodeState.AtTip, "", now);
         }
 
-        TimeSpan untilPoll = _failover.PollInterval + _failover.PollDeferral - (now - _polledAt), untilResend = _resendAt - now;
+        TimeSpan untilPoll = _failover.PollInterval + _failover.PollDeferral - (now - _polledAt);
+        TimeSpan untilResend = _resendAt - now;
         return new NodeStep.Wait(
-            (taken.Number < top.Number || Refused is not null && now < _resendAt) && untilResend < untilPoll
+            (taken.Number < top.Number || (Refused is not null && now < _resendAt)) && untilResend < untilPoll
                 ? untilResend : untilPoll,
             WakesOnUpdate: true, taken == top && !_keepsOldBranch ? taken : null);
     }
@@ -243,7 +266,8 @@ public sealed class EngineDriver : NodeDriver
     private void OnHeadsReported(NodeStepResult.Looked polled, Instant now)
     {
         NodeHeads heads = polled.Heads;
-        (_polledAt, _mustPoll) = (now, false);
+        _polledAt = now;
+        _mustPoll = false;
         _elSync.OnHeads(heads, now);
         _failover.OnHeads(heads, _elSync.IsOn || heads.Progress is not null, now);
 
@@ -256,14 +280,21 @@ public sealed class EngineDriver : NodeDriver
                 if (_heads.HasAccepted) _pendingRewind = null;   // otherwise its head merely has not changed
                 break;
             case HeadsComparison.Kept:
-                (_keepsOldBranch, Head, _pendingRewind) = (true, heads.Unsafe, null);
+                _keepsOldBranch = true;
+                Head = heads.Unsafe;
+                _pendingRewind = null;
                 _blocks.OnBranchKept();
                 break;
             case var comparison:
                 if (comparison == HeadsComparison.Unmoved)
+                {
                     AwaitRewind((_blocks.IsFork ? _blocks.CommonAncestor : heads.Unsafe)!.Value.Number,
                         $"The client returns VALID for new blocks, but its head stays at block {heads.Unsafe.Number}.", now);
-                (_common, _keepsOldBranch, Head) = (null, false, heads.Unsafe);
+                }
+
+                _common = null;
+                _keepsOldBranch = false;
+                Head = heads.Unsafe;
                 _blocks.Reset();
                 break;
         }
@@ -275,7 +306,8 @@ public sealed class EngineDriver : NodeDriver
         NodeHeads heads = _heads.Known!;
         if (common.Found is { } found && (!common.IsAhead || _heads.Relation == HeadRelation.Left))
         {
-            (_common, _isDoubtful) = (null, false);
+            _common = null;
+            _isDoubtful = false;
             _blocks.Begin(common, heads.Unsafe.Number);
             if (_blocks.IsFork && !_hasTrustedHeads && !heads.AreTagsKnown)
             {
@@ -344,7 +376,9 @@ public sealed class EngineDriver : NodeDriver
         if (pushed.Last is not null) _keepsOldBranch = false;
         if (_blocks.OnPushed(pushed))
         {
-            (_syncings, _resends, _deeper) = (0, 0, 0);
+            _syncings = 0;
+            _resends = 0;
+            _deeper = 0;
             ResetBackoff();
             bool isBehind = Status.State != NodeState.AtTip || pushed.Count >= EngineDriverOptions.ForkchoiceInterval;
             if (isBehind && !_blocks.IsReorging) SetStatus(NodeState.Syncing, "", now);
@@ -352,7 +386,8 @@ public sealed class EngineDriver : NodeDriver
 
         if (pushed.End == PushStopReason.Refused) OnRefused(pushed.Response!, pushed.At, now);
         if (pushed.End != PushStopReason.Detached || _blocks.TryLower(pushed.Count == 0)) return;
-        (ulong at, bool isAgain) = (_blocks.Delivered!.Value.Number, _blocks.Detached > 1);
+        ulong at = _blocks.Delivered!.Value.Number;
+        bool isAgain = _blocks.Detached > 1;
         Reset();
         if (isAgain) BackOff(NodeState.Waiting, $"The client's block {at} is not on the stored branch.", now);
     }
@@ -371,11 +406,25 @@ public sealed class EngineDriver : NodeDriver
     private void OnRefused(NodeRpcResponse response, BlockId? at, Instant now)
     {
         string statusText = response.Status.ToString().ToUpperInvariant();
-        if (!ElSyncTracker.Accepts(response)) Fail(response, at, now);
-        else if (TryDeferToElSync(now) || TryDeeper()) Reset();
+        if (!ElSyncTracker.Accepts(response))
+        {
+            Fail(response, at, now);
+        }
+        else if (TryDeferToElSync(now) || TryDeeper())
+        {
+            Reset();
+        }
         // op-geth needs a forkchoice update first.
-        else if (_syncings == 0) (_syncings, _mustPoll, _blocks.NeedsForkchoice) = (1, true, true);
-        else Repeat($"The client returns {statusText} for block {at?.Number} although it has the parent.", now);
+        else if (_syncings == 0)
+        {
+            _syncings = 1;
+            _mustPoll = true;
+            _blocks.NeedsForkchoice = true;
+        }
+        else
+        {
+            Repeat($"The client returns {statusText} for block {at?.Number} although it has the parent.", now);
+        }
     }
 
     /// <summary>
@@ -433,12 +482,20 @@ public sealed class EngineDriver : NodeDriver
     /// <summary>Starts over from a poll: immediately at first, then with a backoff.</summary>
     private void Repeat(string text, Instant now)
     {
-        bool isFork = _blocks.IsFork, isEmpty = _blocks.Delivered?.Number == _options.Genesis;
+        bool isFork = _blocks.IsFork;
+        bool isEmpty = _blocks.Delivered?.Number == _options.Genesis;
         if (!isFork) _resends++;
-        if (++_syncings > 2 && isFork) AwaitRewind(_blocks.CommonAncestor!.Value.Number, text, now);
-        else if (_syncings > 2) BackOff(NodeState.Refusing, text + (isEmpty && Client == ClientName.Geth
-            ? " op-geth does this with an empty database unless it runs with --syncmode=full."
-            : " It may be in execution-layer sync. If this persists, restart it."), now);
+        if (++_syncings > 2 && isFork)
+        {
+            AwaitRewind(_blocks.CommonAncestor!.Value.Number, text, now);
+        }
+        else if (_syncings > 2)
+        {
+            BackOff(NodeState.Refusing, text + (isEmpty && Client == ClientName.Geth
+                ? " op-geth does this with an empty database unless it runs with --syncmode=full."
+                : " It may be in execution-layer sync. If this persists, restart it."), now);
+        }
+
         Reset();
     }
 
@@ -460,7 +517,8 @@ public sealed class EngineDriver : NodeDriver
         {
             // Keep the first reason: later responses only say that the block was rejected before.
             if (refused != Refused || RefusalText.Length == 0) RefusalText = response.Text;
-            (Refused, _resendAt) = (refused, now + ResendInterval);
+            Refused = refused;
+            _resendAt = now + ResendInterval;
             _blocks.NeedsForkchoice = true;   // op-reth continues after a forkchoice update below the block
             _mustPoll = true;          // a rejection does not prove that it still has that head
             if (_elSync.IsOn || refused == _blocks.Delivered) Reset();
@@ -483,7 +541,8 @@ public sealed class EngineDriver : NodeDriver
 
     private void Reset()
     {
-        (_common, _keepsOldBranch) = (null, false);
+        _common = null;
+        _keepsOldBranch = false;
         _blocks.Reset();
         _heads.Reset();
     }

@@ -23,7 +23,8 @@ public abstract class NodeDriver(Instant now)
     private BlockId? _reported;
     private BlockId? _calledInvalid;   // rejected in a response to this driver, by the running version
     private (BlockId?, BlockId?) _safeAndFinalized;
-    private bool _reportsExecuted, _isUnavailable;
+    private bool _reportsExecuted;
+    private bool _isUnavailable;
     private TimeSpan _backoff;
     private Instant _backoffUntil;
 
@@ -95,10 +96,15 @@ public abstract class NodeDriver(Instant now)
             NodeStepResult.Failed failed => failed.Response,
             _ => null,
         };
-        if (response?.Status == NodeStatusCode.Unreachable) _isUnavailable = true;
+        if (response?.Status == NodeStatusCode.Unreachable)
+        {
+            _isUnavailable = true;
+        }
         else if (reply is NodeStepResult.Looked && _isUnavailable)
         {
-            (_isUnavailable, _calledInvalid, Reconnects) = (false, null, Reconnects + 1);
+            _isUnavailable = false;
+            _calledInvalid = null;
+            Reconnects = Reconnects + 1;
             CountRecentRestarts(now);
             _restarts.Enqueue(now);
             OnReconnected();
@@ -107,11 +113,18 @@ public abstract class NodeDriver(Instant now)
         if (reply is NodeStepResult.Looked { Heads: var heads })
         {
             if (heads.Software?.Version != Software?.Version) _calledInvalid = null;
-            (Client, Server, Software, _reported, _reportsExecuted) =
-                (heads.Client, heads.Server, heads.Software, heads.Reported, heads.ReportsExecuted);
+            Client = heads.Client;
+            Server = heads.Server;
+            Software = heads.Software;
+            _reported = heads.Reported;
+            _reportsExecuted = heads.ReportsExecuted;
             _safeAndFinalized = (heads.Safe, heads.Finalized);
         }
-        else if (reply is NodeStepResult.Headless) _reported = null;
+        else if (reply is NodeStepResult.Headless)
+        {
+            _reported = null;
+        }
+
         Handle(reply, now);
         if (reply is NodeStepResult.Resent { Response.Status: NodeStatusCode.Valid } accepted) _acceptedLater = accepted.Block;
         else if (Head != before || _isUnavailable || response?.Status == NodeStatusCode.Invalid) _acceptedLater = null;

@@ -16,7 +16,8 @@ public sealed class NodeRunner(string name, NodeDriver driver, PersistedNodeStat
     private static readonly TimeSpan ReportInterval = TimeSpan.FromSeconds(2), RepeatReportInterval = TimeSpan.FromSeconds(30);
 
     private readonly int _reconnectsBefore = persisted.Reconnects;
-    private Instant _persistedAt, _reportedAt;
+    private Instant _persistedAt;
+    private Instant _reportedAt;
     private ClientHeadStatus? _lastReported;
 
     /// <summary>True if an operator has paused the node.</summary>
@@ -63,7 +64,8 @@ public sealed class NodeRunner(string name, NodeDriver driver, PersistedNodeStat
                 : engine.LatestFailover is { FailbackAt: null } open ? open : null);
         bool isDue = host.Now - _persistedAt >= PersistInterval * (1 - (Spread / 4));
         if ((isDue ? known : known with { Head = persisted.Head }) == persisted) return Task.CompletedTask;
-        (persisted, _persistedAt) = (known, host.Now);
+        persisted = known;
+        _persistedAt = host.Now;
         return host.PersistAsync(known);
     }
 
@@ -84,7 +86,8 @@ public sealed class NodeRunner(string name, NodeDriver driver, PersistedNodeStat
         TimeSpan interval = status == _lastReported ? RepeatReportInterval : ReportInterval * (1 - (Spread / 4));
         if (_lastReported is not null && _lastReported.Refused == status.Refused && host.Now - _reportedAt < interval)
             return Task.CompletedTask;
-        (_lastReported, _reportedAt) = (status, host.Now);
+        _lastReported = status;
+        _reportedAt = host.Now;
         return host.ReportAsync(status);
     }
 }

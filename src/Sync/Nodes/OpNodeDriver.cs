@@ -31,8 +31,12 @@ public sealed class OpNodeDriver(Instant now, ulong? seen = null, ulong genesis 
     /// <summary>Base and per-block time allowed for an execution client to fetch blocks from its peers.</summary>
     private static readonly TimeSpan PeersMin = TimeSpan.FromSeconds(10), PeersBlock = TimeSpan.FromMilliseconds(50);
 
-    private BlockId? _head, _posted, _reported;
-    private bool _isPolled, _isMissing, _hasNoTip;
+    private BlockId? _head;
+    private BlockId? _posted;
+    private BlockId? _reported;
+    private bool _isPolled;
+    private bool _isMissing;
+    private bool _hasNoTip;
     private Instant _movedAt = now;
     private Instant? _awaitsSince;   // since when its client has been stalled below the reported head
     private (BlockId Head, BlockId Reported)? _resetAt;   // at the last reset, until the executed head changes
@@ -49,13 +53,17 @@ public sealed class OpNodeDriver(Instant now, ulong? seen = null, ulong genesis 
             case NodeStepResult.Looked polled: OnHeadsReported(polled.Heads, polled.Relation, now); break;
             case NodeStepResult.Headless:
                 _probe ??= new OpNodeHeadProbe(Head?.Number ?? seen, genesis);
-                (_isPolled, _head, _posted, _recovery) = (true, null, null, null);
+                _isPolled = true;
+                _head = null;
+                _posted = null;
+                _recovery = null;
                 break;
             case NodeStepResult.Compared both: _recovery?.OnReply(both); break;
             case NodeStepResult.Unavailable unavailable: _recovery?.OnReply(unavailable); break;
             case NodeStepResult.Pushed pushed: OnPushed(pushed, now); break;
             case NodeStepResult.Ordered backfill:
-                (_isMissing, _isPolled) = (false, false);   // it may get blocks elsewhere in the meantime
+                _isMissing = false;
+                _isPolled = false;   // it may get blocks elsewhere in the meantime
                 BackOff(NodeState.Waiting, backfill.Text, now, WaitMax);
                 break;
             case NodeStepResult.Failed failed: Fail(failed.Response, null, now); break;
@@ -127,7 +135,9 @@ public sealed class OpNodeDriver(Instant now, ulong? seen = null, ulong genesis 
         // A light op-node keeps reporting its source's safe block, and further resets do not change that. A newer reported head
         // may instead be a gossiped block that arrived before the posted ones, so the next reset can succeed.
         if (!isOverdue || _resetAt == (head, reported)) return new NodeStep.Wait(ShortPollInterval, WakesOnUpdate: false);
-        (_awaitsSince, _posted, _resetAt) = (null, null, (head, reported));
+        _awaitsSince = null;
+        _posted = null;
+        _resetAt = (head, reported);
         return new NodeStep.Reset();
     }
 
@@ -145,7 +155,9 @@ public sealed class OpNodeDriver(Instant now, ulong? seen = null, ulong genesis 
     private void OnHeadsReported(NodeHeads heads, HeadRelation relation, Instant now)
     {
         BlockId head = heads.Unsafe;
-        (_isPolled, _probe, _reported) = (true, null, heads.Reported);
+        _isPolled = true;
+        _probe = null;
+        _reported = heads.Reported;
         UnavailableInfo = heads.ReportsExecuted ? null : "The head of its execution client.";
         if (head != _head || heads.Reported.Number <= head.Number) _awaitsSince = null;
         if (relation is not (HeadRelation.Replaced or HeadRelation.Left)) _recovery = null;
@@ -157,7 +169,9 @@ public sealed class OpNodeDriver(Instant now, ulong? seen = null, ulong genesis 
             bool hasMoved = head.Number > _head?.Number;
             if (head != _resetAt?.Head) _resetAt = null;
             if (!hasMoved || head.Number >= _posted?.Number) _posted = null;
-            (_head, Head, _movedAt) = (head, head, now);
+            _head = head;
+            Head = head;
+            _movedAt = now;
             if (hasMoved) _lost = 0;
             if (hasMoved) ResetBackoff();
             if (hasMoved && !_hasNoTip && Status.State != NodeState.AtTip) SetStatus(NodeState.Syncing, "", now);
@@ -170,7 +184,8 @@ public sealed class OpNodeDriver(Instant now, ulong? seen = null, ulong genesis 
         }
         else if (now - _movedAt >= LostAfter)
         {
-            (_posted, _movedAt) = (null, now);
+            _posted = null;
+            _movedAt = now;
             if (++_lost < 2) return;
             string text =
                 $"The node accepts blocks, but its head stays at {head.Number}. Check its log and its execution client.";
@@ -186,15 +201,20 @@ public sealed class OpNodeDriver(Instant now, ulong? seen = null, ulong genesis 
             _isPolled = false;   // the next poll shows the effect
             if (pushed.End != PushStopReason.Missing || _probe is null) return;
             _probe.Repeat();
-            (_isPolled, _isMissing) = (true, true);
+            _isPolled = true;
+            _isMissing = true;
             return;
         }
 
         if (pushed.Last is { } last) _posted = last;
-        if (pushed.End == PushStopReason.Missing) _isMissing = pushed.Count == 0;
+        if (pushed.End == PushStopReason.Missing)
+        {
+            _isMissing = pushed.Count == 0;
+        }
         else if (pushed.End == PushStopReason.Detached)
         {
-            (_isPolled, _posted) = (false, null);
+            _isPolled = false;
+            _posted = null;
             BackOff(NodeState.Waiting, OtherFork(_head!.Value), now);
         }
     }
@@ -204,7 +224,8 @@ public sealed class OpNodeDriver(Instant now, ulong? seen = null, ulong genesis 
 
     private void Fail(NodeRpcResponse response, BlockId? at, Instant now)
     {
-        (_isPolled, _posted) = (false, null);
+        _isPolled = false;
+        _posted = null;
         // After the node restarts, a reset may succeed even if an earlier one did not.
         if (response.Status == NodeStatusCode.Unreachable) _recovery = null;
         (NodeState state, string text) = NodeErrorMessages.Explain(NodeKind.OpNode, response, at);

@@ -34,16 +34,25 @@ internal sealed class OpNodeHeadProbe(ulong? seen, ulong genesis)
         if (_last is { } last)
         {
             if (now - last.At < ProbeTimeout) return null;
-            if (last.Block == genesis + 1) (IsExhausted, _tries) = (true, 0);
+            if (last.Block == genesis + 1)
+            {
+                IsExhausted = true;
+                _tries = 0;
+            }
         }
 
         ulong from = Math.Max(Math.Min(seen ?? top.Number, top.Number), genesis);
         ulong below = _tries == 0 ? 0 : 32UL << Math.Min(2 * _tries, 50);
         ulong block = Math.Min(from - Math.Min(below, from - genesis) + 1, top.Number);
-        (_last, _tries) = ((block, now), _tries + 1);
+        _last = (block, now);
+        _tries = _tries + 1;
         return new NodeStep.Push(block, block, Parent: null);
     }
 
     /// <summary>Retries the last block, which could not be sent because it was not stored.</summary>
-    public void Repeat() => (_last, _tries) = (_last!.Value with { At = default }, _tries - 1);
+    public void Repeat()
+    {
+        _last = _last!.Value with { At = default };
+        _tries = _tries - 1;
+    }
 }

@@ -16,7 +16,8 @@ namespace OpSync.Sync.Nodes;
 /// <param name="genesis">Height of the genesis block.</param>
 internal sealed class OpNodeReorgRecovery(BlockId orphaned, ulong genesis)
 {
-    private static readonly TimeSpan ResetDelay = TimeSpan.FromSeconds(3), RetryInterval = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan ResetDelay = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(10);
 
     private CommonAncestorSearch _common = new(orphaned.Number, genesis);
     private Instant? _sentAt;
@@ -38,12 +39,14 @@ internal sealed class OpNodeReorgRecovery(BlockId orphaned, ulong genesis)
             if (now - at < (IsReset ? RetryInterval : ResetDelay)) return null;
             if (!IsReset)
             {
-                (IsReset, _sentAt) = (true, now);
+                IsReset = true;
+                _sentAt = now;
                 return new NodeStep.Reset();
             }
 
             // The chain may have reorged again.
-            (_common, _sentAt) = (new CommonAncestorSearch(orphaned.Number, genesis), null);
+            _common = new CommonAncestorSearch(orphaned.Number, genesis);
+            _sentAt = null;
         }
 
         // The common ancestor was reorged out too.

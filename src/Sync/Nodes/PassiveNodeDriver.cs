@@ -17,21 +17,32 @@ public sealed class PassiveNodeDriver : NodeDriver
 
     private readonly NodeKind _kind;
     private Instant _movedAt;
-    private bool _isPolled, _isResponding;
+    private bool _isPolled;
+    private bool _isResponding;
 
     /// <param name="kind">The kind of node.</param>
     /// <param name="refused">The block that it rejected earlier, or null.</param>
-    public PassiveNodeDriver(NodeKind kind, BlockId? refused, Instant now) : base(now) =>
-        (_kind, Refused, _movedAt) = (kind, refused, now);
+    public PassiveNodeDriver(NodeKind kind, BlockId? refused, Instant now) : base(now)
+    {
+        _kind = kind;
+        Refused = refused;
+        _movedAt = now;
+    }
 
     protected override void Handle(NodeStepResult reply, Instant now)
     {
-        (_isPolled, _isResponding) = (true, reply is NodeStepResult.Looked);
+        _isPolled = true;
+        _isResponding = reply is NodeStepResult.Looked;
         switch (reply)
         {
             case NodeStepResult.Looked { Heads: var heads }:
                 UnavailableInfo = heads.ReportsExecuted ? null : "The head of its execution client.";
-                if (heads.Unsafe != Head) (Head, _movedAt) = (heads.Unsafe, now);
+                if (heads.Unsafe != Head)
+                {
+                    Head = heads.Unsafe;
+                    _movedAt = now;
+                }
+
                 break;
             case NodeStepResult.Headless:
                 SetStatus(NodeState.Waiting, "The node reports no head yet: it is starting or in execution-layer sync.", now);
@@ -49,10 +60,15 @@ public sealed class PassiveNodeDriver : NodeDriver
         _isPolled = false;
         bool isStalled = tip?.Top.Number > Head?.Number && now - _movedAt >= StallMax;
         if (_isResponding && isStalled)
+        {
             SetStatus(
                 NodeState.Waiting, "The client is stalled, and only its op-supernode may drive it. Check the op-supernode.", now);
+        }
         else if (_isResponding)
+        {
             SetStatus(NodeState.Standby, "An op-supernode drives this client. OpSync only monitors it.", now);
+        }
+
         return new NodeStep.Wait(PollInterval, WakesOnUpdate: false);
     }
 }

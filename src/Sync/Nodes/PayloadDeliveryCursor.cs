@@ -42,9 +42,13 @@ internal sealed class PayloadDeliveryCursor(EngineDriverOptions options)
     public void Begin(CommonAncestorSearch common, ulong newest)
     {
         BlockId found = common.Found!.Value;
-        (Delivered, CommonAncestor, IsFork) = (found, found, common.IsFork || common.IsAhead);
-        (_isAssumed, IsBlind) = (common.IsAssumed, common.IsBlind);
-        (_known, _isOnStoredBranch) = (IsFork ? found.Number : newest, false);
+        Delivered = found;
+        CommonAncestor = found;
+        IsFork = common.IsFork || common.IsAhead;
+        _isAssumed = common.IsAssumed;
+        IsBlind = common.IsBlind;
+        _known = IsFork ? found.Number : newest;
+        _isOnStoredBranch = false;
 
         // A client executes side-branch blocks many times slower, so it switches after the first one. If the common ancestor is
         // unverified, the first blocks may be its own, so send up to one block above its head.
@@ -52,7 +56,11 @@ internal sealed class PayloadDeliveryCursor(EngineDriverOptions options)
     }
 
     /// <summary>Starts delivery at the head that the client reached by execution-layer sync.</summary>
-    public void Begin(BlockId head) => (Delivered, _known) = (head, head.Number);
+    public void Begin(BlockId head)
+    {
+        Delivered = head;
+        _known = head.Number;
+    }
 
     /// <summary>
     /// Returns the next blocks to send or backfill; null if there are none or a forkchoice update must come first.
@@ -77,7 +85,8 @@ internal sealed class PayloadDeliveryCursor(EngineDriverOptions options)
     {
         if (pushed.End == PushStopReason.Missing) _missing = (pushed.Last ?? Delivered)!.Value.Number + 1;
         if (pushed.Last is not { } last) return false;
-        (Delivered, Detached) = (last, 0);
+        Delivered = last;
+        Detached = 0;
         if (last.Number <= _known) return false;
         SinceForkchoice += pushed.Count;
         return true;
@@ -106,12 +115,24 @@ internal sealed class PayloadDeliveryCursor(EngineDriverOptions options)
     }
 
     /// <summary>Records that the client accepted the forkchoice update.</summary>
-    public void OnForkchoiceAccepted() => (SinceForkchoice, NeedsForkchoice, _isOnStoredBranch) = (0, false, true);
+    public void OnForkchoiceAccepted()
+    {
+        SinceForkchoice = 0;
+        NeedsForkchoice = false;
+        _isOnStoredBranch = true;
+    }
 
     /// <summary>Records that the client stays on its branch until it gets a block that is not an ancestor of its head.</summary>
     public void OnBranchKept() => _isOnStoredBranch = false;
 
     /// <summary>Marks the client's position as unknown.</summary>
-    public void Reset() =>
-        (Delivered, CommonAncestor, IsFork, SinceForkchoice, NeedsForkchoice, _missing) = (null, null, false, 0, false, null);
+    public void Reset()
+    {
+        Delivered = null;
+        CommonAncestor = null;
+        IsFork = false;
+        SinceForkchoice = 0;
+        NeedsForkchoice = false;
+        _missing = null;
+    }
 }

@@ -14,7 +14,7 @@ public static class PendingCallStatus
 
     /// <summary>True if a call to a client has been pending for too long.</summary>
     public static bool IsStuck(NodeStep step, TimeSpan elapsed) =>
-        step is NodeStep.Push && elapsed >= ExecutionMax || step is NodeStep.Choose && elapsed >= ReorgMax;
+        (step is NodeStep.Push && elapsed >= ExecutionMax) || (step is NodeStep.Choose && elapsed >= ReorgMax);
 
     /// <summary>The status to show.</summary>
     /// <param name="before">The status after the last response.</param>

@@ -48,8 +48,10 @@ public sealed class RollingRestartController(RollingRestartState? order, Instant
         if (wanted.FirstOrDefault(static f => f.IsPaused) is { } paused) return $"{paused.Name} is paused: resume it first.";
         if (wanted.Length == 0) return "There is no node, or all are paused.";
         if (wanted.FirstOrDefault(f => spec.Rules.MinAvailable(SizeOf(f, fleet)) >= SizeOf(f, fleet)) is { } first)
+        {
             return $"{first.Name} can never be restarted: its chain has {SizeOf(first, fleet)} nodes that are not paused, and "
                 + $"{spec.Rules.LeastAtTip} others must stay at the tip.";
+        }
 
         RollingRestartState? previous =
             spec.IsFromStart || State?.Nodes.All(static n => n.Stage == RollingRestartStage.Done) == true ? null : State;
@@ -152,7 +154,8 @@ public sealed class RollingRestartController(RollingRestartState? order, Instant
         if (node is { IsAtTarget: false, MayServe: false }) return null;
         HashSet<string> gone = [.. Out, node.Name];
         FleetNode[] others = [.. fleet.Where(f => f.ChainId == node.ChainId && !f.IsKeptBehind && !gone.Contains(f.Name))];
-        int least = State!.Rules.MinAvailable(SizeOf(node, fleet)), there = others.Count(static f => f.IsAtTip);
+        int least = State!.Rules.MinAvailable(SizeOf(node, fleet));
+        int there = others.Count(static f => f.IsAtTip);
         return there >= least ? null
             : new RollingRestartWaitReason(
                 node.Name, least, there, [.. others.Where(static f => !f.IsAtTip).Select(static f => f.Name)]);
@@ -209,9 +212,15 @@ public sealed class RollingRestartController(RollingRestartState? order, Instant
             TipSince = node is null or { IsAtTarget: true } ? TipSince ?? now : null;
 
             // The first polls may still show the node's position from before its restart.
-            if (TipSince is null && !_wasBehind) (_wasBehind, _least) = (true, ulong.MaxValue);
+            if (TipSince is null && !_wasBehind)
+            {
+                _wasBehind = true;
+                _least = ulong.MaxValue;
+            }
+
             if (!(node?.Behind < _least)) return;
-            (_least, ProgressAt) = (node.Behind.Value, now);
+            _least = node.Behind.Value;
+            ProgressAt = now;
         }
     }
 }

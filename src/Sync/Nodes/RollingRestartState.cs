@@ -57,7 +57,7 @@ public sealed record RollingRestartState(string Holder, bool IsAll, RollingResta
 
     /// <summary>True if all nodes are done, or one has failed and no other is out of service.</summary>
     public bool IsOver => Nodes.All(static n => n.Stage == RollingRestartStage.Done)
-        || Nodes.Any(static n => n.HasFailed) && !Nodes.Any(static n => n.IsOut);
+        || (Nodes.Any(static n => n.HasFailed) && !Nodes.Any(static n => n.IsOut));
 }
 
 /// <summary>What the next node waits for.</summary>

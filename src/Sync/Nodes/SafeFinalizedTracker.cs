@@ -17,15 +17,19 @@ internal sealed class SafeFinalizedTracker
     /// <summary>Retry delay for a block that the client rejected as safe or finalized.</summary>
     private static readonly TimeSpan RejectedRetryDelay = TimeSpan.FromMinutes(1);
 
-    private BlockId? _requested, _confirmed, _lacked, _refused;
-    private Instant _lackedAt, _refusedAt;
+    private BlockId? _requested;
+    private BlockId? _confirmed;
+    private BlockId? _lacked;
+    private BlockId? _refused;
+    private Instant _lackedAt;
+    private Instant _refusedAt;
 
     /// <summary>Returns the height at which the client's block must be confirmed next, or null.</summary>
     /// <param name="tip">The sync target.</param>
     public ulong? HeightToConfirm(BlockId head, in NodeSyncTarget tip, Instant now)
     {
         if (Highest(head, tip) is not { } block || block == _confirmed) return null;
-        if (block == _lacked && now - _lackedAt < RetryDelay || block == _refused && now - _refusedAt < RejectedRetryDelay)
+        if ((block == _lacked && now - _lackedAt < RetryDelay) || (block == _refused && now - _refusedAt < RejectedRetryDelay))
             return null;
         _requested = block;
         return block.Number;
@@ -34,8 +38,15 @@ internal sealed class SafeFinalizedTracker
     /// <summary>Records the client's block at that height.</summary>
     public void OnConfirmation(BlockId? theirs, Instant now)
     {
-        if (theirs == _requested) _confirmed = _requested;
-        else (_lacked, _lackedAt) = (_requested, now);
+        if (theirs == _requested)
+        {
+            _confirmed = _requested;
+        }
+        else
+        {
+            _lacked = _requested;
+            _lackedAt = now;
+        }
     }
 
     /// <summary>
@@ -58,7 +69,11 @@ internal sealed class SafeFinalizedTracker
     public void Refuse(Instant now) => (_confirmed, _refused, _refusedAt) = (null, _confirmed, now);
 
     /// <summary>Clears the confirmation, because the client's branch is unknown.</summary>
-    public void Reset() => (_confirmed, _lacked) = (null, null);
+    public void Reset()
+    {
+        _confirmed = null;
+        _lacked = null;
+    }
 
     private static BlockId? Highest(BlockId head, in NodeSyncTarget tip) =>
         tip.Safe?.Number <= head.Number ? tip.Safe : tip.Finalized?.Number <= head.Number ? tip.Finalized : null;

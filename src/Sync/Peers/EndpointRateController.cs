@@ -140,7 +140,8 @@ public sealed class EndpointRateController
         if (mayGrow) _callsMax = Math.Min(_callsLargest, _callsMax * 2);
         if (Limit is not { } limit || now - _growAt < TimeSpan.FromSeconds(1)) return;
         double used = (_granted - _grantedBefore) / (now - _growAt).TotalSeconds;
-        (_growAt, _grantedBefore) = (now, _granted);
+        _growAt = now;
+        _grantedBefore = _granted;
         if (used >= limit * UsedMin) SetLimit(limit * (1 + _growth), now);
     }
 
@@ -176,7 +177,10 @@ public sealed class EndpointRateController
 
     private void CountFrom(TimeSpan now, bool isFull)
     {
-        (_countedFrom, _wasFull) = (now, isFull);
-        (_growAt, _granted, _grantedBefore) = (now, 0, 0);
+        _countedFrom = now;
+        _wasFull = isFull;
+        _growAt = now;
+        _granted = 0;
+        _grantedBefore = 0;
     }
 }

@@ -92,7 +92,8 @@ internal sealed class FairShare
             return Count(Math.Min(wanted, available));
         }
 
-        int granted = 0, most = self.IsNew ? Math.Min(wanted, FirstMax) : wanted;
+        int granted = 0;
+        int most = self.IsNew ? Math.Min(wanted, FirstMax) : wanted;
         double pass = self.Pass;
         for (int left = available; left > 0 && granted < most; left--)
         {

@@ -75,7 +75,9 @@ internal sealed class PeerBans(PeerPolicyOptions options)
     {
         _blockedUntil = DateTimeOffset.MinValue;
         if (_banLeft > TimeSpan.Zero) _sinceBan = TimeSpan.Zero;
-        (_banLeft, CooldownLeft, Offense) = (TimeSpan.Zero, TimeSpan.Zero, null);
+        _banLeft = TimeSpan.Zero;
+        CooldownLeft = TimeSpan.Zero;
+        Offense = null;
     }
 
     /// <summary>Sets or removes an operator's protection.</summary>
@@ -91,7 +93,9 @@ internal sealed class PeerBans(PeerPolicyOptions options)
     public void RevertPenalties()
     {
         if (_banLeft > TimeSpan.Zero) Bans--;
-        (_banLeft, CooldownLeft, Offense) = (TimeSpan.Zero, TimeSpan.Zero, null);
+        _banLeft = TimeSpan.Zero;
+        CooldownLeft = TimeSpan.Zero;
+        Offense = null;
     }
 
     /// <summary>Advances wall-clock time.</summary>

@@ -221,7 +221,12 @@ public sealed class PeerPolicy
 
         // The peer is alive, so end its timeout cooldown. A late request was already penalized when it timed out. If its response
         // still arrives, refund the extra token; otherwise a peer that is only occasionally slow would be underused.
-        if (responded) (_cooldownUntil, _respondedAt) = (TimeSpan.MinValue, now);
+        if (responded)
+        {
+            _cooldownUntil = TimeSpan.MinValue;
+            _respondedAt = now;
+        }
+
         if (late && responded) _rateController.Refund(now);
         if (late && !SyncPeerScorer.IsRejected(outcome)) return PeerSanction.None;
 

@@ -116,7 +116,12 @@ internal sealed class RateLearner
     public void SetMax(double max)
     {
         _max = Math.Max(_start, max);
-        if (_max > _start && _known > 0) (Rate, _known) = (Math.Max(Rate, _start + ((_known - _start) / 2)), 0);
+        if (_max > _start && _known > 0)
+        {
+            Rate = Math.Max(Rate, _start + ((_known - _start) / 2));
+            _known = 0;
+        }
+
         Rate = Math.Min(Rate, _max);
     }
 

@@ -120,7 +120,8 @@ public sealed class AnchorSet
 
     private int FirstAtOrAbove(ulong number)
     {
-        int low = 0, high = _anchors.Count;
+        int low = 0;
+        int high = _anchors.Count;
         while (low < high)
         {
             int middle = (low + high) / 2;

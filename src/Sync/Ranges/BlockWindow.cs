@@ -28,8 +28,16 @@ internal sealed class BlockWindow(RangeSyncContext range)
     public void Hold(long depth, in BlockRecord block, PeerKey sender)
     {
         ref Slot slot = ref this[depth];
-        if (slot.State == SlotState.Held) (slot.Others ??= []).Add(Candidate.Of(in block, sender));
-        else (slot.State, slot.First) = (SlotState.Held, Candidate.Of(in block, sender));
+        if (slot.State == SlotState.Held)
+        {
+            (slot.Others ??= []).Add(Candidate.Of(in block, sender));
+        }
+        else
+        {
+            slot.State = SlotState.Held;
+            slot.First = Candidate.Of(in block, sender);
+        }
+
         Held++;
         _bytes.Held += block.Size;
     }

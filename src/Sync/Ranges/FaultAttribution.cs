@@ -25,7 +25,10 @@ internal sealed class FaultAttribution
 
     public FaultAttribution(RangeSyncContext range, BlockWindow blocks)
     {
-        (_range, _blocks, _window, _peers) = (range, blocks, range.Requests.Window, range.Requests.Peers);
+        _range = range;
+        _blocks = blocks;
+        _window = range.Requests.Window;
+        _peers = range.Requests.Peers;
         Anchor = new AnchorMismatchResolver(range, this);
         Rules = new ChainRulesMismatchDetector(range.Network);
     }

@@ -124,7 +124,8 @@ internal sealed class RangeStatusBuilder(
         ulong left = range.Target.Range.Count - promotions.Stored;
         if (result != RangeResult.None || left == 0) return new TimeLeft(TimeSpan.Zero, TimeSpan.Zero, "");
         if (!rate.IsKnown) return new TimeLeft(null, null, "Too early to estimate.");
-        double slow = rate.Blocks - rate.BlocksSpread, fast = rate.Blocks + rate.BlocksSpread;
+        double slow = rate.Blocks - rate.BlocksSpread;
+        double fast = rate.Blocks + rate.BlocksSpread;
         if (slow > rate.Blocks / TimeLeftSpreadMax && TimeSpan.MaxValue.TotalSeconds / 2 > left / slow)
             return new TimeLeft(TimeSpan.FromSeconds(left / fast), TimeSpan.FromSeconds(left / slow), "");
         return new TimeLeft(null, null, stall.Length > 0 ? stall : rate.Blocks < 1.0 / TimeLeftSpreadMax

@@ -57,7 +57,11 @@ internal sealed class RangeSyncContext
     public Hash32 CursorHash { get; private set; }
 
     /// <summary>Moves the cursor down.</summary>
-    public void SetCursor(long depth, Hash32 hash) => (Requests.Window.Cursor, CursorHash) = (depth, hash);
+    public void SetCursor(long depth, Hash32 hash)
+    {
+        Requests.Window.Cursor = depth;
+        CursorHash = hash;
+    }
 
     /// <summary>The height at a depth.</summary>
     public ulong HeightAt(long depth) => _order.At(depth);

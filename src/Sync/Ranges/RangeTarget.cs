@@ -25,8 +25,11 @@ public sealed record RangeTarget(BlockRange Range, Anchor Anchor, BlockId? Lower
     public void Validate()
     {
         if (Anchor.Number < Range.Last || Anchor.Number - Range.Last > AnchorDistanceMax)
+        {
             throw new ArgumentException(
                 $"The anchor {Anchor.Number} must be at {Range.Last} or up to {AnchorDistanceMax} above it.");
+        }
+
         if (Anchor.Rank == TrustRank.None) throw new ArgumentException("The anchor has no rank.");
         if (Anchor.Number - Range.First >= 1UL << 62) throw new ArgumentException($"The range {Range} is too long.");
         if (LowerLink is { } link && (Range.First == 0 || link.Number != Range.First - 1))

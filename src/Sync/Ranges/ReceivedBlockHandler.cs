@@ -83,9 +83,13 @@ internal sealed class ReceivedBlockHandler(
         long depth = range.DepthOf(ack.Block.Number);
         if (_window.Contains(depth) && blocks[depth].State == SlotState.Open
             && ack.Conflict is null && linker.GetTrusted(depth) == ack.Block.Hash)
+        {
             blocks[depth].IsStored = true;
+        }
         else
+        {
             promotions.OnAck(in ack);
+        }
     }
 
     /// <returns>False if there is no memory for the block.</returns>

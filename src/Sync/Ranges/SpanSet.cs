@@ -31,7 +31,8 @@ internal sealed class SpanSet
     /// <summary>True if a span holds this height.</summary>
     public bool Covers(ulong height)
     {
-        int low = 0, high = _spans.Length;
+        int low = 0;
+        int high = _spans.Length;
         while (low < high)
         {
             int middle = (low + high) / 2;

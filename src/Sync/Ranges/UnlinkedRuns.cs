@@ -36,7 +36,10 @@ internal sealed class UnlinkedRuns
     {
         int at = AtOrAbove(run.Range.Last);
         if (at < _items.Count && _items[at].Range.First <= run.Range.First && _items[at] is var known
-            && (known.Range.Last != run.Range.Last || known.LastHash == run.LastHash)) return;
+            && (known.Range.Last != run.Range.Last || known.LastHash == run.LastHash))
+        {
+            return;
+        }
 
         if (at < _items.Count && _items[at].Range.Last == run.Range.Last) _items.RemoveAt(at);
         while (at > 0 && _items[at - 1].Range.First >= run.Range.First) _items.RemoveAt(--at);
@@ -68,7 +71,8 @@ internal sealed class UnlinkedRuns
     /// <summary>Returns the index of the first run that ends at or above a height.</summary>
     private int AtOrAbove(ulong height)
     {
-        int low = 0, high = _items.Count;
+        int low = 0;
+        int high = _items.Count;
         while (low < high)
         {
             int middle = (low + high) / 2;

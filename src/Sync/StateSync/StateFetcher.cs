@@ -138,7 +138,8 @@ public sealed class StateFetcher
         _trie.Begin(root);
         _requests.OnRootMoved();
         _lookups.Clear();
-        (_result, _failedHash) = (StateFetchResult.None, default);
+        _result = StateFetchResult.None;
+        _failedHash = default;
     }
 
     private void OnLookupCompleted(StateFetchEvent.Looked lookup)
@@ -176,7 +177,11 @@ public sealed class StateFetcher
         _storing = null;
     }
 
-    private void End(StateFetchResult result, Hash32 failedHash) => (_result, _failedHash) = (result, failedHash);
+    private void End(StateFetchResult result, Hash32 failedHash)
+    {
+        _result = result;
+        _failedHash = failedHash;
+    }
 
     private void StartLookups()
     {

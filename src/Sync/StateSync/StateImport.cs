@@ -71,7 +71,10 @@ public sealed class StateImport
         if (Fault is not null) yield break;
         Hash32 root = default;
         foreach (TrieItem node in _state.Finish(r => root = r)) yield return node;
-        if (_state.DuplicateKey is { } duplicate) Fault = $"The dump has the key {duplicate} twice.";
+        if (_state.DuplicateKey is { } duplicate)
+        {
+            Fault = $"The dump has the key {duplicate} twice.";
+        }
         else if (root != _root)
         {
             Fault = $"The {Accounts} accounts of the dump have the state root {root}, not {_root}. Either it is of another "
@@ -85,8 +88,11 @@ public sealed class StateImport
         Slots++;
         IEnumerable<TrieItem> built = _storage.Add(slot.Key, _value.AsMemory(0, StorageValue.Write(slot.Value, _value)));
         if (_storage.IsFull)
+        {
             Fault = $"An account has more than {_storage.Count - 1} slots not sorted by hash, which do not fit into "
                 + $"{_slotBytesMax >> 20} MB.";
+        }
+
         return slot.Preimage is { } key ? built.Append(new TrieItem(slot.Key, key.ToArray(), TrieItemKind.Preimage)) : built;
     }
 
@@ -141,8 +147,10 @@ public sealed class StateImport
         StateAccount value = new(account.Nonce, account.Balance, root, codeHash);
         foreach (TrieItem node in _state.Add(account.Key, _value.AsMemory(0, value.Write(_value)))) yield return node;
         if (_state.IsFull)
+        {
             Fault = $"The dump's accounts are unsorted from the key {_state.FirstUnorderedKey} on, "
                 + $"and it is too large to be sorted "
                 + "here. Sort its lines by key.";
+        }
     }
 }

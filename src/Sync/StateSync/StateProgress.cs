@@ -91,7 +91,8 @@ internal sealed class StateProgress
         rate.Advance(now);
         if (!rate.IsKnown) return new TimeLeft(null, null, "Too early to estimate.");
         double left = (1 - _shareDone) / ShareUnit;
-        double slow = rate.Blocks - rate.BlocksSpread, fast = rate.Blocks + rate.BlocksSpread;
+        double slow = rate.Blocks - rate.BlocksSpread;
+        double fast = rate.Blocks + rate.BlocksSpread;
         if (slow > rate.Blocks / SpreadMax && left / slow < TimeSpan.MaxValue.TotalSeconds / 2)
             return new TimeLeft(TimeSpan.FromSeconds(left / fast), TimeSpan.FromSeconds(left / slow), "");
         return new TimeLeft(null, null, stall.Length > 0 ? stall : "The rate varies too much to estimate.");
@@ -103,7 +104,11 @@ internal sealed class StateProgress
     private (double Growth, double Spread) Growth()
     {
         int count = _finalShares.Count;
-        double middle = (count - 1) / 2.0, mean = _finalShares.Average(), squares = 0, products = 0, residuals = 0;
+        double middle = (count - 1) / 2.0;
+        double mean = _finalShares.Average();
+        double squares = 0;
+        double products = 0;
+        double residuals = 0;
         for (int i = 0; i < count; i++)
         {
             squares += (i - middle) * (i - middle);

@@ -120,7 +120,9 @@ internal sealed class StateRequests
 
     private void RecordResponse(KeyRequest request, StateReply reply, TimeSpan now)
     {
-        int source = request.Source, count = reply.Items.Count, size = reply.Items.Sum(i => i.Bytes.Length);
+        int source = request.Source;
+        int count = reply.Items.Count;
+        int size = reply.Items.Sum(i => i.Bytes.Length);
         if (count > 0)
         {
             _requests.RecordResponse(source, size, reply.Elapsed);

@@ -28,7 +28,8 @@ internal sealed class StateSources
 
     public StateSources(StateFetchOptions options, PeerTable peers)
     {
-        (_options, Peers) = (options, peers);
+        _options = options;
+        Peers = peers;
         _itemsMax = new int[peers.Words * 64];
         _yield = new double[peers.Words * 64];
         ResetYields();
@@ -40,7 +41,11 @@ internal sealed class StateSources
     /// <summary>Resets the statistics of indexes that were reassigned, or whose penalties were cleared.</summary>
     public void Reset(List<int> reassigned)
     {
-        foreach (int number in reassigned) (_itemsMax[number], _yield[number]) = (0, 1);
+        foreach (int number in reassigned)
+        {
+            _itemsMax[number] = 0;
+            _yield[number] = 1;
+        }
     }
 
     /// <summary>Resets the yields after a change of root: a source that lacked the previous root may have this one.</summary>
@@ -85,7 +90,8 @@ internal sealed class StateSources
     public int BatchSize(int number)
     {
         int most = _itemsMax[number] > 0 ? _itemsMax[number] : Math.Min(ItemsFirst, _options.ItemsMax);
-        TimeSpan latency = Peers.EstimateResponseTime(number, 0), all = Peers.EstimateResponseTime(number, Size(most)) - latency;
+        TimeSpan latency = Peers.EstimateResponseTime(number, 0);
+        TimeSpan all = Peers.EstimateResponseTime(number, Size(most)) - latency;
         TimeSpan budget = latency > StateFetchOptions.RequestTime / 2 ? latency : StateFetchOptions.RequestTime - latency;
         return all <= budget ? most : Math.Max(1, (int)(most * (budget / all)));
     }

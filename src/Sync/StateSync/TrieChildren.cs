@@ -39,8 +39,14 @@ internal sealed class TrieChildren
 
     private bool TryFollow(TrieChild child, TriePosition position)
     {
-        if (child.IsEmpty) ShareDone += position.Share;
-        else if (child.IsHash) Children.Add((new StateItemKey(child.Hash, IsCode: false), position));
+        if (child.IsEmpty)
+        {
+            ShareDone += position.Share;
+        }
+        else if (child.IsHash)
+        {
+            Children.Add((new StateItemKey(child.Hash, IsCode: false), position));
+        }
         else
         {
             // The embedded node was already validated with its parent.

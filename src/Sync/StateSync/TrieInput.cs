@@ -56,7 +56,9 @@ internal sealed class TrieInput
         if (DuplicateKey is not null) yield break;
         Hash32 root = _trie.Finish();
         foreach (TrieItem node in Take()) yield return node;
-        (Count, FirstUnorderedKey, _isStreaming) = (0, null, false);
+        Count = 0;
+        FirstUnorderedKey = null;
+        _isStreaming = false;
         done(root);
     }
 

@@ -90,7 +90,12 @@ public sealed class TrieSync
         _requests.Clear();
         _new.Clear();
         _wanted.Clear();
-        (_requestBytes, _reserved, _pendingLookups, Requested, ShareDone, _isRootFinished) = (0, 0, 0, 0, 0, false);
+        _requestBytes = 0;
+        _reserved = 0;
+        _pendingLookups = 0;
+        Requested = 0;
+        ShareDone = 0;
+        _isRootFinished = false;
         Root = root;
         if (root == OpSync.Codec.StateTrie.StateAccount.EmptyRoot) Finish();
         else Want(null, new StateItemKey(root, IsCode: false), TriePosition.Root);

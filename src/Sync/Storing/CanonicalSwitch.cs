@@ -96,7 +96,8 @@ public sealed class CanonicalSwitch(IReadOnlyList<(BlockId Block, Hash32 Parent)
             case null or TrustRank.Signed when row.Rank == TrustRank.Doubted && isLinked:
                 return ExtendAbove(block, TrustRank.Signed);
             case TrustRank.Signed when row.IsVisible && !isLinked:
-                (Above, _last) = (null, blocks[^1].Block);   // they would not link to the canonical block above
+                Above = null;
+                _last = blocks[^1].Block;   // they would not link to the canonical block above
                 return false;
             default:
                 return false;

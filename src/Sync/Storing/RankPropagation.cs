@@ -14,7 +14,8 @@ namespace OpSync.Sync.Storing;
 public sealed class RankPropagation(BlockId anchor, ulong lowest)
 {
     private BlockId? _below;   // the parent of the last visited block
-    private bool _hasHidden, _isDetached;
+    private bool _hasHidden;
+    private bool _isDetached;
 
     /// <summary>The lowest block that gets the rank; null if there is none.</summary>
     public ulong? Reached { get; private set; }

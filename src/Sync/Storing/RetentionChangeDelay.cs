@@ -18,7 +18,11 @@ public sealed class RetentionChangeDelay
     /// <param name="now">Monotonic time.</param>
     public void Observe(RetentionPolicy? policy, bool isReloaded, TimeSpan now)
     {
-        if (policy != _policy) (_policy, _since) = (policy, isReloaded ? now : null);
+        if (policy != _policy)
+        {
+            _policy = policy;
+            _since = isReloaded ? now : null;
+        }
     }
 
     /// <summary>Returns the policy while its delay lasts; otherwise null.</summary>

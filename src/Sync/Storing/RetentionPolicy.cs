@@ -38,12 +38,24 @@ public readonly record struct RetentionPolicy(RetentionUnit Unit, long Amount)
         text = text.Trim();
         int digits = text.TakeWhile(char.IsAsciiDigit).Count();
         if (!long.TryParse(text.AsSpan(0, digits), NumberStyles.None, CultureInfo.InvariantCulture, out long amount)
-            || amount == 0) return false;
+            || amount == 0)
+        {
+            return false;
+        }
+
         string unit = text[digits..].Trim();
-        if (unit.Length == 0) rule = new RetentionPolicy(RetentionUnit.Blocks, amount);
-        else if (unit.Equals("d", StringComparison.OrdinalIgnoreCase)) rule = new RetentionPolicy(RetentionUnit.Days, amount);
+        if (unit.Length == 0)
+        {
+            rule = new RetentionPolicy(RetentionUnit.Blocks, amount);
+        }
+        else if (unit.Equals("d", StringComparison.OrdinalIgnoreCase))
+        {
+            rule = new RetentionPolicy(RetentionUnit.Days, amount);
+        }
         else if (unit.Equals("h", StringComparison.OrdinalIgnoreCase))
+        {
             rule = new RetentionPolicy(RetentionUnit.Days, ((amount - 1) / 24) + 1);
+        }
         else
         {
             if (unit[^1] is 'i' or 'I') unit += "B";   // Kubernetes quantities

@@ -12,7 +12,8 @@ public sealed class SizeRetentionSearch(long bytes, long receipts)
     private const int IterationsMax = 9;
 
     private readonly long _bytes = bytes;
-    private long _low = Math.Max(0, bytes - receipts), _high = bytes;
+    private long _low = Math.Max(0, bytes - receipts);
+    private long _high = bytes;
     private int _iterations;
 
     /// <summary>The block allowance in bytes to pass to <see cref="IBlockStore.FindCutAsync"/> next.</summary>
@@ -27,8 +28,16 @@ public sealed class SizeRetentionSearch(long bytes, long receipts)
     /// <returns>True if another step is needed.</returns>
     public bool Take(ulong end, long receiptBytes)
     {
-        if (_iterations++ == 0 || Blocks + receiptBytes <= _bytes) (_low, End) = (Blocks, end);
-        else _high = Blocks - 1;
+        if (_iterations++ == 0 || Blocks + receiptBytes <= _bytes)
+        {
+            _low = Blocks;
+            End = end;
+        }
+        else
+        {
+            _high = Blocks - 1;
+        }
+
         Blocks = _high - ((_high - _low) / 2);
         return _low < _high && _iterations < IterationsMax;
     }

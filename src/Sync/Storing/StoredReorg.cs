@@ -26,7 +26,8 @@ public readonly record struct StoredReorg(long Sequence, ulong First, Hash32 Par
     public static StoredReorg? Merge(IReadOnlyList<StoredReorg> changes)
     {
         if (changes is not [var earliest, ..]) return null;
-        (StoredReorg lowest, BlockId oldHead) = (earliest, earliest.OldHead);
+        StoredReorg lowest = earliest;
+        BlockId oldHead = earliest.OldHead;
         foreach (StoredReorg change in changes)
         {
             if (change.First <= lowest.First) lowest = change;

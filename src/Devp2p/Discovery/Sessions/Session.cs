@@ -12,7 +12,8 @@ namespace OpSync.Devp2p.Discovery.Sessions;
 /// </remarks>
 internal sealed class Session(SessionKey key, ReadOnlySpan<byte> sendingKey, ReadOnlySpan<byte> receivingKey) : IDisposable
 {
-    private readonly AesGcm _sending = new(sendingKey, Packet.TagSize), _receiving = new(receivingKey, Packet.TagSize);
+    private readonly AesGcm _sending = new(sendingKey, Packet.TagSize);
+    private readonly AesGcm _receiving = new(receivingKey, Packet.TagSize);
     private readonly AesCtr _mask = Packet.CreateMask(key.Node);
     private AesGcm? _previousReceiving;
     private uint _sent;
@@ -60,7 +61,8 @@ internal sealed class Session(SessionKey key, ReadOnlySpan<byte> sendingKey, Rea
 
     private static byte[]? Decrypt(AesGcm key, Packet packet)
     {
-        ReadOnlySpan<byte> cipher = packet.Message[..^Packet.TagSize], tag = packet.Message[^Packet.TagSize..];
+        ReadOnlySpan<byte> cipher = packet.Message[..^Packet.TagSize];
+        ReadOnlySpan<byte> tag = packet.Message[^Packet.TagSize..];
         byte[] message = new byte[cipher.Length];
         try
         {

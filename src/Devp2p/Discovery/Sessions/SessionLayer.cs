@@ -109,7 +109,8 @@ internal sealed class SessionLayer(
             NodeRecord? record = table.Find(sender.Node)?.Record;
             byte[] authData = RandomBytes(Packet.ChallengeSize);
             BinaryPrimitives.WriteUInt64BigEndian(authData.AsSpan(Packet.IdNonceSize), record?.Seq ?? 0);
-            byte[] head = MakeHead(PacketFlag.WhoAreYou, nonce, authData), packet = [.. head];
+            byte[] head = MakeHead(PacketFlag.WhoAreYou, nonce, authData);
+            byte[] packet = [.. head];
             Packet.Mask(packet, sender.Node);
             challenge = new Challenge(packet, head, record, now + options.HandshakeTimeout);
             _challenges.Set(sender, challenge);
@@ -133,7 +134,9 @@ internal sealed class SessionLayer(
         byte[] authData = [.. new byte[IdentityProof.AuthSize], .. isKnown ? [] : local.Record.Bytes];
         IdentityProof.Write(authData, key, ephemeral.PublicKey, challenge.Head, other.Key.Id);
 
-        (call.HasHandshake, call.Deadline, call.Nonce) = (true, now + options.HandshakeTimeout, session.NextNonce(random));
+        call.HasHandshake = true;
+        call.Deadline = now + options.HandshakeTimeout;
+        call.Nonce = session.NextNonce(random);
         Send(session, PacketFlag.Handshake, call.Nonce, authData, call.Message);
     }
 

@@ -25,7 +25,8 @@ internal sealed class Lookup
 
     private readonly Hash32 _target;
     private readonly SortedList<NodeDistance, Candidate> _candidates = [];   // bounded by the initial nodes and the responses
-    private int _queried, _inFlight;
+    private int _queried;
+    private int _inFlight;
 
     public Lookup(Hash32 target, IEnumerable<NodeContact> start)
     {

@@ -20,7 +20,8 @@ internal sealed class NodeTable(Hash32 self, TimeSpan recheckTime)
     /// <summary>Nodes per bucket, and per response.</summary>
     public const int BucketSize = 16;
 
-    private const int BucketCount = 17, ReplacementsMax = 10;
+    private const int BucketCount = 17;
+    private const int ReplacementsMax = 10;
 
     /// <summary>Maximum number of nodes from one IPv4 /24 or IPv6 /48, per bucket and per table.</summary>
     private const int SubnetInBucketMax = 2, SubnetInTableMax = 10;
@@ -69,7 +70,8 @@ internal sealed class NodeTable(Hash32 self, TimeSpan recheckTime)
     public void MarkVerified(SessionKey at, bool isChecked, TimeSpan now)
     {
         if (Find(at.Node) is not { } node || node.Address != at.Address) return;
-        (node.IsVerified, node.Failures) = (true, 0);
+        node.IsVerified = true;
+        node.Failures = 0;
         if (isChecked) node.CheckAt = now + recheckTime;
     }
 

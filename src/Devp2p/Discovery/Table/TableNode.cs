@@ -27,6 +27,9 @@ internal sealed class TableNode(NodeRecord record, UdpAddress address, TimeSpan 
         if (newer.Seq <= Record.Seq) return;
         Record = newer;
         if (newAddress == Address) return;
-        (Address, IsVerified, Failures, CheckAt) = (newAddress, false, 0, now);
+        Address = newAddress;
+        IsVerified = false;
+        Failures = 0;
+        CheckAt = now;
     }
 }

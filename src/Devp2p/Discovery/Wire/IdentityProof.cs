@@ -20,7 +20,8 @@ internal static class IdentityProof
     /// <summary>Bytes of authdata up to the record.</summary>
     public const int AuthSize = EphemeralOffset + NodePublicKey.CompressedSize;
 
-    private const int SizesOffset = Hash32.Size, SignatureOffset = SizesOffset + 2;
+    private const int SizesOffset = Hash32.Size;
+    private const int SignatureOffset = SizesOffset + 2;
     private const int EphemeralOffset = SignatureOffset + NodePublicKey.SignatureSize;
 
     public static void Write(

@@ -17,7 +17,8 @@ namespace OpSync.Devp2p.Discovery.Wire;
 /// </remarks>
 internal readonly ref struct Packet(ReadOnlySpan<byte> bytes, int headSize)
 {
-    public const int SizeMin = 63, SizeMax = 1280;
+    public const int SizeMin = 63;
+    public const int SizeMax = 1280;
 
     /// <summary>Bytes of the nonce, and of the tag behind each message.</summary>
     public const int NonceSize = 12, TagSize = 16;
@@ -33,8 +34,11 @@ internal readonly ref struct Packet(ReadOnlySpan<byte> bytes, int headSize)
 
     public const int ProtocolIdSize = 6;
 
-    private const int IvSize = AesCtr.BlockSize, HeaderSize = 23;
-    private const int FlagOffset = IvSize + 8, NonceOffset = FlagOffset + 1, AuthSizeOffset = NonceOffset + NonceSize;
+    private const int IvSize = AesCtr.BlockSize;
+    private const int HeaderSize = 23;
+    private const int FlagOffset = IvSize + 8;
+    private const int NonceOffset = FlagOffset + 1;
+    private const int AuthSizeOffset = NonceOffset + NonceSize;
     private const ushort Version = 1;
 
     private readonly ReadOnlySpan<byte> _bytes = bytes;

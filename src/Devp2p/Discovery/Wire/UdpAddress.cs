@@ -9,7 +9,9 @@ namespace OpSync.Devp2p.Discovery.Wire;
 internal readonly record struct UdpAddress(UInt128 Ip, ushort Port)
 {
     // The layout of sockaddr_in and sockaddr_in6, which all systems share but for the first two bytes.
-    private const int PortOffset = 2, Ip4Offset = 4, Ip6Offset = 8;
+    private const int PortOffset = 2;
+    private const int Ip4Offset = 4;
+    private const int Ip6Offset = 8;
 
     private static readonly UInt128 s_mapped = (UInt128)0xffff << 32;
 

@@ -23,7 +23,8 @@ internal sealed class Filter(
     private readonly SemaphoreSlim _mutex = new(1, 1);
     private readonly Lock _gate = new();
     private readonly Queue<byte[]> _waiting = [];   // undelivered items; guarded by the lock
-    private long _bytes, _delivered;   // bytes queued and items delivered; guarded by the lock
+    private long _bytes;
+    private long _delivered;   // bytes queued and items delivered; guarded by the lock
     private readonly HeadReader _heads = new(
         feed, logs, static head => Encoding.ASCII.GetBytes($"\"{HeadEvent.Read(head).Block.Hash}\""));
     private long? _unavailableSince;
@@ -47,7 +48,8 @@ internal sealed class Filter(
         await _mutex.WaitAsync(call.Caller.Aborted);
         try
         {
-            long bytesMax = Math.Min(ResponseBytesMax, call.BytesMax / 2), bytes = Add([]);
+            long bytesMax = Math.Min(ResponseBytesMax, call.BytesMax / 2);
+            long bytes = Add([]);
             bool isUnavailable = false;
             long started = time.GetTimestamp();
             while (bytes < bytesMax && !isUnavailable && time.GetElapsedTime(started) < PollTimeout

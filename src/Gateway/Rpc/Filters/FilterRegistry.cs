@@ -24,7 +24,8 @@ internal sealed class FilterRegistry : IDisposable
 
     public FilterRegistry(HeadFeeds feeds, GatewaySettings settings, TimeProvider time, CallerMetrics metrics)
     {
-        (_feeds, _time) = (feeds, time);
+        _feeds = feeds;
+        _time = time;
         RpcLimits limits = settings.RpcLimits;
         _slots = new StreamSlots("filters", nameof(RpcLimits.FiltersMax), limits.FiltersMax, limits.CallerFiltersMax, metrics);
         _sweeper = time.CreateTimer(_ => Sweep(), null, SweepPeriod, SweepPeriod);

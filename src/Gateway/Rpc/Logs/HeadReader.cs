@@ -52,8 +52,18 @@ internal sealed class HeadReader(HeadFeed feed, LogTail? logs, Func<LiveEvent, b
 
         SubscriptionChunk chunk = logs is not null ? await logs.TakeAsync(_open)
             : new SubscriptionChunk(_open.Type == HeadFeed.Head ? [write(_open)] : []);
-        if (chunk is { Items: not null, IsComplete: true }) (_cursor, _open) = (_open.Sequence, null);
-        if (chunk.IsBehind) (_isBehind, _open) = (true, null);
+        if (chunk is { Items: not null, IsComplete: true })
+        {
+            _cursor = _open.Sequence;
+            _open = null;
+        }
+
+        if (chunk.IsBehind)
+        {
+            _isBehind = true;
+            _open = null;
+        }
+
         return chunk;
     }
 

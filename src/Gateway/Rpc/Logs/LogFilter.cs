@@ -15,11 +15,13 @@ internal sealed class LogFilter
     private readonly byte[][] _addresses;
     private readonly byte[]?[][] _topics;   // alternatives per position; empty matches anything
 
-    private ulong _first, _last = ulong.MaxValue;
+    private ulong _first;
+    private ulong _last = ulong.MaxValue;
 
     private LogFilter(byte[][] addresses, byte[]?[][] topics)
     {
-        (_addresses, _topics) = (addresses, topics);
+        _addresses = addresses;
+        _topics = topics;
         Wanted = [.. new[] { addresses }.Concat(topics).Where(static a => a.Length > 0).Select(
             static a => a.Select(static value => LogsBloom.BitsOf(value)).ToArray())];
     }
@@ -33,8 +35,11 @@ internal sealed class LogFilter
         if (json.ValueKind is JsonValueKind.Undefined or JsonValueKind.Null) return new LogFilter([], []);
         if (json.ValueKind != JsonValueKind.Object) throw RpcException.InvalidParameters("the filter must be an object");
         if (ReadValues(RpcCall.Member(json, "address"), Address.Size) is not { } addresses)
+        {
             throw RpcException.InvalidParameters(
                 $"address must be 20 bytes in hex, or a list of up to {AlternativesMax} addresses");
+        }
+
         JsonElement positions = RpcCall.Member(json, "topics");
         if (positions.ValueKind is not (JsonValueKind.Undefined or JsonValueKind.Array))
             throw RpcException.InvalidParameters("topics must be a list");
@@ -46,8 +51,11 @@ internal sealed class LogFilter
             foreach (JsonElement position in positions.EnumerateArray())
             {
                 if (ReadValues(position, Hash32.Size) is not { } alternatives)
+                {
                     throw RpcException.InvalidParameters(
                         $"a topic must be null, 32 bytes in hex, or a list of up to {AlternativesMax} of these");
+                }
+
                 topics.Add(alternatives);
             }
         }

@@ -71,7 +71,8 @@ internal sealed class LogTail(GatewayChain chain, LogFilter filter, BlockLogs lo
             _skipped.Add(head.Block.Hash);
         }
 
-        (_since, _last) = (Math.Min(_since, head.Block.Number), head.Block);
+        _since = Math.Min(_since, head.Block.Number);
+        _last = head.Block;
         return new SubscriptionChunk(found ?? []);
     }
 
@@ -94,9 +95,11 @@ internal sealed class LogTail(GatewayChain chain, LogFilter filter, BlockLogs lo
         {
             BlockId end = HeadEvent.Read(head).Block;
             if (end.Number >= last.Number && !await logs.IsGoneAsync(chain, end))
+            {
                 return (
                     new LiveEvent("", head.Sequence, HeadFeed.Gap, "", new SkippedHeadsEvent(last.Number + 1, end).ToJson()),
                     false);
+            }
         }
 
         return (null, false);
@@ -154,7 +157,9 @@ internal sealed class LogTail(GatewayChain chain, LogFilter filter, BlockLogs lo
             return SubscriptionChunk.Behind;
         if (candidates is null)
         {
-            (_at, _since, _last) = (0, Math.Min(_since, gap.First), gap.Last);
+            _at = 0;
+            _since = Math.Min(_since, gap.First);
+            _last = gap.Last;
             return new SubscriptionChunk([]);
         }
 
@@ -172,7 +177,12 @@ internal sealed class LogTail(GatewayChain chain, LogFilter filter, BlockLogs lo
         if (read == 0 && some.Length > 0) return SubscriptionChunk.Unavailable;
 
         // Advance only after all reads succeed, so that a failure retries the whole chunk.
-        if (read > 0) (_since, _last) = (Math.Min(_since, gap.First), some[read - 1].Block);
+        if (read > 0)
+        {
+            _since = Math.Min(_since, gap.First);
+            _last = some[read - 1].Block;
+        }
+
         _at = read < some.Length || read == BatchSize ? some[read - 1].Block.Number + 1 : candidates.Next;
         return new SubscriptionChunk(all, IsComplete: false);
     }

@@ -119,7 +119,8 @@ internal sealed class EthMethods(
         HeadsReport? report = await heads.FindAsync(call.Chain.ChainId);
         if (report is { State: FollowState.Behind, Unsafe: { } tip })
         {
-            ulong from = report.From ?? call.Chain.Spec.Genesis.Number, stored = report.Stored?.Number ?? from;
+            ulong from = report.From ?? call.Chain.Spec.Genesis.Number;
+            ulong stored = report.Stored?.Number ?? from;
             if (stored < tip.Id.Number) WriteProgress(call.Result, from, stored, tip.Id.Number);
             else call.Result.WriteBooleanValue(false);
             return;
@@ -129,9 +130,15 @@ internal sealed class EthMethods(
             ? [] : await _open.GetAsync(call.Chain.ChainId);
         ulong? head = open.Length == 0 ? null : (await grains.GetReader(call.Chain.ChainId).GetHead())?.Number;
         RangeReport[] above = [.. open.Where(r => !(r.Last <= head))];
-        if (above.Length == 0) call.Result.WriteBooleanValue(false);
-        else WriteProgress(
-            call.Result, above.Min(static r => r.First), head ?? above.Min(static r => r.First), above.Max(static r => r.Last));
+        if (above.Length == 0)
+        {
+            call.Result.WriteBooleanValue(false);
+        }
+        else
+        {
+            WriteProgress(
+                call.Result, above.Min(static r => r.First), head ?? above.Min(static r => r.First), above.Max(static r => r.Last));
+        }
     }
 
     private static void WriteProgress(Utf8JsonWriter result, ulong starting, ulong current, ulong highest)

@@ -47,10 +47,16 @@ internal sealed class FeeMethods(BlockResolver blocks, LatestBlocks latest, Bloc
     {
         if (!(call.TryGetQuantity(0, out ulong count)
             || (call[0].ValueKind == JsonValueKind.Number && call[0].TryGetUInt64(out count))) || count == 0)
+        {
             throw RpcException.InvalidParameters("parameter 0 must be a block count in hex (0x...), 1 or more");
+        }
+
         if (ReadPercentiles(call[2]) is not { } percentiles)
+        {
             throw RpcException.InvalidParameters(
                 $"parameter 2 must be a list of up to {PercentilesMax} percentiles from 0 to 100, ascending");
+        }
+
         (ulong? named, _) = await blocks.ResolveAsync(call, call[1], "parameter 1");
         BlockId? head = await latest.FindAsync(call.Chain.ChainId);
 
@@ -149,7 +155,10 @@ internal sealed class FeeMethods(BlockResolver blocks, LatestBlocks latest, Bloc
         for (int i = 0; i < all.Length; i++)
         {
             if (json[i].ValueKind != JsonValueKind.Number || !json[i].TryGetDouble(out all[i])
-                || !(all[i] >= (i == 0 ? 0 : all[i - 1]) && all[i] <= 100)) return null;
+                || !(all[i] >= (i == 0 ? 0 : all[i - 1]) && all[i] <= 100))
+            {
+                return null;
+            }
         }
 
         return all;
@@ -169,7 +178,11 @@ internal sealed class FeeMethods(BlockResolver blocks, LatestBlocks latest, Bloc
             for (int i = 0; i < tips.Length; i++)
             {
                 if (!TransactionView.TryRead(payload.Transactions[i], out TransactionView transaction)
-                    || transaction.Type is TransactionType.Deposit or TransactionType.PostExecution) continue;
+                    || transaction.Type is TransactionType.Deposit or TransactionType.PostExecution)
+                {
+                    continue;
+                }
+
                 tips[i] = Wei(transaction.PriceAt(baseFee)) - UInt128.Min(Wei(baseFee), Wei(transaction.PriceAt(baseFee)));
             }
 

@@ -12,7 +12,8 @@ namespace OpSync.Gateway.Rpc.Methods;
 /// </summary>
 internal static class NetworkJson
 {
-    private const int V4Size = 4, V6Size = 16;
+    private const int V4Size = 4;
+    private const int V6Size = 16;
 
     public static bool TryReadAddress(JsonElement value, out IPNetwork network)
     {
@@ -27,7 +28,10 @@ internal static class NetworkJson
         network = default;
         if (value.ValueKind != JsonValueKind.Object || !value.TryGetProperty("IP"u8, out JsonElement ip)
             || !TryReadAddress(ip, out IPNetwork address))
+        {
             return false;
+        }
+
         Span<byte> mask = stackalloc byte[V6Size + 2];   // base64 decodes in groups of 3 bytes
         if (!value.TryGetProperty("Mask"u8, out JsonElement encoded) || encoded.ValueKind != JsonValueKind.String
             || !Convert.TryFromBase64String(encoded.GetString()!, mask, out int size))

@@ -37,8 +37,11 @@ internal sealed class OptimismMethods(HeadsReportCache heads, BlockResolver bloc
         TrustedHeads trusted = await heads.FindSourceAsync(call.Chain.ChainId);
         if (trusted.Problem is { } problem) throw RpcException.FromSource(call, $"the sync status is unavailable: {problem}");
         if (trusted.StatusJson is not { } json)
+        {
             throw RpcException.Server(
                 "the trusted source of this chain is an execution client, which does not report L1 references");
+        }
+
         using JsonDocument document = JsonDocument.Parse(json);
         if (SyncStatus.Read(document.RootElement, out SyncStatus? status) is { } fault)
             throw RpcException.Server($"the sync status is unavailable: {fault}");

@@ -51,8 +51,10 @@ internal sealed class PeerAdminMethods(IGrainFactory grains, GatewaySettings set
     private async Task BlockAsync(IPNetwork network)
     {
         if (await grains.GetCluster().BlockNetwork(NetworkText.Write(network), null) != BlockVerdict.Done)
+        {
             throw RpcException.Server("the blocklist is full; "
                 + "unblock some entries, or block a subnet instead of its addresses");
+        }
     }
 
     /// <summary>Unblocks a network. As in op-node, it is not an error if the network was not blocked.</summary>
@@ -91,16 +93,22 @@ internal sealed class PeerAdminMethods(IGrainFactory grains, GatewaySettings set
     private async Task ConnectAsync(RpcCall call, string address)
     {
         if (PeerAddress.PeerIdOf(address) is not { } id)
+        {
             throw RpcException.InvalidParameters(
                 "parameter 0 must be a TCP multiaddr that ends in a peer ID: /ip4/10.0.0.7/tcp/9222/p2p/16Uiu2HA...");
+        }
+
         PeerReport report = await grains.GetChain(call.Chain.ChainId)
             .AddPeer(id, [PeerAddress.Clean(address)], configured: false);
         long start = time.GetTimestamp();
         for (TimeSpan delay = PollFirst; !report.Connected; delay = new Backoff(PollFirst, PollMax).Next(delay))
         {
             if (time.GetElapsedTime(start) >= settings.RpcLimits.ConnectTimeout)
+            {
                 throw RpcException.Server(
                     $"the peer was added but is not connected yet; OpSync keeps dialing it: {report.Problem}");
+            }
+
             await Task.Delay(delay, time, call.Caller.Aborted);
             report = await grains.GetPeer(id).GetReport();
         }

@@ -74,7 +74,10 @@ internal sealed record PeerInfo
         result.WriteStartObject("blocks"u8);
         foreach (string unknown in
             (string[])["timeInMesh", "firstMessageDeliveries", "meshMessageDeliveries", "invalidMessageDeliveries"])
+        {
             result.WriteNumber(unknown, 0);
+        }
+
         result.WriteEndObject();
         result.WriteNumber("IPColocationFactor"u8, 0);
         result.WriteNumber("behavioralPenalty"u8, 0);

@@ -77,8 +77,11 @@ internal sealed class StateMethods(IGrainFactory grains, BlockResolver blocks, S
         if (keys.ValueKind != JsonValueKind.Array)
             throw RpcException.InvalidParameters("parameter 1 must be a list of storage keys");
         if (keys.GetArrayLength() > ProofQuery.SlotsMax)
+        {
             throw RpcException.InvalidParameters(
                 $"parameter 1 has more than {ProofQuery.SlotsMax} storage keys: split them across several calls");
+        }
+
         byte[][] slots = new byte[keys.GetArrayLength()][];
         for (int i = 0; i < slots.Length; i++)
         {

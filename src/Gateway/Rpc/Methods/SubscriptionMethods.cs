@@ -8,7 +8,8 @@ internal sealed class SubscriptionMethods(BlockLogs logs)
 {
     private const string Subscribe = "eth_subscribe";
     private const string Unsubscribe = "eth_unsubscribe";
-    private const string NewHeads = "newHeads", Logs = "logs";
+    private const string NewHeads = "newHeads";
+    private const string Logs = "logs";
     private const int KindLengthMax = 64;
 
     /// <returns>False if this class does not handle the method.</returns>
@@ -19,8 +20,11 @@ internal sealed class SubscriptionMethods(BlockLogs logs)
             throw RpcException.NotOffered("notifications not supported: connect to this path with a WebSocket to subscribe");
         string? name = call[0] is { ValueKind: JsonValueKind.String } text ? text.GetString() : null;
         if (name is null)
+        {
             throw RpcException.InvalidParameters(
                 $"parameter 0 must be {(call.Method == Subscribe ? $"{NewHeads} or {Logs}" : "a subscription ID")}");
+        }
+
         if (call.Method == Unsubscribe)
         {
             if (!await subscriptions.RemoveAsync(name)) throw RpcException.Server("subscription not found");

@@ -17,5 +17,9 @@ internal struct DecayingCount
         return value < Least ? 0 : value;
     }
 
-    public void Add(double amount, TimeSpan now, TimeSpan decay) => (_value, _at) = (At(now, decay) + amount, now);
+    public void Add(double amount, TimeSpan now, TimeSpan decay)
+    {
+        _value = At(now, decay) + amount;
+        _at = now;
+    }
 }

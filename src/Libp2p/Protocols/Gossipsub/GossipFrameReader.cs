@@ -70,7 +70,8 @@ internal sealed class GossipFrameReader(
                 return await ReadLargeAsync(size, prefix, cancellationToken);
             if (_end - _start >= size)
             {
-                (Frame, BodyStart) = (_small.AsMemory(_start, size), prefix);
+                Frame = _small.AsMemory(_start, size);
+                BodyStart = prefix;
                 _start += size;
                 return GossipRead.Frame;
             }
@@ -106,7 +107,8 @@ internal sealed class GossipFrameReader(
     private async ValueTask<GossipRead> ReadLargeAsync(int size, int prefix, CancellationToken cancellationToken)
     {
         using Deadline deadline = new(options.GossipReadTimeout, time, cancellationToken);
-        int filled = _end - _start, capacity = Math.Min(size, 16 * SmallSize);
+        int filled = _end - _start;
+        int capacity = Math.Min(size, 16 * SmallSize);
         _large = ArrayPool<byte>.Shared.Rent(capacity);
         _small.AsSpan(_start, filled).CopyTo(_large);
         _start = _end = 0;
@@ -137,7 +139,8 @@ internal sealed class GossipFrameReader(
             LimitMetrics.Refused(nameof(options.GossipReadTimeout));
             return GossipRead.Late;
         }
-        (Frame, BodyStart) = (_large.AsMemory(0, size), prefix);
+        Frame = _large.AsMemory(0, size);
+        BodyStart = prefix;
         return GossipRead.Frame;
     }
 

@@ -77,7 +77,8 @@ internal sealed class GossipRouter
         if (!_peers.TryGetValue(id, out RouterPeer? peer))
             _peers.Add(id, peer = new RouterPeer(id, _options));
         peer.IsConnected = true;
-        (peer.Version, peer.IsOutbound) = (version, isOutbound);
+        peer.Version = version;
+        peer.IsOutbound = isOutbound;
         SendSubscriptions(peer);
         return _commands.Take();
     }

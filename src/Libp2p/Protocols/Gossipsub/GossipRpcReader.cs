@@ -52,7 +52,10 @@ internal static class GossipRpcReader
 
     private static GossipRpcVerdict ReadMessage(ReadOnlySpan<byte> body, ReadOnlySpan<byte> part, GossipRpc rpc)
     {
-        (string topic, int start, int size, bool isSigned) = ("", 0, 0, false);
+        string topic = "";
+        int start = 0;
+        int size = 0;
+        bool isSigned = false;
         ProtobufReader fields = new(part, FieldsMax);
         while (fields.Next())
         {
@@ -143,7 +146,8 @@ internal static class GossipRpcReader
     /// <param name="numberField">Field of the number; 0 where there is none.</param>
     private static bool TryReadTopic(ReadOnlySpan<byte> part, int topicField, int numberField, out string topic, out ulong number)
     {
-        (topic, number) = ("", 0);
+        topic = "";
+        number = 0;
         ProtobufReader fields = new(part, FieldsMax);
         while (fields.Next())
         {

@@ -39,7 +39,11 @@ public sealed class Gossipsub : ISwarmObserver, IAsyncDisposable, ILimitSource
     /// <param name="time">Clock for heartbeats and timeouts.</param>
     public Gossipsub(Swarm swarm, GossipsubOptions options, IGossipHandler handler, TimeProvider time, ILogger log)
     {
-        (_swarm, _options, _handler, _time, _logger) = (swarm, options, handler, time, log);
+        _swarm = swarm;
+        _options = options;
+        _handler = handler;
+        _time = time;
+        _logger = log;
         GossipRouter router = new(options, options.Seed ?? RandomNumberGenerator.GetInt32(int.MaxValue));
         _core = new GossipCore(swarm, router, options, handler, time, log);
         _receiver = new GossipReceiver(_core, options, handler, time, log, _stop.Token);

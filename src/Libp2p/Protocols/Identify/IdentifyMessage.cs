@@ -39,7 +39,9 @@ public static class IdentifyMessage
     public static byte[] Encode(IdentifyInfo info, PublicKey key)
     {
         const int lengthSize = 2;   // of a part below 16 KiB
-        ArrayBufferWriter<byte> message = new(1024), part = new(1024), field = new(256);
+        ArrayBufferWriter<byte> message = new(1024);
+        ArrayBufferWriter<byte> part = new(1024);
+        ArrayBufferWriter<byte> field = new(256);
         int parts = 1;
         foreach ((int number, byte[] value) in Fields(info, key))
         {
@@ -111,7 +113,10 @@ public static class IdentifyMessage
         part = default;
         if (Uvarint.Read(source, out ulong length, out int size) != OperationStatus.Done
             || length > (ulong)(source.Length - size))
+        {
             return false;
+        }
+
         part = source.Slice(size, (int)length);
         source = source[(size + (int)length)..];
         return true;

@@ -78,7 +78,8 @@ public sealed class ExchangeStream(
     /// <returns>The part, for <see cref="ExchangeOutcome.Ok"/>; the receiver disposes it.</returns>
     public async ValueTask<(ExchangeOutcome Outcome, PooledResponse? Part)> ReadPartAsync(int length, int accounted)
     {
-        TimeSpan waitedBefore = _reader.BudgetWait, limit = limits.ReadTimeout - _reading;
+        TimeSpan waitedBefore = _reader.BudgetWait;
+        TimeSpan limit = limits.ReadTimeout - _reading;
         long started = Begin();
         try
         {

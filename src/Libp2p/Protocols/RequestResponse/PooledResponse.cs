@@ -18,8 +18,12 @@ public sealed class PooledResponse : IMemoryOwner<byte>
     {
     }
 
-    internal PooledResponse(byte[] buffer, int length, bool isPooled) =>
-        (_buffer, _length, _isPooled) = (buffer, length, isPooled);
+    internal PooledResponse(byte[] buffer, int length, bool isPooled)
+    {
+        _buffer = buffer;
+        _length = length;
+        _isPooled = isPooled;
+    }
 
     /// <summary>
     /// Rents a response for data that did not come from libp2p, to be filled through <see cref="IMemoryOwner{T}.Memory"/>.

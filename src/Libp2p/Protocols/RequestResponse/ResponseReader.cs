@@ -120,7 +120,12 @@ internal sealed class ResponseReader(ExchangeLimits limits, TimeProvider time) :
         _capacity = _free = _length = 0;
     }
 
-    private void Begin(TimeSpan limit) => (_started, _limit, _waitedBefore) = (time.GetTimestamp(), limit, BudgetWait);
+    private void Begin(TimeSpan limit)
+    {
+        _started = time.GetTimestamp();
+        _limit = limit;
+        _waitedBefore = BudgetWait;
+    }
 
     private void AddPiece(int size)
     {

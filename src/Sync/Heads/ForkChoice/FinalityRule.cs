@@ -18,7 +18,8 @@ internal static class FinalityRule
     /// <param name="hold">The lowest unsigned block that a client rejects, or null.</param>
     public static BlockId? Compute(ForkChoiceContext context, BlockId? lead, SourceDivergence divergence, FinalityHold? hold)
     {
-        (ForkChoiceStore inputs, AncestryIndex ancestry) = (context.Inputs, context.Ancestry);
+        ForkChoiceStore inputs = context.Inputs;
+        AncestryIndex ancestry = context.Ancestry;
         BlockId? previous = inputs.Finalized?.Id;
         if (inputs.Quorum.Finalized?.Id is not { } final || divergence.State == SourceRelation.FollowingSources) return previous;
         if (divergence.State == SourceRelation.Conflict)
@@ -44,7 +45,8 @@ internal static class FinalityRule
     /// <summary>Finds the lowest block of the sources' chain that a client rejects and that no signature covers.</summary>
     public static FinalityHold? FindHold(ForkChoiceContext context)
     {
-        (ForkChoiceStore inputs, AncestryIndex ancestry) = (context.Inputs, context.Ancestry);
+        ForkChoiceStore inputs = context.Inputs;
+        AncestryIndex ancestry = context.Ancestry;
         if (inputs.Safe?.Id is not { } safe) return null;
         ulong finalized = inputs.Finalized?.Id.Number ?? 0;
         IEnumerable<FinalityHold?> holds =
@@ -77,7 +79,8 @@ internal static class FinalityRule
 
     private static bool IsConfirmed(ForkChoiceContext context, BlockId final, BlockId? lead, SourceDivergence divergence)
     {
-        (ForkChoiceStore inputs, AncestryIndex ancestry) = (context.Inputs, context.Ancestry);
+        ForkChoiceStore inputs = context.Inputs;
+        AncestryIndex ancestry = context.Ancestry;
         if (final == context.Chain.Genesis) return true;
         if (ancestry.Relate(lead, final) == Ancestry.Diverged) return false;
         if (!context.IsSignatureExpected)

@@ -47,7 +47,8 @@ public sealed record ForkChoiceResult
 
     public static ForkChoiceResult Compute(ForkChoiceContext context)
     {
-        (ForkChoiceStore inputs, AncestryIndex ancestry) = (context.Inputs, context.Ancestry);
+        ForkChoiceStore inputs = context.Inputs;
+        AncestryIndex ancestry = context.Ancestry;
         BlockId? final = inputs.Finalized?.Id;
         bool isContradicted = ancestry.Relate(inputs.Safe?.Id, final) == Ancestry.Diverged;
         BlockId? source = isContradicted ? null : inputs.Safe?.Id;
@@ -67,7 +68,11 @@ public sealed record ForkChoiceResult
 
         // Silence does not end a confirmed conflict, or the sources' branch would be finalized.
         if (context.IsSequencerAbsent && !isConflict)
-            (signed, divergence) = ([], default(SourceDivergence) with { Confirmed = divergence.Confirmed });
+        {
+            signed = [];
+            divergence = default(SourceDivergence) with { Confirmed = divergence.Confirmed };
+        }
+
         BlockId? lead = signed is [var (highest, _), ..] ? highest : null;
 
         // An unverified safe block waits for the backfill, unless it is below the stored blocks and can never be verified.
@@ -142,14 +147,17 @@ public sealed record ForkChoiceResult
     /// </summary>
     private static List<BlockId> FindReplaced(ForkChoiceContext context, BlockId? source, SourceRelation state)
     {
-        (ForkChoiceStore inputs, AncestryIndex ancestry) = (context.Inputs, context.Ancestry);
+        ForkChoiceStore inputs = context.Inputs;
+        AncestryIndex ancestry = context.Ancestry;
         List<BlockId> replaced =
             [.. inputs.Replaced.Where(r => !ancestry.Descends(source, r) && !ancestry.Descends(inputs.Quorum.Witness, r))];
 
         // A safe block that may contradict the finalized head rejects nothing.
         if (source is not { } safe
             || (inputs.Finalized?.Id is { } final && final.Number >= context.From && !ancestry.Descends(safe, final)))
+        {
             return replaced;
+        }
 
         // During an L1 reorg the sequencer rebuilds its chain before the sources report it. Rejecting that branch would stall the
         // head until the next batch, so only branches that the sequencer has left are rejected without further evidence.

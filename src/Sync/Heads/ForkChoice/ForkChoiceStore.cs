@@ -8,7 +8,11 @@ namespace OpSync.Sync.Heads.ForkChoice;
 /// <summary>The immutable inputs of fork choice: signed blocks, source reports, client results and previous decisions.</summary>
 public sealed record ForkChoiceStore
 {
-    private const int SignedMax = 32, ReplacedMax = 64, SourceBlocksMax = 32, ClientsMax = 1_024, InvalidMax = 8;
+    private const int SignedMax = 32;
+    private const int ReplacedMax = 64;
+    private const int SourceBlocksMax = 32;
+    private const int ClientsMax = 1_024;
+    private const int InvalidMax = 8;
 
     private static readonly ForkChoiceTimeouts Timeouts = ForkChoiceTimeouts.Default;
 
@@ -147,7 +151,10 @@ public sealed record ForkChoiceStore
         // its current head counts.
         if (before?.Status.Executed is { } had && had.Number > (status.Executed?.Number ?? 0)
             && !(status.Refused?.Number <= had.Number) && (!status.IsWitness || status.Executed is null))
+        {
             status = status with { Executed = had };
+        }
+
         ImmutableList<InvalidBlockVote> invalid = before?.Status.Run == status.Run ? before.Invalid : [];
         if (status.Refused is { } block && !invalid.Exists(i => i.Block == block))
             invalid = LimitVotes(invalid.Add(new InvalidBlockVote(block, now)), static i => i.Block);

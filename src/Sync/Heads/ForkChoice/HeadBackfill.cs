@@ -26,7 +26,11 @@ internal sealed class HeadBackfill(IBackfillRanges ranges)
     {
         BlockId head = choice.Head!.Value;
         if (_pending.Block is not { } earlier || earlier.Number >= head.Number
-            || now - _pending.Since >= ForkChoiceTimeouts.Default.ReportLifetime) return head;
+            || now - _pending.Since >= ForkChoiceTimeouts.Default.ReportLifetime)
+        {
+            return head;
+        }
+
         return ancestry.Relate(head, earlier) switch
         {
             Ancestry.SameBranch => earlier,

@@ -27,7 +27,8 @@ internal sealed class HeadCandidates(
     /// </param>
     public (BlockId? Head, List<BlockId> Unresolved) Choose(BlockId? canonicalHead)
     {
-        List<BlockId> unresolved = [], parents = [];
+        List<BlockId> unresolved = [];
+        List<BlockId> parents = [];
         if (canonicalHead is { } current)
         {
             _blocks.Remove(current);
@@ -40,7 +41,8 @@ internal sealed class HeadCandidates(
             _blocks.Remove(block);
             if (block.Number < safe?.Number) break;
             Ancestry toSafe = safe is null ? Ancestry.SameBranch : ancestry.Relate(block, safe);
-            bool isRejected = false, isUnknown = toSafe == Ancestry.Unknown && safe is { } s && s.Number + 1 >= from;
+            bool isRejected = false;
+            bool isUnknown = toSafe == Ancestry.Unknown && safe is { } s && s.Number + 1 >= from;
             foreach (BlockId root in rejected.Where(w => w.Number <= block.Number))
             {
                 Ancestry toRoot = ancestry.Relate(block, root);

@@ -34,7 +34,8 @@ public sealed class HeadReconciler(
     private readonly StoredBranches _stored = new(store, chain);
     private readonly HeadBackfill _fetch = new(ranges);
     private PersistedHeadState _written = record;
-    private Instant _writtenAt = now, _nextReconcile = now;
+    private Instant _writtenAt = now;
+    private Instant _nextReconcile = now;
     private Instant _contiguousAt = now;   // when the chain was last contiguous up to the head
     private Instant? _headMissingSince;    // since when the sync target is not canonical
     private long _sourcesSeen;
@@ -95,7 +96,8 @@ public sealed class HeadReconciler(
             Unsafe = new Head(block, HeadSource.Signature, now.TimeOfDay(ClockAdjustment)),
             ContiguousHead = Heads.ContiguousHead == parent ? block.Id : Heads.ContiguousHead,
         };
-        (_headMissingSince, _isDirty) = (null, wasDirty);
+        _headMissingSince = null;
+        _isDirty = wasDirty;
     }
 
     /// <summary>Applies an execution client's status.</summary>
@@ -116,7 +118,8 @@ public sealed class HeadReconciler(
         Sources.SetSources([]);
         ForkChoiceStore left = Record.Inputs.ClearSources();
         if (left == Record.Inputs) return;
-        (Record, _isDirty) = (Record with { Inputs = left }, true);
+        Record = Record with { Inputs = left };
+        _isDirty = true;
     }
 
     /// <summary>Records that a range requested by an administrator is complete up to a block.</summary>
@@ -146,7 +149,11 @@ public sealed class HeadReconciler(
         BlockId newest = Heads.Unsafe?.Id ?? Record.ContiguousHead ?? reorg.OldHead;
         if (reorg.OldHead != newest || reorg.NewHead.Number < reorg.First
             || await store.FindBelowAsync(reorg.NewHead, reorg.NewHead.Number, TrustRank.Configured) is null
-            || await _stored.FindAsync(reorg.NewHead) is not { } taken) return;
+            || await _stored.FindAsync(reorg.NewHead) is not { } taken)
+        {
+            return;
+        }
+
         ForkChoiceStore left = Record.Inputs;
         left = left with { AdminTarget = taken.Block, Signed = left.Signed.RemoveAll(s => s.Tip.Id == reorg.OldHead) };
         Record = Record with { Inputs = left };
@@ -181,7 +188,9 @@ public sealed class HeadReconciler(
         // A node that has just started reports genesis. The chain must not be backfilled from there.
         if (choice.Head is not { } head || head.Number <= chain.Genesis.Number)
         {
-            (Heads, _isDirty, _nextReconcile) = (Heads with { IsUnconfirmed = false }, false, now + IdleInterval);
+            Heads = Heads with { IsUnconfirmed = false };
+            _isDirty = false;
+            _nextReconcile = now + IdleInterval;
             return;
         }
 
@@ -243,7 +252,8 @@ public sealed class HeadReconciler(
             && Record.Inputs.Clients.Values.All(static c => c.Invalid.IsEmpty);
         TimeSpan delay = isIdle ? IdleInterval : contiguous != head && backoff < BusyInterval ? backoff : BusyInterval;
         bool needsNextTarget = target != head && branch.Missing != target;
-        (_isDirty, _nextReconcile) = (!branch.IsDone || isMoved || needsNextTarget || choice.Finalized != final, now + delay);
+        _isDirty = !branch.IsDone || isMoved || needsNextTarget || choice.Finalized != final;
+        _nextReconcile = now + delay;
     }
 
     /// <summary>Takes the sources' vote, then runs fork choice.</summary>
@@ -326,14 +336,16 @@ public sealed class HeadReconciler(
     {
         PersistedHeadState writing = Record;
         await write(writing);
-        (_written, _writtenAt) = (writing, now);
+        _written = writing;
+        _writtenAt = now;
     }
 
     private static BlockId? TopOf(BlockRun? run) => run is { } r ? new BlockId(r.Range.Last, r.LastHash) : null;
 
     private static ulong CountMissing(BlockId head, BlockId? contiguous, ulong from, IReadOnlyList<BlockRun> runs)
     {
-        ulong first = contiguous?.Number + 1 ?? from, missing = head.Number < first ? 0 : head.Number - first + 1;
+        ulong first = contiguous?.Number + 1 ?? from;
+        ulong missing = head.Number < first ? 0 : head.Number - first + 1;
         foreach (BlockRun run in runs.Where(r => r.Range.First >= first && r.Range.First <= head.Number))
             missing -= Math.Min(run.Range.Last, head.Number) - run.Range.First + 1;
         return missing;

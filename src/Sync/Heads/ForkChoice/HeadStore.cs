@@ -85,7 +85,9 @@ public abstract class HeadStore(IBlockStore store, ChainSpec chain) : IHeadStore
             PayloadVersion version = chain.VersionAt(stored.Timestamp);
             if (PayloadResponse.TryUnpack(stored.Wire.Span, version, out ExecutionPayloadView payload, out ssz)
                 && L2BlockRef.TryRead(payload, chain, out L2BlockRef block))
+            {
                 return new KnownBlock(block, ContentOf(payload.Transactions));
+            }
         }
         finally
         {

@@ -37,7 +37,8 @@ public sealed record PersistedHeadState
     public PersistedHeadState WithStart(BlockId head, ChainSpec chain, ulong depth)
     {
         if (From is not null && Depth == depth) return this;
-        ulong first = chain.Genesis.Number + 1, tip = Math.Max(first, head.Number);
+        ulong first = chain.Genesis.Number + 1;
+        ulong tip = Math.Max(first, head.Number);
         ulong from = tip - first <= depth ? first : tip - depth;
         return this with { From = depth == 0 ? From ?? from : from, Depth = depth };
     }
@@ -58,7 +59,8 @@ public sealed record PersistedHeadState
         ImmutableList<Reorg> all = Reorgs;
         if (all.Count >= ReorgsMax)
         {
-            (Reorg oldest, Reorg next) = (all[0], all[1]);
+            Reorg oldest = all[0];
+            Reorg next = all[1];
             BlockId left = oldest.Left.Number > next.Left.Number ? oldest.Left : next.Left;
             all = all.RemoveAt(0).SetItem(0, next with { First = Math.Min(oldest.First, next.First), Left = left });
         }

@@ -32,7 +32,9 @@ public readonly record struct SourceDivergence(
     /// <param name="signed">The signed branches without their invalid blocks, the highest first.</param>
     internal static SourceDivergence Find(ForkChoiceContext context, BlockId? source, (BlockId Tip, Instant At)[] signed)
     {
-        (ForkChoiceStore inputs, AncestryIndex ancestry, ChainSpec chain) = (context.Inputs, context.Ancestry, context.Chain);
+        ForkChoiceStore inputs = context.Inputs;
+        AncestryIndex ancestry = context.Ancestry;
+        ChainSpec chain = context.Chain;
         if (signed is not [var (lead, leadAt), ..]) return default;
         (BlockId? common, BlockId? divergent) = FindForkPoint(inputs, ancestry, source, lead);
         SourceDivergence found = new(SourceRelation.Unverified, common, divergent, inputs.DivergedAt, inputs.Disputed);
@@ -86,13 +88,21 @@ public readonly record struct SourceDivergence(
     private static (BlockId? Common, BlockId? Divergent) FindForkPoint(
         ForkChoiceStore inputs, AncestryIndex ancestry, BlockId? source, BlockId lead)
     {
-        BlockId? common = null, divergent = null;
+        BlockId? common = null;
+        BlockId? divergent = null;
         foreach (BlockId block in inputs.SourceBlocks.Select(static b => b.Id).TakeWhile(b => b.Number <= lead.Number))
         {
             if (ancestry.Relate(source, block) == Ancestry.Diverged) continue;   // the sources have left it
             Ancestry relation = ancestry.Relate(lead, block);
-            if (relation == Ancestry.SameBranch) (common, divergent) = (block, null);
-            else if (relation == Ancestry.Diverged) divergent ??= block;
+            if (relation == Ancestry.SameBranch)
+            {
+                common = block;
+                divergent = null;
+            }
+            else if (relation == Ancestry.Diverged)
+            {
+                divergent ??= block;
+            }
         }
 
         return (common, divergent);
@@ -104,11 +114,14 @@ public readonly record struct SourceDivergence(
     /// </summary>
     private static bool IsReplacement(ForkChoiceContext context, BlockId source, BlockId lead, out BlockId? toFetch)
     {
-        (AncestryIndex ancestry, ChainSpec chain) = (context.Ancestry, context.Chain);
+        AncestryIndex ancestry = context.Ancestry;
+        ChainSpec chain = context.Chain;
         toFetch = null;
         if (!context.Inputs.IsSupernode || chain.ForkAt(chain.TimestampOf(source.Number)) < Fork.Lagoon
             || chain.TimeOf(lead.Number) - chain.TimeOf(source.Number) >= ForkChoiceTimeouts.Default.SequencerAbsence)
+        {
             return false;
+        }
 
         // Gaps above a replaced block are not backfilled, so the links from the tip may be incomplete.
         if (ancestry.Relate(lead, source) == Ancestry.Unknown && context.Inputs.Replaced is [.., var replaced]) lead = replaced;
@@ -120,10 +133,12 @@ public readonly record struct SourceDivergence(
         AncestryIndex ancestry = context.Ancestry;
         toFetch = null;
         ulong height = Math.Min(source.Number, lead.Number);
-        (BlockId theirs, BlockId signed) = (ancestry.AncestorAt(source, height), ancestry.AncestorAt(lead, height));
+        BlockId theirs = ancestry.AncestorAt(source, height);
+        BlockId signed = ancestry.AncestorAt(lead, height);
         for (; height > 0 && theirs.Number == height && signed.Number == height && theirs != signed; height--)
         {
-            (BlockId below, BlockId other) = (ancestry.AncestorAt(theirs, height - 1), ancestry.AncestorAt(signed, height - 1));
+            BlockId below = ancestry.AncestorAt(theirs, height - 1);
+            BlockId other = ancestry.AncestorAt(signed, height - 1);
             if (below == other)
             {
                 if (ancestry.ContentOf(signed) != BlockContent.ExecutingMessage) return false;
@@ -132,7 +147,8 @@ public readonly record struct SourceDivergence(
                 return content == BlockContent.Deposits;
             }
 
-            (theirs, signed) = (below, other);
+            theirs = below;
+            signed = other;
         }
 
         // The fork point is not known yet: continue down the sources' branch, or below a gap in the signed one. Peers that

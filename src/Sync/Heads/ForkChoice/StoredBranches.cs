@@ -37,11 +37,19 @@ internal sealed class StoredBranches(IHeadStore store, ChainSpec chain)
             for (BlockId at = block; queried.Add((at, height));)
             {
                 if (at.Number > height && await store.FindBelowAsync(at, height + 1, TrustRank.None) is { } below)
+                {
                     Ancestors.Add(at, height, below);
+                }
                 else if (_stepsLeft > 0 && await FindAsync(at) is { } known)
-                    (below, _stepsLeft) = (known.Parent, _stepsLeft - 1);
+                {
+                    below = known.Parent;
+                    _stepsLeft = _stepsLeft - 1;
+                }
                 else
+                {
                     break;
+                }
+
                 hasLearned = true;
                 if (at != block) Ancestors.Add(block, height, below);
                 if (below.Number <= height) break;
@@ -87,7 +95,8 @@ internal sealed class StoredBranches(IHeadStore store, ChainSpec chain)
             if (_walked is { } before && before.NonCanonical[0] == at)
             {
                 nonCanonical.AddRange(before.NonCanonical);
-                (at, _walked) = (before.Next, null);
+                at = before.Next;
+                _walked = null;
                 continue;
             }
 
@@ -117,7 +126,8 @@ internal sealed class StoredBranches(IHeadStore store, ChainSpec chain)
         _ranked = default;
         BlockId[] ascending = [.. blocks.Reverse()];
         if (await store.MakeCanonicalAsync(ascending) is null) return null;
-        ulong below = ascending[0].Number - 1, above = blocks[0] == head ? ulong.MaxValue : blocks[0].Number;
+        ulong below = ascending[0].Number - 1;
+        ulong above = blocks[0] == head ? ulong.MaxValue : blocks[0].Number;
         await store.LowerAsync(new BlockRange(below, above), TrustRank.Signed);
         if (await store.MakeCanonicalAsync(ascending) is not { } existing) return null;
         if (existing.Rank == TrustRank.None) _walked = null;   // a cached block was deleted
@@ -137,7 +147,9 @@ internal sealed class StoredBranches(IHeadStore store, ChainSpec chain)
         // If the head's whole chain is canonical, so is the safe block.
         if (choice.Safe is { } safe && safe.Number < lowest && branch is not { NonCanonical.Count: 0, Missing: null }
             && await IsAnyAsync(safe.Number, TrustRank.Signed) && !await IsCanonicalAsync(safe))
+        {
             lowest = safe.Number;
+        }
 
         if (choice.RequiresAncestryCheck && head.Number < lowest - 1)
         {
