@@ -22,7 +22,7 @@ internal static class SiloRun
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
 
-    private static readonly Dictionary<string, List<double>> s_durations = new()
+    private static readonly Dictionary<string, List<double>> Durations = new()
     {
         ["opsync.libp2p.gossip.forward.duration"] = [],
         ["opsync.libp2p.gossip.relay.duration"] = [],
@@ -73,7 +73,7 @@ internal static class SiloRun
         }
 
         await NextPhaseAsync();
-        foreach (List<double> durations in s_durations.Values)
+        foreach (List<double> durations in Durations.Values)
         {
             lock (durations) durations.Clear();
         }
@@ -92,7 +92,7 @@ internal static class SiloRun
 
     private static void Print(Load load, TimeSpan took)
     {
-        foreach ((string name, List<double> durations) in s_durations)
+        foreach ((string name, List<double> durations) in Durations)
         {
             double[] sorted;
             lock (durations) sorted = [.. durations.Order()];
@@ -101,7 +101,7 @@ internal static class SiloRun
             PrintLine($"{name}: p50 {At(0.5):0.00} ms, p99 {At(0.99):0.00} ms, {sorted.Length} blocks");
         }
 
-        int blocks = s_durations["opsync.gossip.store.duration"].Count;
+        int blocks = Durations["opsync.gossip.store.duration"].Count;
         double due = took.TotalMilliseconds / load.BlockMilliseconds * load.Chains;
         PrintLine($"blocks stored: {blocks} of {due:0}");
     }
@@ -112,12 +112,12 @@ internal static class SiloRun
         {
             InstrumentPublished = static (instrument, self) =>
             {
-                if (s_durations.ContainsKey(instrument.Name)) self.EnableMeasurementEvents(instrument);
+                if (Durations.ContainsKey(instrument.Name)) self.EnableMeasurementEvents(instrument);
             },
         };
         listener.SetMeasurementEventCallback<double>(static (instrument, value, _, _) =>
         {
-            List<double> durations = s_durations[instrument.Name];
+            List<double> durations = Durations[instrument.Name];
             lock (durations) durations.Add(value);
         });
         listener.Start();

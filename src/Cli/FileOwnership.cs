@@ -10,28 +10,28 @@ internal sealed class FileOwnership : IDisposable
 {
     private const uint Root = 0;
 
-    private static readonly AsyncLocal<FileOwnership?> s_current = new();
+    private static readonly AsyncLocal<FileOwnership?> Current = new();
 
-    private static readonly EnumerationOptions s_withoutLinks =
+    private static readonly EnumerationOptions WithoutLinks =
         new() { RecurseSubdirectories = true, AttributesToSkip = FileAttributes.ReparsePoint };
 
     private readonly List<(string Path, FileStatus Owner, HashSet<string> Existing)> _tracked = [];
 
     /// <summary>Begins the scope of a command.</summary>
-    public static FileOwnership Begin() => s_current.Value = new FileOwnership();
+    public static FileOwnership Begin() => Current.Value = new FileOwnership();
 
     /// <summary>Registers a path to which the current command may write. It need not exist yet.</summary>
     /// <param name="ownedLike">The directory whose owner gets the files; by default, the path itself.</param>
     public static void Track(string path, string? ownedLike = null)
     {
-        if (s_current.Value is not { } scope || !Environment.IsPrivilegedProcess) return;
+        if (Current.Value is not { } scope || !Environment.IsPrivilegedProcess) return;
         if (FileStatus.Of(Split(ownedLike ?? path).Existing) is not { Owner: not Root } owner) return;
         (string existing, string? missing) = Split(path);
         lock (scope._tracked) scope._tracked.Add((missing ?? existing, owner, [.. OwnedByRoot(missing ?? existing)]));
     }
 
     /// <summary>Changes the owner of the files created so far, in case the command is killed before it ends.</summary>
-    public static void ApplyNow() => s_current.Value?.Apply();
+    public static void ApplyNow() => Current.Value?.Apply();
 
     public void Dispose() => Apply();
 
@@ -62,6 +62,6 @@ internal sealed class FileOwnership : IDisposable
 
     /// <summary>Skips symlinks and files with several hard links, since they may refer to files elsewhere.</summary>
     private static IEnumerable<string> OwnedByRoot(string path) =>
-        (Directory.Exists(path) ? Directory.GetFileSystemEntries(path, "*", s_withoutLinks) : []).Append(path)
+        (Directory.Exists(path) ? Directory.GetFileSystemEntries(path, "*", WithoutLinks) : []).Append(path)
         .Where(static p => FileStatus.Of(p) is { Owner: Root } status && (status.Links == 1 || Directory.Exists(p)));
 }

@@ -15,7 +15,7 @@ namespace OpSync.Demo;
 public static class DemoPeer
 {
     /// <summary>High rate limits, so that clients reach their own limits before the demo's.</summary>
-    private static readonly ServeOptions s_highLimits = new()
+    private static readonly ServeOptions HighLimits = new()
     {
         PeerRate = 1e6,
         PeerBurst = 1_000_000,
@@ -39,7 +39,7 @@ public static class DemoPeer
     {
         Multiaddr.TryParse("/ip4/127.0.0.1/tcp/0", out Multiaddr? listen);
         return await ServeNode.StartAsync(
-            new ChainRegistry([new ServedChain(chain, store)]), PeerIdentity.Create(KeyType.Secp256k1), [listen!], s_highLimits,
+            new ChainRegistry([new ServedChain(chain, store)]), PeerIdentity.Create(KeyType.Secp256k1), [listen!], HighLimits,
             new SwarmOptions(), TimeProvider.System, NullLogger.Instance, cancellationToken, inBulk, gossip);
     }
 }

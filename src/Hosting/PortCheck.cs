@@ -15,13 +15,13 @@ internal static class PortCheck
     /// <exception cref="IOException">
     /// An address is unavailable, or the service is already running. The message suggests a fix.
     /// </exception>
-    public static async Task CheckAsync(ServiceConfig plan, CancellationToken cancellationToken)
+    public static async Task CheckAsync(ServiceConfig config, CancellationToken cancellationToken)
     {
         try
         {
-            Check(plan);
+            Check(config);
         }
-        catch (IOException) when (plan is { Role: Role.Up, Postgres: { } database })
+        catch (IOException) when (config is { Role: Role.Up, Postgres: { } database })
         {
             // Check the lock only after a port conflict: the lock of a just-killed process outlives its ports.
             if (await PostgresSchemaLock.IsTakenAsync(database, cancellationToken)) throw RunsAlready("this database");
@@ -34,13 +34,14 @@ internal static class PortCheck
             + "by itself.");
 
     /// <summary>Checks the addresses without querying the database.</summary>
-    public static void Check(ServiceConfig plan)
+    public static void Check(ServiceConfig config)
     {
-        if (plan is { Role: Role.Up, Postgres: null } && StateDirectory.IsInUse(plan.DataDir)) throw RunsAlready(plan.DataDir);
-        foreach (IPEndPoint endpoint in plan.Gateway?.Listen ?? []) Check(endpoint, Settings.HttpListen);
-        if (plan.HealthListen is { } health) Check(health, Settings.HealthListen);
-        foreach (Multiaddr address in plan.Silo.Listen) Check(address, Settings.P2pListen);
-        if (plan.Silo.Network.ClientListen is { } own) Check(own, Settings.EthListen);
+        if (config is { Role: Role.Up, Postgres: null } && StateDirectory.IsInUse(config.DataDir))
+            throw RunsAlready(config.DataDir);
+        foreach (IPEndPoint endpoint in config.Gateway?.Listen ?? []) Check(endpoint, Settings.HttpListen);
+        if (config.HealthListen is { } health) Check(health, Settings.HealthListen);
+        foreach (Multiaddr address in config.Silo.Listen) Check(address, Settings.P2pListen);
+        if (config.Silo.Network.ClientListen is { } own) Check(own, Settings.EthListen);
     }
 
     private static void Check(Multiaddr address, Setting setting) =>

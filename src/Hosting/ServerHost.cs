@@ -33,10 +33,10 @@ internal static class ServerHost
     /// <param name="onStarted">Called with the application once it has started.</param>
     /// <exception cref="IOException">A component failed and forced a shutdown.</exception>
     public static async Task RunAsync(
-        ServiceConfig plan, IHostConsole console, CancellationToken cancellationToken, Action<WebApplication>? onStarted = null)
+        ServiceConfig config, IHostConsole console, CancellationToken cancellationToken, Action<WebApplication>? onStarted = null)
     {
         TaskCompletionSource<string> failed = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        Task run = RunAsync(plan, console, onStarted, failed, cancellationToken);
+        Task run = RunAsync(config, console, onStarted, failed, cancellationToken);
         if (await Task.WhenAny(run, failed.Task) == failed.Task)
         {
             await Task.WhenAny(run, Task.Delay(EndTimeout, CancellationToken.None));
@@ -48,21 +48,21 @@ internal static class ServerHost
 
     /// <param name="failed">Receives the reason for a self-initiated shutdown.</param>
     private static async Task RunAsync(
-        ServiceConfig plan, IHostConsole console, Action<WebApplication>? onStarted,
+        ServiceConfig config, IHostConsole console, Action<WebApplication>? onStarted,
         TaskCompletionSource<string> failed, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();   // a stop was requested before startup
-        await PortCheck.CheckAsync(plan, cancellationToken);
-        if (plan.Silo.Cluster is not null) await ClusterPreflight.CheckAsync(plan, console.WriteNotice, cancellationToken);
+        await PortCheck.CheckAsync(config, cancellationToken);
+        if (config.Silo.Cluster is not null) await ClusterPreflight.CheckAsync(config, console.WriteNotice, cancellationToken);
         await using ServerStores? stores =
-            plan.Role == Role.Gateway ? null : await ServerStores.OpenAsync(plan, cancellationToken);
-        using FileStream? identityLock = plan.Role == Role.Silo && !plan.HasKeyDir ? LockIdentity(plan) : null;
-        using PeerIdentity? identity = stores is null ? null : LoadIdentity(plan);
-        await using WebApplication app = Build(plan, console, stores, identity, cancellationToken);
+            config.Role == Role.Gateway ? null : await ServerStores.OpenAsync(config, cancellationToken);
+        using FileStream? identityLock = config.Role == Role.Silo && !config.HasKeyDir ? LockIdentity(config) : null;
+        using PeerIdentity? identity = stores is null ? null : LoadIdentity(config);
+        await using WebApplication app = Build(config, console, stores, identity, cancellationToken);
         app.Services.GetService<SiloPorts>()?.Check();
         foreach (string notice in stores?.Notices ?? [])
             LogMessages.Warning(app.Services.GetRequiredService<ILogger<ServiceConfig>>(), notice);
-        if (plan is { Role: Role.Silo, HasKeyDir: false, ClusterSecret: null })
+        if (config is { Role: Role.Silo, HasKeyDir: false, ClusterSecret: null })
         {
             LogMessages.Warning(
                 app.Services.GetRequiredService<ILogger<ServiceConfig>>(),
@@ -117,9 +117,9 @@ internal static class ServerHost
     /// Locks the identity file. Two silos with one identity would displace each other's connections, and nothing else prevents
     /// this on one machine.
     /// </summary>
-    private static FileStream LockIdentity(ServiceConfig plan)
+    private static FileStream LockIdentity(ServiceConfig config)
     {
-        string path = plan.KeyFile + ".lock";
+        string path = config.KeyFile + ".lock";
         try
         {
             return new FileStream(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None, 1);
@@ -127,7 +127,7 @@ internal static class ServerHost
         catch (IOException e) when (File.Exists(path))
         {
             throw new IOException(
-                $"The identity {plan.KeyFile} is in use by another silo. Give each silo a key of its own: "
+                $"The identity {config.KeyFile} is in use by another silo. Give each silo a key of its own: "
                     + $"--p2p-key, --p2p-key-dir or --data-dir.",
                 e);
         }
@@ -137,44 +137,45 @@ internal static class ServerHost
     /// Loads the identity. Keys in a cluster's key directory are provisioned by the operator; any other key is generated if
     /// missing.
     /// </summary>
-    private static PeerIdentity LoadIdentity(ServiceConfig plan) =>
-        plan.HasKeyDir ? IdentityFile.Load(plan.KeyFile) : IdentityFile.LoadOrCreate(plan.KeyFile);
+    private static PeerIdentity LoadIdentity(ServiceConfig config) =>
+        config.HasKeyDir ? IdentityFile.Load(config.KeyFile) : IdentityFile.LoadOrCreate(config.KeyFile);
 
     /// <summary>Builds the host for a configuration. A gateway has no stores and no identity.</summary>
     /// <param name="stop">Signals shutdown, possibly before startup completes.</param>
     internal static WebApplication Build(
-        ServiceConfig plan, IHostConsole console, ServerStores? stores, PeerIdentity? identity, CancellationToken stop = default)
+        ServiceConfig config,
+        IHostConsole console, ServerStores? stores, PeerIdentity? identity, CancellationToken stop = default)
     {
         stop.ThrowIfCancellationRequested();
         WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(
             new WebApplicationOptions { ApplicationName = "opsync" });
-        console.AddLogging(builder.Logging.SetLevels(plan.LogLevel, stop), plan.JsonLogs);
+        console.AddLogging(builder.Logging.SetLevels(config.LogLevel, stop), config.JsonLogs);
         RedactingLoggerFactory.AddTo(builder.Services);
-        builder.Services.AddSingleton(plan);
+        builder.Services.AddSingleton(config);
         builder.Services.AddSingleton<IHostLifetime, CommandLifetime>();
         builder.Services.Configure<HostOptions>(o => o.ShutdownTimeout = StopTimeout);
         if (stores is not null)
         {
-            builder.AddOpSyncSilo(plan.Silo with
+            builder.AddOpSyncSilo(config.Silo with
             {
                 Chains = stores.Chains,
                 State = stores.State,
                 Database = stores.Database,
                 Identity = identity!,
                 SecretKeys = IdentityFile.SecretKeys(
-                    plan.Role, plan.HasKeyDir ? Path.GetDirectoryName(plan.KeyFile) : null, plan.ClusterSecret?.Reveal(),
+                    config.Role, config.HasKeyDir ? Path.GetDirectoryName(config.KeyFile) : null, config.ClusterSecret?.Reveal(),
                     identity!),
             });
         }
 
-        if (plan.Gateway is { } gateway)
+        if (config.Gateway is { } gateway)
         {
-            builder.AddOpSyncGateway(stores is null ? gateway with { Cluster = GatewayPart(plan.Silo.Cluster!, plan) }
+            builder.AddOpSyncGateway(stores is null ? gateway with { Cluster = GatewayPart(config.Silo.Cluster!, config) }
                 : gateway with { Identity = identity?.Id.ToString() });
         }
         else
         {
-            builder.AddSiloHealthServer(plan);
+            builder.AddSiloHealthServer(config);
         }
 
         if (stores is not null)
@@ -185,22 +186,22 @@ internal static class ServerHost
             builder.Services.AddHostedService(static s => s.GetRequiredService<NodeFinders>());
         }
 
-        if (plan.Source is not null)
-            builder.Services.AddHostedService(s => ActivatorUtilities.CreateInstance<ConfigReloader>(s, plan));
+        if (config.Source is not null)
+            builder.Services.AddHostedService(s => ActivatorUtilities.CreateInstance<ConfigReloader>(s, config));
 
         builder.Services.TryAddSingleton<CertificateExpiryTracker>();
         builder.Services.AddHostedService(s => new CertificateExpiryReporter(
-            plan.ClusterTls, s.GetRequiredService<CertificateExpiryTracker>(), s.GetRequiredService<IGrainFactory>(),
+            config.ClusterTls, s.GetRequiredService<CertificateExpiryTracker>(), s.GetRequiredService<IGrainFactory>(),
             s.GetRequiredService<TimeProvider>(), s.GetRequiredService<ILogger<CertificateExpiryReporter>>()));
         WebApplication app = builder.Build();
-        return plan.Gateway is null ? app.UseSiloHealthServer() : app.UseOpSyncGateway();
+        return config.Gateway is null ? app.UseSiloHealthServer() : app.UseOpSyncGateway();
     }
 
-    private static GatewayCluster GatewayPart(SiloCluster cluster, ServiceConfig plan) => new()
+    private static GatewayCluster GatewayPart(SiloCluster cluster, ServiceConfig config) => new()
     {
         ClusterId = cluster.ClusterId,
         ServiceId = cluster.ServiceId,
-        ConnectionString = plan.Postgres!.CompleteConnectionString(),
+        ConnectionString = config.Postgres!.CompleteConnectionString(),
         FastFailover = cluster.FastFailover,
         Tls = cluster.Tls,
     };

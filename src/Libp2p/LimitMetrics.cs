@@ -19,29 +19,29 @@ internal interface ILimitSource
 /// <summary>Instruments of the meter <c>OpSync.Libp2p</c> about limits; the label is the name of the option.</summary>
 internal static class LimitMetrics
 {
-    private static readonly Meter s_meter = new("OpSync.Libp2p");
+    private static readonly Meter Meter = new("OpSync.Libp2p");
 
-    private static readonly Counter<long> s_refusals =
-        s_meter.CreateCounter<long>(
+    private static readonly Counter<long> Refusals =
+        Meter.CreateCounter<long>(
             "opsync.libp2p.limit.refusals", "{refusal}", "Connections, streams and messages rejected at a limit, by limit.");
 
-    private static readonly ConcurrentDictionary<ILimitSource, bool> s_sources = [];
+    private static readonly ConcurrentDictionary<ILimitSource, bool> Sources = [];
 
     static LimitMetrics()
     {
-        s_meter.CreateObservableGauge(
+        Meter.CreateObservableGauge(
             "opsync.libp2p.limit.used", () => Observe(static use => use.Used), null, "Current usage, by limit.");
-        s_meter.CreateObservableGauge(
+        Meter.CreateObservableGauge(
             "opsync.libp2p.limit.max", () => Observe(static use => use.Max), null, "Configured maximum, by limit.");
     }
 
-    public static void Refused(string limit) => s_refusals.Add(1, new KeyValuePair<string, object?>("limit", limit));
+    public static void Refused(string limit) => Refusals.Add(1, new KeyValuePair<string, object?>("limit", limit));
 
-    public static void Register(ILimitSource source) => s_sources.TryAdd(source, true);
+    public static void Register(ILimitSource source) => Sources.TryAdd(source, true);
 
-    public static void Unregister(ILimitSource source) => s_sources.TryRemove(source, out _);
+    public static void Unregister(ILimitSource source) => Sources.TryRemove(source, out _);
 
-    private static IEnumerable<Measurement<long>> Observe(Func<LimitUse, long> value) => s_sources.Keys
+    private static IEnumerable<Measurement<long>> Observe(Func<LimitUse, long> value) => Sources.Keys
         .SelectMany(static source => source.Measure())
         .GroupBy(static use => use.Limit, value)
         .Select(static uses => new Measurement<long>(uses.Sum(), new KeyValuePair<string, object?>("limit", uses.Key)));

@@ -11,7 +11,7 @@ public sealed class DiskBallast : IAsyncDisposable
     /// <summary>About one hour of 30 kB blocks at a 2 s block time. Smaller on a small disk.</summary>
     private const long SizeMax = 64L << 20, DiskShare = 20;
 
-    private static readonly TimeSpan s_period = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan Period = TimeSpan.FromSeconds(3);
 
     private readonly string _file;
     private readonly CancellationTokenSource _stop = new();
@@ -21,7 +21,7 @@ public sealed class DiskBallast : IAsyncDisposable
     public DiskBallast(string directory, TimeProvider? time = null)
     {
         _file = Path.Combine(directory, FileName);
-        _watching = Loop.RunPeriodicAsync(s_period, time ?? TimeProvider.System, CheckAsync, static _ => { }, _stop.Token);
+        _watching = Loop.RunPeriodicAsync(Period, time ?? TimeProvider.System, CheckAsync, static _ => { }, _stop.Token);
     }
 
     /// <summary>Deletes the ballast of a stopped service if the disk is nearly full, so that the caller can write.</summary>

@@ -64,20 +64,20 @@ public sealed class ConnectionAbuseTests(Target target) : IAsyncLifetime
     [Fact]
     public async Task Half_open_connections_from_many_subnets_do_not_block_new_peers()
     {
-        List<RawLibp2pPeer> crowd = [];
+        List<RawLibp2pPeer> peers = [];
         for (int i = 0; i < Rounds.Of(400, 2_000); i++)
         {
             if (await RawLibp2pPeer.ConnectAsync(target.EndPoint, Source(i % 200, 1 + (i / 200)), Ct) is { } untrusted)
-                crowd.Add(untrusted);
+                peers.Add(untrusted);
         }
 
         double connected = await target.AskAsConnectedAsync(), newPeerSeconds = await target.RequestAsNewPeerAsync();
         // rejected sockets are closed slightly later
         ProcessStats during = await target.WhenAsync(static f => f.Sockets <= 16 + 64);
-        Assert.True(during.Sockets <= 16 + 64, $"{during.Sockets} sockets while {crowd.Count} half-open connections wait");
-        crowd.ForEach(static s => s.Dispose());
+        Assert.True(during.Sockets <= 16 + 64, $"{during.Sockets} sockets while {peers.Count} half-open connections wait");
+        peers.ForEach(static s => s.Dispose());
         await target.AssertUnharmedAsync(
-            $"While {crowd.Count} were half open: "
+            $"While {peers.Count} were half open: "
             + $"{connected:0.000} s (connected), {newPeerSeconds:0.000} s (new peer), {during}");
     }
 

@@ -25,9 +25,9 @@ public sealed class DiscoveryAbuseTests(Target target) : IAsyncLifetime
     private const int SignatureOffset = 16 + 23 + 34 + 64 + 33 + 20;
 
     /// <summary>PING without a request id, seq 1.</summary>
-    private static readonly byte[] s_ping = [1, 0xc2, 0x80, 1];
+    private static readonly byte[] Ping = [1, 0xc2, 0x80, 1];
 
-    private static readonly TimeSpan s_patience = TimeSpan.FromSeconds(60), s_answerTime = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60), s_answerTime = TimeSpan.FromSeconds(1);
 
     private readonly TempDirectory _temp = new();
     private Process _process = null!;
@@ -43,7 +43,7 @@ public sealed class DiscoveryAbuseTests(Target target) : IAsyncLifetime
             "up", "--rollup", target.Rollup, "--data-dir", _temp["data"], "--p2p-listen", "/ip4/127.0.0.1/tcp/0",
             "--http-listen", "127.0.0.1:0", "--p2p-discovery", "true", "--p2p-bootnodes", unreachable, "--log-level", "error");
         string? line;
-        do line = await _process.StandardOutput.ReadLineAsync(CancellationToken.None).AsTask().WaitAsync(s_patience);
+        do line = await _process.StandardOutput.ReadLineAsync(CancellationToken.None).AsTask().WaitAsync(Patience);
         while (line?.StartsWith("enr:", StringComparison.Ordinal) == false);
         if (line is null) Assert.Fail("up ended: " + await _process.StandardError.ReadToEndAsync(Ct));
         Assert.True(NodeRecord.TryParse(line, out NodeRecord? record));
@@ -68,9 +68,9 @@ public sealed class DiscoveryAbuseTests(Target target) : IAsyncLifetime
         {
             using Socket untrusted = Open(host);
             using ScriptedPeer peer = new(host, _record);
-            await untrusted.SendAsync(peer.Write(s_ping), Ct);
+            await untrusted.SendAsync(peer.Write(Ping), Ct);
             if (await ReceiveAsync(untrusted) is not { } challenge) continue;
-            byte[] handshake = peer.Write(s_ping, peer.Read(challenge));
+            byte[] handshake = peer.Write(Ping, peer.Read(challenge));
             handshake[SignatureOffset] ^= 1;
             await untrusted.SendAsync(handshake, Ct);
             forged++;
@@ -99,11 +99,11 @@ public sealed class DiscoveryAbuseTests(Target target) : IAsyncLifetime
         ReceivedPacket? received = null;
         while (true)
         {
-            await socket.SendAsync(peer.Write(s_ping, received), Ct);
+            await socket.SendAsync(peer.Write(Ping, received), Ct);
             received = await ReceiveAsync(socket) is { } packet ? peer.Read(packet) : null;
             if (received is { Flag: PacketFlag.Message, Type: MessageType.Pong }) return;
             if (received?.Flag != PacketFlag.WhoAreYou) received = null;
-            Assert.True(Stopwatch.GetElapsedTime(started) < s_patience, "An honest node got no answer.");
+            Assert.True(Stopwatch.GetElapsedTime(started) < Patience, "An honest node got no answer.");
         }
     }
 

@@ -15,7 +15,7 @@ public sealed class ExecutionAbuseTests(Target target)
     /// <summary>The target applies limits per subnet, so no other test uses these subnets.</summary>
     private const int FirstSubnet = 1_900;
 
-    private static readonly TimeSpan s_patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
     private static CancellationToken Ct => TestContext.Current.CancellationToken;
 
@@ -109,7 +109,7 @@ public sealed class ExecutionAbuseTests(Target target)
             for (int got = 0; got < hashes.Length;)   // responses are shorter under load
             {
                 await honest.AskForBodiesAsync(hashes[got..]);
-                List<byte[]> bodies = await honest.ReadItemsAsync(EthMessageId.BlockBodies).WaitAsync(s_patience, Ct);
+                List<byte[]> bodies = await honest.ReadItemsAsync(EthMessageId.BlockBodies).WaitAsync(Patience, Ct);
                 Assert.NotEmpty(bodies);
                 got += bodies.Count;
             }
@@ -132,7 +132,7 @@ public sealed class ExecutionAbuseTests(Target target)
         while (true)
         {
             if (await RawDevp2pPeer.JoinAsync(target, source) is { } untrusted) return untrusted;
-            Assert.True(Stopwatch.GetElapsedTime(started) < s_patience, $"{source} was not let in.");
+            Assert.True(Stopwatch.GetElapsedTime(started) < Patience, $"{source} was not let in.");
             await Task.Delay(TimeSpan.FromMilliseconds(50), Ct);
         }
     }
@@ -142,7 +142,7 @@ public sealed class ExecutionAbuseTests(Target target)
     {
         long started = Stopwatch.GetTimestamp();
         using RawDevp2pPeer honest = await JoinAsync(source);
-        Assert.True(await honest.TryGetHeaderAsync(7).WaitAsync(s_patience, Ct));
+        Assert.True(await honest.TryGetHeaderAsync(7).WaitAsync(Patience, Ct));
         return Stopwatch.GetElapsedTime(started).TotalSeconds;
     }
 }

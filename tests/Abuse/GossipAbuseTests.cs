@@ -14,7 +14,7 @@ namespace OpSync.Abuse;
 public sealed class GossipAbuseTests(Target target)
 {
     /// <summary>Number of peers per subnet: too few to be evicted as a group of always-active peers from one subnet.</summary>
-    private const int Crowd = 8;
+    private const int ScriptedPeers = 8;
 
     private static CancellationToken Ct => TestContext.Current.CancellationToken;
 
@@ -22,10 +22,10 @@ public sealed class GossipAbuseTests(Target target)
     public async Task New_peer_is_accepted_when_idle_gossip_peers_hold_every_inbound_connection_slot()
     {
         using TempDirectory temp = new();
-        IPEndPoint door = new(IPAddress.Loopback, FreePort.Find());
+        IPEndPoint listener = new(IPAddress.Loopback, FreePort.Find());
         using Process process = Opsync.Start(
             "up", "--rollup", target.Rollup, "--data-dir", temp["data"], "--signer", "0x" + new string('1', 40), "--p2p-listen",
-            $"/ip4/127.0.0.1/tcp/{door.Port}", "--p2p-discovery", "false", "--http-listen", "127.0.0.1:0",
+            $"/ip4/127.0.0.1/tcp/{listener.Port}", "--p2p-discovery", "false", "--http-listen", "127.0.0.1:0",
             "--log-level", "error");
         List<RawLibp2pPeer> all = [];
         try
@@ -33,8 +33,9 @@ public sealed class GossipAbuseTests(Target target)
             if (await process.StandardOutput.ReadLineAsync(Ct).AsTask().WaitAsync(TestTime.Max, Ct) is null)
                 Assert.Fail("up ended: " + await process.StandardError.ReadToEndAsync(Ct));
             int places = new SwarmOptions().InboundConnectionsMax;
-            for (int i = 0; i < places; i++) all.Add(await JoinAsync(door, RawLibp2pPeer.Source(i / Crowd, 1 + (i % Crowd))));
-            all.Add(await JoinAsync(door, RawLibp2pPeer.Source(places)));
+            for (int i = 0; i < places; i++)
+                all.Add(await JoinAsync(listener, RawLibp2pPeer.Source(i / ScriptedPeers, 1 + (i % ScriptedPeers))));
+            all.Add(await JoinAsync(listener, RawLibp2pPeer.Source(places)));
         }
         finally
         {
@@ -45,10 +46,10 @@ public sealed class GossipAbuseTests(Target target)
     }
 
     /// <summary>Retries until a peer is connected and has received the chain's topic subscriptions.</summary>
-    private static async Task<RawLibp2pPeer> JoinAsync(IPEndPoint door, IPAddress source) => (await TestTime.UntilAsync(
+    private static async Task<RawLibp2pPeer> JoinAsync(IPEndPoint listener, IPAddress source) => (await TestTime.UntilAsync(
         async () =>
         {
-            if (await RawLibp2pPeer.SecureAsync(door, source, Ct) is not { } untrusted) return null;
+            if (await RawLibp2pPeer.SecureAsync(listener, source, Ct) is not { } untrusted) return null;
             if (await untrusted.TryGossipAsync(Ct).WaitAsync(TestTime.Max, Ct)) return untrusted;
             untrusted.Dispose();
             return null;

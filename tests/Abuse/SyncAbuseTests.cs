@@ -33,7 +33,7 @@ public sealed class SyncAbuseTests(Target target)
         "connections closed at once", "no handshake",
     ];
 
-    private static readonly byte[] s_success = [0, 0, 0, 0, 0];
+    private static readonly byte[] Success = [0, 0, 0, 0, 0];
     private static readonly byte[] s_bomb = Bomb(chunks: 1_600);   // 5 MiB that decompress to 100 MiB
 
     /// <summary>All kinds combined, and individually the kinds that consume memory.</summary>
@@ -117,18 +117,18 @@ public sealed class SyncAbuseTests(Target target)
                 await stream.WriteAsync(s_bomb, cancellationToken);
                 return;
             case "bytes without end":
-                await stream.WriteAsync(s_success, cancellationToken);
+                await stream.WriteAsync(Success, cancellationToken);
                 for (byte[] more = new byte[60_000]; ;) await stream.WriteAsync(more, cancellationToken);
             case "chunks that claim more than they hold":
                 await stream.WriteAsync(
                     (byte[])[
-                        .. s_success, 0xff, 0x06, 0x00, 0x00, .. "sNaPpY"u8, 0x00,
+                        .. Success, 0xff, 0x06, 0x00, 0x00, .. "sNaPpY"u8, 0x00,
                         0xff, 0xff, 0xff, 1, 2, 3, 4, 0xff, 0xff, 0xff, 0xff, 0x0f
                     ],
                     cancellationToken);
                 return;
             case "one byte and then none":
-                await stream.WriteAsync(s_success.AsMemory(0, 1), cancellationToken);
+                await stream.WriteAsync(Success.AsMemory(0, 1), cancellationToken);
                 await Task.Delay(Timeout.Infinite, cancellationToken);
                 return;
             default:
@@ -148,7 +148,7 @@ public sealed class SyncAbuseTests(Target target)
         byte[] chunk = [.. head, .. body.AsSpan(0, size)];
         return
         [
-            .. s_success, 0xff, 0x06, 0x00, 0x00, .. "sNaPpY"u8, .. Enumerable.Repeat(chunk, chunks).SelectMany(static c => c)
+            .. Success, 0xff, 0x06, 0x00, 0x00, .. "sNaPpY"u8, .. Enumerable.Repeat(chunk, chunks).SelectMany(static c => c)
         ];
     }
 }

@@ -84,16 +84,16 @@ public sealed class ChainDirectoryTests : IDisposable
     /// <summary>Creates the data directory of a service with two chains.</summary>
     private async Task MakeServiceAsync()
     {
-        ServiceConfig plan = Plan(("chains[0].network", "op-mainnet"), ("chains[1].rollup", Rollup));
-        await (await ServerStores.OpenAsync(plan, TestContext.Current.CancellationToken)).DisposeAsync();
+        ServiceConfig config = Plan(("chains[0].network", "op-mainnet"), ("chains[1].rollup", Rollup));
+        await (await ServerStores.OpenAsync(config, TestContext.Current.CancellationToken)).DisposeAsync();
     }
 
     private ServiceConfig Plan(params (string Path, string Value)[] settings)
     {
         SettingValues values = new();
         foreach ((string path, string value) in settings.Append(("dataDir", _temp["data"]))) values.AddText(path, value, "test");
-        ServiceConfig? plan = new ServiceConfigParser(values, Role.Up).Parse();
+        ServiceConfig? config = new ServiceConfigParser(values, Role.Up).Parse();
         Assert.Empty(values.Problems);
-        return plan!;
+        return config!;
     }
 }

@@ -13,7 +13,7 @@ public sealed partial class DocumentationExampleTests
 {
     private const string Block = "1:0x352169a828ac9ccb594e907135d07bfa7a75b3ebe5c53fb256f27e8b264cca83";
 
-    private static readonly (string Name, string Text)[] s_pages =
+    private static readonly (string Name, string Text)[] Pages =
     [
         .. Directory.GetFiles(RepositoryRoot.Combine("docs"), "*.md", SearchOption.AllDirectories)
             .Concat([RepositoryRoot.Combine("README.md"), RepositoryRoot.Combine("CONTRIBUTING.md")])
@@ -22,7 +22,7 @@ public sealed partial class DocumentationExampleTests
 
     [Fact]
     public void Shell_examples_parse_without_errors() => AssertAll(
-        from page in s_pages
+        from page in Pages
         from script in CodeBlocks(page.Text, "sh")
         from command in ShellCommand().Matches(script.Replace("\\\n", " ", StringComparison.Ordinal))
         select (page.Name, command.Groups[1].Value),
@@ -37,7 +37,7 @@ public sealed partial class DocumentationExampleTests
 
     [Fact]
     public void Configuration_examples_have_no_errors() => AssertAll(
-        from page in s_pages
+        from page in Pages
         from json in CodeBlocks(page.Text, "json")
         where !json.Contains("\"incident\"", StringComparison.Ordinal)   // the webhook payload is not a configuration
         select (page.Name, json),
@@ -46,7 +46,7 @@ public sealed partial class DocumentationExampleTests
     [Fact]
     public void Command_reference_lists_every_visible_top_level_command()
     {
-        string page = s_pages.Single(static p => p.Name == "cli.md").Text;
+        string page = Pages.Single(static p => p.Name == "cli.md").Text;
 
         Assert.All(
             Program.CreateRoot().Subcommands.Where(static c => !c.Hidden),
@@ -117,7 +117,7 @@ public sealed partial class DocumentationExampleTests
         CodeBlock().Matches(page).Where(m => m.Groups[1].Value == language).Select(static m => m.Groups[2].Value);
 
     private static IEnumerable<(string Page, string Example)> FindInProse(Regex pattern) =>
-        from page in s_pages
+        from page in Pages
         from match in pattern.Matches(CodeBlock().Replace(page.Text, "").Replace('\n', ' '))
         select (page.Name, match.Groups[1].Value);
 

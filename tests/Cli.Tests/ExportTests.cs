@@ -29,7 +29,7 @@ public sealed class ExportTests : IDisposable
         await directory.Blocks.AppendAsync([.. Branch(1, 1, Last)], Token);
         AppendItem[] other = [.. Branch(2, 200, Last)];
         await directory.Blocks.AppendAsync(other, Token);
-        IOException left = await Assert.ThrowsAsync<IOException>(async () =>
+        Cli.CommandFailedException left = await Assert.ThrowsAsync<Cli.CommandFailedException>(async () =>
         {
             ulong next = 1;
             await foreach (StoredBlock block in LinkedBlocks.ReadAsync(Chain, directory.Blocks, new BlockRange(1, Last), Token))

@@ -99,10 +99,10 @@ public sealed class SettingsTableTests
             values.AddText(path, value!, "test");
         }
 
-        ServiceConfig? plan = new ServiceConfigParser(values, Enum.Parse<Role>(roleName)).Parse();
+        ServiceConfig? config = new ServiceConfigParser(values, Enum.Parse<Role>(roleName)).Parse();
 
         Assert.Equal(faulty is null ? [] : [faulty], values.Problems.Select(p => p.Path));
-        Assert.Equal(faulty is null, plan is not null);
+        Assert.Equal(faulty is null, config is not null);
     }
 
     [Fact]
@@ -114,10 +114,10 @@ public sealed class SettingsTableTests
         values.AddText("cluster.siloName", "my-opsync-silo-12", "test");
         values.AddText("p2p.keyDir", "/keys", "test");
 
-        ServiceConfig plan = new ServiceConfigParser(values, Role.Silo).Parse()!;
+        ServiceConfig config = new ServiceConfigParser(values, Role.Silo).Parse()!;
 
-        Assert.Equal(("/keys/opsync-silo-12.key", true), (plan.KeyFile, plan.HasKeyDir));
-        Assert.Null(plan.Gateway);
+        Assert.Equal(("/keys/opsync-silo-12.key", true), (config.KeyFile, config.HasKeyDir));
+        Assert.Null(config.Gateway);
     }
 
     [Theory]

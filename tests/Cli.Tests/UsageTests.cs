@@ -120,11 +120,11 @@ public sealed class UsageTests
         SettingValues values = new();
         values.AddFile(temp["x.json"]);
 
-        ServiceConfig? plan = new ServiceConfigParser(values, Role.Up).Parse();
+        ServiceConfig? config = new ServiceConfigParser(values, Role.Up).Parse();
 
         Assert.Empty(values.Problems);
-        Assert.Equal([a, b], plan!.Chains[0].Peers.Select(static p => p.Address));
-        Assert.Equal(["sync.example", "other.example"], plan.Gateway!.Hosts);
+        Assert.Equal([a, b], config!.Chains[0].Peers.Select(static p => p.Address));
+        Assert.Equal(["sync.example", "other.example"], config.Gateway!.Hosts);
     }
 
     [Fact]

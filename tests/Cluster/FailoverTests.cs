@@ -15,7 +15,7 @@ public sealed class FailoverTests
     private const int Blocks = 3_000, Silos = 2;
 
     /// <summary>Deadline for the gateway and a silo to report that storage is read-only.</summary>
-    private static readonly TimeSpan s_reportDeadline = TestTime.Deadline(20);
+    private static readonly TimeSpan ReportDeadline = TestTime.Deadline(20);
 
     [Fact]
     public async Task Range_resumes_automatically_once_the_host_name_resolves_to_the_new_primary()
@@ -54,7 +54,7 @@ public sealed class FailoverTests
         deployment.Hurry();
         Assert.Equal("complete", (string?)(await deployment.EndAsync(range))["state"]);
         await deployment.AssertCompleteAsync();
-        Assert.InRange(reportedAfter, TimeSpan.Zero, s_reportDeadline);
+        Assert.InRange(reportedAfter, TimeSpan.Zero, ReportDeadline);
     }
 
     private static async Task SetSynchronousAsync(PostgresServer server)

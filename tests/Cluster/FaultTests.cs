@@ -22,7 +22,7 @@ public sealed class FaultTests(ClusterFixture fixture)
     private const int BlocksBeforeFault = 50;
 
     /// <summary>How long a silo is frozen: longer than the other silos need to declare it dead.</summary>
-    private static readonly TimeSpan s_freezeTime = TimeSpan.FromSeconds(12);
+    private static readonly TimeSpan FreezeTime = TimeSpan.FromSeconds(12);
 
     private Action _ended = static () => { };
 
@@ -87,7 +87,7 @@ public sealed class FaultTests(ClusterFixture fixture)
     private static async Task FreezeAsync(Member silo)
     {
         await silo.FreezeAsync();
-        await Task.Delay(s_freezeTime, TestContext.Current.CancellationToken);
+        await Task.Delay(FreezeTime, TestContext.Current.CancellationToken);
         await silo.ThawAsync();
     }
 

@@ -13,16 +13,16 @@ public sealed class LostSilosTests(ClusterFixture fixture)
     /// <summary>
     /// Deadline for all calls to succeed again after two of three silos are lost. The test prints the actual time.
     /// </summary>
-    private static readonly TimeSpan s_answered = TestTime.Deadline(40);
+    private static readonly TimeSpan Answered = TestTime.Deadline(40);
 
     /// <summary>
     /// Maximum wait of a caller while a silo joins, and the time after which the join is complete. The limit is below the delay
     /// of a call to a dead silo.
     /// </summary>
-    private static readonly TimeSpan s_waited = TestTime.Deadline(10), s_settled = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan Waited = TestTime.Deadline(10), s_settled = TimeSpan.FromSeconds(5);
 
     /// <summary>High enough that work remains when the silos are killed and when they are declared dead.</summary>
-    private static readonly TimeSpan s_latency = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan Latency = TimeSpan.FromSeconds(3);
 
     /// <summary>Maximum number of requests for one block during the failover.</summary>
     private const int AskedMax = 10;
@@ -34,7 +34,7 @@ public sealed class LostSilosTests(ClusterFixture fixture)
     {
         await using Deployment deployment = await Deployment.StartAsync(
             fixture.Postgres, new SampleBlocks(Blocks), peers: 3, Silos, isFast: false);
-        foreach (RecordingPeer peer in deployment.Peers) peer.Latency = s_latency;
+        foreach (RecordingPeer peer in deployment.Peers) peer.Latency = Latency;
         string[] ranges = new string[Ranges];
         for (int i = 0; i < Ranges; i++) ranges[i] = await deployment.PostAsync(first: i + 1);   // each silo has some
         await deployment.StoredAsync(100);
@@ -51,7 +51,7 @@ public sealed class LostSilosTests(ClusterFixture fixture)
         deployment.Hurry();
         Assert.Equal("complete", (string?)(await deployment.EndAsync(ranges[0]))["state"]);
         await deployment.AssertCompleteAsync();
-        Assert.InRange(answered.Max(), TimeSpan.Zero, s_answered);
+        Assert.InRange(answered.Max(), TimeSpan.Zero, Answered);
         Assert.InRange(most, 0, AskedMax);
     }
 
@@ -80,7 +80,7 @@ public sealed class LostSilosTests(ClusterFixture fixture)
 
         TestContext.Current.TestOutputHelper!.WriteLine(
             $"stopped within {string.Join(' ', stops)} s; longest wait for an answer {string.Join(' ', waits)} s");
-        Assert.All(waits, static w => Assert.InRange(w, 0, s_waited.TotalSeconds));
+        Assert.All(waits, static w => Assert.InRange(w, 0, Waited.TotalSeconds));
     }
 
     /// <summary>Returns the longest time that a caller waited for a response.</summary>

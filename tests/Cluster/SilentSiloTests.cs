@@ -12,9 +12,9 @@ public sealed class SilentSiloTests
     private const int Silos = 3, Ranges = 24;
 
     /// <summary>Deadline for all calls to succeed again. The test prints the actual time.</summary>
-    private static readonly TimeSpan s_answered = TestTime.Deadline(25);
+    private static readonly TimeSpan Answered = TestTime.Deadline(25);
 
-    private static readonly TimeSpan s_retryAfter = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(50);
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
@@ -45,7 +45,7 @@ public sealed class SilentSiloTests
             + $"{answered.Count(a => a > TimeSpan.FromSeconds(1))} of {Ranges} ranges were at the silent silo");
         Assert.Equal(0, await unready);
         Assert.Equal(["silo-0"], await deployment.SuspectsAsync());
-        Assert.InRange(answered.Max(), TimeSpan.Zero, s_answered);
+        Assert.InRange(answered.Max(), TimeSpan.Zero, Answered);
     }
 
     /// <summary>Counts the failed readiness checks of the silos that are still connected.</summary>
@@ -59,7 +59,7 @@ public sealed class SilentSiloTests
                 if (!await deployment.IsReadyAsync(silo)) count++;
             }
 
-            await Task.Delay(s_retryAfter, Token);
+            await Task.Delay(RetryAfter, Token);
         }
 
         return count;

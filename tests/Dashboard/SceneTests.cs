@@ -9,7 +9,7 @@ namespace OpSync.Dashboard;
 [Long]
 public sealed class SceneTests(Browser browser, Scenes scenes) : IClassFixture<Scenes>
 {
-    private static readonly int[] s_widths = [320, 390, 600, 820, 900, 1_400];
+    private static readonly int[] Widths = [320, 390, 600, 820, 900, 1_400];
 
     [Theory]
     [InlineData("healthy", "Healthy.", "[data-node=reth-2]", "connection refused")]
@@ -39,7 +39,7 @@ public sealed class SceneTests(Browser browser, Scenes scenes) : IClassFixture<S
         await tab.ShootAsync(scene);
         await tab.Page.EvaluateAsync("document.querySelectorAll('.unfold').forEach(b => b.click())");
         Assert.Empty(await tab.Page.EvaluateAsync<string[]>(faint));
-        foreach (int width in s_widths)
+        foreach (int width in Widths)
         {
             await tab.Page.SetViewportSizeAsync(width, 900);
             Assert.Equal(width, await tab.Page.EvaluateAsync<int>("document.documentElement.scrollWidth"));

@@ -157,12 +157,12 @@ public sealed class AccessTests
     /// <summary>Connects from a loopback address. An accepted connection receives the first line of the handshake.</summary>
     private static async Task<bool> IsLetInAsync(RpcHost host, string source)
     {
-        Multiaddr door = host.Services.GetRequiredService<SiloAddresses>().Listen[0];
+        Multiaddr listener = host.Services.GetRequiredService<SiloAddresses>().Listen[0];
         using Socket socket = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         socket.Bind(new IPEndPoint(IPAddress.Parse(source), 0));
         try
         {
-            await socket.ConnectAsync(new IPEndPoint(door.IpAddress!, door.TcpPort!.Value), Token);
+            await socket.ConnectAsync(new IPEndPoint(listener.IpAddress!, listener.TcpPort!.Value), Token);
             await socket.SendAsync("\x13/multistream/1.0.0\n"u8.ToArray(), Token);
             return await socket.ReceiveAsync(new byte[64], Token) > 0;
         }

@@ -19,7 +19,7 @@ public sealed class DifferentialTests : IAsyncDisposable
     private const ulong Chain = Samples.ChainId;
     private const int Last = 80, SplitAt = 25, Steps = 12, CallsPerStep = 40;
 
-    private static readonly string[] s_methods =
+    private static readonly string[] Methods =
     [
         "eth_getBlockByNumber", "eth_getBlockByHash",
         "eth_getBlockTransactionCountByNumber", "eth_getBlockTransactionCountByHash",
@@ -28,11 +28,11 @@ public sealed class DifferentialTests : IAsyncDisposable
         "eth_getLogs", "eth_feeHistory", "eth_blockNumber",
     ];
 
-    private static readonly LoggedChain[] s_branches =
+    private static readonly LoggedChain[] Branches =
         [LoggedChain.Make(Last, static n => n % 7 == 0), LoggedChain.Make(Last, static n => n % 7 == 0, SplitAt)];
 
-    private readonly LogHost _host = new(s_branches[0], s_branches[1], SplitAt);
-    private readonly ReferenceNode[] _references = [.. s_branches.Select(static b => new ReferenceNode(b))];
+    private readonly LogHost _host = new(Branches[0], Branches[1], SplitAt);
+    private readonly ReferenceNode[] _references = [.. Branches.Select(static b => new ReferenceNode(b))];
     private readonly SortedSet<int> _stored = [];
     private readonly HashSet<string> _answered = [];
     private int _branch, _prunedBelow = 1;
@@ -57,18 +57,18 @@ public sealed class DifferentialTests : IAsyncDisposable
             await ChangeChainAsync(random);
             _isFailing = step % 2 == 1;
             for (int i = 0; i < CallsPerStep; i++)
-                await CompareAsync(random, s_methods[i % s_methods.Length], $"{Seeds.Describe(number)}, step {step}");
+                await CompareAsync(random, Methods[i % Methods.Length], $"{Seeds.Describe(number)}, step {step}");
         }
 
         // A server that only returns errors must not pass.
-        Assert.Empty(s_methods.Except(_answered));
+        Assert.Empty(Methods.Except(_answered));
         Assert.Equal(1, _branch);
     }
 
     private void ScriptProvider(Random random)
     {
         // A separate reference, because JSON nodes are not thread-safe.
-        ReferenceNode[] branches = [.. s_branches.Select(static b => new ReferenceNode(b))];
+        ReferenceNode[] branches = [.. Branches.Select(static b => new ReferenceNode(b))];
         _host.Client.Refusal = _ => Draw() == 0 ? (503, "", null) : null;
         _host.Client.Method = _ => Draw() switch
         {
@@ -115,7 +115,7 @@ public sealed class DifferentialTests : IAsyncDisposable
     private Task StoreAsync(int first, int count)
     {
         _stored.UnionWith(Enumerable.Range(first, count));
-        return s_branches[_branch].StoreAsync(
+        return Branches[_branch].StoreAsync(
             _host.Rpc.Directory.Blocks, TestContext.Current.CancellationToken, (first - 1)..(first - 1 + count));
     }
 

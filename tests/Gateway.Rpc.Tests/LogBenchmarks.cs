@@ -27,8 +27,8 @@ public sealed class LogBenchmarks(ITestOutputHelper output)
     /// <summary>A rare contract emits a log in 1 of this many blocks.</summary>
     private const int RareEvery = 1_000;
 
-    private static readonly byte[] s_transfer = Keccak256.Hash("Transfer(address,address,uint256)"u8).ToArray();
-    private static readonly byte[] s_rare = [.. Enumerable.Repeat((byte)0xab, Address.Size)];
+    private static readonly byte[] Transfer = Keccak256.Hash("Transfer(address,address,uint256)"u8).ToArray();
+    private static readonly byte[] Rare = [.. Enumerable.Repeat((byte)0xab, Address.Size)];
 
     private static int Blocks => Rounds.Of(1_000, 10_000);
 
@@ -49,7 +49,7 @@ public sealed class LogBenchmarks(ITestOutputHelper output)
             $"receipts: {perBlock:0} bytes a block, {perBlock * 43_200 / 1e6:0} MB a day at 2 s; "
             + $"blocks: {room.Bytes / Blocks} bytes"));
 
-        string id = samples.Spec.ChainId.ToString(CultureInfo.InvariantCulture), rare = $"0x{Convert.ToHexStringLower(s_rare)}";
+        string id = samples.Spec.ChainId.ToString(CultureInfo.InvariantCulture), rare = $"0x{Convert.ToHexStringLower(Rare)}";
         foreach (int count in (int[])[1_000, Blocks])
         {
             string range = $"\"fromBlock\":\"0x{Blocks - count + 1:x}\",\"toBlock\":\"0x{Blocks:x}\"";
@@ -58,7 +58,7 @@ public sealed class LogBenchmarks(ITestOutputHelper output)
             await MeasureAsync($"eth_getLogs, {count} blocks, a contract that one of {RareEvery} has", "eth_getLogs",
                 $"[{{{range},\"address\":\"{rare}\"}}]", count / RareEvery);
             await MeasureAsync($"eth_getLogs, {count} blocks, the same with a topic", "eth_getLogs",
-                $"[{{{range},\"address\":\"{rare}\",\"topics\":[\"0x{Convert.ToHexStringLower(s_transfer)}\"]}}]",
+                $"[{{{range},\"address\":\"{rare}\",\"topics\":[\"0x{Convert.ToHexStringLower(Transfer)}\"]}}]",
                 count / RareEvery);
         }
 
@@ -147,8 +147,8 @@ public sealed class LogBenchmarks(ITestOutputHelper output)
         byte[]? Logs(ulong number, int index) => index == 0 || index > 50 ? null :
         [
             .. Enumerable.Range(0, 2).SelectMany(i => LoggedChain.Log(
-                number % RareEvery == 0 && index == 1 && i == 0 ? s_rare : contracts[random.Next(contracts.Length)],
-                [.. new byte[24], .. Bytes(random, 8)], s_transfer, Account(), Account())),
+                number % RareEvery == 0 && index == 1 && i == 0 ? Rare : contracts[random.Next(contracts.Length)],
+                [.. new byte[24], .. Bytes(random, 8)], Transfer, Account(), Account())),
         ];
 
         byte[] Account() => [.. new byte[12], .. Bytes(random, Address.Size)];

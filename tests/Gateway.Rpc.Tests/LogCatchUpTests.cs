@@ -14,10 +14,10 @@ public sealed class LogCatchUpTests : IAsyncDisposable
     private const ulong Last = 900;
     private const ulong SplitAt = 300;
 
-    private static readonly LoggedChain s_left = LoggedChain.Make(Last);
-    private static readonly LoggedChain s_taken = LoggedChain.Make(Last, splitAt: SplitAt);
+    private static readonly LoggedChain Left = LoggedChain.Make(Last);
+    private static readonly LoggedChain Taken = LoggedChain.Make(Last, splitAt: SplitAt);
 
-    private readonly LogHost _host = new(s_left, s_taken, SplitAt);
+    private readonly LogHost _host = new(Left, Taken, SplitAt);
 
     private static string Query => $"{{\"address\":\"{LoggedChain.Contract}\"}}";
 
@@ -31,7 +31,7 @@ public sealed class LogCatchUpTests : IAsyncDisposable
         (SocketClient client, string id) = await _host.SubscribeAsync(Query);
         using SocketClient open = client;
         await _host.GrowAsync(6, Last);
-        string[] expected = Logs(s_left, 6, Last);
+        string[] expected = Logs(Left, 6, Last);
         Assert.Equal(expected, (await _host.ReadAsync(filter, expected.Length)).Select(KeyOf));
         Assert.Equal(expected, (await LogHost.ReceiveLogsAsync(client, id, expected.Length)).Select(KeyOf));
         Assert.Empty(await _host.ChangesAsync(filter));
@@ -47,17 +47,17 @@ public sealed class LogCatchUpTests : IAsyncDisposable
         string filter = await _host.NewFilterAsync(Query);
         HashSet<string> holds = [];
         await _host.GrowAsync(6, 350);
-        await UntilHoldsAsync(filter, holds, Logs(s_left, 6, 350));
+        await UntilHoldsAsync(filter, holds, Logs(Left, 6, 350));
         Func<string, byte[]?> give = _host.Client.Receipts;
         _host.Client.Receipts = static _ => null;
         for (ulong last = 351; last < 900; last += 200) await _host.GrowAsync(last, Math.Min(last + 199, Last));
         if (isReplaced) await _host.ReplaceAsync(Last);
         await TakeChangesAsync(filter, holds);
-        Assert.Subset(Logs(s_left, 6, 350).ToHashSet(), holds);   // logs of reorged blocks may already be removed
+        Assert.Subset(Logs(Left, 6, 350).ToHashSet(), holds);   // logs of reorged blocks may already be removed
         _host.Client.Receipts = give;
         await UntilHoldsAsync(
             filter, holds,
-            isReplaced ? [.. Logs(s_left, 6, SplitAt - 1), .. Logs(s_taken, SplitAt, Last)] : Logs(s_left, 6, Last));
+            isReplaced ? [.. Logs(Left, 6, SplitAt - 1), .. Logs(Taken, SplitAt, Last)] : Logs(Left, 6, Last));
     }
 
     /// <summary>More heads arrive before the filter's first poll than the head buffer retains.</summary>
@@ -73,7 +73,7 @@ public sealed class LogCatchUpTests : IAsyncDisposable
             await _host.ReadAsync(heads, 200);
         }
 
-        string[] expected = Logs(s_left, 6, 605);
+        string[] expected = Logs(Left, 6, 605);
         Assert.Equal(expected, (await _host.ReadAsync(filter, expected.Length)).Select(KeyOf));
     }
 
@@ -97,7 +97,7 @@ public sealed class LogCatchUpTests : IAsyncDisposable
         await TestTime.UntilAsync(
             () => Task.FromResult(Volatile.Read(ref failures)), static f => f > 1, static _ => "The read was not retried.");
         Volatile.Write(ref isAway, false);
-        string[] expected = Logs(s_left, 6, 9);
+        string[] expected = Logs(Left, 6, 9);
         Assert.Equal(expected, (await LogHost.ReceiveLogsAsync(client, id, expected.Length)).Select(KeyOf));
     }
 

@@ -19,10 +19,10 @@ public sealed class LogFeedTests : IAsyncDisposable
     private const ulong Last = 20;
     private const ulong SplitAt = 8;
 
-    private static readonly LoggedChain s_left = LoggedChain.Make(Last);
-    private static readonly LoggedChain s_taken = LoggedChain.Make(Last, splitAt: SplitAt);
+    private static readonly LoggedChain Left = LoggedChain.Make(Last);
+    private static readonly LoggedChain Taken = LoggedChain.Make(Last, splitAt: SplitAt);
 
-    private readonly LogHost _host = new(s_left, s_taken, SplitAt);
+    private readonly LogHost _host = new(Left, Taken, SplitAt);
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
@@ -39,20 +39,20 @@ public sealed class LogFeedTests : IAsyncDisposable
         Assert.Empty(await _host.ChangesAsync(filter));
 
         await _host.GrowAsync(6, 9);
-        List<JsonNode> first = await _host.ReadAsync(filter, Count(s_left, 6, 9));
-        AssertAre(s_left, 6, 9, first);
+        List<JsonNode> first = await _host.ReadAsync(filter, Count(Left, 6, 9));
+        AssertAre(Left, 6, 9, first);
         await _host.ReplaceAsync(11);
-        List<JsonNode> then = await _host.ReadAsync(filter, Count(s_left, SplitAt, 9) + Count(s_taken, SplitAt, 11));
+        List<JsonNode> then = await _host.ReadAsync(filter, Count(Left, SplitAt, 9) + Count(Taken, SplitAt, 11));
 
         // As in geth: oldest first, and unchanged except for the removed flag.
         JsonNode[] removed = [.. first.Where(static l => HeightOf(l) >= SplitAt).Select(static l => l.DeepClone())];
         foreach (JsonNode log in removed) log["removed"] = true;
         AssertSame(removed, then[..removed.Length]);
-        AssertAre(s_taken, SplitAt, 11, then[removed.Length..]);
+        AssertAre(Taken, SplitAt, 11, then[removed.Length..]);
 
-        AssertAre(s_left, 7, 7, await _host.ChangesAsync(few));
+        AssertAre(Left, 7, 7, await _host.ChangesAsync(few));
         JsonNode? all = await _host.Rpc.ResultAsync(Chain, "eth_getFilterLogs", $"[\"{few}\"]");
-        Assert.Equal(Count(s_left, 7, 7), all!.AsArray().Count);
+        Assert.Equal(Count(Left, 7, 7), all!.AsArray().Count);
     }
 
     [Fact]
@@ -63,12 +63,12 @@ public sealed class LogFeedTests : IAsyncDisposable
         using SocketClient open = client;
 
         await _host.GrowAsync(6, 9);
-        AssertAre(s_left, 6, 9, await LogHost.ReceiveLogsAsync(client, id, Count(s_left, 6, 9)));
+        AssertAre(Left, 6, 9, await LogHost.ReceiveLogsAsync(client, id, Count(Left, 6, 9)));
         await _host.ReplaceAsync(10);
-        List<JsonNode> removed = await LogHost.ReceiveLogsAsync(client, id, Count(s_left, SplitAt, 9));
+        List<JsonNode> removed = await LogHost.ReceiveLogsAsync(client, id, Count(Left, SplitAt, 9));
         Assert.All(removed, static l => Assert.True((bool)l["removed"]!));
-        AssertAre(s_left, SplitAt, 9, removed, isRemoved: true);
-        AssertAre(s_taken, SplitAt, 10, await LogHost.ReceiveLogsAsync(client, id, Count(s_taken, SplitAt, 10)));
+        AssertAre(Left, SplitAt, 9, removed, isRemoved: true);
+        AssertAre(Taken, SplitAt, 10, await LogHost.ReceiveLogsAsync(client, id, Count(Taken, SplitAt, 10)));
     }
 
     /// <summary>Execution clients serve a block's receipts only while it is canonical.</summary>
@@ -77,16 +77,16 @@ public sealed class LogFeedTests : IAsyncDisposable
     {
         await _host.StartAsync(5);
         string filter = await _host.NewFilterAsync(Query);
-        HashSet<string> later = [.. s_left.Blocks.Select(static b => $"{b.Facts.Hash}").Skip((int)SplitAt)];
+        HashSet<string> later = [.. Left.Blocks.Select(static b => $"{b.Facts.Hash}").Skip((int)SplitAt)];
         Func<string, byte[]?> give = _host.Client.Receipts;
         _host.Client.Receipts = hash => later.Contains(hash) ? null : give(hash);
         await _host.GrowAsync(6, 10);
-        AssertAre(s_left, 6, SplitAt, await _host.ReadAsync(filter, Count(s_left, 6, SplitAt)));
+        AssertAre(Left, 6, SplitAt, await _host.ReadAsync(filter, Count(Left, 6, SplitAt)));
         Assert.Empty(await _host.ChangesAsync(filter));
 
         await _host.ReplaceAsync(10);
-        List<JsonNode> then = await _host.ReadAsync(filter, Count(s_left, SplitAt, SplitAt) + Count(s_taken, SplitAt, 10));
-        AssertAre(s_taken, SplitAt, 10, then[Count(s_left, SplitAt, SplitAt)..]);
+        List<JsonNode> then = await _host.ReadAsync(filter, Count(Left, SplitAt, SplitAt) + Count(Taken, SplitAt, 10));
+        AssertAre(Taken, SplitAt, 10, then[Count(Left, SplitAt, SplitAt)..]);
     }
 
     [Fact]
@@ -99,14 +99,14 @@ public sealed class LogFeedTests : IAsyncDisposable
         {
             Interlocked.Increment(ref calls);
             hasAll.Wait(Token);
-            return s_left.FindReceipts(hash);
+            return Left.FindReceipts(hash);
         }
 
         _host.Client.Receipts = Give;
         BlockLogs logs = _host.Rpc.Services.GetRequiredService<BlockLogs>();
-        (BlockInfo facts, _, Receipt[] receipts) = s_left.Blocks[4];
+        (BlockInfo facts, _, Receipt[] receipts) = Left.Blocks[4];
         ReceiptsBlockRef place = new(facts.Id, ReceiptList.ComputeRoot(receipts, hasNonces: true));
-        Task<Receipt[]?>[] reading = [.. Enumerable.Range(0, 9).Select(_ => logs.ReadAsync(RpcHost.Chain(s_left.Spec), place))];
+        Task<Receipt[]?>[] reading = [.. Enumerable.Range(0, 9).Select(_ => logs.ReadAsync(RpcHost.Chain(Left.Spec), place))];
         hasAll.Set();
         Assert.All(await Task.WhenAll(reading), r => Assert.Equal(receipts.Length, r!.Length));
         Assert.Equal(1, calls);
@@ -131,7 +131,7 @@ public sealed class LogFeedTests : IAsyncDisposable
             Assert.Empty(answer["result"]!.AsArray());   // the client has not served the receipts yet
         answers.Return(other, room);
 
-        AssertAre(s_left, 2, Last, await _host.ReadAsync(filter, Count(s_left, 2, Last)));
+        AssertAre(Left, 2, Last, await _host.ReadAsync(filter, Count(Left, 2, Last)));
         Assert.Empty(await _host.ChangesAsync(filter));
     }
 
@@ -150,8 +150,8 @@ public sealed class LogFeedTests : IAsyncDisposable
             Chain, "eth_getLogs", $"[{{\"fromBlock\":\"0x7\",\"toBlock\":\"0xa\",\"address\":\"{LoggedChain.Contract}\"}}]"))!;
         Assert.Null(once);
         List<JsonNode> found = [.. logs.AsArray().Select(static l => l!)];
-        AssertAre(s_left, 7, 7, found[..Count(s_left, 7, 7)]);
-        AssertAre(s_taken, SplitAt, 10, found[Count(s_left, 7, 7)..]);
+        AssertAre(Left, 7, 7, found[..Count(Left, 7, 7)]);
+        AssertAre(Taken, SplitAt, 10, found[Count(Left, 7, 7)..]);
     }
 
     private static int Count(LoggedChain chain, ulong first, ulong last) =>

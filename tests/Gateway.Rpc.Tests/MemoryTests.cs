@@ -16,7 +16,7 @@ namespace OpSync.Gateway.Rpc.Tests;
 [Long]
 public sealed class MemoryTests
 {
-    private static readonly IPAddress s_greedy = IPAddress.Parse("10.0.0.1"), s_modest = IPAddress.Parse("10.0.0.2");
+    private static readonly IPAddress Greedy = IPAddress.Parse("10.0.0.1"), s_modest = IPAddress.Parse("10.0.0.2");
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
@@ -38,7 +38,7 @@ public sealed class MemoryTests
 
         using Gate gate = new();
         List<Answer> stuck =
-            [.. Enumerable.Range(0, 32).Select(_ => new Answer(host, block.Chain.ChainId, s_greedy, body, gate))];
+            [.. Enumerable.Range(0, 32).Select(_ => new Answer(host, block.Chain.ChainId, Greedy, body, gate))];
         Answer other = new(host, block.Chain.ChainId, s_modest, body);
         await other.Done;
 
@@ -53,7 +53,7 @@ public sealed class MemoryTests
         Assert.All(stuck, s => Assert.NotNull(JsonNode.Parse(s.Text)));
 
         // All memory was released, so the greedy caller is served again.
-        Answer again = new(host, block.Chain.ChainId, s_greedy, body);
+        Answer again = new(host, block.Chain.ChainId, Greedy, body);
         await again.Done;
         Assert.Equal(isBatch ? 2 : 1, Results(again));
     }
@@ -67,16 +67,16 @@ public sealed class MemoryTests
         const string call = """{"jsonrpc":"2.0","id":1,"method":"eth_chainId"}""";
         string padded = call + new string(' ', 60_000);
         Answer[] slow =
-            [.. Enumerable.Range(0, 16).Select(_ => new Answer(host, Samples.ChainId, s_greedy, padded, endless: true))];
+            [.. Enumerable.Range(0, 16).Select(_ => new Answer(host, Samples.ChainId, Greedy, padded, endless: true))];
 
-        Answer own = new(host, Samples.ChainId, s_greedy, call), other = new(host, Samples.ChainId, s_modest, padded);
+        Answer own = new(host, Samples.ChainId, Greedy, call), other = new(host, Samples.ChainId, s_modest, padded);
         await Task.WhenAll(own.Done, other.Done);
         foreach (Answer answer in slow) await answer.Done;
 
         Assert.Equal((200, 200), (own.Status, other.Status));
         Assert.InRange(slow.Count(s => s.Status == 408), 1, 8);   // 16 to 64 KiB each; rejected requests released their memory
         Assert.All(slow, s => Assert.True(s.Status is 408 or 503));
-        Answer again = new(host, Samples.ChainId, s_greedy, padded);
+        Answer again = new(host, Samples.ChainId, Greedy, padded);
         await again.Done;
         Assert.Equal(200, again.Status);
     }

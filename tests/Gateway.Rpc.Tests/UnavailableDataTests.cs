@@ -20,7 +20,7 @@ public sealed class UnavailableDataTests : IAsyncDisposable
     private const ulong Last = 20;
 
     private static readonly LoggedChain s_chain = LoggedChain.Make(Last);
-    private static readonly RpcLimits s_shortScan = new() { RecentBlocksMax = 2 };
+    private static readonly RpcLimits ShortScan = new() { RecentBlocksMax = 2 };
 
     private readonly LogHost _host = new(s_chain, s_chain, Last);
 
@@ -50,7 +50,7 @@ public sealed class UnavailableDataTests : IAsyncDisposable
         string method, int status)
     {
         string parameters = Report(inBlock: 3);
-        await _host.StartAsync(Last, s_shortScan);
+        await _host.StartAsync(Last, ShortScan);
         _host.Client.Refusal = _ => (status, "", null);
         Assert.Equal(-32603, (await _host.Rpc.ErrorAsync(Chain, method, parameters)).Code);
         _host.Client.Refusal = static _ => null;
@@ -65,7 +65,7 @@ public sealed class UnavailableDataTests : IAsyncDisposable
     public async Task Old_transaction_while_the_endpoint_does_not_support_the_lookup_is_an_error()
     {
         string parameters = Report(inBlock: 3);
-        await _host.StartAsync(Last, s_shortScan);
+        await _host.StartAsync(Last, ShortScan);
         _host.Client.Refusal = static _ =>
             (403, """{"jsonrpc":"2.0","error":{"code":-32601,"message":"rpc method is not whitelisted"},"id":1}""", null);
         Assert.Equal(-32603, (await _host.Rpc.ErrorAsync(Chain, "eth_getTransactionReceipt", parameters)).Code);
@@ -74,7 +74,7 @@ public sealed class UnavailableDataTests : IAsyncDisposable
     [Fact]
     public async Task Transaction_in_a_pruned_block_is_an_error_and_one_above_the_head_is_null()
     {
-        await _host.StartAsync(Last - 1, s_shortScan);
+        await _host.StartAsync(Last - 1, ShortScan);
         await _host.PruneAsync(10);
         Assert.Equal(-32603, (await _host.Rpc.ErrorAsync(Chain, "eth_getTransactionReceipt", Report(inBlock: 3))).Code);
         Assert.Null(await _host.Rpc.ResultAsync(Chain, "eth_getTransactionReceipt", Report(inBlock: Last)));
@@ -84,7 +84,7 @@ public sealed class UnavailableDataTests : IAsyncDisposable
     public async Task Transaction_cached_as_not_found_is_found_once_its_block_is_older_than_the_scanned_blocks()
     {
         string parameters = Report(inBlock: 10);
-        await _host.StartAsync(5, s_shortScan);
+        await _host.StartAsync(5, ShortScan);
         Assert.Null(await _host.Rpc.ResultAsync(Chain, "eth_getTransactionByHash", parameters));
         await _host.GrowAsync(6, Last);
         Assert.Equal(
@@ -111,7 +111,7 @@ public sealed class UnavailableDataTests : IAsyncDisposable
         _host.Client.Transaction =
             hash => Encoding.UTF8.GetBytes(transactions.First(t => (string?)t["hash"] == hash).ToJsonString());
         int checks = 0;
-        await _host.StartAsync(Last, s_shortScan, grains => StubProxy.Over(grains, (method, _) =>
+        await _host.StartAsync(Last, ShortScan, grains => StubProxy.Over(grains, (method, _) =>
             method.ReturnType == typeof(IBlockReaderGrain) ? Count(grains.GetReader(Chain)) : null));
         IEnumerable<string> calls = transactions.Select(static (t, i) =>
             $$"""{"jsonrpc":"2.0","id":{{i}},"method":"eth_getTransactionReceipt","params":["{{t["hash"]}}"]}""");
@@ -131,7 +131,7 @@ public sealed class UnavailableDataTests : IAsyncDisposable
     public async Task Null_transaction_lookup_result_from_an_older_silo_is_an_error_instead_of_not_found()
     {
         IReceiptReaderGrain older = StubProxy.Of<IReceiptReaderGrain>(static (_, _) => Task.FromResult<Hash32?>(null));
-        await _host.StartAsync(Last, s_shortScan, grains => StubProxy.Over(
+        await _host.StartAsync(Last, ShortScan, grains => StubProxy.Over(
             grains, (method, _) => method.ReturnType == typeof(IReceiptReaderGrain) ? older : null));
         Assert.Equal(-32603, (await _host.Rpc.ErrorAsync(Chain, "eth_getTransactionReceipt", Report(inBlock: 3))).Code);
     }

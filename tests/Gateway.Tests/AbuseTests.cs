@@ -35,51 +35,52 @@ public sealed class AbuseTests
         "413")]
     public async Task Malformed_request_gets_an_error_status(string request, string status)
     {
-        TestGateway door = await SharedTestGateway.GetAsync();
+        TestGateway gateway = await SharedTestGateway.GetAsync();
 
         string answer = await SendAsync(
-            door, request.Replace("TOKEN", "Bearer " + TestGateway.Admin.Token, StringComparison.Ordinal));
+            gateway, request.Replace("TOKEN", "Bearer " + TestGateway.Admin.Token, StringComparison.Ordinal));
 
         Assert.StartsWith("HTTP/1.1 " + status, answer, StringComparison.Ordinal);
-        await door.GetAsync("/v1/status");
+        await gateway.GetAsync("/v1/status");
     }
 
     [Fact]
     public async Task Oversized_body_or_header_is_rejected()
     {
-        await using TestGateway door = await TestGateway.OpenAsync();
-        await door.PostAsync(
+        await using TestGateway gateway = await TestGateway.OpenAsync();
+        await gateway.PostAsync(
             "/v1/ranges", "{\"chain\":\"" + new string('x', 70_000) + "\"}", HttpStatusCode.RequestEntityTooLarge);
         using (HttpRequestMessage chunked = new(HttpMethod.Post, "/v1/ranges"))
         {
             chunked.Headers.TransferEncodingChunked = true;
             chunked.Content = new StringContent(new string(' ', 200_000), Encoding.UTF8, "application/json");
-            await TestGateway.ReadAsync(await door.Client.SendAsync(chunked, Token), HttpStatusCode.RequestEntityTooLarge);
+            await TestGateway.ReadAsync(await gateway.Client.SendAsync(chunked, Token), HttpStatusCode.RequestEntityTooLarge);
         }
 
         Assert.StartsWith(
             "HTTP/1.1 431",
-            await SendAsync(door, $"GET /v1/status HTTP/1.1\r\nHost: localhost\r\nX: {new string('x', 40_000)}\r\n\r\n"),
+            await SendAsync(gateway, $"GET /v1/status HTTP/1.1\r\nHost: localhost\r\nX: {new string('x', 40_000)}\r\n\r\n"),
             StringComparison.Ordinal);
         Assert.StartsWith(
-            "HTTP/1.1 414", await SendAsync(door, $"GET /{new string('x', 10_000)} HTTP/1.1\r\nHost: localhost\r\n\r\n"),
+            "HTTP/1.1 414", await SendAsync(gateway, $"GET /{new string('x', 10_000)} HTTP/1.1\r\nHost: localhost\r\n\r\n"),
             StringComparison.Ordinal);
-        await door.GetAsync("/v1/status");
+        await gateway.GetAsync("/v1/status");
     }
 
     [Long]
     [Fact]
     public async Task Slow_header_senders_time_out_and_do_not_block_other_callers()
     {
-        await using TestGateway door = await TestGateway.OpenAsync(new GatewayLimits { HeaderTimeout = TimeSpan.FromSeconds(1) });
+        await using TestGateway gateway =
+            await TestGateway.OpenAsync(new GatewayLimits { HeaderTimeout = TimeSpan.FromSeconds(1) });
         TcpClient[] slow = [.. Enumerable.Range(0, 200).Select(_ => new TcpClient())];
         foreach (TcpClient client in slow)
         {
-            await client.ConnectAsync(door.Address.Host, door.Address.Port, Token);
+            await client.ConnectAsync(gateway.Address.Host, gateway.Address.Port, Token);
             await client.GetStream().WriteAsync("GET /v1/status HTTP/1.1\r\nHost: local"u8.ToArray(), Token);
         }
 
-        await door.GetAsync("/v1/status");
+        await gateway.GetAsync("/v1/status");
         foreach (TcpClient client in slow)
         {
             using StreamReader reader = new(client.GetStream());
@@ -92,22 +93,22 @@ public sealed class AbuseTests
     [Fact]
     public async Task Body_size_memory_budget_and_connection_limits_are_hot_reloaded()
     {
-        await using TestGateway door = await TestGateway.OpenAsync(
+        await using TestGateway gateway = await TestGateway.OpenAsync(
             new GatewayLimits { BodyBytesMax = 1_024, BlockBytesMax = 16 << 20 });
-        ReloadableOptions<GatewaySettings> settings = door.Services.GetRequiredService<ReloadableOptions<GatewaySettings>>();
-        CallerBudget blocks = door.Services.GetRequiredService<CallerBudget>();
-        CallerBudget answers = door.Services.GetRequiredService<RpcBudgets>().Responses;
+        ReloadableOptions<GatewaySettings> settings = gateway.Services.GetRequiredService<ReloadableOptions<GatewaySettings>>();
+        CallerBudget blocks = gateway.Services.GetRequiredService<CallerBudget>();
+        CallerBudget answers = gateway.Services.GetRequiredService<RpcBudgets>().Responses;
         string body = new(' ', 2_000);
-        await door.PostAsync("/v1/ranges", body, HttpStatusCode.RequestEntityTooLarge);
+        await gateway.PostAsync("/v1/ranges", body, HttpStatusCode.RequestEntityTooLarge);
         Assert.Equal((1, 5), (CallersWithRoom(blocks), CallersWithRoom(answers)));
 
         GatewaySettings first = settings.CurrentValue;
         settings.Publish(first with { Limits = new GatewayLimits(), RpcLimits = new RpcLimits { AnswersBytesMax = 48 << 20 } });
-        await door.PostAsync("/v1/ranges", body, HttpStatusCode.BadRequest);
+        await gateway.PostAsync("/v1/ranges", body, HttpStatusCode.BadRequest);
         Assert.Equal((3, 2), (CallersWithRoom(blocks), CallersWithRoom(answers)));
 
         settings.Publish(first with { Limits = new GatewayLimits { ConnectionsMax = 0 } });
-        using HttpClient late = door.NewClient();
+        using HttpClient late = gateway.NewClient();
         await Assert.ThrowsAnyAsync<Exception>(() => late.GetAsync("/healthz", Token));
 
         static int CallersWithRoom(CallerBudget budget)
@@ -122,17 +123,17 @@ public sealed class AbuseTests
     [Fact]
     public async Task Connections_above_the_limit_are_closed_and_existing_ones_keep_working()
     {
-        await using TestGateway door = await TestGateway.OpenAsync(new GatewayLimits { ConnectionsMax = 50 });
-        await door.GetAsync("/v1/status");   // its connection stays
-        List<TcpClient> crowd = [];
+        await using TestGateway gateway = await TestGateway.OpenAsync(new GatewayLimits { ConnectionsMax = 50 });
+        await gateway.GetAsync("/v1/status");   // its connection stays
+        List<TcpClient> peers = [];
         int closed = 0;
         for (int i = 0; i < 80; i++)
         {
             TcpClient client = new();
-            crowd.Add(client);
+            peers.Add(client);
             try
             {
-                await client.ConnectAsync(door.Address.Host, door.Address.Port, Token);
+                await client.ConnectAsync(gateway.Address.Host, gateway.Address.Port, Token);
             }
             catch (SocketException) when (i >= 49)
             {
@@ -140,7 +141,7 @@ public sealed class AbuseTests
             }
         }
 
-        foreach (TcpClient client in crowd.Skip(60))
+        foreach (TcpClient client in peers.Skip(60))
         {
             try
             {
@@ -156,15 +157,15 @@ public sealed class AbuseTests
         }
 
         Assert.Equal(20, closed);
-        await door.GetAsync("/v1/status");
-        foreach (TcpClient client in crowd) client.Dispose();
+        await gateway.GetAsync("/v1/status");
+        foreach (TcpClient client in peers) client.Dispose();
     }
 
     /// <summary>Sends raw bytes and returns the response up to the end of its headers or of the connection.</summary>
-    private static async Task<string> SendAsync(TestGateway door, string request)
+    private static async Task<string> SendAsync(TestGateway gateway, string request)
     {
         using TcpClient client = new();
-        await client.ConnectAsync(door.Address.Host, door.Address.Port, Token);
+        await client.ConnectAsync(gateway.Address.Host, gateway.Address.Port, Token);
         NetworkStream stream = client.GetStream();
         try
         {

@@ -27,99 +27,99 @@ public sealed class BlockTests
     [Fact]
     public async Task Genesis_block_is_fetched_on_demand()
     {
-        await using TestGateway door = await TestGateway.OpenAsync();
-        await door.World.AddAsync(ScriptedPeer.Honest("honest"));
+        await using TestGateway gateway = await TestGateway.OpenAsync();
+        await gateway.World.AddAsync(ScriptedPeer.Honest("honest"));
         await World.UntilAsync(
-            async () => (await door.GetAsync("/v1/chains/samples"))["usablePeers"]!.AsArray().Count > 0,
+            async () => (await gateway.GetAsync("/v1/chains/samples"))["usablePeers"]!.AsArray().Count > 0,
             static () => "No peer can be asked.");
-        JsonNode genesis = await door.GetAsync("/v1/chains/samples/blocks/0?format=header");
+        JsonNode genesis = await gateway.GetAsync("/v1/chains/samples/blocks/0?format=header");
         Assert.Equal(TestChain.Right.HashAt(0).ToString(), (string)genesis["hash"]!);
-        Assert.Equal(0, (int)(await door.GetAsync("/v1/chains/samples/blocks?from=0&format=header"))["number"]!);
+        Assert.Equal(0, (int)(await gateway.GetAsync("/v1/chains/samples/blocks?from=0&format=header"))["number"]!);
     }
 
     /// <summary>A failed operator range would be reported as an incident for an hour.</summary>
     [Fact]
     public async Task Failed_genesis_fetch_is_not_listed_as_an_operator_range()
     {
-        await using TestGateway door = await TestGateway.OpenAsync();
-        await door.World.AddAsync(ScriptedPeer.Lacking("lacking", static _ => true));
+        await using TestGateway gateway = await TestGateway.OpenAsync();
+        await gateway.World.AddAsync(ScriptedPeer.Lacking("lacking", static _ => true));
         await World.UntilAsync(
-            async () => (await door.GetAsync("/v1/chains/samples"))["usablePeers"]!.AsArray().Count > 0,
+            async () => (await gateway.GetAsync("/v1/chains/samples"))["usablePeers"]!.AsArray().Count > 0,
             static () => "No peer can be asked.");
 
-        await door.GetAsync("/v1/chains/samples/blocks/0?format=header", HttpStatusCode.NotFound);
+        await gateway.GetAsync("/v1/chains/samples/blocks/0?format=header", HttpStatusCode.NotFound);
 
-        Assert.Contains(door.World.Crowd.AskedOf("lacking"), static asked => asked.Number == 0);
-        ChainReport chain = await door.World.Chain.GetReport();
+        Assert.Contains(gateway.World.ScriptedPeers.AskedOf("lacking"), static asked => asked.Number == 0);
+        ChainReport chain = await gateway.World.Chain.GetReport();
         Assert.Equal((0, 0), (chain.RangeIds.Length, chain.EndedRangeIds.Length));
     }
 
     [Fact]
     public async Task Block_is_served_in_every_format_by_height_and_by_hash()
     {
-        await using TestGateway door = await TestGateway.OpenAsync();
-        await door.FillAsync(1, 10);
+        await using TestGateway gateway = await TestGateway.OpenAsync();
+        await gateway.FillAsync(1, 10);
         foreach (string path in new[] { $"{Blocks}/7", $"{Blocks}/{TestChain.Right.HashAt(7)}" })
         {
-            Assert.Equal(Ssz(7), await BytesAsync(door, path, BlockFormats.Ssz));
-            Assert.Equal(Ssz(7), await BytesAsync(door, path, "*/*"));
-            Assert.Equal(TestChain.Right.WireAt(7), await BytesAsync(door, path, BlockFormats.Wire));
-            Assert.Equal(TestChain.Right.WireAt(7), await BytesAsync(door, path + "?format=wire", BlockFormats.Ssz));
+            Assert.Equal(Ssz(7), await BytesAsync(gateway, path, BlockFormats.Ssz));
+            Assert.Equal(Ssz(7), await BytesAsync(gateway, path, "*/*"));
+            Assert.Equal(TestChain.Right.WireAt(7), await BytesAsync(gateway, path, BlockFormats.Wire));
+            Assert.Equal(TestChain.Right.WireAt(7), await BytesAsync(gateway, path + "?format=wire", BlockFormats.Ssz));
 
-            JsonNode engine = JsonNode.Parse(await BytesAsync(door, path, BlockFormats.Json))!["executionPayload"]!;
+            JsonNode engine = JsonNode.Parse(await BytesAsync(gateway, path, BlockFormats.Json))!["executionPayload"]!;
             Assert.Equal("0x7", (string)engine["blockNumber"]!);
             Assert.Equal(TestChain.Right.HashAt(7).ToString(), (string)engine["blockHash"]!);
             AssertIsBlock(engine, 7);
 
-            JsonNode header = JsonNode.Parse(await BytesAsync(door, path, BlockFormats.Header))!;
+            JsonNode header = JsonNode.Parse(await BytesAsync(gateway, path, BlockFormats.Header))!;
             Assert.True(Hex.TryDecode((string)header["rlp"]!, out byte[]? rlp));
             Assert.Equal(TestChain.Right.HashAt(7), Keccak256.Hash(rlp));
             Assert.Equal(Ssz(7).Length, (int)header["size"]!);
         }
 
-        await door.GetAsync($"{Blocks}/11", HttpStatusCode.NotFound);
-        await door.GetAsync($"{Blocks}/{TestChain.Right.HashAt(11)}", HttpStatusCode.NotFound);
-        await door.GetAsync($"{Blocks}/seven", HttpStatusCode.BadRequest);
-        await door.GetAsync($"{Blocks}/0x12", HttpStatusCode.BadRequest);
-        await door.GetAsync($"{Blocks}/7?format=rlp", HttpStatusCode.BadRequest);
-        await door.SendAsync(HttpMethod.Get, $"{Blocks}/7", null, HttpStatusCode.NotAcceptable, ("Accept", "image/png"));
+        await gateway.GetAsync($"{Blocks}/11", HttpStatusCode.NotFound);
+        await gateway.GetAsync($"{Blocks}/{TestChain.Right.HashAt(11)}", HttpStatusCode.NotFound);
+        await gateway.GetAsync($"{Blocks}/seven", HttpStatusCode.BadRequest);
+        await gateway.GetAsync($"{Blocks}/0x12", HttpStatusCode.BadRequest);
+        await gateway.GetAsync($"{Blocks}/7?format=rlp", HttpStatusCode.BadRequest);
+        await gateway.SendAsync(HttpMethod.Get, $"{Blocks}/7", null, HttpStatusCode.NotAcceptable, ("Accept", "image/png"));
     }
 
     [Fact]
     public async Task Block_with_a_matching_ETag_returns_not_modified()
     {
-        await using TestGateway door = await TestGateway.OpenAsync();
-        await door.FillAsync(1, 10);
+        await using TestGateway gateway = await TestGateway.OpenAsync();
+        await gateway.FillAsync(1, 10);
         foreach (string path in new[] { $"{Blocks}/7", $"{Blocks}/{TestChain.Right.HashAt(7)}" })
         {
-            using HttpResponseMessage first = await door.Client.GetAsync(path, Token);
+            using HttpResponseMessage first = await gateway.Client.GetAsync(path, Token);
             Assert.Equal(TestChain.Right.HashAt(7).ToString(), Assert.Single(first.Headers.GetValues("OpSync-Block-Hash")));
             using HttpRequestMessage again = new(HttpMethod.Get, path);
             again.Headers.IfNoneMatch.Add(first.Headers.ETag!);
-            using HttpResponseMessage second = await door.Client.SendAsync(again, Token);
+            using HttpResponseMessage second = await gateway.Client.SendAsync(again, Token);
             Assert.Equal(HttpStatusCode.NotModified, second.StatusCode);
             Assert.Empty(await second.Content.ReadAsByteArrayAsync(Token));
 
             // A different format has a different ETag.
             using HttpRequestMessage other = new(HttpMethod.Get, path + "?format=wire");
             other.Headers.IfNoneMatch.Add(first.Headers.ETag!);
-            using HttpResponseMessage third = await door.Client.SendAsync(other, Token);
+            using HttpResponseMessage third = await gateway.Client.SendAsync(other, Token);
             Assert.Equal(HttpStatusCode.OK, third.StatusCode);
         }
 
         using HttpRequestMessage head = new(HttpMethod.Head, $"{Blocks}/7");
-        using HttpResponseMessage headed = await door.Client.SendAsync(head, Token);
+        using HttpResponseMessage headed = await gateway.Client.SendAsync(head, Token);
         Assert.Equal((HttpStatusCode.OK, (long)Ssz(7).Length), (headed.StatusCode, headed.Content.Headers.ContentLength));
     }
 
     [Fact]
     public async Task Block_stream_returns_blocks_in_order_as_SSZ_JSON_or_archive_and_ends_at_the_first_gap()
     {
-        await using TestGateway door = await TestGateway.OpenAsync();
-        await door.FillAsync(1, 300);
-        await door.CompleteAsync(await door.PostRangeAsync(400, 410));
+        await using TestGateway gateway = await TestGateway.OpenAsync();
+        await gateway.FillAsync(1, 300);
+        await gateway.CompleteAsync(await gateway.PostRangeAsync(400, 410));
 
-        byte[] ssz = await BytesAsync(door, $"{Blocks}?from=5&to=700", BlockFormats.SszStream);
+        byte[] ssz = await BytesAsync(gateway, $"{Blocks}?from=5&to=700", BlockFormats.SszStream);
         ReadOnlyMemory<byte> rest = ssz;
         ulong number = 5;
         for (; rest.Length > 0; number++)
@@ -132,14 +132,14 @@ public sealed class BlockTests
 
         Assert.Equal(301UL, number);
         Assert.Equal(
-            "no-such-block", (string)(await door.GetAsync($"{Blocks}?from=301&to=399", HttpStatusCode.NotFound))["code"]!);
+            "no-such-block", (string)(await gateway.GetAsync($"{Blocks}?from=301&to=399", HttpStatusCode.NotFound))["code"]!);
 
         string[] lines = System.Text.Encoding.UTF8.GetString(
-            await BytesAsync(door, $"{Blocks}?from=400&to=410", BlockFormats.Lines)).TrimEnd().Split('\n');
+            await BytesAsync(gateway, $"{Blocks}?from=400&to=410", BlockFormats.Lines)).TrimEnd().Split('\n');
         Assert.Equal(11, lines.Length);
         for (int i = 0; i < lines.Length; i++) AssertIsBlock(JsonNode.Parse(lines[i])!["executionPayload"]!, 400 + (ulong)i);
 
-        byte[] archive = await BytesAsync(door, $"{Blocks}?from=400&to=402&format=wire", "*/*");
+        byte[] archive = await BytesAsync(gateway, $"{Blocks}?from=400&to=402&format=wire", "*/*");
         Assert.Equal(OperationStatus.Done, ArchiveHeader.Read(archive, out ArchiveHeader header));
         Assert.Equal(
             (TestChain.Id, TestChain.Right.Spec.Genesis.Hash, 400UL, 402UL),
@@ -155,62 +155,64 @@ public sealed class BlockTests
         }
 
         Assert.Equal(archive.Length, at);
-        await door.GetAsync($"{Blocks}?from=5&to=4", HttpStatusCode.BadRequest);
-        await door.GetAsync(Blocks, HttpStatusCode.BadRequest);
+        await gateway.GetAsync($"{Blocks}?from=5&to=4", HttpStatusCode.BadRequest);
+        await gateway.GetAsync(Blocks, HttpStatusCode.BadRequest);
     }
 
     [Fact]
     public async Task Blocks_trusted_only_by_a_callers_anchor_are_served_only_with_its_range_id()
     {
-        await using TestGateway door = await TestGateway.OpenAsync();
-        await door.World.AddAsync(ScriptedPeer.Honest("honest"));
-        using HttpClient syncer = door.NewClient(TestGateway.Syncer);
+        await using TestGateway gateway = await TestGateway.OpenAsync();
+        await gateway.World.AddAsync(ScriptedPeer.Honest("honest"));
+        using HttpClient syncer = gateway.NewClient(TestGateway.Syncer);
         using HttpResponseMessage posted = await syncer.PostAsync(
             "/v1/ranges", new StringContent(TestGateway.RangeBody(1, 10), new MediaTypeHeaderValue("application/json")), Token);
         string id = (string)(await TestGateway.ReadAsync(posted, HttpStatusCode.Accepted))["id"]!;
-        await door.CompleteAsync(id);
+        await gateway.CompleteAsync(id);
 
-        await door.GetAsync($"{Blocks}/7", HttpStatusCode.NotFound);
-        await door.GetAsync($"{Blocks}/{TestChain.Right.HashAt(7)}", HttpStatusCode.NotFound);
-        await door.GetAsync($"{Blocks}/{TestChain.Right.HashAt(7)}?range={id}", HttpStatusCode.BadRequest);
-        await door.GetAsync($"{Blocks}?from=1&to=10", HttpStatusCode.NotFound);
-        Assert.Equal(Ssz(7), await BytesAsync(door, $"{Blocks}/7?range={id}", BlockFormats.Ssz));
-        Assert.NotEmpty(await BytesAsync(door, $"{Blocks}?from=1&range={id}", BlockFormats.SszStream));
-        await door.GetAsync($"{Blocks}/11?range={id}", HttpStatusCode.BadRequest);
-        await door.GetAsync($"{Blocks}/7?range=x", HttpStatusCode.NotFound);
+        await gateway.GetAsync($"{Blocks}/7", HttpStatusCode.NotFound);
+        await gateway.GetAsync($"{Blocks}/{TestChain.Right.HashAt(7)}", HttpStatusCode.NotFound);
+        await gateway.GetAsync($"{Blocks}/{TestChain.Right.HashAt(7)}?range={id}", HttpStatusCode.BadRequest);
+        await gateway.GetAsync($"{Blocks}?from=1&to=10", HttpStatusCode.NotFound);
+        Assert.Equal(Ssz(7), await BytesAsync(gateway, $"{Blocks}/7?range={id}", BlockFormats.Ssz));
+        Assert.NotEmpty(await BytesAsync(gateway, $"{Blocks}?from=1&range={id}", BlockFormats.SszStream));
+        await gateway.GetAsync($"{Blocks}/11?range={id}", HttpStatusCode.BadRequest);
+        await gateway.GetAsync($"{Blocks}/7?range=x", HttpStatusCode.NotFound);
 
-        string open = await door.PostRangeAsync(1, 700);
-        await door.SendAsync(HttpMethod.Delete, $"/v1/ranges/{open}", null, HttpStatusCode.OK);
+        string open = await gateway.PostRangeAsync(1, 700);
+        await gateway.SendAsync(HttpMethod.Delete, $"/v1/ranges/{open}", null, HttpStatusCode.OK);
         Assert.Equal(
-            "range-not-complete", (string)(await door.GetAsync($"{Blocks}/700?range={open}", HttpStatusCode.Conflict))["code"]!);
+            "range-not-complete",
+            (string)(await gateway.GetAsync($"{Blocks}/700?range={open}", HttpStatusCode.Conflict))["code"]!);
     }
 
     [Fact]
     public async Task Range_whose_anchor_conflicts_with_stored_blocks_returns_409_on_reads_even_after_a_restart()
     {
-        await using TestGateway door = await TestGateway.OpenAsync();
-        await door.World.AddAsync(ScriptedPeer.Honest("honest"));
-        await door.CompleteAsync(await door.PostRangeAsync(1, 10));
-        using HttpClient syncer = door.NewClient(TestGateway.Syncer);
+        await using TestGateway gateway = await TestGateway.OpenAsync();
+        await gateway.World.AddAsync(ScriptedPeer.Honest("honest"));
+        await gateway.CompleteAsync(await gateway.PostRangeAsync(1, 10));
+        using HttpClient syncer = gateway.NewClient(TestGateway.Syncer);
         string body =
             $$$"""{"chain":"samples","first":1,"last":10,"anchor":{"number":10,"hash":"{{{TestChain.Wrong.HashAt(10)}}}"}}""";
         using HttpResponseMessage posted = await syncer.PostAsync(
             "/v1/ranges", new StringContent(body, new MediaTypeHeaderValue("application/json")), Token);
         string id = (string)(await TestGateway.ReadAsync(posted, HttpStatusCode.Accepted))["id"]!;
-        await door.World.AddAsync(ScriptedPeer.Following("other", TestChain.Wrong));
-        JsonNode range = await door.CompleteAsync(id);
+        await gateway.World.AddAsync(ScriptedPeer.Following("other", TestChain.Wrong));
+        JsonNode range = await gateway.CompleteAsync(id);
 
         Assert.Equal(("contradicted", 10UL), ((string)range["stall"]!["code"]!, (ulong)range["stored"]!));
         Assert.Equal(
-            "range-not-complete", (string)(await door.GetAsync($"{Blocks}/7?range={id}", HttpStatusCode.Conflict))["code"]!);
+            "range-not-complete", (string)(await gateway.GetAsync($"{Blocks}/7?range={id}", HttpStatusCode.Conflict))["code"]!);
 
-        await door.World.KillAsync();
-        await door.World.StartSiloAsync();
-        Assert.Equal("contradicted", (string)(await door.GetAsync($"/v1/ranges/{id}"))["stall"]!["code"]!);
+        await gateway.World.KillAsync();
+        await gateway.World.StartSiloAsync();
+        Assert.Equal("contradicted", (string)(await gateway.GetAsync($"/v1/ranges/{id}"))["stall"]!["code"]!);
         Assert.Equal(
-            "range-not-complete", (string)(await door.GetAsync($"{Blocks}/7?range={id}", HttpStatusCode.Conflict))["code"]!);
+            "range-not-complete", (string)(await gateway.GetAsync($"{Blocks}/7?range={id}", HttpStatusCode.Conflict))["code"]!);
         Assert.Equal(
-            "range-not-complete", (string)(await door.GetAsync($"{Blocks}?from=1&range={id}", HttpStatusCode.Conflict))["code"]!);
+            "range-not-complete",
+            (string)(await gateway.GetAsync($"{Blocks}?from=1&range={id}", HttpStatusCode.Conflict))["code"]!);
     }
 
     [Long]
@@ -219,25 +221,25 @@ public sealed class BlockTests
     {
         // The budget is small enough that the slow follower could hold all of it without a per-caller share.
         GatewayLimits limits = new() { BlockBytesMax = 6 << 20, CallerBlockBytesMax = 6 << 20 };
-        await using TestGateway door = await TestGateway.OpenAsync(limits);
+        await using TestGateway gateway = await TestGateway.OpenAsync(limits);
         const ulong first = 1, last = TestChain.Last;
-        using HttpClient client = door.NewClient(TestGateway.Reader);
+        using HttpClient client = gateway.NewClient(TestGateway.Reader);
         using SemaphoreSlim slowGate = new(0);
         Task<int> slow = FollowAsync(
             client, first, last, async count => { if (count % 50 == 0) await slowGate.WaitAsync(Token); });
         Task<int>[] fast = [.. Enumerable.Range(0, 9).Select(_ => FollowAsync(client, first, last, _ => Task.CompletedTask))];
 
-        await door.World.AddAsync(ScriptedPeer.Honest("one"));   // a second peer would cause hedged requests
-        string id = await door.PostRangeAsync(first, last);
-        await door.CompleteAsync(id);
+        await gateway.World.AddAsync(ScriptedPeer.Honest("one"));   // a second peer would cause hedged requests
+        string id = await gateway.PostRangeAsync(first, last);
+        await gateway.CompleteAsync(id);
 
         // The others finish while the slow follower has read only a small part.
         Assert.All(await Task.WhenAll(fast), count => Assert.Equal((int)(last - first + 1), count));
         Assert.False(slow.IsCompleted);
         slowGate.Release(1_000);
         Assert.Equal((int)(last - first + 1), await slow);
-        Assert.Empty(door.World.Crowd.AskedTwice());
-        CallerBudget budget = (CallerBudget)door.Services.GetService(typeof(CallerBudget))!;
+        Assert.Empty(gateway.World.ScriptedPeers.AskedTwice());
+        CallerBudget budget = (CallerBudget)gateway.Services.GetService(typeof(CallerBudget))!;
         Assert.InRange(budget.Peak, 1, limits.BlockBytesMax);
         await World.UntilAsync(() => Task.FromResult(budget.Used == 0), "The budget does not come back.");
     }
@@ -246,20 +248,21 @@ public sealed class BlockTests
     [Fact]
     public async Task Streams_are_limited_per_caller_and_in_total()
     {
-        await using TestGateway door = await TestGateway.OpenAsync(new GatewayLimits { CallerStreamsMax = 2, StreamsMax = 3 });
-        using HttpClient other = door.NewClient(TestGateway.Reader);
+        await using TestGateway gateway = await TestGateway.OpenAsync(new GatewayLimits { CallerStreamsMax = 2, StreamsMax = 3 });
+        using HttpClient other = gateway.NewClient(TestGateway.Reader);
         List<HttpResponseMessage> open = [];
         for (int i = 0; i < 2; i++)
-            open.Add(await door.Client.GetAsync($"{Blocks}?from=1&follow=true", HttpCompletionOption.ResponseHeadersRead, Token));
+            open.Add(await gateway.Client.GetAsync(
+                $"{Blocks}?from=1&follow=true", HttpCompletionOption.ResponseHeadersRead, Token));
 
-        await door.GetAsync($"{Blocks}?from=1&follow=true", HttpStatusCode.TooManyRequests);
+        await gateway.GetAsync($"{Blocks}?from=1&follow=true", HttpStatusCode.TooManyRequests);
         open.Add(await other.GetAsync($"{Blocks}?from=1&follow=true", HttpCompletionOption.ResponseHeadersRead, Token));
         using (HttpResponseMessage full = await other.GetAsync($"{Blocks}?from=1&follow=true", Token))
             Assert.Equal(HttpStatusCode.ServiceUnavailable, full.StatusCode);
         foreach (HttpResponseMessage response in open) response.Dispose();
 
         // Closing a stream releases its slot.
-        BlockStream streams = (BlockStream)door.Services.GetService(typeof(BlockStream))!;
+        BlockStream streams = (BlockStream)gateway.Services.GetService(typeof(BlockStream))!;
         await World.UntilAsync(() => Task.FromResult(streams.Open == 0), () => $"{streams.Open} streams stay open.");
     }
 
@@ -284,11 +287,11 @@ public sealed class BlockTests
         return count;
     }
 
-    private static async Task<byte[]> BytesAsync(TestGateway door, string path, string accept)
+    private static async Task<byte[]> BytesAsync(TestGateway gateway, string path, string accept)
     {
         using HttpRequestMessage request = new(HttpMethod.Get, path);
         request.Headers.Accept.Add(MediaTypeWithQualityHeaderValue.Parse(accept));
-        using HttpResponseMessage response = await door.Client.SendAsync(request, Token);
+        using HttpResponseMessage response = await gateway.Client.SendAsync(request, Token);
         byte[] bytes = await response.Content.ReadAsByteArrayAsync(Token);
         Assert.True(response.IsSuccessStatusCode, System.Text.Encoding.UTF8.GetString(bytes));
         return bytes;

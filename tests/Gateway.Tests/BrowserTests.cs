@@ -10,7 +10,7 @@ namespace OpSync.Gateway.Tests;
 public sealed class BrowserTests
 {
     private const string Wallet = "https://wallet.example", Other = "https://other.example";
-    private static readonly string s_rpc = $"/rpc/{TestChain.Id}";
+    private static readonly string Rpc = $"/rpc/{TestChain.Id}";
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
@@ -22,9 +22,9 @@ public sealed class BrowserTests
     public async Task CORS_headers_are_sent_only_to_configured_origins_including_on_error_responses(
         string? named, string origin, string? allowed)
     {
-        await using TestGateway door = await TestGateway.OpenAsync(cors: named is null ? null : [named]);
-        using HttpClient anonymous = door.NewClient();
-        using HttpRequestMessage preflight = new(HttpMethod.Options, s_rpc)
+        await using TestGateway gateway = await TestGateway.OpenAsync(cors: named is null ? null : [named]);
+        using HttpClient anonymous = gateway.NewClient();
+        using HttpRequestMessage preflight = new(HttpMethod.Options, Rpc)
         {
             Headers =
             {
@@ -45,7 +45,7 @@ public sealed class BrowserTests
         foreach (string path in (string[])["/v1/status", "/v1/ranges?limit=0"])
         {
             using HttpRequestMessage request = new(HttpMethod.Get, path) { Headers = { { "Origin", origin } } };
-            using HttpResponseMessage answer = await door.Client.SendAsync(request, Token);
+            using HttpResponseMessage answer = await gateway.Client.SendAsync(request, Token);
             Assert.Equal(allowed, Allowed(answer));
         }
     }
@@ -53,8 +53,8 @@ public sealed class BrowserTests
     [Fact]
     public async Task With_no_tokens_configured_an_allowed_origin_can_only_read_and_other_origins_get_401()
     {
-        await using TestGateway door = await TestGateway.OpenAsync(tokens: false, cors: [Wallet]);
-        using HttpClient named = Page(door, Wallet), other = Page(door, Other), local = door.NewClient();
+        await using TestGateway gateway = await TestGateway.OpenAsync(tokens: false, cors: [Wallet]);
+        using HttpClient named = Page(gateway, Wallet), other = Page(gateway, Other), local = gateway.NewClient();
 
         Assert.Equal(HttpStatusCode.OK, (await named.GetAsync("/v1/status", Token)).StatusCode);
         Assert.Equal(HttpStatusCode.Unauthorized, (await other.GetAsync("/v1/status", Token)).StatusCode);
@@ -66,9 +66,9 @@ public sealed class BrowserTests
             Token)).StatusCode);
     }
 
-    private static HttpClient Page(TestGateway door, string origin)
+    private static HttpClient Page(TestGateway gateway, string origin)
     {
-        HttpClient client = door.NewClient();
+        HttpClient client = gateway.NewClient();
         client.DefaultRequestHeaders.Add("Origin", origin);
         client.DefaultRequestHeaders.Add("Sec-Fetch-Site", "cross-site");
         return client;

@@ -8,7 +8,7 @@ namespace OpSync.Gateway.Tests;
 /// <summary>A budget that is shared fairly between callers.</summary>
 public sealed class CallerBudgetTests
 {
-    private static readonly Caller s_greedy = new(1), s_modest = new(2);
+    private static readonly Caller Greedy = new(1), s_modest = new(2);
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
@@ -16,9 +16,9 @@ public sealed class CallerBudgetTests
     public async Task Budget_serves_another_caller_before_the_rest_of_one_callers_queue()
     {
         CallerBudget gate = new(2, 2);
-        IDisposable[] held = [await gate.TakeAsync(s_greedy, 1, Token), await gate.TakeAsync(s_greedy, 1, Token)];
+        IDisposable[] held = [await gate.TakeAsync(Greedy, 1, Token), await gate.TakeAsync(Greedy, 1, Token)];
         List<Task<CallerBudget.Lease>> waiting =
-            [.. Enumerable.Range(0, 64).Select(_ => gate.TakeAsync(s_greedy, 1, Token).AsTask())];
+            [.. Enumerable.Range(0, 64).Select(_ => gate.TakeAsync(Greedy, 1, Token).AsTask())];
         Task<CallerBudget.Lease> other = gate.TakeAsync(s_modest, 1, Token).AsTask();
 
         held[0].Dispose();   // the first waiting caller is served
@@ -36,8 +36,8 @@ public sealed class CallerBudgetTests
     public async Task Budget_reserves_slots_beyond_one_callers_limit_for_others()
     {
         CallerBudget gate = new(3, 2);
-        using IDisposable first = await gate.TakeAsync(s_greedy, 1, Token), second = await gate.TakeAsync(s_greedy, 1, Token);
-        Task<CallerBudget.Lease> third = gate.TakeAsync(s_greedy, 1, Token).AsTask();
+        using IDisposable first = await gate.TakeAsync(Greedy, 1, Token), second = await gate.TakeAsync(Greedy, 1, Token);
+        Task<CallerBudget.Lease> third = gate.TakeAsync(Greedy, 1, Token).AsTask();
         Assert.False(third.IsCompleted);
 
         using IDisposable other = await gate.TakeAsync(s_modest, 1, Token);
@@ -58,7 +58,7 @@ public sealed class CallerBudgetTests
         CallerBudget gate = new(1, 1);
         ValueTask<CallerBudget.Lease?> EnterAsync(CancellationToken aborted) =>
             gate.TakeAsync(s_modest, 1, TimeSpan.FromSeconds(5), time, aborted);
-        IDisposable held = await gate.TakeAsync(s_greedy, 1, Token);
+        IDisposable held = await gate.TakeAsync(Greedy, 1, Token);
         using CancellationTokenSource gone = new();
         Task<CallerBudget.Lease?> left = EnterAsync(gone.Token).AsTask(), late = EnterAsync(Token).AsTask();
         await gone.CancelAsync();
@@ -76,10 +76,10 @@ public sealed class CallerBudgetTests
     public async Task Small_reservation_succeeds_while_a_large_one_waits_and_usage_returns_to_zero()
     {
         CallerBudget bytes = new(10, 8);
-        Assert.True(bytes.TryTake(s_greedy, 8));
+        Assert.True(bytes.TryTake(Greedy, 8));
         Task<CallerBudget.Lease> large = bytes.TakeAsync(s_modest, 100, Token).AsTask();   // clamped to 8
-        Assert.Equal((false, false, true), (large.IsCompleted, bytes.TryTake(s_greedy, 1), bytes.TryTake(s_modest, 2)));
-        bytes.Return(s_greedy, 8);
+        Assert.Equal((false, false, true), (large.IsCompleted, bytes.TryTake(Greedy, 1), bytes.TryTake(s_modest, 2)));
+        bytes.Return(Greedy, 8);
         Assert.False(large.IsCompleted);
         bytes.Return(s_modest, 2);
         Assert.Equal((8L, 8L, 8L), ((await large).Amount, bytes.Used, bytes.HeldBy(s_modest)));

@@ -11,23 +11,23 @@ namespace OpSync.Gateway.Tests;
 /// <summary>Responses to callers that accept gzip.</summary>
 public sealed class CompressionTests
 {
-    private static readonly string s_rpc = $"/rpc/{TestChain.Id}";
+    private static readonly string Rpc = $"/rpc/{TestChain.Id}";
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
     public async Task Text_responses_are_compressed_when_accepted_and_keep_their_content()
     {
-        await using TestGateway door = await TestGateway.OpenAsync();
-        await door.FillAsync(1, 3);
+        await using TestGateway gateway = await TestGateway.OpenAsync();
+        await gateway.FillAsync(1, 3);
         string blocks = $"/v1/chains/{TestGateway.ChainName}/blocks";
         foreach (string path in (string[])[
             "/openapi/v1.json", "/metrics", "/page/app.js", $"{blocks}/2?format=json",
             $"{blocks}?from=1&to=3&format=json", "/v1/ranges"
         ])
         {
-            using HttpResponseMessage plain = await door.Client.GetAsync(path, Token),
-                packed = await AskAsync(door, new HttpRequestMessage(HttpMethod.Get, path));
+            using HttpResponseMessage plain = await gateway.Client.GetAsync(path, Token),
+                packed = await AskAsync(gateway, new HttpRequestMessage(HttpMethod.Get, path));
             Assert.Equal(
                 (0, "gzip"),
                 (plain.Content.Headers.ContentEncoding.Count, packed.Content.Headers.ContentEncoding.SingleOrDefault()));
@@ -43,10 +43,10 @@ public sealed class CompressionTests
     [InlineData("/blocks?from=1&to=3&format=wire")]
     public async Task Binary_blocks_are_not_compressed(string path)
     {
-        await using TestGateway door = await TestGateway.OpenAsync();
-        await door.FillAsync(1, 3);
+        await using TestGateway gateway = await TestGateway.OpenAsync();
+        await gateway.FillAsync(1, 3);
         using HttpResponseMessage response = await AskAsync(
-            door, new HttpRequestMessage(HttpMethod.Get, $"/v1/chains/{TestGateway.ChainName}{path}"));
+            gateway, new HttpRequestMessage(HttpMethod.Get, $"/v1/chains/{TestGateway.ChainName}{path}"));
         Assert.Equal((HttpStatusCode.OK, 0), (response.StatusCode, response.Content.Headers.ContentEncoding.Count));
     }
 
@@ -55,10 +55,10 @@ public sealed class CompressionTests
     [InlineData(40)]
     public async Task Streamed_batch_response_is_complete_when_compressed(int count)
     {
-        await using TestGateway door = await TestGateway.OpenAsync();
-        await door.FillAsync(1, 3);
+        await using TestGateway gateway = await TestGateway.OpenAsync();
+        await gateway.FillAsync(1, 3);
         string call = """{"jsonrpc":"2.0","id":1,"method":"eth_getBlockByNumber","params":["0x2",true]}""";
-        using HttpResponseMessage response = await AskAsync(door, new HttpRequestMessage(HttpMethod.Post, s_rpc)
+        using HttpResponseMessage response = await AskAsync(gateway, new HttpRequestMessage(HttpMethod.Post, Rpc)
         {
             Content = new StringContent(
                 $"[{string.Join(',', Enumerable.Repeat(call, count))}]", new MediaTypeHeaderValue("application/json")),
@@ -67,10 +67,10 @@ public sealed class CompressionTests
         Assert.Equal(count, JsonNode.Parse(await UnpackAsync(response))!.AsArray().Count(static a => a!["result"] is not null));
     }
 
-    private static async Task<HttpResponseMessage> AskAsync(TestGateway door, HttpRequestMessage request)
+    private static async Task<HttpResponseMessage> AskAsync(TestGateway gateway, HttpRequestMessage request)
     {
         request.Headers.AcceptEncoding.ParseAdd("gzip, deflate, br");
-        using (request) return await door.Client.SendAsync(request, Token);
+        using (request) return await gateway.Client.SendAsync(request, Token);
     }
 
     private static async Task<string> UnpackAsync(HttpResponseMessage response)

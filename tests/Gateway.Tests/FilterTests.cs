@@ -17,20 +17,21 @@ public sealed class FilterTests
     {
         FakeChainTip tip = new();
         tip.Grow(290, 300);
-        await using TestGateway door = await TestGateway.OpenAsync(grains: tip.Over);
-        string filter = (string)(await ResultAsync(door, "eth_newBlockFilter"))!;
-        Assert.Empty((await ResultAsync(door, "eth_getFilterChanges", filter))!.AsArray());
+        await using TestGateway gateway = await TestGateway.OpenAsync(grains: tip.Over);
+        string filter = (string)(await ResultAsync(gateway, "eth_newBlockFilter"))!;
+        Assert.Empty((await ResultAsync(gateway, "eth_getFilterChanges", filter))!.AsArray());
 
         tip.Grow(301, 303);
-        Assert.Equal([301, 302, 303], await ReadAsync(door, filter, TestChain.Right, 3));
-        Assert.Empty((await ResultAsync(door, "eth_getFilterChanges", filter))!.AsArray());
+        Assert.Equal([301, 302, 303], await ReadAsync(gateway, filter, TestChain.Right, 3));
+        Assert.Empty((await ResultAsync(gateway, "eth_getFilterChanges", filter))!.AsArray());
         tip.Reorganise(300, 303);
-        Assert.Equal([300, 301, 302, 303], await ReadAsync(door, filter, TestChain.Fork, 4));
+        Assert.Equal([300, 301, 302, 303], await ReadAsync(gateway, filter, TestChain.Fork, 4));
 
-        Assert.True((bool)(await ResultAsync(door, "eth_uninstallFilter", filter))!);
-        Assert.False((bool)(await ResultAsync(door, "eth_uninstallFilter", filter))!);
-        Assert.Equal("filter not found", (string)(await CallAsync(door, "eth_getFilterChanges", filter))["error"]!["message"]!);
-        HeadFeeds feeds = door.Services.GetRequiredService<HeadFeeds>();
+        Assert.True((bool)(await ResultAsync(gateway, "eth_uninstallFilter", filter))!);
+        Assert.False((bool)(await ResultAsync(gateway, "eth_uninstallFilter", filter))!);
+        Assert.Equal(
+            "filter not found", (string)(await CallAsync(gateway, "eth_getFilterChanges", filter))["error"]!["message"]!);
+        HeadFeeds feeds = gateway.Services.GetRequiredService<HeadFeeds>();
         tip.Grow(304, 304);
         await World.UntilAsync(() => Task.FromResult(feeds.Count == 0), () => "The chain is still followed.");
     }
@@ -40,11 +41,12 @@ public sealed class FilterTests
     {
         FakeChainTip tip = new();
         tip.Grow(1, 1);
-        await using TestGateway door = await TestGateway.OpenAsync(grains: tip.Over, rpc: new RpcLimits { CallerFiltersMax = 1 });
-        string filter = (string)(await ResultAsync(door, "eth_newBlockFilter"))!;
-        Assert.Equal(-32005, (int)(await CallAsync(door, "eth_newBlockFilter"))["error"]!["code"]!);
+        await using TestGateway gateway =
+            await TestGateway.OpenAsync(grains: tip.Over, rpc: new RpcLimits { CallerFiltersMax = 1 });
+        string filter = (string)(await ResultAsync(gateway, "eth_newBlockFilter"))!;
+        Assert.Equal(-32005, (int)(await CallAsync(gateway, "eth_newBlockFilter"))["error"]!["code"]!);
 
-        HeadFeed feed = await door.Services.GetRequiredService<HeadFeeds>().EnterAsync(
+        HeadFeed feed = await gateway.Services.GetRequiredService<HeadFeeds>().EnterAsync(
             new GatewayChain(TestGateway.ChainName, TestChain.Right.Spec));
         for (ulong last = 200; last <= 600; last += 200)
         {
@@ -54,18 +56,19 @@ public sealed class FilterTests
         }
 
         feed.Leave();
-        Assert.Equal("filter not found", (string)(await CallAsync(door, "eth_getFilterChanges", filter))["error"]!["message"]!);
+        Assert.Equal(
+            "filter not found", (string)(await CallAsync(gateway, "eth_getFilterChanges", filter))["error"]!["message"]!);
     }
 
     /// <summary>Polls until the given number of blocks has arrived, and returns their heights on a chain.</summary>
-    private static async Task<ulong[]> ReadAsync(TestGateway door, string filter, TestChain chain, int count)
+    private static async Task<ulong[]> ReadAsync(TestGateway gateway, string filter, TestChain chain, int count)
     {
         List<string> hashes = [];
         await World.UntilAsync(
             async () =>
             {
                 hashes.AddRange(
-                    (await ResultAsync(door, "eth_getFilterChanges", filter))!.AsArray().Select(static h => (string)h!));
+                    (await ResultAsync(gateway, "eth_getFilterChanges", filter))!.AsArray().Select(static h => (string)h!));
                 return hashes.Count >= count;
             },
             () => string.Join(' ', hashes));
@@ -73,17 +76,17 @@ public sealed class FilterTests
             h => Enumerable.Range(290, 20).Select(static n => (ulong)n).Single(n => chain.HashAt(n).ToString() == h))];
     }
 
-    private static async Task<JsonNode?> ResultAsync(TestGateway door, string method, params string[] parameters)
+    private static async Task<JsonNode?> ResultAsync(TestGateway gateway, string method, params string[] parameters)
     {
-        JsonNode answer = await CallAsync(door, method, parameters);
+        JsonNode answer = await CallAsync(gateway, method, parameters);
         Assert.Null(answer["error"]);
         return answer["result"];
     }
 
-    private static Task<JsonNode> CallAsync(TestGateway door, string method, params string[] parameters)
+    private static Task<JsonNode> CallAsync(TestGateway gateway, string method, params string[] parameters)
     {
         string list = string.Join(',', parameters.Select(static p => $"\"{p}\""));
-        return door.PostAsync(
+        return gateway.PostAsync(
             "/rpc/samples", $$"""{"jsonrpc":"2.0","id":1,"method":"{{method}}","params":[{{list}}]}""", HttpStatusCode.OK);
     }
 }

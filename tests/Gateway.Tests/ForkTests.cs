@@ -22,15 +22,15 @@ public sealed class ForkTests
     public async Task After_a_reorg_block_streams_and_newHeads_send_the_new_branch_from_the_fork_point()
     {
         ScriptedPeer old = ScriptedPeer.Honest("old");
-        await using TestGateway door = await OpenAsync(old);
-        using SocketClient client = await SocketClient.OpenAsync(door);
-        (StreamReader lines, string id) = await ReadAsync(door, client);
+        await using TestGateway gateway = await OpenAsync(old);
+        using SocketClient client = await SocketClient.OpenAsync(gateway);
+        (StreamReader lines, string id) = await ReadAsync(gateway, client);
         using StreamReader stream = lines;
 
-        door.World.Lose("old");
+        gateway.World.Lose("old");
         old.IsReachable = false;
-        await door.World.AddAsync(ScriptedPeer.Following("new", TestChain.Fork));
-        await GossipAsync(door, TestChain.Fork, 304);
+        await gateway.World.AddAsync(ScriptedPeer.Following("new", TestChain.Fork));
+        await GossipAsync(gateway, TestChain.Fork, 304);
 
         JsonNode notification = JsonNode.Parse((await lines.ReadLineAsync(Token))!)!["reorganisation"]!;
         Assert.Equal((300, 302), ((int)notification["first"]!, (int)notification["left"]!["number"]!));
@@ -45,13 +45,13 @@ public sealed class ForkTests
     [Fact]
     public async Task Reorg_to_a_shorter_branch_reaches_streams_and_newHeads_without_a_further_block()
     {
-        await using TestGateway door = await OpenAsync(ScriptedPeer.Honest("old"));
-        using SocketClient client = await SocketClient.OpenAsync(door);
-        (StreamReader lines, string id) = await ReadAsync(door, client);
+        await using TestGateway gateway = await OpenAsync(ScriptedPeer.Honest("old"));
+        using SocketClient client = await SocketClient.OpenAsync(gateway);
+        (StreamReader lines, string id) = await ReadAsync(gateway, client);
         using StreamReader stream = lines;
 
-        await door.World.Store.AppendAsync(TestChain.Fork.ItemsOf(300, 301, TrustRank.Caller), Token);
-        Assert.True(await door.World.Store.SetCanonicalAsync(
+        await gateway.World.Store.AppendAsync(TestChain.Fork.ItemsOf(300, 301, TrustRank.Caller), Token);
+        Assert.True(await gateway.World.Store.SetCanonicalAsync(
             [TestChain.Fork.IdAt(300), TestChain.Fork.IdAt(301)], TrustRank.Configured, Token));
 
         JsonNode notification = JsonNode.Parse((await lines.ReadLineAsync(Token))!)!["reorganisation"]!;
@@ -66,38 +66,39 @@ public sealed class ForkTests
     /// <summary>Starts a service that has blocks 298 to 302 of the main branch.</summary>
     private static async Task<TestGateway> OpenAsync(ScriptedPeer peer)
     {
-        TestGateway door = await TestGateway.OpenAsync(
+        TestGateway gateway = await TestGateway.OpenAsync(
             world: new WorldOptions { Following = new FollowOptions { Signer = Signer } });
-        await door.World.AddAsync(peer);
-        await GossipAsync(door, TestChain.Right, 298);
-        await GossipAsync(door, TestChain.Right, 302);
+        await gateway.World.AddAsync(peer);
+        await GossipAsync(gateway, TestChain.Right, 298);
+        await GossipAsync(gateway, TestChain.Right, 302);
         BlockId tip = TestChain.Right.IdAt(302);
-        await World.UntilAsync(async () => (await HeadsOf(door).GetReport()).Stored == tip, "The gap stays.");
-        return door;
+        await World.UntilAsync(async () => (await HeadsOf(gateway).GetReport()).Stored == tip, "The gap stays.");
+        return gateway;
     }
 
     /// <summary>Reads the stored blocks and subscribes to new ones.</summary>
-    private static async Task<(StreamReader Lines, string Subscription)> ReadAsync(TestGateway door, SocketClient client)
+    private static async Task<(StreamReader Lines, string Subscription)> ReadAsync(TestGateway gateway, SocketClient client)
     {
         const string subscribe = """{"jsonrpc":"2.0","id":1,"method":"eth_subscribe","params":["newHeads"]}""";
         string id = (string)(await client.CallAsync(subscribe))["result"]!;
         const string path = "/v1/chains/samples/blocks?from=298&follow=true&format=header";
-        StreamReader lines = new(await door.Client.GetStreamAsync(path, Token));
+        StreamReader lines = new(await gateway.Client.GetStreamAsync(path, Token));
         for (ulong number = 298; number <= 302; number++) Assert.Equal(TestChain.Right.IdAt(number), await NextAsync(lines));
         return (lines, id);
     }
 
-    private static IHeadGrain HeadsOf(TestGateway door) => door.World.Grains.GetHeads(TestChain.Id);
+    private static IHeadGrain HeadsOf(TestGateway gateway) => gateway.World.Grains.GetHeads(TestChain.Id);
 
     /// <summary>Simulates a signed block from gossip: stores it and notifies the head grain.</summary>
-    private static async Task GossipAsync(TestGateway door, TestChain chain, ulong number)
+    private static async Task GossipAsync(TestGateway gateway, TestChain chain, ulong number)
     {
         BlockInfo facts = chain[number];
         byte[] signature = new byte[BlockSignature.Size];
         StoredBlock block = new(number, facts.Hash, facts.ParentHash, facts.Timestamp, chain.WireAt(number), signature);
-        AppendResult result = Assert.Single(await door.World.Store.AppendAsync([new AppendItem(block, TrustRank.Signed)], Token));
+        AppendResult result =
+            Assert.Single(await gateway.World.Store.AppendAsync([new AppendItem(block, TrustRank.Signed)], Token));
         L2BlockRef gossiped = new(facts.Id, facts.ParentHash, facts.Timestamp, null, 0);
-        await HeadsOf(door)
+        await HeadsOf(gateway)
             .ReportGossip(new GossipedBlocks([new GossipedBlock(gossiped, true, result.Conflict is null)], 1, "silo"));
     }
 

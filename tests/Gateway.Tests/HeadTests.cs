@@ -22,7 +22,7 @@ public sealed class HeadTests
     public async Task Chain_status_is_reported_in_JSON_and_metrics()
     {
         FakeHeads heads = new(TestChain.Id);
-        await using TestGateway door = await TestGateway.OpenAsync(grains: heads.Over);
+        await using TestGateway gateway = await TestGateway.OpenAsync(grains: heads.Over);
         DateTimeOffset read = new(2026, 12, 1, 0, 0, 0, TimeSpan.Zero);
         heads.Update(r => r with
         {
@@ -39,7 +39,7 @@ public sealed class HeadTests
             Reorganisations = [new Reorg(4, 9, TestChain.Right.IdAt(12), TestChain.Wrong.IdAt(10), read)],
         });
 
-        JsonNode detail = await door.GetAsync("/v1/chains/samples"), chain = detail["chain"]!;
+        JsonNode detail = await gateway.GetAsync("/v1/chains/samples"), chain = detail["chain"]!;
 
         Assert.Equal(
             ("behind", "No peer has block 7.", 3, 12),
@@ -56,7 +56,7 @@ public sealed class HeadTests
         Assert.Equal(("samples", 4, 9), ((string)fork["chain"]!, (int)fork["sequence"]!, (int)fork["first"]!));
         Assert.Equal((12, 10), ((int)fork["left"]!["number"]!, (int)fork["taken"]!["number"]!));
 
-        string measures = await door.Client.GetStringAsync("/metrics", Token);
+        string measures = await gateway.Client.GetStringAsync("/metrics", Token);
         (string, int)[] known = [("state", 2), ("unsafe_height", 20), ("safe_height", 11), ("missing", 12)];
         foreach ((string name, int value) in known)
             Assert.Contains($"opsync_chain_{name}{TestGateway.ChainLabels} {value}\n", measures, StringComparison.Ordinal);
@@ -68,12 +68,12 @@ public sealed class HeadTests
     public async Task Chain_with_an_unavailable_head_grain_still_reports_its_other_fields()
     {
         FakeHeads heads = new(TestChain.Id);
-        await using TestGateway door = await TestGateway.OpenAsync(grains: heads.Over);
-        await door.FillAsync(1, 3);
+        await using TestGateway gateway = await TestGateway.OpenAsync(grains: heads.Over);
+        await gateway.FillAsync(1, 3);
         heads.Failure = new IOException("State 'heads' has only 3 bytes.");
         JsonNode? chain = null;
         await World.UntilAsync(
-            async () => (chain = (await door.GetAsync("/v1/status"))["chains"]![0]!)["state"] is null,
+            async () => (chain = (await gateway.GetAsync("/v1/status"))["chains"]![0]!)["state"] is null,
             () => chain!.ToJsonString());
         Assert.Equal((3, null), ((int)chain!["blocks"]!, chain["problem"]));
         Assert.Contains("heads of this chain are unavailable", (string)chain["note"]!, StringComparison.Ordinal);
@@ -86,8 +86,8 @@ public sealed class HeadTests
     {
         FakeChainTip tip = new();
         tip.Grow(299, 303);
-        await using TestGateway door = await TestGateway.OpenAsync(grains: tip.Over);
-        using StreamReader lines = new(await door.Client.GetStreamAsync($"{Stream}&format={format}", Token));
+        await using TestGateway gateway = await TestGateway.OpenAsync(grains: tip.Over);
+        using StreamReader lines = new(await gateway.Client.GetStreamAsync($"{Stream}&format={format}", Token));
         for (ulong number = 299; number <= 303; number++)
             Assert.Equal($"{TestChain.Right.HashAt(number)}", HashOf(await NextAsync(lines)));
         tip.Reorganise(301, 304);
@@ -106,8 +106,8 @@ public sealed class HeadTests
     {
         FakeChainTip tip = new();
         tip.Grow(299, 302);
-        await using TestGateway door = await TestGateway.OpenAsync(grains: tip.Over);
-        using Stream records = await door.Client.GetStreamAsync(Stream, Token);
+        await using TestGateway gateway = await TestGateway.OpenAsync(grains: tip.Over);
+        using Stream records = await gateway.Client.GetStreamAsync(Stream, Token);
         List<ulong> heights = [];
         byte[] head = new byte[12];
         while (heights.Count < 7)
@@ -126,8 +126,8 @@ public sealed class HeadTests
     {
         FakeChainTip tip = new();
         tip.Grow(299, 302);
-        await using TestGateway door = await TestGateway.OpenAsync(grains: tip.Over);
-        using Stream file = await door.Client.GetStreamAsync($"{Stream}&format=wire", Token);
+        await using TestGateway gateway = await TestGateway.OpenAsync(grains: tip.Over);
+        using Stream file = await gateway.Client.GetStreamAsync($"{Stream}&format=wire", Token);
         await file.ReadExactlyAsync(new byte[ArchiveHeader.Size], Token);
         for (ulong number = 299; number <= 302; number++)
             await file.ReadExactlyAsync(new byte[ArchiveRecord.Size + TestChain.Right.WireAt(number).Length], Token);
@@ -139,13 +139,13 @@ public sealed class HeadTests
     public async Task Range_posted_without_a_last_block_reaches_the_chain_grain_with_ulong_MaxValue_as_last()
     {
         RangePost? posted = null;
-        await using TestGateway door = await TestGateway.OpenAsync(grains: inner => StubProxy.Over(inner, (method, _) =>
+        await using TestGateway gateway = await TestGateway.OpenAsync(grains: inner => StubProxy.Over(inner, (method, _) =>
             method.ReturnType != typeof(IChainGrain) ? null : StubProxy.Of<IChainGrain>((_, given) =>
             {
                 posted = (RangePost)given[0]!;
                 return Task.FromResult(new RangePostResult(null, false, "No."));
             })));
-        await door.PostAsync("/v1/ranges", """{"chain":"samples","first":5}""", HttpStatusCode.UnprocessableEntity);
+        await gateway.PostAsync("/v1/ranges", """{"chain":"samples","first":5}""", HttpStatusCode.UnprocessableEntity);
         Assert.Equal((5UL, ulong.MaxValue, null), (posted!.First, posted.Last, posted.Anchor));
     }
 

@@ -13,8 +13,8 @@ namespace OpSync.Gateway.Tests;
 public sealed class JsonWebTokenTests
 {
     private const string Header = """{"alg":"HS256","typ":"JWT"}""";
-    private static readonly DateTimeOffset s_now = DateTimeOffset.UnixEpoch.AddDays(20_000);
-    private static readonly long s_seconds = s_now.ToUnixTimeSeconds();
+    private static readonly DateTimeOffset Now = DateTimeOffset.UnixEpoch.AddDays(20_000);
+    private static readonly long Seconds = Now.ToUnixTimeSeconds();
 
     [Theory]
     [InlineData("'iat':0", true)]
@@ -76,7 +76,7 @@ public sealed class JsonWebTokenTests
     [Fact]
     public void Modified_unsigned_or_wrongly_signed_JWT_is_invalid()
     {
-        string valid = JsonWebToken.Create(TestGateway.JwtSecret, s_now);
+        string valid = JsonWebToken.Create(TestGateway.JwtSecret, Now);
         Assert.True(IsValid(valid));
         string[] parts = valid.Split('.');
         for (int i = 0; i < valid.Length; i++)
@@ -99,13 +99,13 @@ public sealed class JsonWebTokenTests
     public void Secret_is_not_accepted_as_a_token_and_a_JWT_is_rejected_without_a_secret()
     {
         FakeTime time = new();
-        TokenRegistry book = new([], TestGateway.JwtSecret, time);
+        TokenRegistry registry = new([], TestGateway.JwtSecret, time);
         TokenRegistry plain = new(
             [new GatewayToken("reader", TestGateway.Reader.Hash, GatewayScopes.Read)], null, time);
         string jwt = JsonWebToken.Create(TestGateway.JwtSecret, time.GetUtcNow());
 
-        Assert.Equal(GatewayScopes.All, book.Find(jwt)!.Scopes);
-        Assert.Null(book.Find(Convert.ToHexStringLower(TestGateway.JwtSecret.Bytes)));
+        Assert.Equal(GatewayScopes.All, registry.Find(jwt)!.Scopes);
+        Assert.Null(registry.Find(Convert.ToHexStringLower(TestGateway.JwtSecret.Bytes)));
         Assert.Null(plain.Find(jwt));
         Assert.Equal(GatewayScopes.Read, plain.Find(TestGateway.Reader.Token)!.Scopes);
         foreach (string text in (string[])[
@@ -114,7 +114,7 @@ public sealed class JsonWebTokenTests
         ])
             Assert.Null(plain.Find(text));
         time.Advance(TimeSpan.FromSeconds(61));
-        Assert.Null(book.Find(jwt));
+        Assert.Null(registry.Find(jwt));
     }
 
     /// <summary>The client that shares the file was reinstalled. The old secret may be compromised.</summary>
@@ -123,21 +123,21 @@ public sealed class JsonWebTokenTests
     {
         FakeTime time = new();
         JwtSecret next = new(Enumerable.Repeat((byte)9, 32).ToArray());
-        TokenRegistry book = new([], TestGateway.JwtSecret, time);
-        Assert.NotNull(book.Find(JsonWebToken.Create(TestGateway.JwtSecret, time.GetUtcNow())));
+        TokenRegistry registry = new([], TestGateway.JwtSecret, time);
+        Assert.NotNull(registry.Find(JsonWebToken.Create(TestGateway.JwtSecret, time.GetUtcNow())));
 
-        book = new TokenRegistry([], next, time);
-        Assert.NotNull(book.Find(JsonWebToken.Create(next, time.GetUtcNow())));
-        Assert.Null(book.Find(JsonWebToken.Create(TestGateway.JwtSecret, time.GetUtcNow())));
+        registry = new TokenRegistry([], next, time);
+        Assert.NotNull(registry.Find(JsonWebToken.Create(next, time.GetUtcNow())));
+        Assert.Null(registry.Find(JsonWebToken.Create(TestGateway.JwtSecret, time.GetUtcNow())));
     }
 
-    private static bool IsValid(string text) => JsonWebToken.IsValid(text, TestGateway.JwtSecret, s_now);
+    private static bool IsValid(string text) => JsonWebToken.IsValid(text, TestGateway.JwtSecret, Now);
 
     /// <summary>Builds claims with times relative to the test clock: 'iat':-5 is 5 seconds ago.</summary>
     private static string Claims(string text) => "{" + System.Text.RegularExpressions.Regex.Replace(
         text.Replace('\'', '"'), """("(?:iat|exp|nbf)":)(-?[\d.]+)(?=,|$)""",
         m => m.Groups[1].Value
-            + (s_seconds + decimal.Parse(m.Groups[2].Value, System.Globalization.CultureInfo.InvariantCulture))
+            + (Seconds + decimal.Parse(m.Groups[2].Value, System.Globalization.CultureInfo.InvariantCulture))
                 .ToString(System.Globalization.CultureInfo.InvariantCulture)) + "}";
 
     private static string Sign(string header, string claims, byte[]? secret = null)

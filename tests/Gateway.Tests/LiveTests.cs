@@ -20,12 +20,12 @@ public sealed class LiveTests
     [Fact]
     public async Task Range_events_cover_its_progress_from_start_to_completion()
     {
-        await using TestGateway door = await TestGateway.OpenAsync();
-        string id = await door.PostRangeAsync(1, 300);
-        await using Subscriber subscriber = await Subscriber.OpenAsync(door, $"/v1/ranges/{id}/events");
+        await using TestGateway gateway = await TestGateway.OpenAsync();
+        string id = await gateway.PostRangeAsync(1, 300);
+        await using Subscriber subscriber = await Subscriber.OpenAsync(gateway, $"/v1/ranges/{id}/events");
         Assert.Equal("running", (string)(await subscriber.NextAsync("range"))["state"]!);
 
-        await door.World.AddAsync(ScriptedPeer.Honest("honest"));
+        await gateway.World.AddAsync(ScriptedPeer.Honest("honest"));
         JsonNode range;
         ulong stored = 0;
         do
@@ -42,25 +42,25 @@ public sealed class LiveTests
     [Fact]
     public async Task Reconnecting_subscriber_gets_only_the_changes()
     {
-        await using TestGateway door = await TestGateway.OpenAsync();
-        await door.World.AddAsync(ScriptedPeer.Honest("honest"));
-        string first = await door.PostRangeAsync(1, 10);
-        await door.CompleteAsync(first);
+        await using TestGateway gateway = await TestGateway.OpenAsync();
+        await gateway.World.AddAsync(ScriptedPeer.Honest("honest"));
+        string first = await gateway.PostRangeAsync(1, 10);
+        await gateway.CompleteAsync(first);
         string lastId;
-        await using (Subscriber subscriber = await Subscriber.OpenAsync(door, "/v1/events"))
+        await using (Subscriber subscriber = await Subscriber.OpenAsync(gateway, "/v1/events"))
         {
             await subscriber.UntilAsync("range", r => (string)r["id"]! == first && (string)r["state"]! == "complete");
             lastId = subscriber.LastId;
         }
 
-        string second = await door.PostRangeAsync(11, 20);
-        await door.CompleteAsync(second);
-        await using Subscriber again = await Subscriber.OpenAsync(door, "/v1/events", lastId);
+        string second = await gateway.PostRangeAsync(11, 20);
+        await gateway.CompleteAsync(second);
+        await using Subscriber again = await Subscriber.OpenAsync(gateway, "/v1/events", lastId);
         await again.UntilAsync("range", r => (string)r["id"]! == second && (string)r["state"]! == "complete");
         Assert.DoesNotContain(again.Seen, e => e.Type == "range" && (string)e.Data["id"]! == first);
 
         // An ID from an earlier run of the service is ignored, so the full state is sent.
-        await using Subscriber foreignSubscriber = await Subscriber.OpenAsync(door, "/v1/events", "0-5");
+        await using Subscriber foreignSubscriber = await Subscriber.OpenAsync(gateway, "/v1/events", "0-5");
         await foreignSubscriber.UntilAsync("range", r => (string)r["id"]! == second);
         Assert.Contains(foreignSubscriber.Seen, e => e.Type == "range" && (string)e.Data["id"]! == first);
     }
@@ -70,17 +70,17 @@ public sealed class LiveTests
     [InlineData("/v1/chains/samples/events")]
     public async Task Last_event_id_is_accepted_in_the_query_and_live_streams_disable_proxy_buffering(string path)
     {
-        await using TestGateway door = await TestGateway.OpenAsync();
-        await using Subscriber subscriber = await Subscriber.OpenAsync(door, path);
+        await using TestGateway gateway = await TestGateway.OpenAsync();
+        await using Subscriber subscriber = await Subscriber.OpenAsync(gateway, path);
         await subscriber.NextAsync("chain");
-        await using Subscriber again = await Subscriber.OpenAsync(door, $"{path}?lastEventId={subscriber.LastId}");
-        await door.PostRangeAsync(1, 10);
+        await using Subscriber again = await Subscriber.OpenAsync(gateway, $"{path}?lastEventId={subscriber.LastId}");
+        await gateway.PostRangeAsync(1, 10);
         Assert.NotEqual("reset", (await again.FirstAsync()).Type);
 
         foreach (string live in (string[])[path, "/v1/chains/samples/blocks?from=1&follow=true"])
         {
             using HttpResponseMessage response =
-                await door.Client.GetAsync(live, HttpCompletionOption.ResponseHeadersRead, Token);
+                await gateway.Client.GetAsync(live, HttpCompletionOption.ResponseHeadersRead, Token);
             Assert.Equal(["no"], response.Headers.GetValues("X-Accel-Buffering"));
         }
     }
@@ -88,8 +88,8 @@ public sealed class LiveTests
     [Fact]
     public async Task Event_id_of_the_service_feed_is_not_a_valid_cursor_for_a_chain_feed()
     {
-        await using TestGateway door = await TestGateway.OpenAsync();
-        LiveFeeds feeds = door.Services.GetRequiredService<LiveFeeds>();
+        await using TestGateway gateway = await TestGateway.OpenAsync();
+        LiveFeeds feeds = gateway.Services.GetRequiredService<LiveFeeds>();
         LiveFeed one = feeds.Enter(LiveSubject.Service), other = feeds.Enter(new LiveSubject(TestChain.Right.Spec.ChainId, null));
         await World.UntilAsync(() => Task.FromResult(one.Log.After(0, 1) is [_]), () => "nothing");
         LiveEvent first = Assert.Single(one.Log.After(0, 1));
@@ -105,9 +105,9 @@ public sealed class LiveTests
     [Fact]
     public async Task Chain_events_include_its_ranges_and_peers()
     {
-        await using TestGateway door = await TestGateway.OpenAsync();
-        await door.FillAsync(1, 10);
-        await using Subscriber subscriber = await Subscriber.OpenAsync(door, "/v1/chains/samples/events");
+        await using TestGateway gateway = await TestGateway.OpenAsync();
+        await gateway.FillAsync(1, 10);
+        await using Subscriber subscriber = await Subscriber.OpenAsync(gateway, "/v1/chains/samples/events");
 
         await subscriber.UntilAsync("chain", c => (ulong)c["blocks"]! == 10);
         await subscriber.UntilAsync("peer", p => (string)p["peerId"]! == "honest" && (long)p["ok"]! == 10);
@@ -119,8 +119,8 @@ public sealed class LiveTests
         FakeChainTip tip = new();
         tip.Grow(299, 303);
         tip.Reorganise(301, 304);
-        await using TestGateway door = await TestGateway.OpenAsync(grains: tip.Heads.Over);
-        await using Subscriber subscriber = await Subscriber.OpenAsync(door, "/v1/events");
+        await using TestGateway gateway = await TestGateway.OpenAsync(grains: tip.Heads.Over);
+        await using Subscriber subscriber = await Subscriber.OpenAsync(gateway, "/v1/events");
 
         await subscriber.UntilAsync("chain", c => c["unsafe"] is not null && c["lag"] is null && (string)c["state"]! == "live");
         await subscriber.UntilAsync(
@@ -132,9 +132,9 @@ public sealed class LiveTests
     public async Task Thousand_idle_subscribers_use_at_most_200_MiB_and_one_above_the_limit_gets_429()
     {
         GatewayLimits limits = new() { CallerSubscribersMax = 1_000, TokenRate = 100_000 };
-        await using TestGateway door = await TestGateway.OpenAsync(limits);
-        await door.PostRangeAsync(1, 10);
-        using HttpClient client = door.NewClient(TestGateway.Admin);
+        await using TestGateway gateway = await TestGateway.OpenAsync(limits);
+        await gateway.PostRangeAsync(1, 10);
+        using HttpClient client = gateway.NewClient(TestGateway.Admin);
         long before = Environment.WorkingSet;
         HttpResponseMessage[] open = new HttpResponseMessage[limits.CallerSubscribersMax];
         for (int i = 0; i < open.Length; i++)
@@ -143,10 +143,10 @@ public sealed class LiveTests
             Assert.Equal(HttpStatusCode.OK, open[i].StatusCode);
         }
 
-        LiveFeeds feeds = (LiveFeeds)door.Services.GetService(typeof(LiveFeeds))!;
+        LiveFeeds feeds = (LiveFeeds)gateway.Services.GetService(typeof(LiveFeeds))!;
         Assert.Equal((1_000, 1), (feeds.Slots.Used, feeds.Count));
-        await door.GetAsync("/v1/events", HttpStatusCode.TooManyRequests);
-        await door.GetAsync("/v1/status");
+        await gateway.GetAsync("/v1/events", HttpStatusCode.TooManyRequests);
+        await gateway.GetAsync("/v1/status");
 
         // The measurement includes the client side and, temporarily, other tests.
         await World.UntilAsync(
@@ -155,26 +155,26 @@ public sealed class LiveTests
 
         foreach (HttpResponseMessage one in open) one.Dispose();
         await World.UntilAsync(() => Task.FromResult(feeds.Slots.Used == 0), () => $"{feeds.Slots.Used} subscribers stay.");
-        await door.GetAsync("/v1/status");
+        await gateway.GetAsync("/v1/status");
     }
 
     [Fact]
     public async Task Peer_removal_is_sent_to_current_and_reconnecting_subscribers()
     {
-        await using TestGateway door = await TestGateway.OpenAsync();
+        await using TestGateway gateway = await TestGateway.OpenAsync();
         string added = $"/ip4/127.0.0.1/tcp/1/p2p/{PeerId}";
-        await door.PostAsync("/v1/peers", $$"""{"chain":"samples","address":"{{added}}"}""", HttpStatusCode.Created);
-        await using Subscriber subscriber = await Subscriber.OpenAsync(door, "/v1/events");
+        await gateway.PostAsync("/v1/peers", $$"""{"chain":"samples","address":"{{added}}"}""", HttpStatusCode.Created);
+        await using Subscriber subscriber = await Subscriber.OpenAsync(gateway, "/v1/events");
         Assert.Equal("reset", (await subscriber.FirstAsync()).Type);
         await subscriber.UntilAsync("peer", p => (string)p["peerId"]! == PeerId);
-        await using Subscriber leaver = await Subscriber.OpenAsync(door, "/v1/events");
+        await using Subscriber leaver = await Subscriber.OpenAsync(gateway, "/v1/events");
         await leaver.UntilAsync("peer", p => (string)p["peerId"]! == PeerId);
         await leaver.DisposeAsync();
 
-        await door.SendAsync(HttpMethod.Delete, $"/v1/peers/{PeerId}", null, HttpStatusCode.NoContent);
+        await gateway.SendAsync(HttpMethod.Delete, $"/v1/peers/{PeerId}", null, HttpStatusCode.NoContent);
 
         await subscriber.UntilAsync("gone", g => ((string)g["kind"]!, (string)g["id"]!) == ("peer", PeerId));
-        await using Subscriber back = await Subscriber.OpenAsync(door, "/v1/events", leaver.LastId);
+        await using Subscriber back = await Subscriber.OpenAsync(gateway, "/v1/events", leaver.LastId);
         Assert.NotEqual("reset", (await back.FirstAsync()).Type);
         await back.UntilAsync("gone", g => (string)g["id"]! == PeerId);
     }
@@ -251,11 +251,12 @@ public sealed class LiveTests
 
         public List<(string Type, JsonNode Data)> Seen { get; } = [];
 
-        public static async Task<Subscriber> OpenAsync(TestGateway door, string path, string? lastId = null)
+        public static async Task<Subscriber> OpenAsync(TestGateway gateway, string path, string? lastId = null)
         {
             using HttpRequestMessage request = new(HttpMethod.Get, path);
             if (lastId is not null) request.Headers.Add("Last-Event-ID", lastId);
-            HttpResponseMessage response = await door.Client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, Token);
+            HttpResponseMessage response =
+                await gateway.Client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, Token);
             Assert.Equal("text/event-stream", response.Content.Headers.ContentType?.MediaType);
             return new Subscriber(response, new StreamReader(await response.Content.ReadAsStreamAsync(Token)));
         }

@@ -21,12 +21,12 @@ public sealed class MetricsTests
     [Fact]
     public async Task Metrics_cover_chains_storage_and_requests_and_contain_no_peer_ids()
     {
-        await using TestGateway door = await TestGateway.OpenAsync();
-        await door.FillAsync(1, 10);
-        await door.World.AddAsync(OpSync.SiloKit.ScriptedPeer.Honest("somebody"));
+        await using TestGateway gateway = await TestGateway.OpenAsync();
+        await gateway.FillAsync(1, 10);
+        await gateway.World.AddAsync(OpSync.SiloKit.ScriptedPeer.Honest("somebody"));
         string text = "";
         await OpSync.SiloKit.World.UntilAsync(
-            async () => (text = await door.Client.GetStringAsync("/metrics", Token))
+            async () => (text = await gateway.Client.GetStringAsync("/metrics", Token))
                 .Contains($"opsync_chain_blocks{TestGateway.ChainLabels} 10\n", StringComparison.Ordinal),
             () => text);
 
@@ -38,21 +38,22 @@ public sealed class MetricsTests
         Assert.All(
             text.TrimEnd().Split('\n').Where(l => l[0] != '#'),
             line => Assert.Matches("^[a-z0-9_]+\\{([A-Za-z0-9_]+=\"[^\"]*\",?)*\\} (-?[0-9.E+-]+|NaN)$", line));
-        using HttpClient anonymous = door.NewClient();
+        using HttpClient anonymous = gateway.NewClient();
         Assert.Equal(HttpStatusCode.Unauthorized, (await anonymous.GetAsync("/metrics", Token)).StatusCode);
-        using HttpResponseMessage head = await door.Client.SendAsync(new HttpRequestMessage(HttpMethod.Head, "/metrics"), Token);
+        using HttpResponseMessage head =
+            await gateway.Client.SendAsync(new HttpRequestMessage(HttpMethod.Head, "/metrics"), Token);
         Assert.Equal((HttpStatusCode.OK, "text/plain"), (head.StatusCode, head.Content.Headers.ContentType?.MediaType));
     }
 
     [Fact]
     public async Task Stalled_range_is_counted_with_its_reason()
     {
-        await using TestGateway door = await TestGateway.OpenAsync();
-        await door.PostRangeAsync(1, 2);
+        await using TestGateway gateway = await TestGateway.OpenAsync();
+        await gateway.PostRangeAsync(1, 2);
 
         string text = "";
         await OpSync.SiloKit.World.UntilAsync(
-            async () => (text = await door.Client.GetStringAsync("/metrics", Token))
+            async () => (text = await gateway.Client.GetStringAsync("/metrics", Token))
                 .Contains(
                     $"opsync_chain_ranges_stalled{TestGateway.ChainLabels[..^1]},reason=\"noPeers\"}} 1\n",
                     StringComparison.Ordinal),
@@ -62,8 +63,8 @@ public sealed class MetricsTests
     [Fact]
     public async Task Metrics_show_an_unreachable_node_and_its_problem_code_and_omit_the_node_after_removal()
     {
-        await using TestGateway door = await TestGateway.OpenAsync();
-        await door.PostAsync(
+        await using TestGateway gateway = await TestGateway.OpenAsync();
+        await gateway.PostAsync(
             "/v1/nodes", $"{{\"name\":\"n-1\",\"chain\":\"{TestGateway.ChainName}\",\"opNode\":\"http://127.0.0.1:1\"}}",
             HttpStatusCode.Created);
         string labels = $"{TestGateway.ChainLabels[..^1]},node=\"n-1\"}}";
@@ -72,11 +73,11 @@ public sealed class MetricsTests
         await UntilAsync(t => Regex.IsMatch(t, $"opsync_node_calls_failed_total{Regex.Escape(labels)} [1-9]"));
         await UntilAsync(static t => t.Contains("opsync_ok{} 0\n", StringComparison.Ordinal)
             && t.Contains("opsync_troubles{code=\"nodeUnreachable\",level=\"critical\"} 1\n", StringComparison.Ordinal));
-        await door.SendAsync(HttpMethod.Delete, "/v1/nodes/n-1", null, HttpStatusCode.NoContent);
-        Assert.DoesNotContain("n-1", await door.Client.GetStringAsync("/metrics", Token), StringComparison.Ordinal);
+        await gateway.SendAsync(HttpMethod.Delete, "/v1/nodes/n-1", null, HttpStatusCode.NoContent);
+        Assert.DoesNotContain("n-1", await gateway.Client.GetStringAsync("/metrics", Token), StringComparison.Ordinal);
 
         Task UntilAsync(Func<string, bool> isSo) =>
-            TestTime.UntilAsync(() => door.Client.GetStringAsync("/metrics", Token), isSo);
+            TestTime.UntilAsync(() => gateway.Client.GetStringAsync("/metrics", Token), isSo);
     }
 
     [Theory]

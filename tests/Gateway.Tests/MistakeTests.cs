@@ -23,10 +23,10 @@ public sealed class MistakeTests
     public async Task Wrong_route_method_or_media_type_gets_the_same_error_with_any_token_or_none(
         string method, string path, string? type, int status, string code)
     {
-        TestGateway door = await SharedTestGateway.GetAsync();
-        using HttpClient anonymous = door.NewClient(), reader = door.NewClient(TestGateway.Reader),
-            syncer = door.NewClient(TestGateway.Syncer);
-        foreach (HttpClient client in new[] { anonymous, reader, syncer, door.Client })
+        TestGateway gateway = await SharedTestGateway.GetAsync();
+        using HttpClient anonymous = gateway.NewClient(), reader = gateway.NewClient(TestGateway.Reader),
+            syncer = gateway.NewClient(TestGateway.Syncer);
+        foreach (HttpClient client in new[] { anonymous, reader, syncer, gateway.Client })
         {
             using HttpRequestMessage request = new(new HttpMethod(method), path);
             if (type is not null) request.Content = new StringContent("{}", new MediaTypeHeaderValue(type));
@@ -41,8 +41,8 @@ public sealed class MistakeTests
     [InlineData("/v1/peers", "admin")]
     public async Task Token_with_insufficient_scope_gets_an_error_naming_the_required_scope(string path, string scope)
     {
-        TestGateway door = await SharedTestGateway.GetAsync();
-        using HttpClient reader = door.NewClient(TestGateway.Reader);
+        TestGateway gateway = await SharedTestGateway.GetAsync();
+        using HttpClient reader = gateway.NewClient(TestGateway.Reader);
 
         using HttpResponseMessage response = await reader.PostAsync(
             path, new StringContent("{}", new MediaTypeHeaderValue("application/json")), Token);
@@ -59,8 +59,8 @@ public sealed class MistakeTests
     [InlineData("""{"chain":"samples","first":1,"last":2,"deadline":"2001-01-01T00:00:00Z"}""", "bad-deadline", "passed")]
     public async Task Invalid_range_is_rejected_without_exposing_internal_type_names(string body, string code, string words)
     {
-        TestGateway door = await SharedTestGateway.GetAsync();
-        JsonNode problem = await door.PostAsync("/v1/ranges", body, HttpStatusCode.BadRequest);
+        TestGateway gateway = await SharedTestGateway.GetAsync();
+        JsonNode problem = await gateway.PostAsync("/v1/ranges", body, HttpStatusCode.BadRequest);
         Assert.Equal(code, (string)problem["code"]!);
         Assert.Contains(words, (string)problem["detail"]!, StringComparison.Ordinal);
         Assert.DoesNotContain("OpSync.", (string)problem["detail"]!, StringComparison.Ordinal);
@@ -69,17 +69,17 @@ public sealed class MistakeTests
     [Fact]
     public async Task Anchor_that_conflicts_with_the_genesis_block_is_rejected()
     {
-        await using TestGateway door = await TestGateway.OpenAsync();
+        await using TestGateway gateway = await TestGateway.OpenAsync();
         ulong genesis = TestChain.Right.Spec.Genesis.Number;
         string wrong = $$"""{"number":{{genesis}},"hash":"{{TestChain.Right.HashAt(50)}}"}""";
 
         Assert.Equal(
             "anchor-conflict",
-            (string)(await door.PostAsync("/v1/chains/samples/anchors", wrong, HttpStatusCode.Conflict))["code"]!);
-        Assert.Equal("anchor-conflict", (string)(await door.PostAsync(
+            (string)(await gateway.PostAsync("/v1/chains/samples/anchors", wrong, HttpStatusCode.Conflict))["code"]!);
+        Assert.Equal("anchor-conflict", (string)(await gateway.PostAsync(
             "/v1/ranges", $$"""{"chain":"samples","first":{{genesis}},"last":{{genesis}},"anchor":{{wrong}}}""",
             HttpStatusCode.Conflict))["code"]!);
-        await door.PostAsync(
+        await gateway.PostAsync(
             "/v1/chains/samples/anchors",
             $$"""{"number":{{genesis}},"hash":"{{TestChain.Right.Spec.Genesis.Hash}}"}""", HttpStatusCode.Created);
     }
@@ -91,8 +91,8 @@ public sealed class MistakeTests
     [InlineData("/dns4/a b/tcp/9222/p2p/" + PeerId)]
     public async Task Peer_address_with_an_invalid_host_is_rejected(string address)
     {
-        TestGateway door = await SharedTestGateway.GetAsync();
-        JsonNode problem = await door.PostAsync(
+        TestGateway gateway = await SharedTestGateway.GetAsync();
+        JsonNode problem = await gateway.PostAsync(
             "/v1/peers", $$"""{"chain":"samples","address":"{{address}}"}""", HttpStatusCode.BadRequest);
         Assert.Equal("bad-address", (string)problem["code"]!);
     }
@@ -100,24 +100,24 @@ public sealed class MistakeTests
     [Fact]
     public async Task Blocking_a_peer_with_the_duration_in_the_body_or_an_invalid_peer_id_returns_400()
     {
-        TestGateway door = await SharedTestGateway.GetAsync();
+        TestGateway gateway = await SharedTestGateway.GetAsync();
         Assert.Equal(
             "bad-body",
-            (string)(await door.PostAsync($"/v1/peers/{PeerId}/block", """{"seconds":5}""", HttpStatusCode.BadRequest))["code"]!);
+            (string)(await gateway.PostAsync($"/v1/peers/{PeerId}/block", """{"seconds":5}""", HttpStatusCode.BadRequest))["code"]!);
         Assert.Equal(
-            "bad-peer", (string)(await door.PostAsync("/v1/peers/nobody/block", "", HttpStatusCode.BadRequest))["code"]!);
-        await door.GetAsync($"/v1/peers/{PeerId}", HttpStatusCode.NotFound);
+            "bad-peer", (string)(await gateway.PostAsync("/v1/peers/nobody/block", "", HttpStatusCode.BadRequest))["code"]!);
+        await gateway.GetAsync($"/v1/peers/{PeerId}", HttpStatusCode.NotFound);
     }
 
     [Fact]
     public async Task Unknown_peer_that_is_blocked_and_then_unblocked_reports_that_no_address_is_known()
     {
-        await using TestGateway door = await TestGateway.OpenAsync();
-        await door.PostAsync($"/v1/peers/{PeerId}/block", "", HttpStatusCode.OK);
+        await using TestGateway gateway = await TestGateway.OpenAsync();
+        await gateway.PostAsync($"/v1/peers/{PeerId}/block", "", HttpStatusCode.OK);
         await World.UntilAsync(
-            async () => (await door.World.Chain.GetReport()).PeerIds.Contains(PeerId), "The chain lacks the peer.");
+            async () => (await gateway.World.Chain.GetReport()).PeerIds.Contains(PeerId), "The chain lacks the peer.");
 
-        JsonNode unblocked = await door.PostAsync($"/v1/peers/{PeerId}/unblock", "", HttpStatusCode.OK);
+        JsonNode unblocked = await gateway.PostAsync($"/v1/peers/{PeerId}/unblock", "", HttpStatusCode.OK);
 
         Assert.Equal("no address is known", (string)unblocked["state"]!);
     }
@@ -125,17 +125,17 @@ public sealed class MistakeTests
     [Fact]
     public async Task Block_stream_returns_400_for_an_invalid_start_height_and_404_for_one_not_stored()
     {
-        await using TestGateway door = await TestGateway.OpenAsync();
-        await door.FillAsync(1, 3);
+        await using TestGateway gateway = await TestGateway.OpenAsync();
+        await gateway.FillAsync(1, 3);
         Assert.Equal(
-            "bad-range", (string)(await door.GetAsync("/v1/chains/samples/blocks?from=", HttpStatusCode.BadRequest))["code"]!);
-        Assert.Equal("bad-range", (string)(await door.GetAsync(
+            "bad-range", (string)(await gateway.GetAsync("/v1/chains/samples/blocks?from=", HttpStatusCode.BadRequest))["code"]!);
+        Assert.Equal("bad-range", (string)(await gateway.GetAsync(
             $"/v1/chains/samples/blocks?from={ulong.MaxValue}", HttpStatusCode.BadRequest))["code"]!);
         Assert.Equal(
             "no-such-block",
-            (string)(await door.GetAsync("/v1/chains/samples/blocks?from=4&to=9", HttpStatusCode.NotFound))["code"]!);
+            (string)(await gateway.GetAsync("/v1/chains/samples/blocks?from=4&to=9", HttpStatusCode.NotFound))["code"]!);
 
-        using HttpResponseMessage known = await door.Client.GetAsync(
+        using HttpResponseMessage known = await gateway.Client.GetAsync(
             "/v1/chains/samples/blocks?from=3&to=9&format=header", Token);
         Assert.Equal(3UL, (ulong)JsonNode.Parse(await known.Content.ReadAsStringAsync(Token))!["number"]!);
     }
@@ -148,9 +148,9 @@ public sealed class MistakeTests
     [InlineData("/v1/chains/samples/anchors?limit=5")]
     public async Task HEAD_returns_the_GET_response_without_a_body(string path)
     {
-        TestGateway door = await SharedTestGateway.GetAsync();
-        using HttpResponseMessage head = await door.Client.SendAsync(new HttpRequestMessage(HttpMethod.Head, path), Token);
-        using HttpResponseMessage get = await door.Client.GetAsync(path, Token);
+        TestGateway gateway = await SharedTestGateway.GetAsync();
+        using HttpResponseMessage head = await gateway.Client.SendAsync(new HttpRequestMessage(HttpMethod.Head, path), Token);
+        using HttpResponseMessage get = await gateway.Client.GetAsync(path, Token);
 
         Assert.Equal((HttpStatusCode.OK, get.Content.Headers.ContentType), (head.StatusCode, head.Content.Headers.ContentType));
         Assert.Empty(await head.Content.ReadAsByteArrayAsync(Token));
@@ -160,8 +160,8 @@ public sealed class MistakeTests
     [Fact]
     public async Task Healthz_and_readyz_are_exempt_from_the_anonymous_rate_limit()
     {
-        await using TestGateway door = await TestGateway.OpenAsync(new GatewayLimits { AnonymousRate = 1 });
-        using HttpClient prober = door.NewClient();
+        await using TestGateway gateway = await TestGateway.OpenAsync(new GatewayLimits { AnonymousRate = 1 });
+        using HttpClient prober = gateway.NewClient();
         // concurrently, because the rate limiter uses the real clock
         HttpResponseMessage[] asked = await Task.WhenAll(
             Enumerable.Range(0, 20).Select(_ => prober.GetAsync("/v1/status", Token)));

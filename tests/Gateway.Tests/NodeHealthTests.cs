@@ -14,7 +14,7 @@ public sealed class NodeHealthTests
     [Fact]
     public async Task Node_health_and_alive_routes_return_200_or_503_with_a_one_line_reason()
     {
-        TestGateway door = await SharedTestGateway.GetAsync(static () => TestGateway.OpenAsync(grains: StubGrains.Over));
+        TestGateway gateway = await SharedTestGateway.GetAsync(static () => TestGateway.OpenAsync(grains: StubGrains.Over));
         await ExpectAsync("engine-1/health", HttpStatusCode.OK, "The node's head is 2 s old and 2 blocks behind.\n");
         await ExpectAsync("engine-1/health?maxLag=2.5&maxBehind=2", HttpStatusCode.OK);
         await ExpectAsync("engine-1/health?maxLag=2.4", HttpStatusCode.ServiceUnavailable);
@@ -31,7 +31,7 @@ public sealed class NodeHealthTests
         await ExpectAsync("missing/health", HttpStatusCode.NotFound);
 
         // An unauthorized caller cannot learn which nodes exist.
-        using HttpClient anonymous = door.NewClient();
+        using HttpClient anonymous = gateway.NewClient();
         string[] answers = await Task.WhenAll(((string[])["engine-1", "missing"]).Select(async node =>
         {
             using HttpResponseMessage answer = await anonymous.GetAsync($"/v1/nodes/{node}/health", Token);
@@ -42,7 +42,7 @@ public sealed class NodeHealthTests
 
         async Task ExpectAsync(string path, HttpStatusCode status, string? text = null)
         {
-            using HttpResponseMessage answer = await door.Client.GetAsync($"/v1/nodes/{path}", Token);
+            using HttpResponseMessage answer = await gateway.Client.GetAsync($"/v1/nodes/{path}", Token);
             string body = await answer.Content.ReadAsStringAsync(Token);
             Assert.True(answer.StatusCode == status, $"{path}: {answer.StatusCode} {body}");
             if (text is not null) Assert.Equal((text, "text/plain"), (body, answer.Content.Headers.ContentType?.MediaType));

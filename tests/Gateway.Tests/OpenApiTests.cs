@@ -24,8 +24,8 @@ public sealed class OpenApiTests
     [Fact]
     public async Task Every_response_with_a_body_lists_its_media_types()
     {
-        await using TestGateway door = await TestGateway.OpenAsync();
-        JsonNode paths = (await door.GetAsync("/openapi/v1.json"))["paths"]!;
+        await using TestGateway gateway = await TestGateway.OpenAsync();
+        JsonNode paths = (await gateway.GetAsync("/openapi/v1.json"))["paths"]!;
         foreach ((string path, JsonNode? operations) in paths.AsObject())
         {
             foreach ((string method, JsonNode? operation) in operations!.AsObject())
@@ -51,10 +51,10 @@ public sealed class OpenApiTests
     [Fact]
     public async Task Documented_enum_parameter_values_are_accepted_and_limit_is_documented_as_1_to_200()
     {
-        await using TestGateway door = await TestGateway.OpenAsync();
-        await door.FillAsync(1, 3);
-        JsonNode paths = (await door.GetAsync("/openapi/v1.json"))["paths"]!;
-        await door.PostAsync(
+        await using TestGateway gateway = await TestGateway.OpenAsync();
+        await gateway.FillAsync(1, 3);
+        JsonNode paths = (await gateway.GetAsync("/openapi/v1.json"))["paths"]!;
+        await gateway.PostAsync(
             "/v1/nodes", $"{{\"name\":\"n\",\"chain\":\"{TestGateway.ChainName}\",\"engine\":\"http://127.0.0.1:1\"}}",
             HttpStatusCode.Created);
         int asked = 0;
@@ -70,7 +70,8 @@ public sealed class OpenApiTests
                 foreach (JsonNode? value in schema["enum"]?.AsArray() ?? [])
                 {
                     asked++;
-                    using HttpResponseMessage response = await door.Client.GetAsync($"{path}{parameter["name"]}={value}", Token);
+                    using HttpResponseMessage response =
+                        await gateway.Client.GetAsync($"{path}{parameter["name"]}={value}", Token);
                     Assert.Equal(HttpStatusCode.OK, response.StatusCode);
                 }
 
@@ -110,9 +111,9 @@ public sealed class OpenApiTests
     [Fact]
     public async Task Document_has_the_product_version_and_the_JSON_RPC_route()
     {
-        await using TestGateway door = await TestGateway.OpenAsync();
-        JsonNode document = await door.GetAsync("/openapi/v1.json");
-        Assert.Equal((string?)(await door.GetAsync("/v1/status"))["version"], (string?)document["info"]!["version"]);
+        await using TestGateway gateway = await TestGateway.OpenAsync();
+        JsonNode document = await gateway.GetAsync("/openapi/v1.json");
+        Assert.Equal((string?)(await gateway.GetAsync("/v1/status"))["version"], (string?)document["info"]!["version"]);
         JsonNode call = document["paths"]!["/rpc/{chain}"]!["post"]!;
         Assert.Contains("application/json", call["requestBody"]!["content"]!.AsObject().Select(static c => c.Key));
         Assert.NotNull(call["security"]);
@@ -122,21 +123,22 @@ public sealed class OpenApiTests
     [Fact]
     public async Task Every_GET_route_including_streams_responds_to_HEAD_with_a_content_type_and_no_body()
     {
-        await using TestGateway door = await TestGateway.OpenAsync();
-        await door.FillAsync(1, 3);
+        await using TestGateway gateway = await TestGateway.OpenAsync();
+        await gateway.FillAsync(1, 3);
         const string peer = "16Uiu2HAmBKi9hSYuxivxXuH5uevR33a273SPSwKqf1Wkcz3wPv4a";
-        await door.PostAsync($"/v1/peers/{peer}/block", "", HttpStatusCode.OK);
-        string range = (string)(await door.GetAsync("/v1/ranges"))["items"]![0]!["id"]!;
+        await gateway.PostAsync($"/v1/peers/{peer}/block", "", HttpStatusCode.OK);
+        string range = (string)(await gateway.GetAsync("/v1/ranges"))["items"]![0]!["id"]!;
         string target = "0x" + new string('1', 64);
-        await door.PostAsync($"/v1/chains/{TestGateway.ChainName}/targets", $"{{\"to\":\"{target}\"}}", HttpStatusCode.Accepted);
-        await door.PostAsync(
+        await gateway.PostAsync(
+            $"/v1/chains/{TestGateway.ChainName}/targets", $"{{\"to\":\"{target}\"}}", HttpStatusCode.Accepted);
+        await gateway.PostAsync(
             "/v1/nodes", $"{{\"name\":\"n\",\"chain\":\"{TestGateway.ChainName}\",\"engine\":\"http://127.0.0.1:1\"}}",
             HttpStatusCode.Created);
         string state = TestChain.Right.HashAt(2).ToString();
-        await door.PostAsync(
+        await gateway.PostAsync(
             $"/v1/chains/{TestGateway.ChainName}/states", $"{{\"block\":\"2:{state}\"}}", HttpStatusCode.Accepted);
         int asked = 0;
-        foreach (RouteEndpoint route in door.Services.GetRequiredService<EndpointDataSource>().Endpoints.OfType<RouteEndpoint>())
+        foreach (RouteEndpoint route in gateway.Services.GetRequiredService<EndpointDataSource>().Endpoints.OfType<RouteEndpoint>())
         {
             if (route.Metadata.GetMetadata<IHttpMethodMetadata>()?.HttpMethods.Contains(HttpMethods.Get) != true) continue;
             string path = $"/{route.RoutePattern.RawText!.Trim('/')}".Replace(
@@ -145,7 +147,7 @@ public sealed class OpenApiTests
                 .Replace("{name}", "app.js", StringComparison.Ordinal).Replace("{hash}", target, StringComparison.Ordinal)
                 .Replace("{node}", "n", StringComparison.Ordinal).Replace("{state}", state, StringComparison.Ordinal);
             if (path.EndsWith("/blocks", StringComparison.Ordinal)) path += "?from=1&follow=true";
-            using HttpResponseMessage head = await door.Client.SendAsync(new HttpRequestMessage(HttpMethod.Head, path), Token);
+            using HttpResponseMessage head = await gateway.Client.SendAsync(new HttpRequestMessage(HttpMethod.Head, path), Token);
             HttpStatusCode expected = path == "/v1/nodes/n/health" ? HttpStatusCode.ServiceUnavailable : HttpStatusCode.OK;
             Assert.True(head.StatusCode == expected, $"{path}: {head.StatusCode}");
             Assert.NotNull(head.Content.Headers.ContentType);

@@ -15,8 +15,8 @@ public sealed partial class PageTests
     [Fact]
     public async Task Dashboard_is_public_and_its_content_security_policy_allows_only_its_own_files()
     {
-        await using TestGateway door = await TestGateway.OpenAsync();
-        using HttpClient anonymous = door.NewClient();
+        await using TestGateway gateway = await TestGateway.OpenAsync();
+        using HttpClient anonymous = gateway.NewClient();
 
         foreach (string path in DashboardAssets.All.Keys.Select(n => "/page/" + n).Prepend("/"))
         {
@@ -35,16 +35,16 @@ public sealed partial class PageTests
     [Fact]
     public async Task Unchanged_file_returns_304_and_an_unknown_file_returns_404()
     {
-        await using TestGateway door = await TestGateway.OpenAsync();
-        using HttpResponseMessage first = await door.Client.GetAsync("/", Token);
+        await using TestGateway gateway = await TestGateway.OpenAsync();
+        using HttpResponseMessage first = await gateway.Client.GetAsync("/", Token);
         EntityTagHeaderValue tag = first.Headers.ETag!;
 
         using HttpRequestMessage again = new(HttpMethod.Get, "/");
         again.Headers.IfNoneMatch.Add(tag);
-        using HttpResponseMessage second = await door.Client.SendAsync(again, Token);
+        using HttpResponseMessage second = await gateway.Client.SendAsync(again, Token);
 
         Assert.Equal(HttpStatusCode.NotModified, second.StatusCode);
-        Assert.Equal("no-such-file", (string)(await door.GetAsync("/page/secret.js", HttpStatusCode.NotFound))["code"]!);
+        Assert.Equal("no-such-file", (string)(await gateway.GetAsync("/page/secret.js", HttpStatusCode.NotFound))["code"]!);
     }
 
     [Fact]

@@ -65,10 +65,10 @@ public sealed class PairLinkTests
     [Fact]
     public async Task Pair_link_reports_an_unpaired_instance_a_rejected_token_or_a_server_that_is_not_OpSync()
     {
-        TestGateway door = await SharedTestGateway.GetAsync();
+        TestGateway gateway = await SharedTestGateway.GetAsync();
         using NamedServer otherServer = new("127.0.0.1", 0, "no OpSync");
-        Assert.Contains("has no pair", await SendSyncAsync(door.Address, TestGateway.Admin.Token), StringComparison.Ordinal);
-        Assert.Contains("rejects the token", await SendSyncAsync(door.Address, null), StringComparison.Ordinal);
+        Assert.Contains("has no pair", await SendSyncAsync(gateway.Address, TestGateway.Admin.Token), StringComparison.Ordinal);
+        Assert.Contains("rejects the token", await SendSyncAsync(gateway.Address, null), StringComparison.Ordinal);
         Assert.Contains(
             "is not OpSync", await SendSyncAsync(new Uri($"http://127.0.0.1:{otherServer.Port}"), null),
             StringComparison.Ordinal);
@@ -87,11 +87,12 @@ public sealed class PairLinkTests
             () => new PairSettings(to.Near, _token), s.GetRequiredService<OutboundHttpHandler>(), TimeProvider.System)),
     });
 
-    private static async Task UntilAsync(TestGateway door, Func<string?, bool> isSo)
+    private static async Task UntilAsync(TestGateway gateway, Func<string?, bool> isSo)
     {
         PairReport? pair = null;
         await World.UntilAsync(
-            async () => (pair = (await door.World.Grains.GetHealthMonitor().Evaluate()).Pair) is not null && isSo(pair.Problem),
+            async () =>
+                (pair = (await gateway.World.Grains.GetHealthMonitor().Evaluate()).Pair) is not null && isSo(pair.Problem),
             () => $"{pair}");
     }
 }

@@ -20,14 +20,14 @@ public sealed class PathKeyTests
     [Fact]
     public async Task Read_only_token_in_the_URL_authorizes_JSON_RPC_and_node_health_and_is_not_in_metrics()
     {
-        TestGateway door = await SharedTestGateway.GetAsync();
-        using HttpClient anonymous = door.NewClient();
+        TestGateway gateway = await SharedTestGateway.GetAsync();
+        using HttpClient anonymous = gateway.NewClient();
         string key = TestGateway.Reader.Token;
 
         JsonNode answer = await TestGateway.ReadAsync(
             await anonymous.PostAsync($"/rpc/samples/{key}", Json(Call), Token), HttpStatusCode.OK);
         Assert.Equal($"0x{TestChain.Id:x}", (string)answer["result"]!);
-        using SocketClient socket = await SocketClient.OpenAsync(door, $"/rpc/samples/{key}", token: null);
+        using SocketClient socket = await SocketClient.OpenAsync(gateway, $"/rpc/samples/{key}", token: null);
         Assert.NotNull((await socket.CallAsync(Call))["result"]);
 
         // The node does not exist, which an unauthorized caller must not learn.
@@ -37,7 +37,7 @@ public sealed class PathKeyTests
                 await anonymous.GetAsync($"/v1/nodes/n/health/{key}?maxLag=5", Token), HttpStatusCode.NotFound);
         Assert.Equal("no-such-node", (string)noNode["code"]!);
 
-        string measured = await door.Client.GetStringAsync("/metrics", Token);
+        string measured = await gateway.Client.GetStringAsync("/metrics", Token);
         Assert.Contains("opsync_", measured, StringComparison.Ordinal);
         Assert.DoesNotContain(key, measured, StringComparison.Ordinal);
     }
@@ -45,8 +45,8 @@ public sealed class PathKeyTests
     [Fact]
     public async Task Path_token_that_is_unknown_or_not_read_only_is_rejected_with_the_reason()
     {
-        TestGateway door = await SharedTestGateway.GetAsync();
-        using HttpClient anonymous = door.NewClient();
+        TestGateway gateway = await SharedTestGateway.GetAsync();
+        using HttpClient anonymous = gateway.NewClient();
         foreach ((string key, string reason) in
             ((string, string)[])[(TestGateway.Admin.Token, "--scope read"), ("opsync_x", "not known")])
         {

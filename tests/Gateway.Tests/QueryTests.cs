@@ -18,8 +18,8 @@ public sealed class QueryTests
     [Fact]
     public async Task Invalid_value_of_a_documented_query_parameter_returns_an_error_that_identifies_it()
     {
-        await using TestGateway door = await TestGateway.OpenAsync();
-        JsonNode document = await door.GetAsync("/openapi/v1.json");
+        await using TestGateway gateway = await TestGateway.OpenAsync();
+        JsonNode document = await gateway.GetAsync("/openapi/v1.json");
         int asked = 0;
         foreach ((string template, JsonNode? operations) in document["paths"]!.AsObject())
         {
@@ -44,7 +44,7 @@ public sealed class QueryTests
                     string others = string.Concat(names.Where(n => n == "from" && n != name).Select(static n => $"{n}=1&"));
                     using HttpRequestMessage request = new(
                         new HttpMethod(method.ToUpperInvariant()), $"{path}?{others}{name}={Wrong}");
-                    using HttpResponseMessage response = await door.Client.SendAsync(request, Token);
+                    using HttpResponseMessage response = await gateway.Client.SendAsync(request, Token);
                     string detail = (string)JsonNode.Parse(await response.Content.ReadAsStringAsync(Token))!["detail"]!;
                     if (name is "chain" or "range")
                     {
@@ -73,14 +73,14 @@ public sealed class QueryTests
     [InlineData("")]
     public async Task Out_of_range_limit_is_rejected_with_the_allowed_range(string limit)
     {
-        TestGateway door = await SharedTestGateway.GetAsync();
+        TestGateway gateway = await SharedTestGateway.GetAsync();
         foreach (string path in (string[])["/v1/ranges", "/v1/peers", "/v1/chains/samples/anchors"])
         {
-            if (limit.Length == 0) await door.GetAsync($"{path}?limit=");   // treated as omitted
+            if (limit.Length == 0) await gateway.GetAsync($"{path}?limit=");   // treated as omitted
             else
                 Assert.StartsWith(
                     "limit must be a whole number from 1 to 200",
-                    (string)(await door.GetAsync($"{path}?limit={limit}", HttpStatusCode.BadRequest))["detail"]!,
+                    (string)(await gateway.GetAsync($"{path}?limit={limit}", HttpStatusCode.BadRequest))["detail"]!,
                     StringComparison.Ordinal);
         }
     }
@@ -94,8 +94,8 @@ public sealed class QueryTests
     public async Task Unknown_parameter_is_rejected_with_the_list_of_known_parameters(
         string method, string path, string named, string known)
     {
-        TestGateway door = await SharedTestGateway.GetAsync();
-        JsonNode problem = await door.SendAsync(
+        TestGateway gateway = await SharedTestGateway.GetAsync();
+        JsonNode problem = await gateway.SendAsync(
             new HttpMethod(method), path, method == "POST" ? TestGateway.RangeBody(1, 2) : null, HttpStatusCode.BadRequest);
         Assert.Equal("unknown-parameter", (string)problem["code"]!);
         Assert.Contains(named, (string)problem["detail"]!, StringComparison.Ordinal);
@@ -105,13 +105,14 @@ public sealed class QueryTests
     [Fact]
     public async Task Invalid_cursor_is_an_error_instead_of_returning_the_first_page()
     {
-        await using TestGateway door = await TestGateway.OpenAsync();
-        await door.FillAsync(1, 3);
+        await using TestGateway gateway = await TestGateway.OpenAsync();
+        await gateway.FillAsync(1, 3);
         foreach (string path in (string[])["/v1/ranges", "/v1/peers", "/v1/blocked", "/v1/chains/samples/anchors"])
         {
             foreach (string cursor in (string[])["", "zzz", "2", "99999999999999999999999", "%20"])
                 Assert.Equal(
-                    "bad-cursor", (string)(await door.GetAsync($"{path}?cursor={cursor}", HttpStatusCode.BadRequest))["code"]!);
+                    "bad-cursor",
+                    (string)(await gateway.GetAsync($"{path}?cursor={cursor}", HttpStatusCode.BadRequest))["code"]!);
         }
     }
 }

@@ -16,130 +16,130 @@ public sealed class RangeTests
     [Fact]
     public async Task Posted_range_is_accepted_with_an_id_and_synced()
     {
-        await using TestGateway door = await TestGateway.OpenAsync();
-        await door.World.AddAsync(ScriptedPeer.Honest("honest"));
-        using HttpResponseMessage response = await door.Client.PostAsync(
+        await using TestGateway gateway = await TestGateway.OpenAsync();
+        await gateway.World.AddAsync(ScriptedPeer.Honest("honest"));
+        using HttpResponseMessage response = await gateway.Client.PostAsync(
             "/v1/ranges", Json(TestGateway.RangeBody(10, 200)), Token);
 
         Assert.Equal(HttpStatusCode.Accepted, response.StatusCode);
         string id = (string)(await TestGateway.ReadAsync(response, HttpStatusCode.Accepted))["id"]!;
         Assert.Equal($"/v1/ranges/{id}", response.Headers.Location?.ToString());
-        JsonNode range = await door.CompleteAsync(id);
+        JsonNode range = await gateway.CompleteAsync(id);
         Assert.Equal(191UL, (ulong)range["stored"]!);
         Assert.Equal((10UL, 200UL, 191UL), ((ulong)range["first"]!, (ulong)range["last"]!, (ulong)range["total"]!));
-        await door.World.AssertHoldsAsync(10, 200);
+        await gateway.World.AssertHoldsAsync(10, 200);
     }
 
     [Fact]
     public async Task A_range_may_begin_at_the_genesis_block()
     {
-        await using TestGateway door = await TestGateway.OpenAsync();
-        await door.World.AddAsync(ScriptedPeer.Honest("honest"));
+        await using TestGateway gateway = await TestGateway.OpenAsync();
+        await gateway.World.AddAsync(ScriptedPeer.Honest("honest"));
         Assert.Equal(TestChain.Right.IdAt(0), TestChain.Right.Spec.Genesis);
 
-        Assert.Equal(21UL, (ulong)(await door.CompleteAsync(await door.PostRangeAsync(0, 20)))["stored"]!);
-        await door.World.AssertHoldsAsync(0, 20);
+        Assert.Equal(21UL, (ulong)(await gateway.CompleteAsync(await gateway.PostRangeAsync(0, 20)))["stored"]!);
+        await gateway.World.AssertHoldsAsync(0, 20);
     }
 
     [Fact]
     public async Task Reposting_an_open_range_returns_the_same_id_and_can_raise_its_priority()
     {
-        await using TestGateway door = await TestGateway.OpenAsync();
+        await using TestGateway gateway = await TestGateway.OpenAsync();
 
-        string first = await door.PostRangeAsync(1, 50),
-            second = await door.PostRangeAsync(1, 50), other = await door.PostRangeAsync(1, 51);
+        string first = await gateway.PostRangeAsync(1, 50),
+            second = await gateway.PostRangeAsync(1, 50), other = await gateway.PostRangeAsync(1, 51);
 
         Assert.Equal(first, second);
         Assert.NotEqual(first, other);
-        Assert.Equal(2, (await door.GetAsync("/v1/ranges"))["items"]!.AsArray().Count);
+        Assert.Equal(2, (await gateway.GetAsync("/v1/ranges"))["items"]!.AsArray().Count);
         string urgent = TestGateway.RangeBody(1, 50)[..^1] + ",\"priority\":7}";
-        Assert.Equal(7, (int)(await door.PostAsync("/v1/ranges", urgent, HttpStatusCode.Accepted))["priority"]!);
+        Assert.Equal(7, (int)(await gateway.PostAsync("/v1/ranges", urgent, HttpStatusCode.Accepted))["priority"]!);
         Assert.Equal(
-            7, (int)(await door.PostAsync("/v1/ranges", TestGateway.RangeBody(1, 50), HttpStatusCode.Accepted))["priority"]!);
+            7, (int)(await gateway.PostAsync("/v1/ranges", TestGateway.RangeBody(1, 50), HttpStatusCode.Accepted))["priority"]!);
     }
 
     [Fact]
     public async Task Reused_idempotency_key_returns_the_first_range_id_and_is_rejected_with_another_body()
     {
-        await using TestGateway door = await TestGateway.OpenAsync();
+        await using TestGateway gateway = await TestGateway.OpenAsync();
         (string, string) key = ("Idempotency-Key", "one");
-        string first = (string)(await door.PostAsync(
+        string first = (string)(await gateway.PostAsync(
             "/v1/ranges", TestGateway.RangeBody(1, 50), HttpStatusCode.Accepted, key))["id"]!;
-        await door.SendAsync(HttpMethod.Delete, $"/v1/ranges/{first}", null, HttpStatusCode.OK);
+        await gateway.SendAsync(HttpMethod.Delete, $"/v1/ranges/{first}", null, HttpStatusCode.OK);
 
         // Without the key this would be a new range, since the first one has ended.
         Assert.Equal(
             first,
-            (string)(await door.PostAsync("/v1/ranges", TestGateway.RangeBody(1, 50), HttpStatusCode.Accepted, key))["id"]!);
-        Assert.NotEqual(first, await door.PostRangeAsync(1, 50));
-        await door.PostAsync("/v1/ranges", TestGateway.RangeBody(1, 51), HttpStatusCode.UnprocessableEntity, key);
-        await door.PostAsync(
+            (string)(await gateway.PostAsync("/v1/ranges", TestGateway.RangeBody(1, 50), HttpStatusCode.Accepted, key))["id"]!);
+        Assert.NotEqual(first, await gateway.PostRangeAsync(1, 50));
+        await gateway.PostAsync("/v1/ranges", TestGateway.RangeBody(1, 51), HttpStatusCode.UnprocessableEntity, key);
+        await gateway.PostAsync(
             "/v1/ranges", TestGateway.RangeBody(1, 50), HttpStatusCode.BadRequest, ("Idempotency-Key", new string('k', 129)));
     }
 
     [Fact]
     public async Task Failed_request_can_be_retried_with_the_same_idempotency_key()
     {
-        await using TestGateway door = await TestGateway.OpenAsync();
+        await using TestGateway gateway = await TestGateway.OpenAsync();
         (string, string) key = ("Idempotency-Key", "again");
         const string body = """{"chain":"samples","first":1,"last":50}""";
-        await door.PostAsync("/v1/ranges", body, HttpStatusCode.UnprocessableEntity, key);
-        await door.PostAsync(
+        await gateway.PostAsync("/v1/ranges", body, HttpStatusCode.UnprocessableEntity, key);
+        await gateway.PostAsync(
             $"/v1/chains/{TestGateway.ChainName}/anchors",
             $$"""{"number":50,"hash":"{{TestChain.Right.HashAt(50)}}"}""", HttpStatusCode.Created);
 
-        await door.PostAsync("/v1/ranges", body, HttpStatusCode.Accepted, key);
+        await gateway.PostAsync("/v1/ranges", body, HttpStatusCode.Accepted, key);
     }
 
     [Fact]
     public async Task A_range_can_be_paused_resumed_and_cancelled()
     {
-        await using TestGateway door = await TestGateway.OpenAsync();
-        string id = await door.PostRangeAsync(1, 50);
+        await using TestGateway gateway = await TestGateway.OpenAsync();
+        string id = await gateway.PostRangeAsync(1, 50);
 
-        Assert.Equal("paused", (string)(await door.PostAsync($"/v1/ranges/{id}/pause", "", HttpStatusCode.OK))["state"]!);
-        Assert.Equal("running", (string)(await door.PostAsync($"/v1/ranges/{id}/resume", "", HttpStatusCode.OK))["state"]!);
+        Assert.Equal("paused", (string)(await gateway.PostAsync($"/v1/ranges/{id}/pause", "", HttpStatusCode.OK))["state"]!);
+        Assert.Equal("running", (string)(await gateway.PostAsync($"/v1/ranges/{id}/resume", "", HttpStatusCode.OK))["state"]!);
         Assert.Equal(
             "cancelled",
-            (string)(await door.SendAsync(HttpMethod.Delete, $"/v1/ranges/{id}", null, HttpStatusCode.OK))["state"]!);
+            (string)(await gateway.SendAsync(HttpMethod.Delete, $"/v1/ranges/{id}", null, HttpStatusCode.OK))["state"]!);
         Assert.Equal(
-            "range-ended", (string)(await door.PostAsync($"/v1/ranges/{id}/pause", "", HttpStatusCode.Conflict))["code"]!);
-        Assert.Equal("cancelled", (string)(await door.GetAsync($"/v1/ranges/{id}"))["state"]!);
-        Assert.Equal(id, (string)(await door.GetAsync("/v1/ranges?state=ended"))["items"]!.AsArray().Single()!["id"]!);
-        Assert.Empty((await door.GetAsync("/v1/ranges?state=open"))["items"]!.AsArray());
+            "range-ended", (string)(await gateway.PostAsync($"/v1/ranges/{id}/pause", "", HttpStatusCode.Conflict))["code"]!);
+        Assert.Equal("cancelled", (string)(await gateway.GetAsync($"/v1/ranges/{id}"))["state"]!);
+        Assert.Equal(id, (string)(await gateway.GetAsync("/v1/ranges?state=ended"))["items"]!.AsArray().Single()!["id"]!);
+        Assert.Empty((await gateway.GetAsync("/v1/ranges?state=open"))["items"]!.AsArray());
     }
 
     [Fact]
     public async Task Canceled_range_keeps_its_progress_after_a_restart()
     {
-        await using TestGateway door = await TestGateway.OpenAsync();
-        await door.World.AddAsync(ScriptedPeer.Lacking("lacking", static number => number < 11));
-        string id = await door.PostRangeAsync(1, 50);
+        await using TestGateway gateway = await TestGateway.OpenAsync();
+        await gateway.World.AddAsync(ScriptedPeer.Lacking("lacking", static number => number < 11));
+        string id = await gateway.PostRangeAsync(1, 50);
         await World.UntilAsync(
-            async () => (ulong)(await door.GetAsync($"/v1/ranges/{id}"))["stored"]! == 40, "It does not come so far.");
-        await door.SendAsync(HttpMethod.Delete, $"/v1/ranges/{id}", null, HttpStatusCode.OK);
+            async () => (ulong)(await gateway.GetAsync($"/v1/ranges/{id}"))["stored"]! == 40, "It does not come so far.");
+        await gateway.SendAsync(HttpMethod.Delete, $"/v1/ranges/{id}", null, HttpStatusCode.OK);
         JsonNode range = null!;
         await World.UntilAsync(
-            async () => (string)(range = await door.GetAsync($"/v1/ranges/{id}"))["state"]! == "cancelled",
+            async () => (string)(range = await gateway.GetAsync($"/v1/ranges/{id}"))["state"]! == "cancelled",
             () => range.ToJsonString());
 
-        await door.World.KillAsync();
-        await door.World.StartSiloAsync();
+        await gateway.World.KillAsync();
+        await gateway.World.StartSiloAsync();
 
-        Assert.Equal(40UL, (ulong)(await door.GetAsync($"/v1/ranges/{id}"))["stored"]!);
+        Assert.Equal(40UL, (ulong)(await gateway.GetAsync($"/v1/ranges/{id}"))["stored"]!);
     }
 
     [Fact]
     public async Task Range_reports_its_start_and_end_times()
     {
-        await using TestGateway door = await TestGateway.OpenAsync();
+        await using TestGateway gateway = await TestGateway.OpenAsync();
         DateTimeOffset before = TimeProvider.System.GetUtcNow();
-        string id = await door.PostRangeAsync(1, 50);
+        string id = await gateway.PostRangeAsync(1, 50);
 
-        JsonNode open = await door.GetAsync($"/v1/ranges/{id}"),
-            ended = await door.SendAsync(HttpMethod.Delete, $"/v1/ranges/{id}", null, HttpStatusCode.OK);
+        JsonNode open = await gateway.GetAsync($"/v1/ranges/{id}"),
+            ended = await gateway.SendAsync(HttpMethod.Delete, $"/v1/ranges/{id}", null, HttpStatusCode.OK);
         await World.UntilAsync(
-            async () => (string)(ended = await door.GetAsync($"/v1/ranges/{id}"))["state"]! == "cancelled",
+            async () => (string)(ended = await gateway.GetAsync($"/v1/ranges/{id}"))["state"]! == "cancelled",
             () => ended.ToJsonString());
 
         DateTimeOffset began = (DateTimeOffset)open["began"]!, end = (DateTimeOffset)ended["ended"]!;
@@ -151,11 +151,11 @@ public sealed class RangeTests
     [Fact]
     public async Task Range_without_peers_reports_its_stall_reason()
     {
-        await using TestGateway door = await TestGateway.OpenAsync();
-        string id = await door.PostRangeAsync(1, 50);
+        await using TestGateway gateway = await TestGateway.OpenAsync();
+        string id = await gateway.PostRangeAsync(1, 50);
         JsonNode? stall = null;
         await World.UntilAsync(
-            async () => (stall = (await door.GetAsync($"/v1/ranges/{id}"))["stall"]) is not null, "It does not stall.");
+            async () => (stall = (await gateway.GetAsync($"/v1/ranges/{id}"))["stall"]) is not null, "It does not stall.");
 
         Assert.Equal("noPeers", (string)stall!["code"]!);
         Assert.NotEmpty((string)stall["text"]!);
@@ -168,12 +168,12 @@ public sealed class RangeTests
         ChainSpec wrong = new(
             right.ChainId, right.Genesis, right.GenesisTime, right.L1Genesis,
             ForkSchedule.FromGenesis(Fork.Holocene), right.BlockTimes);
-        await using TestGateway door = await TestGateway.OpenAsync(world: new WorldOptions { Rules = wrong });
-        await door.World.AddAsync(ScriptedPeer.Honest("peer"));
-        string id = await door.PostRangeAsync(1, 50);
+        await using TestGateway gateway = await TestGateway.OpenAsync(world: new WorldOptions { Rules = wrong });
+        await gateway.World.AddAsync(ScriptedPeer.Honest("peer"));
+        string id = await gateway.PostRangeAsync(1, 50);
         JsonNode? stall = null;
         await World.UntilAsync(
-            async () => (string?)(stall = (await door.GetAsync($"/v1/ranges/{id}"))["stall"])?["code"] == "rulesMismatch",
+            async () => (string?)(stall = (await gateway.GetAsync($"/v1/ranges/{id}"))["stall"])?["code"] == "rulesMismatch",
             () => $"{stall}");
 
         Assert.Contains("Is `isthmus_time` missing?", (string)stall!["text"]!, StringComparison.Ordinal);
@@ -182,14 +182,14 @@ public sealed class RangeTests
     [Fact]
     public async Task Range_list_is_paginated_by_cursor_and_rejects_an_invalid_limit_or_state()
     {
-        await using TestGateway door = await TestGateway.OpenAsync();
+        await using TestGateway gateway = await TestGateway.OpenAsync();
         List<string> posted = [];
-        for (ulong last = 10; last < 17; last++) posted.Add(await door.PostRangeAsync(1, last));
+        for (ulong last = 10; last < 17; last++) posted.Add(await gateway.PostRangeAsync(1, last));
         List<string> seen = [];
         string? cursor = null;
         do
         {
-            JsonNode page = await door.GetAsync(
+            JsonNode page = await gateway.GetAsync(
                 $"/v1/ranges?limit=3&chain={TestGateway.ChainName}{(cursor is null ? "" : "&cursor=" + cursor)}");
             Assert.InRange(page["items"]!.AsArray().Count, 1, 3);
             seen.AddRange(page["items"]!.AsArray().Select(r => (string)r!["id"]!));
@@ -198,10 +198,10 @@ public sealed class RangeTests
         while (cursor is not null);
 
         Assert.Equal(posted.Order(StringComparer.Ordinal), seen.Order(StringComparer.Ordinal));
-        await door.GetAsync("/v1/ranges?limit=0", HttpStatusCode.BadRequest);
-        await door.GetAsync("/v1/ranges?limit=201", HttpStatusCode.BadRequest);
-        await door.GetAsync("/v1/ranges?limit=x", HttpStatusCode.BadRequest);
-        await door.GetAsync("/v1/ranges?state=x", HttpStatusCode.BadRequest);
+        await gateway.GetAsync("/v1/ranges?limit=0", HttpStatusCode.BadRequest);
+        await gateway.GetAsync("/v1/ranges?limit=201", HttpStatusCode.BadRequest);
+        await gateway.GetAsync("/v1/ranges?limit=x", HttpStatusCode.BadRequest);
+        await gateway.GetAsync("/v1/ranges?state=x", HttpStatusCode.BadRequest);
     }
 
     [Theory]
@@ -227,8 +227,8 @@ public sealed class RangeTests
     [InlineData("""{"chain":"samples","first":1,"last":2}""", 422)]
     public async Task Invalid_body_returns_problem_details(string body, int status)
     {
-        TestGateway door = await SharedTestGateway.GetAsync();
-        JsonNode problem = await door.PostAsync("/v1/ranges", body, (HttpStatusCode)status);
+        TestGateway gateway = await SharedTestGateway.GetAsync();
+        JsonNode problem = await gateway.PostAsync("/v1/ranges", body, (HttpStatusCode)status);
 
         Assert.Equal(status, (int)problem["status"]!);
         Assert.NotEmpty((string)problem["code"]!);
@@ -245,8 +245,8 @@ public sealed class RangeTests
     [InlineData("""{"chain":"samples","first":1,"last":2,"anchor":{"number":"2","hash":"0x"}}""", "at $.anchor.number")]
     public async Task Invalid_body_is_explained_without_internal_type_names(string body, string words)
     {
-        TestGateway door = await SharedTestGateway.GetAsync();
-        string detail = (string)(await door.PostAsync("/v1/ranges", body, HttpStatusCode.BadRequest))["detail"]!;
+        TestGateway gateway = await SharedTestGateway.GetAsync();
+        string detail = (string)(await gateway.PostAsync("/v1/ranges", body, HttpStatusCode.BadRequest))["detail"]!;
 
         Assert.Contains(words, detail, StringComparison.Ordinal);
         Assert.DoesNotContain("System.", detail, StringComparison.Ordinal);
@@ -259,22 +259,22 @@ public sealed class RangeTests
     [InlineData("/v1/chains/samples/blocks?from=x", "from must be a height: a whole number, 0 or more, not 'x'.")]
     public async Task Invalid_parameter_is_reported_by_name(string path, string detail)
     {
-        TestGateway door = await SharedTestGateway.GetAsync();
-        Assert.Equal(detail, (string)(await door.GetAsync(path, HttpStatusCode.BadRequest))["detail"]!);
+        TestGateway gateway = await SharedTestGateway.GetAsync();
+        Assert.Equal(detail, (string)(await gateway.GetAsync(path, HttpStatusCode.BadRequest))["detail"]!);
     }
 
     [Fact]
     public async Task Problem_details_JSON_does_not_escape_apostrophes()
     {
-        await using TestGateway door = await TestGateway.OpenAsync();
-        using HttpResponseMessage response = await door.Client.GetAsync("/v1/ranges/x", Token);
+        await using TestGateway gateway = await TestGateway.OpenAsync();
+        using HttpResponseMessage response = await gateway.Client.GetAsync("/v1/ranges/x", Token);
         Assert.Contains("Range 'x' not found.", await response.Content.ReadAsStringAsync(Token), StringComparison.Ordinal);
     }
 
     [Fact]
     public async Task Unknown_resource_returns_404_a_wrong_method_405_and_a_wrong_media_type_415()
     {
-        await using TestGateway door = await TestGateway.OpenAsync();
+        await using TestGateway gateway = await TestGateway.OpenAsync();
         foreach (string path in new[]
         {
             "/v1/ranges/x", "/v1/ranges/7735701-0192f0c0aaaabbbbccccddddeeeeffff",
@@ -284,11 +284,11 @@ public sealed class RangeTests
             "/v1/chains/samples/blocks/3", "/v1/ranges/x/events", "/v1/chains/x/events",
         })
         {
-            await door.GetAsync(path, HttpStatusCode.NotFound);
+            await gateway.GetAsync(path, HttpStatusCode.NotFound);
         }
 
-        await door.SendAsync(HttpMethod.Put, "/v1/ranges", "{}", HttpStatusCode.MethodNotAllowed);
-        using HttpResponseMessage form = await door.Client.PostAsync(
+        await gateway.SendAsync(HttpMethod.Put, "/v1/ranges", "{}", HttpStatusCode.MethodNotAllowed);
+        using HttpResponseMessage form = await gateway.Client.PostAsync(
             "/v1/ranges", new StringContent("a=b", Encoding.UTF8, "text/plain"), Token);
         await TestGateway.ReadAsync(form, HttpStatusCode.UnsupportedMediaType);
     }

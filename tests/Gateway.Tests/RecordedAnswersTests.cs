@@ -18,16 +18,16 @@ public sealed partial class RecordedAnswersTests
     /// <summary>Number of events that these stub grains produce.</summary>
     private const int ExpectedEvents = 9;
 
-    private static readonly string s_range = $"/v1/ranges/{TestChain.Id}-{StubGrains.Full}";
+    private static readonly string Range = $"/v1/ranges/{TestChain.Id}-{StubGrains.Full}";
 
-    private static readonly string[] s_requests =
+    private static readonly string[] Requests =
     [
         "GET /v1/status", "GET /v1/chains", $"GET {Chain}", $"GET {Chain}/anchors",
         $"POST {Chain}/anchors {{\"number\":4,\"hash\":\"{TestChain.Right.HashAt(4)}\"}}",
         $"GET {Chain}/store", $"POST {Chain}/prune {{\"below\":2}}",
-        "GET /v1/ranges", $"GET {s_range}", $"GET /v1/ranges/{TestChain.Id}-{StubGrains.Bare}",
+        "GET /v1/ranges", $"GET {Range}", $"GET /v1/ranges/{TestChain.Id}-{StubGrains.Bare}",
         $"POST /v1/ranges {TestGateway.RangeBody(4, 103)}",
-        $"POST {s_range}/pause", $"POST {s_range}/resume", $"DELETE {s_range}",
+        $"POST {Range}/pause", $"POST {Range}/resume", $"DELETE {Range}",
         $"GET {Chain}/states", $"GET {Chain}/states/{TestChain.Right.HashAt(2)}", $"POST {Chain}/states {{\"block\":\"safe\"}}",
         "GET /v1/peers", $"GET {Peer}", $"POST {Peer}/block", $"POST {Peer}/unblock",
         $"POST {Peer}/protect", $"POST {Peer}/unprotect",
@@ -50,18 +50,18 @@ public sealed partial class RecordedAnswersTests
     public async Task Responses_and_events_match_the_snapshot()
     {
         string path = RepositoryRoot.Combine("tests", "Vectors", "rest", "answers.txt");
-        await using TestGateway door = await TestGateway.OpenAsync(grains: StubGrains.Over);
+        await using TestGateway gateway = await TestGateway.OpenAsync(grains: StubGrains.Over);
         List<string> lines = [];
-        foreach (string[] request in s_requests.Select(static r => r.Split(' ', 3)))
+        foreach (string[] request in Requests.Select(static r => r.Split(' ', 3)))
         {
             using HttpRequestMessage message = new(new HttpMethod(request[0]), request[1]);
             if (request is [_, _, var body]) message.Content = new StringContent(body, Encoding.UTF8, "application/json");
-            using HttpResponseMessage response = await door.Client.SendAsync(message, Token);
+            using HttpResponseMessage response = await gateway.Client.SendAsync(message, Token);
             lines.Add($"{request[0]} {request[1]} {(int)response.StatusCode}");
             lines.Add(await response.Content.ReadAsStringAsync(Token));
         }
 
-        using StreamReader events = new(await door.Client.GetStreamAsync("/v1/events", Token));
+        using StreamReader events = new(await gateway.Client.GetStreamAsync("/v1/events", Token));
         for (int eventCount = 0; eventCount <= ExpectedEvents;)
         {
             string line = (await events.ReadLineAsync(Token).AsTask().WaitAsync(TestTime.Max, Token))!;

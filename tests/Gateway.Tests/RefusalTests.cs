@@ -22,7 +22,7 @@ public sealed partial class RefusalTests
     [Fact]
     public async Task Rejected_streams_subscribers_and_requests_are_counted_in_metrics_by_limit_name()
     {
-        await using TestGateway door = await TestGateway.OpenAsync(
+        await using TestGateway gateway = await TestGateway.OpenAsync(
             new GatewayLimits
             {
                 CallerStreamsMax = 1,
@@ -32,15 +32,15 @@ public sealed partial class RefusalTests
                 AnonymousRate = 1,
                 BodyBytesMax = 1_024
             });
-        using HttpClient other = door.NewClient(TestGateway.Reader), anonymous = door.NewClient();
+        using HttpClient other = gateway.NewClient(TestGateway.Reader), anonymous = gateway.NewClient();
         foreach (string path in (string[])[Events, Stream])
         {
-            using HttpResponseMessage open = await door.Client.GetAsync(path, HttpCompletionOption.ResponseHeadersRead, Token);
-            await door.GetAsync(path, HttpStatusCode.TooManyRequests);
+            using HttpResponseMessage open = await gateway.Client.GetAsync(path, HttpCompletionOption.ResponseHeadersRead, Token);
+            await gateway.GetAsync(path, HttpStatusCode.TooManyRequests);
             await TestGateway.ReadAsync(await other.GetAsync(path, Token), HttpStatusCode.ServiceUnavailable);
         }
 
-        await door.PostAsync("/v1/ranges", new string(' ', 2_000), HttpStatusCode.RequestEntityTooLarge);
+        await gateway.PostAsync("/v1/ranges", new string(' ', 2_000), HttpStatusCode.RequestEntityTooLarge);
         // concurrently, because the rate limiter uses the real clock
         HttpResponseMessage[] answers = await Task.WhenAll(
             Enumerable.Range(0, 20).Select(_ => anonymous.GetAsync("/v1/status", Token)));
@@ -49,7 +49,7 @@ public sealed partial class RefusalTests
         Assert.InRange(refused, 1, 20);
         Assert.Equal(
             $"AnonymousRate {refused} BodyBytesMax 1 CallerStreamsMax 1 CallerSubscribersMax 1 StreamsMax 1 SubscribersMax 1",
-            await CountedAsync(door));
+            await CountedAsync(gateway));
     }
 
     [Long]
@@ -59,34 +59,34 @@ public sealed partial class RefusalTests
         TimeSpan soon = TimeSpan.FromSeconds(1);
         // counters are process-wide, and this gateway has normal timeouts
         await using TestGateway counting = await TestGateway.OpenAsync();
-        await using TestGateway door = await TestGateway.OpenAsync(
+        await using TestGateway gateway = await TestGateway.OpenAsync(
             new GatewayLimits { HeaderTimeout = soon, BodyTimeout = soon, RequestTimeout = 2 * soon, ConnectionsMax = 8 });
         string head = $"Host: localhost\r\nAuthorization: Bearer {TestGateway.Admin.Token}\r\nContent-Type: application/json\r\n";
-        CallerBudget room = (CallerBudget)door.Services.GetService(typeof(CallerBudget))!;
+        CallerBudget room = (CallerBudget)gateway.Services.GetService(typeof(CallerBudget))!;
         // A share small enough that callers can exhaust the budget.
         long all = new GatewayLimits().BlockBytesMax, share = all / 32;
         for (long taken = 0; taken < all; taken += share) Assert.True(room.TryTake(new Caller((int)(taken / share)), share));
 
         string[] slow = await Task.WhenAll(
-            AskAsync(door, "GET /v1/status HTTP/1.1\r\nHost: local"),
-            AskAsync(door, $"POST /v1/ranges HTTP/1.1\r\n{head}Content-Length: 900\r\n\r\n{{"),
-            AskAsync(door, $"GET /v1/chains/{TestGateway.ChainName}/blocks/1 HTTP/1.1\r\n{head}\r\n"));
+            AskAsync(gateway, "GET /v1/status HTTP/1.1\r\nHost: local"),
+            AskAsync(gateway, $"POST /v1/ranges HTTP/1.1\r\n{head}Content-Length: 900\r\n\r\n{{"),
+            AskAsync(gateway, $"GET /v1/chains/{TestGateway.ChainName}/blocks/1 HTTP/1.1\r\n{head}\r\n"));
         Assert.Equal(["HTTP/1.1 408", "HTTP/1.1 408", "HTTP/1.1 504"], slow);
         Assert.Equal(
             "HTTP/1.1 431",
-            await AskAsync(door, $"GET /v1/status HTTP/1.1\r\nHost: localhost\r\nX: {new string('x', 20_000)}\r\n\r\n"));
+            await AskAsync(gateway, $"GET /v1/status HTTP/1.1\r\nHost: localhost\r\nX: {new string('x', 20_000)}\r\n\r\n"));
 
         string counted = await CountedAsync(counting);
         Assert.Equal("BodyTimeout 1 HeaderBytesMax 1 HeaderTimeout 1 RequestTimeout 1", counted);
 
         // Connect until the limit is exceeded. Earlier connections may still be closing, so the number needed varies.
-        List<TcpClient> crowd = [];
+        List<TcpClient> peers = [];
         await World.UntilAsync(
             async () =>
             {
                 try
                 {
-                    crowd.Add(await ConnectAsync(door));
+                    peers.Add(await ConnectAsync(gateway));
                 }
                 catch (SocketException)
                 {
@@ -96,32 +96,32 @@ public sealed partial class RefusalTests
                 return (counted = await CountedAsync(counting)).Contains("ConnectionsMax", StringComparison.Ordinal);
             },
             () => counted);
-        Assert.InRange(crowd.Count, 1, 64);
+        Assert.InRange(peers.Count, 1, 64);
         Assert.StartsWith("BodyTimeout 1 ConnectionsMax ", counted, StringComparison.Ordinal);
-        crowd.ForEach(static c => c.Dispose());
+        peers.ForEach(static c => c.Dispose());
     }
 
     /// <summary>Returns each limit with its hit count, sorted by name.</summary>
-    private static async Task<string> CountedAsync(TestGateway door) =>
-        string.Join(' ', Line().Matches(await door.Client.GetStringAsync("/metrics", Token))
+    private static async Task<string> CountedAsync(TestGateway gateway) =>
+        string.Join(' ', Line().Matches(await gateway.Client.GetStringAsync("/metrics", Token))
             .Select(static m => $"{m.Groups[1].Value} {m.Groups[2].Value}").Order(StringComparer.Ordinal));
 
-    private static async Task<TcpClient> ConnectAsync(TestGateway door)
+    private static async Task<TcpClient> ConnectAsync(TestGateway gateway)
     {
         TcpClient client = new();
-        await client.ConnectAsync(door.Address.Host, door.Address.Port, Token);
+        await client.ConnectAsync(gateway.Address.Host, gateway.Address.Port, Token);
         return client;
     }
 
     /// <summary>
     /// Sends raw bytes. Returns the response's protocol and status, or an empty string if the connection closes without one.
     /// </summary>
-    private static async Task<string> AskAsync(TestGateway door, string request)
+    private static async Task<string> AskAsync(TestGateway gateway, string request)
     {
         byte[] start = new byte["HTTP/1.1 200".Length];
         try
         {
-            using TcpClient client = await ConnectAsync(door);
+            using TcpClient client = await ConnectAsync(gateway);
             await client.GetStream().WriteAsync(Encoding.ASCII.GetBytes(request), Token);
             int read = await client.GetStream().ReadAtLeastAsync(start, start.Length, throwOnEndOfStream: false, Token)
                 .AsTask().WaitAsync(TestTime.Max, Token);

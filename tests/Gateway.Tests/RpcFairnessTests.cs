@@ -15,18 +15,18 @@ namespace OpSync.Gateway.Tests;
 public sealed class RpcFairnessTests
 {
     private const string Call = """{"jsonrpc":"2.0","id":1,"method":"eth_chainId"}""";
-    private static readonly string s_path = $"/rpc/{TestChain.Id}";
+    private static readonly string Path = $"/rpc/{TestChain.Id}";
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
     public async Task Batch_of_a_thousand_calls_completes_even_above_the_callers_burst_limit()
     {
-        await using TestGateway door = await TestGateway.OpenAsync(new GatewayLimits { TokenRate = 400 });
+        await using TestGateway gateway = await TestGateway.OpenAsync(new GatewayLimits { TokenRate = 400 });
         string call =
             $$"""{"jsonrpc":"2.0","id":1000,"method":"eth_getBlockByHash","params":["{{TestChain.Right.HashAt(2)}}",false]}""";
 
-        JsonArray answers = (await PostAsync(door.Client, $"[{string.Join(',', Enumerable.Repeat(call, 1_000))}]")).AsArray();
+        JsonArray answers = (await PostAsync(gateway.Client, $"[{string.Join(',', Enumerable.Repeat(call, 1_000))}]")).AsArray();
 
         Assert.Equal(1_000, answers.Count);
         Assert.All(answers, static a => Assert.True(a!.AsObject().ContainsKey("result"), a.ToJsonString()));
@@ -35,9 +35,9 @@ public sealed class RpcFairnessTests
     [Fact]
     public async Task Each_call_of_a_batch_counts_against_the_callers_rate_limit()
     {
-        await using TestGateway door = await TestGateway.OpenAsync(
+        await using TestGateway gateway = await TestGateway.OpenAsync(
             new GatewayLimits { TokenRate = 1 }, rpc: new RpcLimits { BatchWaitMax = TimeSpan.Zero });
-        using HttpClient reader = door.NewClient(TestGateway.Reader);
+        using HttpClient reader = gateway.NewClient(TestGateway.Reader);
 
         JsonArray answers = (await PostAsync(reader, $"[{string.Join(',', Enumerable.Repeat(Call, 50))}]")).AsArray();
 
@@ -47,7 +47,7 @@ public sealed class RpcFairnessTests
         Assert.InRange(refused.Length, 1, 48);   // the burst is 2 seconds of the rate
         Assert.All(refused, e => Assert.Equal(
             (-32005, true), ((int)e["code"]!, ((string)e["message"]!).Contains("1 calls per second", StringComparison.Ordinal))));
-        Assert.Equal($"0x{TestChain.Id:x}", (string?)(await PostAsync(door.Client, Call))["result"]);
+        Assert.Equal($"0x{TestChain.Id:x}", (string?)(await PostAsync(gateway.Client, Call))["result"]);
     }
 
     [Long]
@@ -57,23 +57,23 @@ public sealed class RpcFairnessTests
     public async Task Slow_body_senders_time_out_and_do_not_block_other_requests(string path)
     {
         TimeSpan timeout = TimeSpan.FromSeconds(1);
-        await using TestGateway door = await TestGateway.OpenAsync(
+        await using TestGateway gateway = await TestGateway.OpenAsync(
             new GatewayLimits { BodyTimeout = timeout }, rpc: new RpcLimits { BodyTimeout = timeout });
         TcpClient[] slow = [.. Enumerable.Range(0, 200).Select(_ => new TcpClient())];
 
         // A large initial chunk satisfies the server's minimum data rate for a while.
-        string head = $"POST {(path == "rpc" ? s_path : path)} HTTP/1.1\r\nHost: localhost\r\n"
+        string head = $"POST {(path == "rpc" ? Path : path)} HTTP/1.1\r\nHost: localhost\r\n"
             + $"Authorization: Bearer {TestGateway.Syncer.Token}\r\nContent-Type: application/json\r\n"
             + $"Content-Length: 9000\r\n\r\n{new string(' ', 8_000)}";
         foreach (TcpClient client in slow)
         {
-            await client.ConnectAsync(door.Address.Host, door.Address.Port, Token);
+            await client.ConnectAsync(gateway.Address.Host, gateway.Address.Port, Token);
             await client.GetStream().WriteAsync(Encoding.ASCII.GetBytes(head), Token);
         }
 
         // The same caller's other calls also succeed, because a body that is still arriving holds no slot.
-        using HttpClient same = door.NewClient(TestGateway.Syncer);
-        foreach (HttpClient client in new[] { door.Client, same }) Assert.NotNull((await PostAsync(client, Call))["result"]);
+        using HttpClient same = gateway.NewClient(TestGateway.Syncer);
+        foreach (HttpClient client in new[] { gateway.Client, same }) Assert.NotNull((await PostAsync(client, Call))["result"]);
         foreach (TcpClient client in slow)
         {
             using StreamReader answer = new(client.GetStream());
@@ -87,16 +87,16 @@ public sealed class RpcFairnessTests
     [Fact]
     public async Task Large_batch_is_streamed_and_a_single_response_has_a_content_length()
     {
-        await using TestGateway door = await TestGateway.OpenAsync();
-        await door.FillAsync(1, 3);
+        await using TestGateway gateway = await TestGateway.OpenAsync();
+        await gateway.FillAsync(1, 3);
         string block = """{"jsonrpc":"2.0","id":1,"method":"eth_getBlockByNumber","params":["0x2",true]}""";
-        using HttpResponseMessage batch = await SendAsync(door.Client, $"[{string.Join(',', Enumerable.Repeat(block, 40))}]");
+        using HttpResponseMessage batch = await SendAsync(gateway.Client, $"[{string.Join(',', Enumerable.Repeat(block, 40))}]");
         Assert.True(batch.Headers.TransferEncodingChunked);
         JsonArray answers = JsonNode.Parse(await batch.Content.ReadAsStringAsync(Token))!.AsArray();
         Assert.Equal(40, answers.Count);
         Assert.All(answers, a => Assert.Equal(TestChain.Right.HashAt(2).ToString(), (string?)a!["result"]!["hash"]));
 
-        using HttpResponseMessage single = await SendAsync(door.Client, block);
+        using HttpResponseMessage single = await SendAsync(gateway.Client, block);
         Assert.True(single.Content.Headers.ContentLength > 100);
     }
 
@@ -104,5 +104,5 @@ public sealed class RpcFairnessTests
         await TestGateway.ReadAsync(await SendAsync(client, body), HttpStatusCode.OK);
 
     private static Task<HttpResponseMessage> SendAsync(HttpClient client, string body) =>
-        client.PostAsync(s_path, new StringContent(body, new MediaTypeHeaderValue("application/json")), Token);
+        client.PostAsync(Path, new StringContent(body, new MediaTypeHeaderValue("application/json")), Token);
 }

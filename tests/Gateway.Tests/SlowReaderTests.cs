@@ -20,8 +20,8 @@ public sealed class SlowReaderTests
     {
         FakeChainTip tip = new();
         tip.Grow(1, 1);
-        await using TestGateway door = await TestGateway.OpenAsync(grains: tip.Over);
-        HeadFeeds feeds = door.Services.GetRequiredService<HeadFeeds>();
+        await using TestGateway gateway = await TestGateway.OpenAsync(grains: tip.Over);
+        HeadFeeds feeds = gateway.Services.GetRequiredService<HeadFeeds>();
         GatewayChain chain = new(TestGateway.ChainName, TestChain.Right.Spec);
         using StuckSocket socket = new();
         using SocketWriter writer = new(socket, WriteTimeout, TimeProvider.System);

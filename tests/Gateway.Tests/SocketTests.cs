@@ -25,8 +25,8 @@ public sealed class SocketTests
     [InlineData("/rpc/samples")]
     public async Task Calls_and_batches_work_on_every_JSON_RPC_path(string path)
     {
-        TestGateway door = await SharedTestGateway.GetAsync();
-        using SocketClient client = await SocketClient.OpenAsync(door, path);
+        TestGateway gateway = await SharedTestGateway.GetAsync();
+        using SocketClient client = await SocketClient.OpenAsync(gateway, path);
         JsonNode one = await client.CallAsync("""{"jsonrpc":"2.0","id":"a","method":"eth_chainId"}""");
         Assert.Equal(("a", $"0x{TestChain.Id:x}"), ((string)one["id"]!, (string)one["result"]!));
         JsonNode both = await client.CallAsync(
@@ -39,8 +39,8 @@ public sealed class SocketTests
     [Fact]
     public async Task Response_to_a_batch_of_500_calls_arrives_in_order_as_one_WebSocket_message()
     {
-        TestGateway door = await SharedTestGateway.GetAsync();
-        using SocketClient client = await SocketClient.OpenAsync(door);
+        TestGateway gateway = await SharedTestGateway.GetAsync();
+        using SocketClient client = await SocketClient.OpenAsync(gateway);
         string calls = string.Join(
             ',', Enumerable.Range(0, 500).Select(i => $$"""{"jsonrpc":"2.0","id":{{i}},"method":"web3_clientVersion"}"""));
         JsonArray answers = (await client.CallAsync($"[{calls}]")).AsArray();
@@ -52,8 +52,8 @@ public sealed class SocketTests
     {
         FakeChainTip tip = new();
         tip.Grow(290, 300);
-        await using TestGateway door = await TestGateway.OpenAsync(grains: tip.Over);
-        using SocketClient client = await SocketClient.OpenAsync(door);
+        await using TestGateway gateway = await TestGateway.OpenAsync(grains: tip.Over);
+        using SocketClient client = await SocketClient.OpenAsync(gateway);
         string id = (string)(await client.CallAsync(Subscribe))["result"]!;
         Assert.Matches("^0x[0-9a-f]{32}$", id);
 
@@ -74,8 +74,8 @@ public sealed class SocketTests
     {
         FakeChainTip tip = new();
         tip.Grow(1, 1);
-        await using TestGateway door = await TestGateway.OpenAsync(grains: tip.Over);
-        SocketClient[] clients = [await SocketClient.OpenAsync(door), await SocketClient.OpenAsync(door)];
+        await using TestGateway gateway = await TestGateway.OpenAsync(grains: tip.Over);
+        SocketClient[] clients = [await SocketClient.OpenAsync(gateway), await SocketClient.OpenAsync(gateway)];
         List<(SocketClient Client, string Id)> open = [];
         foreach (SocketClient client in clients)
         {
@@ -101,15 +101,15 @@ public sealed class SocketTests
         }
 
         tip.Grow(601, 601);
-        HeadFeeds feeds = door.Services.GetRequiredService<HeadFeeds>();
+        HeadFeeds feeds = gateway.Services.GetRequiredService<HeadFeeds>();
         await World.UntilAsync(() => Task.FromResult(feeds.Count == 0), () => "The chain is still followed.");
     }
 
     [Fact]
     public async Task Subscribe_returns_an_error_for_an_unsupported_type_above_the_limit_or_over_HTTP()
     {
-        await using TestGateway door = await TestGateway.OpenAsync(rpc: new RpcLimits { SubscriptionsMax = 1 });
-        using SocketClient client = await SocketClient.OpenAsync(door);
+        await using TestGateway gateway = await TestGateway.OpenAsync(rpc: new RpcLimits { SubscriptionsMax = 1 });
+        using SocketClient client = await SocketClient.OpenAsync(gateway);
         JsonNode pending =
             (await client.CallAsync(
                 """{"jsonrpc":"2.0","id":1,"method":"eth_subscribe","params":["newPendingTransactions"]}"""))["error"]!;
@@ -117,15 +117,15 @@ public sealed class SocketTests
         Assert.Contains("supports only newHeads and logs", (string)pending["message"]!, StringComparison.Ordinal);
         Assert.NotNull((await client.CallAsync(Subscribe))["result"]);
         Assert.Equal(-32005, (int)(await client.CallAsync(Subscribe))["error"]!["code"]!);
-        JsonNode overHttp = await door.PostAsync("/rpc/samples", Subscribe, HttpStatusCode.OK);
+        JsonNode overHttp = await gateway.PostAsync("/rpc/samples", Subscribe, HttpStatusCode.OK);
         Assert.Contains("with a WebSocket", (string)overHttp["error"]!["message"]!, StringComparison.Ordinal);
     }
 
     [Fact]
     public async Task Oversized_message_closes_the_connection_with_the_reason()
     {
-        await using TestGateway door = await TestGateway.OpenAsync(rpc: new RpcLimits { BodyBytesMax = 1_000 });
-        using SocketClient client = await SocketClient.OpenAsync(door, token: TestGateway.Reader.Token);
+        await using TestGateway gateway = await TestGateway.OpenAsync(rpc: new RpcLimits { BodyBytesMax = 1_000 });
+        using SocketClient client = await SocketClient.OpenAsync(gateway, token: TestGateway.Reader.Token);
         await client.SendAsync(new string(' ', 200_000));
         (WebSocketCloseStatus? status, string? why) = await client.CloseStatusAsync();
         Assert.Equal((WebSocketCloseStatus.MessageTooBig, "the message is larger than 1000 bytes"), (status, why));
@@ -137,9 +137,9 @@ public sealed class SocketTests
     [InlineData(null, true)]
     public async Task Cross_origin_WebSocket_is_accepted_only_for_configured_origins(string? origin, bool isTaken)
     {
-        TestGateway door = await SharedTestGateway.GetAsync(
+        TestGateway gateway = await SharedTestGateway.GetAsync(
             static () => TestGateway.OpenAsync(openRead: true, cors: ["https://app.example"]));
-        Task<SocketClient> opening = SocketClient.OpenAsync(door, token: null, origin: origin);
+        Task<SocketClient> opening = SocketClient.OpenAsync(gateway, token: null, origin: origin);
         if (isTaken)
             Assert.NotNull((await (await opening).CallAsync("""{"jsonrpc":"2.0","id":1,"method":"eth_chainId"}"""))["result"]);
         else
@@ -149,26 +149,26 @@ public sealed class SocketTests
     [Fact]
     public async Task WebSocket_requires_a_token_and_a_known_chain_and_enforces_scopes_and_a_per_caller_limit()
     {
-        await using TestGateway door = await TestGateway.OpenAsync(rpc: new RpcLimits { CallerSocketsMax = 1 });
-        Assert.Equal(HttpStatusCode.Unauthorized, await RefusalAsync(SocketClient.OpenAsync(door, token: null)));
-        Assert.Equal(HttpStatusCode.NotFound, await RefusalAsync(SocketClient.OpenAsync(door, "/rpc/nowhere")));
-        using SocketClient reader = await SocketClient.OpenAsync(door, token: TestGateway.Reader.Token);
+        await using TestGateway gateway = await TestGateway.OpenAsync(rpc: new RpcLimits { CallerSocketsMax = 1 });
+        Assert.Equal(HttpStatusCode.Unauthorized, await RefusalAsync(SocketClient.OpenAsync(gateway, token: null)));
+        Assert.Equal(HttpStatusCode.NotFound, await RefusalAsync(SocketClient.OpenAsync(gateway, "/rpc/nowhere")));
+        using SocketClient reader = await SocketClient.OpenAsync(gateway, token: TestGateway.Reader.Token);
         JsonNode answer = await reader.CallAsync("""{"jsonrpc":"2.0","id":1,"method":"admin_postUnsafePayload","params":[{}]}""");
         Assert.Equal(-32001, (int)answer["error"]!["code"]!);
         Assert.Equal(
-            HttpStatusCode.TooManyRequests, await RefusalAsync(SocketClient.OpenAsync(door, token: TestGateway.Reader.Token)));
-        using SocketClient other = await SocketClient.OpenAsync(door);
+            HttpStatusCode.TooManyRequests, await RefusalAsync(SocketClient.OpenAsync(gateway, token: TestGateway.Reader.Token)));
+        using SocketClient other = await SocketClient.OpenAsync(gateway);
     }
 
     [Fact]
     public async Task Stopping_service_closes_WebSockets_with_the_reason()
     {
         SocketClient client;
-        await using (TestGateway door = await TestGateway.OpenAsync())
+        await using (TestGateway gateway = await TestGateway.OpenAsync())
         {
-            client = await SocketClient.OpenAsync(door);
+            client = await SocketClient.OpenAsync(gateway);
             Task<(WebSocketCloseStatus? Status, string? Why)> end = client.CloseStatusAsync();
-            door.Services.GetRequiredService<Microsoft.Extensions.Hosting.IHostApplicationLifetime>().StopApplication();
+            gateway.Services.GetRequiredService<Microsoft.Extensions.Hosting.IHostApplicationLifetime>().StopApplication();
             Assert.Equal((WebSocketCloseStatus.EndpointUnavailable, "OpSync is shutting down"), await end);
         }
 

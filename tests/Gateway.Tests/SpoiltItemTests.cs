@@ -20,14 +20,15 @@ public sealed class SpoiltItemTests
     [Fact]
     public async Task Peer_with_unreadable_grain_state_is_still_listed_by_REST_and_opp2p_peers()
     {
-        await using TestGateway door = await TestGateway.OpenAsync(grains: static inner => StubProxy.Over(inner, (method, args) =>
+        await using TestGateway gateway =
+            await TestGateway.OpenAsync(grains: static inner => StubProxy.Over(inner, (method, args) =>
             method.ReturnType == typeof(IPeerGrain) && args[0] is Spoilt
                 ? StubProxy.Of<IPeerGrain>(static (_, _) => Task.FromException<PeerReport>(Unreadable))
                 : null));
-        await door.World.AddAsync(ScriptedPeer.Honest("honest"), ScriptedPeer.Honest(Spoilt));
+        await gateway.World.AddAsync(ScriptedPeer.Honest("honest"), ScriptedPeer.Honest(Spoilt));
 
-        JsonArray listed = (await door.GetAsync("/v1/peers"))["items"]!.AsArray();
-        JsonNode rpc = (await door.PostAsync(
+        JsonArray listed = (await gateway.GetAsync("/v1/peers"))["items"]!.AsArray();
+        JsonNode rpc = (await gateway.PostAsync(
             $"/rpc/{TestChain.Id}", """{"jsonrpc":"2.0","id":1,"method":"opp2p_peers","params":[false]}""",
             System.Net.HttpStatusCode.OK))["result"]!;
 
@@ -41,15 +42,15 @@ public sealed class SpoiltItemTests
     public async Task Range_with_unreadable_grain_state_is_listed_with_the_state_unknown()
     {
         string spoilt = "";
-        await using TestGateway door = await TestGateway.OpenAsync(grains: inner => StubProxy.Over(inner, (method, args) =>
+        await using TestGateway gateway = await TestGateway.OpenAsync(grains: inner => StubProxy.Over(inner, (method, args) =>
             method.ReturnType == typeof(ISyncRangeGrain) && spoilt.Length > 0
                 && args.OfType<string>().Any(a => a.Contains(spoilt, StringComparison.Ordinal))
                 ? StubProxy.Of<ISyncRangeGrain>(static (_, _) => Task.FromException<RangeReport>(Unreadable))
                 : null));
-        string[] ids = [await door.PostRangeAsync(1, 10), await door.PostRangeAsync(20, 30)];
+        string[] ids = [await gateway.PostRangeAsync(1, 10), await gateway.PostRangeAsync(20, 30)];
         spoilt = ids[0].Split('-')[1];
 
-        JsonArray listed = (await door.GetAsync("/v1/ranges"))["items"]!.AsArray();
+        JsonArray listed = (await gateway.GetAsync("/v1/ranges"))["items"]!.AsArray();
 
         Assert.Equal([(ids[1], "running"), (ids[0], "unknown")], listed.Select(r => ((string)r!["id"]!, (string)r["state"]!)));
         Assert.Contains("Status is unavailable", (string)listed[1]!["stall"]!["text"]!, StringComparison.Ordinal);
@@ -61,7 +62,7 @@ public sealed class SpoiltItemTests
     [Fact]
     public async Task Liveness_and_read_readiness_probes_pass_while_the_grains_of_one_of_two_chains_fail()
     {
-        await using TestGateway door = await TestGateway.OpenAsync(
+        await using TestGateway gateway = await TestGateway.OpenAsync(
             others: [new GatewayChain("well", Networks.OpSepolia)],
             grains: static inner => StubProxy.Over(inner, static (method, args) =>
                 args is not [long id, ..] || id != (long)TestChain.Id ? null
@@ -70,14 +71,14 @@ public sealed class SpoiltItemTests
                 : method.ReturnType == typeof(IHeadGrain)
                     ? StubProxy.Of<IHeadGrain>(static (_, _) => Task.FromException<HeadsReport>(Unreadable))
                 : null));
-        await door.GetAsync("/healthz");
-        await door.GetAsync("/readyz/reads");
+        await gateway.GetAsync("/healthz");
+        await gateway.GetAsync("/readyz/reads");
     }
 
     [Fact]
     public async Task Status_lists_both_chains_and_a_problem_only_for_the_one_with_unreadable_grain_state()
     {
-        await using TestGateway door = await TestGateway.OpenAsync(
+        await using TestGateway gateway = await TestGateway.OpenAsync(
             others: [new GatewayChain(Spoilt, Networks.OpSepolia)],
             grains: static inner => StubProxy.Over(inner, static (method, args) =>
                 method.ReturnType == typeof(IChainGrain) && args[0] is (long)11_155_420
@@ -86,7 +87,8 @@ public sealed class SpoiltItemTests
 
         foreach (JsonArray chains in new[]
         {
-            (await door.GetAsync("/v1/chains"))["items"]!.AsArray(), (await door.GetAsync("/v1/status"))["chains"]!.AsArray()
+            (await gateway.GetAsync("/v1/chains"))["items"]!.AsArray(),
+            (await gateway.GetAsync("/v1/status"))["chains"]!.AsArray()
         })
         {
             Assert.Equal(

@@ -18,35 +18,35 @@ public sealed class StateTests
     [Fact]
     public async Task State_sync_is_requested_listed_and_canceled()
     {
-        await using TestGateway door = await TestGateway.OpenAsync();
-        await door.FillAsync(1, 3);
+        await using TestGateway gateway = await TestGateway.OpenAsync();
+        await gateway.FillAsync(1, 3);
         string hash = TestChain.Right.HashAt(2).ToString();
         Assert.Equal("bad-block", await CodeAsync("newest", HttpStatusCode.BadRequest));
         Assert.Equal("bad-block", await CodeAsync($"2:{hash}0", HttpStatusCode.BadRequest));
         Assert.Equal("state-refused", await CodeAsync("safe", HttpStatusCode.UnprocessableEntity));
         Assert.Equal("state-refused", await CodeAsync($"3:{hash}", HttpStatusCode.UnprocessableEntity));
 
-        Assert.Null((await door.GetAsync("/v1/status"))["chains"]![0]!["stateSync"]);
-        JsonNode posted = await door.PostAsync(Path, $"{{\"block\":\"2:{hash}\"}}", HttpStatusCode.Accepted);
+        Assert.Null((await gateway.GetAsync("/v1/status"))["chains"]![0]!["stateSync"]);
+        JsonNode posted = await gateway.PostAsync(Path, $"{{\"block\":\"2:{hash}\"}}", HttpStatusCode.Accepted);
         Assert.Equal((2, hash, "running"), ((int)posted["number"]!, (string?)posted["hash"], (string?)posted["state"]));
-        Assert.Equal(hash, (string?)Assert.Single((await door.GetAsync(Path))["items"]!.AsArray())!["hash"]);
+        Assert.Equal(hash, (string?)Assert.Single((await gateway.GetAsync(Path))["items"]!.AsArray())!["hash"]);
         await ShownAsync("running");
         Assert.Contains(
             $"opsync_chain_states_done{TestGateway.ChainLabels} 0\n",
-            await door.Client.GetStringAsync("/metrics", TestContext.Current.CancellationToken), StringComparison.Ordinal);
-        using HttpResponseMessage removed = await door.Client.DeleteAsync(
+            await gateway.Client.GetStringAsync("/metrics", TestContext.Current.CancellationToken), StringComparison.Ordinal);
+        using HttpResponseMessage removed = await gateway.Client.DeleteAsync(
             $"{Path}/{hash}", TestContext.Current.CancellationToken);
         Assert.Equal(HttpStatusCode.NoContent, removed.StatusCode);
-        Assert.Equal("cancelled", (string?)(await door.GetAsync($"{Path}/{hash}"))["state"]);
+        Assert.Equal("cancelled", (string?)(await gateway.GetAsync($"{Path}/{hash}"))["state"]);
         await ShownAsync(null);
 
         // The chain snapshot is cached for up to 1 second.
         async Task ShownAsync(string? state) => await World.UntilAsync(
-            async () => (string?)(await door.GetAsync("/v1/status"))["chains"]![0]!["stateSync"]?["state"] == state,
+            async () => (string?)(await gateway.GetAsync("/v1/status"))["chains"]![0]!["stateSync"]?["state"] == state,
             $"The status does not show {state ?? "nothing"}.");
 
         async Task<string?> CodeAsync(string block, HttpStatusCode status) =>
-            (string?)(await door.PostAsync(Path, $"{{\"block\":\"{block}\"}}", status))["code"];
+            (string?)(await gateway.PostAsync(Path, $"{{\"block\":\"{block}\"}}", status))["code"];
     }
 
     [Fact]

@@ -14,29 +14,29 @@ public sealed class TargetTests
     [Fact]
     public async Task Hash_target_requires_the_admin_scope_and_a_head_target_requires_a_known_head()
     {
-        await using TestGateway door = await TestGateway.OpenAsync();
+        await using TestGateway gateway = await TestGateway.OpenAsync();
         string hash = TestChain.Right.HashAt(50).ToString();
-        using HttpClient syncer = door.NewClient(TestGateway.Syncer);
+        using HttpClient syncer = gateway.NewClient(TestGateway.Syncer);
         using StringContent body = new(
             $"{{\"to\":\"{hash}\"}}", new System.Net.Http.Headers.MediaTypeHeaderValue("application/json"));
         using HttpResponseMessage refused = await syncer.PostAsync(Path, body, TestContext.Current.CancellationToken);
         Assert.Equal("forbidden", (string?)(await TestGateway.ReadAsync(refused, HttpStatusCode.Forbidden))["code"]);
         Assert.Equal(
-            "no-head", (string?)(await door.PostAsync(Path, """{"to":"safe"}""", HttpStatusCode.UnprocessableEntity))["code"]);
+            "no-head", (string?)(await gateway.PostAsync(Path, """{"to":"safe"}""", HttpStatusCode.UnprocessableEntity))["code"]);
         Assert.Equal(
-            "bad-target", (string?)(await door.PostAsync(Path, """{"to":"newest"}""", HttpStatusCode.BadRequest))["code"]);
+            "bad-target", (string?)(await gateway.PostAsync(Path, """{"to":"newest"}""", HttpStatusCode.BadRequest))["code"]);
 
         ScriptedPeer peer = ScriptedPeer.Honest("honest");
         peer.Ancestors = TestChain.Right;
-        await door.World.AddAsync(peer);
-        await door.PostAsync(Path, $"{{\"to\":\"{hash}\",\"first\":20}}", HttpStatusCode.Accepted);
-        JsonNode target = await door.GetAsync($"{Path}/{hash}");
+        await gateway.World.AddAsync(peer);
+        await gateway.PostAsync(Path, $"{{\"to\":\"{hash}\",\"first\":20}}", HttpStatusCode.Accepted);
+        JsonNode target = await gateway.GetAsync($"{Path}/{hash}");
         await World.UntilAsync(
-            async () => (string?)(target = await door.GetAsync($"{Path}/{hash}"))["state"] != "running",
+            async () => (string?)(target = await gateway.GetAsync($"{Path}/{hash}"))["state"] != "running",
             () => target.ToJsonString());
         Assert.Equal(("complete", 50), ((string?)target["state"], (int)target["number"]!));
         Assert.Contains("honest", target["asked"]!.AsArray().Select(static a => (string?)a));
-        Assert.Equal(hash, (string?)Assert.Single((await door.GetAsync(Path))["items"]!.AsArray())!["hash"]);
-        await door.World.AssertHoldsAsync(20, 50);
+        Assert.Equal(hash, (string?)Assert.Single((await gateway.GetAsync(Path))["items"]!.AsArray())!["hash"]);
+        await gateway.World.AssertHoldsAsync(20, 50);
     }
 }

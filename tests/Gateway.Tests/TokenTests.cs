@@ -27,8 +27,8 @@ public sealed class TokenTests
     [Fact]
     public async Task Mutating_route_rejects_calls_without_a_sufficient_token()
     {
-        await using TestGateway door = await TestGateway.OpenAsync(openRead: true);
-        using HttpClient anonymous = door.NewClient(), reader = door.NewClient(TestGateway.Reader);
+        await using TestGateway gateway = await TestGateway.OpenAsync(openRead: true);
+        using HttpClient anonymous = gateway.NewClient(), reader = gateway.NewClient(TestGateway.Reader);
         string[] wrong =
         [
             "Bearer " + TokenRegistry.Create().Token, "Bearer", "Bearer ",
@@ -38,7 +38,7 @@ public sealed class TokenTests
             "Bearer " + JsonWebToken.Create(TestGateway.JwtSecret, DateTimeOffset.UnixEpoch),
         ];
         int checkedRoutes = 0;
-        foreach ((string method, string path, _) in Routes(door)
+        foreach ((string method, string path, _) in Routes(gateway)
             .Where(static r => r.Method is not ("GET" or "HEAD") && r.Endpoint.Metadata.GetMetadata<RpcReadsByPost>() is null))
         {
             checkedRoutes++;
@@ -86,8 +86,8 @@ public sealed class TokenTests
     [Fact]
     public async Task Token_with_the_sync_scope_can_post_ranges_but_not_peers_or_anchors()
     {
-        await using TestGateway door = await TestGateway.OpenAsync();
-        using HttpClient syncer = door.NewClient(TestGateway.Syncer);
+        await using TestGateway gateway = await TestGateway.OpenAsync();
+        using HttpClient syncer = gateway.NewClient(TestGateway.Syncer);
 
         Assert.Equal(HttpStatusCode.Accepted, await StatusAsync(syncer, "POST", "/v1/ranges", body: TestGateway.RangeBody(1, 2)));
         Assert.Equal(
@@ -99,8 +99,8 @@ public sealed class TokenTests
     [Fact]
     public async Task JWT_signed_with_the_configured_secret_is_authorized_to_post_a_range()
     {
-        await using TestGateway door = await TestGateway.OpenAsync();
-        using HttpClient engine = door.NewClient();
+        await using TestGateway gateway = await TestGateway.OpenAsync();
+        using HttpClient engine = gateway.NewClient();
 
         string header = "Bearer " + JsonWebToken.Create(TestGateway.JwtSecret, TimeProvider.System.GetUtcNow());
 
@@ -122,8 +122,8 @@ public sealed class TokenTests
     public async Task With_no_tokens_configured_local_requests_pass_and_cross_site_or_proxied_ones_get_401(
         string name, string value)
     {
-        TestGateway door = await SharedTestGateway.GetAsync(static () => TestGateway.OpenAsync(tokens: false));
-        using HttpClient local = door.NewClient();
+        TestGateway gateway = await SharedTestGateway.GetAsync(static () => TestGateway.OpenAsync(tokens: false));
+        using HttpClient local = gateway.NewClient();
         Assert.Equal(HttpStatusCode.OK, await StatusAsync(local, "GET", "/v1/status"));
 
         local.DefaultRequestHeaders.Add(name, value);
@@ -163,9 +163,9 @@ public sealed class TokenTests
     [InlineData("sync.example.evil.example", HttpStatusCode.MisdirectedRequest)]
     public async Task Host_names_outside_the_configured_allowlist_are_rejected(string host, HttpStatusCode status)
     {
-        TestGateway door = await SharedTestGateway.GetAsync(
+        TestGateway gateway = await SharedTestGateway.GetAsync(
             static () => TestGateway.OpenAsync(openRead: true, hosts: ["sync.example"]));
-        using HttpClient client = door.NewClient();
+        using HttpClient client = gateway.NewClient();
         client.DefaultRequestHeaders.Add("Host", host);
 
         foreach (string path in (string[])["/v1/status", "/", "/metrics"])
@@ -177,10 +177,10 @@ public sealed class TokenTests
     [Fact]
     public async Task Probe_without_a_Host_header_succeeds()
     {
-        TestGateway door = await SharedTestGateway.GetAsync(
+        TestGateway gateway = await SharedTestGateway.GetAsync(
             static () => TestGateway.OpenAsync(openRead: true, hosts: ["sync.example"]));
         using TcpClient client = new();
-        await client.ConnectAsync(door.Address.Host, door.Address.Port, TestContext.Current.CancellationToken);
+        await client.ConnectAsync(gateway.Address.Host, gateway.Address.Port, TestContext.Current.CancellationToken);
         await client.GetStream().WriteAsync("GET /healthz HTTP/1.0\r\n\r\n"u8.ToArray(), TestContext.Current.CancellationToken);
         using StreamReader answer = new(client.GetStream());
         Assert.Equal("HTTP/1.1 200 OK", await answer.ReadLineAsync(TestContext.Current.CancellationToken));
@@ -199,8 +199,9 @@ public sealed class TokenTests
     [Fact]
     public async Task Token_guessing_is_throttled_without_affecting_other_callers()
     {
-        await using TestGateway door = await TestGateway.OpenAsync(new GatewayLimits { AnonymousRate = 1 });
-        using HttpClient guesser = door.NewClient((TokenRegistry.Create().Token, [])), admin = door.NewClient(TestGateway.Admin);
+        await using TestGateway gateway = await TestGateway.OpenAsync(new GatewayLimits { AnonymousRate = 1 });
+        using HttpClient guesser = gateway.NewClient((TokenRegistry.Create().Token, [])),
+            admin = gateway.NewClient(TestGateway.Admin);
         // concurrently, because the rate limiter uses the real clock
         HttpStatusCode[] seen = await Task.WhenAll(
             Enumerable.Range(0, 40).Select(_ => StatusAsync(guesser, "GET", "/v1/status")));
@@ -213,12 +214,12 @@ public sealed class TokenTests
     [Fact]
     public async Task Success_and_error_responses_have_security_headers_and_no_CORS_header_by_default()
     {
-        await using TestGateway door = await TestGateway.OpenAsync();
+        await using TestGateway gateway = await TestGateway.OpenAsync();
         foreach (string path in new[] { "/v1/status", "/nothing", "/v1/chains/7", "/healthz" })
         {
             using HttpRequestMessage request = new(HttpMethod.Get, path);
             request.Headers.Add("Origin", "http://evil.example");
-            using HttpResponseMessage response = await door.Client.SendAsync(request, Token);
+            using HttpResponseMessage response = await gateway.Client.SendAsync(request, Token);
             Assert.Equal("nosniff", Assert.Single(response.Headers.GetValues("X-Content-Type-Options")));
             Assert.Contains(
                 "default-src 'none'", Assert.Single(response.Headers.GetValues("Content-Security-Policy")),
@@ -229,9 +230,9 @@ public sealed class TokenTests
     }
 
     /// <summary>Every route with each of its methods, its parameters filled in.</summary>
-    private static IEnumerable<(string Method, string Path, Endpoint Endpoint)> Routes(TestGateway door)
+    private static IEnumerable<(string Method, string Path, Endpoint Endpoint)> Routes(TestGateway gateway)
     {
-        foreach (RouteEndpoint endpoint in door.Services.GetRequiredService<EndpointDataSource>()
+        foreach (RouteEndpoint endpoint in gateway.Services.GetRequiredService<EndpointDataSource>()
             .Endpoints.OfType<RouteEndpoint>())
         {
             string path = endpoint.RoutePattern.RawText!

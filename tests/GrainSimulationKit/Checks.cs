@@ -111,7 +111,7 @@ public sealed class Checks(World world)
     private void OnCharged(Ordered range, PeerRecord peer, HashMismatchReport charge)
     {
         string name = peer.Plan.Name;
-        world.Trace.Add(world.Agenda.Now, "charge", name, charge.Sent.Number);
+        world.Trace.Add(world.Scheduler.Now, "charge", name, charge.Sent.Number);
         if (charge.Rank == TrustRank.Finalized) peer.Charges++;
         Require(charge.Rank > TrustRank.Caller, $"{range} charges {name} on the word of a caller");
         bool isTrusted = range.Has(new BlockId(charge.Sent.Number, charge.Trusted)) || charge.Trusted == range.Order.Anchor.Hash;
@@ -144,7 +144,7 @@ public sealed class Checks(World world)
 
     private void NoteCursor(Ordered range, ulong? cursor)
     {
-        TimeSpan now = world.Agenda.Now;
+        TimeSpan now = world.Scheduler.Now;
         (ulong? last, TimeSpan since) = range.Cursor;
         if (cursor == last) return;
         range.Cursor = (cursor, now);

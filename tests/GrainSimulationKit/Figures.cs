@@ -32,14 +32,14 @@ public static class Figures
     {
         int honest = peers == 1 ? 1 : peers - 2;
         TimeSpan minute = TimeSpan.FromMinutes(1);
-        List<PeerPlan> crowd =
+        List<PeerPlan> scriptedPeers =
         [
             .. Enumerable.Range(0, honest)
                 .Select(i => new PeerPlan { Name = $"honest{i}", Latency = TimeSpan.FromMilliseconds(20 + (i * 7)) })
         ];
-        crowd.Add(new PeerPlan { Name = "lying", Manner = PeerBehavior.Fork, Limits = ServerLimits.None });
-        crowd.Add(new PeerPlan { Name = "dead", Manner = PeerBehavior.Silent });
-        World world = new(Plan(crowd, 20_000, blocks: honest * 300));
+        scriptedPeers.Add(new PeerPlan { Name = "lying", Manner = PeerBehavior.Fork, Limits = ServerLimits.None });
+        scriptedPeers.Add(new PeerPlan { Name = "dead", Manner = PeerBehavior.Silent });
+        World world = new(Plan(scriptedPeers, 20_000, blocks: honest * 300));
         world.Run(minute);
         double got = world.Records.Where(r => r.Plan.IsHonest).Sum(r => r.Blocks);
         return new Figure(
@@ -53,7 +53,7 @@ public static class Figures
     /// </summary>
     public static IReadOnlyList<Figure> CursorWaits()
     {
-        List<PeerPlan> crowd =
+        List<PeerPlan> scriptedPeers =
         [
             .. Enumerable.Range(0, 10).Select(i => new PeerPlan
             {
@@ -65,13 +65,14 @@ public static class Figures
             }),
         ];
         const int Blocks = 5_000;
-        WorldPlan plan = Plan(crowd, 20_000, Blocks) with { PeerOptions = new PeerPolicyOptions { Rate = 20, Burst = 16 } };
+        WorldPlan plan =
+            Plan(scriptedPeers, 20_000, Blocks) with { PeerOptions = new PeerPolicyOptions { Rate = 20, Burst = 16 } };
         World[] worlds =
             [.. Enumerable.Range(1, 4).Select(seed => new World(plan with { Seed = seed }, keepsCursorWaits: true))];
         foreach (World world in worlds) world.Run();
         TimeSpan[] waits = [.. worlds.SelectMany(static w => w.Checks.CursorWaits).Order()];
         TimeSpan[] stalls = [.. waits.Where(w => w > TimeSpan.Zero)];
-        double roundTrip = 2 * crowd[0].Latency.TotalSeconds * (1 + (crowd[0].Jitter / 2));
+        double roundTrip = 2 * scriptedPeers[0].Latency.TotalSeconds * (1 + (scriptedPeers[0].Jitter / 2));
         RangeReport[] ends = [.. worlds.Select(static w => w.Poster.Ask("r0"))];
         return
         [
@@ -90,7 +91,7 @@ public static class Figures
     /// <summary>Ratio of bytes received to bytes stored, with a mix of peers.</summary>
     public static Figure FetchedOverUsed()
     {
-        List<PeerPlan> crowd =
+        List<PeerPlan> scriptedPeers =
         [
             .. Enumerable.Range(0, 6).Select(
                 i => new PeerPlan { Name = $"honest{i}", Latency = TimeSpan.FromMilliseconds(20 + (i * 15)), SlowShare = 0.05 }),
@@ -98,7 +99,7 @@ public static class Figures
             new PeerPlan { Name = "silent", Manner = PeerBehavior.Silent },
             new PeerPlan { Name = "failing", Manner = PeerBehavior.Failing },
         ];
-        World world = new(Plan(crowd, 20_000, blocks: 1_500));
+        World world = new(Plan(scriptedPeers, 20_000, blocks: 1_500));
         world.Run();
         return new Figure(
             "bytes fetched over bytes used, 6 honest peers, one that lies by halves, one silent, one failing",
@@ -108,13 +109,13 @@ public static class Figures
     /// <summary>Ratio of peak reserved bytes to the budget, when block sizes jump by a factor of 100.</summary>
     public static Figure BytesPeak()
     {
-        List<PeerPlan> crowd =
+        List<PeerPlan> scriptedPeers =
         [
             .. Enumerable.Range(0, 8)
                 .Select(i => new PeerPlan { Name = $"p{i}", Limits = ServerLimits.None, BytesPerSecond = 20e6 })
         ];
         SimChain chain = new(10, number => number / 50 % 2 == 0 ? 20_000 : 2_000_000);
-        WorldPlan plan = Plan(crowd, 20_000, blocks: 800) with
+        WorldPlan plan = Plan(scriptedPeers, 20_000, blocks: 800) with
         {
             Chains = [chain],
             Budget = 32L << 20,
@@ -131,22 +132,22 @@ public static class Figures
     /// <summary>Number of invalid responses from an otherwise attractive peer before it is isolated.</summary>
     public static Figure LiarIsolated(PeerBehavior manner)
     {
-        List<PeerPlan> crowd =
+        List<PeerPlan> scriptedPeers =
         [
             .. Enumerable.Range(0, 3).Select(i => new PeerPlan { Name = $"honest{i}" }),
             new PeerPlan { Name = "lying", Manner = manner, Latency = TimeSpan.FromMilliseconds(5), Limits = ServerLimits.None },
         ];
-        World world = new(Plan(crowd, 20_000, blocks: 600));
+        World world = new(Plan(scriptedPeers, 20_000, blocks: 600));
         world.Run();
         PeerRecord malicious = world.Record("lying");
         return new Figure($"bad answers of a peer ({manner}) until it is isolated", malicious.BadUntilAside, 3);
     }
 
-    private static WorldPlan Plan(IReadOnlyList<PeerPlan> crowd, int size, int blocks) => new()
+    private static WorldPlan Plan(IReadOnlyList<PeerPlan> scriptedPeers, int size, int blocks) => new()
     {
         Seed = 1,
         Chains = [new SimChain(10, _ => size)],
-        Peers = crowd,
+        Peers = scriptedPeers,
         Ranges = [new RangePlan { Id = "r0", Chain = 10, First = 1_000, Last = 999 + (ulong)blocks }],
         RangeOptions = new RangeSyncOptions(),
     };

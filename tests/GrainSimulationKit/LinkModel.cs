@@ -70,7 +70,7 @@ public sealed class LinkModel(World world, PeerRecord record)
         _isStale = _isDialled;
         if (_isTelling) return;
         _isTelling = true;
-        world.Agenda.After(TimeSpan.Zero, () => _ = ReportStateAsync());
+        world.Scheduler.After(TimeSpan.Zero, () => _ = ReportStateAsync());
     }
 
     /// <summary>Starts requests.</summary>
@@ -148,30 +148,30 @@ public sealed class LinkModel(World world, PeerRecord record)
         record.Requests++;
         (ulong, ulong) height = (request.Range.ChainId, request.Item.Number);
         record.Asked[height] = record.Asked.GetValueOrDefault(height) + 1;
-        request.SentAt = world.Agenda.Now;
-        world.Trace.Add(world.Agenda.Now, "ask", _peer.Value, request.Item.Number, request.Item.RequestId);
-        if (request.Timeout < ReadTimeout) world.Agenda.After(request.Timeout, () => BecomeLate(request));
-        world.Agenda.After(ReadTimeout, () => End(request, FetchOutcome.Timeout));
+        request.SentAt = world.Scheduler.Now;
+        world.Trace.Add(world.Scheduler.Now, "ask", _peer.Value, request.Item.Number, request.Item.RequestId);
+        if (request.Timeout < ReadTimeout) world.Scheduler.After(request.Timeout, () => BecomeLate(request));
+        world.Scheduler.After(ReadTimeout, () => End(request, FetchOutcome.Timeout));
         if (world.Chance.Roll(world.Plan.Resets))
         {
-            world.Agenda.After(Way() * 2, () => End(request, FetchOutcome.Failed));
+            world.Scheduler.After(Way() * 2, () => End(request, FetchOutcome.Failed));
             return;
         }
 
         if (record.Plan.Manner is PeerBehavior.Silent or PeerBehavior.Trickling) return;
-        world.Agenda.After(Way(), () => Arrive(request));
+        world.Scheduler.After(Way(), () => Arrive(request));
     }
 
     /// <summary>Handles a request at the peer: computes the response and when its first byte arrives.</summary>
     private void Arrive(Request request)
     {
         if (request.IsEnded) return;
-        TimeSpan now = world.Agenda.Now;
+        TimeSpan now = world.Scheduler.Now;
         (TimeSpan servedAt, bool isServed) = record.Server.Admit("us", now);
         Answer answer = isServed ? Decide(request) : new Answer(FetchOutcome.Failed, null);
         bool slow = record.Random.NextDouble() < record.Plan.SlowShare;
         TimeSpan way = slow ? Way() + (2 * record.Plan.Latency * (record.Plan.SlowFactor - 1)) : Way();
-        world.Agenda.After(servedAt + way - now, () => Transmit(request, answer));
+        world.Scheduler.After(servedAt + way - now, () => Transmit(request, answer));
     }
 
     /// <summary>
@@ -179,7 +179,7 @@ public sealed class LinkModel(World world, PeerRecord record)
     /// </summary>
     private void Transmit(Request request, Answer answer)
     {
-        request.FirstByte = world.Agenda.Now - request.SentAt;
+        request.FirstByte = world.Scheduler.Now - request.SentAt;
         _line.Enqueue((request, answer));
         if (!_lineBusy) TransmitNext();
     }
@@ -190,7 +190,7 @@ public sealed class LinkModel(World world, PeerRecord record)
         {
             if (next.Request.IsEnded) continue;
             _lineBusy = true;
-            world.Agenda.After(TimeSpan.FromSeconds((next.Answer.Block?.Size ?? 16) / record.Plan.BytesPerSecond), () =>
+            world.Scheduler.After(TimeSpan.FromSeconds((next.Answer.Block?.Size ?? 16) / record.Plan.BytesPerSecond), () =>
             {
                 _lineBusy = false;
                 Complete(next.Request, next.Answer);
@@ -278,8 +278,8 @@ public sealed class LinkModel(World world, PeerRecord record)
         }
 
         Finish(request);
-        TimeSpan elapsed = world.Agenda.Now - request.SentAt;
-        world.Agenda.After(VerifyTime, () => _ = HandOverAsync(request, block, elapsed));
+        TimeSpan elapsed = world.Scheduler.Now - request.SentAt;
+        world.Scheduler.After(VerifyTime, () => _ = HandOverAsync(request, block, elapsed));
     }
 
     /// <summary>A block with the hash that its range knew goes to the store, any other into quarantine.</summary>
@@ -326,7 +326,7 @@ public sealed class LinkModel(World world, PeerRecord record)
         if (request.IsLate && outcome != FetchOutcome.Malformed) return;
         ReportOutcome(
             request, outcome, null, 0,
-            request.SentAt > TimeSpan.Zero ? world.Agenda.Now - request.SentAt : TimeSpan.Zero, request.IsLate, gap);
+            request.SentAt > TimeSpan.Zero ? world.Scheduler.Now - request.SentAt : TimeSpan.Zero, request.IsLate, gap);
     }
 
     private void Finish(Request request)
@@ -342,7 +342,7 @@ public sealed class LinkModel(World world, PeerRecord record)
         TimeSpan elapsed, bool late, ChainRulesMismatch? gap = null, bool isQueued = false)
     {
         record.Ended[outcome] = record.Ended.GetValueOrDefault(outcome) + 1;
-        world.Trace.Add(world.Agenda.Now, outcome.ToString(), _peer.Value, request.Item.Number, request.Item.RequestId);
+        world.Trace.Add(world.Scheduler.Now, outcome.ToString(), _peer.Value, request.Item.Number, request.Item.RequestId);
         world.Reports.Post(
             request.Range, new FetchReply(request.Item.RequestId, _peer, request.Item.Number, outcome, block, gap, isQueued));
         world.Reports.Post(_peer, new CompletedRequest(

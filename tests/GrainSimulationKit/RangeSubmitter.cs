@@ -7,7 +7,7 @@ namespace OpSync.GrainSimulationKit;
 /// </summary>
 public sealed class RangeSubmitter(World world)
 {
-    private static readonly TimeSpan s_period = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan Period = TimeSpan.FromSeconds(1);
 
     private readonly Dictionary<string, (RangeState State, TimeSpan At)> _ends = [];
     private int _open = world.Plan.Ranges.Count;
@@ -37,12 +37,12 @@ public sealed class RangeSubmitter(World world)
         range.Post ??= new RangePost(
             plan.First, plan.Last, world.Plan.Chain(plan.Chain).IdAt(plan.Top, plan.Fork == 0 ? world.Branch : plan.Fork),
             plan.Rank, null, plan.Priority);
-        _ = world.TryAsync(PostAsync, s_period);
+        _ = world.TryAsync(PostAsync, Period);
 
         async Task PostAsync()
         {
             RangePostResult posted = await world.Silo.Grains.GetChain(plan.Chain).PostRange(range.Post);
-            if (posted.Refusal is { } refusal) world.Trace.Add(world.Agenda.Now, "refused", plan.Id, detail: refusal);
+            if (posted.Refusal is { } refusal) world.Trace.Add(world.Scheduler.Now, "refused", plan.Id, detail: refusal);
             range.Id = posted.RangeId;
             Count();
             GoOn(range);
@@ -70,7 +70,7 @@ public sealed class RangeSubmitter(World world)
     public void OnEnded(string rangeId, RangeState state)
     {
         if (!_ends.TryAdd(rangeId, (state, world.Elapsed))) return;
-        world.Trace.Add(world.Agenda.Now, "range ends", rangeId, 0, state);
+        world.Trace.Add(world.Scheduler.Now, "range ends", rangeId, 0, state);
         Count();
     }
 
@@ -92,7 +92,7 @@ public sealed class RangeSubmitter(World world)
     {
         while (EndOf(range) is null)
         {
-            await Task.Delay(5 * s_period, world.Time);
+            await Task.Delay(5 * Period, world.Time);
             RangeReport report = await world.Silo.SureGrains.GetRange(range.Plan.Chain, range.Id!).GetReport();
             if (report.State >= RangeState.Complete) OnEnded(range.Id!, report.State);
             else if (report.IsStalled && NamesDeadAnchor(range)) Order(range, DisturbanceKind.Cancel);
@@ -106,7 +106,7 @@ public sealed class RangeSubmitter(World world)
         {
             bool isPause = order == DisturbanceKind.Pause;
             await world.TryAsync(
-                () => order == DisturbanceKind.Cancel ? chain.CancelRange(id) : chain.PauseRange(id, isPause), s_period);
+                () => order == DisturbanceKind.Cancel ? chain.CancelRange(id) : chain.PauseRange(id, isPause), Period);
         }
     }
 }

@@ -33,7 +33,7 @@ public sealed class Reports(World world)
         }
 
         List<TItem> lane = lanes[key] = [item];
-        world.Agenda.After(Linger, () => _ = EmptyAsync());
+        world.Scheduler.After(Linger, () => _ = EmptyAsync());
 
         async Task EmptyAsync()
         {

@@ -7,7 +7,7 @@ namespace OpSync.GrainSimulationKit;
 /// The budget resumes its waiters on other threads. Its counter shows immediately how much was granted, so each call here blocks
 /// until exactly those waiters have resumed. This keeps runs deterministic.
 /// </remarks>
-public sealed class SimBudget(long capacity, EventScheduler agenda) : IByteBudget
+public sealed class SimBudget(long capacity, EventScheduler scheduler) : IByteBudget
 {
     private readonly ByteBudget _budget = new(capacity);
     private readonly List<Waiter> _waiters = [];
@@ -50,7 +50,7 @@ public sealed class SimBudget(long capacity, EventScheduler agenda) : IByteBudge
         Waiter waiter = new(bytes, _budget.TakeAsync(bytes, urgent, priority, source.Token).AsTask(), source, done);
         _waiters.Add(waiter);
         Settle(_budget.Used - before);
-        agenda.After(timeout, () => GiveUp(waiter));
+        scheduler.After(timeout, () => GiveUp(waiter));
         return () => GiveUp(waiter);
     }
 
@@ -84,7 +84,7 @@ public sealed class SimBudget(long capacity, EventScheduler agenda) : IByteBudge
         _waiters.RemoveAll(w => w.Task.IsCompleted);
 
         // Run the callbacks as separate events to avoid reentrancy.
-        foreach (Waiter waiter in done) agenda.After(TimeSpan.Zero, () => waiter.Done(true));
+        foreach (Waiter waiter in done) scheduler.After(TimeSpan.Zero, () => waiter.Done(true));
     }
 
     private void Note()

@@ -38,7 +38,7 @@ public sealed class SimWriter(World world) : IStoreQueue
         }
 
         if (_queue.Count >= world.Plan.WriterQueueMax) return false;
-        if (_queue.Count == 0) world.Agenda.After(Linger + world.Plan.CommitTime, Commit);
+        if (_queue.Count == 0) world.Scheduler.After(Linger + world.Plan.CommitTime, Commit);
         _queued.Add(key, job.Item.Rank);
         _queue.Enqueue(job);
         return true;
@@ -51,7 +51,7 @@ public sealed class SimWriter(World world) : IStoreQueue
         {
             _stalled.AddRange([.. _queue.Select(static j => j.Range).OfType<RangeKey>().Except(_stalled)]);
             foreach (RangeKey range in _stalled) _ = grains.GetRange(range).StoreChanged("the disk is full");
-            world.Agenda.After(RetryAfter, Commit);
+            world.Scheduler.After(RetryAfter, Commit);
             return;
         }
 
@@ -66,7 +66,7 @@ public sealed class SimWriter(World world) : IStoreQueue
         foreach (IGrouping<RangeKey, StoreAck> some in acks.GroupBy(static a => a.Range, static a => a.Ack))
             _ = grains.GetRange(some.Key).Acknowledge(new AckBatch([.. some]));
         foreach (RangeKey range in _stalled) _ = NotifyStoreRecoveredAsync(range);
-        if (_queue.Count > 0) world.Agenda.After(world.Plan.CommitTime, Commit);
+        if (_queue.Count > 0) world.Scheduler.After(world.Plan.CommitTime, Commit);
     }
 
     /// <summary>Notifies a range that the store has recovered. If the call fails, the next commit retries it.</summary>

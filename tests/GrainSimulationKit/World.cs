@@ -37,25 +37,25 @@ public sealed class World
     public World(WorldPlan plan, bool keepsCursorWaits = false, int eventsKept = Trace.Usual, World? beside = null)
     {
         (Plan, ForkMissingFrom) = (plan, plan.ForkMissingFrom);
-        Agenda = beside?.Agenda ?? new EventScheduler(TimeSpan.Zero);
+        Scheduler = beside?.Scheduler ?? new EventScheduler(TimeSpan.Zero);
         Trace = new Trace(eventsKept);
         Chance = new FaultInjector(plan.Seed, plan.Loss);
-        Time = new SimTime(Agenda);
-        Disk = new StateDisk(Agenda, Chance);
+        Time = new SimTime(Scheduler);
+        Disk = new StateDisk(Scheduler, Chance);
         Checks = new Checks(this) { KeepsCursorWaits = keepsCursorWaits };
         Poster = new RangeSubmitter(this);
         _stores = plan.Chains.ToDictionary(static c => c.Id, static c => new SimStore(c));
         Boot();
         foreach (PeerPlan peer in plan.Peers) Add(peer);
-        foreach (RangeRecord range in Poster.Ranges) Agenda.AfterAnyway(Start + range.Plan.PostAt, () => Poster.Post(range));
+        foreach (RangeRecord range in Poster.Ranges) Scheduler.AfterAnyway(Start + range.Plan.PostAt, () => Poster.Post(range));
         foreach (InjectedFault disturbance in plan.Disturbances)
-            Agenda.AfterAnyway(Start + disturbance.At, () => Disturb(disturbance.Kind, disturbance.Target));
+            Scheduler.AfterAnyway(Start + disturbance.At, () => Disturb(disturbance.Kind, disturbance.Target));
         RunOn(Start - TimeSpan.FromTicks(1));
     }
 
     public WorldPlan Plan { get; }
 
-    public EventScheduler Agenda { get; }
+    public EventScheduler Scheduler { get; }
 
     public Trace Trace { get; }
 
@@ -101,7 +101,7 @@ public sealed class World
     public long BytesPeak => Math.Max(_peakBefore, Budget.Peak);
 
     /// <summary>Time since the start.</summary>
-    public TimeSpan Elapsed => Agenda.Now - Start;
+    public TimeSpan Elapsed => Scheduler.Now - Start;
 
     public SimStore StoreOf(ulong chain) => _stores[chain];
 
@@ -116,14 +116,14 @@ public sealed class World
     /// <summary>Runs for the given time, even if all ranges have ended.</summary>
     public void RunOn(TimeSpan time)
     {
-        Agenda.AfterAnyway(time, static () => { });
-        RunWhile(static () => true, Agenda.Now + time);
+        Scheduler.AfterAnyway(time, static () => { });
+        RunWhile(static () => true, Scheduler.Now + time);
     }
 
     /// <summary>Runs until a call completes.</summary>
     public void Wait(Task call)
     {
-        RunWhile(() => !call.IsCompleted, Agenda.Now + Plan.Limit);
+        RunWhile(() => !call.IsCompleted, Scheduler.Now + Plan.Limit);
         if (!call.IsCompleted) throw new SimulationException("A call is not answered.");
         call.GetAwaiter().GetResult();
     }
@@ -159,13 +159,13 @@ public sealed class World
     /// <param name="target">The affected range or peer, if any.</param>
     public void Disturb(DisturbanceKind kind, string target = "")
     {
-        Trace.Add(Agenda.Now, kind.ToString(), target);
+        Trace.Add(Scheduler.Now, kind.ToString(), target);
         switch (kind)
         {
             case DisturbanceKind.Restart or DisturbanceKind.CorrectRules:
                 if (kind == DisturbanceKind.CorrectRules) ForkMissingFrom = null;
                 _peakBefore = BytesPeak;
-                Agenda.EndLife();
+                Scheduler.EndLife();
                 Boot();
                 break;
             case DisturbanceKind.LoseRange or DisturbanceKind.LoseChain or DisturbanceKind.LosePeers
@@ -206,14 +206,14 @@ public sealed class World
 
     private void RunWhile(Func<bool> goesOn, TimeSpan limit)
     {
-        while (goesOn() && Agenda.TryStep(limit)) Silo.ThrowIfFailed();
+        while (goesOn() && Scheduler.TryStep(limit)) Silo.ThrowIfFailed();
     }
 
     /// <summary>Starts the process with only its persisted state.</summary>
     private void Boot()
     {
-        Silo = new SimSilo(Agenda, Disk, Chance) { Sent = Checks.OnSent, Ran = Checks.OnRan };
-        (Budget, Links) = (new SimBudget(Plan.Budget, Agenda), new SimLinks(this));
+        Silo = new SimSilo(Scheduler, Disk, Chance) { Sent = Checks.OnSent, Ran = Checks.OnRan };
+        (Budget, Links) = (new SimBudget(Plan.Budget, Scheduler), new SimLinks(this));
         (Writer, Reports) = (new SimWriter(this), new Reports(this));
         AddServices(Silo);
         foreach (PeerRecord record in _records.Where(static r => r.Plan.Configured || !r.IsKnown)) Introduce(record);
@@ -265,7 +265,7 @@ public sealed class World
         Start);
 
     private void Flap(PeerRecord record, TimeSpan after = default) =>
-        Agenda.AfterAnyway(after + (record.IsReachable ? record.Plan.Up : record.Plan.Down), () =>
+        Scheduler.AfterAnyway(after + (record.IsReachable ? record.Plan.Up : record.Plan.Down), () =>
         {
             SetReachable(record, !record.IsReachable);
             Flap(record);

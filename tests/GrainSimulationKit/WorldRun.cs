@@ -10,7 +10,7 @@ public static class WorldRun
     public const double IdealFactor = 1.5;
 
     /// <summary>Time after which every call has completed or timed out, and the disk has space again.</summary>
-    private static readonly TimeSpan s_settling = TimeSpan.FromSeconds(45);
+    private static readonly TimeSpan Settling = TimeSpan.FromSeconds(45);
 
     /// <summary>Runs the simulation for a seed.</summary>
     /// <returns>Null on success; otherwise the failure, the command to reproduce it, and the last events.</returns>
@@ -26,7 +26,7 @@ public static class WorldRun
         {
             world = new World(plan);
             world.Run();
-            outcome = outcome with { Took = world.Elapsed, Steps = world.Agenda.Steps };
+            outcome = outcome with { Took = world.Elapsed, Steps = world.Scheduler.Steps };
             return (JudgeRanges(world) ?? JudgeTime(plan, outcome) ?? JudgeRest(world)) is { } fault
                 ? Describe(plan, world, fault) : null;
         }
@@ -73,7 +73,7 @@ public static class WorldRun
     /// <summary>Checks that ended ranges hold no memory once idle quarantines are deactivated.</summary>
     private static string? JudgeRest(World world)
     {
-        world.RunOn(s_settling);
+        world.RunOn(Settling);
         world.Disturb(DisturbanceKind.LoseQuarantine);
         world.RunOn(TimeSpan.Zero);
         return world.Budget.Used == 0 ? null : $"{world.Budget.Used} bytes are still accounted";

@@ -45,10 +45,10 @@ public sealed class ClusterTlsTests : IDisposable
         values.AddText("cluster.tls.key", _temp[key], "test");
         if (authority.Length > 0) values.AddText("cluster.tls.ca", _temp[authority], "test");
 
-        ServiceConfig? plan = new ServiceConfigParser(values, Role.Silo).Parse();
+        ServiceConfig? config = new ServiceConfigParser(values, Role.Silo).Parse();
 
         Assert.Empty(values.Warnings);
-        if (expected is null) Assert.NotNull(plan!.ClusterTls);
+        if (expected is null) Assert.NotNull(config!.ClusterTls);
         else Assert.Contains(expected, Assert.Single(values.Problems).ToString(), StringComparison.Ordinal);
     }
 
@@ -73,10 +73,10 @@ public sealed class ClusterTlsTests : IDisposable
 
         // The server certificate is always about to expire, so every check sends a report.
         FakeTime time = new(TimeProvider.System.GetUtcNow());
-        CertificateExpiryTracker book = new(time);
-        book.Record("server", _certificates.Renew(_temp["server"], validFor: TimeSpan.FromMinutes(1)));
+        CertificateExpiryTracker tracker = new(time);
+        tracker.Record("server", _certificates.Renew(_temp["server"], validFor: TimeSpan.FromMinutes(1)));
         using CertificateExpiryReporter watch = new(
-            tls, book, StubProxy.Of<IGrainFactory>((_, _) => grain), time, NullLogger<CertificateExpiryReporter>.Instance);
+            tls, tracker, StubProxy.Of<IGrainFactory>((_, _) => grain), time, NullLogger<CertificateExpiryReporter>.Instance);
         await watch.StartAsync(TestContext.Current.CancellationToken);
         ExpiringCertificate[] ending = await reported.Task.WaitAsync(TestTime.Max, TestContext.Current.CancellationToken);
         await watch.StopAsync(TestContext.Current.CancellationToken);

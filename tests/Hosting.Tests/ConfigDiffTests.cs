@@ -208,8 +208,8 @@ public sealed class ConfigDiffTests : IDisposable
     public void Node_that_duplicates_another_nodes_client_is_skipped_with_a_warning()
     {
         SettingValues values = Values(Config(nodes: Node1 + """, { "name": "twin", "engine": "http://10.0.0.1:8551/" }"""));
-        ServiceConfig plan = new ServiceConfigParser(values, Role.Up).Parse()!;
-        Assert.Equal("one", Assert.Single(plan.Nodes).Key);
+        ServiceConfig serviceConfig = new ServiceConfigParser(values, Role.Up).Parse()!;
+        Assert.Equal("one", Assert.Single(serviceConfig.Nodes).Key);
         Assert.Contains(values.Warnings, static w => w.Text == "'twin' is skipped: it has the same URL as 'one'.");
     }
 
@@ -505,8 +505,8 @@ public sealed class ConfigDiffTests : IDisposable
     {
         SettingValues values = Values(text);
         ConfigSource source = new(values, Role.Up);
-        ServiceConfig? plan = new ServiceConfigParser(values, Role.Up).Parse();
-        Assert.True(plan is not null, string.Join('\n', values.FormatErrors()));
-        return (source, plan);
+        ServiceConfig? serviceConfig = new ServiceConfigParser(values, Role.Up).Parse();
+        Assert.True(serviceConfig is not null, string.Join('\n', values.FormatErrors()));
+        return (source, serviceConfig);
     }
 }

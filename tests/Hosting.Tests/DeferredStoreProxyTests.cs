@@ -41,15 +41,15 @@ public sealed class DeferredStoreProxyTests : IDisposable
         Skip.Unless(PostgresServer.Obstacle is null, PostgresServer.Obstacle ?? "");
         await using PostgresServer server = await PostgresServer.StartAsync();
         string database = await server.CreateDatabaseAsync();
-        ServiceConfig plan = Plan(("dataDir", _temp["data"]), ("postgres", database));
-        await (await ServerStores.OpenAsync(plan with { Chains = [plan.Chains[0]] }, Token)).DisposeAsync();
+        ServiceConfig config = Plan(("dataDir", _temp["data"]), ("postgres", database));
+        await (await ServerStores.OpenAsync(config with { Chains = [config.Chains[0]] }, Token)).DisposeAsync();
         await using NpgsqlDataSource source = NpgsqlDataSource.Create(database);
         await ExecuteAsync("""
             CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql
               AS $$ BEGIN RAISE 'invalid page in block 7' USING ERRCODE = 'data_corrupted'; END $$;
             CREATE TRIGGER refuse BEFORE INSERT ON opsync_chains EXECUTE FUNCTION refuse()
             """);
-        await using ServerStores stores = await ServerStores.OpenAsync(plan, Token);
+        await using ServerStores stores = await ServerStores.OpenAsync(config, Token);
         await AssertComesAsync(stores, () => ExecuteAsync("DROP TRIGGER refuse ON opsync_chains"));
 
         async Task ExecuteAsync(string sql)
@@ -85,8 +85,8 @@ public sealed class DeferredStoreProxyTests : IDisposable
     public async Task Missing_store_is_recreated_on_a_mounted_empty_disk_but_not_while_the_disk_is_unmounted()
     {
         string directory = _temp["my disk/chain"];
-        ServiceConfig plan = Plan(("dataDir", _temp["data"]), ("chains[1].dataDir", directory));
-        plan = plan with { Chains = [plan.Chains[1]] };
+        ServiceConfig config = Plan(("dataDir", _temp["data"]), ("chains[1].dataDir", directory));
+        config = config with { Chains = [config.Chains[1]] };
         Assert.Contains("is not mounted", await OpenAsync(Mount(null, "/dev/sdb DISK ext4")), StringComparison.Ordinal);
         Assert.False(Path.Exists(directory));
         Assert.Null(await OpenAsync(Mount("tank/blocks")));
@@ -98,12 +98,12 @@ public sealed class DeferredStoreProxyTests : IDisposable
 
         // The disk is removed permanently.
         Directory.Delete(directory, recursive: true);
-        File.Delete(plan.Paths.DiskMarkerOf(plan.Chains[0].Spec.ChainId));
+        File.Delete(config.Paths.DiskMarkerOf(config.Chains[0].Spec.ChainId));
         Assert.Null(await OpenAsync(Mount(null)));
 
         async Task<string?> OpenAsync(MountCheck disks)
         {
-            await using ServerStores stores = await ServerStores.OpenAsync(plan, Token, disks);
+            await using ServerStores stores = await ServerStores.OpenAsync(config, Token, disks);
             return (await stores.Chains[0].Store.GetUsageAsync(Token)).Problem;
         }
     }
@@ -115,9 +115,9 @@ public sealed class DeferredStoreProxyTests : IDisposable
         Skip.UnlessLinux();
         string pipe = Path.Combine(Directory.CreateDirectory(_temp["late"]).FullName, "chain.json");
         using (Process making = Process.Start("mkfifo", [pipe])) await making.WaitForExitAsync(Token);
-        ServiceConfig plan = Plan(("dataDir", _temp["data"]), ("chains[1].dataDir", _temp["late"]));
+        ServiceConfig config = Plan(("dataDir", _temp["data"]), ("chains[1].dataDir", _temp["late"]));
         await using ServerStores stores = await Task.Run(
-            () => ServerStores.OpenAsync(plan, Token, gracePeriod: TimeSpan.Zero), Token)
+            () => ServerStores.OpenAsync(config, Token, gracePeriod: TimeSpan.Zero), Token)
             .WaitAsync(TestTime.Max, Token);
         await TestTime.UntilAsync(async () => (await stores.Chains[0].Store.GetUsageAsync(Token)).Problem, static p => p is null);
         await AssertComesAsync(stores, async () =>
@@ -159,8 +159,8 @@ public sealed class DeferredStoreProxyTests : IDisposable
         values.AddText("chains[0].network", "op-mainnet", "test");
         values.AddText("chains[1].rollup", ReleasedFiles.First.PathOf("rollup.json"), "test");
         foreach ((string path, string value) in settings) values.AddText(path, value, "test");
-        ServiceConfig? plan = new ServiceConfigParser(values, Role.Up).Parse();
+        ServiceConfig? config = new ServiceConfigParser(values, Role.Up).Parse();
         Assert.Empty(values.Problems);
-        return plan!;
+        return config!;
     }
 }

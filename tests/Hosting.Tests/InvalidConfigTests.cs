@@ -100,10 +100,11 @@ public sealed class InvalidConfigTests
         values.AddText("p2p.listen", "/ip4/127.0.0.1/tcp/9223", "test");
         values.AddText("eth.listen", listen, "test");
 
-        ServiceConfig plan = new ServiceConfigParser(values, Role.Up).Parse()!;
+        ServiceConfig config = new ServiceConfigParser(values, Role.Up).Parse()!;
 
-        Assert.Equal((expected, listen != "none"), (plan.Silo.Network.ClientListen?.ToString(), plan.Silo.Network.ServesClients));
-        Assert.Equal("/ip4/127.0.0.1/tcp/9223", Assert.Single(plan.Silo.Listen).ToString());
+        Assert.Equal(
+            (expected, listen != "none"), (config.Silo.Network.ClientListen?.ToString(), config.Silo.Network.ServesClients));
+        Assert.Equal("/ip4/127.0.0.1/tcp/9223", Assert.Single(config.Silo.Listen).ToString());
     }
 
     [Theory]
@@ -116,11 +117,11 @@ public sealed class InvalidConfigTests
         values.AddText("chains[0].network", chain, "test");
         if (port is not null) values.AddText("eth.basePort", port, "test");
 
-        ServiceConfig plan = new ServiceConfigParser(values, Role.Up).Parse()!;
+        ServiceConfig config = new ServiceConfigParser(values, Role.Up).Parse()!;
 
-        Assert.Equal(networks, plan.Silo.Network.Networks.Count);
-        Assert.Equal(port, plan.Silo.Network.Networks[^1].Port?.ToString(CultureInfo.InvariantCulture));
-        Assert.Equal(networks == 2, plan.Silo.Network.Networks[^1].IsOfBase);
+        Assert.Equal(networks, config.Silo.Network.Networks.Count);
+        Assert.Equal(port, config.Silo.Network.Networks[^1].Port?.ToString(CultureInfo.InvariantCulture));
+        Assert.Equal(networks == 2, config.Silo.Network.Networks[^1].IsOfBase);
     }
 
     [Fact]
@@ -173,11 +174,11 @@ public sealed class InvalidConfigTests
         values.AddText("chains[0].network", "op-mainnet", "test");
         values.AddText("chains[0].source", sources, "test");
 
-        ServiceConfig plan = new ServiceConfigParser(values, Role.Up).Parse()!;
+        ServiceConfig config = new ServiceConfigParser(values, Role.Up).Parse()!;
 
-        Assert.Equal(sources.Split(',').Length, plan.Chains[0].Gateway.Sources.Count);
+        Assert.Equal(sources.Split(',').Length, config.Chains[0].Gateway.Sources.Count);
         Assert.Equal(
-            reported, plan.Chains[0].Following.Sources.Count(s => s.DuplicateOf == plan.Chains[0].Following.Sources[0].Key));
+            reported, config.Chains[0].Following.Sources.Count(s => s.DuplicateOf == config.Chains[0].Following.Sources[0].Key));
         Assert.Equal(reported, values.Warnings.Count(static w => w.Text.Contains("is a duplicate of", StringComparison.Ordinal)));
     }
 
@@ -198,8 +199,8 @@ public sealed class InvalidConfigTests
         SettingValues values = new();
         values.AddText("chains[0].network", "op-mainnet", "test");
 
-        ServiceConfig plan = new ServiceConfigParser(values, Role.Up).Parse()!;
+        ServiceConfig config = new ServiceConfigParser(values, Role.Up).Parse()!;
 
-        Assert.NotNull(JsonNode.Parse(Assert.Single(plan.Chains).Gateway.RollupConfigJson!.Value.Span)!["batch_inbox_address"]);
+        Assert.NotNull(JsonNode.Parse(Assert.Single(config.Chains).Gateway.RollupConfigJson!.Value.Span)!["batch_inbox_address"]);
     }
 }

@@ -23,16 +23,16 @@ public sealed class StartupConfigServiceTests
         values.AddText("dataDir", temp.Path, "test");
         values.AddText("chains[0].network", "op-mainnet", "test");
         values.AddText("chains[1].rollup", DevnetBlocks.Rollup, "test");
-        ServiceConfig plan = new ServiceConfigParser(values, Role.Up).Parse()!;
+        ServiceConfig config = new ServiceConfigParser(values, Role.Up).Parse()!;
         (BlockId former, BlockId now) = (DevnetBlocks.Ids[1], DevnetBlocks.Ids[2]);
-        ChainConfig late = plan.Chains[1] with { Anchors = [former] };
+        ChainConfig late = config.Chains[1] with { Anchors = [former] };
         FakeTime time = new();
         Channel<Anchor> posted = Channel.CreateBounded<Anchor>(16);
         await using ServiceProvider services = new ServiceCollection().AddLogging().AddSingleton<ConfigApplier>()
             .AddSingleton<TimeProvider>(time).AddSingleton(new ChainRegistry([]))
             .AddSingleton((IGrainFactory)GrainsWithoutStore.Make(typeof(IGrainFactory), posted.Writer)).BuildServiceProvider();
         StartupConfigService service = ActivatorUtilities.CreateInstance<StartupConfigService>(
-            services, plan with { Chains = [plan.Chains[0] with { Anchors = [] }, late] });
+            services, config with { Chains = [config.Chains[0] with { Anchors = [] }, late] });
         await service.StartAsync(Token);
         Assert.Equal(former, (await posted.Reader.ReadAsync(Token)).Block);
 

@@ -10,14 +10,14 @@ namespace OpSync.ProcessKit;
 /// </summary>
 internal static class Opsync
 {
-    private static readonly string[] s_built = ["dotnet", "exec", Path.Combine(AppContext.BaseDirectory, "opsync.dll")];
+    private static readonly string[] Built = ["dotnet", "exec", Path.Combine(AppContext.BaseDirectory, "opsync.dll")];
 
     /// <summary>
     /// The command that starts OpSync. <c>TESTED_OPSYNC</c> selects a published binary, which is what users run and starts in
     /// half the time.
     /// </summary>
     public static string[] Command { get; } = Environment.GetEnvironmentVariable("TESTED_OPSYNC") is { Length: > 0 } published
-        ? [published] : s_built;
+        ? [published] : Built;
 
     /// <summary>Runs a command to completion. Only the long test run starts a separate process.</summary>
     public static Task<Result> RunAsync(params string[] arguments) =>
@@ -90,7 +90,7 @@ internal static class Opsync
     /// <summary>
     /// Starts the regular build even when a published binary is under test, because the latter has no separate assembly files.
     /// </summary>
-    public static Process StartBuilt(params string[] arguments) => Launch([.. s_built, .. arguments]);
+    public static Process StartBuilt(params string[] arguments) => Launch([.. Built, .. arguments]);
 
     private static Process Launch(string[] command)
     {

@@ -21,7 +21,7 @@ internal sealed class ExecutionClient : IEthBlocks, IAsyncDisposable
     private readonly IEthBlocks _truth;
     private readonly NodeKey _key = NodeKey.Create();
     private readonly TcpListener _listener = new(IPAddress.Loopback, 0);
-    private static readonly TimeSpan s_rest = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan Rest = TimeSpan.FromSeconds(30);
 
     private readonly TaskCompletionSource _asked = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly EthNode _node;
@@ -101,7 +101,7 @@ internal sealed class ExecutionClient : IEthBlocks, IAsyncDisposable
             while (true)
             {
                 Socket socket = await _listener.AcceptSocketAsync();
-                bool isEarly = last is { } at && Stopwatch.GetElapsedTime(at) < s_rest;
+                bool isEarly = last is { } at && Stopwatch.GetElapsedTime(at) < Rest;
                 last = Stopwatch.GetTimestamp();
                 if (!isEarly && !_hasBanned)
                 {

@@ -13,7 +13,7 @@ internal static class JsonMutations
 
     private const string Mark = "\"(odd)\"";
 
-    private static readonly string[] s_values =
+    private static readonly string[] Values =
     [
         "null", "true", "7", "-1", "1.5", "1e400", "\"\"", "\"7\"", "\"0x\"", "\"0x7\"", HalfCharacter, "[]", "[7]", "{}",
         "{\"\\ud83d\":7}",
@@ -23,11 +23,11 @@ internal static class JsonMutations
     public static IEnumerable<string> Variants(string good)
     {
         yield return good;
-        foreach (string odd in s_values) yield return odd;
+        foreach (string odd in Values) yield return odd;
         JsonNode root = JsonNode.Parse(good)!;
         foreach (string marked in MarkEach(root, root))
         {
-            foreach (string odd in s_values) yield return marked.Replace(Mark, odd, StringComparison.Ordinal);
+            foreach (string odd in Values) yield return marked.Replace(Mark, odd, StringComparison.Ordinal);
         }
     }
 

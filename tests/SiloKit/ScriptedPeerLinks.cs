@@ -13,7 +13,7 @@ namespace OpSync.SiloKit;
 /// One silo run's connections to the scripted peers. Processes responses like the real links, without a network.
 /// </summary>
 internal sealed class ScriptedPeerLinks(
-    ScriptedPeers crowd, IGrainFactory grains, PeerRequestSender asker, FetchReporter reports, TimeProvider time)
+    ScriptedPeers peers, IGrainFactory grains, PeerRequestSender asker, FetchReporter reports, TimeProvider time)
     : IPeerLinks, IPeerRequestSender, IDisposable
 {
     private readonly ConcurrentDictionary<PeerKey, ScriptedPeer> _connected = new();
@@ -26,15 +26,15 @@ internal sealed class ScriptedPeerLinks(
     public void Connect(PeerKey peer, IReadOnlyList<string> addresses, long epoch)
     {
         if (!_epochs.Observe(peer, epoch)) return;
-        crowd.NoteLink(peer, "connect");
-        if (crowd.Find(peer) is not { } scripted) return;
+        peers.NoteLink(peer, "connect");
+        if (peers.Find(peer) is not { } scripted) return;
         if (scripted.IsReachable) _connected[peer] = scripted;
         ReportState(peer);
     }
 
     public IReadOnlyList<string> Block(PeerKey peer, DateTimeOffset? until, IReadOnlyList<string> knownFrom)
     {
-        crowd.NoteLink(peer, "banned");
+        peers.NoteLink(peer, "banned");
         _connected.TryRemove(peer, out _);
         EndRequests(peer);
         return [.. knownFrom.Append("192.0.2.1").Distinct()];
@@ -47,7 +47,7 @@ internal sealed class ScriptedPeerLinks(
 
     public bool IsGone(PeerKey peer) => false;
 
-    public void Unblock(PeerKey peer) => crowd.NoteLink(peer, "readmitted");
+    public void Unblock(PeerKey peer) => peers.NoteLink(peer, "readmitted");
 
     public void Fetch(PeerKey peer, RangeKey range, IReadOnlyList<BlockRequest> items, ReplyTimeout timeout, long epoch)
     {
@@ -71,7 +71,7 @@ internal sealed class ScriptedPeerLinks(
         _epochs.Observe(source, epoch) && _connected.TryGetValue(source, out ScriptedPeer? scripted)
             ? asker.AskAsync(SourceOf(scripted), chainId, question) : Task.FromResult(new PeerResponse(FetchOutcome.NotAsked));
 
-    public int CountOpen(PeerKey peer) => crowd.Find(peer)?.Open ?? 0;
+    public int CountOpen(PeerKey peer) => peers.Find(peer)?.Open ?? 0;
 
     public void Cancel(PeerKey peer, RangeKey range)
     {
@@ -95,7 +95,7 @@ internal sealed class ScriptedPeerLinks(
     public void Dispose() => _stopping.Cancel();
 
     private ScriptedPeerSource SourceOf(ScriptedPeer scripted) =>
-        new(crowd, scripted, time, range => TokenOf(new PeerKey(scripted.Id), range));
+        new(peers, scripted, time, range => TokenOf(new PeerKey(scripted.Id), range));
 
     private void EndRequests(PeerKey peer)
     {
@@ -107,8 +107,8 @@ internal sealed class ScriptedPeerLinks(
 
     private async Task ReportStateAsync(PeerKey peer)
     {
-        ulong[]? chains = crowd.Find(peer) is null ? null : [TestChain.Id];
-        bool headers = crowd.Find(peer)?.Headers is not null;
+        ulong[]? chains = peers.Find(peer) is null ? null : [TestChain.Id];
+        bool headers = peers.Find(peer)?.Headers is not null;
         bool connected = _connected.ContainsKey(peer);
         try
         {

@@ -13,7 +13,7 @@ namespace OpSync.SiloKit;
 /// A data source backed by a scripted peer. Responses are encoded and parsed as bytes where that matters, without a network.
 /// </summary>
 internal sealed class ScriptedPeerSource(
-    ScriptedPeers crowd, ScriptedPeer scripted, TimeProvider time, Func<RangeKey, CancellationToken> tokenOf) : IFetchSource
+    ScriptedPeers peers, ScriptedPeer scripted, TimeProvider time, Func<RangeKey, CancellationToken> tokenOf) : IFetchSource
 {
     public PeerKey Key => new(scripted.Id);
 
@@ -23,7 +23,7 @@ internal sealed class ScriptedPeerSource(
             GetHeadersRequest headers => FetchOutcomes.From(headers.Check(
                 scripted.Headers is { } has ? Write(has, headers) : BulkResponse.CreateError(BulkCode.NotFound), chain)),
             GetAncestorsRequest ancestors when scripted.Ancestors is { } has => await AnswerAsync(has, ancestors),
-            GetStateItemsRequest state when crowd.States is { } states => states.Give(state),
+            GetStateItemsRequest state when peers.States is { } states => states.Give(state),
             _ => new PeerResponse(FetchOutcome.Unsupported),
         };
 
@@ -31,7 +31,7 @@ internal sealed class ScriptedPeerSource(
         RangeKey range, ulong first, int count, int bytesMax, ReadReservation reservation,
         [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        if (count > 1) crowd.NoteSpan(scripted.Id, first, count);
+        if (count > 1) peers.NoteSpan(scripted.Id, first, count);
         long started = time.GetTimestamp();
         for (ulong number = first; number < first + (ulong)count; number++)
             yield return await GiveAsync(range, number, isAlone: count == 1, reservation, started, cancellationToken);
@@ -48,7 +48,7 @@ internal sealed class ScriptedPeerSource(
     private async Task<SpanPart> GiveAsync(
         RangeKey range, ulong number, bool isAlone, ReadReservation room, long started, CancellationToken cancellationToken)
     {
-        crowd.NoteAsk(new Asked(scripted.Id, range, number));
+        peers.NoteAsk(new Asked(scripted.Id, range, number));
         try
         {
             if (!isAlone && scripted.Spans!(number) is { } end) return end;
@@ -75,7 +75,7 @@ internal sealed class ScriptedPeerSource(
         List<CheckedBlock> blocks = [];
         for (; blocks.Count < question.Count && at > 0; at--)
         {
-            crowd.NoteByHash(scripted.Id, at);
+            peers.NoteByHash(scripted.Id, at);
             blocks.Add(CheckedBlock.Of(chain[at], chain.WireAt(at)));
         }
 

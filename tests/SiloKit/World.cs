@@ -52,10 +52,10 @@ internal sealed class World : IAsyncDisposable
         _other = other;
         Rules = options.Rules ?? TestChain.Right.Spec;
         Following = options.Following;
-        Crowd = other?.Crowd ?? new ScriptedPeers();
+        ScriptedPeers = other?.ScriptedPeers ?? new ScriptedPeers();
     }
 
-    public ScriptedPeers Crowd { get; }
+    public ScriptedPeers ScriptedPeers { get; }
 
     /// <summary>The store of the current silo run.</summary>
     public TestStore Store { get; private set; } = null!;
@@ -138,7 +138,7 @@ internal sealed class World : IAsyncDisposable
     /// <summary>Adds a scripted peer and registers it with the silo.</summary>
     public Task<PeerReport> IntroduceAsync(ScriptedPeer peer, bool configured = false)
     {
-        Crowd.Add(peer);
+        ScriptedPeers.Add(peer);
         return Peer(peer.Id).Configure(new PeerSetup(TestChain.Id, ["/ip4/192.0.2.1/tcp/9003"], configured));
     }
 
@@ -280,7 +280,7 @@ internal sealed class World : IAsyncDisposable
         _options.Services?.Invoke(builder.Services);
         builder.Logging.AddProvider(_mistakes[^1]);
         builder.Services.AddSingleton(s => new ScriptedPeerLinks(
-            Crowd, s.GetRequiredService<IGrainFactory>(), s.GetRequiredService<PeerRequestSender>(),
+            ScriptedPeers, s.GetRequiredService<IGrainFactory>(), s.GetRequiredService<PeerRequestSender>(),
             s.GetRequiredService<FetchReporter>(), s.GetRequiredService<TimeProvider>()));
         builder.Services.AddSingleton<IPeerLinks>(s => s.GetRequiredService<ScriptedPeerLinks>());
         builder.Services.AddSingleton<IPeerRequestSender>(s => s.GetRequiredService<ScriptedPeerLinks>());

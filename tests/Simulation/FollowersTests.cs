@@ -22,7 +22,7 @@ public sealed class FollowersTests
             GossipWorld first = new(FollowPlan.FromSeed(seed)), second = new(FollowPlan.FromSeed(seed));
             first.Run();
             second.Run();
-            Assert.Equal((first.Agenda.Steps, first.Trace.ToString()), (second.Agenda.Steps, second.Trace.ToString()));
+            Assert.Equal((first.Scheduler.Steps, first.Trace.ToString()), (second.Scheduler.Steps, second.Trace.ToString()));
         }
     }
 
@@ -52,7 +52,7 @@ public sealed class FollowersTests
             DisturbedEvery = int.MaxValue,
         });
         foreach (FollowClient client in world.Nodes[0].Clients) client.Model.OutdatedFrom = 130;
-        while (world.Agenda.TryStep(TimeSpan.FromMinutes(5)))
+        while (world.Scheduler.TryStep(TimeSpan.FromMinutes(5)))
         {
         }
 

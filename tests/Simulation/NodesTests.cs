@@ -22,7 +22,7 @@ public sealed class NodesTests
             NodeWorld first = new(NodePlan.FromSeed(seed)), second = new(NodePlan.FromSeed(seed));
             first.Run();
             second.Run();
-            Assert.Equal((first.Agenda.Steps, first.Trace.ToString()), (second.Agenda.Steps, second.Trace.ToString()));
+            Assert.Equal((first.Scheduler.Steps, first.Trace.ToString()), (second.Scheduler.Steps, second.Trace.ToString()));
         }
     }
 

@@ -18,7 +18,7 @@ internal static class Service
     public const int BlockSize = 2_000;
 
     /// <summary>Timeout for an expected event, in virtual time.</summary>
-    private static readonly TimeSpan s_patience = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(5);
 
     public static SimChain Chain { get; } = new(Scenario.ChainId, static _ => BlockSize, Common);
 
@@ -77,7 +77,7 @@ internal static class Service
             for (T answer = ask(); ; answer = ask())
             {
                 if (isSo(answer)) return answer;
-                Assert.True(world.Elapsed - begun < s_patience, $"{answer}\n{world.Trace}");
+                Assert.True(world.Elapsed - begun < Patience, $"{answer}\n{world.Trace}");
                 world.RunOn(TimeSpan.FromMilliseconds(10) + ((world.Elapsed - begun) / 20));
             }
         }

@@ -19,7 +19,7 @@ public static class SeedRun
     private const int FailuresMax = 3;
 
     /// <summary>Duration of each kind of simulation in a long run.</summary>
-    private static readonly TimeSpan s_long = TimeSpan.FromSeconds(40);
+    private static readonly TimeSpan Long = TimeSpan.FromSeconds(40);
 
     /// <summary>True unless the environment selects seeds. Only the default seeds are known to include each rare event.</summary>
     public static bool UsesDefaultSeeds => (Number(SeedVariable) ?? Number(FirstVariable) ?? Number(CountVariable)) is null;
@@ -36,7 +36,7 @@ public static class SeedRun
         if (Number(SeedVariable) is { } one) return run(one) ?? "";
         int first = Number(FirstVariable) ?? 0;
         if (Number(CountVariable) is { } count) return Faults(first, count, run);
-        return Faults(first, usual, run, Environment.GetEnvironmentVariable("OPSYNC_LONG") == "1" ? s_long : TimeSpan.Zero);
+        return Faults(first, usual, run, Environment.GetEnvironmentVariable("OPSYNC_LONG") == "1" ? Long : TimeSpan.Zero);
     }
 
     /// <summary>Formats a failure with the command to reproduce it and the last events.</summary>

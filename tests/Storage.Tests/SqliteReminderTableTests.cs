@@ -6,8 +6,8 @@ namespace OpSync.Storage.Tests;
 
 public sealed class SqliteReminderTableTests
 {
-    private static readonly GrainId s_chain = GrainId.Create("chain", "10"), s_range = GrainId.Create("range", "10/a/b");
-    private static readonly DateTime s_start = new(2026, 10, 1, 12, 0, 0, 5, DateTimeKind.Utc);
+    private static readonly GrainId Chain = GrainId.Create("chain", "10"), s_range = GrainId.Create("range", "10/a/b");
+    private static readonly DateTime Start = new(2026, 10, 1, 12, 0, 0, 5, DateTimeKind.Utc);
 
     [Fact]
     public async Task Reminders_survive_a_restart_and_can_be_deleted()
@@ -16,22 +16,22 @@ public sealed class SqliteReminderTableTests
         await using (DataDirectory directory = DataDirectory.OpenWriter(temp.Path, TestChain.Identity))
         {
             StateReminderTable table = new(directory.State);
-            await table.UpsertRow(Poke(s_chain, minutes: 9));
-            await table.UpsertRow(Poke(s_chain, minutes: 1));
+            await table.UpsertRow(Poke(Chain, minutes: 9));
+            await table.UpsertRow(Poke(Chain, minutes: 1));
             await table.UpsertRow(Poke(s_range, minutes: 2));
         }
         await using (DataDirectory directory = DataDirectory.OpenWriter(temp.Path, TestChain.Identity))
         {
             StateReminderTable table = new(directory.State);
-            Assert.Equal([(s_chain, s_start, 1), (s_range, s_start, 2)], Facts(await table.ReadRows(0, 0)));
-            Assert.Equal([(s_range, s_start, 2)], Facts(await table.ReadRows(s_range)));
+            Assert.Equal([(Chain, Start, 1), (s_range, Start, 2)], Facts(await table.ReadRows(0, 0)));
+            Assert.Equal([(s_range, Start, 2)], Facts(await table.ReadRows(s_range)));
 
-            ReminderEntry poke = (await table.ReadRow(s_chain, "poke"))!;
-            await table.UpsertRow(Poke(s_chain, minutes: 3));
-            Assert.False(await table.RemoveRow(s_chain, "poke", poke.ETag!));   // stale ETag
-            Assert.True(await table.RemoveRow(s_chain, "poke", (await table.ReadRow(s_chain, "poke"))!.ETag!));
-            Assert.False(await table.RemoveRow(s_chain, "absent", ""));
-            Assert.Equal([(s_range, s_start, 2)], Facts(await table.ReadRows(0, 0)));
+            ReminderEntry poke = (await table.ReadRow(Chain, "poke"))!;
+            await table.UpsertRow(Poke(Chain, minutes: 3));
+            Assert.False(await table.RemoveRow(Chain, "poke", poke.ETag!));   // stale ETag
+            Assert.True(await table.RemoveRow(Chain, "poke", (await table.ReadRow(Chain, "poke"))!.ETag!));
+            Assert.False(await table.RemoveRow(Chain, "absent", ""));
+            Assert.Equal([(s_range, Start, 2)], Facts(await table.ReadRows(0, 0)));
         }
     }
 
@@ -53,7 +53,7 @@ public sealed class SqliteReminderTableTests
     }
 
     private static ReminderEntry Poke(GrainId grain, int minutes) =>
-        new() { GrainId = grain, ReminderName = "poke", StartAt = s_start, Period = TimeSpan.FromMinutes(minutes) };
+        new() { GrainId = grain, ReminderName = "poke", StartAt = Start, Period = TimeSpan.FromMinutes(minutes) };
 
     private static (GrainId, DateTime, int)[] Facts(ReminderTableData data) =>
         [.. data.Reminders.Select(r => (r.GrainId, r.StartAt, r.Period.Minutes))];

@@ -8,7 +8,7 @@ namespace OpSync.TestKit;
 /// <summary>The blocks of the recorded chain in tests/Vectors/devnet, as op-geth returns them.</summary>
 public static class DevnetBlocks
 {
-    private static readonly Lazy<(Dictionary<string, byte[]> All, string Last)> s_blocks = new(Load);
+    private static readonly Lazy<(Dictionary<string, byte[]> All, string Last)> Blocks = new(Load);
 
     private static readonly Lazy<BlockId[]> s_ids = new(static () => [.. Enumerable.Range(0, Last + 1).Select(static n =>
     {
@@ -26,13 +26,13 @@ public static class DevnetBlocks
     public static string Rollup { get; } = RepositoryRoot.Combine("tests", "Vectors", "devnet", "rollup.json");
 
     /// <summary>The highest block as NUMBER:HASH.</summary>
-    public static string Anchor => s_blocks.Value.Last;
+    public static string Anchor => Blocks.Value.Last;
 
     /// <summary>Number and hash of each block. Returns a new list on each call.</summary>
     public static List<BlockId> Ids => [.. s_ids.Value];
 
     /// <summary>A block as JSON, by number in hex or by hash; null for none.</summary>
-    public static byte[]? Find(string which) => s_blocks.Value.All.GetValueOrDefault(which);
+    public static byte[]? Find(string which) => Blocks.Value.All.GetValueOrDefault(which);
 
     private static (Dictionary<string, byte[]>, string) Load()
     {

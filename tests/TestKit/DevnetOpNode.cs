@@ -8,9 +8,9 @@ namespace OpSync.TestKit;
 public static class DevnetOpNode
 {
     /// <summary>Bound but not listening. The recorded peers get its port, so that no test dials another program.</summary>
-    private static readonly Socket s_closedPort = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+    private static readonly Socket ClosedPort = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
 
-    private static readonly Lazy<Dictionary<string, string>> s_answers = new(static () =>
+    private static readonly Lazy<Dictionary<string, string>> Answers = new(static () =>
     {
         Dictionary<string, string> methods = new()
         {
@@ -21,8 +21,8 @@ public static class DevnetOpNode
             ["peers"] = "opp2p_peers",
         };
         string file = RepositoryRoot.Combine("tests", "Vectors", "devnet", "op-node-answers.json");
-        s_closedPort.Bind(new IPEndPoint(IPAddress.Loopback, 0));
-        string port = $"/tcp/{((IPEndPoint)s_closedPort.LocalEndPoint!).Port}/";
+        ClosedPort.Bind(new IPEndPoint(IPAddress.Loopback, 0));
+        string port = $"/tcp/{((IPEndPoint)ClosedPort.LocalEndPoint!).Port}/";
         using JsonDocument json = JsonDocument.Parse(File.ReadAllText(file)
             .Replace("/tcp/9700/", port, StringComparison.Ordinal).Replace("/tcp/9568/", port, StringComparison.Ordinal));
         return json.RootElement.EnumerateArray()
@@ -38,7 +38,7 @@ public static class DevnetOpNode
     /// <summary>Returns the response to a method, for <see cref="RpcEndpoint.Method"/>.</summary>
     public static string Answer(string method) => method == "admin_postUnsafePayload"
         ? "\"error\":{\"code\":-32602,\"message\":\"missing value for required argument 0\"}"
-        : s_answers.Value.GetValueOrDefault(method) ?? NoMethod(method);
+        : Answers.Value.GetValueOrDefault(method) ?? NoMethod(method);
 
     /// <summary>Returns the response of a node that runs without <c>--rpc.enable-admin</c>.</summary>
     public static string AnswerClosed(string method) =>

@@ -16,7 +16,7 @@ public static class FreePort
     /// A port looks free until its owner starts. Binding the UDP port <see cref="Count"/> above it reserves it against all test
     /// processes, until this one exits.
     /// </summary>
-    private static readonly ConcurrentBag<UdpClient> s_reservations = [];
+    private static readonly ConcurrentBag<UdpClient> Reservations = [];
 
     /// <summary>Returns an unused loopback port that no other test has been given.</summary>
     public static int Find()
@@ -27,7 +27,7 @@ public static class FreePort
             using TcpListener listener = new(IPAddress.Loopback, port);
             try
             {
-                s_reservations.Add(new UdpClient(new IPEndPoint(IPAddress.Loopback, port + Count)));
+                Reservations.Add(new UdpClient(new IPEndPoint(IPAddress.Loopback, port + Count)));
                 listener.Start();
                 return port;
             }

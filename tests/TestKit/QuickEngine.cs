@@ -9,7 +9,7 @@ namespace OpSync.TestKit;
 /// <summary>A low-overhead Engine API stub that returns VALID for every request as soon as its last byte arrives.</summary>
 internal sealed class QuickEngine : IDisposable
 {
-    private static readonly byte[] s_lengthName = "Content-Length: "u8.ToArray();
+    private static readonly byte[] LengthName = "Content-Length: "u8.ToArray();
 
     private readonly TcpListener _listener = new(IPAddress.Loopback, 0);
     private readonly ulong _chainId;
@@ -94,7 +94,7 @@ internal sealed class QuickEngine : IDisposable
 
     private static int LengthOf(ReadOnlySpan<byte> headers)
     {
-        int at = headers.IndexOf(s_lengthName) + s_lengthName.Length;
+        int at = headers.IndexOf(LengthName) + LengthName.Length;
         return Utf8Parser.TryParse(headers[at..], out int length, out _) ? length : 0;
     }
 

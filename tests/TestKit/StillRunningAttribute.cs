@@ -16,13 +16,13 @@ namespace OpSync.TestKit;
 internal sealed class StillRunningAttribute : BeforeAfterTestAttribute
 {
     /// <summary>Half of the adapter's 1-minute limit, which leaves the reader the other half.</summary>
-    private static readonly TimeSpan s_period = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan Period = TimeSpan.FromSeconds(30);
 
     /// <summary>
     /// Timeout far above any normal test duration; the stack trace then shows where the test hung. Disabled for long runs, whose
     /// duration is configurable.
     /// </summary>
-    private static readonly TimeSpan s_max = ((string[])["OPSYNC_LONG", "OPSYNC_SEEDS", "OPSYNC_FUZZ_RUNS"])
+    private static readonly TimeSpan Max = ((string[])["OPSYNC_LONG", "OPSYNC_SEEDS", "OPSYNC_FUZZ_RUNS"])
         .Any(name => Environment.GetEnvironmentVariable(name) is not null)
         ? TimeSpan.MaxValue : 2 * TestTime.Max;
 
@@ -39,11 +39,11 @@ internal sealed class StillRunningAttribute : BeforeAfterTestAttribute
             {
                 TimeSpan passed = TimeProvider.System.GetElapsedTime(started);
                 Print(output, passed);
-                if (passed > s_max) context.CancelCurrentTest();
+                if (passed > Max) context.CancelCurrentTest();
             },
             null,
-            s_period,
-            s_period);
+            Period,
+            Period);
     }
 
     /// <inheritdoc/>

@@ -11,7 +11,7 @@ namespace OpSync.Bench.Micro.Noise;
 /// </summary>
 internal static class HandshakeRun
 {
-    private static readonly byte[] s_payload = new byte[104];
+    private static readonly byte[] Payload = new byte[104];
 
     public static int Run(string[] args)
     {
@@ -21,7 +21,7 @@ internal static class HandshakeRun
             using PeerIdentity identity = PeerIdentity.Create(type);
             Measure($"{type}, signed and verified", time, () =>
             {
-                if (!identity.PublicKey.Verify(s_payload, identity.Sign(s_payload))) throw new InvalidOperationException();
+                if (!identity.PublicKey.Verify(Payload, identity.Sign(Payload))) throw new InvalidOperationException();
             });
         }
 
@@ -36,8 +36,8 @@ internal static class HandshakeRun
         using XxHandshake second = new(initiator: false, theirs, DhKeyPair.Create());
         Span<byte> message = stackalloc byte[256], payload = stackalloc byte[256];
         bool ok = first.TryWrite([], message, out int size) && second.TryRead(message[..size], payload, out _)
-            && second.TryWrite(s_payload, message, out size) && first.TryRead(message[..size], payload, out _)
-            && first.TryWrite(s_payload, message, out size) && second.TryRead(message[..size], payload, out _);
+            && second.TryWrite(Payload, message, out size) && first.TryRead(message[..size], payload, out _)
+            && first.TryWrite(Payload, message, out size) && second.TryRead(message[..size], payload, out _);
         if (!ok) throw new InvalidOperationException("The handshake failed.");
     }
 

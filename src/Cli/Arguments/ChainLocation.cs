@@ -54,7 +54,7 @@ internal sealed record ChainLocation(ChainSpec Chain, string Directory, ReadOnly
     }
 
     /// <summary>Creates the error for a directory locked by another process, suggesting --gateway.</summary>
-    public static IOException InUseError(DataDirectoryException inUse) =>
+    public static CommandFailedException InUseError(DataDirectoryException inUse) =>
         new($"{inUse.Message} If that process is a service, use --gateway URL to run the command through it.", inUse);
 
     /// <summary>Rejects a height below the chain's genesis block.</summary>

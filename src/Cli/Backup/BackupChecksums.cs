@@ -31,7 +31,7 @@ internal sealed class BackupChecksums
 
     /// <summary>Verifies the restored files against the checksum file, then deletes that file.</summary>
     /// <returns>False if there is no checksum file, as in backups from the first version that supported them.</returns>
-    /// <exception cref="IOException">A file is corrupt or missing.</exception>
+    /// <exception cref="CommandFailedException">A file is corrupt or missing.</exception>
     public bool Check(string directory)
     {
         string list = Path.Combine(directory, DirectorySnapshot.SumsFile);
@@ -40,7 +40,8 @@ internal sealed class BackupChecksums
         if (File.ReadLines(list).FirstOrDefault(l => !received.Contains(l)) is { } other)
         {
             string name = Terminal.Clean(other.Split(Separator, 2)[^1]);
-            throw new IOException($"This backup is damaged: '{name}' is missing or fails its checksum. Nothing was restored.");
+            throw new CommandFailedException(
+                $"This backup is damaged: '{name}' is missing or fails its checksum. Nothing was restored.");
         }
 
         File.Delete(list);

@@ -117,7 +117,7 @@ internal static class BackupCommands
                 }
             }
 
-            if (!IsData(copy.Root)) throw new IOException("The input is not a backup: it contains no OpSync data.");
+            if (!IsData(copy.Root)) throw new CommandFailedException("The input is not a backup: it contains no OpSync data.");
             bool isChecked = sums.Check(copy.Root);
             copy.Finish();
             Terminal.WriteError($"{progress.Done} restored to {Path.GetFullPath(to)}. {BackupConfig.HowToStart(to)}");
@@ -155,7 +155,7 @@ internal static class BackupCommands
         if (Directory.Exists(directory)) Directory.GetFileSystemEntries(directory);
         if (StagingMarkers.IsPartlyRestored(directory))
         {
-            throw new IOException(
+            throw new CommandFailedException(
                 $"'{directory}' contains an incomplete backup: the command was interrupted while moving its files. "
                 + $"Run it again, or move the files in '{Path.Combine(directory, StagingMarkers.Partial)}' up one level.");
         }
@@ -220,7 +220,8 @@ internal static class BackupCommands
                 if (entry.EntryType != TarEntryType.RegularFile ||
                     !path.StartsWith(directory + Path.DirectorySeparatorChar, StringComparison.Ordinal))
                 {
-                    throw new IOException($"The input is not a backup: unexpected entry '{Terminal.Clean(entry.Name)}'.");
+                    throw new CommandFailedException(
+                        $"The input is not a backup: unexpected entry '{Terminal.Clean(entry.Name)}'.");
                 }
 
                 await readAsync(Path.GetRelativePath(directory, path), entry.DataStream ?? Stream.Null);
@@ -230,7 +231,7 @@ internal static class BackupCommands
         }
         catch (Exception e) when (e is InvalidDataException or EndOfStreamException)
         {
-            throw new IOException($"The input is not a complete backup: {e.Message}", e);
+            throw new CommandFailedException($"The input is not a complete backup: {e.Message}", e);
         }
     }
 

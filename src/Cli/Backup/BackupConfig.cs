@@ -21,7 +21,7 @@ internal sealed class BackupConfig
     public const string Directory = "configuration";
 
     /// <summary>Settings whose files contain no secrets.</summary>
-    private static readonly string[] s_public = ["chains[].rollup", "cluster.tls.certificate", "cluster.tls.ca"];
+    private static readonly string[] Public = ["chains[].rollup", "cluster.tls.certificate", "cluster.tls.ca"];
 
     private readonly List<(string Name, byte[] Content)> _files = [];
     private readonly List<string> _missing = [];
@@ -145,7 +145,7 @@ internal sealed class BackupConfig
                     ? $"../{chain.Key.ToString(CultureInfo.InvariantCulture)}" : $"../{Path.GetRelativePath(_paths.Root, at)}";
         }
 
-        if (!_hasSecrets && !s_public.Contains(setting))
+        if (!_hasSecrets && !Public.Contains(setting))
         {
             _missing.Add(full);
             return null;

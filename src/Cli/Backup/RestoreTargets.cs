@@ -155,13 +155,13 @@ internal sealed class RestoreTargets : IDisposable
                 }
 
                 using PeerIdentity existing = IdentityFile.Load(key);
-                if (existing.Id != identity.Id) throw new IOException("a different key is already there");
+                if (existing.Id != identity.Id) throw new CommandFailedException("a different key is already there");
             }
 
             File.Delete(restoredKey);
             KeyNote = $"Restored the identity key to its configured path {key}.";
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or UsageException)
+        catch (Exception e) when (e is CommandFailedException or IOException or UnauthorizedAccessException or UsageException)
         {
             KeyNote = $"The identity key was restored to {Path.Combine(_paths.Root, DataPaths.KeyName)}, but the service expects "
                 + $"it at {key}. Move it there manually: {e.Message}";

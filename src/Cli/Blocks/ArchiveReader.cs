@@ -23,13 +23,13 @@ internal sealed class ArchiveReader : BlockReader
         if (!reader.TryTake(ArchiveHeader.Size, out ReadOnlySpan<byte> head)
             || ArchiveHeader.Read(head, out reader._header) != OperationStatus.Done)
         {
-            throw new IOException(
+            throw new CommandFailedException(
                 $"{name} has an unsupported format. Expected an OpSync export file of a supported version, or RLP blocks.");
         }
 
         if (reader._header.ChainId != chain.ChainId || reader._header.GenesisHash != chain.Genesis.Hash)
         {
-            throw new IOException(
+            throw new CommandFailedException(
                 $"{name} contains blocks of chain {reader._header.ChainId} with genesis {reader._header.GenesisHash}, "
                 + $"not of chain {chain.ChainId}.");
         }

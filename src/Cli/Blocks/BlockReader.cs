@@ -23,7 +23,7 @@ internal abstract class BlockReader(Stream stream, PayloadResponseReader payload
     protected virtual bool ExpectsMore => false;
 
     /// <summary>Returns the next block, or null after the last complete one.</summary>
-    /// <exception cref="IOException">The next block is invalid or does not link.</exception>
+    /// <exception cref="CommandFailedException">The next block is invalid or does not link.</exception>
     public StoredBlock? Read()
     {
         _taken = 0;
@@ -50,7 +50,8 @@ internal abstract class BlockReader(Stream stream, PayloadResponseReader payload
     /// <returns>False if the stream ends before or within the block.</returns>
     protected abstract bool TryReadNext(out ReadOnlySpan<byte> response, out bool isPlain);
 
-    protected IOException Broken(string problem) => new($"Height {Next} of the file: {problem}. Nothing was imported.");
+    protected CommandFailedException Broken(
+        string problem) => new($"Height {Next} of the file: {problem}. Nothing was imported.");
 
     /// <summary>Reads the next bytes, which are valid until the next call.</summary>
     /// <returns>False if the stream ends first.</returns>
@@ -79,7 +80,7 @@ internal abstract class BlockReader(Stream stream, PayloadResponseReader payload
         }
         catch (InvalidDataException e)
         {
-            throw new IOException($"Failed to decompress the file at height {Next}: {e.Message}", e);
+            throw new CommandFailedException($"Failed to decompress the file at height {Next}: {e.Message}", e);
         }
     }
 }

@@ -63,10 +63,10 @@ internal static class BlocksCommand
             ulong height = parsed.GetValue(number);
             StoredBlock? block = await store.Blocks.GetAsync(height, TrustRank.Caller, ct);
             if (block is null)
-                throw new IOException($"Height {height} is not stored. 'opsync blocks runs' lists the stored blocks.");
+                throw new CommandFailedException($"Height {height} is not stored. 'opsync blocks runs' lists the stored blocks.");
             PayloadResponseReader reader = new(chain);
             PayloadFault fault = reader.Read(block.Wire.Span, height, out BlockInfo facts);
-            if (fault != PayloadFault.None) throw new IOException($"Failed to decode block {height}: {fault}.");
+            if (fault != PayloadFault.None) throw new CommandFailedException($"Failed to decode block {height}: {fault}.");
             if (parsed.GetValue(ssz) is { } file) await File.WriteAllBytesAsync(file, reader.Ssz.ToArray(), ct);
             CanonicalEntry? entry = await store.Blocks.GetCanonicalAsync(height, ct);
             StoredBlockJson result = new()

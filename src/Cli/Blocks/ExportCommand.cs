@@ -92,6 +92,7 @@ internal static class ExportCommand
         byte[] rlp = size > 0 && isUnpacked ? BlockRlp.Write(header[..size], payload) : [];
         if (ssz.Length > 0) ArrayPool<byte>.Shared.Return(ssz);
         return rlp.Length > 0 ? rlp
-            : throw new IOException($"Block {block.Id} is damaged in the store. Run 'opsync blocks verify' to check all blocks.");
+            : throw new CommandFailedException(
+                $"Block {block.Id} is damaged in the store. Run 'opsync blocks verify' to check all blocks.");
     }
 }

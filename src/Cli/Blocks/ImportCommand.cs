@@ -34,12 +34,13 @@ internal static class ImportCommand
             BlockId? trusted = parsed.GetValue(anchor) is { } text ? ValueParser.Block("--anchor", text) : null;
 
             // Read the file twice: the anchor is at its end, and only blocks that link to the anchor are stored.
-            ChainLocation site = ChainLocation.Find(parsed.GetValue(dataDir), parsed.GetValue(network), parsed.GetValue(rollup));
+            ChainLocation location =
+                ChainLocation.Find(parsed.GetValue(dataDir), parsed.GetValue(network), parsed.GetValue(rollup));
             using BlockFile blocks =
-                await BlockFile.OpenAsync(parsed.GetValue(file)!, site.Chain, site.Directory, cancellationToken);
+                await BlockFile.OpenAsync(parsed.GetValue(file)!, location.Chain, location.Directory, cancellationToken);
             BlockReader reader = blocks.Read();
             StoredBlock top = Check(reader, trusted, cancellationToken);
-            await using DataDirectory store = site.OpenWriter();
+            await using DataDirectory store = location.OpenWriter();
             TrustRank rank = await RankAsync(store.Blocks, top, trusted, cancellationToken);
             ulong last = trusted?.Number ?? top.Number;
             (long inserted, long conflicts) = await StoreAsync(blocks.Read(), store.Blocks, rank, last, cancellationToken);
@@ -65,16 +66,16 @@ internal static class ImportCommand
             top = block;
         }
 
-        if (top is null) throw new IOException("The file contains no complete block.");
+        if (top is null) throw new CommandFailedException("The file contains no complete block.");
         if (trusted is not { } anchor || atAnchor == anchor) return top;
         if (atAnchor is { } other)
         {
-            throw new IOException(
+            throw new CommandFailedException(
                 $"Anchor mismatch at height {anchor.Number}: the anchor is {anchor.Hash}, the file has {other.Hash}. "
                 + "Nothing was stored.");
         }
 
-        throw new IOException(reader.IsTruncated
+        throw new CommandFailedException(reader.IsTruncated
             ? $"The file is truncated before the anchor's height {anchor.Number}: its last complete block is {top.Id}. "
                 + $"If you trust that block, use --anchor {top.Id} to import up to it."
             : $"The anchor's height {anchor.Number} is not in the file: its last block is {top.Id}.");
@@ -100,7 +101,7 @@ internal static class ImportCommand
             return (await store.GetCanonicalAsync(child.Number, cancellationToken))!.Value.Rank;
         }
 
-        throw new IOException(
+        throw new CommandFailedException(
             $"Cannot verify the file's last block {top.Id}: neither it nor its child is stored as a trusted block. "
             + "Specify --anchor NUMBER:HASH.");
     }

@@ -10,7 +10,7 @@ internal static class LinkedBlocks
     private const int PageBlocks = 256;
     private const long PageBytes = 16 << 20;
 
-    /// <exception cref="IOException">A height is not stored, or blocks already read were reorged out.</exception>
+    /// <exception cref="CommandFailedException">A height is not stored, or blocks already read were reorged out.</exception>
     public static async IAsyncEnumerable<StoredBlock> ReadAsync(
         ChainSpec chain, IBlockStore store, BlockRange range, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
@@ -21,7 +21,7 @@ internal static class LinkedBlocks
                 new BlockRange(next, range.Last), TrustRank.Signed, PageBlocks, PageBytes, cancellationToken);
             if (page.Count == 0)
             {
-                throw new IOException(next == chain.Genesis.Number
+                throw new CommandFailedException(next == chain.Genesis.Number
                     ? $"The genesis block is not stored yet. Fetch it through a running service: "
                         + $"'opsync sync --first {next} --last {next} --anchor {chain.Genesis} --gateway URL'."
                     : $"Height {next} is not stored. 'opsync blocks runs' lists the stored blocks.");
@@ -29,7 +29,7 @@ internal static class LinkedBlocks
 
             if (below is not null && page[0].ParentHash != below.Hash)
             {
-                throw new IOException(
+                throw new CommandFailedException(
                     $"Block {below.Id} was reorged out while the range was being read. "
                     + "Run the command again, or end the range at a safe block.");
             }

@@ -54,7 +54,7 @@ internal static class PruneCommand
             Terminal.WriteError(Describe(stored, end));
             if (isDry) return ExitCode.Done;
             if (!isConfirmed && !await Prompt.IsConfirmedAsync("Delete them?", cancellationToken))
-                throw new IOException("Nothing was deleted.");
+                throw new CommandFailedException("Nothing was deleted.");
             try
             {
                 Print(json, store.Blocks.ChainId, await store.Blocks.PruneBelowAsync(end, cancellationToken));
@@ -82,7 +82,7 @@ internal static class PruneCommand
         }
         catch (StoreFullException e)
         {
-            throw new IOException($"Nothing was deleted. {DiskFullMessage}", e);
+            throw new CommandFailedException($"Nothing was deleted. {DiskFullMessage}", e);
         }
     }
 
@@ -123,7 +123,8 @@ internal static class PruneCommand
                     + "Specify --yes to delete the blocks, or --force to include those still needed.");
             }
 
-            if (!await Prompt.IsConfirmedAsync("Delete them?", cancellationToken)) throw new IOException("Nothing was deleted.");
+            if (!await Prompt.IsConfirmedAsync("Delete them?", cancellationToken))
+                throw new CommandFailedException("Nothing was deleted.");
         }
 
         PruneJson begun = await client.PostAsync<PruneJson>(
@@ -159,7 +160,7 @@ internal static class PruneCommand
     private static int End(bool json, ulong chainId, ulong all, ulong left, string reason)
     {
         Print(json, chainId, (long)(all - Math.Min(all, left)));
-        return left == 0 ? ExitCode.Done : throw new IOException($"Failed to delete {left} of the blocks. {reason}");
+        return left == 0 ? ExitCode.Done : throw new CommandFailedException($"Failed to delete {left} of the blocks. {reason}");
     }
 
     private static void Print(bool json, ulong chainId, long pruned) => BlocksCommand.Print(

@@ -64,13 +64,14 @@ internal static class ServeCommand
             }
 
             ServeOptions options = RateSettings.ServeOptions(parsed.GetValue(rate));
-            ChainLocation site = ChainLocation.Find(parsed.GetValue(dataDir), parsed.GetValue(network), parsed.GetValue(rollup));
-            await using DataDirectory store = site.OpenReader();
+            ChainLocation location =
+                ChainLocation.Find(parsed.GetValue(dataDir), parsed.GetValue(network), parsed.GetValue(rollup));
+            await using DataDirectory store = location.OpenReader();
             using PeerIdentity identity = parsed.GetValue(key) is { } file
                 ? IdentityFile.Load(file)
-                : IdentityFile.LoadOrCreate(Path.Combine(site.Directory, IdentityFile.DefaultName));
+                : IdentityFile.LoadOrCreate(Path.Combine(location.Directory, IdentityFile.DefaultName));
             using StderrLoggerProvider logs = new(parsed.GetValue(verbose) ? LogLevel.Information : LogLevel.Error);
-            ChainRegistry chains = new([new ServedChain(site.Chain, store.Blocks) { Tries = StateTries.In(store) }]);
+            ChainRegistry chains = new([new ServedChain(location.Chain, store.Blocks) { Tries = StateTries.In(store) }]);
             ServeNode node = await ServeNode.StartAsync(
                 chains, identity, addresses, options, new SwarmOptions(),
                 TimeProvider.System, logs.CreateLogger("serve"), cancellationToken);

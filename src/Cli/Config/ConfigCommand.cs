@@ -49,16 +49,16 @@ internal static class ConfigCommand
     }
 
     /// <summary>Summarizes the resolved configuration, one line per component.</summary>
-    private static IEnumerable<string> Describe(ServiceConfig plan)
+    private static IEnumerable<string> Describe(ServiceConfig serviceConfig)
     {
-        foreach (ChainConfig chain in plan.Chains)
+        foreach (ChainConfig chain in serviceConfig.Chains)
         {
             yield return $"chain {chain.Spec.ChainId} '{chain.Name}': {chain.Peers.Count} peers, {chain.Anchors.Count} anchors, "
-                + $"blocks in {(plan.Postgres is null ? chain.DataDir : "PostgreSQL")}";
+                + $"blocks in {(serviceConfig.Postgres is null ? chain.DataDir : "PostgreSQL")}";
             foreach (Uri source in chain.Gateway.Sources.Select(static s => s.Url))
                 yield return $"  trusted source {Secret.Redact(Secrecy.Url, source.AbsoluteUri)}";
-            foreach ((string name, NodeSetup node) in plan.Nodes.Select(static n => (n.Key, n.Value))
-                .Concat(plan.NodeGroups.Select(static g => ($"{g.Name}-ADDRESS", g.Setup))))
+            foreach ((string name, NodeSetup node) in serviceConfig.Nodes.Select(static n => (n.Key, n.Value))
+                .Concat(serviceConfig.NodeGroups.Select(static g => ($"{g.Name}-ADDRESS", g.Setup))))
             {
                 if (node.ChainId != chain.Spec.ChainId) continue;
                 string kind = node.Kind == NodeKind.Engine ? "execution client" : "op-node";
@@ -66,7 +66,7 @@ internal static class ConfigCommand
             }
         }
 
-        if (plan.Gateway is { } gateway)
+        if (serviceConfig.Gateway is { } gateway)
         {
             yield return $"http on {string.Join(", ", gateway.Listen)}: " + (gateway.HasCredentials
                 ? $"{gateway.Tokens.Count} tokens{(gateway.JwtSecret is null ? "" : " and a JWT secret")}, "
@@ -74,20 +74,20 @@ internal static class ConfigCommand
                 : "no token, so only local requests are allowed, and they have full access");
         }
 
-        if (plan.Role != Role.Gateway)
+        if (serviceConfig.Role != Role.Gateway)
         {
-            string listen = plan.Silo.Listen.Count == 0 ? "no address" : string.Join(", ", plan.Silo.Listen);
+            string listen = serviceConfig.Silo.Listen.Count == 0 ? "no address" : string.Join(", ", serviceConfig.Silo.Listen);
             yield return $"libp2p on {listen}"
-                + (plan.Silo.Network.ClientListen is { } own ? $", execution clients on {own}" : "");
+                + (serviceConfig.Silo.Network.ClientListen is { } own ? $", execution clients on {own}" : "");
         }
 
-        if (plan.Silo.Cluster is not { } cluster) yield break;
+        if (serviceConfig.Silo.Cluster is not { } cluster) yield break;
         yield return $"cluster '{cluster.ClusterId}' of service "
             + $"'{cluster.ServiceId}'{(cluster.FastFailover ? ", fast failover" : "")}";
-        if (plan.Role == Role.Silo)
+        if (serviceConfig.Role == Role.Silo)
         {
             yield return $"silo '{cluster.SiloName}' at {cluster.Address?.ToString() ?? "this host's address"}, "
-                + $"ports {cluster.SiloPort} and {cluster.GatewayPort}, identity {plan.KeyFile}, health on {plan.HealthListen}";
+                + $"ports {cluster.SiloPort} and {cluster.GatewayPort}, identity {serviceConfig.KeyFile}, health on {serviceConfig.HealthListen}";
         }
     }
 }

@@ -15,7 +15,7 @@ internal static class ExistingConfig
     /// <summary>Maximum retries to acquire the lock held by other commands that edit the file.</summary>
     private const int LockRetriesMax = 600;
 
-    private static readonly string[] s_lists = ["source", "peers", "endpoints"];
+    private static readonly string[] Lists = ["source", "peers", "endpoints"];
 
     private static readonly TimeSpan LockRetryDelay = TimeSpan.FromMilliseconds(100);
 
@@ -31,7 +31,7 @@ internal static class ExistingConfig
     public static string Merge(string file, string made, bool hasDataDir, bool hasSource)
     {
         if (!TextFile.TryRead(file, out ReadOnlyMemory<byte> text, out string? error))
-            throw new IOException($"'{file}' {error}.");
+            throw new CommandFailedException($"'{file}' {error}.");
         if (JsonMerge.Parse(text.Span) is not JsonObject previous)
             throw new JsonException("The configuration is not a JSON object.");
         JsonObject wanted = JsonNode.Parse(made)!.AsObject();
@@ -54,7 +54,7 @@ internal static class ExistingConfig
             if (known.ContainsKey("network")) chain.Remove("rollup");
             if (known.ContainsKey("rollup")) chain.Remove("network");
             if (known.ContainsKey("name") || known.ContainsKey("network")) chain.Remove("name");
-            foreach (string list in s_lists.Where(l => chain.ContainsKey(l) && !(l == "source" && hasSource)))
+            foreach (string list in Lists.Where(l => chain.ContainsKey(l) && !(l == "source" && hasSource)))
             {
                 string[] all = [.. Texts(known[list]).Union(Texts(chain[list]))];
                 chain[list] = all is [var only] && list == "source" ? only
@@ -127,7 +127,8 @@ internal static class ExistingConfig
             string?[] names = NodesOf(text);
             int at = Array.IndexOf(names, name);
             return at >= 0 && names[at..].Contains(null)
-                ? throw new IOException("a later node has no name, and its default name would change. Set its name first.")
+                ? throw new CommandFailedException(
+                    "a later node has no name, and its default name would change. Set its name first.")
                 : JsonMerge.Remove(text, "nodes", at);
         }, cancellationToken);
 
@@ -142,17 +143,18 @@ internal static class ExistingConfig
         {
             await using FileStream lockFile = await AcquireLockAsync(file, cancellationToken);
             if (!TextFile.TryRead(file, out ReadOnlyMemory<byte> text, out string? error))
-                throw new IOException($"the file {error}.");
+                throw new CommandFailedException($"the file {error}.");
             string changed = change(text);
 
             // Reject new errors: the service would keep running but fail its next start. Ignore indices, since entries may have
             // moved.
             ConfigProblem[] added = [.. FindErrors(file, Encoding.UTF8.GetBytes(changed)).ExceptBy(
                 FindErrors(file, text).Select(KindOf), KindOf)];
-            if (added.Length > 0) throw new IOException($"the result would be invalid. {string.Join<ConfigProblem>(' ', added)}");
+            if (added.Length > 0)
+                throw new CommandFailedException($"the result would be invalid. {string.Join<ConfigProblem>(' ', added)}");
             await ReplaceAsync(file, changed, cancellationToken);
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or JsonException)
+        catch (Exception e) when (e is CommandFailedException or IOException or UnauthorizedAccessException or JsonException)
         {
             throw new UsageException($"Cannot update {file}: {e.Message}");
         }

@@ -240,7 +240,8 @@ internal static class DemoCommand
             "--blocks", count.ToString(CultureInfo.InvariantCulture), "--profile", profile.ToString());
         (int exitCode, string output) = await maker.FinishAsync(cancellationToken);
         string[] words = output.Split([' ', '\n'], StringSplitOptions.RemoveEmptyEntries);
-        if (exitCode != ExitCode.Done || words.Length != 2) throw new IOException("Failed to generate the demo chain.");
+        if (exitCode != ExitCode.Done || words.Length != 2)
+            throw new CommandFailedException("Failed to generate the demo chain.");
         return (ValueParser.Block("tip", words[0]), long.Parse(words[1], CultureInfo.InvariantCulture));
     }
 

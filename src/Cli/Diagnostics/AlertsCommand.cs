@@ -18,11 +18,12 @@ internal static class AlertsCommand
         attempt.SetAction(async (parsed, cancellationToken) =>
         {
             SettingValues values = AmbientConfig.Read(parsed.GetValue(config));
-            ServiceConfig? plan = new ServiceConfigParser(values, Role.Up).Parse();
-            if (plan is null) throw new UsageException(string.Join("\n", values.FormatErrors()));
-            if (plan.Silo.Webhooks.Urls.Count == 0)
+            ServiceConfig? serviceConfig = new ServiceConfigParser(values, Role.Up).Parse();
+            if (serviceConfig is null) throw new UsageException(string.Join("\n", values.FormatErrors()));
+            if (serviceConfig.Silo.Webhooks.Urls.Count == 0)
                 throw new UsageException("No alert receivers are configured. Set alerts.webhook.");
-            IReadOnlyList<CheckResult> checks = await AlertChecks.RunAsync(plan.Silo, TimeProvider.System, cancellationToken);
+            IReadOnlyList<CheckResult> checks =
+                await AlertChecks.RunAsync(serviceConfig.Silo, TimeProvider.System, cancellationToken);
             return CheckPrinter.Print(checks, parsed.GetValue(json));
         });
         return new Command("alerts", "Test the alert receivers.") { attempt };

@@ -19,7 +19,7 @@ namespace OpSync.Cli.Diagnostics;
 /// <param name="recheckDelay">Delay before a node with a stale head is probed again.</param>
 /// <param name="sendsAlert">True to send a test notification to alert receivers.</param>
 internal sealed class ConfigChecks(
-    ServiceConfig plan, NodeProber prober, TimeProvider time, TimeSpan recheckDelay, bool sendsAlert)
+    ServiceConfig config, NodeProber prober, TimeProvider time, TimeSpan recheckDelay, bool sendsAlert)
 {
     private const long FreeMin = 1_000_000_000;
     private const long FreeLow = 10_000_000_000;
@@ -28,8 +28,8 @@ internal sealed class ConfigChecks(
     public async Task<IReadOnlyList<CheckResult>> RunAsync(CancellationToken cancellationToken)
     {
         List<Task<CheckResult>> checks = [];
-        foreach ((string name, NodeSetup node) in plan.Nodes) checks.Add(CheckNodeAsync(name, node, cancellationToken));
-        foreach (NodeGroup group in plan.NodeGroups)
+        foreach ((string name, NodeSetup node) in config.Nodes) checks.Add(CheckNodeAsync(name, node, cancellationToken));
+        foreach (NodeGroup group in config.NodeGroups)
         {
             try
             {
@@ -44,28 +44,28 @@ internal sealed class ConfigChecks(
             }
         }
 
-        foreach (ChainConfig chain in plan.Chains) checks.AddRange(CheckChain(chain, cancellationToken));
-        if (plan.Gateway is not null) checks.Add(CheckPortsAsync(cancellationToken));
-        if (plan.Postgres is null) checks.AddRange(plan.Paths.All.Select(static d => Task.FromResult(CheckDisk(d))));
+        foreach (ChainConfig chain in config.Chains) checks.AddRange(CheckChain(chain, cancellationToken));
+        if (config.Gateway is not null) checks.Add(CheckPortsAsync(cancellationToken));
+        if (config.Postgres is null) checks.AddRange(config.Paths.All.Select(static d => Task.FromResult(CheckDisk(d))));
         Task<IReadOnlyList<CheckResult>> alerts = sendsAlert
-            ? AlertChecks.RunAsync(plan.Silo, time, cancellationToken) : Task.FromResult<IReadOnlyList<CheckResult>>([]);
+            ? AlertChecks.RunAsync(config.Silo, time, cancellationToken) : Task.FromResult<IReadOnlyList<CheckResult>>([]);
         if (!sendsAlert)
         {
-            checks.AddRange(plan.Silo.Webhooks.Urls.Select(
+            checks.AddRange(config.Silo.Webhooks.Urls.Select(
                 u => CheckReceiverAsync("webhook", u, AlertChecks.Advice, cancellationToken)));
         }
 
-        if (plan.Silo.Webhooks.Heartbeat is { } heartbeat)
+        if (config.Silo.Webhooks.Heartbeat is { } heartbeat)
         {
             checks.Add(CheckReceiverAsync(
                 "heartbeat", heartbeat,
                 "Correct alerts.heartbeat, or the heartbeat service raises false alerts.", cancellationToken));
         }
 
-        if (plan.Silo.Network.Networks.Count > 0 && plan.Silo.Listen.Count > 0)
+        if (config.Silo.Network.Networks.Count > 0 && config.Silo.Listen.Count > 0)
         {
-            int? port = plan.Silo.Listen[0].TcpPort;
-            int? other = plan.Silo.Network.Networks.FirstOrDefault(static n => n.IsOfBase)?.PortBeside(port);
+            int? port = config.Silo.Listen[0].TcpPort;
+            int? other = config.Silo.Network.Networks.FirstOrDefault(static n => n.IsOfBase)?.PortBeside(port);
             string ofBase = other is null ? "" : $", and UDP port {other} for Base's execution clients";
             checks.Add(Task.FromResult(new CheckResult(
                 "firewall", Severity.Notice, string.Create(
@@ -79,7 +79,7 @@ internal sealed class ConfigChecks(
             .. await Task.WhenAll(checks), .. await alerts, .. await FindDuplicatesAsync(cancellationToken),
             .. await FindSupernodesAsync(cancellationToken),
             .. SetupAdvice.FindMissingEngines(
-                [.. plan.Nodes.Select(static n => ($"op-node {n.Key}", n.Value.ChainId, new Uri(n.Value.Url), n.Value.Kind))]),
+                [.. config.Nodes.Select(static n => ($"op-node {n.Key}", n.Value.ChainId, new Uri(n.Value.Url), n.Value.Kind))]),
         ];
     }
 
@@ -88,9 +88,9 @@ internal sealed class ConfigChecks(
     /// </summary>
     private async Task<IEnumerable<CheckResult>> FindSupernodesAsync(CancellationToken cancellationToken)
     {
-        var pairs = from chain in plan.Chains
+        var pairs = from chain in config.Chains
                     from source in chain.Gateway.Sources
-                    from node in plan.Nodes
+                    from node in config.Nodes
                     where node.Value is { Kind: NodeKind.Engine, HasSupernode: false } && node.Value.ChainId == chain.Spec.ChainId
                         && new Uri(node.Value.Url).IdnHost == source.Url.IdnHost
                     select (Name: node.Key, source.Url);
@@ -111,9 +111,9 @@ internal sealed class ConfigChecks(
     /// </summary>
     private async Task<IEnumerable<CheckResult>> FindDuplicatesAsync(CancellationToken cancellationToken)
     {
-        string[] names = [.. plan.Nodes.Keys];
+        string[] names = [.. config.Nodes.Keys];
         string?[] originals = await DuplicateEndpoints.FindAsync(
-            names, n => new Uri(plan.Nodes[n].Url), n => plan.Nodes[n].Kind, cancellationToken);
+            names, n => new Uri(config.Nodes[n].Url), n => config.Nodes[n].Kind, cancellationToken);
         return names.Zip(originals).Where(static n => n.Second is not null).Select(static n => new CheckResult(
             $"node {n.First}", Severity.Warning, $"This is the same node as '{n.Second}'.",
             "Correct the URL of one of them, or remove it."));
@@ -215,12 +215,12 @@ internal sealed class ConfigChecks(
         const string about = "ports";
         try
         {
-            PortCheck.Check(plan);
+            PortCheck.Check(config);
             return new CheckResult(about, null, "The service's ports are available.");
         }
         catch (IOException e)
         {
-            IPEndPoint listen = plan.Gateway!.Listen[0];
+            IPEndPoint listen = config.Gateway!.Listen[0];
             IPAddress address = listen.Address.Equals(IPAddress.Any) ? IPAddress.Loopback
                 : listen.Address.Equals(IPAddress.IPv6Any) ? IPAddress.IPv6Loopback : listen.Address;
             Uri url = new($"http://{new IPEndPoint(address, listen.Port)}");

@@ -88,9 +88,12 @@ internal static class InitCommand
         if (clock.Evaluate() is { NeedsAction: true } clockProblem) checks.Add(clockProblem);
         CheckPrinter.PrintTable(checks);
         ProbedNode[] usable = [.. found.Where(static n => n is { Fault: null, DuplicateOf: null })];
-        if (usable.Length == 0) throw new IOException("None of these nodes can be used, so nothing was written.");
+        if (usable.Length == 0) throw new CommandFailedException("None of these nodes can be used, so nothing was written.");
         if (ask is null && found.Any(static n => n.Fault is not null))
-            throw new IOException("Not all of these nodes can be used, so nothing was written. Fix or omit the failing ones.");
+        {
+            throw new CommandFailedException(
+                "Not all of these nodes can be used, so nothing was written. Fix or omit the failing ones.");
+        }
 
         IReadOnlyList<InitChain> chains = await dialog.ChooseAsync(usable);
         string directory = Path.GetDirectoryName(target)!;
@@ -174,7 +177,8 @@ internal static class InitCommand
         if (!Path.Exists(file) || isForced) return;
         if (ask is null)
             throw new UsageException($"'{file}' exists. Use --force to replace it, or --config FILE to write another file.");
-        if (!Prompt.IsYes(await ask($"'{file}' exists. Replace it? [y/N]"))) throw new IOException($"'{file}' was not changed.");
+        if (!Prompt.IsYes(await ask($"'{file}' exists. Replace it? [y/N]")))
+            throw new CommandFailedException($"'{file}' was not changed.");
     }
 
     private static Task WriteAsync(string file, ReadOnlyMemory<byte> content, CancellationToken cancellationToken) =>

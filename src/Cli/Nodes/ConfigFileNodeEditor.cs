@@ -26,8 +26,8 @@ internal sealed class ConfigFileNodeEditor(GatewayClient client, string file)
     /// <summary>Poll interval while waiting for a reload. The service checks its configuration every few seconds.</summary>
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
 
-    private static readonly string[] s_engineSettings = ["engine", "jwtSecret", "rpc", "driver", "head"];
-    private static readonly string[] s_urlSettings = ["engine", "rpc", "opNode"];
+    private static readonly string[] EngineSettings = ["engine", "jwtSecret", "rpc", "driver", "head"];
+    private static readonly string[] UrlSettings = ["engine", "rpc", "opNode"];
 
     private readonly SettingValues _values = AmbientConfig.Read(file);
 
@@ -72,7 +72,7 @@ internal sealed class ConfigFileNodeEditor(GatewayClient client, string file)
             {
                 await WriteAsync(entry, isCopied ? post.JwtSecret : null, cancellationToken);
             }
-            catch (Exception e) when (isRunning && !isEntry && e is UsageException or IOException)
+            catch (Exception e) when (isRunning && !isEntry && e is UsageException or CommandFailedException or IOException)
             {
                 if (previous is null)
                     await client.SendAsync(HttpMethod.Delete, $"/v1/nodes/{post.Name}", null, cancellationToken);
@@ -119,16 +119,16 @@ internal sealed class ConfigFileNodeEditor(GatewayClient client, string file)
     /// <summary>Rejects changes to the file that need <c>--save</c>.</summary>
     private void CheckUnrequested(JsonObject entry, string[] changed, bool isRunning)
     {
-        if (changed.Intersect(s_urlSettings).FirstOrDefault(s => MayHaveSecret((string)entry[s]!)) is { } setting)
+        if (changed.Intersect(UrlSettings).FirstOrDefault(s => MayHaveSecret((string)entry[s]!)) is { } setting)
         {
-            throw new IOException(
+            throw new CommandFailedException(
                 $"Nothing was changed: the {setting} URL may contain a password or key, which {file} would hold in plain text. "
                 + "Add --save to write it anyway.");
         }
 
         if (isRunning && _values.Has(Settings.PairUrl))
         {
-            throw new IOException(
+            throw new CommandFailedException(
                 $"Nothing was changed: the node is defined in {file}, which the other instance of the HA pair does not read. "
                 + "Run the command with --save on both instances.");
         }
@@ -147,10 +147,14 @@ internal sealed class ConfigFileNodeEditor(GatewayClient client, string file)
 
         // A service in a container records a path that does not exist here.
         if (File.Exists(loaded))
-            throw new IOException($"Nothing was changed: the service reads {loaded}, not {file}. Set OPSYNC_CONFIG={loaded}.");
+        {
+            throw new CommandFailedException(
+                $"Nothing was changed: the service reads {loaded}, not {file}. Set OPSYNC_CONFIG={loaded}.");
+        }
+
         if (!canObserveReload)
         {
-            throw new IOException(
+            throw new CommandFailedException(
                 $"Nothing was changed: cannot confirm that the service reads {file}. Edit the node in the service's file.");
         }
     }
@@ -186,7 +190,7 @@ internal sealed class ConfigFileNodeEditor(GatewayClient client, string file)
         try
         {
             await ExistingConfig.AddNodeAsync(
-                file, entry, cancellationToken, entry.ContainsKey("engine") ? ["opNode"] : s_engineSettings);
+                file, entry, cancellationToken, entry.ContainsKey("engine") ? ["opNode"] : EngineSettings);
         }
         catch when (isNewCopy)
         {
@@ -241,7 +245,7 @@ internal sealed class ConfigFileNodeEditor(GatewayClient client, string file)
     private string SecretOf(string name) => $"{file}.{name}.jwt";
 
     /// <summary>Polls a node until a condition holds. The report is null if there is no such node.</summary>
-    /// <exception cref="IOException">The service did not load the change in time.</exception>
+    /// <exception cref="CommandFailedException">The service did not load the change in time.</exception>
     private async Task<NodeReport?> UntilAsync(
         string name, Func<NodeReport?, bool> condition, CancellationToken cancellationToken)
     {
@@ -252,7 +256,7 @@ internal sealed class ConfigFileNodeEditor(GatewayClient client, string file)
             await Task.Delay(PollInterval, cancellationToken);
         }
 
-        throw new IOException(
+        throw new CommandFailedException(
             $"The change is in {file}, but the service has not loaded it. Check that the service reads this file, and see "
             + "'opsync status' for configuration errors.");
     }
@@ -277,7 +281,7 @@ internal sealed class ConfigFileNodeEditor(GatewayClient client, string file)
             File.OpenHandle(file, FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite | FileShare.Delete).Dispose();
             return true;
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        catch (Exception e) when (e is CommandFailedException or IOException or UnauthorizedAccessException)
         {
             return false;
         }

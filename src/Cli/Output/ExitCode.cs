@@ -37,7 +37,7 @@ internal static class ExitCode
     /// message.
     /// </summary>
     public static bool IsFault(Exception e) =>
-        e is not (UsageException or DeadlineException or IOException or UnauthorizedAccessException
+        e is not (UsageException or CommandFailedException or DeadlineException or IOException or UnauthorizedAccessException
             or System.Net.Sockets.SocketException or TimeoutException or HttpRequestException or RemoteException);
 }
 

@@ -44,7 +44,7 @@ internal static class NewFile
         if (File.Exists(target) && !isForced
             && !await Prompt.IsConfirmedAsync($"'{target}' exists. Replace it?", cancellationToken))
         {
-            throw new IOException($"'{target}' was not changed.");
+            throw new CommandFailedException($"'{target}' was not changed.");
         }
 
         // Preserve a symlink, which may point to a larger disk.

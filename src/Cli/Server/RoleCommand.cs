@@ -32,10 +32,10 @@ internal static class RoleCommand
             try
             {
                 if (role != Role.Gateway) await WaitForDisksAsync(values, log, cancellationToken);
-                ServiceConfig? plan = new ServiceConfigParser(values, role).Parse();
+                ServiceConfig? config = new ServiceConfigParser(values, role).Parse();
                 foreach (ConfigProblem warning in values.Warnings) log.Warn(warning.ToString());
-                if (plan is null) throw CreateConfigException(values);
-                await ServerHost.RunAsync(plan with { Source = source }, HostConsole.Instance, cancellationToken);
+                if (config is null) throw CreateConfigException(values);
+                await ServerHost.RunAsync(config with { Source = source }, HostConsole.Instance, cancellationToken);
             }
             catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
             {

@@ -8,7 +8,7 @@ internal sealed class LogLines
     /// <summary>Number of leading bytes used to classify a line.</summary>
     public const int HeadMax = 32;
 
-    private static readonly string[] s_levels = ["INFO", "WARN", "ERROR", "DEBUG", "TRACE", "CRIT"];
+    private static readonly string[] Levels = ["INFO", "WARN", "ERROR", "DEBUG", "TRACE", "CRIT"];
 
     private readonly byte[] _head = new byte[HeadMax];
     private int _headSize;
@@ -63,7 +63,7 @@ internal sealed class LogLines
     {
         while (line is [0x1b, (byte)'[', ..] && line.IndexOf((byte)'m') is > 0 and var end) line = line[(end + 1)..];
         string text = Encoding.Latin1.GetString(line);
-        return s_levels.Any(l => text.StartsWith(l, StringComparison.Ordinal))
+        return Levels.Any(l => text.StartsWith(l, StringComparison.Ordinal))
             || (text.Length > 10 && text[10] == 'T' && text[4] == '-' && text[7] == '-' && char.IsAsciiDigit(text[0]));
     }
 }

@@ -37,13 +37,13 @@ internal static class StateCommand
         parsed.GetValue(option) is { } text ? ValueParser.Block(option.Name, text) : null;
 
     /// <summary>Returns all complete states, or the state of one block.</summary>
-    /// <exception cref="IOException">No state was found. The message suggests a fix.</exception>
+    /// <exception cref="CommandFailedException">No state was found. The message suggests a fix.</exception>
     public static async Task<IReadOnlyList<StateRoot>> FindCompleteAsync(
         ITrieStore? states, BlockId? block, CancellationToken cancellationToken)
     {
         IReadOnlyList<StateRoot> roots = states is null ? [] : await states.GetRootsAsync(cancellationToken);
         if (block is { } one) roots = [.. roots.Where(r => r.Block == one)];
-        return roots.Count > 0 ? roots : throw new IOException(
+        return roots.Count > 0 ? roots : throw new CommandFailedException(
             $"{(block is null ? "No state" : $"No complete state of block {block}")} is stored. "
             + "'opsync state list' lists the stored states; 'opsync state import' stores one.");
     }

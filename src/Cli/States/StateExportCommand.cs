@@ -60,6 +60,7 @@ internal static class StateExportCommand
         }
 
         await output.CompleteAsync();
-        if (reader.Fault is { } fault) throw new IOException($"{fault} Run 'opsync state verify' to check all states.");
+        if (reader.Fault is { } fault)
+            throw new CommandFailedException($"{fault} Run 'opsync state verify' to check all states.");
     }
 }

@@ -66,11 +66,11 @@ internal static class StateFetchCommand
             SyncPlan plan = endpoints.Complete(SyncCommand.MakePlan(
                 0, null, wanted, [.. addresses.Select(static p => NamedPeer.Read("--peer", p))],
                 peerRate: null, parsed.GetValue(timeout)), parsed);
-            ChainLocation site = stores.FindSite(parsed);
-            await using DataDirectory store = site.OpenWriter();
-            using PeerIdentity identity = IdentityFile.LoadOrCreate(Path.Combine(site.Directory, IdentityFile.DefaultName));
+            ChainLocation location = stores.FindSite(parsed);
+            await using DataDirectory store = location.OpenWriter();
+            using PeerIdentity identity = IdentityFile.LoadOrCreate(Path.Combine(location.Directory, IdentityFile.DefaultName));
             using LiveLine live = new();
-            StateReport report = await new SyncSession(site.Chain, store, identity, plan).FetchStateAsync(
+            StateReport report = await new SyncSession(location.Chain, store, identity, plan).FetchStateAsync(
                 wanted.Value, r => live.Show(StatePrinter.Describe(r)), cancellationToken);
             live.Clear();
             return StatePrinter.Print(report, json);

@@ -98,6 +98,6 @@ internal sealed class StateFile : IDisposable
         return (reader.AsStream(), head);
     }
 
-    private static IOException Broken(string name, InvalidDataException e) =>
+    private static CommandFailedException Broken(string name, InvalidDataException e) =>
         new($"{name} cannot be decompressed; it is cut off or damaged: {e.Message}", e);
 }

@@ -56,7 +56,7 @@ internal static class StateImportCommand
             }
 
             line.Dispose();
-            if (fault is not null) throw new IOException(fault);
+            if (fault is not null) throw new CommandFailedException(fault);
             result = result with { States = [result.States[0] with { Accounts = importer.Accounts, Slots = importer.Slots }] };
             string text = $"{importer.Accounts} accounts and {importer.Slots} slots stored: the state of block {id}";
             StateCommand.Print(isJson, result, text);

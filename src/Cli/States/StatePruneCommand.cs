@@ -33,14 +33,17 @@ internal static class StatePruneCommand
                 ? [.. complete.Concat(unfinished).Where(r => r.Block == one)]
                 : [.. complete.SkipLast(kept!.Value)];
             if (named is not null && removed.Length == 0)
-                throw new IOException($"No state of block {named} is stored. 'opsync state list' lists the stored states.");
+            {
+                throw new CommandFailedException(
+                    $"No state of block {named} is stored. 'opsync state list' lists the stored states.");
+            }
 
             Terminal.WriteError(removed.Length == 0
                 ? $"No states to delete; {complete.Count} retained."
                 : $"States to delete ({complete.Except(removed).Count()} retained): {Names(removed)}");
             if (isDry || states is null) return ExitCode.Done;
             if (removed.Length > 0 && !parsed.GetValue(force) && !await Prompt.IsConfirmedAsync("Delete them?", ct))
-                throw new IOException("Nothing was deleted.");
+                throw new CommandFailedException("Nothing was deleted.");
 
             // Prune even if no state is removed: an earlier run may have been interrupted.
             long deleted = await PruneAsync(states, removed, ct);
@@ -71,7 +74,8 @@ internal static class StatePruneCommand
         }
         catch (InvalidDataException e)
         {
-            throw new IOException("A retained state is damaged. Run 'opsync state verify' to find it, then delete it too.", e);
+            throw new CommandFailedException(
+                "A retained state is damaged. Run 'opsync state verify' to find it, then delete it too.", e);
         }
     }
 

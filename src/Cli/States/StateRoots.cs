@@ -12,23 +12,23 @@ internal static class StateRoots
     /// <summary>
     /// Returns the state root of a stored block. The block hash commits to it, so it is as trusted as the hash.
     /// </summary>
-    /// <exception cref="IOException">The block is not stored. The message explains how to fetch it.</exception>
+    /// <exception cref="CommandFailedException">The block is not stored. The message explains how to fetch it.</exception>
     public static async Task<StateRoot> FindAsync(StoredBlocks store, BlockId block, CancellationToken cancellationToken)
     {
         if (await store.Blocks.GetAsync(block.Hash, cancellationToken) is not { } stored)
         {
             CanonicalEntry? other = await store.Blocks.GetCanonicalAsync(block.Number, cancellationToken);
-            throw new IOException(other is { } there
+            throw new CommandFailedException(other is { } there
                 ? $"Height {block.Number} is stored as {there.Hash}, not as {block.Hash}."
                 : $"Block {block} is not stored, and its state root is needed to verify the state. Fetch it first: "
                     + $"'opsync sync --first {block.Number} --last {block.Number} --anchor {block}'.");
         }
 
         if (stored.Number != block.Number)
-            throw new IOException($"Block {block.Hash} has the height {stored.Number}, not {block.Number}.");
+            throw new CommandFailedException($"Block {block.Hash} has the height {stored.Number}, not {block.Number}.");
         return ReadRoot(store.Chain, stored) is { } root
             ? new StateRoot(block, root)
-            : throw new IOException($"The stored block {block} is damaged. Run 'opsync blocks verify' for details.");
+            : throw new CommandFailedException($"The stored block {block} is damaged. Run 'opsync blocks verify' for details.");
     }
 
     private static Hash32? ReadRoot(ChainSpec chain, StoredBlock block)

@@ -52,7 +52,7 @@ internal sealed class TableItems : IStateItems
             }
             else if (!rows.IsEmpty)
             {
-                throw new IOException($"'{name}': {rows.Fault}");
+                throw new CommandFailedException($"'{name}': {rows.Fault}");
             }
         }
 

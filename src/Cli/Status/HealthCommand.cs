@@ -53,7 +53,7 @@ internal static class HealthCommand
         ProbeResult? gateway = await ProbeAsync(gatewayEndpoints, path, cancellationToken);
         ProbeResult?[] responses = [silo, silo is not null && gateway?.Status == HttpStatusCode.NotFound ? null : gateway];
         ProbeResult worst = responses.OfType<ProbeResult>().OrderBy(static a => a.IsHealthy).FirstOrDefault()
-            ?? throw new IOException(
+            ?? throw new CommandFailedException(
                 $"No service listens on {string.Join(" or ", siloEndpoints.Concat(gatewayEndpoints))}."
                 + (role is null && !probesSilo ? " To check a silo, use --role silo." : ""));
         await Console.Out.WriteLineAsync(Terminal.Clean(worst.Text));

@@ -66,7 +66,7 @@ internal sealed class SyncSession(ChainSpec chain, DataDirectory store, PeerIden
             ISyncManagerGrain manager = grains.GetSyncManager(chain.ChainId);
             DateTimeOffset? deadline = TimeProvider.System.GetUtcNow() + plan.Timeout - watch.Elapsed;
             TargetPostResult posted = await manager.Post(post with { Deadline = deadline });
-            if (posted.Report is null) throw new IOException(posted.Refusal);
+            if (posted.Report is null) throw new CommandFailedException(posted.Refusal);
             TargetReport target = posted.Report;
             await WatchAsync(watch, async () =>
             {
@@ -89,7 +89,7 @@ internal sealed class SyncSession(ChainSpec chain, DataDirectory store, PeerIden
             await AddPeersAsync(grains);
             IStateSyncGrain states = grains.GetStateSync(chain.ChainId);
             StateSyncPostResult posted = await states.Post(block);
-            StateReport report = posted.Report ?? throw new IOException(posted.Refusal);
+            StateReport report = posted.Report ?? throw new CommandFailedException(posted.Refusal);
             await WatchAsync(watch, async () =>
             {
                 report = (await states.List()).First(s => s.Block == block);
@@ -193,7 +193,7 @@ internal sealed class SyncSession(ChainSpec chain, DataDirectory store, PeerIden
             HeadsReport heads = await grains.GetHeads(chain.ChainId).GetReport();
             if (which(heads) is { } head) return head.Id;
             if (watch.Elapsed > timeout)
-                throw hasShortDeadline ? new DeadlineException(explain(heads)) : new IOException(explain(heads));
+                throw hasShortDeadline ? new DeadlineException(explain(heads)) : new CommandFailedException(explain(heads));
             await Task.Delay(PollPeriod, cancellationToken);
         }
     }
@@ -234,7 +234,7 @@ internal sealed class SyncSession(ChainSpec chain, DataDirectory store, PeerIden
 
         RangePostResult posted = await grains.GetChain(chain.ChainId).PostRange(
             new RangePost(plan.First, plan.Last, plan.Anchor, plan.AnchorRank, null, 0));
-        if (posted.RangeId is null) throw new IOException(posted.Refusal ?? "The range was rejected.");
+        if (posted.RangeId is null) throw new CommandFailedException(posted.Refusal ?? "The range was rejected.");
 
         // Cancel ranges left open by earlier runs, which would otherwise claim overlapping heights.
         foreach (string id in known.RangeIds)

@@ -18,7 +18,7 @@ public static class JsonWebToken
     /// <summary>Allowed clock skew for <c>nbf</c>. None is allowed for <c>exp</c>.</summary>
     public static readonly TimeSpan SkewMax = TimeSpan.FromSeconds(5);
 
-    private static readonly SearchValues<char> s_alphabet = SearchValues.Create(
+    private static readonly SearchValues<char> Alphabet = SearchValues.Create(
         "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_");
 
     /// <summary>Checks signature first, then header and time.</summary>
@@ -103,7 +103,7 @@ public static class JsonWebToken
     private static bool TryDecode(ReadOnlySpan<char> text, Span<byte> target, out int length)
     {
         length = 0;
-        return !text.ContainsAnyExcept(s_alphabet) && Base64Url.IsValid(text)
+        return !text.ContainsAnyExcept(Alphabet) && Base64Url.IsValid(text)
             && Base64Url.TryDecodeFromChars(text, target, out length);
     }
 }

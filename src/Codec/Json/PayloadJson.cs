@@ -20,7 +20,7 @@ public static class PayloadJson
     /// <summary>
     /// Fields of unsupported hardforks: the first is from the Engine API, the second from blocks, and the third from both.
     /// </summary>
-    private static readonly string[] s_laterFields = ["blockAccessList", "blockAccessListHash", "slotNumber"];
+    private static readonly string[] LaterFields = ["blockAccessList", "blockAccessListHash", "slotNumber"];
 
     /// <summary>Writes <c>{executionPayload, parentBeaconBlockRoot}</c>, the latter from Ecotone on.</summary>
     public static void WriteEnvelope(Utf8JsonWriter writer, ExecutionPayloadView payload)
@@ -128,7 +128,7 @@ public static class PayloadJson
     }
 
     /// <summary>Finds a field of Ethereum's Amsterdam hardfork, which no supported payload version can represent.</summary>
-    private static string? FindLaterField(HexFields fields) => Array.Find(s_laterFields, fields.Has);
+    private static string? FindLaterField(HexFields fields) => Array.Find(LaterFields, fields.Has);
 
     private static string? CheckFields(HexFields fields)
     {

@@ -14,16 +14,17 @@ internal static class TransactionFields
     /// <summary>Bytes by which the RLP can exceed the JSON size, because of defaults for missing fields.</summary>
     private const int ExtraBufferSize = 512;
 
-    private static readonly string[] s_legacy = ["nonce", "gasPrice", "gas", "to", "value", "input", "v", "r", "s"];
-    private static readonly string[] s_deposit = ["sourceHash", "from", "to", "mint", "value", "gas", "isSystemTx", "input"];
-    private static readonly string[] s_accessList = ["chainId", "nonce", "gasPrice", "gas", "to", "value", "input", "accessList", "yParity", "r", "s"];
-    private static readonly string[] s_dynamicFee =
+    private static readonly string[] Legacy = ["nonce", "gasPrice", "gas", "to", "value", "input", "v", "r", "s"];
+    private static readonly string[] Deposit = ["sourceHash", "from", "to", "mint", "value", "gas", "isSystemTx", "input"];
+    private static readonly string[] AccessList =
+        ["chainId", "nonce", "gasPrice", "gas", "to", "value", "input", "accessList", "yParity", "r", "s"];
+    private static readonly string[] DynamicFee =
         [
             "chainId", "nonce", "maxPriorityFeePerGas", "maxFeePerGas", "gas", "to", "value", "input", "accessList",
             "yParity", "r", "s",
         ];
-    private static readonly string[] s_setCode = [.. s_dynamicFee[..^3], "authorizationList", "yParity", "r", "s"];
-    private static readonly string[] s_feeCurrency = [.. s_dynamicFee[..^3], "feeCurrency", "yParity", "r", "s"];
+    private static readonly string[] SetCode = [.. DynamicFee[..^3], "authorizationList", "yParity", "r", "s"];
+    private static readonly string[] FeeCurrency = [.. DynamicFee[..^3], "feeCurrency", "yParity", "r", "s"];
 
     /// <param name="bytes">The encoded transaction; unusable after an error.</param>
     /// <returns>An error message with the field name, or null.</returns>
@@ -55,12 +56,12 @@ internal static class TransactionFields
 
     private static string[] NamesOf(TransactionType type) => type switch
     {
-        TransactionType.Legacy => s_legacy,
-        TransactionType.AccessList => s_accessList,
-        TransactionType.DynamicFee => s_dynamicFee,
-        TransactionType.SetCode => s_setCode,
-        TransactionType.FeeCurrency => s_feeCurrency,
-        TransactionType.Deposit => s_deposit,
+        TransactionType.Legacy => Legacy,
+        TransactionType.AccessList => AccessList,
+        TransactionType.DynamicFee => DynamicFee,
+        TransactionType.SetCode => SetCode,
+        TransactionType.FeeCurrency => FeeCurrency,
+        TransactionType.Deposit => Deposit,
         _ => throw new ArgumentOutOfRangeException(nameof(type)),
     };
 

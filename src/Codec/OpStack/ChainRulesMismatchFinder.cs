@@ -17,7 +17,7 @@ internal static class ChainRulesMismatchFinder
     /// <summary>Bytes by which the fixed part of a later layout may exceed the latest one that is known.</summary>
     private const uint GrowthMax = 1_024;
 
-    private static readonly PayloadVersion[] s_versions = Enum.GetValues<PayloadVersion>();
+    private static readonly PayloadVersion[] Versions = Enum.GetValues<PayloadVersion>();
 
     /// <summary>Returns the mismatch, or null if the response is invalid under any rules.</summary>
     /// <param name="response">All bytes of the response.</param>
@@ -38,9 +38,9 @@ internal static class ChainRulesMismatchFinder
 
         ReadOnlySpan<byte> ssz = scratch[..length];
         ulong timeExpected = chain.TimestampOf(number);
-        PayloadVersion latest = s_versions[^1];
+        PayloadVersion latest = Versions[^1];
         if (wireVersion > latest.ToWire()) return Unknown();
-        foreach (PayloadVersion version in s_versions)
+        foreach (PayloadVersion version in Versions)
         {
             if (version.ToWire() != wireVersion
                 || ExecutionPayloadView.Read(ssz, version, out ExecutionPayloadView payload) != PayloadFault.None)

@@ -9,7 +9,7 @@ namespace OpSync.Codec.OpStack;
 /// </summary>
 internal sealed class L1WindowJsonConverter : JsonConverter<ulong?>
 {
-    private static readonly string[] s_parts = ["da_challenge_window", "da_resolve_window"];
+    private static readonly string[] Parts = ["da_challenge_window", "da_resolve_window"];
 
     /// <summary>Maximum window in blocks, equivalent to many years.</summary>
     private const ulong Max = 100_000_000;
@@ -19,7 +19,7 @@ internal sealed class L1WindowJsonConverter : JsonConverter<ulong?>
         JsonElement value = JsonElement.ParseValue(ref reader);
         if (value.ValueKind != JsonValueKind.Object) return Number(value);
         ulong sum = 0;
-        foreach (string part in s_parts) sum += value.TryGetProperty(part, out JsonElement window) ? Number(window) ?? 0 : 0;
+        foreach (string part in Parts) sum += value.TryGetProperty(part, out JsonElement window) ? Number(window) ?? 0 : 0;
         return sum;
     }
 

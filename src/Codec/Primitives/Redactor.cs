@@ -23,9 +23,9 @@ public static partial class Redactor
     /// <summary>Above this count, the oldest secrets are evicted.</summary>
     private const int SecretsMax = 8_192;
 
-    private static readonly Lock s_gate = new();
-    private static readonly Queue<string> s_byAge = [];
-    private static readonly ConditionalWeakTable<Uri, object> s_urls = [];
+    private static readonly Lock Gate = new();
+    private static readonly Queue<string> ByAge = [];
+    private static readonly ConditionalWeakTable<Uri, object> Urls = [];
 
     /// <summary>Longest first, so that a secret that contains another one is masked completely.</summary>
     private static volatile string[] s_secrets = [];
@@ -33,13 +33,13 @@ public static partial class Redactor
     /// <summary>Adds secrets.</summary>
     public static void Register(params IEnumerable<string> secrets)
     {
-        lock (s_gate)
+        lock (Gate)
         {
             string[] added = [.. secrets.Where(static s => s.Length >= LengthMin).Except(s_secrets)];
             if (added.Length == 0) return;
-            foreach (string secret in added) s_byAge.Enqueue(secret);
-            while (s_byAge.Count > SecretsMax) s_byAge.Dequeue();
-            s_secrets = [.. s_byAge.OrderByDescending(static s => s.Length)];
+            foreach (string secret in added) ByAge.Enqueue(secret);
+            while (ByAge.Count > SecretsMax) ByAge.Dequeue();
+            s_secrets = [.. ByAge.OrderByDescending(static s => s.Length)];
         }
     }
 
@@ -47,7 +47,7 @@ public static partial class Redactor
     public static void Register(Uri url)
     {
         ArgumentNullException.ThrowIfNull(url);
-        if (s_urls.TryGetValue(url, out _)) return;
+        if (Urls.TryGetValue(url, out _)) return;
         string credentials = Uri.UnescapeDataString(url.UserInfo);
         string[] parts =
         [
@@ -58,7 +58,7 @@ public static partial class Redactor
                 .Where(static p => p.Length >= KeyLengthMin && !p.All(static c => char.IsAsciiLetterLower(c) || c is '-' or '_')),
         ];
         Register(parts.Concat(parts.Select(static p => Uri.UnescapeDataString(p))));
-        s_urls.TryAdd(url, "");
+        Urls.TryAdd(url, "");
     }
 
     /// <summary>Adds the credentials and keys of all URLs in a text.</summary>

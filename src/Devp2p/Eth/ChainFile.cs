@@ -12,8 +12,8 @@ namespace OpSync.Devp2p.Eth;
 public sealed class ChainFile : IEthBlocks
 {
     // A body without a transaction, as genesis has it.
-    private static readonly byte[] s_emptyBody = [0xc2, 0xc0, 0xc0];
-    private static readonly byte[] s_emptyBodyWithWithdrawals = [0xc3, 0xc0, 0xc0, 0xc0];
+    private static readonly byte[] EmptyBody = [0xc2, 0xc0, 0xc0];
+    private static readonly byte[] EmptyBodyWithWithdrawals = [0xc3, 0xc0, 0xc0, 0xc0];
 
     private readonly List<(ReadOnlyMemory<byte> Header, ReadOnlyMemory<byte> Body)> _blocks = [];
     private readonly Dictionary<Hash32, int> _indexByHash = [];
@@ -29,7 +29,7 @@ public sealed class ChainFile : IEthBlocks
 
         const int FieldsBeforeWithdrawals = 16;
         _indexByHash[genesis.Chain.Forks.Genesis] = 0;
-        _blocks.Add((genesis.Header, count > FieldsBeforeWithdrawals ? s_emptyBodyWithWithdrawals : s_emptyBody));
+        _blocks.Add((genesis.Header, count > FieldsBeforeWithdrawals ? EmptyBodyWithWithdrawals : EmptyBody));
         Served = new ServedBlockRange(0, 0, genesis.Chain.Forks.Genesis, genesis.Timestamp);
     }
 

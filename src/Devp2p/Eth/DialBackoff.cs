@@ -18,11 +18,11 @@ public sealed class DialBackoff
     /// <summary>Maximum number of records. The one with the earliest redial time is evicted.</summary>
     public const int CountMax = 4_096;
 
-    private static readonly TimeSpan s_soon = TimeSpan.FromSeconds(35);
-    private static readonly TimeSpan s_minutes = TimeSpan.FromMinutes(5);
-    private static readonly TimeSpan s_hour = TimeSpan.FromHours(1);
-    private static readonly TimeSpan s_hours = TimeSpan.FromHours(6);
-    private static readonly TimeSpan s_day = TimeSpan.FromDays(1);
+    private static readonly TimeSpan Soon = TimeSpan.FromSeconds(35);
+    private static readonly TimeSpan Minutes = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan Hour = TimeSpan.FromHours(1);
+    private static readonly TimeSpan Hours = TimeSpan.FromHours(6);
+    private static readonly TimeSpan Day = TimeSpan.FromDays(1);
 
     private readonly Dictionary<Hash32, DialRecord> _records = [];
 
@@ -46,18 +46,18 @@ public sealed class DialBackoff
     {
         EndCause.Disconnected => end.Reason switch
         {
-            DisconnectReason.TooManyPeers or DisconnectReason.AlreadyConnected => (s_soon, s_hour / 2),
-            DisconnectReason.Requested or DisconnectReason.ClientQuitting => (s_soon, s_hour),
-            DisconnectReason.UnexpectedIdentity or DisconnectReason.SelfConnection => (s_hours, s_day),
+            DisconnectReason.TooManyPeers or DisconnectReason.AlreadyConnected => (Soon, Hour / 2),
+            DisconnectReason.Requested or DisconnectReason.ClientQuitting => (Soon, Hour),
+            DisconnectReason.UnexpectedIdentity or DisconnectReason.SelfConnection => (Hours, Day),
 
             // geth and reth also send UselessPeer when they merely free a slot, so it does not warrant a long backoff.
-            _ => (3 * s_minutes, 2 * s_hours),
+            _ => (3 * Minutes, 2 * Hours),
         },
 
         // These change only with a new version of the client, or of its settings.
-        EndCause.OtherChain or EndCause.NoCommonProtocol or EndCause.BadHandshake => (s_hours, s_day),
-        EndCause.OtherForks or EndCause.BadFrame or EndCause.BadMessage or EndCause.TooLarge => (s_hour, s_day),
-        EndCause.Unreachable or EndCause.TooSlow or EndCause.Stalled => (s_minutes, s_hours),
-        _ => (s_soon, s_hour),
+        EndCause.OtherChain or EndCause.NoCommonProtocol or EndCause.BadHandshake => (Hours, Day),
+        EndCause.OtherForks or EndCause.BadFrame or EndCause.BadMessage or EndCause.TooLarge => (Hour, Day),
+        EndCause.Unreachable or EndCause.TooSlow or EndCause.Stalled => (Minutes, Hours),
+        _ => (Soon, Hour),
     };
 }

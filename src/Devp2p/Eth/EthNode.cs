@@ -27,9 +27,9 @@ public sealed class EthNode(
     EthNodeOptions options, NodeKey key, EthChain chain, IEthBlocks blocks, IEthObserver? observer, ILogger logger,
     TimeProvider time) : IAsyncDisposable
 {
-    private static readonly TimeSpan s_pollInterval = TimeSpan.FromSeconds(1);
-    private static readonly Capability s_eth = new(EthProtocol.Name, EthProtocol.Version);
-    private static readonly Dictionary<Capability, int> s_capabilities = new() { [s_eth] = EthProtocol.Length };
+    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
+    private static readonly Capability Eth = new(EthProtocol.Name, EthProtocol.Version);
+    private static readonly Dictionary<Capability, int> s_capabilities = new() { [Eth] = EthProtocol.Length };
 
     private readonly CancellationTokenSource _stopping = new();
     private readonly PendingInboundLimiter _pendingInbound = new(options.HandshakesMax);
@@ -40,7 +40,7 @@ public sealed class EthNode(
     // Reading the served range makes the store check for new blocks. Without peers nothing else reads it, and the next peer is
     // sent the range as soon as it connects.
     private readonly ITimer _pollTimer =
-        time.CreateTimer(static blocks => _ = ((IEthBlocks)blocks!).Served, blocks, s_pollInterval, s_pollInterval);
+        time.CreateTimer(static blocks => _ = ((IEthBlocks)blocks!).Served, blocks, PollInterval, PollInterval);
 
     /// <summary>
     /// Nodes of other chains that share this key. Clients of those chains are handed to them, in either direction. Set before the
@@ -212,12 +212,12 @@ public sealed class EthNode(
         RlpxConnection connection, PeerSlot slot, CancellationToken cancellationToken)
     {
         connection.ReceivedSizeMax = EthProtocol.UnsolicitedSizeMax;
-        HelloMessage ours = new(options.ClientName, [s_eth], (ulong)Port, key.PublicKey.Point.ToArray());
+        HelloMessage ours = new(options.ClientName, [Eth], (ulong)Port, key.PublicKey.Point.ToArray());
         HelloMessage? hello;
         using (Deadline deadline = new(options.Rlpx.HandshakeTimeout, time, cancellationToken))
             hello = await connection.ExchangeHelloAsync(ours, deadline.Token);
         if (hello is null) return null;
-        if (Capabilities.FirstIdOf(s_eth, s_capabilities, hello.Capabilities) is not { } firstId)
+        if (Capabilities.FirstIdOf(Eth, s_capabilities, hello.Capabilities) is not { } firstId)
         {
             connection.Close(EndCause.NoCommonProtocol, DisconnectReason.UselessPeer);
             return null;

@@ -16,7 +16,7 @@ namespace OpSync.Devp2p.Eth;
 /// </remarks>
 public sealed class EthPeer
 {
-    private static readonly TimeSpan s_rangeCheckInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan RangeCheckInterval = TimeSpan.FromSeconds(1);
 
     private readonly RlpxConnection _connection;
     private readonly int _firstId;
@@ -154,7 +154,7 @@ public sealed class EthPeer
     /// <summary>Sends BlockRangeUpdate messages when they are due.</summary>
     private async Task SendRangeUpdatesAsync()
     {
-        using PeriodicTimer timer = new(s_rangeCheckInterval, _time);
+        using PeriodicTimer timer = new(RangeCheckInterval, _time);
         try
         {
             while (await timer.WaitForNextTickAsync(_ended.Token))

@@ -21,7 +21,7 @@ internal sealed class EthServer(IEthBlocks blocks, TimeProvider time)
     /// <summary>Maximum time to hold a request for a block that has not arrived yet. reth times out after 2 s.</summary>
     public static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(1.5);
 
-    private static readonly TimeSpan s_pollInterval = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
     /// <summary>Maximum distance above the latest block for which a request is held.</summary>
     private const ulong AheadMax = 64;
@@ -91,7 +91,7 @@ internal sealed class EthServer(IEthBlocks blocks, TimeProvider time)
     {
         while (time.GetElapsedTime(arrivedAt) < WaitMax)
         {
-            await Task.Delay(s_pollInterval, time, cancellationToken);
+            await Task.Delay(PollInterval, time, cancellationToken);
             if (blocks.Served != known) return true;
         }
 

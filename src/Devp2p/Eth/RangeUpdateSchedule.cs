@@ -11,9 +11,9 @@ internal sealed class RangeUpdateSchedule(EthRange lastSent, long sentAt)
     private const ulong BlocksMin = 32;
 
     /// <summary>Prevents thousands of updates during a backfill.</summary>
-    private static readonly TimeSpan s_intervalMin = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan IntervalMin = TimeSpan.FromSeconds(10);
 
-    private static readonly TimeSpan s_intervalMax = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan IntervalMax = TimeSpan.FromMinutes(2);
 
     public long SentAt { get; private set; } = sentAt;
 
@@ -23,7 +23,7 @@ internal sealed class RangeUpdateSchedule(EthRange lastSent, long sentAt)
         if (served.Latest < lastSent.Latest || (served.Latest == lastSent.Latest && served.LatestHash != lastSent.LatestHash))
             return true;
         ulong blocks = Math.Max(served.Latest - lastSent.Latest, served.Earliest - Math.Min(served.Earliest, lastSent.Earliest));
-        return sinceSent >= s_intervalMax || (blocks >= BlocksMin && sinceSent >= s_intervalMin);
+        return sinceSent >= IntervalMax || (blocks >= BlocksMin && sinceSent >= IntervalMin);
     }
 
     public void MarkSent(EthRange served, long at)

@@ -29,7 +29,7 @@ internal sealed class RlpxConnection : IAsyncDisposable
     /// <summary>Largest message in bytes, not compressed: what geth and reth take of the protocol eth.</summary>
     public const int MessageSizeMax = 10 * 1_048_576;
 
-    private static readonly byte[] s_emptyList = [0xc0];
+    private static readonly byte[] EmptyList = [0xc0];
 
     private readonly Stream _transport;
     private readonly FrameCodec _codec;
@@ -273,7 +273,7 @@ internal sealed class RlpxConnection : IAsyncDisposable
         {
             await _wake.WaitAsync(CancellationToken.None);
             for (; Volatile.Read(ref _pongsDue) > 0 && End is null; Interlocked.Decrement(ref _pongsDue))
-                await SendAsync(PongId, s_emptyList, CancellationToken.None);
+                await SendAsync(PongId, EmptyList, CancellationToken.None);
 
             // Idle time counts only while we are reading.
             long waitingSince = Volatile.Read(ref _waitingSince);
@@ -285,7 +285,7 @@ internal sealed class RlpxConnection : IAsyncDisposable
             else if (quiet >= _options.PingAfter && !_isPinged)
             {
                 _isPinged = true;
-                await SendAsync(PingId, s_emptyList, CancellationToken.None);
+                await SendAsync(PingId, EmptyList, CancellationToken.None);
             }
         }
 

@@ -10,14 +10,14 @@ namespace OpSync.Gateway.Json;
 /// <remarks>Other fields are left alone, because a name or hash must stay usable even if it resembles a secret.</remarks>
 internal static class RedactedJson
 {
-    private static readonly string[] s_textFields =
+    private static readonly string[] TextFields =
         ["Advice", "ClockProblem", "Detail", "Dispute", "Note", "Problem", "Problems", "Refusal", "StallText", "Text"];
 
     public static IJsonTypeInfoResolver Resolver { get; } = GatewayJson.Default.WithAddedModifier(static type =>
     {
         foreach (JsonPropertyInfo property in type.Properties)
         {
-            if (property.Get is not { } get || !s_textFields.Contains(property.Name, StringComparer.OrdinalIgnoreCase)) continue;
+            if (property.Get is not { } get || !TextFields.Contains(property.Name, StringComparer.OrdinalIgnoreCase)) continue;
             property.Get = owner => get(owner) switch
             {
                 string text => Redactor.Redact(text),

@@ -13,7 +13,7 @@ internal static partial class BadRequestText
     private const string Height = "a height: a whole number, 0 or more";
 
     /// <summary>Valid values of the query parameters that ASP.NET Core parses. A test checks that the list is complete.</summary>
-    private static readonly (string Name, string Allowed, Func<string, bool> Takes)[] s_parameters =
+    private static readonly (string Name, string Allowed, Func<string, bool> Takes)[] Parameters =
     [
         ("limit", Paging.LimitAllowed, static t => int.TryParse(t, CultureInfo.InvariantCulture, out _)),
         ("from", Height, static t => ulong.TryParse(t, CultureInfo.InvariantCulture, out _)),
@@ -42,7 +42,7 @@ internal static partial class BadRequestText
     /// </summary>
     public static string? OfQuery(HttpRequest request)
     {
-        foreach ((string name, string allowed, Func<string, bool> takes) in s_parameters)
+        foreach ((string name, string allowed, Func<string, bool> takes) in Parameters)
         {
             if (request.Query[name].ToString() is { Length: > 0 } text && !takes(text))
                 return Short($"{name} must be {allowed}, not '{CallerText.Short(text)}'.");

@@ -9,16 +9,16 @@ internal sealed class OutageMonitor(
     Outages outages, GatewayChains chains, IGrainFactory grains, TimeProvider time, ILogger<OutageMonitor> log)
     : BackgroundService
 {
-    private static readonly TimeSpan s_period = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan Period = TimeSpan.FromSeconds(2);
 
     /// <summary>
     /// Probe timeout, far above the normal response time. A silo that just died exceeds it once, which is not an outage if
     /// another silo responds to the next probe.
     /// </summary>
-    private static readonly TimeSpan s_probeTimeout = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(3);
 
     protected override Task ExecuteAsync(CancellationToken stoppingToken) => Loop.RunPeriodicAsync(
-        s_period, time, _ => ProbeAsync(), e => Log.PartFailed(log, nameof(OutageMonitor), e), stoppingToken);
+        Period, time, _ => ProbeAsync(), e => Log.PartFailed(log, nameof(OutageMonitor), e), stoppingToken);
 
     private async Task ProbeAsync()
     {
@@ -35,7 +35,7 @@ internal sealed class OutageMonitor(
         OutageFilter.IsProbe = true;
         try
         {
-            await call().WaitAsync(s_probeTimeout, time);
+            await call().WaitAsync(ProbeTimeout, time);
             return true;
         }
         catch (Exception e) when (UnavailableErrors.Is(e) || e is InvalidOperationException)

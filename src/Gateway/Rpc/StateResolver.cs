@@ -12,7 +12,7 @@ internal sealed class StateResolver(IGrainFactory grains, BlockResolver blocks)
     /// <summary>Maximum number of heights listed in an error.</summary>
     private const int ListedMax = 8;
 
-    private static readonly JsonElement s_latest = JsonElement.Parse("\"latest\"");
+    private static readonly JsonElement Latest = JsonElement.Parse("\"latest\"");
 
     /// <summary>Returns a block's state, either stored or available from an RPC endpoint.</summary>
     public async Task<StoredState> FindAsync(RpcCall call, int index)
@@ -40,7 +40,7 @@ internal sealed class StateResolver(IGrainFactory grains, BlockResolver blocks)
 
     private async Task<(ulong? Number, Hash32? Hash, bool IsCanonical)> ReadAsync(RpcCall call, int index)
     {
-        JsonElement block = call[index].ValueKind is JsonValueKind.Undefined or JsonValueKind.Null ? s_latest : call[index];
+        JsonElement block = call[index].ValueKind is JsonValueKind.Undefined or JsonValueKind.Null ? Latest : call[index];
         (JsonElement height, Hash32? named, bool isCanonical) = Read(block, index);
         if (named is not null) return (null, named, isCanonical);
         (ulong? number, Hash32? hash) = await blocks.ResolveAsync(call, height, $"parameter {index}");

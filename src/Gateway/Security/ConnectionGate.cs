@@ -10,7 +10,7 @@ namespace OpSync.Gateway.Security;
 /// </summary>
 internal sealed class ConnectionGate(Func<int> max, CallerMetrics metrics, TimeProvider time, ILogger log)
 {
-    private static readonly TimeSpan s_logInterval = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan LogInterval = TimeSpan.FromMinutes(1);
 
     private readonly Lock _lock = new();
     private int _open;
@@ -43,7 +43,7 @@ internal sealed class ConnectionGate(Func<int> max, CallerMetrics metrics, TimeP
     {
         lock (_lock)
         {
-            if (_loggedAt is { } at && time.GetElapsedTime(at) < s_logInterval) return;
+            if (_loggedAt is { } at && time.GetElapsedTime(at) < LogInterval) return;
             _loggedAt = time.GetTimestamp();
         }
 

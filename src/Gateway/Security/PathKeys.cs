@@ -18,17 +18,17 @@ namespace OpSync.Gateway.Security;
 /// </remarks>
 internal sealed class PathKeys(RequestDelegate next)
 {
-    private static readonly object s_key = new();
+    private static readonly object Key = new();
 
     /// <summary>Returns the token extracted from a request's path, or null.</summary>
-    public static string? Of(HttpContext context) => context.Items[s_key] as string;
+    public static string? Of(HttpContext context) => context.Items[Key] as string;
 
     public Task InvokeAsync(HttpContext context)
     {
         HttpRequest request = context.Request;
         if (request.Path.Value?.TrimEnd('/') is { } path && FindKey(path) is { } start && start < path.Length)
         {
-            context.Items[s_key] = path[start..];
+            context.Items[Key] = path[start..];
             request.Path = path[..(start - 1)];
             if (context.Features.Get<IHttpRequestFeature>() is { } raw) raw.RawTarget = request.Path + request.QueryString;
             if (Activity.Current is { } span && span.GetTagItem("url.path") is not null)

@@ -6,7 +6,7 @@ namespace OpSync.Gateway.Telemetry;
 /// <summary>Exports the version and commit of this process as labels of a constant gauge.</summary>
 internal static class BuildInfo
 {
-    private static readonly Lazy<ObservableGauge<int>> s_gauge = new(static () =>
+    private static readonly Lazy<ObservableGauge<int>> Gauge = new(static () =>
     {
         // The SDK formats this as VERSION+COMMIT, and omits the commit outside a Git repository.
         string[] parts =
@@ -18,5 +18,5 @@ internal static class BuildInfo
     });
 
     /// <summary>Creates the gauge, once per process.</summary>
-    public static void Register() => _ = s_gauge.Value;
+    public static void Register() => _ = Gauge.Value;
 }

@@ -20,7 +20,7 @@ internal sealed class ChainViewCache(
     GatewayChains served, IGrainFactory grains, HeadsReportCache heads,
     StateReportCache states, TimeProvider time, ILogger<ChainViewCache> log)
 {
-    private static readonly TimeSpan s_storeTimeout = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan StoreTimeout = TimeSpan.FromSeconds(1);
 
     private PerChainCache<ChainView> Views => field ??= new(id => LoadAsync(served.Find(id)!), time);
 
@@ -57,7 +57,7 @@ internal sealed class ChainViewCache(
     /// <summary>True if the store reports why it is not open, for example an unmounted disk.</summary>
     private async Task<bool> IsUnopenedAsync(GatewayChain chain)
     {
-        Task<StoreReport?> pending = FindStoreAsync(chain.ChainId).WaitAsync(s_storeTimeout, time);
+        Task<StoreReport?> pending = FindStoreAsync(chain.ChainId).WaitAsync(StoreTimeout, time);
         await ((Task)pending).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return pending.IsCompletedSuccessfully && await pending is { Problem: not null, Bytes: 0 };
     }

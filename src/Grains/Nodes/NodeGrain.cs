@@ -450,7 +450,11 @@ internal sealed partial class NodeGrain(
         IChainGrain chain = GrainFactory.GetChain(Document.ChainId);
         string blocks = $"The node needs blocks from {fetch.First} on, which are not stored";
         if (fetch.Last - fetch.First >= NodeRetentionHold.FetchMax)
-            return new NodeStepResult.Ordered($"{blocks}. They are too many to backfill: restore it from a newer snapshot.");
+        {
+            return new NodeStepResult.BackfillRequested(
+                $"{blocks}. They are too many to backfill: restore it from a newer snapshot.");
+        }
+
         if (_rangeId is { } open)
         {
             RangeReport range = await GrainFactory.GetRange(Document.ChainId, open).GetReport();
@@ -460,7 +464,7 @@ internal sealed partial class NodeGrain(
             }
             else
             {
-                return new NodeStepResult.Ordered(
+                return new NodeStepResult.BackfillRequested(
                     $"{blocks} yet. They are being fetched: {range.Stored} so far. {range.StallText}".TrimEnd());
             }
         }
@@ -469,7 +473,7 @@ internal sealed partial class NodeGrain(
             new RangePost(
                 fetch.First, _tip!.Value.Top.Number, _tip.Value.Top, TrustRank.Signed, null, 1, Purpose: $"node/{Name}"));
         _rangeId = posted.RangeId;
-        return new NodeStepResult.Ordered(
+        return new NodeStepResult.BackfillRequested(
             posted.Refusal is { } refusal ? $"{blocks}: {refusal}" : $"{blocks} yet. They are being fetched.");
     }
 

@@ -26,7 +26,7 @@ internal sealed class HeaderDownloader(
     /// <summary>Initial backoff if no peer has the next headers. Doubles up to 8 times this value.</summary>
     private static readonly TimeSpan InitialBackoff = TimeSpan.FromSeconds(1);
 
-    private static readonly SourceRetryOptions s_retryOptions = new(TimeSpan.FromSeconds(5))
+    private static readonly SourceRetryOptions RetryOptions = new(TimeSpan.FromSeconds(5))
     {
         DoublingsMax = 2,
         RetryRoundsMax = 2,
@@ -62,7 +62,7 @@ internal sealed class HeaderDownloader(
         bool isTooSmall = false;
         GetHeadersRequest request = new(from.Number, from.Hash, count) { Range = range };
         await foreach ((PeerKey source, PeerResponse response) in failoverClient.SendAsync(
-            range.ChainId, request, s_retryOptions, [.. _sources]))
+            range.ChainId, request, RetryOptions, [.. _sources]))
         {
             found = response.Value as HeadersResponse;
             isTooSmall = found is { HasMore: true, Hashes.Length: < SmallResponseThreshold };

@@ -49,7 +49,7 @@ internal sealed class SyncManagerGrain(
     /// </summary>
     private const int HeldMax = 256, HeldBytesMax = 16 << 20;
 
-    private static readonly SourceRetryOptions s_retryOptions =
+    private static readonly SourceRetryOptions RetryOptions =
         new(TimeSpan.FromSeconds(1)) { DoublingsMax = 4, RetryRoundsMax = 6 };
 
     /// <summary>Maximum number of ticks to wait for a reorg.</summary>
@@ -236,7 +236,7 @@ internal sealed class SyncManagerGrain(
         if (stored.Count > 0) return (TargetState.Running, stored);
         Random random = new(BitConverter.ToInt32(hash.Bytes));
         SourceRetryOptions retryOptions =
-            s_retryOptions with { TimeMax = target.Deadline - time.GetUtcNow() ?? TimeSpan.MaxValue };
+            RetryOptions with { TimeMax = target.Deadline - time.GetUtcNow() ?? TimeSpan.MaxValue };
         await foreach ((PeerKey source, PeerResponse response) in failoverClient.SendAsync(
             ChainId, new GetAncestorsRequest(hash, number, count), retryOptions, FindSourcesAsync))
         {

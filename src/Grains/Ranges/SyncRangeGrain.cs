@@ -99,7 +99,7 @@ internal sealed partial class SyncRangeGrain(
             await ContinueAsync(request.Context);
         }
 
-        if (request.AnchorReorgReason is { } anchorReorgReason) Step(new RangeEvent.AnchorLeft(anchorReorgReason));
+        if (request.AnchorReorgReason is { } anchorReorgReason) Step(new RangeEvent.AnchorReorged(anchorReorgReason));
         return BuildReport();
     }
 
@@ -163,7 +163,7 @@ internal sealed partial class SyncRangeGrain(
         foreach (BlockRun run in await store.GetIslandsAsync(reach, TrustRank.Caller, CancellationToken.None))
         {
             _raiseRank = true;
-            Step(new RangeEvent.IslandStored(run));
+            Step(new RangeEvent.RunStored(run));
         }
     }
 

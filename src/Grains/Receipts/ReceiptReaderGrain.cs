@@ -30,7 +30,7 @@ internal sealed class ReceiptReaderGrain(
     /// </summary>
     private const int FoundMax = 4_096;
 
-    private static readonly SourceRetryOptions s_retryOptions =
+    private static readonly SourceRetryOptions RetryOptions =
         new(ReceiptDownloader.ResponseTimeout) { TimeMax = ReceiptDownloader.TimeMax };
 
     private ExecutionSourceCache? _clients;
@@ -111,7 +111,7 @@ internal sealed class ReceiptReaderGrain(
             ? await store.GetHeadAsync(TrustRank.Signed, CancellationToken.None)
             : null;
         await foreach ((PeerKey endpoint, PeerResponse response) in failoverClient.SendAsync(
-            ChainId, new GetTransactionBlockRequest(transaction, head?.Number), s_retryOptions, available))
+            ChainId, new GetTransactionBlockRequest(transaction, head?.Number), RetryOptions, available))
         {
             if (response.Value is Hash32 block) return LookupResult.Found(block);
 

@@ -187,7 +187,7 @@ internal sealed class StateFetchRunner
     {
         IReadOnlyList<bool> areStored = [];
         await RetryStoreAsync(async () => areStored = await _store.HasAsync(lookup.Keys, _stopping.Token));
-        Step(new StateFetchEvent.Looked(lookup.LookupId, areStored));
+        Step(new StateFetchEvent.LookupCompleted(lookup.LookupId, areStored));
     }
 
     private async Task StoreAsync(StateBatch batch)

@@ -23,7 +23,7 @@ internal sealed class StateReaderGrain(
     ITrieStores stores, IBlockStores blocks, SourceFailoverClient failoverClient, TimeProvider time)
     : Grain, IStateReaderGrain
 {
-    private static readonly SourceRetryOptions s_retryOptions = new(TimeSpan.FromSeconds(10));
+    private static readonly SourceRetryOptions RetryOptions = new(TimeSpan.FromSeconds(10));
 
     /// <summary>Maximum number of endpoint errors to report.</summary>
     private const int ProblemsMax = 3;
@@ -58,7 +58,7 @@ internal sealed class StateReaderGrain(
         if (query.Block == default) return null;
         List<string> problems = [];
         await foreach ((PeerKey endpoint, PeerResponse response) in failoverClient.SendAsync(
-            ChainId, new GetProofRequest(query), s_retryOptions, await FindEndpointsAsync()))
+            ChainId, new GetProofRequest(query), RetryOptions, await FindEndpointsAsync()))
         {
             if (response is { Outcome: FetchOutcome.NotAsked or FetchOutcome.OurFault, Problem.Length: 0 }) continue;
 

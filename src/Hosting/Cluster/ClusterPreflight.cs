@@ -18,17 +18,17 @@ internal static class ClusterPreflight
     /// Rejects a cluster whose silos have an incompatible version or settings. A gateway waits for its cluster, and therefore
     /// also for the database.
     /// </summary>
-    public static async Task CheckAsync(ServiceConfig plan, Action<string> notify, CancellationToken cancellationToken)
+    public static async Task CheckAsync(ServiceConfig config, Action<string> notify, CancellationToken cancellationToken)
     {
         for (int tries = 0; ; tries++)
         {
             try
             {
-                string? self = plan.Role == Role.Silo ? plan.Silo.Cluster!.SiloName : null;
-                await PostgresMembers.CheckAsync(plan.Postgres!, plan.Silo.Cluster!.ClusterId, self, cancellationToken);
+                string? self = config.Role == Role.Silo ? config.Silo.Cluster!.SiloName : null;
+                await PostgresMembers.CheckAsync(config.Postgres!, config.Silo.Cluster!.ClusterId, self, cancellationToken);
                 return;
             }
-            catch (StoreUnavailableException e) when (plan.Role == Role.Gateway)
+            catch (StoreUnavailableException e) when (config.Role == Role.Gateway)
             {
                 if (tries % RetriesPerMessage == 0) notify($"The gateway is waiting for its database: {e.Message}");
                 await Task.Delay(RetryAfter, cancellationToken);

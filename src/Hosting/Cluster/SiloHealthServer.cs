@@ -16,17 +16,17 @@ internal static class SiloHealthServer
     /// <summary>Maximum concurrent connections, enough for a few probes and collectors.</summary>
     private const int ConnectionsMax = 64;
 
-    public static WebApplicationBuilder AddSiloHealthServer(this WebApplicationBuilder builder, ServiceConfig plan)
+    public static WebApplicationBuilder AddSiloHealthServer(this WebApplicationBuilder builder, ServiceConfig config)
     {
         builder.Services.AddRoutingCore();
         builder.Services.AddSingleton<PrometheusScrape>();
-        OtlpExport.AddTo(builder.Services, plan.OtlpEndpoint, ServiceConfig.Version);
+        OtlpExport.AddTo(builder.Services, config.OtlpEndpoint, ServiceConfig.Version);
         builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel =>
         {
             kestrel.AddServerHeader = false;
             kestrel.Limits.MaxConcurrentConnections = ConnectionsMax;
             kestrel.Limits.MaxRequestBodySize = 0;
-            kestrel.Listen(plan.HealthListen!);
+            kestrel.Listen(config.HealthListen!);
         });
         return builder;
     }

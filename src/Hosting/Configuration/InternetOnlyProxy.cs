@@ -10,7 +10,7 @@ namespace OpSync.Hosting.Configuration;
 internal sealed class InternetOnlyProxy(IWebProxy inner) : IWebProxy
 {
     /// <summary>Domain suffixes of private networks: RFC 6761, 6762 and 8375, ICANN, routers, Kubernetes.</summary>
-    private static readonly string[] s_localEnds = [".localhost", ".local", ".internal", ".home.arpa", ".lan", ".svc"];
+    private static readonly string[] LocalEnds = [".localhost", ".local", ".internal", ".home.arpa", ".lan", ".svc"];
 
     public ICredentials? Credentials
     {
@@ -25,5 +25,5 @@ internal sealed class InternetOnlyProxy(IWebProxy inner) : IWebProxy
     private static bool IsLocal(string host) => IPAddress.TryParse(host, out IPAddress? address)
         ? !PublicAddress.IsPublic(address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address)
         : !host.Contains('.', StringComparison.Ordinal)
-            || s_localEnds.Any(end => host.EndsWith(end, StringComparison.OrdinalIgnoreCase));
+            || LocalEnds.Any(end => host.EndsWith(end, StringComparison.OrdinalIgnoreCase));
 }

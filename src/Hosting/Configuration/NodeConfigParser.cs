@@ -31,7 +31,8 @@ internal sealed class NodeConfigParser(SettingValues values)
             if (Read(index, chains) is { } node)
             {
                 NodeGroup? group = values.Get(Settings.NodeEachAddress[index]) ? new NodeGroup(name, node) : null;
-                if (nodes.ContainsKey(name) || _groups.Exists(g => g.Has(name)) || (group is not null && nodes.Keys.Any(group.Has)))
+                if (nodes.ContainsKey(name) || _groups.Exists(g => g.Has(name))
+                    || (group is not null && nodes.Keys.Any(group.Has)))
                 {
                     values.AddError(Settings.NodeName[index], $"'{name}' is the name of another node too.");
                 }

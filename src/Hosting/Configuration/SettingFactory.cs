@@ -5,7 +5,7 @@ namespace OpSync.Hosting.Configuration;
 /// <summary>Creates setting declarations. The type of a single value is nullable unless the setting has a default.</summary>
 internal static class SettingFactory
 {
-    private static readonly CultureInfo s_culture = CultureInfo.InvariantCulture;
+    private static readonly CultureInfo Culture = CultureInfo.InvariantCulture;
 
     public static Setting<string?> Text(string path, string description) =>
         new(path, SettingKind.Text, null, description, static v => v is [var text] ? text : null);
@@ -25,16 +25,16 @@ internal static class SettingFactory
         new(path, SettingKind.List, fallback, description, static v => v);
 
     public static Setting<int?> Whole(string path, string description) =>
-        new(path, SettingKind.Whole, null, description, static v => v is [var text] ? int.Parse(text, s_culture) : null);
+        new(path, SettingKind.Whole, null, description, static v => v is [var text] ? int.Parse(text, Culture) : null);
 
     public static Setting<int> Whole(string path, long fallback, string description) =>
-        new(path, SettingKind.Whole, fallback.ToString(s_culture), description, static v => int.Parse(v[0], s_culture));
+        new(path, SettingKind.Whole, fallback.ToString(Culture), description, static v => int.Parse(v[0], Culture));
 
     public static Setting<double?> Number(string path, string description) =>
-        new(path, SettingKind.Decimal, null, description, static v => v is [var text] ? double.Parse(text, s_culture) : null);
+        new(path, SettingKind.Decimal, null, description, static v => v is [var text] ? double.Parse(text, Culture) : null);
 
     public static Setting<double> Number(string path, double fallback, string description) =>
-        new(path, SettingKind.Decimal, fallback.ToString(s_culture), description, static v => double.Parse(v[0], s_culture));
+        new(path, SettingKind.Decimal, fallback.ToString(Culture), description, static v => double.Parse(v[0], Culture));
 
     public static Setting<bool?> Switch(string path, string description) =>
         new(path, SettingKind.Switch, null, description, static v => v is [var text] ? text == "true" : null);

@@ -13,11 +13,11 @@ internal static class SettingTable
             .OfType<Setting>(),
     ];
 
-    private static readonly Dictionary<string, Setting> s_byPath = All.ToDictionary(static s => s.Path);
+    private static readonly Dictionary<string, Setting> ByPath = All.ToDictionary(static s => s.Path);
 
     /// <summary>Returns the setting for a path with indices, or null.</summary>
-    public static Setting? Find(string path) => s_byPath.GetValueOrDefault(Setting.Generic(path));
+    public static Setting? Find(string path) => ByPath.GetValueOrDefault(Setting.Generic(path));
 
     /// <summary>Returns the setting for a path with indices that is known to exist.</summary>
-    public static Setting Get(string path) => s_byPath[Setting.Generic(path)];
+    public static Setting Get(string path) => ByPath[Setting.Generic(path)];
 }

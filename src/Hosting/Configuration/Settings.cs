@@ -16,7 +16,7 @@ internal static class Settings
     /// <summary>Paths of the lists whose entries have settings.</summary>
     public const string Chains = "chains", Nodes = "nodes", Tokens = "http.tokens";
 
-    private static readonly GatewayLimits s_limits = new();
+    private static readonly GatewayLimits Limits = new();
     private static readonly RpcLimits s_rpcLimits = new();
 
     public static readonly Setting<string> DataDir = FilePath("dataDir", "opsync-data", "Directory for all stored data");
@@ -294,63 +294,63 @@ internal static class Settings
         "http.tokens[].scopes", "Granted scopes: read, sync, admin") with
     { IsLive = true };
     public static readonly Setting<int> LimitAnonymousRate = Whole(
-        "http.limits.anonymousRate", s_limits.AnonymousRate, "Requests per second for a caller without a token") with
+        "http.limits.anonymousRate", Limits.AnonymousRate, "Requests per second for a caller without a token") with
     {
         IsLive = true,
         Min = 1,
         Max = 1_000_000,
     };
     public static readonly Setting<int> LimitTokenRate = Whole(
-        "http.limits.tokenRate", s_limits.TokenRate, "Requests per second for a caller with a token") with
+        "http.limits.tokenRate", Limits.TokenRate, "Requests per second for a caller with a token") with
     {
         IsLive = true,
         Min = 1,
         Max = 1_000_000,
     };
     public static readonly Setting<int> LimitConnections = Whole(
-        "http.limits.connections", s_limits.ConnectionsMax, "Maximum open connections; lower if the open file limit is low") with
+        "http.limits.connections", Limits.ConnectionsMax, "Maximum open connections; lower if the open file limit is low") with
     {
         IsLive = true,
         Min = 16,
         Max = 1_000_000,
     };
     public static readonly Setting<int> LimitBodyBytes = Whole(
-        "http.limits.bodyBytes", s_limits.BodyBytesMax, "Maximum size of a request body, in bytes") with
+        "http.limits.bodyBytes", Limits.BodyBytesMax, "Maximum size of a request body, in bytes") with
     {
         IsLive = true,
         Min = 1 << 10,
         Max = 16 << 20,
     };
     public static readonly Setting<int> LimitStreams = Whole(
-        "http.limits.streams", s_limits.StreamsMax, "Maximum block streams in total") with
+        "http.limits.streams", Limits.StreamsMax, "Maximum block streams in total") with
     {
         IsLive = true,
         Min = 1,
         Max = 100_000,
     };
     public static readonly Setting<int> LimitCallerStreams = Whole(
-        "http.limits.callerStreams", s_limits.CallerStreamsMax, "Maximum block streams per caller") with
+        "http.limits.callerStreams", Limits.CallerStreamsMax, "Maximum block streams per caller") with
     {
         IsLive = true,
         Min = 1,
         Max = 100_000,
     };
     public static readonly Setting<int> LimitSubscribers = Whole(
-        "http.limits.subscribers", s_limits.SubscribersMax, "Maximum event subscribers in total") with
+        "http.limits.subscribers", Limits.SubscribersMax, "Maximum event subscribers in total") with
     {
         IsLive = true,
         Min = 1,
         Max = 100_000,
     };
     public static readonly Setting<int> LimitCallerSubscribers = Whole(
-        "http.limits.callerSubscribers", s_limits.CallerSubscribersMax, "Maximum event subscribers per caller") with
+        "http.limits.callerSubscribers", Limits.CallerSubscribersMax, "Maximum event subscribers per caller") with
     {
         IsLive = true,
         Min = 1,
         Max = 100_000,
     };
     public static readonly Setting<int> LimitBlockBytesMib = Whole(
-        "http.limits.blockBytesMib", s_limits.BlockBytesMax >> 20,
+        "http.limits.blockBytesMib", Limits.BlockBytesMax >> 20,
         "Memory for blocks that are being sent to callers, in MiB") with
     {
         IsLive = true,

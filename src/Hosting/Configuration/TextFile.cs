@@ -22,7 +22,7 @@ internal static class TextFile
     public const string Empty = "is empty";
 
     /// <summary>Cached content of pipes, which can be read only once although the configuration is reloaded.</summary>
-    private static readonly ConcurrentDictionary<string, ReadOnlyMemory<byte>> s_pipes = new(StringComparer.Ordinal);
+    private static readonly ConcurrentDictionary<string, ReadOnlyMemory<byte>> Pipes = new(StringComparer.Ordinal);
 
     /// <summary>Content that overrides files while this thread reads a configuration.</summary>
     [ThreadStatic]
@@ -57,7 +57,7 @@ internal static class TextFile
         }
 
         bool isOnce = SpecialFile.Is(path);
-        if (isOnce && s_pipes.TryGetValue(path, out text))
+        if (isOnce && Pipes.TryGetValue(path, out text))
         {
             error = null;
             return true;
@@ -73,7 +73,7 @@ internal static class TextFile
             else if (!FileText.TryRead(bytes.AsMemory(0, size), out text, out string? fault))
                 error = $"is {fault}: save it as UTF-8";
             else error = null;
-            if (isOnce && error is null) s_pipes[path] = text;
+            if (isOnce && error is null) Pipes[path] = text;
         }
         catch (Exception e) when (e is FileNotFoundException or DirectoryNotFoundException)
         {

@@ -167,7 +167,7 @@ internal sealed record ConfigDiff(
             });
         }
 
-        ServiceConfig plan = wanted with
+        ServiceConfig config = wanted with
         {
             Chains = chains,
             Nodes = nodes,
@@ -176,7 +176,7 @@ internal sealed record ConfigDiff(
             Silo = silo,
             Fingerprints = fingerprints,
         };
-        return new ConfigDiff(plan, steps, [.. changed.Order(StringComparer.Ordinal)], restart) { Warnings = warnings };
+        return new ConfigDiff(config, steps, [.. changed.Order(StringComparer.Ordinal)], restart) { Warnings = warnings };
 
         // Adding or removing a chain, the HA pair or TLS requires a restart.
         bool CanChange(SettingFingerprint fingerprint) =>

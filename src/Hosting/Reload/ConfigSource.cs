@@ -67,16 +67,16 @@ internal sealed class ConfigSource
     public ServiceConfig? Read(out string errors)
     {
         _lastHash = [];   // forces another reload if this one fails or a file changes meanwhile
-        ServiceConfig? plan = null;
+        ServiceConfig? config = null;
         errors = "";
         Dictionary<string, ReadOnlyMemory<byte>> texts = [];
         for (int tries = 0; tries < TriesMax; tries++)
         {
             byte[] before = HashFiles(out texts);
-            plan = Parse(out SettingValues values);
-            errors = plan is null ? string.Join(' ', values.FormatErrors()) : "";
+            config = Parse(out SettingValues values);
+            errors = config is null ? string.Join(' ', values.FormatErrors()) : "";
             if (!values.HasUnreadFile) _last = values;   // the set of referenced files may have changed
-            if (plan is not null)
+            if (config is not null)
             {
                 _lastValidFiles = texts.IntersectBy(values.Files, static t => t.Key).ToDictionary();
                 _tls = TlsOf(values);
@@ -87,7 +87,7 @@ internal sealed class ConfigSource
             break;
         }
 
-        return plan ?? ReadRenewed(texts);
+        return config ?? ReadRenewed(texts);
     }
 
     /// <summary>
@@ -95,7 +95,7 @@ internal sealed class ConfigSource
     /// </summary>
     private ServiceConfig? ReadRenewed(Dictionary<string, ReadOnlyMemory<byte>> texts)
     {
-        ServiceConfig? plan = null;
+        ServiceConfig? config = null;
         IEnumerable<string> changed = texts.Keys.Where(f => f != _first.ConfigFile
             && !(_lastValidFiles.TryGetValue(f, out ReadOnlyMemory<byte> previous)
                 && texts[f].Span.SequenceEqual(previous.Span)));
@@ -105,12 +105,12 @@ internal sealed class ConfigSource
             foreach (string file in together) mixed[file] = texts[file];
             if (TextFile.ReadWithOverrides(mixed, () => Parse(out _)) is { } renewed)
             {
-                plan = renewed;
+                config = renewed;
                 _lastValidFiles = mixed;
             }
         }
 
-        return plan;
+        return config;
     }
 
     private static string[] TlsOf(SettingValues values) => [.. TlsFiles.AllSettings.Select(values.Get).OfType<string>()];

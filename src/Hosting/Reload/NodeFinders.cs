@@ -7,13 +7,13 @@ using OpSync.Silo.Nodes;
 namespace OpSync.Hosting.Reload;
 
 /// <summary>Runs DNS discovery for each node group. Groups can be added and removed at run time.</summary>
-internal sealed class NodeFinders(ServiceConfig plan, IServiceProvider services) : IHostedService
+internal sealed class NodeFinders(ServiceConfig config, IServiceProvider services) : IHostedService
 {
     private readonly Dictionary<string, DnsNodeDiscovery> _finders = [];
 
     public async Task StartAsync(CancellationToken cancellationToken)
     {
-        foreach (NodeGroup group in plan.NodeGroups) await BeginAsync(group);
+        foreach (NodeGroup group in config.NodeGroups) await BeginAsync(group);
     }
 
     public async Task BeginAsync(NodeGroup group)

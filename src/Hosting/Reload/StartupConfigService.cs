@@ -9,7 +9,7 @@ namespace OpSync.Hosting.Reload;
 
 /// <summary>Applies the configuration to the grains at startup.</summary>
 internal sealed class StartupConfigService(
-    ServiceConfig plan, ConfigApplier applier, ChainRegistry chains,
+    ServiceConfig config, ConfigApplier applier, ChainRegistry chains,
     IGrainFactory grains, TimeProvider time, ILogger<StartupConfigService> log)
     : IHostedService
 {
@@ -26,13 +26,13 @@ internal sealed class StartupConfigService(
 
     public async Task StartAsync(CancellationToken cancellationToken)
     {
-        foreach (ChainConfig chain in plan.Chains)
+        foreach (ChainConfig chain in config.Chains)
         {
             try
             {
                 await RetryAsync(() => applier.ConfigureAsync(chain), cancellationToken);
             }
-            catch (IOException e) when (plan.Chains.Count > 1 || chains.Find(chain.Spec.ChainId) is DeferredStoreProxy)
+            catch (IOException e) when (config.Chains.Count > 1 || chains.Find(chain.Spec.ChainId) is DeferredStoreProxy)
             {
                 LogMessages.Warning(log, $"Chain {chain.Name} is waiting for its store; startup continues: {e.Message}");
                 _ = ConfigureLaterAsync(chain);
@@ -69,7 +69,7 @@ internal sealed class StartupConfigService(
                 return;
             }
             catch (Exception e) when (
-                e is TimeoutException or OrleansException && plan.Silo.Cluster is not null
+                e is TimeoutException or OrleansException && config.Silo.Cluster is not null
                     && time.GetElapsedTime(started) < RetryTimeout)
             {
                 LogMessages.Warning(log, $"Failed to apply this silo's configuration to the cluster; retrying: {e.Message}");
@@ -81,13 +81,13 @@ internal sealed class StartupConfigService(
     /// <summary>Configures the nodes, and removes those that are no longer in the configuration.</summary>
     private async Task ConfigureNodesAsync()
     {
-        foreach ((string name, NodeSetup node) in plan.Nodes) await applier.SetAsync(name, node);
+        foreach ((string name, NodeSetup node) in config.Nodes) await applier.SetAsync(name, node);
 
         // A silo with no configured nodes leaves node management to the other silos.
-        if (plan.Role == Role.Silo && plan.Nodes.Count + plan.NodeGroups.Count == 0) return;
-        foreach (string name in (await grains.GetNodeRegistry().List()).Except(plan.Nodes.Keys))
+        if (config.Role == Role.Silo && config.Nodes.Count + config.NodeGroups.Count == 0) return;
+        foreach (string name in (await grains.GetNodeRegistry().List()).Except(config.Nodes.Keys))
         {
-            if (!plan.NodeGroups.Any(g => g.Has(name))) await applier.RemoveAsync(name);
+            if (!config.NodeGroups.Any(g => g.Has(name))) await applier.RemoveAsync(name);
         }
     }
 

@@ -45,13 +45,13 @@ internal sealed class ServerStores : IAsyncDisposable
     /// <param name="disks">Null for this machine's disks.</param>
     /// <param name="gracePeriod">Null for the default grace period.</param>
     public static async Task<ServerStores> OpenAsync(
-        ServiceConfig plan, CancellationToken cancellationToken, MountCheck? disks = null, TimeSpan? gracePeriod = null)
+        ServiceConfig config, CancellationToken cancellationToken, MountCheck? disks = null, TimeSpan? gracePeriod = null)
     {
         ServerStores stores = new();
         try
         {
-            if (plan.Postgres is { } postgres) await stores.OpenDatabaseAsync(plan, postgres, cancellationToken);
-            else await stores.OpenDirectoriesAsync(plan, disks ?? new MountCheck(), gracePeriod ?? OpenGracePeriod);
+            if (config.Postgres is { } postgres) await stores.OpenDatabaseAsync(config, postgres, cancellationToken);
+            else await stores.OpenDirectoriesAsync(config, disks ?? new MountCheck(), gracePeriod ?? OpenGracePeriod);
             return stores;
         }
         catch
@@ -66,20 +66,21 @@ internal sealed class ServerStores : IAsyncDisposable
         while (_owned.TryPop(out IAsyncDisposable? next)) await next.DisposeAsync();
     }
 
-    private async Task OpenDirectoriesAsync(ServiceConfig plan, MountCheck disks, TimeSpan gracePeriod)
+    private async Task OpenDirectoriesAsync(ServiceConfig config, MountCheck disks, TimeSpan gracePeriod)
     {
-        DiskBallast.ReleaseIfDiskFull(plan.DataDir);
-        StateDirectory state = Own(StateDirectory.Open(plan.DataDir));
+        DiskBallast.ReleaseIfDiskFull(config.DataDir);
+        StateDirectory state = Own(StateDirectory.Open(config.DataDir));
         State = state.State;
-        plan.Paths.Save();
-        StagingDirectory.DeleteLeftovers(plan.DataDir);
+        config.Paths.Save();
+        StagingDirectory.DeleteLeftovers(config.DataDir);
 
         // Use a dedicated thread per chain, because a hung disk blocks it forever.
         await AddAsync(
-            plan, plan.Chains, plan.Chains.Count > 1 ? gracePeriod : Timeout.InfiniteTimeSpan, chain => Task.Factory.StartNew(
-                () => OpenDirectory(chain, plan.Paths, disks), CancellationToken.None, TaskCreationOptions.LongRunning,
+            config, config.Chains,
+            config.Chains.Count > 1 ? gracePeriod : Timeout.InfiniteTimeSpan, chain => Task.Factory.StartNew(
+                () => OpenDirectory(chain, config.Paths, disks), CancellationToken.None, TaskCreationOptions.LongRunning,
                 TaskScheduler.Default));
-        Own(new DiskBallast(plan.DataDir));
+        Own(new DiskBallast(config.DataDir));
     }
 
     private ChainStore OpenDirectory(ChainConfig chain, DataPaths paths, MountCheck disks)
@@ -103,17 +104,18 @@ internal sealed class ServerStores : IAsyncDisposable
         Reason: DataDirectoryReason.OtherChain or DataDirectoryReason.NewerSchema or DataDirectoryReason.InUse,
     };
 
-    private async Task OpenDatabaseAsync(ServiceConfig plan, PostgresOptions postgres, CancellationToken cancellationToken)
+    private async Task OpenDatabaseAsync(ServiceConfig config, PostgresOptions postgres, CancellationToken cancellationToken)
     {
         // The data directory still holds the identity, unless a key directory is configured.
-        if (!plan.HasKeyDir) Directory.CreateDirectory(plan.DataDir);
+        if (!config.HasKeyDir) Directory.CreateDirectory(config.DataDir);
         PostgresDatabase database = Own(await PostgresDatabase.OpenAsync(postgres, null, cancellationToken));
         Database = database;
-        Lost = Own(await PostgresSchemaLock.TakeAsync(database, null, cancellationToken, isShared: plan.Role == Role.Silo)).Lost;
-        foreach (ChainConfig chain in plan.Chains)
+        Lost = Own(
+            await PostgresSchemaLock.TakeAsync(database, null, cancellationToken, isShared: config.Role == Role.Silo)).Lost;
+        foreach (ChainConfig chain in config.Chains)
         {
             ChainIdentity identity = ChainIdentity.Of(chain.Spec);
-            await AddAsync(plan, [chain], Timeout.InfiniteTimeSpan, async _ =>
+            await AddAsync(config, [chain], Timeout.InfiniteTimeSpan, async _ =>
             {
                 PostgresBlockStore blocks = await database.OpenBlocksAsync(identity, cancellationToken);
                 return new ChainStore(blocks, StateTries.In(database, identity), blocks);
@@ -125,7 +127,7 @@ internal sealed class ServerStores : IAsyncDisposable
     /// Opens the chains' stores in parallel. If one fails or is slow, the others are served while it is retried.
     /// </summary>
     private async Task AddAsync(
-        ServiceConfig plan, IReadOnlyList<ChainConfig> chains, TimeSpan gracePeriod, Func<ChainConfig, Task<ChainStore>> open)
+        ServiceConfig config, IReadOnlyList<ChainConfig> chains, TimeSpan gracePeriod, Func<ChainConfig, Task<ChainStore>> open)
     {
         Task<ChainStore>[] openings = [.. chains.Select(open)];
         await ((Task)Task.WhenAll(openings)).WaitAsync(gracePeriod).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -147,7 +149,7 @@ internal sealed class ServerStores : IAsyncDisposable
         if (refused is not null) await refused;
 
         bool IsTransient(Exception fault) =>
-            fault is DiskNotMountedException || (fault is IOException e && plan.Chains.Count > 1 && !IsConfigError(e));
+            fault is DiskNotMountedException || (fault is IOException e && config.Chains.Count > 1 && !IsConfigError(e));
     }
 
     private T Own<T>(T store)

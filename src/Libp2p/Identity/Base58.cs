@@ -10,7 +10,7 @@ internal static class Base58
 
     private const string Alphabet = "123456789ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz";
 
-    private static readonly SearchValues<char> s_digits = SearchValues.Create(Alphabet);
+    private static readonly SearchValues<char> Digits = SearchValues.Create(Alphabet);
 
     public static string Encode(ReadOnlySpan<byte> bytes)
     {
@@ -41,7 +41,7 @@ internal static class Base58
     public static bool TryDecode(ReadOnlySpan<char> text, Span<byte> target, out int written)
     {
         written = 0;
-        if (text.Length > LengthMax || text.ContainsAnyExcept(s_digits)) return false;
+        if (text.Length > LengthMax || text.ContainsAnyExcept(Digits)) return false;
         Span<byte> bytes = stackalloc byte[LengthMax];   // little-endian
         int count = 0;
         int zeros = 0;

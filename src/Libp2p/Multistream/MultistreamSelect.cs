@@ -27,7 +27,7 @@ public static class MultistreamSelect
     /// <summary>Size of the buffer that holds rejections and the confirmation until the next flush.</summary>
     private const int OutputSize = 2_048;
 
-    private static readonly int s_headerSize = MultistreamLine.SizeOf(ProtocolId);
+    private static readonly int HeaderSize = MultistreamLine.SizeOf(ProtocolId);
 
     /// <summary>Proposes the protocols in their order until the remote takes one.</summary>
     /// <exception cref="ArgumentException">No proposals, too many, or one that is no protocol id.</exception>
@@ -163,7 +163,7 @@ public static class MultistreamSelect
         Stream stream, string protocol, bool withHeader, ReadOnlyMemory<byte> payload, CancellationToken cancellationToken)
     {
         CheckProtocol(protocol);
-        int size = (withHeader ? s_headerSize : 0) + MultistreamLine.SizeOf(protocol);
+        int size = (withHeader ? HeaderSize : 0) + MultistreamLine.SizeOf(protocol);
         byte[] buffer = ArrayPool<byte>.Shared.Rent(size + payload.Length);
         WriteProposal(buffer, protocol, withHeader);
         payload.Span.CopyTo(buffer.AsSpan(size));
@@ -179,7 +179,7 @@ public static class MultistreamSelect
         Stream stream, string protocol, bool withHeader, CancellationToken cancellationToken)
     {
         CheckProtocol(protocol);
-        int header = withHeader ? s_headerSize : 0;
+        int header = withHeader ? HeaderSize : 0;
         int size = header + MultistreamLine.SizeOf(protocol);
         byte[] buffer = ArrayPool<byte>.Shared.Rent(2 * size);
         WriteProposal(buffer, protocol, withHeader);

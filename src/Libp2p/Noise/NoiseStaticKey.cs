@@ -13,7 +13,7 @@ namespace OpSync.Libp2p.Noise;
 /// </remarks>
 internal sealed class NoiseStaticKey
 {
-    private static readonly ConditionalWeakTable<PeerIdentity, NoiseStaticKey> s_keys = [];
+    private static readonly ConditionalWeakTable<PeerIdentity, NoiseStaticKey> Keys = [];
 
     internal NoiseStaticKey(PeerIdentity identity)
     {
@@ -26,7 +26,7 @@ internal sealed class NoiseStaticKey
     /// <summary>The identity's signature over <see cref="SignedText"/>.</summary>
     public byte[] Signature { get; }
 
-    public static NoiseStaticKey For(PeerIdentity identity) => s_keys.GetValue(identity, static i => new NoiseStaticKey(i));
+    public static NoiseStaticKey For(PeerIdentity identity) => Keys.GetValue(identity, static i => new NoiseStaticKey(i));
 
     /// <summary>
     /// What an identity signs: a prefix and the static key (libp2p noise spec, "The libp2p Handshake Payload").

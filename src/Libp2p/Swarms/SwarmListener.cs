@@ -12,7 +12,7 @@ internal sealed class SwarmListener(
     ILogger logger, TimeProvider time)
 {
     /// <summary>Wait after a failed accept, as when file descriptors ran out.</summary>
-    private static readonly TimeSpan s_acceptBackoff = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan AcceptBackoff = TimeSpan.FromMilliseconds(250);
 
     public IPEndPoint EndPoint => acceptor.EndPoint;
 
@@ -55,7 +55,7 @@ internal sealed class SwarmListener(
                 // Continue after any error, because a stopped listener would block all inbound connections.
                 string reason = e is SocketException socket ? socket.SocketErrorCode.ToString() : e.Message;
                 Log.AcceptFailed(logger, Multiaddr.FromEndPoint(acceptor.EndPoint), reason);
-                await Task.Delay(s_acceptBackoff, time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await Task.Delay(AcceptBackoff, time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }
     }

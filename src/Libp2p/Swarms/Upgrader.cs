@@ -14,10 +14,10 @@ internal readonly record struct UpgradeResult(DialOutcome Outcome, YamuxSession?
 /// <summary>Turns a raw connection into a session of streams: multistream-select, noise, muxer.</summary>
 internal sealed class Upgrader(SwarmOptions options, PeerIdentity identity, TimeProvider time)
 {
-    private static readonly string[] s_security = [NoiseUpgrade.ProtocolId];
-    private static readonly string[] s_muxers = [YamuxSession.ProtocolId];
-    private static readonly FrozenSet<string> s_securitySet = s_security.ToFrozenSet();
-    private static readonly FrozenSet<string> s_muxerSet = s_muxers.ToFrozenSet();
+    private static readonly string[] Security = [NoiseUpgrade.ProtocolId];
+    private static readonly string[] Muxers = [YamuxSession.ProtocolId];
+    private static readonly FrozenSet<string> SecuritySet = Security.ToFrozenSet();
+    private static readonly FrozenSet<string> MuxerSet = Muxers.ToFrozenSet();
 
     private readonly ByteQuota _buffered = new(options.BufferedBytesTotalMax);
     private readonly ByteQuota _inboundBuffered = new(options.InboundBufferedBytesTotalMax);
@@ -46,14 +46,14 @@ internal sealed class Upgrader(SwarmOptions options, PeerIdentity identity, Time
         Stream transport, bool isDialer, PeerId? expected, CancellationToken cancellationToken)
     {
         MultistreamResult security = isDialer
-            ? await MultistreamSelect.DialAsync(transport, s_security, cancellationToken)
-            : await MultistreamSelect.ListenAsync(transport, s_securitySet, cancellationToken);
+            ? await MultistreamSelect.DialAsync(transport, Security, cancellationToken)
+            : await MultistreamSelect.ListenAsync(transport, SecuritySet, cancellationToken);
         if (!security.IsSelected)
             return Failed(DialOutcome.SecurityFailed, $"no agreement on noise: {security.Verdict}");
 
         NoiseResult noise = isDialer
-            ? await NoiseUpgrade.DialAsync(transport, identity, expected, s_muxers, cancellationToken, options.Noise)
-            : await NoiseUpgrade.ListenAsync(transport, identity, s_muxers, cancellationToken, options.Noise);
+            ? await NoiseUpgrade.DialAsync(transport, identity, expected, Muxers, cancellationToken, options.Noise)
+            : await NoiseUpgrade.ListenAsync(transport, identity, Muxers, cancellationToken, options.Noise);
         if (noise.Verdict == NoiseVerdict.PeerIdMismatch)
             return Failed(DialOutcome.WrongPeer, $"peer {noise.Remote} is there");
         if (noise.Verdict == NoiseVerdict.NoCommonMuxer)
@@ -84,8 +84,8 @@ internal sealed class Upgrader(SwarmOptions options, PeerIdentity identity, Time
             return (noise.Channel, MultistreamVerdict.Selected);   // agreed on inside the handshake
         var stream = new ChannelStream(noise.Channel!);
         MultistreamResult muxer = isDialer
-            ? await MultistreamSelect.DialAsync(stream, s_muxers, cancellationToken)
-            : await MultistreamSelect.ListenAsync(stream, s_muxerSet, cancellationToken);
+            ? await MultistreamSelect.DialAsync(stream, Muxers, cancellationToken)
+            : await MultistreamSelect.ListenAsync(stream, MuxerSet, cancellationToken);
         return (muxer.IsSelected ? stream : null, muxer.Verdict);
     }
 

@@ -9,7 +9,7 @@ namespace OpSync.Silo.Fetching;
 /// </summary>
 internal sealed class RpcBlocks : IDisposable
 {
-    private static readonly CallProblem s_missingResponse = new("the batch response is incomplete");
+    private static readonly CallProblem MissingResponse = new("the batch response is incomplete");
 
     private readonly UntrustedJsonDocument? _response;
     private readonly JsonElement[] _parts = [];
@@ -69,7 +69,7 @@ internal sealed class RpcBlocks : IDisposable
         block = _parts[index].Member("result");
         return CallProblem.FromResponse(_parts[index]) ?? block.ValueKind switch
         {
-            JsonValueKind.Undefined => s_missingResponse,
+            JsonValueKind.Undefined => MissingResponse,
             JsonValueKind.Null => NullResult,
             _ => null,
         };

@@ -19,7 +19,7 @@ internal abstract class SourceLink : IFetchSource
     public const int RangesMax = 256;
 
     /// <summary>Delay after an unexpected exception.</summary>
-    private static readonly TimeSpan s_afterFault = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan AfterFault = TimeSpan.FromSeconds(10);
 
     private readonly LinkContext _context;
     private readonly CancellationTokenSource _stop;
@@ -179,7 +179,7 @@ internal abstract class SourceLink : IFetchSource
     protected void Maintain()
     {
         if (Interlocked.Exchange(ref _begun, 1) == 0)
-            DetachedWork.Run(() => Loop.RunPeriodicAsync(s_afterFault, Time, _ => MaintainAsync(), LogFailure, Stopped));
+            DetachedWork.Run(() => Loop.RunPeriodicAsync(AfterFault, Time, _ => MaintainAsync(), LogFailure, Stopped));
         else NotifyChanged();
     }
 

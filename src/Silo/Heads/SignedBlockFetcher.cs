@@ -13,7 +13,7 @@ namespace OpSync.Silo.Heads;
 /// <remarks>The peer is not trusted; only the signature is.</remarks>
 internal sealed class SignedBlockFetcher(PeerLinks links, SourceFailoverClient client, SignerDirectory signers)
 {
-    private static readonly SourceRetryOptions s_retry = new(TimeSpan.FromSeconds(3)) { SourcesMax = 3 };
+    private static readonly SourceRetryOptions Retry = new(TimeSpan.FromSeconds(3)) { SourcesMax = 3 };
 
     /// <summary>
     /// Finds a block that is newer than the stored head. Gossip carries no blocks older than a minute, so a service that starts
@@ -26,7 +26,7 @@ internal sealed class SignedBlockFetcher(PeerLinks links, SourceFailoverClient c
         ulong chainId = chain.Spec.ChainId;
         ulong known = (await chain.Store.GetHeadAsync(TrustRank.Signed, cancellationToken).ConfigureAwait(false))?.Number ?? 0;
         await foreach ((PeerKey peer, PeerResponse response) in client.SendAsync(
-            chainId, new GetHighestBlockRequest(), s_retry, links.Holding(chainId), cancellationToken).ConfigureAwait(false))
+            chainId, new GetHighestBlockRequest(), Retry, links.Holding(chainId), cancellationToken).ConfigureAwait(false))
         {
             if (response.Value is ulong latest && latest > known
                 && await FindAsync(chain.Spec, latest, [peer], cancellationToken).ConfigureAwait(false) is { } found)
@@ -46,7 +46,7 @@ internal sealed class SignedBlockFetcher(PeerLinks links, SourceFailoverClient c
         ChainSpec chain, ulong number, IEnumerable<PeerKey> peers, CancellationToken cancellationToken)
     {
         await foreach ((_, PeerResponse response) in client.SendAsync(
-            chain.ChainId, new GetSignedBlockRequest(number), s_retry, peers, cancellationToken).ConfigureAwait(false))
+            chain.ChainId, new GetSignedBlockRequest(number), Retry, peers, cancellationToken).ConfigureAwait(false))
         {
             if (response.Value is CheckedBlock block && Verify(block, chain) is { } found) return found;
         }

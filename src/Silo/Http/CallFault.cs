@@ -49,7 +49,7 @@ internal static class CallFaults
     /// The first matching rule applies. Codes with one meaning come first. Phrases then refine the codes that providers use for
     /// many conditions.
     /// </summary>
-    private static readonly Rule[] s_rules =
+    private static readonly Rule[] Rules =
     [
         new(CallFault.Unsupported, [NoMethod, -32004], []),   // JSON-RPC 2.0; EIP-1474
         new(CallFault.Unsupported, [-32001], ["method"]),   // older versions of proxyd
@@ -81,7 +81,7 @@ internal static class CallFaults
         long code = CodeOf(error);
         string errorText = MessageOf(error);
         return Array.Find(
-            s_rules, r => (r.Codes is [] || r.Codes.Contains(code)) && (r.Phrases is [] || r.IsMentionedIn(errorText)))?.Fault
+            Rules, r => (r.Codes is [] || r.Codes.Contains(code)) && (r.Phrases is [] || r.IsMentionedIn(errorText)))?.Fault
             ?? CallFault.Failed;
     }
 
@@ -113,7 +113,7 @@ internal static class CallFaults
     }
 
     private static bool Mentions(string errorText, CallFault fault) =>
-        Array.Exists(s_rules, r => r.Fault == fault && r.IsMentionedIn(errorText));
+        Array.Exists(Rules, r => r.Fault == fault && r.IsMentionedIn(errorText));
 
     /// <summary>Matches an error that has one of the codes and one of the phrases. An empty list matches anything.</summary>
     private sealed record Rule(CallFault Fault, long[] Codes, string[] Phrases)

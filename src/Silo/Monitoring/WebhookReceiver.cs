@@ -18,7 +18,7 @@ internal sealed class WebhookReceiver(
     public static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>The maximum is short enough that alerts do not expire in an Alertmanager that missed a request.</summary>
-    private static readonly Backoff s_retry = new(TimeSpan.FromSeconds(1), IncidentOutbox.ResendInterval);
+    private static readonly Backoff Retry = new(TimeSpan.FromSeconds(1), IncidentOutbox.ResendInterval);
 
     private static readonly TimeSpan RetryAfterMax = TimeSpan.FromMinutes(5);
 
@@ -67,7 +67,7 @@ internal sealed class WebhookReceiver(
                 else
                 {
                     if (_backoff == default) Log.WebhookFailed(log, Name, outbox.Name, failure.Problem);
-                    _backoff = s_retry.Next(_backoff);
+                    _backoff = Retry.Next(_backoff);
                     TimeSpan requested = failure.Wait < RetryAfterMax ? failure.Wait : RetryAfterMax;
                     await Task.Delay(requested > _backoff ? requested : _backoff, time, stop).ConfigureAwait(false);
                 }

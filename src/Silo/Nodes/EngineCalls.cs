@@ -11,7 +11,7 @@ namespace OpSync.Silo.Nodes;
 /// <summary>Calls the Engine API of an execution client.</summary>
 internal sealed class EngineCalls(NodeRpc rpc, ChainSpec chain) : NodeCalls(rpc, chain)
 {
-    private static readonly string[] s_unsetTagMessages =
+    private static readonly string[] UnsetTagMessages =
         ["not found", "unknown block", "not be found", "no safe", "no finalized", "not supported"];
 
     public override async Task<(NodeHeads? Heads, NodeRpcResponse? Error)> GetHeadsAsync(string client)
@@ -37,7 +37,7 @@ internal sealed class EngineCalls(NodeRpc rpc, ChainSpec chain) : NodeCalls(rpc,
     }
 
     /// <summary>Sends a forkchoice update.</summary>
-    public async Task<NodeStepResult> UpdateForkchoiceAsync(NodeStep.Choose heads)
+    public async Task<NodeStepResult> UpdateForkchoiceAsync(NodeStep.UpdateForkchoice heads)
     {
         (BlockId? safe, BlockId? finalized) = heads.Tags;
         string parameters = $"[{{\"headBlockHash\":\"{heads.Head.Hash}\",\"safeBlockHash\":\"{safe?.Hash ?? default}\","
@@ -47,10 +47,10 @@ internal sealed class EngineCalls(NodeRpc rpc, ChainSpec chain) : NodeCalls(rpc,
         if (failure is not null)
         {
             return failure.Status is NodeStatusCode.BadHeads or NodeStatusCode.TooDeep
-                ? new NodeStepResult.Chosen(failure) : new NodeStepResult.Failed(failure);
+                ? new NodeStepResult.ForkchoiceUpdated(failure) : new NodeStepResult.Failed(failure);
         }
 
-        return new NodeStepResult.Chosen(
+        return new NodeStepResult.ForkchoiceUpdated(
             result.TryGetProperty("payloadStatus", out JsonElement status) ? ReadStatus(status)
                 : new NodeRpcResponse(NodeStatusCode.Failed, "the response has no payloadStatus"));
     }
@@ -79,7 +79,7 @@ internal sealed class EngineCalls(NodeRpc rpc, ChainSpec chain) : NodeCalls(rpc,
     /// </summary>
     private static bool IsConclusive(NodeRpcResponse? failure) =>
         failure is null or { Status: NodeStatusCode.Lacking or NodeStatusCode.HardforkMismatch }
-            || s_unsetTagMessages.Any(m => failure.Text.Contains(m, StringComparison.OrdinalIgnoreCase));
+            || UnsetTagMessages.Any(m => failure.Text.Contains(m, StringComparison.OrdinalIgnoreCase));
 
     private static BlockId? Known(BlockId? block) => block is { Hash: var hash } && hash != default ? block : null;
 

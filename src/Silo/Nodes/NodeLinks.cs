@@ -126,7 +126,7 @@ internal sealed class NodeLinks(
 
         public Task<NodeStepResult> DoAsync(NodeStep step) => (step, calls) switch
         {
-            (NodeStep.Choose heads, EngineCalls engine) => engine.UpdateForkchoiceAsync(heads),
+            (NodeStep.UpdateForkchoice heads, EngineCalls engine) => engine.UpdateForkchoiceAsync(heads),
             (NodeStep.Reset, OpNodeCalls opNode) => opNode.ResetAsync(),
             _ => throw new ArgumentOutOfRangeException(nameof(step), step, "A node link cannot run this step."),
         };

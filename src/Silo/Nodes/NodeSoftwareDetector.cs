@@ -13,7 +13,7 @@ internal sealed class NodeSoftwareDetector(TimeProvider time)
     /// <summary>
     /// op-reth and others accept only client codes from a fixed list. The name sent with the code still identifies OpSync.
     /// </summary>
-    private static readonly string[] s_codes = ["OS", "LH"];
+    private static readonly string[] Codes = ["OS", "LH"];
 
     /// <summary>Cache lifetime. A node may restart without any call failing.</summary>
     private static readonly TimeSpan CacheDuration = TimeSpan.FromMinutes(10);
@@ -55,7 +55,7 @@ internal sealed class NodeSoftwareDetector(TimeProvider time)
         string text = version.Text() ?? "";
         if (ClientName.Parse(text) is { Length: > 0 } clientName)
             return new NodeSoftwareInfo(clientName, ClientName.VersionOf(text));
-        foreach (string code in s_codes)
+        foreach (string code in Codes)
         {
             (JsonElement versions, NodeRpcResponse? failure) = await rpc.CallAsync(
                 "engine_getClientVersionV1", $$"""[{"code":"{{code}}","name":"OpSync","version":"1","commit":"0x00000000"}]""",

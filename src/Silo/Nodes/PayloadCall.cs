@@ -9,7 +9,7 @@ namespace OpSync.Silo.Nodes;
 /// <summary>Serializes the JSON-RPC call that sends a stored block to a node.</summary>
 internal static class PayloadCall
 {
-    private static readonly JsonWriterOptions s_options = new() { SkipValidation = true };
+    private static readonly JsonWriterOptions Options = new() { SkipValidation = true };
 
     /// <summary>Writes the call in the given format.</summary>
     /// <exception cref="InvalidDataException">The stored block is corrupt.</exception>
@@ -21,7 +21,7 @@ internal static class PayloadCall
             PayloadVersion version = chain.VersionAt(block.Timestamp);
             if (!PayloadResponse.TryUnpack(block.Wire.Span, version, out ExecutionPayloadView payload, out ssz))
                 throw new InvalidDataException($"The stored block {block.Number} {block.Hash} cannot be unpacked.");
-            using Utf8JsonWriter writer = new(target, s_options);
+            using Utf8JsonWriter writer = new(target, Options);
             writer.WriteStartObject();
             writer.WriteString("jsonrpc"u8, "2.0"u8);
             writer.WriteNumber("id"u8, 1);

@@ -29,7 +29,7 @@ internal sealed class OnDemandBlockFetcher(
     private const int SearchesMax = 64;
 
     /// <summary>How many peers are tried for one block, and for how long.</summary>
-    private static readonly SourceRetryOptions s_retry = new(TimeSpan.FromSeconds(4)) { SourcesMax = 3 };
+    private static readonly SourceRetryOptions Retry = new(TimeSpan.FromSeconds(4)) { SourcesMax = 3 };
 
     /// <summary>Timeout for a search. An op-node waits 10 s for its response.</summary>
     private static readonly TimeSpan SearchTimeout = TimeSpan.FromSeconds(8);
@@ -100,7 +100,7 @@ internal sealed class OnDemandBlockFetcher(
         PeerKey[] peers = [.. links.Serving(chain.Spec.ChainId).Where(p => p.Value != requester.ToString())];
         int first = peers.Length == 0 ? 0 : (int)(number % (ulong)peers.Length);   // spreads requests across peers
         await foreach ((_, PeerResponse response) in client.SendAsync(
-            chain.Spec.ChainId, new GetBlockRequest(number), s_retry, [.. peers[first..], .. peers[..first]], cancellationToken)
+            chain.Spec.ChainId, new GetBlockRequest(number), Retry, [.. peers[first..], .. peers[..first]], cancellationToken)
             .ConfigureAwait(false))
         {
             if (response.Value is not (CheckedBlock[] and [var block])) continue;

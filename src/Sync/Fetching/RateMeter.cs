@@ -17,7 +17,7 @@ internal struct RateMeter
     /// <summary>After this many idle seconds, the rate is reset to zero.</summary>
     private const int EmptyMax = 64;
 
-    private static readonly TimeSpan s_reading = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan Reading = TimeSpan.FromSeconds(1);
 
     private TimeSpan? _end;
     private long _blocks;
@@ -56,19 +56,19 @@ internal struct RateMeter
     /// <summary>Folds the elapsed seconds into the averages.</summary>
     public void Advance(TimeSpan now)
     {
-        TimeSpan end = _end ??= now + s_reading;
-        if (now >= end + (EmptyMax * s_reading))
+        TimeSpan end = _end ??= now + Reading;
+        if (now >= end + (EmptyMax * Reading))
         {
             Blocks = 0;
             Bytes = 0;
             _variance = 0;
             _blocks = 0;
             _bytes = 0;
-            _end = now + s_reading;
+            _end = now + Reading;
             return;
         }
 
-        for (; now >= end; end += s_reading)
+        for (; now >= end; end += Reading)
         {
             double weight = Math.Max(Weight, 1.0 / ++_readings);
             double difference = _blocks - Blocks;

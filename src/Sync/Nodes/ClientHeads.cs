@@ -27,7 +27,7 @@ internal enum HeadsComparison
 internal sealed class ClientHeads
 {
     private readonly SafeFinalizedTracker _safeFinalized = new();
-    private NodeStep.Choose? _pending;
+    private NodeStep.UpdateForkchoice? _pending;
     private BlockId? _seen;
     private BlockId? _acceptedHead;
     private (BlockId Head, TrustRank Rank, ulong? RunEnd)? _ranked;   // the head at the last poll, if it was canonical
@@ -78,7 +78,7 @@ internal sealed class ClientHeads
         bool isHead = blocks.SinceForkchoice == 0 && !blocks.NeedsForkchoice && heads.Unsafe == taken;
         if (isHead && !blocks.IsReorging && _safeFinalized.HeightToConfirm(taken, tip, now) is { } height)
             return new NodeStep.Confirm(taken, height);
-        NodeStep.Choose desired = _safeFinalized.BuildForkchoice(taken, tip);
+        NodeStep.UpdateForkchoice desired = _safeFinalized.BuildForkchoice(taken, tip);
 
         // The finalized block substitutes for a safe head that is out of reach, but must not lower the client's own.
         if (desired.Safe != tip.Safe && desired.Safe?.Number < heads.Safe?.Number) desired = desired with { Safe = null };
@@ -90,7 +90,7 @@ internal sealed class ClientHeads
     /// Records the forkchoice update that is sent next. op-geth and op-reth ignore a zero hash. Nethermind stores it, and the
     /// Engine API allows that, so every other client is sent its own tags instead.
     /// </summary>
-    public NodeStep.Choose SetPending(NodeStep.Choose heads) => _pending =
+    public NodeStep.UpdateForkchoice SetPending(NodeStep.UpdateForkchoice heads) => _pending =
         Known?.Client is ClientName.Geth or ClientName.Reth || _tags == _rejectedTags ? heads
             : heads with { Own = (heads.Safe is null ? _tags.Safe : null, heads.Finalized is null ? _tags.Finalized : null) };
 
@@ -99,7 +99,7 @@ internal sealed class ClientHeads
 
     /// <summary>Records the result of a poll.</summary>
     /// <param name="blocks">The blocks delivered so far.</param>
-    public HeadsComparison OnHeads(NodeStepResult.Looked polled, PayloadDeliveryCursor blocks)
+    public HeadsComparison OnHeads(NodeStepResult.HeadsReported polled, PayloadDeliveryCursor blocks)
     {
         (NodeHeads heads, HeadRelation relation) = polled;
         _ranked = polled.Rank is { } rank ? (heads.Unsafe, rank, polled.RunEnd) : null;
@@ -143,7 +143,7 @@ internal sealed class ClientHeads
     {
         bool isFirst = _acceptedHead is null;
         NodeHeads heads = Known!;
-        NodeStep.Choose sent = _pending!;
+        NodeStep.UpdateForkchoice sent = _pending!;
         _acceptedHead = sent.Head;
         _tags = (sent.Safe ?? heads.Safe, sent.Finalized ?? heads.Finalized);
         Known = heads with { Unsafe = sent.Head, Safe = _tags.Safe, Finalized = _tags.Finalized };

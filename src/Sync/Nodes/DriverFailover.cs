@@ -86,7 +86,7 @@ internal sealed class DriverFailover(EngineDriverOptions options)
     public TimeSpan PollDeferral => _stage == Stage.Active && !options.IsSoleDriver ? options.BlockTime * 1.25 : TimeSpan.Zero;
 
     /// <summary>Records the heads of a forkchoice update that is about to be sent.</summary>
-    public void OnForkchoiceSent(NodeStep.Choose heads) => _known = (
+    public void OnForkchoiceSent(NodeStep.UpdateForkchoice heads) => _known = (
         Math.Max(_known.Head, heads.Head.Number), heads.Safe?.Number ?? _known.Safe, heads.Finalized?.Number ?? _known.Finalized);
 
     /// <summary>Records the polled heads of the client.</summary>

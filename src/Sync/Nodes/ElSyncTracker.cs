@@ -115,7 +115,7 @@ internal sealed class ElSyncTracker(EngineDriverOptions options)
     /// <summary>Returns the next step.</summary>
     public NodeStep Next(BlockId top, Instant now)
     {
-        if (now >= _pollAt) return new NodeStep.Look();
+        if (now >= _pollAt) return new NodeStep.GetHeads();
         ulong next = _seen.Head.Number + 1;
         bool isNear = top.Number <= _seen.Head.Number + options.SelfSyncMin;
         IsOffering = next <= top.Number && now >= _offerAt
@@ -125,7 +125,7 @@ internal sealed class ElSyncTracker(EngineDriverOptions options)
             _offerAt = now + ResendInterval;
             _notBefore = now + RetryDelay;
             return _isMissing && _isReth
-                ? new NodeStep.Choose(_seen.Head, null, null) : new NodeStep.Push(next, next, _seen.Head.Hash);
+                ? new NodeStep.UpdateForkchoice(_seen.Head, null, null) : new NodeStep.Push(next, next, _seen.Head.Hash);
         }
 
         if (_isDue && _target != top)
@@ -134,7 +134,7 @@ internal sealed class ElSyncTracker(EngineDriverOptions options)
             return new NodeStep.Push(top.Number, top.Number, Parent: null);
         }
 
-        if (!_isForkchoiceSent && _target is { } target) return new NodeStep.Choose(target, null, null);
+        if (!_isForkchoiceSent && _target is { } target) return new NodeStep.UpdateForkchoice(target, null, null);
         return new NodeStep.Wait(_pollAt - now, WakesOnUpdate: false);
     }
 

@@ -46,10 +46,10 @@ public sealed class EngineDriver : NodeDriver
     private bool _isDoubtful;              // the client is ahead, or its blocks were just reorged out
     private bool _keepsOldBranch;                  // it keeps reorged-out blocks until it gets new ones
 
-    private ulong _deeper;                 // how far below the assumed common ancestor to resume
-    private int _syncings;
+    private ulong _extraRewindDepth;                 // how far below the assumed common ancestor to resume
+    private int _syncingResponses;
     private int _resends;       // unexpected SYNCING responses; resends that they caused
-    private (BlockId Top, Instant Until) _barred;
+    private (BlockId Top, Instant Until) _rejectionRecheck;
     private Instant _resendAt;       // when the rejected block is sent again
     private (ulong To, Instant Since)? _pendingRewind;   // a rewind that the client does not perform
 
@@ -88,7 +88,7 @@ public sealed class EngineDriver : NodeDriver
     {
         switch (reply)
         {
-            case NodeStepResult.Looked reported: OnHeadsReported(reported, now); break;
+            case NodeStepResult.HeadsReported reported: OnHeadsReported(reported, now); break;
             case NodeStepResult.Found found:
                 _isChecked = true;
                 if (found.Heads.Unsafe != _heads.Known!.Unsafe) _common = Compare(found.Heads.Unsafe.Number);
@@ -103,14 +103,14 @@ public sealed class EngineDriver : NodeDriver
 
                 OnCompared(common, now);
                 break;
-            case NodeStepResult.Unavailable unavailable when _common is { } common:
+            case NodeStepResult.BlockUnavailable unavailable when _common is { } common:
                 common.OnUnavailable(unavailable.Ours);
                 _unavailableHeight = unavailable.Number;
                 UnavailableInfo = $"The client's blocks at and below height {unavailable.Number}.";
                 OnCompared(common, now);
                 break;
             case NodeStepResult.Compared both: Review(both.Ours); break;
-            case NodeStepResult.Unavailable unavailable: Review(unavailable.Ours); break;
+            case NodeStepResult.BlockUnavailable unavailable: Review(unavailable.Ours); break;
             case NodeStepResult.Confirmed confirmed: _heads.OnConfirmation(confirmed.Theirs, now); break;
             case NodeStepResult.Unconfirmed: _heads.Assume(); break;
             case NodeStepResult.Pushed pushed: OnPushed(pushed, now); break;
@@ -118,14 +118,14 @@ public sealed class EngineDriver : NodeDriver
                 _resendAt = now + ResendInterval;
                 if (resent.Response is null or { Status: NodeStatusCode.Valid }) Refused = null;
                 break;
-            case NodeStepResult.Chosen updated: OnForkchoiceUpdated(updated.Response, now); break;
+            case NodeStepResult.ForkchoiceUpdated updated: OnForkchoiceUpdated(updated.Response, now); break;
             case NodeStepResult.Outdated:
                 Reset();
                 if (_elSync.IsOffering) _elSync.End();   // its head is not stored: backfill what it needs
                 else _elSync.OnFailed();
                 BackOff(Status.State, Status.Text, now, ShortDelay);
                 break;
-            case NodeStepResult.Ordered backfill:
+            case NodeStepResult.BackfillRequested backfill:
                 Reset();   // it may get blocks elsewhere in the meantime
                 BackOff(NodeState.Waiting, backfill.Text, now, ShortPollInterval);
                 break;
@@ -138,7 +138,7 @@ public sealed class EngineDriver : NodeDriver
 
     protected override NodeStep Decide(NodeSyncTarget? tip, Instant now)
     {
-        if (_heads.Known is not { } heads || _mustPoll) return new NodeStep.Look();
+        if (_heads.Known is not { } heads || _mustPoll) return new NodeStep.GetHeads();
 
         // Fork choice hides a block that clients rejected. Only a new attempt shows that this client was upgraded.
         if (Refused is { } rejected && now >= _resendAt && !(tip?.Top.Number >= rejected.Number)
@@ -157,7 +157,7 @@ public sealed class EngineDriver : NodeDriver
         {
             SetStatus(NodeState.Syncing, _elSync.Describe(now), now);
             NodeStep step = _elSync.Next(known.Top, now);
-            if (step is not NodeStep.Choose forkchoice) return step;
+            if (step is not NodeStep.UpdateForkchoice forkchoice) return step;
             _failover.OnForkchoiceSent(forkchoice);
             return _heads.SetPending(forkchoice);
         }
@@ -172,9 +172,9 @@ public sealed class EngineDriver : NodeDriver
 
         bool isReorged = taken.Number >= known.Top.Number && taken != known.Top;   // the chain has reorged
         if (isReorged) Reset();
-        if (isReorged || IsPollDue(now)) return new NodeStep.Look();
+        if (isReorged || IsPollDue(now)) return new NodeStep.GetHeads();
         NodeStep? next = _blocks.Next(known.Top, now < _resendAt ? Refused?.Number : null) ?? _heads.Next(_blocks, known, now);
-        if (next is NodeStep.Choose update) _failover.OnForkchoiceSent(update);
+        if (next is NodeStep.UpdateForkchoice update) _failover.OnForkchoiceSent(update);
         return next ?? Wait(taken, known.Top, now);
     }
 
@@ -182,7 +182,7 @@ public sealed class EngineDriver : NodeDriver
     {
         SetStatus(NodeState.Waiting, why, now);
         TimeSpan left = ShortPollInterval - (now - _polledAt);
-        return left > TimeSpan.Zero ? new NodeStep.Wait(left, WakesOnUpdate: true) : new NodeStep.Look();
+        return left > TimeSpan.Zero ? new NodeStep.Wait(left, WakesOnUpdate: true) : new NodeStep.GetHeads();
     }
 
     private bool IsPollDue(Instant now) => _blocks.SinceForkchoice == 0
@@ -207,7 +207,7 @@ public sealed class EngineDriver : NodeDriver
         }
 
         TimeSpan delay = _failover.PollInterval - (now - _polledAt);
-        return delay > TimeSpan.Zero ? new NodeStep.Wait(delay, WakesOnUpdate: false) : new NodeStep.Look();
+        return delay > TimeSpan.Zero ? new NodeStep.Wait(delay, WakesOnUpdate: false) : new NodeStep.GetHeads();
     }
 
     private NodeStep Wait(BlockId taken, BlockId top, Instant now)
@@ -215,9 +215,9 @@ public sealed class EngineDriver : NodeDriver
         if (taken.Number < top.Number)
         {
             // The client rejected the next block. Any chain update may have replaced that block.
-            if (_barred.Top != top || now >= _barred.Until)
+            if (_rejectionRecheck.Top != top || now >= _rejectionRecheck.Until)
             {
-                _barred = (top, now + BackoffMax);
+                _rejectionRecheck = (top, now + BackoffMax);
                 return new NodeStep.Compare(taken.Number + 1);
             }
 
@@ -251,7 +251,7 @@ public sealed class EngineDriver : NodeDriver
         if (ours is { } other && other != Refused) Refused = null;
     }
 
-    private CommonAncestorSearch Compare(ulong newest) => new(newest, _options.Genesis, _deeper);
+    private CommonAncestorSearch Compare(ulong newest) => new(newest, _options.Genesis, _extraRewindDepth);
 
     /// <summary>
     /// Returns the height to resume from. After a restart, some clients report a head that they have not executed and accept
@@ -263,7 +263,7 @@ public sealed class EngineDriver : NodeDriver
         return heads.Unsafe.Number - Math.Min(back, heads.Unsafe.Number - Math.Min(_options.Genesis, heads.Unsafe.Number));
     }
 
-    private void OnHeadsReported(NodeStepResult.Looked polled, Instant now)
+    private void OnHeadsReported(NodeStepResult.HeadsReported polled, Instant now)
     {
         NodeHeads heads = polled.Heads;
         _polledAt = now;
@@ -376,9 +376,9 @@ public sealed class EngineDriver : NodeDriver
         if (pushed.Last is not null) _keepsOldBranch = false;
         if (_blocks.OnPushed(pushed))
         {
-            _syncings = 0;
+            _syncingResponses = 0;
             _resends = 0;
-            _deeper = 0;
+            _extraRewindDepth = 0;
             ResetBackoff();
             bool isBehind = Status.State != NodeState.AtTip || pushed.Count >= EngineDriverOptions.ForkchoiceInterval;
             if (isBehind && !_blocks.IsReorging) SetStatus(NodeState.Syncing, "", now);
@@ -415,9 +415,9 @@ public sealed class EngineDriver : NodeDriver
             Reset();
         }
         // op-geth needs a forkchoice update first.
-        else if (_syncings == 0)
+        else if (_syncingResponses == 0)
         {
-            _syncings = 1;
+            _syncingResponses = 1;
             _mustPoll = true;
             _blocks.NeedsForkchoice = true;
         }
@@ -434,8 +434,8 @@ public sealed class EngineDriver : NodeDriver
     private bool TryDeeper()
     {
         if (_blocks is not { IsBlind: true, IsFork: true, CommonAncestor: { } shared }) return false;
-        _deeper = shared.Number > _options.Genesis ? Math.Max(1, 4 * _deeper) : 0;
-        return _deeper > 0;
+        _extraRewindDepth = shared.Number > _options.Genesis ? Math.Max(1, 4 * _extraRewindDepth) : 0;
+        return _extraRewindDepth > 0;
     }
 
     /// <summary>
@@ -485,11 +485,11 @@ public sealed class EngineDriver : NodeDriver
         bool isFork = _blocks.IsFork;
         bool isEmpty = _blocks.Delivered?.Number == _options.Genesis;
         if (!isFork) _resends++;
-        if (++_syncings > 2 && isFork)
+        if (++_syncingResponses > 2 && isFork)
         {
             AwaitRewind(_blocks.CommonAncestor!.Value.Number, text, now);
         }
-        else if (_syncings > 2)
+        else if (_syncingResponses > 2)
         {
             BackOff(NodeState.Refusing, text + (isEmpty && Client == ClientName.Geth
                 ? " op-geth does this with an empty database unless it runs with --syncmode=full."

@@ -18,7 +18,7 @@ public interface INodeCalls
     Task<NodeRpcResponse> PushAsync(StoredBlock block, StoredBlock? following);
 
     /// <summary>
-    /// Executes a step specific to one kind of node: <see cref="NodeStep.Choose"/> or <see cref="NodeStep.Reset"/>.
+    /// Executes a step specific to one kind of node: <see cref="NodeStep.UpdateForkchoice"/> or <see cref="NodeStep.Reset"/>.
     /// </summary>
     Task<NodeStepResult> DoAsync(NodeStep step);
 }

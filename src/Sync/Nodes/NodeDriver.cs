@@ -91,7 +91,7 @@ public abstract class NodeDriver(Instant now)
         NodeRpcResponse? response = reply switch
         {
             NodeStepResult.Pushed pushed => pushed.Response,
-            NodeStepResult.Chosen updated => updated.Response,
+            NodeStepResult.ForkchoiceUpdated updated => updated.Response,
             NodeStepResult.Resent resent => resent.Response,
             NodeStepResult.Failed failed => failed.Response,
             _ => null,
@@ -100,7 +100,7 @@ public abstract class NodeDriver(Instant now)
         {
             _isUnavailable = true;
         }
-        else if (reply is NodeStepResult.Looked && _isUnavailable)
+        else if (reply is NodeStepResult.HeadsReported && _isUnavailable)
         {
             _isUnavailable = false;
             _calledInvalid = null;
@@ -110,7 +110,7 @@ public abstract class NodeDriver(Instant now)
             OnReconnected();
         }
 
-        if (reply is NodeStepResult.Looked { Heads: var heads })
+        if (reply is NodeStepResult.HeadsReported { Heads: var heads })
         {
             if (heads.Software?.Version != Software?.Version) _calledInvalid = null;
             Client = heads.Client;
@@ -120,7 +120,7 @@ public abstract class NodeDriver(Instant now)
             _reportsExecuted = heads.ReportsExecuted;
             _safeAndFinalized = (heads.Safe, heads.Finalized);
         }
-        else if (reply is NodeStepResult.Headless)
+        else if (reply is NodeStepResult.HeadsUnknown)
         {
             _reported = null;
         }

@@ -10,7 +10,7 @@ public abstract record NodeStep
     }
 
     /// <summary>Poll the node's heads.</summary>
-    public sealed record Look : NodeStep;
+    public sealed record GetHeads : NodeStep;
 
     /// <summary>Determine which heads L1 supports. Runs at startup and after a reset.</summary>
     /// <param name="Heads">The node's current heads.</param>
@@ -29,7 +29,7 @@ public abstract record NodeStep
     /// <summary>Send a forkchoice update. All three blocks must be canonical at that moment.</summary>
     /// <param name="Safe">Its safe block; null leaves it as it is.</param>
     /// <param name="Finalized">Its finalized block; null leaves it as it is.</param>
-    public sealed record Choose(BlockId Head, BlockId? Safe, BlockId? Finalized) : NodeStep
+    public sealed record UpdateForkchoice(BlockId Head, BlockId? Safe, BlockId? Finalized) : NodeStep
     {
         /// <summary>The client's own tags, to be sent in place of a null if a zero hash may erase them.</summary>
         public (BlockId? Safe, BlockId? Finalized) Own { get; init; }

@@ -24,12 +24,12 @@ public sealed class NodeStepExecutor(INodeStore store)
     /// <param name="step">A step that needs only the node and the store.</param>
     public Task<NodeStepResult> DoAsync(NodeStep step, INodeCalls node) => step switch
     {
-        NodeStep.Look => GetHeadsAsync(node),
+        NodeStep.GetHeads => GetHeadsAsync(node),
         NodeStep.Compare compare => CompareAsync(compare.Number, node),
         NodeStep.Confirm confirm => ConfirmAsync(confirm, node),
         NodeStep.Push push => PushAsync(push, node),
         NodeStep.Resend resend => ResendAsync(resend.Block, node),
-        NodeStep.Choose forkchoice => UpdateForkchoiceAsync(forkchoice, node),
+        NodeStep.UpdateForkchoice forkchoice => UpdateForkchoiceAsync(forkchoice, node),
         _ => node.DoAsync(step),
     };
 
@@ -37,10 +37,10 @@ public sealed class NodeStepExecutor(INodeStore store)
     {
         (NodeHeads? heads, NodeRpcResponse? error) = await node.GetHeadsAsync();
         if (error is not null) return new NodeStepResult.Failed(error);
-        if (heads is null) return new NodeStepResult.Headless();
+        if (heads is null) return new NodeStepResult.HeadsUnknown();
         (HeadRelation relation, TrustRank? rank) = await GetRelationAsync(heads.Unsafe);
         ulong? runEnd = rank == TrustRank.Safe ? await store.FindRunEndAsync(heads.Unsafe.Number) : null;
-        return new NodeStepResult.Looked(heads, relation) { Rank = rank, RunEnd = runEnd };
+        return new NodeStepResult.HeadsReported(heads, relation) { Rank = rank, RunEnd = runEnd };
     }
 
     private async Task<NodeStepResult> ResendAsync(BlockId block, INodeCalls node) =>
@@ -52,7 +52,7 @@ public sealed class NodeStepExecutor(INodeStore store)
         (BlockId? theirs, NodeRpcResponse? error) = await node.BlockAsync(number);
         if (error is { Status: NodeStatusCode.Unreachable or NodeStatusCode.Timeout }) return new NodeStepResult.Failed(error);
         bool isReported = error is null or { Status: NodeStatusCode.Lacking };
-        return isReported ? new NodeStepResult.Compared(number, theirs, ours) : new NodeStepResult.Unavailable(number, ours);
+        return isReported ? new NodeStepResult.Compared(number, theirs, ours) : new NodeStepResult.BlockUnavailable(number, ours);
     }
 
     private static async Task<NodeStepResult> ConfirmAsync(NodeStep.Confirm confirm, INodeCalls node)
@@ -91,7 +91,7 @@ public sealed class NodeStepExecutor(INodeStore store)
     /// Sends the forkchoice update if its blocks are still canonical. They may have been reorged out since the step was decided,
     /// and a client that finalizes a non-canonical block may lose its database.
     /// </summary>
-    private async Task<NodeStepResult> UpdateForkchoiceAsync(NodeStep.Choose forkchoice, INodeCalls node)
+    private async Task<NodeStepResult> UpdateForkchoiceAsync(NodeStep.UpdateForkchoice forkchoice, INodeCalls node)
     {
         bool isCurrent = await ConfirmRankAsync(forkchoice.Head, TrustRank.Signed) == forkchoice.Head
             && await ConfirmRankAsync(forkchoice.Safe, TrustRank.Safe) == forkchoice.Safe

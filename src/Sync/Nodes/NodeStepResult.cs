@@ -17,7 +17,7 @@ public abstract record NodeStepResult
 
     /// <summary>The node reported its heads.</summary>
     /// <param name="Relation">Relation of its head to the stored chain.</param>
-    public sealed record Looked(NodeHeads Heads, HeadRelation Relation) : NodeStepResult
+    public sealed record HeadsReported(NodeHeads Heads, HeadRelation Relation) : NodeStepResult
     {
         /// <summary>Trust rank of the node's head in the store; null if the head is not canonical.</summary>
         public TrustRank? Rank { get; init; }
@@ -31,7 +31,7 @@ public abstract record NodeStepResult
     public sealed record Resent(BlockId Block, NodeRpcResponse? Response) : NodeStepResult;
 
     /// <summary>An op-node reports no head: it has just started, or its execution client is missing blocks.</summary>
-    public sealed record Headless : NodeStepResult;
+    public sealed record HeadsUnknown : NodeStepResult;
 
     /// <summary>The heads that L1 supports.</summary>
     public sealed record Found(NodeHeads Heads) : NodeStepResult;
@@ -42,7 +42,7 @@ public abstract record NodeStepResult
     /// <summary>
     /// The node cannot report its block at a height, because it is pruned or the call failed. That does not mean it has none.
     /// </summary>
-    public sealed record Unavailable(ulong Number, BlockId? Ours) : NodeStepResult;
+    public sealed record BlockUnavailable(ulong Number, BlockId? Ours) : NodeStepResult;
 
     /// <summary>The node's block at a height below its head; null if absent.</summary>
     public sealed record Confirmed(BlockId? Theirs) : NodeStepResult;
@@ -59,7 +59,7 @@ public abstract record NodeStepResult
         : NodeStepResult;
 
     /// <summary>The node responded to a forkchoice update.</summary>
-    public sealed record Chosen(NodeRpcResponse Response) : NodeStepResult;
+    public sealed record ForkchoiceUpdated(NodeRpcResponse Response) : NodeStepResult;
 
     /// <summary>The stored chain or the node's head changed since the step was decided. Nothing was sent.</summary>
     public sealed record Outdated : NodeStepResult;
@@ -72,7 +72,7 @@ public abstract record NodeStepResult
 
     /// <summary>A backfill was requested.</summary>
     /// <param name="Text">Human-readable progress, or the reason that no backfill is running.</param>
-    public sealed record Ordered(string Text) : NodeStepResult;
+    public sealed record BackfillRequested(string Text) : NodeStepResult;
 }
 
 /// <summary>Why sending stopped.</summary>

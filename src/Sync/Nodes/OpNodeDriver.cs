@@ -50,8 +50,8 @@ public sealed class OpNodeDriver(Instant now, ulong? seen = null, ulong genesis 
     {
         switch (reply)
         {
-            case NodeStepResult.Looked polled: OnHeadsReported(polled.Heads, polled.Relation, now); break;
-            case NodeStepResult.Headless:
+            case NodeStepResult.HeadsReported polled: OnHeadsReported(polled.Heads, polled.Relation, now); break;
+            case NodeStepResult.HeadsUnknown:
                 _probe ??= new OpNodeHeadProbe(Head?.Number ?? seen, genesis);
                 _isPolled = true;
                 _head = null;
@@ -59,9 +59,9 @@ public sealed class OpNodeDriver(Instant now, ulong? seen = null, ulong genesis 
                 _recovery = null;
                 break;
             case NodeStepResult.Compared both: _recovery?.OnReply(both); break;
-            case NodeStepResult.Unavailable unavailable: _recovery?.OnReply(unavailable); break;
+            case NodeStepResult.BlockUnavailable unavailable: _recovery?.OnReply(unavailable); break;
             case NodeStepResult.Pushed pushed: OnPushed(pushed, now); break;
-            case NodeStepResult.Ordered backfill:
+            case NodeStepResult.BackfillRequested backfill:
                 _isMissing = false;
                 _isPolled = false;   // it may get blocks elsewhere in the meantime
                 BackOff(NodeState.Waiting, backfill.Text, now, WaitMax);
@@ -72,7 +72,7 @@ public sealed class OpNodeDriver(Instant now, ulong? seen = null, ulong genesis 
 
     protected override NodeStep Decide(NodeSyncTarget? tip, Instant now)
     {
-        if (!_isPolled) return new NodeStep.Look();
+        if (!_isPolled) return new NodeStep.GetHeads();
         _hasNoTip = tip is null;
         if (tip is not { } known)
         {

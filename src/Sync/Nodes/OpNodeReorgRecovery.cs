@@ -66,7 +66,7 @@ internal sealed class OpNodeReorgRecovery(BlockId orphaned, ulong genesis)
     public void OnReply(NodeStepResult.Compared both) => _common.OnCompared(both.Theirs, both.Ours);
 
     /// <summary>Records that the node cannot report its block at a height.</summary>
-    public void OnReply(NodeStepResult.Unavailable unavailable) => _common.OnUnavailable(unavailable.Ours);
+    public void OnReply(NodeStepResult.BlockUnavailable unavailable) => _common.OnUnavailable(unavailable.Ours);
 
     private NodeStep? Wait(Instant now)
     {

@@ -32,10 +32,10 @@ public sealed class PassiveNodeDriver : NodeDriver
     protected override void Handle(NodeStepResult reply, Instant now)
     {
         _isPolled = true;
-        _isResponding = reply is NodeStepResult.Looked;
+        _isResponding = reply is NodeStepResult.HeadsReported;
         switch (reply)
         {
-            case NodeStepResult.Looked { Heads: var heads }:
+            case NodeStepResult.HeadsReported { Heads: var heads }:
                 UnavailableInfo = heads.ReportsExecuted ? null : "The head of its execution client.";
                 if (heads.Unsafe != Head)
                 {
@@ -44,7 +44,7 @@ public sealed class PassiveNodeDriver : NodeDriver
                 }
 
                 break;
-            case NodeStepResult.Headless:
+            case NodeStepResult.HeadsUnknown:
                 SetStatus(NodeState.Waiting, "The node reports no head yet: it is starting or in execution-layer sync.", now);
                 break;
             case NodeStepResult.Failed failed:
@@ -56,7 +56,7 @@ public sealed class PassiveNodeDriver : NodeDriver
 
     protected override NodeStep Decide(NodeSyncTarget? tip, Instant now)
     {
-        if (!_isPolled) return new NodeStep.Look();
+        if (!_isPolled) return new NodeStep.GetHeads();
         _isPolled = false;
         bool isStalled = tip?.Top.Number > Head?.Number && now - _movedAt >= StallMax;
         if (_isResponding && isStalled)

@@ -14,7 +14,7 @@ public static class PendingCallStatus
 
     /// <summary>True if a call to a client has been pending for too long.</summary>
     public static bool IsStuck(NodeStep step, TimeSpan elapsed) =>
-        (step is NodeStep.Push && elapsed >= ExecutionMax) || (step is NodeStep.Choose && elapsed >= ReorgMax);
+        (step is NodeStep.Push && elapsed >= ExecutionMax) || (step is NodeStep.UpdateForkchoice && elapsed >= ReorgMax);
 
     /// <summary>The status to show.</summary>
     /// <param name="before">The status after the last response.</param>
@@ -29,14 +29,14 @@ public static class PendingCallStatus
         bool isHanging = !isReorging && elapsed >= HangThreshold + (further * HangThresholdPerBlock);
         return step switch
         {
-            NodeStep.Push or NodeStep.Choose when isHanging => new NodeStatus(
+            NodeStep.Push or NodeStep.UpdateForkchoice when isHanging => new NodeStatus(
                 NodeState.Unreachable,
                 $"The node responds to queries, but a {(step is NodeStep.Push ? "payload" : "forkchoice")} call has been pending "
                     + $"{time}. Check its log and disk, and restart it if the call hangs.",
                 since),
             NodeStep.Push push => new NodeStatus(
                 NodeState.Syncing, $"The node has been working on blocks {push.First} to {push.Last} {time}.", since),
-            NodeStep.Choose forkchoice => new NodeStatus(
+            NodeStep.UpdateForkchoice forkchoice => new NodeStatus(
                 NodeState.Syncing,
                 $"The node has been switching to block {forkchoice.Head.Number} {time}. A deep reorg takes minutes.",
                 since),

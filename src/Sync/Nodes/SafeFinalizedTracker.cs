@@ -56,13 +56,14 @@ internal sealed class SafeFinalizedTracker
     public void Assume() => _confirmed = _requested;
 
     /// <summary>Builds the forkchoice update for a head that the client has.</summary>
-    public NodeStep.Choose BuildForkchoice(BlockId head, in NodeSyncTarget tip)
+    public NodeStep.UpdateForkchoice BuildForkchoice(BlockId head, in NodeSyncTarget tip)
     {
-        if (Highest(head, tip) is not { } highest || highest != _confirmed) return new NodeStep.Choose(head, null, null);
+        if (Highest(head, tip) is not { } highest || highest != _confirmed)
+            return new NodeStep.UpdateForkchoice(head, null, null);
         BlockId? finalized = tip.Finalized?.Number <= highest.Number ? tip.Finalized : null;
 
         // For a client below the safe head, the finalized block is the highest block that it has and that is known to be safe.
-        return new NodeStep.Choose(head, tip.Safe is null ? null : highest, finalized);
+        return new NodeStep.UpdateForkchoice(head, tip.Safe is null ? null : highest, finalized);
     }
 
     /// <summary>Records that the client rejected the safe and finalized blocks.</summary>

@@ -17,7 +17,7 @@ internal sealed class Promotions(RangeSyncContext range, BlockWindow blocks)
     /// its store rejects the block. The timeout exceeds a slow store's commit time; otherwise blocks would be refetched just when
     /// the store is overloaded.
     /// </summary>
-    private static readonly TimeSpan s_queuedMax = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan QueuedMax = TimeSpan.FromSeconds(10);
 
     private readonly RequestScheduler _requests = range.Requests;
     private readonly RequestWindow _window = range.Requests.Window;
@@ -56,7 +56,7 @@ internal sealed class Promotions(RangeSyncContext range, BlockWindow blocks)
     public void Await(long depth)
     {
         blocks.Link(depth);
-        blocks[depth].QueuedUntil = After(range.Now, s_queuedMax);
+        blocks[depth].QueuedUntil = After(range.Now, QueuedMax);
         SetRepeat(depth);
     }
 
@@ -85,7 +85,7 @@ internal sealed class Promotions(RangeSyncContext range, BlockWindow blocks)
         if (!_window.Contains(depth)) return;
         ref Slot slot = ref blocks[depth];
         if (slot.State != SlotState.Linked || slot.First.Hash != reply.Block.Hash) return;
-        if (reply.Outcome == PromoteOutcome.Queued) slot.QueuedUntil = After(range.Now, s_queuedMax);
+        if (reply.Outcome == PromoteOutcome.Queued) slot.QueuedUntil = After(range.Now, QueuedMax);
         if (reply.Outcome != PromoteOutcome.Missing || range.Now < slot.QueuedUntil)
         {
             slot.PromoteAt = RepeatAt();

@@ -41,7 +41,7 @@ public abstract record RangeEvent
     /// A run can be linked only through its highest block, so a run that ends above the cursor is ignored. Query the store for
     /// runs within the range and no higher than the cursor.
     /// </remarks>
-    public sealed record IslandStored(BlockRun Run) : RangeEvent;
+    public sealed record RunStored(BlockRun Run) : RangeEvent;
 
     /// <summary>
     /// Headers have linked heights below the cursor to the anchor, so their hashes are as trusted as the anchor.
@@ -69,7 +69,7 @@ public abstract record RangeEvent
     /// The range's memory share has changed. Its own limits still apply, and blocks that are already in memory may stay.
     /// </summary>
     /// <param name="Share">Its share of the memory for all ranges of the silo.</param>
-    public sealed record Room(WindowShare Share) : RangeEvent;
+    public sealed record WindowResized(WindowShare Share) : RangeEvent;
 
     /// <summary>Sets the peer to use first for all heights, as long as it responds.</summary>
     public sealed record Preferred(PeerKey Peer) : RangeEvent;
@@ -84,5 +84,5 @@ public abstract record RangeEvent
 
     /// <summary>The anchor was reorged out, which ends the range.</summary>
     /// <param name="Reason">Human-readable reason.</param>
-    public sealed record AnchorLeft(string Reason) : RangeEvent;
+    public sealed record AnchorReorged(string Reason) : RangeEvent;
 }

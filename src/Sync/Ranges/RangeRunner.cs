@@ -64,7 +64,7 @@ public sealed class RangeRunner(RangeSync core, IRangeRunnerHost host)
     {
         if (core.Result != RangeResult.None) return;
         WindowShare share = host.Claim(core.PriorityOf(Priority), core.DesiredShare, core.BytesHeld);
-        if (share != _share) Step(new RangeEvent.Room(_share = share));
+        if (share != _share) Step(new RangeEvent.WindowResized(_share = share));
         if (host.Now >= _wakeAt) Step(new RangeEvent.Tick());
         if (host.Now - _provenReportedAt >= ProvenPeriod) ReportProven();
     }

@@ -18,7 +18,7 @@ internal sealed class RangeStatusBuilder(
     /// <summary>
     /// A range that stored a block within this time counts as progressing, even if it waits briefly between blocks.
     /// </summary>
-    private static readonly TimeSpan s_moving = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan Moving = TimeSpan.FromSeconds(5);
 
     private readonly RequestScheduler _requests = range.Requests;
     private readonly RequestWindow _window = range.Requests.Window;
@@ -85,7 +85,7 @@ internal sealed class RangeStatusBuilder(
         (StallReason Reason, string Text) why = Explain(now);
         bool mayPass = why.Reason is StallReason.RateLimited or StallReason.StoreSlow or StallReason.MemoryShort
             or StallReason.NoPeers or StallReason.NobodyHasHeight;
-        return mayPass && promotions.LastStoredAt is { } stored && now - stored < s_moving ? (StallReason.None, "") : why;
+        return mayPass && promotions.LastStoredAt is { } stored && now - stored < Moving ? (StallReason.None, "") : why;
     }
 
     private (StallReason Reason, string Text) Explain(TimeSpan now)

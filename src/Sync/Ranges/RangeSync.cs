@@ -159,7 +159,7 @@ public sealed class RangeSync
             case RangeEvent.Acknowledged acknowledged:
                 foreach (StoreAck ack in acknowledged.Items) _received.OnAck(in ack);
                 break;
-            case RangeEvent.IslandStored stored:
+            case RangeEvent.RunStored stored:
                 _linker.AddRun(stored.Run);
                 break;
             case RangeEvent.HashesKnown known:
@@ -174,7 +174,7 @@ public sealed class RangeSync
             case RangeEvent.Pause pause:
                 _requests.IsPaused = pause.On;
                 break;
-            case RangeEvent.Room resized:
+            case RangeEvent.WindowResized resized:
                 _requests.Bytes.Share = resized.Share;
                 break;
             case RangeEvent.Preferred preferred:
@@ -183,7 +183,7 @@ public sealed class RangeSync
             case RangeEvent.Deadline deadline:
                 _deadline = deadline.At;
                 break;
-            case RangeEvent.AnchorLeft left:
+            case RangeEvent.AnchorReorged left:
                 Finish(RangeResult.AnchorMismatch, left.Reason);
                 break;
             case RangeEvent.Cancel { Result: RangeResult.Cancelled }:

@@ -12,7 +12,7 @@ public sealed class StateFetchCommands
     /// <summary>Requests to send.</summary>
     public IReadOnlyList<StateItemsFetch> Requests => RequestList;
 
-    /// <summary>Keys to look up. The result is delivered as <see cref="StateFetchEvent.Looked"/>.</summary>
+    /// <summary>Keys to look up. The result is delivered as <see cref="StateFetchEvent.LookupCompleted"/>.</summary>
     public IReadOnlyList<StateStoreLookup> Lookups => LookupList;
 
     /// <summary>

@@ -22,7 +22,7 @@ public abstract record StateFetchEvent
     /// <summary>A store lookup has completed.</summary>
     /// <param name="LookupId">The ID from the command.</param>
     /// <param name="AreStored">For each key in order, whether it is stored.</param>
-    public sealed record Looked(long LookupId, IReadOnlyList<bool> AreStored) : StateFetchEvent;
+    public sealed record LookupCompleted(long LookupId, IReadOnlyList<bool> AreStored) : StateFetchEvent;
 
     /// <summary>A request ended. Its items may be useful even if the request is no longer in flight.</summary>
     public sealed record Replied(StateReply Reply) : StateFetchEvent;

@@ -98,7 +98,7 @@ public sealed class StateFetcher
             case StateFetchEvent.SourcesChanged changed:
                 _requests.SetSources(changed.Sources, _now);
                 break;
-            case StateFetchEvent.Looked lookup:
+            case StateFetchEvent.LookupCompleted lookup:
                 OnLookupCompleted(lookup);
                 break;
             case StateFetchEvent.Replied replied:
@@ -142,7 +142,7 @@ public sealed class StateFetcher
         _failedHash = default;
     }
 
-    private void OnLookupCompleted(StateFetchEvent.Looked lookup)
+    private void OnLookupCompleted(StateFetchEvent.LookupCompleted lookup)
     {
         if (!_lookups.Remove(lookup.LookupId, out IReadOnlyList<Hash32>? keys)) return;
         if (lookup.AreStored.Count != keys.Count)

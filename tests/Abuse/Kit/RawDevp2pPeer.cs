@@ -20,7 +20,7 @@ internal sealed class RawDevp2pPeer : IDisposable
 {
     private const int FirstId = 0x10;
 
-    private static readonly Capability s_eth = new(EthProtocol.Name, EthProtocol.Version);
+    private static readonly Capability Eth = new(EthProtocol.Name, EthProtocol.Version);
 
     private RawDevp2pPeer(ScriptedPeer script) => Script = script;
 
@@ -56,7 +56,7 @@ internal sealed class RawDevp2pPeer : IDisposable
         if (await ConnectAsync(target, source) is not { } untrusted) return null;
         try
         {
-            if (await untrusted.Script.TryGreetAsync(s_eth) is not null)
+            if (await untrusted.Script.TryGreetAsync(Eth) is not null)
             {
                 byte[] rollup = await File.ReadAllBytesAsync(target.Rollup, Ct);
                 Assert.True(RollupConfig.TryRead(rollup, out ChainSpec? chain, out string? error), error);

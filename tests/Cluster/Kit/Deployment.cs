@@ -13,14 +13,14 @@ namespace OpSync.Cluster.Kit;
 internal sealed class Deployment : IAsyncDisposable
 {
     /// <summary>Peer response latency with one silo and with several.</summary>
-    private static readonly TimeSpan s_peerLatency = TimeSpan.FromMilliseconds(320),
+    private static readonly TimeSpan PeerLatency = TimeSpan.FromMilliseconds(320),
         s_peerLatencyOfMany = TimeSpan.FromMilliseconds(500);
 
     private readonly TempDirectory _temp = new();
     private readonly SampleBlocks _blocks;
     private readonly List<Member> _silos = [];
     private readonly List<Member> _gateways = [];
-    private readonly List<Uri> _doors = [];
+    private readonly List<Uri> _gatewayUrls = [];
     private readonly List<RecordingPeer> _peers = [];
     private readonly HttpClient _http;
     private bool _isFast;
@@ -162,7 +162,7 @@ internal sealed class Deployment : IAsyncDisposable
     /// <summary>Returns whether a silo reports that it is ready.</summary>
     public async Task<bool> IsReadyAsync(int silo)
     {
-        using HttpResponseMessage answer = await _http.GetAsync(new Uri(_doors[silo], "/readyz"), Token);
+        using HttpResponseMessage answer = await _http.GetAsync(new Uri(_gatewayUrls[silo], "/readyz"), Token);
         return answer.IsSuccessStatusCode;
     }
 
@@ -296,7 +296,7 @@ internal sealed class Deployment : IAsyncDisposable
         {
             ulong lacking = i;
             _peers.Add(await RecordingPeer.StartAsync(
-                _blocks, silos > 1 ? s_peerLatencyOfMany : s_peerLatency,
+                _blocks, silos > 1 ? s_peerLatencyOfMany : PeerLatency,
                 n => gapEvery > 0 && n % gapEvery == 0 && n / gapEvery % (ulong)peers == lacking));
         }
 
@@ -339,7 +339,7 @@ internal sealed class Deployment : IAsyncDisposable
         for (int i = 0; i < silos; i++)
         {
             string address = networks?.Address(i) ?? "127.0.0.1", health = $"{address}:{FreePort.Find()}";
-            _doors.Add(new Uri($"http://{health}"));
+            _gatewayUrls.Add(new Uri($"http://{health}"));
             int gatewayPort = FreePort.Find();
             if (i == 0) GatewayPort = gatewayPort;
             _silos.Add(new Member(

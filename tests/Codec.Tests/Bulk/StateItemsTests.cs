@@ -9,7 +9,7 @@ namespace OpSync.Codec.Tests.Bulk;
 
 public class StateItemsTests
 {
-    private static readonly byte[] s_end = [0, 0, 0, 0, (byte)BulkEnd.RateLimited, 250, 0, 0, 0];
+    private static readonly byte[] End = [0, 0, 0, 0, (byte)BulkEnd.RateLimited, 250, 0, 0, 0];
 
     [Fact]
     public void Request_round_trips_and_every_truncation_is_rejected()
@@ -35,7 +35,7 @@ public class StateItemsTests
     [Fact]
     public void Response_marks_missing_items_and_every_truncation_is_rejected()
     {
-        byte[] bytes = [0, .. Item([1, 2, 3]), 0xff, 0xff, 0xff, 0xff, .. Item([4]), .. s_end];
+        byte[] bytes = [0, .. Item([1, 2, 3]), 0xff, 0xff, 0xff, 0xff, .. Item([4]), .. End];
         Assert.Equal(BulkFault.None, StateItemsReply.Read(bytes, 4, out StateItemsReply? reply));
         Assert.Equal([[1, 2, 3], null, [4]], reply!.Items);
         Assert.Equal((BulkEnd.RateLimited, TimeSpan.FromMilliseconds(250)), (reply.End, reply.RetryAfter));
@@ -50,14 +50,14 @@ public class StateItemsTests
     [Fact]
     public void Invalid_response_returns_the_matching_fault()
     {
-        byte[] one = [0, .. Item([1])], complete = [.. s_end];
+        byte[] one = [0, .. Item([1])], complete = [.. End];
         complete[4] = (byte)BulkEnd.Complete;
-        Assert.Equal(BulkFault.TooMany, StateItemsReply.Read([.. one, .. Item([1]), .. s_end], 1, out _));
-        Assert.Equal(BulkFault.TrailingBytes, StateItemsReply.Read([.. one, .. s_end, 0], 1, out _));
-        Assert.Equal(BulkFault.Senseless, StateItemsReply.Read([0, .. s_end], 1, out _));
+        Assert.Equal(BulkFault.TooMany, StateItemsReply.Read([.. one, .. Item([1]), .. End], 1, out _));
+        Assert.Equal(BulkFault.TrailingBytes, StateItemsReply.Read([.. one, .. End, 0], 1, out _));
+        Assert.Equal(BulkFault.Senseless, StateItemsReply.Read([0, .. End], 1, out _));
         Assert.Equal(BulkFault.Senseless, StateItemsReply.Read([.. one, .. complete], 2, out _));
         byte[] large = Item(new byte[StateItemsReply.ItemSizeMax + 1]);
-        Assert.Equal(BulkFault.TooLarge, StateItemsReply.Read([0, .. large, .. s_end], 1, out _));
+        Assert.Equal(BulkFault.TooLarge, StateItemsReply.Read([0, .. large, .. End], 1, out _));
     }
 
     private static byte[] Item(byte[] bytes)

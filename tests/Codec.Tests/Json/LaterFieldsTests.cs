@@ -12,10 +12,10 @@ namespace OpSync.Codec.Tests.Json;
 /// <summary>Response fields added by the upgrades of late 2026 and early 2027.</summary>
 public sealed class LaterFieldsTests
 {
-    private static readonly SampleChain s_sample = new(new SampleChainOptions { Profile = SampleProfile.Small });
+    private static readonly SampleChain Sample = new(new SampleChainOptions { Profile = SampleProfile.Small });
 
     /// <summary>One log without topics and data.</summary>
-    private static readonly byte[] s_log = [0xd7, 0x94, .. Enumerable.Repeat((byte)7, 20), 0xc0, 0x80];
+    private static readonly byte[] Log = [0xd7, 0x94, .. Enumerable.Repeat((byte)7, 20), 0xc0, 0x80];
 
     [Theory]
     [InlineData(0)]
@@ -71,7 +71,7 @@ public sealed class LaterFieldsTests
     /// <summary>Block 1 of a sample chain with other transactions, and its receipts with a log each.</summary>
     private static JsonObject Write(byte[]? second, byte[]? last, out JsonArray receipts, out JsonObject header)
     {
-        SampleBlock sample = s_sample.Blocks(1).Single();
+        SampleBlock sample = Sample.Blocks(1).Single();
         PayloadVersion version = sample.Facts.Version;
         Assert.Equal(PayloadFault.None, ExecutionPayloadView.Read(sample.Ssz, version, out ExecutionPayloadView view));
         ExecutionPayload payload = ExecutionPayload.From(view);
@@ -82,10 +82,10 @@ public sealed class LaterFieldsTests
         Assert.Equal(PayloadFault.None, ExecutionPayloadView.Read(payload.ToSsz(version), version, out view));
 
         ExecutionPayloadView block = view;
-        Receipt[] all = [.. payload.Transactions.Select(static (_, i) => new Receipt(2, true, 21_000 * (ulong)(i + 1), s_log))];
+        Receipt[] all = [.. payload.Transactions.Select(static (_, i) => new Receipt(2, true, 21_000 * (ulong)(i + 1), Log))];
         ArrayBufferWriter<byte> buffer = new();
         using Utf8JsonWriter writer = new(buffer);
-        ReceiptJson.Write(writer, block, s_sample.Spec, all);
+        ReceiptJson.Write(writer, block, Sample.Spec, all);
         receipts = Take(writer, buffer).AsArray();
         BlockJson.WriteHeader(writer, block);
         header = Take(writer, buffer).AsObject();

@@ -11,7 +11,7 @@ namespace OpSync.Codec.Tests.Receipts;
 /// <summary>L1 data fees, calculated by hand from the formulas in the OP Stack specs.</summary>
 public sealed class L1FeesTests
 {
-    private static readonly byte[] s_transaction = [1, 0, 2, 0, 3];   // 3 nonzero bytes, 2 zero bytes
+    private static readonly byte[] Transaction = [1, 0, 2, 0, 3];   // 3 nonzero bytes, 2 zero bytes
 
     [Theory]
     [InlineData(0, 0)]
@@ -35,7 +35,7 @@ public sealed class L1FeesTests
         WriteWord(call, 7, 7_000_000);
         L1Fees fees = Of(call, fork);
         Assert.Equal(("7", (UInt256)1_000), (fees.Scalar, fees.BaseFee));
-        Assert.Equal(((UInt256)fee, (UInt256)gas, 0UL), fees.ComputeFee(s_transaction));
+        Assert.Equal(((UInt256)fee, (UInt256)gas, 0UL), fees.ComputeFee(Transaction));
     }
 
     [Theory]
@@ -46,7 +46,7 @@ public sealed class L1FeesTests
         L1Fees fees = Of(Packed(0x440a5e20, 164), fork);
         Assert.Equal((null, 2u, 3u, null),
             (fees.Scalar, fees.BaseFeeScalar!.Value, fees.BlobBaseFeeScalar!.Value, fees.DaFootprintScalar));
-        Assert.Equal(((UInt256)fee, (UInt256)gas, 0UL), fees.ComputeFee(s_transaction));
+        Assert.Equal(((UInt256)fee, (UInt256)gas, 0UL), fees.ComputeFee(Transaction));
     }
 
     [Fact]
@@ -59,7 +59,7 @@ public sealed class L1FeesTests
         L1Fees fees = Of(call, Fork.Jovian);
         Assert.Equal((5u, 6UL, (ushort)400),
             (fees.OperatorFeeScalar!.Value, fees.OperatorFeeConstant!.Value, fees.DaFootprintScalar!.Value));
-        Assert.Equal(40_000UL, fees.ComputeFee(s_transaction).Footprint);
+        Assert.Equal(40_000UL, fees.ComputeFee(Transaction).Footprint);
     }
 
     private static byte[] Packed(uint selector, int size)

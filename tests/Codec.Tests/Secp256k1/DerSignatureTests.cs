@@ -9,7 +9,7 @@ namespace OpSync.Codec.Tests.Secp256k1;
 /// <summary>Signatures in the DER format that libp2p uses.</summary>
 public sealed class DerSignatureTests : IDisposable
 {
-    private static readonly BigInteger s_order =
+    private static readonly BigInteger Order =
         new(
             Convert.FromHexString("fffffffffffffffffffffffffffffffebaaedce6af48a03bbfd25e8cd0364141"),
             isUnsigned: true, isBigEndian: true);
@@ -27,9 +27,9 @@ public sealed class DerSignatureTests : IDisposable
             _hash[0] = (byte)i;
             byte[] signature = _key.SignDer(_hash);
             (BigInteger r, BigInteger s) = Read(signature);
-            Assert.True(s <= s_order / 2);
+            Assert.True(s <= Order / 2);
             Assert.True(Verify(signature));
-            Assert.True(Verify(Sequence([.. Number(r), .. Number(s_order - s)])));
+            Assert.True(Verify(Sequence([.. Number(r), .. Number(Order - s)])));
             _hash[0]++;
             Assert.False(Verify(signature));
         }

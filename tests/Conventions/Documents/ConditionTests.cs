@@ -29,7 +29,7 @@ public sealed partial class ConditionTests
 
         """;
 
-    private static readonly string[] s_releasedAlerts =
+    private static readonly string[] ReleasedAlerts =
     [
         "NodeDown", "NodeLags", "ChainStandsStill", "ChainBehind", "SourceSilent", "Stalled", "NoPeers", "Down", "StoreFull",
         "DiskFills", "ClockOff", "SlowStore", "BudgetFull", "CallersRefused", "Crowded",
@@ -53,7 +53,7 @@ public sealed partial class ConditionTests
         Expect(
             "k8s/components/monitoring/alerts.yaml",
             OperatorHeader + string.Concat(Split(rules, "groups:\n").Tail.TrimEnd().Split('\n').Select(static l => $"  {l}\n")));
-        Assert.All(s_releasedAlerts, name => Assert.Contains($"- alert: OpSync{name}\n", rules, StringComparison.Ordinal));
+        Assert.All(ReleasedAlerts, name => Assert.Contains($"- alert: OpSync{name}\n", rules, StringComparison.Ordinal));
     }
 
     [Fact]

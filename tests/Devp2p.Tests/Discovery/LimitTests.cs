@@ -15,7 +15,7 @@ namespace OpSync.Devp2p.Tests.Discovery;
 public class LimitTests
 {
     /// <summary>PING without a request id, seq 1.</summary>
-    private static readonly byte[] s_ping = [1, 0xc2, 0x80, 1];
+    private static readonly byte[] Ping = [1, 0xc2, 0x80, 1];
 
     [Fact]
     public void Host_may_send_a_burst_and_is_then_rate_limited()
@@ -74,10 +74,10 @@ public class LimitTests
         {
             UdpAddress from = Address($"21.0.{n}.1:30303");
             using ScriptedPeer peer = new(7_000 + n, node.Record, from.ToString());
-            byte[] first = peer.Write(s_ping);
+            byte[] first = peer.Write(Ping);
             Datagram challenge = Assert.Single(node.Receive(new Datagram(from, node.Address, first), default));
             Assert.InRange(challenge.Bytes.Length, Packet.SizeMin, first.Length);
-            byte[] handshake = peer.Write(s_ping, peer.Read(challenge.Bytes));
+            byte[] handshake = peer.Write(Ping, peer.Read(challenge.Bytes));
             Assert.Single(node.Receive(new Datagram(from, node.Address, handshake), default));
             Assert.InRange(node.Core.Status.Sessions, 1, 10);
         }
@@ -91,8 +91,8 @@ public class LimitTests
         {
             UdpAddress from = Address($"21.0.0.{1 + n / 20}:{4000 + n}");
             using ScriptedPeer peer = new(7_000 + n, node.Record);
-            Datagram challenge = Assert.Single(node.Receive(new Datagram(from, node.Address, peer.Write(s_ping)), default));
-            return node.Receive(new Datagram(from, node.Address, peer.Write(s_ping, peer.Read(challenge.Bytes))), default).Count;
+            Datagram challenge = Assert.Single(node.Receive(new Datagram(from, node.Address, peer.Write(Ping)), default));
+            return node.Receive(new Datagram(from, node.Address, peer.Write(Ping, peer.Read(challenge.Bytes))), default).Count;
         })];
         Assert.Equal((10, 4), (accepted[..20].Sum(), accepted[20..].Sum()));
     }
@@ -107,8 +107,8 @@ public class LimitTests
         for (int i = 0; i < 1_000; i++)
         {
             TimeSpan now = TimeSpan.FromSeconds(2 * i);
-            Datagram challenge = Assert.Single(node.Receive(new Datagram(from, node.Address, peer.Write(s_ping)), now));
-            byte[] handshake = peer.Write(s_ping, peer.Read(challenge.Bytes));
+            Datagram challenge = Assert.Single(node.Receive(new Datagram(from, node.Address, peer.Write(Ping)), now));
+            byte[] handshake = peer.Write(Ping, peer.Read(challenge.Bytes));
             byte[] changed = i % 4 == 0 ? handshake[..random.Next(handshake.Length)] : handshake;
             if (i % 4 != 0) changed[random.Next(changed.Length)] ^= (byte)random.Next(1, 256);
             foreach (Datagram answer in node.Receive(new Datagram(from, node.Address, changed), now))

@@ -10,7 +10,7 @@ namespace OpSync.Devp2p.Tests.Eth;
 /// <summary>Requests to well-behaved and misbehaving peers.</summary>
 public sealed class ClientTests : IAsyncDisposable
 {
-    private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
     private readonly NodeRig _rig = new();
 
@@ -45,7 +45,7 @@ public sealed class ClientTests : IAsyncDisposable
         (ScriptedPeer script, EthPeer peer) = await _rig.ConnectAsync();
         Task<EthReply> asking = AskAsync(peer, new HeadersQuery(5, null, 1));
         (ulong late, HeadersQuery query) = await ReadQueryAsync(script);
-        _rig.Time.Advance(s_timeout);
+        _rig.Time.Advance(Timeout);
         Assert.Equal(EthOutcome.Timeout, (await asking).Outcome);
 
         asking = AskAsync(peer, new HeadersQuery(6, null, 1));
@@ -61,7 +61,7 @@ public sealed class ClientTests : IAsyncDisposable
     {
         (ScriptedPeer script, EthPeer peer) = await _rig.ConnectAsync();
         using CancellationTokenSource cancellation = new();
-        Task<EthReply> asking = peer.GetBodiesAsync(new[] { WindowBlocks.HashOf(1) }, s_timeout, cancellation.Token).AsTask();
+        Task<EthReply> asking = peer.GetBodiesAsync(new[] { WindowBlocks.HashOf(1) }, Timeout, cancellation.Token).AsTask();
         (int id, _) = await script.ReadAsync();
         Assert.Equal(NodeRig.FirstId + (int)EthMessageId.GetBlockBodies, id);
         await cancellation.CancelAsync();
@@ -140,7 +140,7 @@ public sealed class ClientTests : IAsyncDisposable
     }
 
     private static Task<EthReply> AskAsync(EthPeer peer, HeadersQuery query) =>
-        peer.GetHeadersAsync(query, s_timeout, Token).AsTask();
+        peer.GetHeadersAsync(query, Timeout, Token).AsTask();
 
     private static async Task<(ulong Id, HeadersQuery Query)> ReadQueryAsync(ScriptedPeer script)
     {

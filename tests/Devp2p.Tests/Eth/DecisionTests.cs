@@ -7,21 +7,21 @@ namespace OpSync.Devp2p.Tests.Eth;
 
 public class DecisionTests
 {
-    private static readonly EthNodeOptions s_options = new() { InboundMax = 5, InboundKeptForBehind = 2, OutboundMax = 2 };
-    private static readonly DateTimeOffset s_now = new(2026, 12, 1, 0, 0, 0, TimeSpan.Zero);
-    private static readonly TimeSpan s_idle = s_options.IdleAfter;
+    private static readonly EthNodeOptions Options = new() { InboundMax = 5, InboundKeptForBehind = 2, OutboundMax = 2 };
+    private static readonly DateTimeOffset Now = new(2026, 12, 1, 0, 0, 0, TimeSpan.Zero);
+    private static readonly TimeSpan Idle = Options.IdleAfter;
 
     [Fact]
     public void Slots_reserved_for_lagging_clients_are_not_given_to_others()
     {
         OccupiedSlot[] upToDate = [.. Enumerable.Range(1, 3).Select(static i => Place(i))];
-        Assert.Equal(EndCause.NoPlace, PeerSlotPolicy.Decide(Place(9), upToDate, s_options).Refusal);
-        Assert.Equal(default, PeerSlotPolicy.Decide(Place(9, isBehind: true), upToDate, s_options));
-        Assert.Equal(default, PeerSlotPolicy.Decide(Place(9), upToDate[1..], s_options));
+        Assert.Equal(EndCause.NoPlace, PeerSlotPolicy.Decide(Place(9), upToDate, Options).Refusal);
+        Assert.Equal(default, PeerSlotPolicy.Decide(Place(9, isBehind: true), upToDate, Options));
+        Assert.Equal(default, PeerSlotPolicy.Decide(Place(9), upToDate[1..], Options));
 
         OccupiedSlot[] all = [.. upToDate, Place(4, isBehind: true), Place(5, isBehind: true)];
-        Assert.Equal(EndCause.NoPlace, PeerSlotPolicy.Decide(Place(9, isBehind: true), all, s_options).Refusal);
-        Assert.Equal(default, PeerSlotPolicy.Decide(Place(9, isInbound: false), all, s_options));
+        Assert.Equal(EndCause.NoPlace, PeerSlotPolicy.Decide(Place(9, isBehind: true), all, Options).Refusal);
+        Assert.Equal(default, PeerSlotPolicy.Decide(Place(9, isInbound: false), all, Options));
     }
 
     [Fact]
@@ -29,40 +29,40 @@ public class DecisionTests
     {
         OccupiedSlot[] taken =
         [
-            Place(1, idle: s_idle), Place(2, idle: 2 * s_idle), Place(3),
-            Place(4, isBehind: true, idle: 3 * s_idle), Place(5, isBehind: true),
+            Place(1, idle: Idle), Place(2, idle: 2 * Idle), Place(3),
+            Place(4, isBehind: true, idle: 3 * Idle), Place(5, isBehind: true),
         ];
-        Assert.Equal(Node(2), PeerSlotPolicy.Decide(Place(9), taken, s_options).Evicted);
-        Assert.Equal(Node(4), PeerSlotPolicy.Decide(Place(9, isBehind: true), taken, s_options).Evicted);
-        taken[1] = Place(2, idle: s_idle - TimeSpan.FromTicks(1));
-        Assert.Equal(Node(1), PeerSlotPolicy.Decide(Place(9), taken, s_options).Evicted);
+        Assert.Equal(Node(2), PeerSlotPolicy.Decide(Place(9), taken, Options).Evicted);
+        Assert.Equal(Node(4), PeerSlotPolicy.Decide(Place(9, isBehind: true), taken, Options).Evicted);
+        taken[1] = Place(2, idle: Idle - TimeSpan.FromTicks(1));
+        Assert.Equal(Node(1), PeerSlotPolicy.Decide(Place(9), taken, Options).Evicted);
         taken[0] = Place(1);
-        Assert.Equal(EndCause.NoPlace, PeerSlotPolicy.Decide(Place(9), taken, s_options).Refusal);
+        Assert.Equal(EndCause.NoPlace, PeerSlotPolicy.Decide(Place(9), taken, Options).Refusal);
     }
 
     [Fact]
     public void Inbound_peer_over_the_per_host_limit_can_only_evict_an_idle_peer_of_the_same_host()
     {
-        EthNodeOptions options = s_options with { InboundPerHostMax = 2 };
+        EthNodeOptions options = Options with { InboundPerHostMax = 2 };
         OccupiedSlot[] taken =
-            [Place(1, isBehind: true, host: 7), Place(2, isBehind: true, host: 7), Place(3, idle: s_idle, host: 8)];
+            [Place(1, isBehind: true, host: 7), Place(2, isBehind: true, host: 7), Place(3, idle: Idle, host: 8)];
         Assert.Equal(EndCause.NoPlace, PeerSlotPolicy.Decide(Place(9, isBehind: true, host: 7), taken, options).Refusal);
         Assert.Equal(default, PeerSlotPolicy.Decide(Place(9, host: 8), taken, options));
         Assert.Equal(default, PeerSlotPolicy.Decide(Place(9, isInbound: false), taken, options));
-        taken[1] = taken[1] with { IdleFor = s_idle };
+        taken[1] = taken[1] with { IdleFor = Idle };
         Assert.Equal(Node(2), PeerSlotPolicy.Decide(Place(9, isBehind: true, host: 7), taken, options).Evicted);
     }
 
     [Fact]
     public void Synced_client_cannot_evict_idle_lagging_peers_when_all_slots_are_taken()
     {
-        OccupiedSlot[] taken = [.. Enumerable.Range(1, 5).Select(static i => Place(i, isBehind: true, idle: 2 * s_idle))];
-        Assert.Equal(EndCause.NoPlace, PeerSlotPolicy.Decide(Place(9), taken, s_options).Refusal);
+        OccupiedSlot[] taken = [.. Enumerable.Range(1, 5).Select(static i => Place(i, isBehind: true, idle: 2 * Idle))];
+        Assert.Equal(EndCause.NoPlace, PeerSlotPolicy.Decide(Place(9), taken, Options).Refusal);
     }
 
     [Fact]
     public void Second_connection_with_the_same_node_id_is_rejected_as_a_duplicate() =>
-        Assert.Equal(EndCause.Duplicate, PeerSlotPolicy.Decide(Place(1, isInbound: false), [Place(1)], s_options).Refusal);
+        Assert.Equal(EndCause.Duplicate, PeerSlotPolicy.Decide(Place(1, isInbound: false), [Place(1)], Options).Refusal);
 
     [Fact]
     public void Dial_backoff_doubles_after_each_TooManyPeers_and_resets_after_a_session()
@@ -72,12 +72,12 @@ public class DecisionTests
         int[] expected = [35, 70, 140, 280, 560, 1120, 1800, 1800];
         foreach (int seconds in expected)
         {
-            notes.Add(Node(1), full, wasPeer: false, s_now);
-            Assert.Equal(s_now.AddSeconds(seconds), notes.Find(Node(1))!.DialAfter);
+            notes.Add(Node(1), full, wasPeer: false, Now);
+            Assert.Equal(Now.AddSeconds(seconds), notes.Find(Node(1))!.DialAfter);
         }
 
-        notes.Add(Node(1), new ConnectionEnd(EndCause.HungUp), wasPeer: true, s_now);
-        Assert.Equal(new DialRecord(Node(1), new ConnectionEnd(EndCause.HungUp), 0, s_now.AddSeconds(35)), notes.Find(Node(1)));
+        notes.Add(Node(1), new ConnectionEnd(EndCause.HungUp), wasPeer: true, Now);
+        Assert.Equal(new DialRecord(Node(1), new ConnectionEnd(EndCause.HungUp), 0, Now.AddSeconds(35)), notes.Find(Node(1)));
     }
 
     [Theory]
@@ -90,10 +90,10 @@ public class DecisionTests
     public void Dial_backoff_depends_on_the_disconnect_cause(EndCause cause, DisconnectReason? reason, int seconds)
     {
         DialBackoff notes = new();
-        for (int i = 0; i < 100; i++) notes.Add(Node(2), new ConnectionEnd(cause, reason), wasPeer: false, s_now);
-        Assert.True(notes.Find(Node(2))!.DialAfter <= s_now.AddDays(1));
-        notes.Add(Node(1), new ConnectionEnd(cause, reason), wasPeer: false, s_now);
-        Assert.Equal(s_now.AddSeconds(seconds), notes.Find(Node(1))!.DialAfter);
+        for (int i = 0; i < 100; i++) notes.Add(Node(2), new ConnectionEnd(cause, reason), wasPeer: false, Now);
+        Assert.True(notes.Find(Node(2))!.DialAfter <= Now.AddDays(1));
+        notes.Add(Node(1), new ConnectionEnd(cause, reason), wasPeer: false, Now);
+        Assert.Equal(Now.AddSeconds(seconds), notes.Find(Node(1))!.DialAfter);
     }
 
     [Fact]
@@ -103,7 +103,7 @@ public class DecisionTests
         for (int i = 0; i < DialBackoff.CountMax + 10; i++)
         {
             ConnectionEnd end = new(i == 3 ? EndCause.OtherChain : EndCause.HungUp);
-            notes.Add(Node(i), end, wasPeer: false, s_now.AddSeconds(i));
+            notes.Add(Node(i), end, wasPeer: false, Now.AddSeconds(i));
         }
 
         Assert.Equal(DialBackoff.CountMax, notes.Count);

@@ -9,22 +9,22 @@ namespace OpSync.Devp2p.Tests.Eth;
 
 public class MessageTests
 {
-    private static readonly Hash32 s_hash = Hash32.Parse("0x" + new string('7', 64));
+    private static readonly Hash32 Hash = Hash32.Parse("0x" + new string('7', 64));
 
     private delegate bool Reader(ReadOnlySpan<byte> message, out byte[] again);
 
     /// <summary>An example of each message, with a function that parses and re-encodes it.</summary>
-    private static readonly (string Name, byte[] Example, Reader Read)[] s_messages =
+    private static readonly (string Name, byte[] Example, Reader Read)[] Messages =
     [
         ("Status",
-            new EthStatus(69, 901, s_hash, new ForkId(1, 5), new EthRange(1, 460, s_hash)).ToRlp(),
+            new EthStatus(69, 901, Hash, new ForkId(1, 5), new EthRange(1, 460, Hash)).ToRlp(),
             static (ReadOnlySpan<byte> message, out byte[] again) =>
             {
                 bool isRead = EthStatus.TryRead(message, out EthStatus status);
                 again = status.ToRlp();
                 return isRead;
             }),
-        ("BlockRangeUpdate", new EthRange(1, ulong.MaxValue, s_hash).ToRlp(),
+        ("BlockRangeUpdate", new EthRange(1, ulong.MaxValue, Hash).ToRlp(),
             static (ReadOnlySpan<byte> message, out byte[] again) =>
             {
                 bool isRead = EthRange.TryRead(message, out EthRange range);
@@ -35,10 +35,10 @@ public class MessageTests
             new HeadersQuery(128, null, 1024, 7, true).Write(1),
             ReadHeaders),
         ("GetBlockHeaders by hash",
-            new HeadersQuery(0, s_hash, 1).Write(ulong.MaxValue),
+            new HeadersQuery(0, Hash, 1).Write(ulong.MaxValue),
             ReadHeaders),
         ("GetBlockBodies",
-            HashesQuery.Write(0x80, [s_hash, default, s_hash]),
+            HashesQuery.Write(0x80, [Hash, default, Hash]),
             static (ReadOnlySpan<byte> message, out byte[] again) =>
             {
                 bool isRead = HashesQuery.TryRead(message, out ulong id, out Hash32[] hashes);
@@ -56,13 +56,13 @@ public class MessageTests
             }),
     ];
 
-    public static TheoryData<string> Names => [.. s_messages.Select(static message => message.Name)];
+    public static TheoryData<string> Names => [.. Messages.Select(static message => message.Name)];
 
     [Theory]
     [MemberData(nameof(Names))]
     public void Message_round_trips_and_every_truncation_is_rejected(string name)
     {
-        (_, byte[] example, Reader read) = s_messages.Single(message => message.Name == name);
+        (_, byte[] example, Reader read) = Messages.Single(message => message.Name == name);
         Assert.True(read(example, out byte[] again));
         Assert.Equal(example, again);
         for (int length = 0; length < example.Length; length++) Assert.False(read(example.AsSpan(0, length), out _));

@@ -16,7 +16,7 @@ internal sealed class NodeRig : IEthObserver, IAsyncDisposable
 {
     public const int FirstId = 0x10;
 
-    private static readonly Capability s_eth = new(EthProtocol.Name, EthProtocol.Version);
+    private static readonly Capability Eth = new(EthProtocol.Name, EthProtocol.Version);
 
     private readonly List<ScriptedPeer> _peers = [];
 
@@ -61,7 +61,7 @@ internal sealed class NodeRig : IEthObserver, IAsyncDisposable
     public async Task<(ScriptedPeer Script, EthPeer Peer)> ConnectAsync(EthStatus? status = null)
     {
         (ScriptedPeer script, Task<ConnectResult> accepting) = await DialAsync();
-        await script.GreetAsync(s_eth);
+        await script.GreetAsync(Eth);
         await SendStatusAsync(script, status ?? Status);
         Assert.Equal(FirstId, (await script.ReadAsync()).Id);
         ConnectResult result = await accepting;

@@ -15,8 +15,8 @@ namespace OpSync.Devp2p.Tests.Eth;
 
 public class NodeTests
 {
-    private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(10);
-    private static readonly Capability s_eth = new("eth", 69);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
+    private static readonly Capability Eth = new("eth", 69);
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
@@ -29,11 +29,11 @@ public class NodeTests
         Assert.Equal(460UL, peer.Range.Latest);
 
         HeadersQuery query = new(0, DevnetFile.Blocks.Served.LastHash, DevnetBlocks.Last, 0, IsDownwards: true);
-        using EthReply headers = await peer.GetHeadersAsync(query, s_timeout, Token);
+        using EthReply headers = await peer.GetHeadersAsync(query, Timeout, Token);
         Assert.True(query.TryMatch(headers.Items!, out var facts));
         Assert.Equal(1UL, facts[^1].Number);
 
-        using EthReply bodies = await peer.GetBodiesAsync(facts.Select(static header => header.Hash).ToArray(), s_timeout, Token);
+        using EthReply bodies = await peer.GetBodiesAsync(facts.Select(static header => header.Hash).ToArray(), Timeout, Token);
         BodyMatcher matcher = new([.. Enumerable.Range(0, headers.Items!.Count).Select(i => headers.Items[i])]);
         for (int i = 0; i < bodies.Items!.Count; i++)
         {
@@ -91,7 +91,7 @@ public class NodeTests
         Task<ConnectResult> dialling = rig.Node.DialAsync(
             key.PublicKey, _ => new ValueTask<Stream?>(duplex.Left), Token).AsTask();
         using ScriptedPeer client = await ScriptedPeer.AcceptAsync(duplex.Right, key);
-        await client.GreetAsync(s_eth);
+        await client.GreetAsync(Eth);
         await NodeRig.SendStatusAsync(client, NodeRig.Status with { NetworkId = network });
 
         (int id, byte[] message) = await client.ReadAsync();
@@ -135,7 +135,7 @@ public class NodeTests
     {
         await using NodeRig rig = new();
         (ScriptedPeer script, Task<ConnectResult> accepting) = await rig.DialAsync();
-        await script.GreetAsync(s_eth);
+        await script.GreetAsync(Eth);
         EthStatus status = NodeRig.Status;
         if (part == "message") await script.SendAsync(NodeRig.FirstId + 1, "c0");
         else await NodeRig.SendStatusAsync(script, part switch
@@ -186,7 +186,7 @@ public class NodeTests
 
         // The remaining slot is reserved for a lagging client, and this one is synced.
         (ScriptedPeer second, Task<ConnectResult> accepting) = await rig.DialAsync();
-        await second.GreetAsync(s_eth);
+        await second.GreetAsync(Eth);
         await NodeRig.SendStatusAsync(second, NodeRig.Status);
         await second.ReadAsync();
         Assert.Equal(DisconnectReason.TooManyPeers, await second.ReadReasonAsync());
@@ -232,7 +232,7 @@ public class NodeTests
         Assert.Equal(EndCause.TooSlow, (await accepting).End!.Cause);
 
         (ScriptedPeer script, accepting) = await rig.DialAsync();
-        await script.GreetAsync(s_eth);
+        await script.GreetAsync(Eth);
         await rig.Time.WhenArmedAsync(4, Token);
         rig.Time.Advance(TimeSpan.FromSeconds(10));
         Assert.Equal(EndCause.TooSlow, (await accepting).End!.Cause);
@@ -254,15 +254,15 @@ public class NodeTests
     public async Task Oldest_pending_handshake_of_a_crowded_subnet_is_evicted_for_another_subnet()
     {
         await using NodeRig rig = new(options: new EthNodeOptions { HandshakesMax = 3 });
-        InMemoryDuplex[] crowd = [new(), new(), new()];
-        Task<ConnectResult>[] accepting = [.. crowd.Select(
+        InMemoryDuplex[] peers = [new(), new(), new()];
+        Task<ConnectResult>[] accepting = [.. peers.Select(
             (duplex, i) => rig.Node.AcceptAsync(duplex.Left, IPAddress.Parse($"20.0.0.{i}")).AsTask())];
         InMemoryDuplex another = new(), other = new();
         Assert.Equal(EndCause.NoPlace, (await rig.Node.AcceptAsync(another.Left, IPAddress.Parse("20.0.0.9"))).End!.Cause);
         Task<ConnectResult> first = rig.Node.AcceptAsync(other.Left, IPAddress.Parse("20.0.1.1")).AsTask();
         Assert.Equal(EndCause.HungUp, (await accepting[0]).End!.Cause);
         Assert.False(first.IsCompleted || accepting[1].IsCompleted || accepting[2].IsCompleted);
-        foreach (InMemoryDuplex duplex in (InMemoryDuplex[])[.. crowd, other]) duplex.Right.Dispose();
+        foreach (InMemoryDuplex duplex in (InMemoryDuplex[])[.. peers, other]) duplex.Right.Dispose();
         await first;
     }
 
@@ -273,7 +273,7 @@ public class NodeTests
         byte[] large = new byte[EthProtocol.UnsolicitedSizeMax + 1];
         large[0] = 0xc0;
         (ScriptedPeer asked, EthPeer peer) = await rig.ConnectAsync();
-        Task<EthReply> asking = peer.GetHeadersAsync(new HeadersQuery(1, null, 1), s_timeout, Token).AsTask();
+        Task<EthReply> asking = peer.GetHeadersAsync(new HeadersQuery(1, null, 1), Timeout, Token).AsTask();
         await asked.ReadAsync();
         await asked.SendAsync(NodeRig.FirstId + (int)EthMessageId.Transactions, large);
         asked.HangUp();

@@ -9,7 +9,7 @@ namespace OpSync.Devp2p.Tests.Eth;
 /// <summary>Part of the recorded chain, as held by a server that started from an anchor and is still syncing.</summary>
 internal sealed class WindowBlocks(int first, int last) : IEthBlocks
 {
-    private static readonly List<BlockId> s_ids = DevnetBlocks.Ids;
+    private static readonly List<BlockId> Ids = DevnetBlocks.Ids;
 
     private volatile int _last = last;
 
@@ -24,11 +24,11 @@ internal sealed class WindowBlocks(int first, int last) : IEthBlocks
         {
             int last = Last;
             return new ServedBlockRange(
-                (ulong)First, (ulong)last, s_ids[last].Hash, DevnetFile.Genesis.Timestamp + (2 * (ulong)last));
+                (ulong)First, (ulong)last, Ids[last].Hash, DevnetFile.Genesis.Timestamp + (2 * (ulong)last));
         }
     }
 
-    public static Hash32 HashOf(int number) => s_ids[number].Hash;
+    public static Hash32 HashOf(int number) => Ids[number].Hash;
 
     public async ValueTask ReadHeadersAsync(HeadersQuery query, EthResponseBuilder answer, CancellationToken cancellationToken)
     {
@@ -55,5 +55,5 @@ internal sealed class WindowBlocks(int first, int last) : IEthBlocks
     public ValueTask<ulong?> FindNumberAsync(Hash32 hash, CancellationToken cancellationToken) =>
         new(Find(hash) is var number && number >= 0 && number <= Last ? (ulong)number : null);
 
-    private static int Find(Hash32 hash) => s_ids.FindIndex(id => id.Hash == hash);
+    private static int Find(Hash32 hash) => Ids.FindIndex(id => id.Hash == hash);
 }

@@ -8,10 +8,10 @@ namespace OpSync.Devp2p.Tests.Rlpx;
 /// <summary>The handshake that EIP-8 publishes.</summary>
 internal static class Eip8
 {
-    private static readonly Dictionary<string, string> s_values = JsonSerializer.Deserialize<Dictionary<string, string>>(
+    private static readonly Dictionary<string, string> Values = JsonSerializer.Deserialize<Dictionary<string, string>>(
         File.ReadAllText(RepositoryRoot.Combine("tests", "Vectors", "rlpx", "eip-8.json")))!;
 
-    public static byte[] Bytes(string name) => Convert.FromHexString(s_values[name]);
+    public static byte[] Bytes(string name) => Convert.FromHexString(Values[name]);
 
     public static Hash32 Hash(string name) => new(Bytes(name));
 

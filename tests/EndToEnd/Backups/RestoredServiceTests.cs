@@ -21,11 +21,11 @@ public sealed class RestoredServiceTests : IAsyncDisposable
 {
     private const string Peer = "16Uiu2HAmLhLvBoYaoZfaMUKuibM6ac163GwKY74c5kiSLg5KvLpY";
 
-    private static readonly ChainSpec s_chain = RollupFile.Read(DevnetBlocks.Rollup).Chain;
-    private static readonly string[] s_rollup = ["--rollup", DevnetBlocks.Rollup];
+    private static readonly ChainSpec Chain = RollupFile.Read(DevnetBlocks.Rollup).Chain;
+    private static readonly string[] Rollup = ["--rollup", DevnetBlocks.Rollup];
 
     private readonly TempDirectory _temp = new();
-    private readonly ScriptedEngine _engine = new(s_chain);
+    private readonly ScriptedEngine _engine = new(Chain);
     private string _range = "";
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
@@ -62,11 +62,11 @@ public sealed class RestoredServiceTests : IAsyncDisposable
 
     private static byte[] ReceiptsOfLastBlock()
     {
-        PayloadResponseReader reader = new(s_chain);
+        PayloadResponseReader reader = new(Chain);
         Assert.Equal(PayloadFault.None, reader.Read(DevnetDump.Payload, DevnetBlocks.Last, out BlockInfo facts));
         Assert.Equal(PayloadFault.None, ExecutionPayloadView.Read(reader.Ssz, facts.Version, out ExecutionPayloadView view));
         ArrayBufferWriter<byte> json = new();
-        using (Utf8JsonWriter writer = new(json)) ReceiptJson.Write(writer, view, s_chain, DevnetReceipts.Of(DevnetBlocks.Last)!);
+        using (Utf8JsonWriter writer = new(json)) ReceiptJson.Write(writer, view, Chain, DevnetReceipts.Of(DevnetBlocks.Last)!);
         return json.WrittenSpan.ToArray();
     }
 
@@ -86,16 +86,16 @@ public sealed class RestoredServiceTests : IAsyncDisposable
     {
         await using RpcEndpoint endpoint = new(DevnetBlocks.ChainId, DevnetBlocks.Find) { Receipts = _ => ReceiptsOfLastBlock() };
         string[] own = store[0] == "--data-dir" ? store : [.. store, "--data-dir", _temp["data"]];
-        await using (Service fetching = await Service.StartAsync([.. s_rollup, .. own, "--endpoint", $"{endpoint.Url}"]))
+        await using (Service fetching = await Service.StartAsync([.. Rollup, .. own, "--endpoint", $"{endpoint.Url}"]))
         {
             _range = await fetching.PostRangeAsync(1, DevnetBlocks.Last, $"{DevnetBlocks.Ids[DevnetBlocks.Last].Hash}");
             await fetching.UntilAsync(_range, static r => (string?)r["state"] == "complete");
             await fetching.StopAsync();
         }
 
-        (await Opsync.RunAsync(["state", "import", DevnetDump.File, "--block", DevnetBlocks.Anchor, .. s_rollup, .. store]))
+        (await Opsync.RunAsync(["state", "import", DevnetDump.File, "--block", DevnetBlocks.Anchor, .. Rollup, .. store]))
             .ExpectExit(0);
-        await using Service service = await Service.StartAsync([.. s_rollup, .. own, "--endpoint", $"{endpoint.Url}"]);
+        await using Service service = await Service.StartAsync([.. Rollup, .. own, "--endpoint", $"{endpoint.Url}"]);
         await File.WriteAllTextAsync(_temp["jwt.hex"], Convert.ToHexStringLower(_engine.JwtSecret), Token);
         string[] there = ["--gateway", service.Address];
         (await Opsync.RunAsync(
@@ -112,7 +112,7 @@ public sealed class RestoredServiceTests : IAsyncDisposable
 
     private async Task AssertSameAsync(string[] answers, params string[] store)
     {
-        await using Service service = await Service.StartAsync([.. s_rollup, .. store]);
+        await using Service service = await Service.StartAsync([.. Rollup, .. store]);
         Assert.Equal(answers, await AnswersAsync(service));
 
         // The client accepts blocks only if its secret was restored.

@@ -45,15 +45,15 @@ public sealed class SavedFilesTests : IDisposable
     [MemberData(nameof(Spellings))]
     public void Settings_are_read_identically_in_every_encoding_and_JSON_syntax_variant(string form)
     {
-        ServiceConfig clean = Plan(Settings), plan = Plan(Save(Settings, form));
+        ServiceConfig clean = Plan(Settings), config = Plan(Save(Settings, form));
 
-        Assert.Equal(256L << 20, plan.Silo.MemoryBudget);
-        Assert.Equal(8.5, plan.Silo.Peers.Rate);
-        Assert.Equal(2, plan.Silo.Allow.Count);
-        Assert.True(plan.Gateway!.OpenRead);
-        Assert.Equal(1_000_000, plan.Gateway.Limits.TokenRate);
-        Assert.Equal(clean.Chains[0].Peers, plan.Chains[0].Peers);
-        Assert.Equal(Networks.OpSepolia.Genesis, plan.Chains[0].Spec.Genesis);
+        Assert.Equal(256L << 20, config.Silo.MemoryBudget);
+        Assert.Equal(8.5, config.Silo.Peers.Rate);
+        Assert.Equal(2, config.Silo.Allow.Count);
+        Assert.True(config.Gateway!.OpenRead);
+        Assert.Equal(1_000_000, config.Gateway.Limits.TokenRate);
+        Assert.Equal(clean.Chains[0].Peers, config.Chains[0].Peers);
+        Assert.Equal(Networks.OpSepolia.Genesis, config.Chains[0].Spec.Genesis);
     }
 
     [Theory]
@@ -190,9 +190,9 @@ public sealed class SavedFilesTests : IDisposable
     private ServiceConfig Plan(byte[] json)
     {
         SettingValues values = Values(json);
-        ServiceConfig? plan = new ServiceConfigParser(values, Role.Up).Parse();
+        ServiceConfig? config = new ServiceConfigParser(values, Role.Up).Parse();
         Assert.Empty(values.Problems);
-        return plan!;
+        return config!;
     }
 
     private SettingValues Values(byte[] json)

@@ -16,7 +16,7 @@ public sealed class SecretMarkerTests : IDisposable
 {
     private const string AsName = "the name of a setting";
 
-    private static readonly string[] s_urlSettings =
+    private static readonly string[] UrlSettings =
     [
         "chains[].endpoints", "chains[].source", "chains[].l1", "nodes[].engine", "nodes[].rpc", "nodes[].opNode",
         "alerts.webhook", "alerts.heartbeat", "pair.url", "otlp.endpoint",
@@ -42,7 +42,7 @@ public sealed class SecretMarkerTests : IDisposable
             List<string> forms = ["https://user:{0}@rpc.example/v2/{0}?key={0}", "opsync_{0}", "eyJhbGci.e30.{0}", "a/{0}="];
             if (setting != "http.tokens[].hash") forms.Add("0x{0}");
             if (setting == AsName) forms = ["opsync_{0}"];
-            if (s_urlSettings.Contains(setting)) forms.AddRange("rpc.example/v2/{0}", "htps://user:{0}@rpc.example:port");
+            if (UrlSettings.Contains(setting)) forms.AddRange("rpc.example/v2/{0}", "htps://user:{0}@rpc.example:port");
             if (setting == "postgres") forms.AddRange("Host=db.example;Password={0}", "Host=db.example;Password={0};Port={0}");
             foreach (string form in forms)
             {

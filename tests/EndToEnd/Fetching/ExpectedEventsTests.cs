@@ -58,13 +58,13 @@ public sealed class ExpectedEventsTests(SharedChains chains)
     public void Height_below_genesis_is_rejected()
     {
         using TempDirectory temp = new();
-        ChainLocation site = ChainLocation.Find(temp["data"], "op-mainnet", null);
+        ChainLocation location = ChainLocation.Find(temp["data"], "op-mainnet", null);
 
-        site.CheckHeight("--first", 105_235_063);
+        location.CheckHeight("--first", 105_235_063);
 
         Assert.Contains(
             "below the genesis block 105235063",
-            Assert.Throws<UsageException>(() => site.CheckHeight("--first", 105_235_062)).Message, StringComparison.Ordinal);
+            Assert.Throws<UsageException>(() => location.CheckHeight("--first", 105_235_062)).Message, StringComparison.Ordinal);
     }
 
     [Theory]

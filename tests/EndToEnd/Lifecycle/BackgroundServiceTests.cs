@@ -154,12 +154,12 @@ public sealed class BackgroundServiceTests : IDisposable
 
         public static async Task<Running> StartAsync(SettingValues values, Role role)
         {
-            ServiceConfig? plan = new ServiceConfigParser(values, role).Parse();
-            Assert.True(plan is not null, string.Join('\n', values.FormatErrors()));
+            ServiceConfig? config = new ServiceConfigParser(values, role).Parse();
+            Assert.True(config is not null, string.Join('\n', values.FormatErrors()));
             CancellationTokenSource stop = new();
             TaskCompletionSource<WebApplication> begun = new(TaskCreationOptions.RunContinuationsAsynchronously);
             Task run = Task.Run(
-                () => ServerHost.RunAsync(plan, OpSync.Cli.Server.HostConsole.Instance, stop.Token, begun.SetResult));
+                () => ServerHost.RunAsync(config, OpSync.Cli.Server.HostConsole.Instance, stop.Token, begun.SetResult));
             if (await Task.WhenAny(run, begun.Task).WaitAsync(TestTime.Max, Token) == run) await run;
             return new Running(run, await begun.Task, stop);
         }

@@ -53,9 +53,9 @@ public sealed class ServiceManagerTests(SharedChains chains)
     {
         using TempDirectory temp = new();
         int silo = FreePort.Find(), gateway = FreePort.Find();
-        using HttpListener door = new() { Prefixes = { $"http://127.0.0.1:{silo}/" } };
-        door.Start();
-        _ = AnswerAsync(door, HttpStatusCode.OK, times: 4);
+        using HttpListener endpoint = new() { Prefixes = { $"http://127.0.0.1:{silo}/" } };
+        endpoint.Start();
+        _ = AnswerAsync(endpoint, HttpStatusCode.OK, times: 4);
         string config = temp["opsync.json"];
         await File.WriteAllTextAsync(config, $$"""
             { "http": { "listen": ["127.0.0.1:{{gateway}}"] }, "health": { "listen": "127.0.0.1:{{silo}}" } }

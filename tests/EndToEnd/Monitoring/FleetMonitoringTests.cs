@@ -18,7 +18,7 @@ public sealed class FleetMonitoringTests
     /// The value of each dashboard query: a number, a range, or no series. "?" also allows no series. The broken fleet has had
     /// one failover, which Prometheus extrapolates.
     /// </summary>
-    private static readonly Dictionary<string, (string Standby, string Driven, string Broken)> s_expected = new()
+    private static readonly Dictionary<string, (string Standby, string Driven, string Broken)> Expected = new()
     {
         ["Health"] = ("1", "1", "0"),
         ["Nodes at the tip"] = ("100", "100", "0"),
@@ -125,7 +125,7 @@ public sealed class FleetMonitoringTests
             foreach ((string name, string query) in Prometheus.DashboardQueries())
             {
                 double[] values = [.. (await prometheus.AskAsync(query)).Select(static s => Parse((string)s!["value"]![1]!))];
-                string expected = select(s_expected[name]);
+                string expected = select(Expected[name]);
                 if (!Matches(values, expected)) wrong.Add($"{name}: expected {expected}, got [{string.Join(", ", values)}]");
             }
 

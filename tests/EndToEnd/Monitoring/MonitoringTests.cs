@@ -14,7 +14,7 @@ namespace OpSync.EndToEnd.Monitoring;
 public sealed partial class MonitoringTests : IDisposable
 {
     /// <summary>Labels that Prometheus adds to every series.</summary>
-    private static readonly string[] s_ofTargets = ["job", "namespace", "pod", "instance"];
+    private static readonly string[] OfTargets = ["job", "namespace", "pod", "instance"];
 
     /// <summary>Exported only after the first rejection, and this test rejects no peer.</summary>
     private const string Refusals = "opsync_libp2p_limit_refusals_total";
@@ -106,7 +106,7 @@ public sealed partial class MonitoringTests : IDisposable
         }
 
         IEnumerable<string> groups = Grouping().Matches(query).SelectMany(static m => m.Groups[1].Value.Split(", "));
-        foreach (string label in groups.Except(s_ofTargets))
+        foreach (string label in groups.Except(OfTargets))
             yield return $"{{__name__=~\"{string.Join('|', metrics)}\", {label}!=\"\"}}";
     }
 

@@ -113,12 +113,12 @@ public sealed class OtlpTests(SharedChains chains)
             ("p2p.listen", "none"), ("p2p.peerRate", "100"), ("health.listen", "127.0.0.1:0"),
             ("postgres", "Host=unused"), ("log.level", "error"), ("otlp.endpoint", collector),
         }) values.AddText(path, value, "test");
-        ServiceConfig? plan = new ServiceConfigParser(values, Role.Silo).Parse();
-        Assert.True(plan is not null, string.Join('\n', values.Problems));
-        plan = plan with { Postgres = null, Silo = plan.Silo with { Cluster = null } };
-        await using ServerStores stores = await ServerStores.OpenAsync(plan, TestContext.Current.CancellationToken);
-        using PeerIdentity identity = IdentityFile.LoadOrCreate(plan.KeyFile);
-        await using WebApplication silo = ServerHost.Build(plan, OpSync.Cli.Server.HostConsole.Instance, stores, identity);
+        ServiceConfig? config = new ServiceConfigParser(values, Role.Silo).Parse();
+        Assert.True(config is not null, string.Join('\n', values.Problems));
+        config = config with { Postgres = null, Silo = config.Silo with { Cluster = null } };
+        await using ServerStores stores = await ServerStores.OpenAsync(config, TestContext.Current.CancellationToken);
+        using PeerIdentity identity = IdentityFile.LoadOrCreate(config.KeyFile);
+        await using WebApplication silo = ServerHost.Build(config, OpSync.Cli.Server.HostConsole.Instance, stores, identity);
         await silo.StartAsync(TestContext.Current.CancellationToken);
         await StoreWatch.UntilAsync(temp["blocks"], before + 1, Process.GetCurrentProcess());
         await silo.StopAsync(TestContext.Current.CancellationToken);

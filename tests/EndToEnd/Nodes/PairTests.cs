@@ -11,7 +11,7 @@ namespace OpSync.EndToEnd.Nodes;
 /// <summary>An HA pair for one fleet: a command sent to either instance applies to both.</summary>
 public sealed class PairTests : IDisposable
 {
-    private static readonly string s_hash = Convert.ToHexStringLower(SHA256.HashData("good"u8));
+    private static readonly string Hash = Convert.ToHexStringLower(SHA256.HashData("good"u8));
 
     private readonly TempDirectory _temp = new();
     private readonly string[] _listen = [$"127.0.0.1:{FreePort.Find()}", $"127.0.0.1:{FreePort.Find()}"];
@@ -114,7 +114,7 @@ public sealed class PairTests : IDisposable
             "--set", "nodes[1].name=b", "--set", $"nodes[1].engine={b.Url}", "--set", $"nodes[1].jwtSecret={_temp["jwt.hex"]}",
             "--set", $"pair.url=http://{_listen[1 - number]}", "--set", $"pair.token={_temp["pair-token"]}",
             "--set", "http.tokens[0].name=t", "--set", "http.tokens[0].scopes=read,admin",
-            "--set", $"http.tokens[0].hash={s_hash}",
+            "--set", $"http.tokens[0].hash={Hash}",
             "--set", $"alerts.webhook={alarms.Url}", "--log-level", "information");
     }
 
@@ -146,7 +146,7 @@ public sealed class PairTests : IDisposable
 
         Task ConfigureAsync(int number) => File.WriteAllTextAsync(_temp[$"{number}.json"], $$"""
             { "dataDir": "data-{{number}}", "chains": [ { "rollup": "{{DevnetBlocks.Rollup}}" } ],
-              "http": { "listen": "{{_listen[number]}}", "tokens": [ { "hash": "{{s_hash}}", "scopes": "read,admin" } ] },
+              "http": { "listen": "{{_listen[number]}}", "tokens": [ { "hash": "{{Hash}}", "scopes": "read,admin" } ] },
               "pair": { "url": "http://{{_listen[1 - number]}}", "token": "token" } }
             """, Token);
 

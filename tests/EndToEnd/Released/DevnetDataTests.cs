@@ -10,7 +10,7 @@ namespace OpSync.EndToEnd.Released;
 [Long]
 public sealed class DevnetDataTests : IDisposable
 {
-    private static readonly ReleasedFiles s_released = ReleasedFiles.Of("3a1ee15b");
+    private static readonly ReleasedFiles Released = ReleasedFiles.Of("3a1ee15b");
 
     private readonly TempDirectory _temp = new();
 
@@ -21,7 +21,7 @@ public sealed class DevnetDataTests : IDisposable
     [Fact]
     public async Task Receipts_and_state_in_the_data_directory_of_a_released_version_are_still_served()
     {
-        await s_released.ExtractAsync("devnet.tar.gz", _temp["data"], Token);
+        await Released.ExtractAsync("devnet.tar.gz", _temp["data"], Token);
 
         await AssertRecordedResponsesAsync();
     }
@@ -32,7 +32,7 @@ public sealed class DevnetDataTests : IDisposable
         Skip.Unless(PostgresServer.Obstacle is null, PostgresServer.Obstacle ?? "");
         await using PostgresServer server = await PostgresServer.StartAsync();
         string database = await server.CreateDatabaseAsync();
-        await s_released.UnpackAsync("devnet.sql.gz", _temp["devnet.sql"], Token);
+        await Released.UnpackAsync("devnet.sql.gz", _temp["devnet.sql"], Token);
         await server.RestoreAsync(database, _temp["devnet.sql"]);
 
         await AssertRecordedResponsesAsync("--postgres", database);
@@ -42,7 +42,7 @@ public sealed class DevnetDataTests : IDisposable
     {
         await using Service service =
             await Service.StartAsync(["--rollup", DevnetBlocks.Rollup, "--data-dir", _temp["data"], .. store]);
-        foreach (JsonNode? call in (await s_released.AnswersAsync("devnet.json", Token)).AsArray())
+        foreach (JsonNode? call in (await Released.AnswersAsync("devnet.json", Token)).AsArray())
         {
             JsonObject request = new()
             {

@@ -119,7 +119,7 @@ public sealed class StateCommandTests : IAsyncLifetime
         await File.WriteAllBytesAsync(file, bytes, Token);
 
         Assert.Equal(ExitCode.Failed, await RunAsync("verify"));
-        await Assert.ThrowsAsync<IOException>(() => RunAsync("export", _temp["export"]));
+        await Assert.ThrowsAsync<Cli.CommandFailedException>(() => RunAsync("export", _temp["export"]));
         Assert.False(File.Exists(_temp["export"]));
         Assert.Equal(ExitCode.Done, await RunAsync("prune", "--block", DevnetBlocks.Anchor));
         Assert.Equal(ExitCode.Done, await ImportAsync(DevnetDump.File));
@@ -145,7 +145,8 @@ public sealed class StateCommandTests : IAsyncLifetime
                 .Replace("\"key\"", "\"another\"", StringComparison.Ordinal)),
             _ => Encoding.UTF8.GetBytes("{\"root\":\"" + DevnetBlocks.Anchor[4..] + "\"}\n" + text),
         };
-        IOException refusal = await Assert.ThrowsAnyAsync<IOException>(() => ImportAsync(Write("dump", bytes)));
+        Cli.CommandFailedException refusal =
+            await Assert.ThrowsAnyAsync<Cli.CommandFailedException>(() => ImportAsync(Write("dump", bytes)));
         Assert.Contains(cause, refusal.Message, StringComparison.Ordinal);
         Assert.Empty(await RootsAsync(isWhole: true));
         Assert.Empty(await RootsAsync(isWhole: false));
@@ -156,9 +157,11 @@ public sealed class StateCommandTests : IAsyncLifetime
     public async Task State_import_reports_a_missing_block_with_a_sync_command_and_rejects_a_wrong_hash()
     {
         string other = $"459:{default(Hash32)}", same = $"460:{default(Hash32)}";
-        IOException missing = await Assert.ThrowsAsync<IOException>(() => RunAsync("import", DevnetDump.File, "--block", other));
+        Cli.CommandFailedException missing =
+            await Assert.ThrowsAsync<Cli.CommandFailedException>(() => RunAsync("import", DevnetDump.File, "--block", other));
         Assert.Contains($"opsync sync --first 459 --last 459 --anchor {other}", missing.Message, StringComparison.Ordinal);
-        IOException wrong = await Assert.ThrowsAsync<IOException>(() => RunAsync("import", DevnetDump.File, "--block", same));
+        Cli.CommandFailedException wrong =
+            await Assert.ThrowsAsync<Cli.CommandFailedException>(() => RunAsync("import", DevnetDump.File, "--block", same));
         Assert.Contains($"stored as {DevnetBlocks.Anchor[4..]}", wrong.Message, StringComparison.Ordinal);
         Assert.False(File.Exists(Path.Combine(Store, "trie.db")));
     }

@@ -29,7 +29,7 @@ internal static class Fuzzer
     private const int AllocationAttempts = 3;
 
     /// <summary>Duration per target in a long run.</summary>
-    private static readonly TimeSpan s_long = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan Long = TimeSpan.FromSeconds(5);
 
     /// <summary>
     /// Runs a target as many times as the environment specifies, and fails with an input that reproduces the fault.
@@ -53,7 +53,7 @@ internal static class Fuzzer
         int usual = RunsShort / target.Cost, run = 0, accepted = 0;
         string? wanted = Environment.GetEnvironmentVariable(RunsVariable);
         if (!int.TryParse(wanted, CultureInfo.InvariantCulture, out int runs)) runs = usual;
-        TimeSpan time = Rounds.AreMany && runs == usual ? s_long : TimeSpan.Zero;
+        TimeSpan time = Rounds.AreMany && runs == usual ? Long : TimeSpan.Zero;
         long started = Stopwatch.GetTimestamp();
         for (; run < runs || Stopwatch.GetElapsedTime(started) < time; run++)
         {

@@ -7,7 +7,7 @@ internal sealed class SlowGossipRpc
 {
     private const int ItemsMax = 1_024, IdsMax = 20_000, IdSizeMax = 20, TopicSizeMax = 128;
 
-    private static readonly UTF8Encoding s_utf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
+    private static readonly UTF8Encoding Utf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
     /// <summary>Lines in their order within each kind.</summary>
     public Dictionary<string, List<string>> Lines { get; } = [];
@@ -80,7 +80,7 @@ internal sealed class SlowGossipRpc
         if (name.Length is 0 or > TopicSizeMax) return null;
         try
         {
-            return s_utf8.GetString(name);
+            return Utf8.GetString(name);
         }
         catch (DecoderFallbackException)
         {

@@ -8,15 +8,15 @@ namespace OpSync.Fuzz.Reference;
 /// </summary>
 internal static class SlowSecp256k1
 {
-    private static readonly BigInteger s_p = BigInteger.Pow(2, 256) - BigInteger.Pow(2, 32) - 977;
-    private static readonly BigInteger s_n = Hex("fffffffffffffffffffffffffffffffebaaedce6af48a03bbfd25e8cd0364141");
+    private static readonly BigInteger P = BigInteger.Pow(2, 256) - BigInteger.Pow(2, 32) - 977;
+    private static readonly BigInteger N = Hex("fffffffffffffffffffffffffffffffebaaedce6af48a03bbfd25e8cd0364141");
 
-    private static readonly Point s_generator = new(
+    private static readonly Point Generator = new(
         Hex("79be667ef9dcbbac55a06295ce870b07029bfcdb2dce28d959f2815b16f81798"),
         Hex("483ada7726a3c4655da4fbfc0e1108a8fd17b448a68554199c47d08ffb10d4b8"), 1);
 
     /// <summary>The order of the group: every s has a second form, n - s.</summary>
-    public static BigInteger Order => s_n;
+    public static BigInteger Order => N;
 
     /// <summary>Returns the signer's address, or null if the signature is invalid.</summary>
     /// <param name="hash">32 bytes.</param>
@@ -24,24 +24,24 @@ internal static class SlowSecp256k1
     public static byte[]? Recover(byte[] hash, byte[] signature)
     {
         BigInteger r = Number(signature.AsSpan(0, 32)), s = Number(signature.AsSpan(32, 32));
-        if (signature[64] > 1 || r.IsZero || r >= s_n || s.IsZero || s >= s_n) return null;
-        BigInteger square = Mod((r * r * r) + 7), y = BigInteger.ModPow(square, (s_p + 1) / 4, s_p);
+        if (signature[64] > 1 || r.IsZero || r >= N || s.IsZero || s >= N) return null;
+        BigInteger square = Mod((r * r * r) + 7), y = BigInteger.ModPow(square, (P + 1) / 4, P);
         if (Mod(y * y) != square) return null;
-        if (y.IsEven != (signature[64] == 0)) y = s_p - y;
+        if (y.IsEven != (signature[64] == 0)) y = P - y;
 
         // The key is (s R - hash G) / r.
-        BigInteger inverse = BigInteger.ModPow(r, s_n - 2, s_n);
-        BigInteger ofGenerator = (s_n - (Number(hash) % s_n)) * inverse % s_n, ofNonce = s * inverse % s_n;
+        BigInteger inverse = BigInteger.ModPow(r, N - 2, N);
+        BigInteger ofGenerator = (N - (Number(hash) % N)) * inverse % N, ofNonce = s * inverse % N;
         Point key = new(0, 1, 0);
         for (int bit = 255; bit >= 0; bit--)
         {
             key = Twice(key);
-            if (!((ofGenerator >> bit) & 1).IsZero) key = Add(key, s_generator);
+            if (!((ofGenerator >> bit) & 1).IsZero) key = Add(key, Generator);
             if (!((ofNonce >> bit) & 1).IsZero) key = Add(key, new Point(r, y, 1));
         }
 
         if (key.Z.IsZero) return null;
-        BigInteger z = BigInteger.ModPow(key.Z, s_p - 2, s_p);
+        BigInteger z = BigInteger.ModPow(key.Z, P - 2, P);
         return SlowKeccak.Hash([.. Bytes(Mod(key.X * z * z)), .. Bytes(Mod(key.Y * z * z * z))])[12..];
     }
 
@@ -79,8 +79,8 @@ internal static class SlowSecp256k1
 
     private static BigInteger Mod(BigInteger number)
     {
-        BigInteger rest = number % s_p;
-        return rest.Sign < 0 ? rest + s_p : rest;
+        BigInteger rest = number % P;
+        return rest.Sign < 0 ? rest + P : rest;
     }
 
     private static BigInteger Hex(string digits) =>

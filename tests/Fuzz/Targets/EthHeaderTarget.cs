@@ -11,9 +11,9 @@ namespace OpSync.Fuzz.Targets;
 internal sealed class EthHeaderTarget : FuzzTarget
 {
     /// <summary>Fields of a header of each version, from 1 on.</summary>
-    private static readonly int[] s_fields = [16, 17, 20, 21];
+    private static readonly int[] Fields = [16, 17, 20, 21];
 
-    private static readonly byte[] s_noOmmers = SlowKeccak.Hash([0xc0]), s_noWithdrawals = SlowKeccak.Hash([0x80]);
+    private static readonly byte[] NoOmmers = SlowKeccak.Hash([0xc0]), s_noWithdrawals = SlowKeccak.Hash([0x80]);
 
     public override string Name => "eth-header";
 
@@ -25,10 +25,10 @@ internal sealed class EthHeaderTarget : FuzzTarget
     {
         byte[] N() => RlpTarget.AnyNumber(random);
         byte[] Hash() => random.NextBytes(32);
-        int count = s_fields[random.Next(s_fields.Length)];
+        int count = Fields[random.Next(Fields.Length)];
         object[] fields =
         [
-            Hash(), s_noOmmers, random.NextBytes(20), Hash(), Hash(), Hash(), random.NextBytes(256), SlowRlp.Number(0),
+            Hash(), NoOmmers, random.NextBytes(20), Hash(), Hash(), Hash(), random.NextBytes(256), SlowRlp.Number(0),
             N(), N(), N(), N(), random.NextBytes(random.Next(33)), Hash(), new byte[8], N(),
             count == 21 ? Hash() : s_noWithdrawals, N(), N(), Hash(), SHA256.HashData([]),
         ];
@@ -46,12 +46,12 @@ internal sealed class EthHeaderTarget : FuzzTarget
         bound.End(0);
 
         List<object> fields = SlowRlp.Decode(input) as List<object> ?? [];
-        bool isHeader = s_fields.Contains(fields.Count)
+        bool isHeader = Fields.Contains(fields.Count)
             && fields.Index().All(field => field.Item is byte[] bytes && Fits(field.Index, bytes, fields.Count));
         FuzzFailure.UnlessEqual(isHeader, isRead, "slow reader and reader disagree:");
         if (!isRead) return Verdict.Of(false, 0, fields.Count);
 
-        FuzzFailure.UnlessEqual(Array.IndexOf(s_fields, fields.Count), header.Version - PayloadVersion.V1, "version:");
+        FuzzFailure.UnlessEqual(Array.IndexOf(Fields, fields.Count), header.Version - PayloadVersion.V1, "version:");
         FuzzFailure.UnlessEqual(SlowRlp.ToUInt64(fields[8]), header.Number, "height:");
         FuzzFailure.UnlessSame((byte[])fields[0], header.ParentHash.Bytes, "parent:");
         FuzzFailure.UnlessSame(SlowKeccak.Hash(input), header.ComputeHash().Bytes, "hash:");
@@ -61,7 +61,7 @@ internal sealed class EthHeaderTarget : FuzzTarget
     /// <summary>Whether an OP Stack block can have a value in a field.</summary>
     private static bool Fits(int place, byte[] value, int count) => place switch
     {
-        1 => value.SequenceEqual(s_noOmmers),
+        1 => value.SequenceEqual(NoOmmers),
         2 => value.Length == 20,
         6 => value.Length == 256,
         7 => value.Length == 0,   // difficulty

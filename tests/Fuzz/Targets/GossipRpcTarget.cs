@@ -9,12 +9,12 @@ namespace OpSync.Fuzz.Targets;
 /// <summary>The body of a gossipsub frame.</summary>
 internal sealed class GossipRpcTarget : FuzzTarget
 {
-    private static readonly string[] s_names = ["/optimism/10/3/blocks", "/t", "/ü", new string('t', 129)];
-    private static readonly byte[][] s_topics = [.. s_names.Select(Encoding.UTF8.GetBytes)];
+    private static readonly string[] Names = ["/optimism/10/3/blocks", "/t", "/ü", new string('t', 129)];
+    private static readonly byte[][] Topics = [.. Names.Select(Encoding.UTF8.GetBytes)];
 
     public override string Name => "gossip-rpc";
 
-    public override IReadOnlyList<byte[]> Dictionary => s_topics;
+    public override IReadOnlyList<byte[]> Dictionary => Topics;
 
     public override byte[] Generate(Random random)
     {
@@ -87,7 +87,7 @@ internal sealed class GossipRpcTarget : FuzzTarget
         return Shuffled(random, [.. items]);
     }
 
-    private static byte[] Topic(Random random, int field) => Proto.Bytes(field, s_topics[random.Next(s_topics.Length)]);
+    private static byte[] Topic(Random random, int field) => Proto.Bytes(field, Topics[random.Next(Topics.Length)]);
 
     private static byte[] Flag(int field, int value) => [.. Proto.Number((ulong)field << 3), .. Proto.Number((ulong)value)];
 

@@ -14,10 +14,10 @@ namespace OpSync.Fuzz.Targets;
 internal sealed class NodeRecordTarget : FuzzTarget
 {
     /// <summary>Always the same, so that an input can be replayed.</summary>
-    private static readonly NodeKey s_key = NodeKey.TryCreate([1, .. new byte[NodeKey.SecretSize - 1]], out NodeKey? key)
+    private static readonly NodeKey Key = NodeKey.TryCreate([1, .. new byte[NodeKey.SecretSize - 1]], out NodeKey? key)
         ? key : throw new InvalidOperationException();
 
-    private static readonly string[] s_keys =
+    private static readonly string[] Keys =
         ["eth", "id", "ip", "ip6", "opel", "opstack", "secp256k1", "tcp", "tcp6", "udp", "udp6"];
 
     public override string Name => "node-record";
@@ -26,7 +26,7 @@ internal sealed class NodeRecordTarget : FuzzTarget
 
     public override int Cost => 4;
 
-    public override IReadOnlyList<byte[]> Dictionary { get; } = [.. s_keys.Select(Encoding.ASCII.GetBytes), [0x82, .. "v4"u8]];
+    public override IReadOnlyList<byte[]> Dictionary { get; } = [.. Keys.Select(Encoding.ASCII.GetBytes), [0x82, .. "v4"u8]];
 
     public override byte[] Generate(Random random)
     {
@@ -35,9 +35,9 @@ internal sealed class NodeRecordTarget : FuzzTarget
         if (random.Next(3) == 0) builder.SetEndpoint(new IPAddress(random.NextBytes(16)), random.Next(65_536), null);
         if (random.Next(3) == 0) builder.SetForkId(new ForkId((uint)random.Next(), (ulong)random.Next(3)));
         if (random.Next(3) == 0) builder.SetOpStack((ulong)random.NextInt64());
-        string any = s_keys[random.Next(s_keys.Length)];
+        string any = Keys[random.Next(Keys.Length)];
         if (random.Next(3) == 0) builder.Set(any, SlowRlp.Encode(random.NextBytes(random.Next(40))));
-        List<object> items = (List<object>)SlowRlp.Decode(builder.Sign(s_key, (ulong)random.NextInt64()).Bytes.ToArray())!;
+        List<object> items = (List<object>)SlowRlp.Decode(builder.Sign(Key, (ulong)random.NextInt64()).Bytes.ToArray())!;
         return [.. items.Skip(1).SelectMany(SlowRlp.Encode)];
     }
 
@@ -46,7 +46,7 @@ internal sealed class NodeRecordTarget : FuzzTarget
     public override Verdict Run(byte[] input)
     {
         byte[] signed = List(input), signature = new byte[NodePublicKey.SignatureSize];
-        s_key.Sign(Keccak256.Hash(signed).Bytes, signature);
+        Key.Sign(Keccak256.Hash(signed).Bytes, signature);
         byte[] record = List([.. SlowRlp.Encode(signature), .. input]);
         AllocationBound bound = AllocationBound.Start();
         bool isRead = NodeRecord.TryRead(record, out NodeRecord? actual);
@@ -65,7 +65,7 @@ internal sealed class NodeRecordTarget : FuzzTarget
         FuzzFailure.UnlessEqual(Endpoint(entries!, "ip", "tcp", "tcp", 4), actual.GetTcp(), "TCP endpoint:");
         IPEndPoint? udp6 = actual.GetUdp(AddressFamily.InterNetworkV6);
         FuzzFailure.UnlessEqual(Endpoint(entries!, "ip6", "udp6", "udp", 16), udp6, "UDP endpoint of IPv6:");
-        FuzzFailure.Unless(s_keys.All(k => entries!.ContainsKey(k) == actual.Has(k)), "keys:");
+        FuzzFailure.Unless(Keys.All(k => entries!.ContainsKey(k) == actual.Has(k)), "keys:");
         return Verdict.Of(true, 4 + (actual.ForkId is null ? 0 : 1) + (actual.OpStackChainId is null ? 0 : 2), entries!.Count);
     }
 
@@ -91,7 +91,7 @@ internal sealed class NodeRecordTarget : FuzzTarget
         }
 
         byte[] publicKey = new byte[NodePublicKey.CompressedSize];
-        s_key.PublicKey.WriteCompressed(publicKey);
+        Key.PublicKey.WriteCompressed(publicKey);
         return Text(entries, "id") is { } id && id.AsSpan().SequenceEqual("v4"u8)
             && Text(entries, "secp256k1") is { } named && named.AsSpan().SequenceEqual(publicKey) ? entries : null;
     }

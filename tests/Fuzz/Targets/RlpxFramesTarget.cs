@@ -13,7 +13,7 @@ internal sealed class RlpxFramesTarget : FuzzTarget
     private const int DataSizeMax = 100;
 
     // Always the same, so that an input can be replayed.
-    private static readonly byte[] s_cipherSecret = [1, .. new byte[31]], s_macSecret = [2, .. new byte[31]];
+    private static readonly byte[] CipherSecret = [1, .. new byte[31]], s_macSecret = [2, .. new byte[31]];
 
     public override string Name => "rlpx-frames";
 
@@ -35,7 +35,7 @@ internal sealed class RlpxFramesTarget : FuzzTarget
     public override Verdict Run(byte[] input)
     {
         (List<byte[]> expected, SlowRlpxFrames.End end) = Slow().Read(input, DataSizeMax);
-        using FrameCodec codec = new(new AesCtr(s_cipherSecret), Mac(), new AesCtr(s_cipherSecret), Mac());
+        using FrameCodec codec = new(new AesCtr(CipherSecret), Mac(), new AesCtr(CipherSecret), Mac());
         using Pieces transport = new(input, 1 + (input.Sum(static b => b) % 200));
         FrameReader reader = new(transport, codec, DataSizeMax);
         foreach (byte[] frame in expected)
@@ -52,7 +52,7 @@ internal sealed class RlpxFramesTarget : FuzzTarget
         return Verdict.Of(end == SlowRlpxFrames.End.NoMoreBytes, (int)end, expected.Count);
     }
 
-    private static SlowRlpxFrames Slow() => new(s_cipherSecret, s_macSecret);
+    private static SlowRlpxFrames Slow() => new(CipherSecret, s_macSecret);
 
     private static FrameMac Mac() => new(new Hash32(s_macSecret));
 

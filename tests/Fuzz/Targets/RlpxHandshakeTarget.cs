@@ -14,10 +14,10 @@ namespace OpSync.Fuzz.Targets;
 /// </summary>
 internal sealed class RlpxHandshakeTarget : FuzzTarget
 {
-    private static readonly BigInteger s_prime = BigInteger.Pow(2, 256) - BigInteger.Pow(2, 32) - 977;
+    private static readonly BigInteger Prime = BigInteger.Pow(2, 256) - BigInteger.Pow(2, 32) - 977;
 
     // Always the same, so that an input can be replayed.
-    private static readonly NodeKey s_ours = Key(1), s_oneTime = Key(2), s_theirs = Key(3);
+    private static readonly NodeKey Ours = Key(1), s_oneTime = Key(2), s_theirs = Key(3);
 
     public override string Name => "rlpx-handshake";
 
@@ -44,9 +44,9 @@ internal sealed class RlpxHandshakeTarget : FuzzTarget
         Span<byte> body = message.AsSpan(HandshakeMessage.HeadSize);
         BinaryPrimitives.WriteUInt16BigEndian(message, (ushort)body.Length);
         input.CopyTo(body[Ecies.ContentAt..]);
-        Ecies.Encrypt(body, s_ours.PublicKey, message.AsSpan(0, HandshakeMessage.HeadSize));
+        Ecies.Encrypt(body, Ours.PublicKey, message.AsSpan(0, HandshakeMessage.HeadSize));
 
-        HandshakeCore core = new(s_ours, s_oneTime, default);
+        HandshakeCore core = new(Ours, s_oneTime, default);
         bool isAuth = core.TryRespond(message, out NodePublicKey? remote, out _, out FrameCodec? listener);
         bool isAck = core.TryFinish([], message, out FrameCodec? dialler);
         listener?.Dispose();
@@ -66,7 +66,7 @@ internal sealed class RlpxHandshakeTarget : FuzzTarget
     {
         if (point.Length != 64) return false;
         BigInteger x = SlowSecp256k1.Number(point.AsSpan(..32)), y = SlowSecp256k1.Number(point.AsSpan(32..));
-        return x < s_prime && y < s_prime && ((y * y) - (x * x * x) - 7) % s_prime == 0;
+        return x < Prime && y < Prime && ((y * y) - (x * x * x) - 7) % Prime == 0;
     }
 
     private static NodeKey Key(byte first) => NodeKey.TryCreate([first, .. new byte[NodeKey.SecretSize - 1]], out NodeKey? key)

@@ -23,7 +23,7 @@ internal sealed class ServeTarget : FuzzTarget
     private const ulong Newest = 312;
     private const byte Breaks = 0x80;
 
-    private static readonly int[] s_bursts = [1, 5, 40];
+    private static readonly int[] Bursts = [1, 5, 40];
 
     private readonly ServedBlocks _blocks = new();
     private readonly Clock _clock = new();
@@ -32,7 +32,7 @@ internal sealed class ServeTarget : FuzzTarget
 
     public ServeTarget()
     {
-        _options = [.. s_bursts.Select(static burst => new ServeOptions
+        _options = [.. Bursts.Select(static burst => new ServeOptions
         {
             PeerRate = 1,
             PeerBurst = burst,
@@ -75,7 +75,7 @@ internal sealed class ServeTarget : FuzzTarget
 
     public override byte[] Generate(Random random)
     {
-        List<byte> input = [(byte)random.Next(s_bursts.Length), (byte)random.Next(256)];
+        List<byte> input = [(byte)random.Next(Bursts.Length), (byte)random.Next(256)];
         for (int i = random.Next(1, 5); i > 0; i--)
         {
             int kind = random.Next(8) switch
@@ -132,7 +132,7 @@ internal sealed class ServeTarget : FuzzTarget
     {
         if (input.Length < Head) return default;
         _clock.FillBuckets();
-        int limits = input[0] % s_bursts.Length, code = 0, bytes = 0;
+        int limits = input[0] % Bursts.Length, code = 0, bytes = 0;
         bool breaks = (input[1] & Breaks) != 0, isAccepted = true;
         SlowServe model = new(_blocks, _options[limits], Newest);
         for (int at = Head, i = 0; at + 2 <= input.Length && i < RequestsMax; i++)

@@ -10,25 +10,25 @@ namespace OpSync.Gateway.Tests.Kit;
 /// <summary>Shared gateways for read-only tests, because starting one costs more than querying it.</summary>
 public sealed class SharedTestGateway : IAsyncDisposable
 {
-    private static readonly ConcurrentDictionary<string, Lazy<Task<TestGateway>>> s_doors = new();
+    private static readonly ConcurrentDictionary<string, Lazy<Task<TestGateway>>> Doors = new();
 
     /// <summary>Returns the gateway with default settings.</summary>
     internal static Task<TestGateway> GetAsync() => GetAsync(static () => TestGateway.OpenAsync(), "");
 
     /// <summary>Returns a gateway shared by all cases of a test.</summary>
     internal static Task<TestGateway> GetAsync(Func<Task<TestGateway>> open, [CallerMemberName] string test = "") =>
-        s_doors.GetOrAdd(test, _ => new Lazy<Task<TestGateway>>(() => ShareAsync(open))).Value;
+        Doors.GetOrAdd(test, _ => new Lazy<Task<TestGateway>>(() => ShareAsync(open))).Value;
 
     private static async Task<TestGateway> ShareAsync(Func<Task<TestGateway>> open)
     {
-        TestGateway door = await open();
-        door.IsShared = true;
-        return door;
+        TestGateway gateway = await open();
+        gateway.IsShared = true;
+        return gateway;
     }
 
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {
-        foreach (Lazy<Task<TestGateway>> door in s_doors.Values) await (await door.Value).DisposeAsync();
+        foreach (Lazy<Task<TestGateway>> gateway in Doors.Values) await (await gateway.Value).DisposeAsync();
     }
 }

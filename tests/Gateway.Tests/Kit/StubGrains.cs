@@ -18,7 +18,7 @@ internal static class StubGrains
     public const string Peer = "16Uiu2HAm26wEWvZ2veJ1wz7PqcWs4HhAfBXKsj7YQCuLsYvVcsSR", Endpoint = "rpc:node.example:8545";
     public const string Full = "0192f0a1b2c37d4e8f90a1b2c3d4e5f6", Bare = "0192f0a1b2c37d4e8f90a1b2c3d4e5f7";
 
-    private static readonly DateTimeOffset s_at = new(2026, 12, 1, 8, 30, 15, TimeSpan.Zero);
+    private static readonly DateTimeOffset At = new(2026, 12, 1, 8, 30, 15, TimeSpan.Zero);
 
     private static TestChain Chain => TestChain.Right;
 
@@ -37,11 +37,11 @@ internal static class StubGrains
         : grain == typeof(IPeerGrain) ? Of<IPeerGrain>(PeerOf((string)arguments[0]!), true)
         : grain == typeof(INodeGrain) ? Of<INodeGrain>(NodeOf((string)arguments[0]!), true)
         : grain == typeof(INodeRegistryGrain) ? Of<INodeRegistryGrain>(new[] { "engine-1", "node-2" }, true)
-        : grain == typeof(IFleetGrain) ? Of<IFleetGrain>(s_turn, true)
+        : grain == typeof(IFleetGrain) ? Of<IFleetGrain>(Turn, true)
         : grain == typeof(IStateSyncGrain)
-            ? Of<IStateSyncGrain>(new[] { s_running, s_kept }, new StateSyncPostResult(s_running), true)
-        : grain == typeof(IHeadGrain) ? Of<IHeadGrain>(s_heads)
-        : grain == typeof(IClusterGrain) ? Of<IClusterGrain>(new BlockedList(s_keptOut), BlockVerdict.Done)
+            ? Of<IStateSyncGrain>(new[] { Running, Kept }, new StateSyncPostResult(Running), true)
+        : grain == typeof(IHeadGrain) ? Of<IHeadGrain>(Heads)
+        : grain == typeof(IClusterGrain) ? Of<IClusterGrain>(new BlockedList(KeptOut), BlockVerdict.Done)
         : grain == typeof(IBlockReaderGrain) ? Of<IBlockReaderGrain>(
             new BlockRunList(
             [
@@ -50,13 +50,13 @@ internal static class StubGrains
             ]),
             new BlockPage([]))
         : grain == typeof(IHealthMonitorGrain) ? Of<IHealthMonitorGrain>(
-            new HealthSummary { Count = 1, Troubles = [s_open] },
-            new[] { s_open, s_open with { Id = 16, Ended = s_at.AddMinutes(2) } })
+            new HealthSummary { Count = 1, Troubles = [Open] },
+            new[] { Open, Open with { Id = 16, Ended = At.AddMinutes(2) } })
         : grain == typeof(IHistoryGrain) ? Of<IHistoryGrain>(
             new HistoryReport
             {
                 ChainId = TestChain.Id,
-                Start = s_at,
+                Start = At,
                 StepSeconds = 300,
                 BlocksPerSecond = [null, 0.5],
                 Lag = [null, 2.1],
@@ -75,7 +75,7 @@ internal static class StubGrains
             new PrunePostResult(1, null))
         : null;
 
-    private static readonly RollingRestartReport s_turn = new()
+    private static readonly RollingRestartReport Turn = new()
     {
         IsHeld = true,
         Nodes =
@@ -142,9 +142,9 @@ internal static class StubGrains
             Shares = [new PeerContribution(new PeerKey(Peer), 17, 99_999)],
             Requests = 40,
             Copies = 3,
-            Deadline = s_at.AddHours(1),
+            Deadline = At.AddHours(1),
             Priority = -7,
-            Began = s_at,
+            Began = At,
             HeadersLinked = 11,
         };
     }
@@ -184,8 +184,8 @@ internal static class StubGrains
             Problem = "does not answer",
             Agent = "op-node/v1.19.0",
             Score = -12.345,
-            RestingUntil = s_at,
-            BannedUntil = s_at.AddMinutes(1),
+            RestingUntil = At,
+            BannedUntil = At.AddMinutes(1),
             InFlight = 1,
             Requests = 2,
             Ok = 3,
@@ -199,7 +199,7 @@ internal static class StubGrains
             Rate = 3.96,
             InFlightMax = 11,
             Ranges = [new PeerWork(TestChain.Id, Full)],
-            Ledger = [new PeerLedgerEntry(s_at, "late", -0.126)],
+            Ledger = [new PeerLedgerEntry(At, "late", -0.126)],
             Found = true,
         };
     }
@@ -216,7 +216,7 @@ internal static class StubGrains
             IsConfigured = false,
             State = NodeState.Unreachable,
             Text = "It does not answer.",
-            Since = s_at,
+            Since = At,
             IsStuck = name != "engine-1",
         };
         return name != "engine-1" ? bare : bare with
@@ -235,10 +235,10 @@ internal static class StubGrains
         };
     }
 
-    private static readonly StateReport s_kept =
+    private static readonly StateReport Kept =
         new() { Block = Chain.IdAt(2), Root = Chain.HashAt(1), State = StateSyncState.Complete, ShareDone = 1 };
 
-    private static readonly StateReport s_running = new()
+    private static readonly StateReport Running = new()
     {
         Block = Chain.IdAt(3),
         Root = Chain.HashAt(2),
@@ -255,12 +255,12 @@ internal static class StubGrains
         Converges = true,
         Sources = 9,
         InFlight = 10,
-        Began = s_at,
-        Ended = s_at.AddDays(1),
+        Began = At,
+        Ended = At.AddDays(1),
         IsFollowed = true,
     };
 
-    private static readonly HeadsReport s_heads = new()
+    private static readonly HeadsReport Heads = new()
     {
         ChainId = TestChain.Id,
         Sequence = 1,
@@ -274,13 +274,13 @@ internal static class StubGrains
         Missing = 13,
         Signer = "0xaaaa45d9549eda09e70937013520214382ffc4a2",
         SignerFrom = "L1",
-        SignerReadAt = s_at,
+        SignerReadAt = At,
         Source = new SourceReport(SourceKind.OpNode, "node.example:9545", null, "{}"u8.ToArray()),
-        Reorganisations = [new Reorg(4, 9, Chain.IdAt(12), TestChain.Wrong.IdAt(10), s_at)],
+        Reorganisations = [new Reorg(4, 9, Chain.IdAt(12), TestChain.Wrong.IdAt(10), At)],
         LocalSafe = Chain.IdAt(13),
     };
 
-    private static readonly Incident s_open = new()
+    private static readonly Incident Open = new()
     {
         Id = 17,
         Code = "nodeUnreachable",
@@ -288,12 +288,12 @@ internal static class StubGrains
         ChainId = TestChain.Id,
         Node = "node-2",
         Text = "It does not answer.",
-        Began = s_at,
+        Began = At,
     };
 
-    private static readonly BlockedEntry[] s_keptOut =
+    private static readonly BlockedEntry[] KeptOut =
     [
-        new(Peer, IsPeer: true, s_at, ["10.0.0.7"], ByOperator: false),
+        new(Peer, IsPeer: true, At, ["10.0.0.7"], ByOperator: false),
         new("192.0.2.0/24", IsPeer: false, null, [], ByOperator: true),
         new("192.0.2.7", IsPeer: false, null, [], ByOperator: true),
     ];

@@ -164,7 +164,7 @@ internal sealed class TestGateway : IAsyncDisposable
         Assert.True(_mistakes.All is [], string.Join('\n', _mistakes.All));
     }
 
-    private sealed class SharedRule(TestGateway door) : DelegatingHandler
+    private sealed class SharedRule(TestGateway testGateway) : DelegatingHandler
     {
         protected override async Task<HttpResponseMessage> SendAsync(
             HttpRequestMessage request, CancellationToken cancellationToken)
@@ -174,7 +174,7 @@ internal sealed class TestGateway : IAsyncDisposable
                 && request.Method.Method is not ("GET" or "HEAD")
                 && request.RequestUri!.AbsolutePath.StartsWith("/v1/", StringComparison.Ordinal);
             Assert.False(
-                door.IsShared && isChange,
+                testGateway.IsShared && isChange,
                 $"{request.Method} {request.RequestUri} changes a gateway that other tests use: open one of your own.");
             return response;
         }

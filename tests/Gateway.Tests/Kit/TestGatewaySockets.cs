@@ -8,7 +8,7 @@ internal static class TestGatewaySockets
     {
         /// <summary>Opens a WebSocket to a gateway. Uses the admin token unless another token or null is given.</summary>
         public static Task<SocketClient> OpenAsync(
-            TestGateway door, string path = "/rpc/samples", string? token = "", string? origin = null) =>
-            SocketClient.OpenAsync(new Uri(door.Address, path), token is "" ? TestGateway.Admin.Token : token, origin);
+            TestGateway gateway, string path = "/rpc/samples", string? token = "", string? origin = null) =>
+            SocketClient.OpenAsync(new Uri(gateway.Address, path), token is "" ? TestGateway.Admin.Token : token, origin);
     }
 }

@@ -52,18 +52,18 @@ internal sealed class Activation(SimSilo silo, GrainId id) : SynchronizationCont
 
     /// <summary>Delays idle deactivation for the given time.</summary>
     public void KeepFor(TimeSpan time) => _neededUntil = TimeSpan.FromTicks(
-        Math.Max(_neededUntil.Ticks, (silo.Agenda.Now + time).Ticks));
+        Math.Max(_neededUntil.Ticks, (silo.Scheduler.Now + time).Ticks));
 
     /// <summary>Deactivates the grain once its running turns have finished.</summary>
     public void End(DeactivationReasonCode reason)
     {
         _end ??= new DeactivationReason(reason, "");
-        silo.Agenda.After(TimeSpan.Zero, Go);
+        silo.Scheduler.After(TimeSpan.Zero, Go);
     }
 
     public override void Post(SendOrPostCallback d, object? state)
     {
-        if (silo.IsOnItsThread) silo.Agenda.After(TimeSpan.Zero, () => Enter(() => d(state)));
+        if (silo.IsOnItsThread) silo.Scheduler.After(TimeSpan.Zero, () => Enter(() => d(state)));
         else silo.Fail(new SimulationException($"{id} waits for the thread pool, which no seed decides."));
     }
 
@@ -131,7 +131,7 @@ internal sealed class Activation(SimSilo silo, GrainId id) : SynchronizationCont
     {
         _running--;
         _isBusy &= !wasAlone;
-        if (_waiting.Count > 0 || _end is not null) silo.Agenda.After(TimeSpan.Zero, Go);
+        if (_waiting.Count > 0 || _end is not null) silo.Scheduler.After(TimeSpan.Zero, Go);
     }
 
     private async Task EndAsync(DeactivationReason reason)
@@ -156,8 +156,8 @@ internal sealed class Activation(SimSilo silo, GrainId id) : SynchronizationCont
     private void EndIfIdle()
     {
         if (_end is not null) return;
-        if (silo.Agenda.Now >= _neededUntil) End(DeactivationReasonCode.ActivationIdle);
-        else silo.Agenda.After(_neededUntil - silo.Agenda.Now, EndIfIdle);
+        if (silo.Scheduler.Now >= _neededUntil) End(DeactivationReasonCode.ActivationIdle);
+        else silo.Scheduler.After(_neededUntil - silo.Scheduler.Now, EndIfIdle);
     }
 
     private void Enter(Action act) => silo.Enter(this, _services.Context, act);

@@ -10,7 +10,7 @@ internal sealed class GrainClass(Type type)
     /// <summary>Idle time after which Orleans deactivates a grain, unless its class overrides it.</summary>
     private static readonly TimeSpan s_idleMax = TimeSpan.FromMinutes(15);
 
-    private static readonly GrainClass[] s_all =
+    private static readonly GrainClass[] All =
     [
         .. typeof(GrainStorageNames).Assembly.GetTypes().Where(static t => t.IsDefined(typeof(GrainTypeAttribute)))
             .Select(static t => new GrainClass(t)),
@@ -24,9 +24,9 @@ internal sealed class GrainClass(Type type)
 
     public TimeSpan IdleMax { get; } = type.GetCustomAttribute<CollectionAgeLimitAttribute>()?.AgeLimit ?? s_idleMax;
 
-    public static GrainClass Of(Type contract) => Array.Find(s_all, c => c.Implements(contract))!;
+    public static GrainClass Of(Type contract) => Array.Find(All, c => c.Implements(contract))!;
 
-    public static GrainClass Of(GrainType name) => Array.Find(s_all, c => c.Name == name)!;
+    public static GrainClass Of(GrainType name) => Array.Find(All, c => c.Name == name)!;
 
     public Grain Create(Func<Type, object> find) =>
         (Grain)_constructor.Invoke(Array.ConvertAll(_constructor.GetParameters(), p => find(p.ParameterType)));

@@ -40,7 +40,7 @@ internal sealed class GrainServices : IServiceProvider, ITimerRegistry
         IGrainContext grainContext, Func<TState, CancellationToken, Task> callback, TState state,
         GrainTimerCreationOptions options)
     {
-        GrainTimer timer = new(_silo.Agenda, _activation, () => callback(state, CancellationToken.None), options);
+        GrainTimer timer = new(_silo.Scheduler, _activation, () => callback(state, CancellationToken.None), options);
         timer.Change(options.DueTime, options.Period);
         return timer;
     }
@@ -83,7 +83,7 @@ internal sealed class GrainServices : IServiceProvider, ITimerRegistry
 
     /// <summary>The period begins when a tick has ended.</summary>
     private sealed class GrainTimer(
-        EventScheduler agenda, Activation activation, Func<Task> tick, GrainTimerCreationOptions options)
+        EventScheduler scheduler, Activation activation, Func<Task> tick, GrainTimerCreationOptions options)
         : IGrainTimer
     {
         private int _version;
@@ -91,7 +91,7 @@ internal sealed class GrainServices : IServiceProvider, ITimerRegistry
         public void Change(TimeSpan dueTime, TimeSpan period)
         {
             int version = ++_version;
-            if (dueTime != Timeout.InfiniteTimeSpan) agenda.After(dueTime, () => activation.Tick(TickAsync, options));
+            if (dueTime != Timeout.InfiniteTimeSpan) scheduler.After(dueTime, () => activation.Tick(TickAsync, options));
 
             async Task TickAsync()
             {

@@ -7,7 +7,7 @@ namespace OpSync.GrainSimulationKit.Hosting;
 /// <summary>One grain call, from request to response.</summary>
 public abstract class SimCall
 {
-    private static readonly ConcurrentDictionary<MethodInfo, Func<SimCall>> s_makers = new();
+    private static readonly ConcurrentDictionary<MethodInfo, Func<SimCall>> Makers = new();
 
     public GrainId Target { get; private set; }
 
@@ -31,7 +31,7 @@ public abstract class SimCall
 
     public static SimCall Of(GrainId? from, GrainId target, MethodInfo method, object?[] arguments)
     {
-        SimCall call = s_makers.GetOrAdd(method, FindMaker)();
+        SimCall call = Makers.GetOrAdd(method, FindMaker)();
         (call.From, call.Target, call.Method, call.Arguments) = (from, target, method, arguments);
         return call;
     }

@@ -17,13 +17,13 @@ public sealed class SimSilo
     private const string RuntimeContext = "Orleans.Runtime.RuntimeContext, Orleans.Core.Abstractions";
 
     /// <summary>The Orleans response timeout.</summary>
-    private static readonly TimeSpan s_answerMax = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan AnswerMax = TimeSpan.FromSeconds(30);
 
-    private static readonly TimeSpan s_reminderPeriod = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan ReminderPeriod = TimeSpan.FromMinutes(1);
     private static readonly MethodInfo s_remind = typeof(IRemindable).GetMethod(
         nameof(IRemindable.ReceiveReminder), [typeof(string), typeof(TickStatus)])!;
 
-    private static readonly ConcurrentDictionary<Type, object> s_loggers = new();
+    private static readonly ConcurrentDictionary<Type, object> Loggers = new();
 
     [ThreadStatic]
     private static SimSilo? s_running;
@@ -43,15 +43,15 @@ public sealed class SimSilo
         if (!isOutage) s_running?.Fail(thrown.Exception);
     };
 
-    public SimSilo(EventScheduler agenda, StateDisk disk, FaultInjector chance)
+    public SimSilo(EventScheduler scheduler, StateDisk disk, FaultInjector chance)
     {
-        (Agenda, Disk, _chance) = (agenda, disk, chance);
+        (Scheduler, Disk, _chance) = (scheduler, disk, chance);
         Grains = MakeFactory(Send);
         SureGrains = MakeFactory(SendSurely);
-        agenda.After(s_reminderPeriod, Remind);
+        scheduler.After(ReminderPeriod, Remind);
     }
 
-    public EventScheduler Agenda { get; }
+    public EventScheduler Scheduler { get; }
 
     public StateDisk Disk { get; }
 
@@ -95,7 +95,7 @@ public sealed class SimSilo
     internal void Fail(Exception fault) => _fault ??= fault;
 
     internal object Find(Type service) => service.IsAssignableTo(typeof(ILogger))
-        ? s_loggers.GetOrAdd(
+        ? Loggers.GetOrAdd(
             service, static t => Activator.CreateInstance(typeof(NullLogger<>).MakeGenericType(t.GenericTypeArguments))!)
         : _services.GetValueOrDefault(service) ?? throw new NotSupportedException($"This silo has no {service.Name}.");
 
@@ -125,7 +125,7 @@ public sealed class SimSilo
     internal void Forget(Activation activation, SimCall[] left)
     {
         _active.Remove(activation.Id);
-        foreach (SimCall call in left) Agenda.After(TimeSpan.Zero, () => Deliver(call));
+        foreach (SimCall call in left) Scheduler.After(TimeSpan.Zero, () => Deliver(call));
     }
 
     // Grains get their identity from this thread-local context, for which Orleans has no public setter.
@@ -156,8 +156,8 @@ public sealed class SimSilo
 
     private void SendSurely(SimCall call)
     {
-        call.Ended = ended => Agenda.After(TimeSpan.Zero, () => call.Complete(ended));
-        Agenda.After(TimeSpan.Zero, () => Deliver(call));
+        call.Ended = ended => Scheduler.After(TimeSpan.Zero, () => call.Complete(ended));
+        Scheduler.After(TimeSpan.Zero, () => Deliver(call));
     }
 
     private void Send(SimCall call)
@@ -165,12 +165,12 @@ public sealed class SimSilo
         Fate fate = _chance.OfCall();
         if (fate is Fate.Usual or Fate.Late) call.Ended = ended => Answer(Way(), ended);
         else if (fate == Fate.Refused) Answer(Way(), Task.FromException(new SiloUnavailableException()));
-        if (fate is not (Fate.Refused or Fate.Lost)) Agenda.After(Way(), () => Deliver(call));
+        if (fate is not (Fate.Refused or Fate.Lost)) Scheduler.After(Way(), () => Deliver(call));
 
         // The caller times out, but a call that has started keeps running.
         if (!call.IsOneWay)
         {
-            Agenda.After(s_answerMax, () =>
+            Scheduler.After(AnswerMax, () =>
             {
                 if (!call.Answer.IsCompleted) call.Complete(Task.FromException(new TimeoutException()));
             });
@@ -180,7 +180,7 @@ public sealed class SimSilo
 
         void Answer(TimeSpan time, Task ended)
         {
-            if (!call.IsOneWay) Agenda.After(time, () => call.Complete(ended));
+            if (!call.IsOneWay) Scheduler.After(time, () => call.Complete(ended));
         }
     }
 
@@ -201,7 +201,7 @@ public sealed class SimSilo
     {
         foreach ((GrainId grain, string name) in Disk.Reminders)
             Send(SimCall.Of(null, grain, s_remind, [name, default(TickStatus)]));
-        Agenda.After(s_reminderPeriod, Remind);
+        Scheduler.After(ReminderPeriod, Remind);
     }
 
     /// <summary>A reference to a grain, of whichever interface.</summary>

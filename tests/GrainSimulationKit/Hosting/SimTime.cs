@@ -1,7 +1,7 @@
 namespace OpSync.GrainSimulationKit.Hosting;
 
 /// <summary>The clocks of a simulated machine. Timers run on the virtual-time scheduler.</summary>
-public sealed class SimTime(EventScheduler agenda) : TimeProvider
+public sealed class SimTime(EventScheduler scheduler) : TimeProvider
 {
     /// <summary>Time for which the process was suspended. Both clocks have advanced, but no timer has fired.</summary>
     public TimeSpan Slept { get; set; }
@@ -11,19 +11,19 @@ public sealed class SimTime(EventScheduler agenda) : TimeProvider
 
     public override long TimestampFrequency => TimeSpan.TicksPerSecond;
 
-    public override long GetTimestamp() => (agenda.Now + Slept).Ticks;
+    public override long GetTimestamp() => (scheduler.Now + Slept).Ticks;
 
-    public override DateTimeOffset GetUtcNow() => agenda.Wall + Slept + Set;
+    public override DateTimeOffset GetUtcNow() => scheduler.Wall + Slept + Set;
 
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
     {
-        OneShot timer = new(agenda, () => callback(state));
+        OneShot timer = new(scheduler, () => callback(state));
         timer.Change(dueTime, period);
         return timer;
     }
 
     /// <summary>A one-shot timer, which is enough for delays and deadlines. Periodic work in grains uses grain timers.</summary>
-    private sealed class OneShot(EventScheduler agenda, Action fire) : ITimer
+    private sealed class OneShot(EventScheduler scheduler, Action fire) : ITimer
     {
         private int _version;
 
@@ -32,7 +32,7 @@ public sealed class SimTime(EventScheduler agenda) : TimeProvider
             if (period > TimeSpan.Zero) throw new NotSupportedException("This timer does not repeat.");
             int version = ++_version;
             if (dueTime == Timeout.InfiniteTimeSpan) return true;
-            agenda.After(dueTime, () =>
+            scheduler.After(dueTime, () =>
             {
                 if (version == _version) fire();
             });

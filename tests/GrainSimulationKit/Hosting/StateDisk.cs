@@ -4,7 +4,7 @@ using Orleans.Storage;
 namespace OpSync.GrainSimulationKit.Hosting;
 
 /// <summary>Persisted grain state and reminders. Survives restarts.</summary>
-public sealed class StateDisk(EventScheduler agenda, FaultInjector chance)
+public sealed class StateDisk(EventScheduler scheduler, FaultInjector chance)
 {
     private readonly Dictionary<GrainId, Row> _rows = [];
     private long _tags;
@@ -52,7 +52,7 @@ public sealed class StateDisk(EventScheduler agenda, FaultInjector chance)
     private Task ChangeAsync(Fate fate, Func<bool> change)
     {
         TaskCompletionSource done = new();
-        agenda.After(fate == Fate.Late ? chance.LateTime() : chance.CallTime(), () =>
+        scheduler.After(fate == Fate.Late ? chance.LateTime() : chance.CallTime(), () =>
         {
             bool isDone = fate is not (Fate.Refused or Fate.Lost) && change();
             if (fate is not (Fate.Usual or Fate.Late)) done.SetException(new OrleansException("The state cannot be written."));

@@ -27,8 +27,8 @@ public sealed class SpanFetchTests
 
         Assert.Equal((RangeState.Complete, Last), (ended.State, ended.Stored));
         await world.AssertHoldsAsync(First, Last);
-        Assert.NotEmpty(world.Crowd.Spans);
-        Assert.Empty(world.Crowd.AskedTwice());
+        Assert.NotEmpty(world.ScriptedPeers.Spans);
+        Assert.Empty(world.ScriptedPeers.AskedTwice());
         Assert.Equal((long)Last, await UntilToldAsync(world, "peer", r => r.Ok, (long)Last));
         await AssertNothingOpenAsync(world, "peer");
     }
@@ -50,7 +50,7 @@ public sealed class SpanFetchTests
         await UntilToldAsync(world, "lacking", r => r.Ok, (long)Last - 1);
         PeerReport reported = await world.Peer("lacking").GetReport();
         Assert.Equal((0, 0, 0, (long)Last - 1), (reported.Failed, reported.Malformed, reported.Timeouts, reported.Ok));
-        Assert.Equal([60UL], world.Crowd.AskedOf("honest").Select(a => a.Number));
+        Assert.Equal([60UL], world.ScriptedPeers.AskedOf("honest").Select(a => a.Number));
         await AssertNothingOpenAsync(world, "lacking");
     }
 
@@ -84,7 +84,7 @@ public sealed class SpanFetchTests
         Assert.Equal(RangeState.Complete, (await world.EndAsync(range)).State);
 
         // Each request that was in flight before the first failure is penalized separately.
-        int spans = world.Crowd.Spans.Length;
+        int spans = world.ScriptedPeers.Spans.Length;
         Assert.Equal(spans, await UntilToldAsync(world, "lying", r => r.Malformed, spans));
         await AssertNothingOpenAsync(world, "lying");
     }
@@ -154,7 +154,8 @@ public sealed class SpanFetchTests
 
     private static async Task AssertNothingOpenAsync(World world, string peer)
     {
-        await World.UntilAsync(() => Task.FromResult(world.Crowd.Find(new PeerKey(peer))!.Open == 0), "Requests stay open.");
+        await World.UntilAsync(
+            () => Task.FromResult(world.ScriptedPeers.Find(new PeerKey(peer))!.Open == 0), "Requests stay open.");
         await world.BudgetReturnsAsync();
     }
 

@@ -11,33 +11,33 @@ namespace OpSync.Grains.Tests.Monitoring;
 /// <summary>The state between healthy and unhealthy: how many blocks remain and how long they will take.</summary>
 public sealed class CatchUpEstimatorTests
 {
-    private static readonly HeadsReport s_live = HeadsReport.Of(TestChain.Id, 1, FollowState.Live);
+    private static readonly HeadsReport Live = HeadsReport.Of(TestChain.Id, 1, FollowState.Live);
 
-    private static readonly ChainSnapshot s_well =
-        new(TestChain.Right.Spec) { Heads = s_live, Nodes = [NodeOf("a", NodeState.AtTip)] };
+    private static readonly ChainSnapshot Well =
+        new(TestChain.Right.Spec) { Heads = Live, Nodes = [NodeOf("a", NodeState.AtTip)] };
 
-    private static readonly ChainSnapshot s_behind = s_well with
+    private static readonly ChainSnapshot Behind = Well with
     {
-        Heads = s_live with { State = FollowState.Behind, Missing = 1_250 },
+        Heads = Live with { State = FollowState.Behind, Missing = 1_250 },
         Ranges = [new() { ChainId = TestChain.Id, First = 1, Last = 2_000, State = RangeState.Running, BlocksPerSecond = 20 }],
     };
 
     [Fact]
     public void No_catch_up_message_for_nodes_that_are_at_the_tip_paused_ahead_or_seconds_behind()
     {
-        Assert.Null(CatchUpEstimator.Describe([s_well], []));
+        Assert.Null(CatchUpEstimator.Describe([Well], []));
         Assert.Null(CatchUpEstimator.Describe(
-            [s_well with { Nodes = [NodeOf("a", NodeState.Paused), NodeOf("b", NodeState.Ahead)] }], []));
+            [Well with { Nodes = [NodeOf("a", NodeState.Paused), NodeOf("b", NodeState.Ahead)] }], []));
         Assert.Null(
-            CatchUpEstimator.Describe([s_well with { Nodes = [NodeOf("a", NodeState.Syncing) with { LagSeconds = 3 }] }], []));
+            CatchUpEstimator.Describe([Well with { Nodes = [NodeOf("a", NodeState.Syncing) with { LagSeconds = 3 }] }], []));
         Assert.Equal(("All is well.", HealthState.Well, true), Summarize(null));
     }
 
     [Fact]
     public void Missing_blocks_are_reported_with_count_and_estimated_time()
     {
-        Assert.Equal("Catching up: 1,250 blocks, about a minute.", CatchUpEstimator.Describe([s_well, s_behind], []));
-        Assert.Equal("Catching up: 1,250 blocks.", CatchUpEstimator.Describe([s_behind with { Ranges = [] }], []));
+        Assert.Equal("Catching up: 1,250 blocks, about a minute.", CatchUpEstimator.Describe([Well, Behind], []));
+        Assert.Equal("Catching up: 1,250 blocks.", CatchUpEstimator.Describe([Behind with { Ranges = [] }], []));
         Assert.Equal(("Catching up: 9 blocks.", HealthState.CatchingUp, true), Summarize("Catching up: 9 blocks."));
     }
 
@@ -54,10 +54,10 @@ public sealed class CatchUpEstimatorTests
             BlocksPerSecond = 1 + (TestChain.Right.Spec.BlocksIn(TimeSpan.FromMinutes(1), 0) / 60.0),
         };
         Assert.Equal(
-            "Catching up: 1,000 blocks, about 17 minutes.", CatchUpEstimator.Describe([s_well with { Nodes = [late] }], []));
+            "Catching up: 1,000 blocks, about 17 minutes.", CatchUpEstimator.Describe([Well with { Nodes = [late] }], []));
         Assert.Equal(
             "Catching up: 1,000 blocks.",
-            CatchUpEstimator.Describe([s_well with { Nodes = [late with { BlocksPerSecond = 0 }] }], []));
+            CatchUpEstimator.Describe([Well with { Nodes = [late with { BlocksPerSecond = 0 }] }], []));
     }
 
     /// <summary>The latest blocks arrive within seconds. The blocks that a node is waiting for take longer.</summary>
@@ -72,9 +72,9 @@ public sealed class CatchUpEstimatorTests
             LagSeconds = 2_000,
         };
         Assert.Equal(
-            "Catching up: 2,400 blocks, about 2 minutes.", CatchUpEstimator.Describe([s_behind with { Nodes = [late] }], []));
+            "Catching up: 2,400 blocks, about 2 minutes.", CatchUpEstimator.Describe([Behind with { Nodes = [late] }], []));
         NodeReport stuck = late with { State = NodeState.Syncing };
-        Assert.Equal("Catching up: 2,400 blocks.", CatchUpEstimator.Describe([s_behind with { Nodes = [stuck] }], []));
+        Assert.Equal("Catching up: 2,400 blocks.", CatchUpEstimator.Describe([Behind with { Nodes = [stuck] }], []));
     }
 
     [Fact]
@@ -83,9 +83,9 @@ public sealed class CatchUpEstimatorTests
         NodeReport[] nodes = [.. new[] { "n10", "n2", "n1" }.Select(static n => NodeOf(n, NodeState.Starting))];
         Assert.Equal(
             "Catching up: n1, n2 and n10 are not at the tip yet.",
-            CatchUpEstimator.Describe([s_well with { Nodes = nodes }], []));
+            CatchUpEstimator.Describe([Well with { Nodes = nodes }], []));
         Assert.Equal(
-            "Catching up: n10 is not at the tip yet.", CatchUpEstimator.Describe([s_well with { Nodes = nodes[..1] }], []));
+            "Catching up: n10 is not at the tip yet.", CatchUpEstimator.Describe([Well with { Nodes = nodes[..1] }], []));
     }
 
     /// <summary>
@@ -99,10 +99,10 @@ public sealed class CatchUpEstimatorTests
             new(Conditions.RangeStalled, "One range.") { IsDelay = true },
             new(Conditions.SourceSilent, "10.0.0.7:9545 does not answer. Start it."),
         ];
-        Assert.Equal("Possible problem: 10.0.0.7:9545 does not answer.", CatchUpEstimator.Describe([s_behind], begun));
-        Assert.Null(CatchUpEstimator.Describe([s_well], begun[..1]));
+        Assert.Equal("Possible problem: 10.0.0.7:9545 does not answer.", CatchUpEstimator.Describe([Behind], begun));
+        Assert.Null(CatchUpEstimator.Describe([Well], begun[..1]));
         HealthFinding unknown = new(Conditions.TipUnknown, "No tip block was received yet.") { IsDelay = true };
-        Assert.Equal("Possible problem: No tip block was received yet.", CatchUpEstimator.Describe([s_well], [unknown]));
+        Assert.Equal("Possible problem: No tip block was received yet.", CatchUpEstimator.Describe([Well], [unknown]));
     }
 
     private static (string, HealthState, bool) Summarize(string? delay)

@@ -9,13 +9,13 @@ namespace OpSync.Grains.Tests.Monitoring;
 /// <summary>Which nodes must be upgraded before the chain's next hardfork.</summary>
 public sealed class HardforkReadinessRulesTests
 {
-    private static readonly ulong s_lagoon = Networks.OpMainnet.Forks[Fork.Lagoon]!.Value;
+    private static readonly ulong Lagoon = Networks.OpMainnet.Forks[Fork.Lagoon]!.Value;
 
     [Fact]
     public void Nodes_that_do_not_know_the_next_hardfork_are_listed_in_one_problem()
     {
         NodeReport[] fleet = [.. Enumerable.Range(1, 40).Select(
-            static n => Node($"replica-{n}", n is 7 or 9 or 12 ? [1] : [1, s_lagoon]))];
+            static n => Node($"replica-{n}", n is 7 or 9 or 12 ? [1] : [1, Lagoon]))];
         HealthFinding found = Evaluate(fleet, daysBefore: 14)!;
         Assert.Equal((Severity.Warning, "forkUnknown"), (found.Level, found.Code));
         Assert.Equal(
@@ -24,13 +24,13 @@ public sealed class HardforkReadinessRulesTests
         Assert.Equal(Severity.Critical, Evaluate(fleet, daysBefore: 1)!.Level);
         Assert.Null(Evaluate(fleet, daysBefore: 60));
         Assert.Null(Evaluate(fleet, daysBefore: -1));
-        Assert.Null(Evaluate([Node("replica-1", [s_lagoon])], daysBefore: 1));
+        Assert.Null(Evaluate([Node("replica-1", [Lagoon])], daysBefore: 1));
     }
 
     [Fact]
     public void Nodes_that_do_not_report_their_hardforks_cause_a_notice()
     {
-        HealthFinding found = Evaluate([Node("replica-1", [s_lagoon]), Node("replica-2", null)], daysBefore: 14)!;
+        HealthFinding found = Evaluate([Node("replica-1", [Lagoon]), Node("replica-2", null)], daysBefore: 14)!;
         Assert.Equal((Severity.Notice, "forkUnasked"), (found.Level, found.Code));
         Assert.Contains("readiness of replica-2 is unknown", found.Text, StringComparison.Ordinal);
     }
@@ -50,12 +50,12 @@ public sealed class HardforkReadinessRulesTests
     [Fact]
     public void Hardfork_announced_only_on_L1_is_also_reported()
     {
-        ulong time = s_lagoon - 86_400;
-        NodeReport node = Node("replica-1", [1, s_lagoon, time]) with { Announced = [new AnnouncedUpgrade("Everest", time)] };
+        ulong time = Lagoon - 86_400;
+        NodeReport node = Node("replica-1", [1, Lagoon, time]) with { Announced = [new AnnouncedUpgrade("Everest", time)] };
         Assert.Null(Evaluate([node], daysBefore: 14));
         Assert.Equal(
             "Everest activates in 13 days. 1 of 2 nodes are ready; replica-2 is not.",
-            Evaluate([node, Node("replica-2", [1, s_lagoon])], daysBefore: 14)!.Text);
+            Evaluate([node, Node("replica-2", [1, Lagoon])], daysBefore: 14)!.Text);
     }
 
     [Theory]
@@ -65,8 +65,8 @@ public sealed class HardforkReadinessRulesTests
     [InlineData(20 + 24, -1, Severity.Critical)]         // canceled: the chain has no further hardfork
     public void Node_with_another_hardfork_time_is_named_with_that_time(int hoursOff, int daysBefore, Severity level)
     {
-        ulong own = (ulong)((long)s_lagoon + hoursOff * 3_600L);
-        HealthFinding found = Evaluate([Node("replica-1", [1, s_lagoon]), Node("replica-2", [1, own])], daysBefore)!;
+        ulong own = (ulong)((long)Lagoon + hoursOff * 3_600L);
+        HealthFinding found = Evaluate([Node("replica-1", [1, Lagoon]), Node("replica-2", [1, own])], daysBefore)!;
         Assert.Equal(("forkTimeMismatch", level), (found.Code, found.Level));
         Assert.Matches($@"^replica-2 plans a hardfork at [-\d]+ [:\d]+ UTC \({own}\)\. The chain", found.Text);
     }
@@ -76,11 +76,11 @@ public sealed class HardforkReadinessRulesTests
     [InlineData(true, "forkTimeMismatch")]
     public void Open_incident_stays_critical_after_the_hardfork_time_until_the_node_is_fixed(bool hasOwnTime, string code)
     {
-        DateTimeOffset fork = DateTimeOffset.FromUnixTimeSeconds((long)s_lagoon);
+        DateTimeOffset fork = DateTimeOffset.FromUnixTimeSeconds((long)Lagoon);
         Incident[] open = [new() { Id = 1, Code = code, ChainId = 10, Text = "", Began = fork.AddDays(-3) }];
-        HealthFinding? found = After(hasOwnTime ? [1, s_lagoon - 100] : [1]);
+        HealthFinding? found = After(hasOwnTime ? [1, Lagoon - 100] : [1]);
         Assert.Equal((code, Severity.Critical), (found?.Code, found?.Level));
-        Assert.Null(After([1, s_lagoon]));
+        Assert.Null(After([1, Lagoon]));
 
         HealthFinding? After(ulong[] times) =>
             HardforkReadinessRules.Evaluate(Networks.OpMainnet, [Node("n", times)], fork.AddHours(1), open).SingleOrDefault();
@@ -88,10 +88,10 @@ public sealed class HardforkReadinessRulesTests
 
     [Fact]
     public void Extra_hardfork_times_of_a_node_are_not_reported_if_90_days_away_or_ulong_MaxValue() =>
-        Assert.Null(Evaluate([Node("replica-1", [s_lagoon, s_lagoon + 90 * 86_400, ulong.MaxValue])], daysBefore: 1));
+        Assert.Null(Evaluate([Node("replica-1", [Lagoon, Lagoon + 90 * 86_400, ulong.MaxValue])], daysBefore: 1));
 
     private static HealthFinding? Evaluate(NodeReport[] nodes, int daysBefore) => HardforkReadinessRules.Evaluate(
-        Networks.OpMainnet, nodes, DateTimeOffset.FromUnixTimeSeconds((long)s_lagoon).AddDays(-daysBefore)).SingleOrDefault();
+        Networks.OpMainnet, nodes, DateTimeOffset.FromUnixTimeSeconds((long)Lagoon).AddDays(-daysBefore)).SingleOrDefault();
 
     private static NodeReport Node(string name, ulong[]? forks) => new()
     {

@@ -11,9 +11,9 @@ public sealed class HeadAgeRulesTests
 {
     private const ulong Tip = 140_000_000, BlocksPerHour = 1_800;
 
-    private static readonly ChainSpec s_chain = Networks.OpMainnet;
+    private static readonly ChainSpec Chain = Networks.OpMainnet;
 
-    private static readonly DateTimeOffset s_now = s_chain.TimeOf(Tip);
+    private static readonly DateTimeOffset Now = Chain.TimeOf(Tip);
 
     [Theory]
     [InlineData(1, 2, 12, null)]
@@ -46,7 +46,7 @@ public sealed class HeadAgeRulesTests
         {
             (double hours, TimeSpan clock) = (minute / 60.0, TimeSpan.FromSeconds(minute * 59.9));
             HeadsReport heads = Heads(8 - speed * hours, 8 - speed * hours) with { Unsafe = Heads(-hours, 0).Safe };
-            return tracker.Update(rules.Evaluate(new ChainSnapshot(s_chain) { Heads = heads }, clock), s_now + clock, clock)
+            return tracker.Update(rules.Evaluate(new ChainSnapshot(Chain) { Heads = heads }, clock), Now + clock, clock)
                 is [_, ..];
         }
     }
@@ -77,7 +77,7 @@ public sealed class HeadAgeRulesTests
     }
 
     private static HealthFinding? Evaluate(HeadsReport heads) =>
-        new HeadAgeRules().Evaluate(new ChainSnapshot(s_chain) { Heads = heads }, TimeSpan.Zero).FirstOrDefault();
+        new HeadAgeRules().Evaluate(new ChainSnapshot(Chain) { Heads = heads }, TimeSpan.Zero).FirstOrDefault();
 
     private static int[] CountHourlyChanges(params HeadsReport[] reports)
     {
@@ -86,7 +86,7 @@ public sealed class HeadAgeRulesTests
         return
         [
             .. reports.Select((heads, hour) => tracker.Update(
-                rules.Evaluate(new ChainSnapshot(s_chain) { Heads = heads }, TimeSpan.FromHours(hour)), s_now.AddHours(hour),
+                rules.Evaluate(new ChainSnapshot(Chain) { Heads = heads }, TimeSpan.FromHours(hour)), Now.AddHours(hour),
                 TimeSpan.FromHours(hour)).Count),
         ];
     }
@@ -97,9 +97,9 @@ public sealed class HeadAgeRulesTests
 
         Head At(double hours)
         {
-            ulong number = (ulong)(Tip - hours * BlocksPerHour), time = s_chain.TimestampOf(number);
-            BlockId origin = new(s_chain.L1Genesis.Number + (time - s_chain.GenesisTime) / (ulong)l1Seconds, default);
-            return new Head(new L2BlockRef(new(number, default), default, time, origin, 0), default, s_chain.TimeOf(number));
+            ulong number = (ulong)(Tip - hours * BlocksPerHour), time = Chain.TimestampOf(number);
+            BlockId origin = new(Chain.L1Genesis.Number + (time - Chain.GenesisTime) / (ulong)l1Seconds, default);
+            return new Head(new L2BlockRef(new(number, default), default, time, origin, 0), default, Chain.TimeOf(number));
         }
     }
 }

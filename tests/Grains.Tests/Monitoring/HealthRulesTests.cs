@@ -12,18 +12,18 @@ namespace OpSync.Grains.Tests.Monitoring;
 /// <summary>Health checks for chains and nodes. Each cause is reported once.</summary>
 public sealed class HealthRulesTests
 {
-    private static readonly DateTimeOffset s_now = new(2026, 12, 1, 0, 0, 0, TimeSpan.Zero);
+    private static readonly DateTimeOffset Now = new(2026, 12, 1, 0, 0, 0, TimeSpan.Zero);
 
-    private static readonly HeadsReport s_live = HeadsReport.Of(TestChain.Id, 1, FollowState.Live);
+    private static readonly HeadsReport Live = HeadsReport.Of(TestChain.Id, 1, FollowState.Live);
 
     private static readonly ChainReport s_chain = new(TestChain.Id, [], [], ["a"], ["a"], [], []);
 
-    private static readonly ChainSnapshot s_well = new(TestChain.Right.Spec) { Chain = s_chain, Heads = s_live };
+    private static readonly ChainSnapshot Well = new(TestChain.Right.Spec) { Chain = s_chain, Heads = Live };
 
-    private static readonly ChainReport s_alone =
+    private static readonly ChainReport Alone =
         s_chain with { UsablePeerIds = [], PeerProblems = [new PeerProblem("a", "is unreachable", true)] };
 
-    private static readonly RangeReport s_stalled = new()
+    private static readonly RangeReport Stalled = new()
     {
         ChainId = TestChain.Id,
         RangeId = "r",
@@ -34,11 +34,11 @@ public sealed class HealthRulesTests
         StallText = "No peer is usable.",
     };
 
-    private static readonly NodeReport s_node =
+    private static readonly NodeReport Node =
         new() { Name = "n", ChainId = TestChain.Id, Address = "http://n:8551", State = NodeState.AtTip };
 
     [Fact]
-    public void Healthy_chain_has_no_problems() => Assert.Empty(ChainHealthRules.Evaluate(s_well, s_now));
+    public void Healthy_chain_has_no_problems() => Assert.Empty(ChainHealthRules.Evaluate(Well, Now));
 
     [Theory]
     [InlineData(1, null)]
@@ -47,13 +47,13 @@ public sealed class HealthRulesTests
     {
         L2BlockRef block = new(TestChain.Right.IdAt(9), TestChain.Right[9].ParentHash, TestChain.Right[9].Timestamp, null, 0);
         Head newest = new(block, HeadSource.Signature, TestChain.Right.Spec.TimeOf(9).AddSeconds(seconds));
-        ChainSnapshot look = s_well with { Heads = s_live with { Unsafe = newest } };
-        Assert.Equal(text, ChainHealthRules.Evaluate(look, s_now).SingleOrDefault()?.Text);
+        ChainSnapshot look = Well with { Heads = Live with { Unsafe = newest } };
+        Assert.Equal(text, ChainHealthRules.Evaluate(look, Now).SingleOrDefault()?.Text);
     }
 
     [Fact]
     public void Chain_without_a_heads_report_is_reported_as_unreadable() =>
-        Assert.Equal("unreadable", Assert.Single(ChainHealthRules.Evaluate(s_well with { Heads = null }, s_now)).Code);
+        Assert.Equal("unreadable", Assert.Single(ChainHealthRules.Evaluate(Well with { Heads = null }, Now)).Code);
 
     [Theory]
     [InlineData(FollowState.Behind, 0, "chainSilent")]
@@ -63,20 +63,20 @@ public sealed class HealthRulesTests
     public void Chain_that_is_not_live_is_reported_as_silent_behind_or_with_an_unknown_tip(
         FollowState state, int missing, string code)
     {
-        ChainSnapshot look = s_well with { Heads = s_live with { State = state, Missing = (ulong)missing, Text = "Why." } };
-        HealthFinding found = Assert.Single(ChainHealthRules.Evaluate(look, s_now));
+        ChainSnapshot look = Well with { Heads = Live with { State = state, Missing = (ulong)missing, Text = "Why." } };
+        HealthFinding found = Assert.Single(ChainHealthRules.Evaluate(look, Now));
         Assert.Equal((code, "Why."), (found.Code, found.Text));
     }
 
     [Fact]
     public void Chain_that_is_catching_up_is_only_a_notice()
     {
-        ChainSnapshot look = s_well with
+        ChainSnapshot look = Well with
         {
-            Heads = s_live with { State = FollowState.Behind, Missing = 12_000 },
-            Ranges = [s_stalled with { StallText = "", BlocksPerSecond = 500 }],
+            Heads = Live with { State = FollowState.Behind, Missing = 12_000 },
+            Ranges = [Stalled with { StallText = "", BlocksPerSecond = 500 }],
         };
-        HealthFinding found = Assert.Single(ChainHealthRules.Evaluate(look, s_now));
+        HealthFinding found = Assert.Single(ChainHealthRules.Evaluate(look, Now));
         Assert.Equal((Severity.Notice, "Catching up: 12,000 blocks left, 500 per second."), (found.Level, found.Text));
     }
 
@@ -92,7 +92,7 @@ public sealed class HealthRulesTests
                 new PeerProblem("b", "is not connected, reconnecting", true),
             ],
         };
-        HealthFinding found = Assert.Single(ChainHealthRules.Evaluate(s_well with { Chain = chain }, s_now));
+        HealthFinding found = Assert.Single(ChainHealthRules.Evaluate(Well with { Chain = chain }, Now));
         Assert.Equal("peerUnreachable", found.Code);
         Assert.Equal("b", found.Peer);
     }
@@ -102,10 +102,10 @@ public sealed class HealthRulesTests
     public void Unreachable_sole_peer_is_mentioned_in_the_chain_finding_and_not_reported_separately()
     {
         HealthFinding silent = Assert.Single(ChainHealthRules.Evaluate(
-            s_well with { Chain = s_alone, Heads = s_live with { State = FollowState.Behind, Text = "It is old." } }, s_now));
+            Well with { Chain = Alone, Heads = Live with { State = FollowState.Behind, Text = "It is old." } }, Now));
         Assert.Equal("It is old. The only peer is unusable: a is unreachable.", silent.Text);
         HealthFinding wanted = Assert.Single(
-            ChainHealthRules.Evaluate(s_well with { Chain = s_alone, Ranges = [s_stalled] }, s_now));
+            ChainHealthRules.Evaluate(Well with { Chain = Alone, Ranges = [Stalled] }, Now));
         Assert.Equal(("noPeers", Severity.Critical), (wanted.Code, wanted.Level));
         Assert.EndsWith("a is unreachable.", wanted.Text, StringComparison.Ordinal);
     }
@@ -118,7 +118,7 @@ public sealed class HealthRulesTests
         string? signer, string codes)
     {
         SourceReport silent = new(SourceKind.OpNode, "http://n:9545", "It is unreachable.", null, null, "sourceSilent");
-        HeadsReport heads = s_live with
+        HeadsReport heads = Live with
         {
             State = FollowState.Behind,
             Signer = signer,
@@ -126,7 +126,7 @@ public sealed class HealthRulesTests
             Source = silent,
             Sources = [silent],
         };
-        HealthFinding[] found = [.. ChainHealthRules.Evaluate(s_well with { Heads = heads }, s_now)];
+        HealthFinding[] found = [.. ChainHealthRules.Evaluate(Well with { Heads = heads }, Now)];
         Assert.Equal(codes, string.Join(",", found.Select(static f => f.Code)));
         if (signer is not null) Assert.StartsWith("New blocks still arrive, but", found[0].Advice, StringComparison.Ordinal);
     }
@@ -134,9 +134,9 @@ public sealed class HealthRulesTests
     [Fact]
     public void Stalled_range_is_reported_unless_it_waits_for_another_range()
     {
-        RangeReport lacking = s_stalled with { Stall = StallReason.NobodyHasHeight, StallText = "No peer has it." };
-        RangeReport waiting = s_stalled with { Stall = StallReason.WaitingForOtherRange, StallText = "Another one does." };
-        HealthFinding found = Assert.Single(ChainHealthRules.Evaluate(s_well with { Ranges = [lacking, waiting] }, s_now));
+        RangeReport lacking = Stalled with { Stall = StallReason.NobodyHasHeight, StallText = "No peer has it." };
+        RangeReport waiting = Stalled with { Stall = StallReason.WaitingForOtherRange, StallText = "Another one does." };
+        HealthFinding found = Assert.Single(ChainHealthRules.Evaluate(Well with { Ranges = [lacking, waiting] }, Now));
         Assert.Equal("The range of blocks 1 to 2,000 is stalled. No peer has it.", found.Text);
         Assert.Equal(lacking.Id, found.Range);
     }
@@ -146,13 +146,13 @@ public sealed class HealthRulesTests
     {
         RangeReport[] many =
         [
-            .. Enumerable.Range(0, 16).Select(static i => s_stalled with
+            .. Enumerable.Range(0, 16).Select(static i => Stalled with
             {
                 RangeId = $"r{i}", Stall = StallReason.NobodyHasHeight, StallText = $"No peer has block {i}.",
             }),
-            s_stalled with { Stall = StallReason.StoreSlow, StallText = "The store is slow." },
+            Stalled with { Stall = StallReason.StoreSlow, StallText = "The store is slow." },
         ];
-        HealthFinding found = Assert.Single(ChainHealthRules.Evaluate(s_well with { Ranges = many }, s_now));
+        HealthFinding found = Assert.Single(ChainHealthRules.Evaluate(Well with { Ranges = many }, Now));
         Assert.Equal("17 ranges are stalled. No peer has block 0.", found.Text);
     }
 
@@ -163,19 +163,19 @@ public sealed class HealthRulesTests
     public void Disk_that_is_filling_up_is_reported(double days, Severity level, string words)
     {
         HealthFinding found = Assert.Single(
-            ChainHealthRules.Evaluate(s_well with { Store = new StoreReport { DaysLeft = days } }, s_now));
+            ChainHealthRules.Evaluate(Well with { Store = new StoreReport { DaysLeft = days } }, Now));
         Assert.Equal(level, found.Level);
         Assert.Contains(words, found.Text, StringComparison.Ordinal);
-        Assert.Empty(ChainHealthRules.Evaluate(s_well with { Store = new StoreReport { DaysLeft = 8 } }, s_now));
+        Assert.Empty(ChainHealthRules.Evaluate(Well with { Store = new StoreReport { DaysLeft = 8 } }, Now));
     }
 
     /// <summary>Clock skew makes every new block appear late.</summary>
     [Fact]
     public void Clock_skew_is_reported_as_the_root_cause()
     {
-        HeadsReport heads = s_live with { State = FollowState.Behind, ClockProblem = "It is off.", Text = "Late." };
-        ChainSnapshot look = s_well with { Heads = heads };
-        Assert.Equal("clockOff", Assert.Single(ChainHealthRules.Evaluate(look, s_now)).Code);
+        HeadsReport heads = Live with { State = FollowState.Behind, ClockProblem = "It is off.", Text = "Late." };
+        ChainSnapshot look = Well with { Heads = heads };
+        Assert.Equal("clockOff", Assert.Single(ChainHealthRules.Evaluate(look, Now)).Code);
     }
 
     [Theory]
@@ -192,20 +192,20 @@ public sealed class HealthRulesTests
         NodeState state, double lag, bool isChainLate, string? code)
     {
         HealthFinding? found = NodeHealthRules.Evaluate(
-            s_node with { State = state, LagSeconds = lag, Text = "Why." }, isChainLate);
+            Node with { State = state, LagSeconds = lag, Text = "Why." }, isChainLate);
         Assert.Equal(code, found?.Code);
         if (found is not null) Assert.Equal("n", found.Node);
     }
 
     [Fact]
     public void Node_at_its_configured_target_is_healthy_regardless_of_head_age() => Assert.Null(NodeHealthRules.Evaluate(
-        s_node with { State = NodeState.Waiting, Head = new(1, default), KeptAt = "1h", LagSeconds = 3_600, LateSeconds = 1 },
+        Node with { State = NodeState.Waiting, Head = new(1, default), KeptAt = "1h", LagSeconds = 3_600, LateSeconds = 1 },
         isChainLate: false));
 
     [Fact]
     public void Node_that_never_reported_its_head_is_reported()
     {
-        NodeReport node = s_node with { State = NodeState.Waiting, Head = null, Text = "Why." };
+        NodeReport node = Node with { State = NodeState.Waiting, Head = null, Text = "Why." };
         Assert.Equal("The node receives no blocks. Why.", NodeHealthRules.Evaluate(node, isChainLate: false)?.Text);
     }
 
@@ -217,9 +217,9 @@ public sealed class HealthRulesTests
     public void Standby_node_with_the_same_client_address_as_a_driven_node_is_reported_as_a_duplicate(
         string server, NodeState state, int expected)
     {
-        NodeReport first = s_node with { Name = "a", State = NodeState.AtTip, Server = "10.0.0.7:8551" };
+        NodeReport first = Node with { Name = "a", State = NodeState.AtTip, Server = "10.0.0.7:8551" };
         HealthFinding[] found =
-            [.. NodeHealthRules.FindDuplicates([first, s_node with { Name = "b", State = state, Server = server }])];
+            [.. NodeHealthRules.FindDuplicates([first, Node with { Name = "b", State = state, Server = server }])];
         Assert.Equal(expected, found.Length);
         Assert.All(found, static f => Assert.Equal(("b", true), (f.Node, f.Text.Contains("'a'", StringComparison.Ordinal))));
     }
@@ -231,8 +231,8 @@ public sealed class HealthRulesTests
     public void Waiting_node_is_behind_only_if_its_backfill_does_not_advance(
         int first, double rate, StallReason stall, string code)
     {
-        NodeReport node = s_node with { State = NodeState.Waiting, Head = new(0, default), LagSeconds = 4_000 };
-        RangeReport range = s_stalled with { First = (ulong)first, BlocksPerSecond = rate, Stall = stall };
+        NodeReport node = Node with { State = NodeState.Waiting, Head = new(0, default), LagSeconds = 4_000 };
+        RangeReport range = Stalled with { First = (ulong)first, BlocksPerSecond = rate, Stall = stall };
         Assert.Equal(code, NodeHealthRules.Evaluate(node, isChainLate: false, [range])?.Code);
     }
 
@@ -241,7 +241,7 @@ public sealed class HealthRulesTests
     [InlineData(false, "nodeBehind")]
     public void Node_in_execution_layer_sync_is_behind_only_if_the_sync_does_not_advance(bool isAdvancing, string code)
     {
-        NodeReport node = s_node with { State = NodeState.Syncing, LagSeconds = 4_000, IsElSyncAdvancing = isAdvancing };
+        NodeReport node = Node with { State = NodeState.Syncing, LagSeconds = 4_000, IsElSyncAdvancing = isAdvancing };
         Assert.Equal(code, NodeHealthRules.Evaluate(node, isChainLate: false)?.Code);
     }
 
@@ -251,7 +251,7 @@ public sealed class HealthRulesTests
     [InlineData(2, "nodeCatchingUp")]
     public void Standby_node_is_behind_unless_its_driver_is_faster_than_the_chain(double rate, string code)
     {
-        NodeReport node = s_node with
+        NodeReport node = Node with
         {
             State = NodeState.Standby,
             Head = new(100, default),
@@ -267,7 +267,7 @@ public sealed class HealthRulesTests
     public void Node_that_is_catching_up_is_reported_as_a_notice()
     {
         HealthFinding? found = NodeHealthRules.Evaluate(
-            s_node with { State = NodeState.Syncing, LagSeconds = 90, BlocksPerSecond = 3 }, isChainLate: false);
+            Node with { State = NodeState.Syncing, LagSeconds = 90, BlocksPerSecond = 3 }, isChainLate: false);
         Assert.Equal(Severity.Notice, found?.Level);
     }
 }

@@ -11,12 +11,12 @@ namespace OpSync.Grains.Tests.Monitoring;
 /// <summary>Heartbeats are sent once a minute, and only while the service is working.</summary>
 public sealed class HeartbeatScheduleTests
 {
-    private static readonly HeadsReport s_live = HeadsReport.Of(TestChain.Id, 1, FollowState.Live);
+    private static readonly HeadsReport Live = HeadsReport.Of(TestChain.Id, 1, FollowState.Live);
 
-    private static readonly ChainSnapshot s_works = new(TestChain.Right.Spec)
+    private static readonly ChainSnapshot Works = new(TestChain.Right.Spec)
     {
         Chain = new ChainReport(TestChain.Id, [], [], [], [], [], []),
-        Heads = s_live,
+        Heads = Live,
         Store = new StoreReport(),
     };
 
@@ -30,7 +30,7 @@ public sealed class HeartbeatScheduleTests
         TimeSpan hour = TimeSpan.FromHours(1);
         int beats = 0;
         for (TimeSpan at = TimeSpan.FromSeconds(7); at < hour; at += TimeSpan.FromSeconds(7))
-            beats += pulse.IsDue([s_works], at) ? 1 : 0;
+            beats += pulse.IsDue([Works], at) ? 1 : 0;
         Assert.Equal(60, beats);
     }
 
@@ -40,30 +40,30 @@ public sealed class HeartbeatScheduleTests
         HeartbeatSchedule pulse = new();
         ChainSnapshot fails = failure switch
         {
-            "chain" => s_works with { Chain = null },
-            "heads" => s_works with { Heads = null },
-            "store" => s_works with { Store = null },
-            "disk" => s_works with { Store = new StoreReport { Problem = "The disk is full." } },
-            "silence" => s_works with { Heads = s_live with { State = FollowState.Behind } },
-            _ => s_works with { Nodes = [NodeOf("a", NodeState.Unreachable), NodeOf("b", NodeState.Refusing)] },
+            "chain" => Works with { Chain = null },
+            "heads" => Works with { Heads = null },
+            "store" => Works with { Store = null },
+            "disk" => Works with { Store = new StoreReport { Problem = "The disk is full." } },
+            "silence" => Works with { Heads = Live with { State = FollowState.Behind } },
+            _ => Works with { Nodes = [NodeOf("a", NodeState.Unreachable), NodeOf("b", NodeState.Refusing)] },
         };
         Assert.False(pulse.IsDue([fails], TimeSpan.Zero));
-        Assert.True(pulse.IsDue([fails, s_works], TimeSpan.FromSeconds(5)));
+        Assert.True(pulse.IsDue([fails, Works], TimeSpan.FromSeconds(5)));
         Assert.False(pulse.IsDue([fails], TimeSpan.FromHours(1)));
-        Assert.True(pulse.IsDue([s_works], TimeSpan.FromHours(2)));
-        Assert.False(pulse.IsDue([s_works], TimeSpan.FromHours(2) + TimeSpan.FromSeconds(59)));
+        Assert.True(pulse.IsDue([Works], TimeSpan.FromHours(2)));
+        Assert.False(pulse.IsDue([Works], TimeSpan.FromHours(2) + TimeSpan.FromSeconds(59)));
     }
 
     [Fact]
     public void Heartbeats_continue_while_one_of_two_nodes_is_unreachable_or_the_chain_is_catching_up()
     {
         Assert.True(new HeartbeatSchedule().IsDue(
-            [s_works with { Nodes = [NodeOf("a", NodeState.Unreachable), NodeOf("b", NodeState.AtTip)] }], TimeSpan.Zero));
+            [Works with { Nodes = [NodeOf("a", NodeState.Unreachable), NodeOf("b", NodeState.AtTip)] }], TimeSpan.Zero));
         Assert.True(new HeartbeatSchedule().IsDue(
             [
-                s_works with
+                Works with
                 {
-                    Heads = s_live with { State = FollowState.Behind, Missing = 9 },
+                    Heads = Live with { State = FollowState.Behind, Missing = 9 },
                     Ranges =
                     [
                         new() { ChainId = TestChain.Id, First = 1, Last = 9, State = RangeState.Running, BlocksPerSecond = 2 },

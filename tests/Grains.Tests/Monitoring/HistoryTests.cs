@@ -7,7 +7,7 @@ namespace OpSync.Grains.Tests.Monitoring;
 /// <summary>A week of metrics history, stored as 1 byte per sample.</summary>
 public sealed class HistoryTests
 {
-    private static readonly DateTimeOffset s_start = new(2026, 12, 1, 0, 0, 0, TimeSpan.Zero);
+    private static readonly DateTimeOffset Start = new(2026, 12, 1, 0, 0, 0, TimeSpan.Zero);
 
     [Fact]
     public void Encoding_is_accurate_to_about_5_percent()
@@ -26,7 +26,7 @@ public sealed class HistoryTests
         Note(history, 0, 10, "a");
         Note(history, 3, 20, "b");
         HistoryReport day = history.Report(7, 24);
-        Assert.Equal((288, 300, s_start.AddMinutes(20).AddDays(-1)), (day.Lag.Length, day.StepSeconds, day.Start));
+        Assert.Equal((288, 300, Start.AddMinutes(20).AddDays(-1)), (day.Lag.Length, day.StepSeconds, day.Start));
         Assert.Equal([10, null, null, 20], day.Lag[^4..].Select(Rounded));
         Assert.Equal(["a", "b"], day.Nodes.Select(static n => n.Name));
         Assert.Equal([null, null, null, 20], day.Nodes[1].Lag[^4..].Select(Rounded));
@@ -55,7 +55,7 @@ public sealed class HistoryTests
 
     private static void Note(HistoryDocument history, int step, double lag, string node)
     {
-        history.MoveTo(s_start.AddMinutes(5 * step));
+        history.MoveTo(Start.AddMinutes(5 * step));
         history.Record(1, new HistorySample(1, lag, new Dictionary<string, double?> { [node] = lag }));
     }
 }

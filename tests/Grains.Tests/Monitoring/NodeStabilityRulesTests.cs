@@ -12,10 +12,10 @@ public sealed class NodeStabilityRulesTests
 
     private static readonly FailoverReport s_failover = new() { Count = 1, At = s_at, Block = 1_055, Driver = "op-node-1" };
 
-    private static readonly FailoverReport s_failback =
+    private static readonly FailoverReport Failback =
         s_failover with { FailbackAt = s_at.AddSeconds(2), FailbackBlock = 1_056 };
 
-    private static readonly NodeReport s_node =
+    private static readonly NodeReport Node =
         new() { Name = "n", ChainId = 10, Address = "http://n", State = NodeState.Standby };
 
     [Fact]
@@ -25,8 +25,8 @@ public sealed class NodeStabilityRulesTests
             "The op-node 'op-node-1' stopped driving it at block 1,055. OpSync took over.", Find(s_failover, 86_400)?.Text);
 
         // Also if it began and ended between two evaluations.
-        Assert.EndsWith("and returned to standby at block 1,056.", Find(s_failback, 5)?.Text, StringComparison.Ordinal);
-        Assert.Null(Find(s_failback, 15));
+        Assert.EndsWith("and returned to standby at block 1,056.", Find(Failback, 5)?.Text, StringComparison.Ordinal);
+        Assert.Null(Find(Failback, 15));
     }
 
     [Fact]
@@ -47,16 +47,16 @@ public sealed class NodeStabilityRulesTests
     public void Three_recent_restarts_are_reported_as_a_crash_loop_even_though_the_node_is_up(int restarts, string? code) =>
         Assert.Equal(
             code,
-            NodeStabilityRules.Evaluate(s_node with { RecentRestarts = restarts }, [], s_at, false).SingleOrDefault()?.Code);
+            NodeStabilityRules.Evaluate(Node with { RecentRestarts = restarts }, [], s_at, false).SingleOrDefault()?.Code);
 
     [Fact]
     public void Each_failover_and_failback_is_logged_once()
     {
         LogLines<HealthEventLog> log = new();
         HealthEventLog events = new(log);
-        FailoverReport second = s_failback with { Count = 2, Block = 2_000, FailbackBlock = 2_001 };
-        foreach (FailoverReport? report in (FailoverReport?[])[null, s_failover, s_failover, s_failback, s_failback, second])
-            events.LogNodeChanges([s_node with { Failover = report }], ["n"]);
+        FailoverReport second = Failback with { Count = 2, Block = 2_000, FailbackBlock = 2_001 };
+        foreach (FailoverReport? report in (FailoverReport?[])[null, s_failover, s_failover, Failback, Failback, second])
+            events.LogNodeChanges([Node with { Failover = report }], ["n"]);
         Assert.Equal(
             ["Failover 1055", "Failback 1056", "Failover 2000", "Failback 2001"],
             log.All.Select(static l => $"{l.Split(':')[0]} {l.Split(' ')[^1]}"));
@@ -65,6 +65,6 @@ public sealed class NodeStabilityRulesTests
     private static HealthFinding? Find(
         FailoverReport failover, int seconds, bool isPaired = false, NodeState opNode = NodeState.AtTip) =>
         NodeStabilityRules.Evaluate(
-            s_node with { Failover = failover }, [s_node with { Name = "op-node-1", State = opNode }], s_at.AddSeconds(seconds),
+            Node with { Failover = failover }, [Node with { Name = "op-node-1", State = opNode }], s_at.AddSeconds(seconds),
             isPaired).SingleOrDefault();
 }

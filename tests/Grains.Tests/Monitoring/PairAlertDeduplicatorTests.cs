@@ -18,7 +18,7 @@ public sealed class PairAlertDeduplicatorTests
         Began = DateTimeOffset.UnixEpoch,
     };
 
-    private static readonly PairReport s_first = new() { Address = "http://other", IsSecond = true };
+    private static readonly PairReport First = new() { Address = "http://other", IsSecond = true };
 
     private PairAlertDeduplicator _duty = new([], TimeSpan.Zero);
 
@@ -26,7 +26,7 @@ public sealed class PairAlertDeduplicatorTests
     public void Primary_or_standalone_instance_alerts_immediately()
     {
         Assert.Equal([s_node], Take([s_node], null, 0));
-        Assert.Equal([s_node], Take([s_node], s_first with { IsSecond = false }, 0));
+        Assert.Equal([s_node], Take([s_node], First with { IsSecond = false }, 0));
     }
 
     [Theory]
@@ -35,17 +35,17 @@ public sealed class PairAlertDeduplicatorTests
     [InlineData("sourceLate")]
     [InlineData("sourceElsewhere")]
     public void Secondary_leaves_source_alerts_to_the_primary(string code) =>
-        Assert.Empty(Take([s_node with { Code = code, Node = null }], s_first, 0));
+        Assert.Empty(Take([s_node with { Code = code, Node = null }], First, 0));
 
     [Fact]
     public void Secondary_suppresses_an_alert_sent_by_the_primary_until_the_primary_is_gone()
     {
-        PairReport tells = s_first with { Told = ["nodeUnreachable 10 a"] };
-        Assert.Empty(Take([s_node], s_first, 0));
+        PairReport tells = First with { Told = ["nodeUnreachable 10 a"] };
+        Assert.Empty(Take([s_node], First, 0));
         Assert.Empty(Take([], tells, 5));
         Assert.Empty(Take([], tells, 600));
         Assert.Empty(_duty.GetAlertedKeys([s_node]));
-        Assert.Equal([s_node], Take([], s_first with { IsSecond = false }, 605));   // the primary is unreachable
+        Assert.Equal([s_node], Take([], First with { IsSecond = false }, 605));   // the primary is unreachable
         Assert.Single(_duty.GetAlertedKeys([s_node]));
         Assert.Single(Take([s_node with { Ended = DateTimeOffset.UnixEpoch }], tells, 700));
     }
@@ -53,29 +53,29 @@ public sealed class PairAlertDeduplicatorTests
     [Fact]
     public void Resolution_of_a_suppressed_alert_is_also_suppressed()
     {
-        Assert.Empty(Take([s_node], s_first, 0));
-        Assert.Empty(Take([s_node with { Ended = DateTimeOffset.UnixEpoch }], s_first, 5));
+        Assert.Empty(Take([s_node], First, 0));
+        Assert.Empty(Take([s_node with { Ended = DateTimeOffset.UnixEpoch }], First, 5));
     }
 
     [Fact]
     public void Incident_that_ends_slightly_earlier_on_the_primary_causes_no_alert()
     {
-        PairReport tells = s_first with { Told = ["nodeUnreachable 10 a"] };
+        PairReport tells = First with { Told = ["nodeUnreachable 10 a"] };
         Assert.Empty(Take([s_node], tells, 0));
         Assert.Empty(Take([], tells, 600));
-        Assert.Empty(Take([], s_first, 605));
-        Assert.Empty(Take([s_node with { Ended = DateTimeOffset.UnixEpoch }], s_first, 610));
+        Assert.Empty(Take([], First, 605));
+        Assert.Empty(Take([s_node with { Ended = DateTimeOffset.UnixEpoch }], First, 610));
 
         Assert.Empty(Take([s_node], tells, 700));
-        Assert.Equal([s_node], Take([], s_first, 715));   // the incident continues on this instance
+        Assert.Equal([s_node], Take([], First, 715));   // the incident continues on this instance
     }
 
     [Fact]
     public void Secondary_alerts_on_its_own_problems_and_on_those_that_the_primary_does_not_see()
     {
         Incident disk = s_node with { Id = 2, Code = "storeFull", Node = null };
-        Assert.Equal([disk], Take([s_node, disk], s_first, 0));
-        Assert.Equal([s_node], Take([], s_first, 15));
+        Assert.Equal([disk], Take([s_node, disk], First, 0));
+        Assert.Equal([s_node], Take([], First, 15));
     }
 
     /// <summary>The instances need some time to reconnect.</summary>
@@ -83,8 +83,8 @@ public sealed class PairAlertDeduplicatorTests
     public void Alert_suppressed_before_a_restart_is_sent_if_the_primary_is_gone()
     {
         _duty = new PairAlertDeduplicator([s_node], TimeSpan.FromSeconds(100));
-        Assert.Empty(Take([], s_first with { IsSecond = false }, 105));
-        Assert.Equal([s_node], Take([], s_first with { IsSecond = false }, 115));
+        Assert.Empty(Take([], First with { IsSecond = false }, 105));
+        Assert.Equal([s_node], Take([], First with { IsSecond = false }, 115));
         Assert.Empty(_duty.Suppressed);
     }
 

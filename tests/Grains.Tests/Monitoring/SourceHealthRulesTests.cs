@@ -17,7 +17,7 @@ public sealed class SourceHealthRulesTests
 {
     private readonly FakeTime _time = new();
     private readonly HeadSourceState _sources;
-    private readonly IncidentTracker _book = new(new HealthMonitorDocument());
+    private readonly IncidentTracker _tracker = new(new HealthMonitorDocument());
     private ulong _block = 100, _safe = 50, _l1 = 1_000;
 
     public SourceHealthRulesTests()
@@ -67,10 +67,10 @@ public sealed class SourceHealthRulesTests
         for (int second = 0; second < 108; second++) LookAfterASecond(Manner.Silent);
         Assert.Contains(
             FormattableString.Invariant($"has not answered since {last:yyyy-MM-dd HH:mm:ss} UTC"),
-            Assert.Single(_book.Summary.Troubles).Text, StringComparison.Ordinal);
+            Assert.Single(_tracker.Summary.Troubles).Text, StringComparison.Ordinal);
 
         for (int second = 0; second < 90; second++) LookAfterASecond(Manner.Good);
-        Incident outage = Assert.Single(_book.List(_time.GetUtcNow()));
+        Incident outage = Assert.Single(_tracker.List(_time.GetUtcNow()));
         Assert.Equal((last, last.AddSeconds(111)), (outage.Began, outage.Ended));   // the next poll is 112 s after that response
     }
 
@@ -98,8 +98,8 @@ public sealed class SourceHealthRulesTests
             Chain = new ChainReport(TestChain.Id, [], [], ["a"], ["a"], [], []),
             Heads = heads,
         };
-        _book.Update(ChainHealthRules.Evaluate(look, _time.GetUtcNow()), _time.GetUtcNow(), _time.Elapsed);
-        return _book.Summary.Troubles;
+        _tracker.Update(ChainHealthRules.Evaluate(look, _time.GetUtcNow()), _time.GetUtcNow(), _time.Elapsed);
+        return _tracker.Summary.Troubles;
     }
 
     private static L2BlockRef RefOf(ulong number) =>

@@ -10,7 +10,7 @@ namespace OpSync.Grains.Tests.Nodes;
 /// <summary>Routes for fleet-wide operations.</summary>
 public sealed class FleetGrainTests
 {
-    private static readonly RollingRestartPost s_post = new() { Command = "first", Drain = 0, Settle = 0 };
+    private static readonly RollingRestartPost Post = new() { Command = "first", Drain = 0, Settle = 0 };
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
@@ -29,11 +29,11 @@ public sealed class FleetGrainTests
                 async () => (await world.Grains.GetNode(name).GetReport())!.State == NodeState.AtTip, $"{name} lags.");
         }
 
-        Assert.Equal("There is no node 'c'.", (await Turn().BeginRollingRestart(s_post with { Nodes = ["c"] })).Refusal);
-        Assert.Null((await Turn().BeginRollingRestart(s_post)).Refusal);
+        Assert.Equal("There is no node 'c'.", (await Turn().BeginRollingRestart(Post with { Nodes = ["c"] })).Refusal);
+        Assert.Null((await Turn().BeginRollingRestart(Post)).Refusal);
         RollingRestartReport report = await UntilAsync("first", [], "away waiting");
         Assert.Equal((TestChain.Right.IdAt(50), true, false), (report.Nodes[0].Head, report.IsOut("a"), report.IsOut("b")));
-        Assert.NotNull((await Turn().BeginRollingRestart(s_post with { Command = "second" })).Refusal);
+        Assert.NotNull((await Turn().BeginRollingRestart(Post with { Command = "second" })).Refusal);
         await World.UntilAsync(
             async () => (await world.Grains.GetHealthMonitor().Evaluate())
                 .Troubles.Any(static t => (t.Code, t.Node) == ("nodeInTurn", "a")),
@@ -46,7 +46,7 @@ public sealed class FleetGrainTests
         Assert.Contains(
             "exited with code 3", (await UntilAsync("first", new() { ["b"] = 3 }, "done failed")).Note, StringComparison.Ordinal);
 
-        Assert.Null((await Turn().BeginRollingRestart(s_post with { Command = "second" })).Refusal);
+        Assert.Null((await Turn().BeginRollingRestart(Post with { Command = "second" })).Refusal);
         Assert.NotNull((await Turn().StepRollingRestart(new RollingRestartStepPost { Command = "first" })).Refusal);
         await UntilAsync("second", [], "done away");
         Assert.False(

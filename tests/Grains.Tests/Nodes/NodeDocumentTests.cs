@@ -8,7 +8,7 @@ namespace OpSync.Grains.Tests.Nodes;
 /// <summary>Compatibility of the state of an undriven node with older silos, in both directions.</summary>
 public sealed class NodeDocumentTests
 {
-    private static readonly DateTimeOffset s_now = new(2026, 12, 1, 0, 0, 0, TimeSpan.Zero);
+    private static readonly DateTimeOffset Now = new(2026, 12, 1, 0, 0, 0, TimeSpan.Zero);
 
     [Theory]
     [InlineData(true, false)]
@@ -20,14 +20,14 @@ public sealed class NodeDocumentTests
         {
             ChainId = 10,
             HasSupernode = hasSupernode,
-            PausedWithAll = isPausedWithAll ? new NodePause(s_now, s_now.AddHours(1), "why") : null,
+            PausedWithAll = isPausedWithAll ? new NodePause(Now, Now.AddHours(1), "why") : null,
         };
 
         JsonObject json = JsonSerializer.SerializeToNode(document, StateJson.Default.NodeDocument)!.AsObject();
         NodeDocument read = json.Deserialize(StateJson.Default.NodeDocument)!;
 
         Assert.Equal(hasSupernode || isPausedWithAll, (bool)json["IsPaused"]!);
-        Assert.Equal(isPausedWithAll ? s_now.AddHours(1) : null, (DateTimeOffset?)json["PausedUntil"]);
+        Assert.Equal(isPausedWithAll ? Now.AddHours(1) : null, (DateTimeOffset?)json["PausedUntil"]);
         Assert.Equal((false, isPausedWithAll, hasSupernode), (read.IsPaused, read.IsHalted, read.HasSupernode));
     }
 
@@ -37,6 +37,6 @@ public sealed class NodeDocumentTests
         NodeDocument read = JsonSerializer.Deserialize(
             """{"ChainId":10,"IsPaused":true,"PausedAt":"2026-12-01T00:00:00+00:00","PausedFor":"why"}""",
             StateJson.Default.NodeDocument)!;
-        Assert.Equal((true, s_now, null, "why"), (read.IsPaused, read.PausedAt, read.PausedUntil, read.PausedFor));
+        Assert.Equal((true, Now, null, "why"), (read.IsPaused, read.PausedAt, read.PausedUntil, read.PausedFor));
     }
 }

@@ -21,13 +21,13 @@ public sealed class NodeLinksTests
         await world.Store.AppendAsync(right.ItemsOf(21, 30, TrustRank.Signed), Token);
         await using ScriptedEngine engine = new(right.Spec);
         NodeAddress node = new(TestChain.Id, NodeKind.Engine, engine.Url, new JwtSecret(engine.JwtSecret));
-        NodeStep.Choose sound = new(right.IdAt(30), right.IdAt(20), right.IdAt(10));
+        NodeStep.UpdateForkchoice sound = new(right.IdAt(30), right.IdAt(20), right.IdAt(10));
         INodeLinks links = world.Service<INodeLinks>();
 
         Assert.IsType<NodeStepResult.Outdated>(await links.DoAsync(node, sound with { Finalized = right.IdAt(11) }, Token));
         Assert.Equal(0, engine.Orders);
 
-        Assert.IsType<NodeStepResult.Chosen>(await links.DoAsync(node, sound, Token));
+        Assert.IsType<NodeStepResult.ForkchoiceUpdated>(await links.DoAsync(node, sound, Token));
         Assert.Equal(1, engine.Orders);
     }
 }

@@ -22,8 +22,8 @@ namespace OpSync.Grains.Tests.Peers;
 public sealed class BlocklistSyncTests : IAsyncLifetime
 {
     // The address that the scripted links report for banned peers.
-    private static readonly IPAddress s_seen = IPAddress.Parse("192.0.2.1");
-    private static readonly IPAddress s_blocked = IPAddress.Parse("198.51.100.7"),
+    private static readonly IPAddress Seen = IPAddress.Parse("192.0.2.1");
+    private static readonly IPAddress Blocked = IPAddress.Parse("198.51.100.7"),
         s_beside = IPAddress.Parse("198.51.100.8"), s_elsewhere = IPAddress.Parse("203.0.113.1");
 
     private readonly FakeTime _time = new();
@@ -63,12 +63,12 @@ public sealed class BlocklistSyncTests : IAsyncLifetime
             await _world.Peer(Peer.ToString()).ReportHashMismatch(PeerMessages.Lie(number));
 
         await UntilAsync(list => !list.IsAllowed(Peer, s_elsewhere), "The faulty peer is allowed.");
-        Assert.False(_list.IsAllowed(null, s_seen));
+        Assert.False(_list.IsAllowed(null, Seen));
         Assert.True(_list.IsAllowed(null, s_elsewhere));
         Assert.False((await Cluster.List()).Entries.Single().ByOperator);
 
         _time.Advance(TimeSpan.FromHours(1));
-        Assert.True(_list.IsAllowed(Peer, s_seen));
+        Assert.True(_list.IsAllowed(Peer, Seen));
         await _silo.RefreshAsync(Token);
         Assert.Empty(_list.List());
         Assert.Empty((await Cluster.List()).Entries);
@@ -84,7 +84,7 @@ public sealed class BlocklistSyncTests : IAsyncLifetime
 
         await _world.Peer(Peer.ToString()).Unblock();
 
-        await UntilAsync(list => list.IsAllowed(Peer, s_seen), "The peer is still blocked.");
+        await UntilAsync(list => list.IsAllowed(Peer, Seen), "The peer is still blocked.");
         Assert.Empty((await Cluster.List()).Entries);
     }
 
@@ -93,7 +93,7 @@ public sealed class BlocklistSyncTests : IAsyncLifetime
     {
         Assert.Equal(BlockVerdict.Done, await Cluster.BlockNetwork("::ffff:198.51.100.7", null));
         await UntilAsync(
-            list => !list.IsAllowed(null, s_blocked) && list.IsAllowed(null, s_beside), "Not exactly the address is closed.");
+            list => !list.IsAllowed(null, Blocked) && list.IsAllowed(null, s_beside), "Not exactly the address is closed.");
         Assert.Equal(BlockVerdict.Done, await Cluster.BlockNetwork("198.51.100.9/24", null));
         await UntilAsync(
             list => !list.IsAllowed(null, s_beside) && list.IsAllowed(null, s_elsewhere), "Not exactly the subnet is closed.");
@@ -101,10 +101,10 @@ public sealed class BlocklistSyncTests : IAsyncLifetime
 
         Assert.True(await Cluster.UnblockNetwork("198.51.100.0/24"));
         await UntilAsync(
-            list => !list.IsAllowed(null, s_blocked) && list.IsAllowed(null, s_beside), "Not exactly the address is closed.");
+            list => !list.IsAllowed(null, Blocked) && list.IsAllowed(null, s_beside), "Not exactly the address is closed.");
         Assert.True(await Cluster.UnblockNetwork("198.51.100.7"));
         Assert.False(await Cluster.UnblockNetwork("198.51.100.7"));
-        await UntilAsync(list => list.IsAllowed(null, s_blocked), "The address is closed.");
+        await UntilAsync(list => list.IsAllowed(null, Blocked), "The address is closed.");
     }
 
     [Fact]
@@ -112,22 +112,22 @@ public sealed class BlocklistSyncTests : IAsyncLifetime
     {
         await Cluster.BlockNetwork("198.51.100.7", null);
         await _world.Peer(Peer.ToString()).Block(_time.GetUtcNow() + TimeSpan.FromHours(2));
-        await UntilAsync(list => !list.IsAllowed(Peer, s_elsewhere) && !list.IsAllowed(null, s_blocked), "They are let in.");
+        await UntilAsync(list => !list.IsAllowed(Peer, s_elsewhere) && !list.IsAllowed(null, Blocked), "They are let in.");
 
         await _world.KillAsync();
         await _world.StartSiloAsync();
 
         // They are enforced from startup.
         Assert.All(_world.Silos.Services, s => Assert.False(s.GetRequiredService<AccessList>().IsAllowed(Peer, s_elsewhere)));
-        Assert.All(_world.Silos.Services, s => Assert.False(s.GetRequiredService<AccessList>().IsAllowed(null, s_blocked)));
+        Assert.All(_world.Silos.Services, s => Assert.False(s.GetRequiredService<AccessList>().IsAllowed(null, Blocked)));
         _silo.Dispose();
         _list = new AccessList(_time);
         _silo = NewSilo(_world.Silos.LastingGrains);   // grain references from a previous run are not usable on every runtime
         await _silo.RefreshAsync(Token);
-        Assert.False(_list.IsAllowed(Peer, s_elsewhere) || _list.IsAllowed(null, s_blocked));
+        Assert.False(_list.IsAllowed(Peer, s_elsewhere) || _list.IsAllowed(null, Blocked));
         await Cluster.UnblockNetwork("198.51.100.7");
         await _world.Peer(Peer.ToString()).Unblock();
-        await UntilAsync(list => list.IsAllowed(Peer, s_blocked), "They are blocked.");
+        await UntilAsync(list => list.IsAllowed(Peer, Blocked), "They are blocked.");
     }
 
     [Fact]
@@ -155,14 +155,14 @@ public sealed class BlocklistSyncTests : IAsyncLifetime
 
         await _world.KillAsync();
         await Assert.ThrowsAnyAsync<Exception>(() => _silo.RefreshAsync(Token));
-        Assert.False(_list.IsAllowed(null, s_blocked));
+        Assert.False(_list.IsAllowed(null, Blocked));
 
         await _world.StartSiloAsync();
         await _silo.RefreshAsync(Token);
-        Assert.False(_list.IsAllowed(null, s_blocked));
+        Assert.False(_list.IsAllowed(null, Blocked));
         await Cluster.UnblockNetwork("198.51.100.7");
         await _silo.RefreshAsync(Token);
-        Assert.True(_list.IsAllowed(null, s_blocked));
+        Assert.True(_list.IsAllowed(null, Blocked));
     }
 
     [Fact]

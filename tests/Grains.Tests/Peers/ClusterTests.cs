@@ -20,25 +20,25 @@ public sealed class ClusterTests
     {
         await using World world = await World.StartAsync(
             new WorldOptions { Silos = 3, Peers = new PeerPolicyOptions { Rate = 200, Burst = 60, LearnsRate = false } });
-        ScriptedPeer[] crowd =
+        ScriptedPeer[] peers =
         [
             ScriptedPeer.Honest("honest-1"), ScriptedPeer.Honest("honest-2"),
             ScriptedPeer.Slow("slow", TimeSpan.FromMilliseconds(5))
         ];
-        await world.AddAsync(crowd);
+        await world.AddAsync(peers);
         string range = await world.PostAsync(First, Last);
         await world.UntilAsync(range, r => r.Stored > 50);
         HashSet<ulong> durable = [.. world.Store.Durable.Keys];
-        int asked = world.Crowd.Log.Length;
+        int asked = world.ScriptedPeers.Log.Length;
 
         await KillHolderAsync(world, world.Range(range));
         RangeReport report = await world.EndAsync(range);
 
         Assert.Equal(RangeState.Complete, report.State);
         await world.AssertHoldsAsync(First, Last);
-        Assert.DoesNotContain(world.Crowd.Log.Skip(asked), a => durable.Contains(a.Number));
+        Assert.DoesNotContain(world.ScriptedPeers.Log.Skip(asked), a => durable.Contains(a.Number));
         Assert.Equal(2, world.Silos.Services.Count);
-        foreach (ScriptedPeer peer in crowd)
+        foreach (ScriptedPeer peer in peers)
         {
             PeerReport reported = await world.Peer(peer.Id).GetReport();
             Assert.Equal((0L, 0L, null), (reported.Malformed, reported.Rejected, reported.BannedUntil));
@@ -93,7 +93,7 @@ public sealed class ClusterTests
     /// <summary>Delivers every response to a range twice, the second time late and out of order.</summary>
     private sealed class Echo : IOutgoingGrainCallFilter
     {
-        private static readonly AsyncLocal<bool> s_again = new();
+        private static readonly AsyncLocal<bool> Again = new();
         private readonly List<Task> _said = [];
         private readonly Lock _lock = new();
 
@@ -108,7 +108,7 @@ public sealed class ClusterTests
         public async Task Invoke(IOutgoingGrainCallContext context)
         {
             await context.Invoke();
-            if (s_again.Value || context.InterfaceMethod.DeclaringType != typeof(ISyncRangeGrain)) return;
+            if (Again.Value || context.InterfaceMethod.DeclaringType != typeof(ISyncRangeGrain)) return;
             if (context.InterfaceMethod.Name is not (nameof(ISyncRangeGrain.Deliver) or nameof(ISyncRangeGrain.Acknowledge)))
                 return;
             ISyncRangeGrain range = (ISyncRangeGrain)context.Grain;
@@ -123,7 +123,7 @@ public sealed class ClusterTests
 
         private static async Task RedeliverAsync(ISyncRangeGrain range, object? batch, int count)
         {
-            s_again.Value = true;
+            Again.Value = true;
             await Task.Delay(TimeSpan.FromMilliseconds(20 + (count * 37 % 200)));
             if (batch is ReplyBatch replies) await range.Deliver(replies);
             else if (batch is AckBatch acks) await range.Acknowledge(acks);

@@ -11,7 +11,7 @@ namespace OpSync.Grains.Tests.Peers;
 public sealed class EpochTests
 {
     /// <summary>Longer than the fastest failure detection.</summary>
-    private static readonly TimeSpan s_freeze = TimeSpan.FromSeconds(6);
+    private static readonly TimeSpan Freeze = TimeSpan.FromSeconds(6);
 
     [Fact]
     public async Task Range_on_a_frozen_silo_sends_no_requests_and_ends_once_another_has_taken_over()
@@ -30,9 +30,9 @@ public sealed class EpochTests
                 Peers = new PeerPolicyOptions { Rate = 5_000, Burst = 2_000, LearnsRate = false, InFlightStart = 16 }
             });
         await World.UntilAsync(
-            () => Task.FromResult(old.Crowd.Log.Any(a => a.Range.Generation == 2)), "The successor asks nothing.");
+            () => Task.FromResult(old.ScriptedPeers.Log.Any(a => a.Range.Generation == 2)), "The successor asks nothing.");
 
-        time.Skip(s_freeze);
+        time.Skip(Freeze);
         peer.LetGo();
         Assert.Equal(RangeState.Complete, (await successor.EndAsync(range)).State);
         // Persists the result so that the old cluster can read it.
@@ -45,7 +45,7 @@ public sealed class EpochTests
             },
             "The old activation did not end.");
 
-        Assert.Equal(asked, old.Crowd.Log.Count(a => a.Range.Generation == 1));
+        Assert.Equal(asked, old.ScriptedPeers.Log.Count(a => a.Range.Generation == 1));
         await successor.AssertHoldsAsync(1, 400);
     }
 
@@ -75,5 +75,5 @@ public sealed class EpochTests
     }
 
     private static Task UntilAskedAsync(World world, int count) =>
-        World.UntilAsync(() => Task.FromResult(world.Crowd.Log.Length == count), "What was taken is not asked.");
+        World.UntilAsync(() => Task.FromResult(world.ScriptedPeers.Log.Length == count), "What was taken is not asked.");
 }

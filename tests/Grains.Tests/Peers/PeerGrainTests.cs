@@ -20,15 +20,15 @@ public sealed class PeerGrainTests
         await world.AddAsync(ScriptedPeer.Honest("lying"), ScriptedPeer.Honest("friend"));
         for (ulong number = 1; number <= 3; number++) await world.Peer("lying").ReportHashMismatch(PeerMessages.Lie(number));
         await UntilBannedAsync(world, "lying");
-        int before = world.Crowd.Links.Length;
+        int before = world.ScriptedPeers.Links.Length;
 
         await world.KillAsync();
         await world.StartSiloAsync();
 
         await World.UntilAsync(
-            () => Task.FromResult(world.Crowd.Links[before..].Contains(("lying", "banned"))),
+            () => Task.FromResult(world.ScriptedPeers.Links[before..].Contains(("lying", "banned"))),
             "The links do not know of the ban.");
-        Assert.DoesNotContain(world.Crowd.Links[before..], l => l.Peer == "friend");
+        Assert.DoesNotContain(world.ScriptedPeers.Links[before..], l => l.Peer == "friend");
         PeerReport report = await world.Peer("lying").GetReport();
         Assert.Equal((true, false, "banned"), (report.BannedUntil is not null, report.Connected, report.Problem));
     }
@@ -41,13 +41,13 @@ public sealed class PeerGrainTests
             new WorldOptions { Services = services => WatchedCluster.AddTo(services, () => isUnreadable) });
         await world.Peer("stranger").Block(null);
         await UntilBannedAsync(world, "stranger");
-        int before = world.Crowd.Links.Length;
+        int before = world.ScriptedPeers.Links.Length;
 
         await world.KillAsync();
         isUnreadable = true;
         await world.StartSiloAsync();
 
-        Assert.Contains(("stranger", "banned"), world.Crowd.Links[before..]);
+        Assert.Contains(("stranger", "banned"), world.ScriptedPeers.Links[before..]);
     }
 
     [Fact]
@@ -63,7 +63,7 @@ public sealed class PeerGrainTests
         await world.Peer("peer")
             .Report(new OutcomeBatch([new CompletedRequest(FetchOutcome.Good, 10, TimeSpan.FromMilliseconds(5))]));
         string range = await world.PostAsync(6, 8);
-        await World.UntilAsync(() => Task.FromResult(world.Crowd.Log.Length == 3), "Not everything was asked.");
+        await World.UntilAsync(() => Task.FromResult(world.ScriptedPeers.Log.Length == 3), "Not everything was asked.");
         await AdvanceUntilAsync(
             time, TimeSpan.FromMilliseconds(100), () => Task.FromResult(peer.Open == 0), "Nothing timed out.");
 
@@ -80,7 +80,7 @@ public sealed class PeerGrainTests
             "The range does not end.");
 
         await world.AssertHoldsAsync(6, 8);
-        Assert.Empty(world.Crowd.AskedTwice());
+        Assert.Empty(world.ScriptedPeers.AskedTwice());
         await AdvanceUntilAsync(
             time, step, async () => (await world.Peer("peer").GetReport()).RestingUntil is null, "It rests on.");
         Assert.True(time.GetUtcNow() < rested, "Its rest had to run out.");

@@ -15,8 +15,8 @@ namespace OpSync.Grains.Tests.Peers;
 /// <summary>Banned peers are rejected by ID and by address, without affecting other peers.</summary>
 public sealed class SwarmBlocklistTests
 {
-    private static readonly IPAddress s_public = IPAddress.Parse("198.51.100.7");
-    private static readonly Func<IPAddress, bool> s_nobody = _ => false;
+    private static readonly IPAddress Public = IPAddress.Parse("198.51.100.7");
+    private static readonly Func<IPAddress, bool> Nobody = _ => false;
     private readonly FakeTime _time = new();
     private readonly AccessList _access;
     private readonly SwarmBlocklist _exclusions;
@@ -32,13 +32,13 @@ public sealed class SwarmBlocklistTests
     public void Peer_and_its_public_address_are_banned_until_expiry()
     {
         IReadOnlyList<IPAddress> closed = _exclusions.Exclude(
-            _malicious, _time.GetUtcNow() + TimeSpan.FromHours(1), [s_public.MapToIPv6()], s_nobody);
+            _malicious, _time.GetUtcNow() + TimeSpan.FromHours(1), [Public.MapToIPv6()], Nobody);
 
-        Assert.Equal([s_public], closed);
-        Assert.False(_access.IsAllowed(null, s_public));
+        Assert.Equal([Public], closed);
+        Assert.False(_access.IsAllowed(null, Public));
         Assert.False(_access.IsAllowed(_malicious, IPAddress.Parse("203.0.113.1")));
         _time.Advance(TimeSpan.FromHours(1));
-        Assert.True(_access.IsAllowed(_malicious, s_public));
+        Assert.True(_access.IsAllowed(_malicious, Public));
     }
 
     [Theory]
@@ -54,7 +54,7 @@ public sealed class SwarmBlocklistTests
     [InlineData("::ffff:10.0.0.1")]
     public void Ban_of_a_peer_does_not_cover_its_private_loopback_link_local_or_CGNAT_address(string address)
     {
-        Assert.Empty(_exclusions.Exclude(_malicious, null, [IPAddress.Parse(address)], s_nobody));
+        Assert.Empty(_exclusions.Exclude(_malicious, null, [IPAddress.Parse(address)], Nobody));
         Assert.True(_access.IsAllowed(null, IPAddress.Parse(address)));
         Assert.False(_access.IsAllowed(_malicious, IPAddress.Parse(address)));
     }
@@ -62,41 +62,41 @@ public sealed class SwarmBlocklistTests
     [Fact]
     public void Exempt_address_is_not_banned_with_a_peer_and_exempting_it_later_lifts_the_address_ban()
     {
-        Assert.Empty(_exclusions.Exclude(_malicious, null, [s_public], s_public.Equals));
-        Assert.True(_access.IsAllowed(_other, s_public));
+        Assert.Empty(_exclusions.Exclude(_malicious, null, [Public], Public.Equals));
+        Assert.True(_access.IsAllowed(_other, Public));
 
-        _exclusions.Exclude(_malicious, null, [s_public], s_nobody);
-        Assert.False(_access.IsAllowed(_other, s_public));
-        _exclusions.ExemptAddress(s_public);
-        Assert.True(_access.IsAllowed(_other, s_public));
-        Assert.False(_access.IsAllowed(_malicious, s_public));
+        _exclusions.Exclude(_malicious, null, [Public], Nobody);
+        Assert.False(_access.IsAllowed(_other, Public));
+        _exclusions.ExemptAddress(Public);
+        Assert.True(_access.IsAllowed(_other, Public));
+        Assert.False(_access.IsAllowed(_malicious, Public));
     }
 
     [Fact]
     public void Address_of_two_banned_peers_is_unbanned_once_both_are_readmitted()
     {
-        _exclusions.Exclude(_malicious, _time.GetUtcNow() + TimeSpan.FromHours(2), [s_public], s_nobody);
-        _exclusions.Exclude(_other, _time.GetUtcNow() + TimeSpan.FromHours(1), [s_public], s_nobody);
+        _exclusions.Exclude(_malicious, _time.GetUtcNow() + TimeSpan.FromHours(2), [Public], Nobody);
+        _exclusions.Exclude(_other, _time.GetUtcNow() + TimeSpan.FromHours(1), [Public], Nobody);
         _exclusions.Readmit(_malicious);
-        Assert.False(_access.IsAllowed(null, s_public));
+        Assert.False(_access.IsAllowed(null, Public));
         _exclusions.Readmit(_other);
-        Assert.True(_access.IsAllowed(_other, s_public));
+        Assert.True(_access.IsAllowed(_other, Public));
         Assert.Empty(_access.List());
     }
 
     [Fact]
     public void Peer_and_address_blocked_by_an_operator_stay_blocked_despite_exemption_and_readmission()
     {
-        IPNetwork network = new(s_public, 32);
+        IPNetwork network = new(Public, 32);
         _access.BlockPeer(_malicious, null);
         _access.BlockNetwork(network, null);
 
-        _exclusions.ExemptAddress(s_public);
-        _exclusions.Exclude(_malicious, _time.GetUtcNow() + TimeSpan.FromHours(1), [s_public], s_nobody);
+        _exclusions.ExemptAddress(Public);
+        _exclusions.Exclude(_malicious, _time.GetUtcNow() + TimeSpan.FromHours(1), [Public], Nobody);
         _exclusions.Readmit(_malicious);
         _time.Advance(TimeSpan.FromHours(2));
 
-        Assert.False(_access.IsAllowed(null, s_public));
+        Assert.False(_access.IsAllowed(null, Public));
         Assert.False(_access.IsAllowed(_malicious, IPAddress.Parse("203.0.113.1")));
         Assert.Equal(2, _access.List().Length);
     }
@@ -104,26 +104,26 @@ public sealed class SwarmBlocklistTests
     [Fact]
     public void Address_that_is_blocked_and_banned_is_rejected_until_both_end()
     {
-        IPNetwork address = new(s_public, 32);
-        _exclusions.Exclude(_malicious, _time.GetUtcNow() + TimeSpan.FromHours(1), [s_public], s_nobody);
+        IPNetwork address = new(Public, 32);
+        _exclusions.Exclude(_malicious, _time.GetUtcNow() + TimeSpan.FromHours(1), [Public], Nobody);
         _exclusions.Block(address, null);
-        _exclusions.ExemptAddress(s_public);
+        _exclusions.ExemptAddress(Public);
         _exclusions.Readmit(_malicious);
-        Assert.False(_access.IsAllowed(null, s_public));
+        Assert.False(_access.IsAllowed(null, Public));
 
-        _exclusions.Exclude(_malicious, _time.GetUtcNow() + TimeSpan.FromHours(1), [s_public], s_nobody);
+        _exclusions.Exclude(_malicious, _time.GetUtcNow() + TimeSpan.FromHours(1), [Public], Nobody);
         _exclusions.Unblock(address);
-        Assert.False(_access.IsAllowed(null, s_public));
+        Assert.False(_access.IsAllowed(null, Public));
         _time.Advance(TimeSpan.FromHours(1));
-        Assert.True(_access.IsAllowed(_malicious, s_public));
+        Assert.True(_access.IsAllowed(_malicious, Public));
         _exclusions.RemoveExpired(_time.GetUtcNow());
 
         _exclusions.Block(new IPNetwork(IPAddress.Parse("198.51.100.0"), 24), _time.GetUtcNow() + TimeSpan.FromHours(1));
-        Assert.False(_access.IsAllowed(_other, s_public));
+        Assert.False(_access.IsAllowed(_other, Public));
         _access.AllowPeer(_other);
-        Assert.True(_access.IsAllowed(_other, s_public));
+        Assert.True(_access.IsAllowed(_other, Public));
         _time.Advance(TimeSpan.FromHours(1));
-        Assert.True(_access.IsAllowed(null, s_public));
+        Assert.True(_access.IsAllowed(null, Public));
     }
 
     [Fact]
@@ -152,7 +152,7 @@ public sealed class SwarmBlocklistTests
         await DialAsync();   // the dialer may finish the handshake before the other side disconnects
         Assert.False(swarm.IsConnected(theirs.Id));
         Assert.Equal(["198.51.100.7"], links.Block(key, null, ["198.51.100.7", "127.0.0.1", "junk"]));
-        Assert.False(access.IsAllowed(null, s_public));
+        Assert.False(access.IsAllowed(null, Public));
 
         links.Unblock(key);
         await OpSync.SiloKit.World.UntilAsync(

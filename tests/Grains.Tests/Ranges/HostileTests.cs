@@ -47,7 +47,7 @@ public sealed class HostileTests
         Assert.True(report.State == RangeState.Complete, $"Seed {seed}: {report.State}, {report.StallText}");
         await world.AssertHoldsAsync(First, Last);
         Assert.Equal((long)(Last - First + 1), await world.Store.CountAsync(CancellationToken.None));
-        Assert.All(world.Crowd.Log, asked => Assert.InRange(asked.Number, First, Last));
+        Assert.All(world.ScriptedPeers.Log, asked => Assert.InRange(asked.Number, First, Last));
         foreach (ScriptedPeer peer in innocent)
         {
             PeerReport reported = await world.Peer(peer.Id).GetReport();

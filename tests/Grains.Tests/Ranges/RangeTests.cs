@@ -50,7 +50,7 @@ public sealed class RangeTests
         Assert.Equal(0, (await world.Peer("malformed").GetReport()).Rejected);
         foreach (ScriptedPeer peer in maliciousPeers) Assert.True((await world.Peer(peer.Id).GetReport()).Score < 0, peer.Id);
 
-        Assert.All(world.Crowd.Log, asked => Assert.InRange(asked.Number, First, Last));
+        Assert.All(world.ScriptedPeers.Log, asked => Assert.InRange(asked.Number, First, Last));
         Assert.All(innocent.Concat(maliciousPeers), peer => Assert.InRange(peer.InFlightMost, 1, 16));
     }
 

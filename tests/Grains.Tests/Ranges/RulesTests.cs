@@ -11,13 +11,13 @@ namespace OpSync.Grains.Tests.Ranges;
 /// <summary>Behavior while the rollup config is wrong, and after it is corrected.</summary>
 public sealed class RulesTests
 {
-    private static readonly string[] s_peers = ["a", "b"];
+    private static readonly string[] Peers = ["a", "b"];
 
     [Fact]
     public async Task Missing_hardfork_causes_no_penalties_and_the_range_completes_with_the_fixed_config()
     {
         await using World world = await World.StartAsync(new WorldOptions { Rules = With(Fork.Holocene) });
-        await world.AddAsync([.. s_peers.Select(ScriptedPeer.Honest)]);
+        await world.AddAsync([.. Peers.Select(ScriptedPeer.Honest)]);
         string range = await world.PostAsync(20, 20);
 
         RangeReport report = await world.UntilAsync(range, r => r.StallText.Contains("all 2 peers", StringComparison.Ordinal));
@@ -40,7 +40,7 @@ public sealed class RulesTests
     public async Task Fetched_blocks_are_verified_with_reloaded_hardfork_times()
     {
         await using World world = await World.StartAsync(new WorldOptions { Rules = With(Fork.Holocene) });
-        await world.AddAsync([.. s_peers.Select(ScriptedPeer.Honest)]);
+        await world.AddAsync([.. Peers.Select(ScriptedPeer.Honest)]);
         string range = await world.PostAsync(20, 20);
         await world.UntilAsync(range, r => r.StallCode == nameof(StallReason.RulesMismatch));
 
@@ -58,7 +58,7 @@ public sealed class RulesTests
         ulong?[] times = [0, 0, 0, 0, 0, 0, 0, 0, SampleChain.GenesisTime + (10 * SampleChain.BlockSeconds)];
         Assert.True(ForkSchedule.TryCreate(times, out ForkSchedule? forks, out _));
         await using World world = await World.StartAsync(new WorldOptions { Rules = With(forks, new BlockTime(0, 1_000)) });
-        await world.AddAsync([.. s_peers.Select(ScriptedPeer.Honest)]);
+        await world.AddAsync([.. Peers.Select(ScriptedPeer.Honest)]);
         string range = await world.PostAsync(12, 15);
 
         RangeReport report = await world.UntilAsync(range, r => r.StallText.Contains("all 2 peers", StringComparison.Ordinal));
@@ -77,7 +77,7 @@ public sealed class RulesTests
         await world.AddAsync(malicious);
         string range = await world.PostAsync(1, 20, TrustRank.Finalized);
         RangeReport alone = await world.UntilAsync(
-            range, r => r.Contradictions.Length + r.StallText.Length > 0 && world.Crowd.AskedOf("lying").Any());
+            range, r => r.Contradictions.Length + r.StallText.Length > 0 && world.ScriptedPeers.AskedOf("lying").Any());
         Assert.NotEqual(RangeState.Complete, alone.State);
         Assert.Equal(0, (await world.Peer("lying").GetReport()).Rejected);
 
@@ -90,7 +90,7 @@ public sealed class RulesTests
 
     private static async Task AssertNobodySuffersAsync(World world)
     {
-        foreach (string id in s_peers)
+        foreach (string id in Peers)
         {
             PeerReport peer = await world.Peer(id).GetReport();
             Assert.Equal((null, null, 0L, 0L), (peer.BannedUntil, peer.RestingUntil, peer.Malformed, peer.Rejected));

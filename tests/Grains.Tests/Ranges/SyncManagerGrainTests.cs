@@ -24,7 +24,7 @@ public sealed class SyncManagerGrainTests
         Assert.Equal((TargetState.Complete, 110UL), (target.State, target.Number));
         Assert.Equal(["b"], target.Asked);
         Assert.Null(target.RangeId);
-        Assert.Equal(Enumerable.Range(101, 10), world.Crowd.ByHash.Select(static b => (int)b.Number).Order());
+        Assert.Equal(Enumerable.Range(101, 10), world.ScriptedPeers.ByHash.Select(static b => (int)b.Number).Order());
         await world.AssertHoldsAsync(100, 110);
         Assert.Equal(Enumerable.Range(100, 11), world.Store.Appended.Select(static n => (int)n));   // a crash leaves no gap
         Assert.Equal(HeadSource.Administrator, (await UntilHeadAsync(world, 110)).By);
@@ -48,11 +48,11 @@ public sealed class SyncManagerGrainTests
 
         TimeSpan begun = time.Elapsed;
         await AdvanceUntilAsync(() => Task.FromResult(time.Elapsed - begun > TimeSpan.FromMinutes(2)));
-        Assert.Equal(5, world.Crowd.ByHash.Length);
+        Assert.Equal(5, world.ScriptedPeers.ByHash.Length);
 
         world.Store.Full = null;
         await AdvanceUntilAsync(async () => (await Manager(world).List())[0].State == TargetState.Complete);
-        Assert.Equal(5, world.Crowd.ByHash.Length);
+        Assert.Equal(5, world.ScriptedPeers.ByHash.Length);
         await AdvanceUntilAsync(() => Task.FromResult(world.BudgetUsed == 0));
 
         Task AdvanceUntilAsync(Func<Task<bool>> condition) => World.UntilAsync(

@@ -16,7 +16,7 @@ public sealed class ContractRecordTests
     private static readonly string s_path = RepositoryRoot.Combine("tests", "Grains.Tests", "Rules", "contracts.txt");
 
     /// <summary>All types of the assemblies whose types cross grain boundaries.</summary>
-    private static readonly Type[] s_application =
+    private static readonly Type[] Application =
     [
         .. typeof(StateBlob).Assembly.GetTypes(), .. typeof(GrainStorageNames).Assembly.GetTypes(),
         typeof(FetchOutcome), typeof(RefusalReason)
@@ -29,8 +29,8 @@ public sealed class ContractRecordTests
     [Fact]
     public void Every_grain_has_the_attributes_that_a_rolling_upgrade_needs()
     {
-        Type[] interfaces = [.. s_application.Where(ContractRecord.IsGrainInterface)];
-        Type[] classes = [.. s_application.Where(
+        Type[] interfaces = [.. Application.Where(ContractRecord.IsGrainInterface)];
+        Type[] classes = [.. Application.Where(
             t => t is { IsClass: true, IsAbstract: false } && typeof(IGrainBase).IsAssignableFrom(t))];
 
         Assert.True(interfaces.Length >= 7 && classes.Length >= 7, "The grains were not found.");
@@ -43,7 +43,7 @@ public sealed class ContractRecordTests
     [Fact]
     public async Task Contracts_change_only_by_additions()
     {
-        string[] now = ContractRecord.Of(s_application);
+        string[] now = ContractRecord.Of(Application);
         string[] recorded = await File.ReadAllLinesAsync(s_path, TestContext.Current.CancellationToken);
         Assert.Equal([], ContractRecord.Breaks(recorded, now));
         string[] additions = ContractRecord.Additions(recorded, now);
@@ -62,7 +62,7 @@ public sealed class ContractRecordTests
     public async Task Interface_with_a_new_call_has_a_higher_version()
     {
         Dictionary<string, Type> interfaces =
-            s_application.Where(ContractRecord.IsGrainInterface).ToDictionary(
+            Application.Where(ContractRecord.IsGrainInterface).ToDictionary(
                 static t => t.GetCustomAttribute<AliasAttribute>()!.Alias);
         string path = Path.Combine(Path.GetDirectoryName(s_path)!, "released-calls.txt");
         foreach (string[] line in (await File.ReadAllLinesAsync(path, TestContext.Current.CancellationToken)).Select(

@@ -13,7 +13,7 @@ namespace OpSync.Grains.Tests.Rules;
 public sealed class MessageBytesTests
 {
     /// <summary>Messages with retired members, which only the sender used.</summary>
-    private static readonly string[] s_shorter = ["opsync.IBlockGrain hold", "opsync.held-payload"];
+    private static readonly string[] Shorter = ["opsync.IBlockGrain hold", "opsync.held-payload"];
 
     [Fact]
     public async Task Messages_of_an_earlier_version_are_read_without_loss()
@@ -38,7 +38,7 @@ public sealed class MessageBytesTests
         try
         {
             byte[] again = serializer.SerializeToArray(serializer.Deserialize<object>(sent));
-            if (again.Length < sent.Length && !s_shorter.Contains(parts[0])) loss = "loses a value";
+            if (again.Length < sent.Length && !Shorter.Contains(parts[0])) loss = "loses a value";
         }
         catch (Exception e)
         {

@@ -22,7 +22,7 @@ namespace OpSync.Grains.Tests.Rules;
 public sealed class StoredKeysTests
 {
     /// <summary>The first segment of each path: the name of the grain state. Type names are not stored or recorded.</summary>
-    private static readonly Dictionary<Type, string> s_roots = new()
+    private static readonly Dictionary<Type, string> Roots = new()
     {
         [typeof(ChainDocument)] = "chain",
         [typeof(ClusterDocument)] = "cluster",
@@ -43,7 +43,7 @@ public sealed class StoredKeysTests
 
     [Fact]
     public Task Recorded_keys_and_enum_values_still_exist() =>
-        RecordedLines.AssertKeptAsync("stored-keys.txt", s_roots.SelectMany(static r => Paths(r.Key, r.Value, null, [])));
+        RecordedLines.AssertKeptAsync("stored-keys.txt", Roots.SelectMany(static r => Paths(r.Key, r.Value, null, [])));
 
     [Fact]
     public void Stored_keys_check_covers_every_document_type_of_StateJson()
@@ -52,7 +52,7 @@ public sealed class StoredKeysTests
             .Where(static a => a.AttributeType == typeof(JsonSerializableAttribute))
             .Select(static a => (Type)a.ConstructorArguments[0].Value!);
 
-        Assert.Equal(documents.ToHashSet(), s_roots.Keys.ToHashSet());
+        Assert.Equal(documents.ToHashSet(), Roots.Keys.ToHashSet());
     }
 
     [Fact]
@@ -66,7 +66,7 @@ public sealed class StoredKeysTests
         {
             (string grain, string state) = ($"{line[0]}/{line[1]}", line[2]);
             Assert.True(box.TryDecrypt(grain, Encoding.UTF8.GetBytes(line[3]), out byte[]? json), $"Cannot decrypt {grain}.");
-            JsonTypeInfo type = StateJson.Default.GetTypeInfo(s_roots.Single(r => r.Value == state).Key)!;
+            JsonTypeInfo type = StateJson.Default.GetTypeInfo(Roots.Single(r => r.Value == state).Key)!;
 
             JsonNode? written = JsonSerializer.SerializeToNode(JsonSerializer.Deserialize(json, type), type);
 

@@ -9,23 +9,23 @@ namespace OpSync.Grains.Tests.Rules;
 public sealed class WireTypeNamesTests
 {
     /// <summary>Assemblies whose exceptions can leave a grain.</summary>
-    private static readonly string[] s_assemblies =
+    private static readonly string[] Assemblies =
     [
         "OpSync.Codec", "OpSync.Contracts", "OpSync.Devp2p", "OpSync.Grains", "OpSync.Libp2p", "OpSync.Model", "OpSync.Storage",
         "OpSync.Sync",
     ];
 
     /// <summary>Exceptions that are caught before any grain call returns.</summary>
-    private static readonly Type[] s_caughtLocally = [typeof(MemoryBudgetExceededException)];
+    private static readonly Type[] CaughtLocally = [typeof(MemoryBudgetExceededException)];
 
     [Fact]
     public Task Unaliased_result_types_and_exceptions_keep_their_full_names()
     {
-        Type[] types = [.. s_assemblies.SelectMany(static name => Assembly.Load(name).GetTypes())];
+        Type[] types = [.. Assemblies.SelectMany(static name => Assembly.Load(name).GetTypes())];
         IEnumerable<Type> results = types.Where(ContractRecord.IsGrainInterface).SelectMany(static t => t.GetMethods())
             .SelectMany(static m => Parts(m.ReturnType))
             .Where(t => types.Contains(t) && !t.IsDefined(typeof(AliasAttribute), inherit: false));
-        IEnumerable<Type> exceptions = types.Where(static t => t.IsAssignableTo(typeof(Exception))).Except(s_caughtLocally);
+        IEnumerable<Type> exceptions = types.Where(static t => t.IsAssignableTo(typeof(Exception))).Except(CaughtLocally);
 
         return RecordedLines.AssertKeptAsync(
             "wire-types.txt", results.Concat(exceptions).Select(static t => $"{t.FullName}, {t.Assembly.GetName().Name}"));

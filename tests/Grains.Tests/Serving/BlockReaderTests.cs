@@ -59,7 +59,7 @@ public sealed class BlockReaderTests
     public async Task Caller_rank_blocks_are_readable_only_by_hash_until_a_higher_ranked_range_covers_them()
     {
         await using World world = await FilledAsync(41, 60, TrustRank.Caller);
-        int asked = world.Crowd.Log.Length;
+        int asked = world.ScriptedPeers.Log.Length;
 
         Assert.Empty(await ReadAsync(world, Query(41, 60)));
         Assert.Empty((await world.Reader.GetRuns(new BlockRange(1, 100))).Runs);
@@ -67,7 +67,7 @@ public sealed class BlockReaderTests
 
         await world.EndAsync(await world.PostAsync(41, 60));
         Assert.Equal(Numbers(41, 60), await ReadAsync(world, Query(41, 60)));
-        Assert.Equal(asked, world.Crowd.Log.Length);
+        Assert.Equal(asked, world.ScriptedPeers.Log.Length);
     }
 
     [Fact]

@@ -21,7 +21,7 @@ namespace OpSync.Grains.Tests.Serving;
 /// <summary>Headers, payloads and status over real connections, from a store with blocks 100 to 400 and 500 to 600.</summary>
 public sealed class BulkServerTests : IAsyncLifetime
 {
-    private static readonly ulong s_chain = TestChain.Id;
+    private static readonly ulong Chain = TestChain.Id;
     private readonly string _path = Directory.CreateTempSubdirectory("opsync-bulk-").FullName;
     private readonly PeerIdentity _serverIdentity = PeerIdentity.Create(KeyType.Ed25519),
         _clientIdentity = PeerIdentity.Create(KeyType.Ed25519);
@@ -33,7 +33,7 @@ public sealed class BulkServerTests : IAsyncLifetime
 
     public async ValueTask InitializeAsync()
     {
-        _directory = DataDirectory.OpenWriter(_path, new ChainIdentity(s_chain, TestChain.Right.HashAt(0)));
+        _directory = DataDirectory.OpenWriter(_path, new ChainIdentity(Chain, TestChain.Right.HashAt(0)));
         List<AppendItem> items = [];
         for (ulong number = 100; number <= 600; number++)
         {
@@ -118,7 +118,7 @@ public sealed class BulkServerTests : IAsyncLifetime
     public async Task Payloads_are_served_in_order_as_stored()
     {
         PayloadsRequest request = new(100, 130, int.MaxValue);
-        byte[] answer = await AskAsync(BulkProtocols.Payloads(s_chain), Write(request));
+        byte[] answer = await AskAsync(BulkProtocols.Payloads(Chain), Write(request));
 
         (BulkFault fault, BulkEnd end, int count, _) = Check(answer, request);
         Assert.Equal((BulkFault.None, BulkEnd.Complete, 31), (fault, end, count));
@@ -131,21 +131,21 @@ public sealed class BulkServerTests : IAsyncLifetime
         ServeOptions poor = new() { PeerRate = 0.001, PeerBurst = 20 };   // no tokens are refilled during the test
         Assert.Equal(
             (BulkFault.None, BulkEnd.NotFound, 11),
-            Parts(Check(await AskAsync(BulkProtocols.Payloads(s_chain), Write(gap)), gap)));
-        (_, BulkEnd end, int count, long bytes) = Check(await AskAsync(BulkProtocols.Payloads(s_chain), Write(capped)), capped);
+            Parts(Check(await AskAsync(BulkProtocols.Payloads(Chain), Write(gap)), gap)));
+        (_, BulkEnd end, int count, long bytes) = Check(await AskAsync(BulkProtocols.Payloads(Chain), Write(capped)), capped);
         Assert.Equal(BulkEnd.Capped, end);
         Assert.InRange(count, 1, 200);
         Assert.InRange(bytes, 1, 10_000);
         Assert.Equal(
             (BulkFault.None, BulkEnd.Capped, 1),
-            Parts(Check(await AskAsync(BulkProtocols.Payloads(s_chain), Write(tiny)), tiny)));
+            Parts(Check(await AskAsync(BulkProtocols.Payloads(Chain), Write(tiny)), tiny)));
 
         await RestartAsync(poor);
         PayloadsRequest many = new(100, 200, int.MaxValue);
         Assert.Equal(
             (BulkFault.None, BulkEnd.RateLimited, 20),
-            Parts(Check(await AskAsync(BulkProtocols.Payloads(s_chain), Write(many)), many)));
-        byte[] refusal = await AskAsync(BulkProtocols.Payloads(s_chain), Write(many));
+            Parts(Check(await AskAsync(BulkProtocols.Payloads(Chain), Write(many)), many)));
+        byte[] refusal = await AskAsync(BulkProtocols.Payloads(Chain), Write(many));
         Assert.Equal((byte)BulkCode.RateLimited, refusal[0]);
     }
 
@@ -157,7 +157,7 @@ public sealed class BulkServerTests : IAsyncLifetime
 
         Assert.Equal(
             (BulkFault.None, BulkEnd.Complete, 20),
-            Parts(Check(await AskAsync(BulkProtocols.Payloads(s_chain), Write(request)), request)));
+            Parts(Check(await AskAsync(BulkProtocols.Payloads(Chain), Write(request)), request)));
     }
 
     [Theory]
@@ -167,7 +167,7 @@ public sealed class BulkServerTests : IAsyncLifetime
     public async Task Span_across_a_gap_yields_each_stored_block_and_then_NotFound_for_the_next_height(int accounted)
     {
         await RestartAsync(new ServeOptions());
-        SpanPart[] parts = await Span(s_chain, accounted).ToArrayAsync(Token);
+        SpanPart[] parts = await Span(Chain, accounted).ToArrayAsync(Token);
         Assert.Equal(7, parts.Length);
         TimeSpan before = TimeSpan.Zero;
         for (int i = 0; i < 6; i++)
@@ -185,7 +185,7 @@ public sealed class BulkServerTests : IAsyncLifetime
     public async Task Span_request_to_a_peer_without_the_bulk_protocol_ends_with_no_blocks_and_no_outcome()
     {
         await RestartAsync(new ServeOptions());
-        SpanPart end = await Span(s_chain + 1, accounted: 0).SingleAsync(Token);
+        SpanPart end = await Span(Chain + 1, accounted: 0).SingleAsync(Token);
         Assert.Equal((null, null, null), (end.Wire, end.Next, end.Others));
     }
 
@@ -194,16 +194,16 @@ public sealed class BulkServerTests : IAsyncLifetime
     {
         Assert.Equal(
             BulkResponse.CreateError(BulkCode.NotFound),
-            await AskAsync(BulkProtocols.Payloads(s_chain), Write(new PayloadsRequest(450, 460, 9))));
+            await AskAsync(BulkProtocols.Payloads(Chain), Write(new PayloadsRequest(450, 460, 9))));
         Assert.Equal(
             BulkResponse.CreateError(BulkCode.InvalidRequest),
-            await AskAsync(BulkProtocols.Payloads(s_chain), Write(new PayloadsRequest(460, 450, 9))));
+            await AskAsync(BulkProtocols.Payloads(Chain), Write(new PayloadsRequest(460, 450, 9))));
     }
 
     [Fact]
     public async Task Status_reports_the_stored_spans_and_rate_limits()
     {
-        byte[] answer = await AskAsync(BulkProtocols.Status(s_chain), [0]);
+        byte[] answer = await AskAsync(BulkProtocols.Status(Chain), [0]);
 
         Assert.Equal(BulkFault.None, StatusReply.Read(answer, out _, out StatusReply? status));
         Assert.Equal([new AvailableSpan(100, 400), new AvailableSpan(500, 600)], status!.Available);
@@ -240,7 +240,7 @@ public sealed class BulkServerTests : IAsyncLifetime
         Assert.Equal((1, BulkEnd.Capped), (capped.Blocks.Count, capped.End));
         AncestorsReply none = await AncestorsAsync(new AncestorsRequest(TestChain.Right.HashAt(450), 1, int.MaxValue));
         Assert.Equal(BulkCode.NotFound, none.Code);
-        byte[] refusal = await AskAsync(BulkProtocols.Ancestors(s_chain), new byte[AncestorsRequest.Size]);
+        byte[] refusal = await AskAsync(BulkProtocols.Ancestors(Chain), new byte[AncestorsRequest.Size]);
         Assert.Equal((byte)BulkCode.InvalidRequest, refusal[0]);
     }
 
@@ -267,9 +267,9 @@ public sealed class BulkServerTests : IAsyncLifetime
         Assert.True((await _client.DialAsync(_serverIdentity.Id, server.ListenAddresses, Token)).IsConnected);
 
         PayloadsRequest request = new(100, 130, int.MaxValue);
-        Assert.Equal(BulkEnd.Complete, Check(await AskAsync(BulkProtocols.Payloads(s_chain), Write(request)), request).End);
+        Assert.Equal(BulkEnd.Complete, Check(await AskAsync(BulkProtocols.Payloads(Chain), Write(request)), request).End);
         fails = true;
-        Assert.Equal((byte)BulkCode.Failed, (await AskAsync(BulkProtocols.Payloads(s_chain), Write(request)))[0]);
+        Assert.Equal((byte)BulkCode.Failed, (await AskAsync(BulkProtocols.Payloads(Chain), Write(request)))[0]);
 
         Assert.Equal(Enumerable.Repeat((long)new BulkOptions().PageBytes, 3), whileReading);
         await World.UntilAsync(
@@ -330,7 +330,7 @@ public sealed class BulkServerTests : IAsyncLifetime
         if (options is not null) await RestartAsync(options);
         byte[] bytes = new byte[HeadersRequest.Size];
         request.Write(bytes);
-        byte[] answer = await AskAsync(BulkProtocols.Headers(s_chain), bytes);
+        byte[] answer = await AskAsync(BulkProtocols.Headers(Chain), bytes);
         Assert.Equal(BulkFault.None, HeadersReply.Read(answer, request, out HeadersReply? reply));
         return reply!;
     }
@@ -339,7 +339,7 @@ public sealed class BulkServerTests : IAsyncLifetime
     {
         byte[] bytes = new byte[AncestorsRequest.Size];
         request.Write(bytes);
-        byte[] answer = await AskAsync(BulkProtocols.Ancestors(s_chain), bytes);
+        byte[] answer = await AskAsync(BulkProtocols.Ancestors(Chain), bytes);
         Assert.Equal(BulkFault.None, AncestorsReply.Read(answer, request, TestChain.Right.Spec, out AncestorsReply? reply));
         return reply!;
     }

@@ -15,9 +15,9 @@ public sealed class StateFollowingTests
     private const ulong Interval = StateFollower.Interval;
 
     private readonly TestState _state = new(seed: 9, accounts: 200, slotsMax: 6);
-    private readonly ScriptedPeerStates _crowd;
+    private readonly ScriptedPeerStates _peers;
 
-    public StateFollowingTests() => _crowd = new ScriptedPeerStates(_state);
+    public StateFollowingTests() => _peers = new ScriptedPeerStates(_state);
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
@@ -44,8 +44,8 @@ public sealed class StateFollowingTests
         await using World world = await StartAsync();
         BlockId order = await StateBlocks.AddAsync(world.Store, 5, _state.Root);
         _state.Change(5);
-        _crowd.Lacking = _state.Root;
-        _crowd.Allow(int.MaxValue / 2);
+        _peers.Lacking = _state.Root;
+        _peers.Allow(int.MaxValue / 2);
         BlockId block = await MoveAsync(world, Interval);
         await World.UntilAsync(
             async () => (await FindAsync(world, block))?.Text.Contains("No source has this state yet", StringComparison.Ordinal)
@@ -56,7 +56,7 @@ public sealed class StateFollowingTests
         Assert.Null((await States(world).Post(order)).Refusal);
         await UntilAsync(world, order, StateSyncState.Complete);
         Assert.Equal(StateSyncState.Running, (await FindAsync(world, block))?.State);
-        _crowd.Lacking = null;
+        _peers.Lacking = null;
         await UntilAsync(world, block, StateSyncState.Complete);
     }
 
@@ -77,7 +77,7 @@ public sealed class StateFollowingTests
             },
             "It stays with the older one.");
         Assert.Null(await FindAsync(world, first));
-        _crowd.Allow(int.MaxValue / 2);
+        _peers.Allow(int.MaxValue / 2);
         await UntilAsync(world, second, StateSyncState.Complete);
     }
 
@@ -85,11 +85,11 @@ public sealed class StateFollowingTests
     public async Task State_following_stops_when_disabled_and_resumes_when_enabled()
     {
         await using World world = await StartAsync();
-        _crowd.Allow(_state.Items.Count / 2);
+        _peers.Allow(_state.Items.Count / 2);
         BlockId block = await MoveAsync(world, Interval);
         await World.UntilAsync(async () => (await FindAsync(world, block))?.Stored > 20, "Nothing comes.");
         await RestartAsync(new FollowOptions { IsOn = false });
-        _crowd.Allow(int.MaxValue / 2);
+        _peers.Allow(int.MaxValue / 2);
         Assert.Equal(StateSyncState.Cancelled, (await FindAsync(world, block))?.State);
         Assert.Contains("state.follow is off", (await FindAsync(world, block))?.Text);
 
@@ -124,7 +124,7 @@ public sealed class StateFollowingTests
     /// <summary>Advances the chain, with a restart in between, and checks which states are retained.</summary>
     private async Task MoveOnAsync(World world)
     {
-        _crowd.Allow(int.MaxValue);
+        _peers.Allow(int.MaxValue);
         Hash32 ordered = _state.Root;
         BlockId order = await StateBlocks.AddAsync(world.Store, 5, ordered);
         Assert.Null((await States(world).Post(order)).Refusal);
@@ -168,7 +168,7 @@ public sealed class StateFollowingTests
             Postgres = postgres,
             Time = time,
         });
-        world.Crowd.States = _crowd;
+        world.ScriptedPeers.States = _peers;
         await world.AddAsync(ScriptedPeer.Honest("a"), ScriptedPeer.Honest("b"));
         return world;
     }

@@ -12,9 +12,9 @@ namespace OpSync.Grains.Tests.StateSync;
 public sealed class StateSyncGrainTests
 {
     private readonly TestState _state = new(seed: 8, accounts: 900, slotsMax: 12);
-    private readonly ScriptedPeerStates _crowd;
+    private readonly ScriptedPeerStates _peers;
 
-    public StateSyncGrainTests() => _crowd = new ScriptedPeerStates(_state);
+    public StateSyncGrainTests() => _peers = new ScriptedPeerStates(_state);
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
@@ -27,7 +27,7 @@ public sealed class StateSyncGrainTests
         long stored = 0;
         for (int life = 0; life < 3; life++)
         {
-            _crowd.Allow(_state.Items.Count / 4);
+            _peers.Allow(_state.Items.Count / 4);
             await UntilAsync(world, r => r.Stored > 50);
             stored += (await ReportAsync(world)).Stored;
             world.ExpectFaults();
@@ -35,7 +35,7 @@ public sealed class StateSyncGrainTests
             await world.StartSiloAsync();
         }
 
-        _crowd.Allow(int.MaxValue);
+        _peers.Allow(int.MaxValue);
         StateReport report = await UntilAsync(world, r => r.State == StateSyncState.Complete);
         Assert.Equal((block, _state.Root), (report.Block, report.Root));
         Assert.InRange(report.Stored, 1, _state.Items.Count - stored);
@@ -51,12 +51,12 @@ public sealed class StateSyncGrainTests
         _state.Change(30);
         BlockId second = await StateBlocks.AddAsync(world.Store, 6, _state.Root);
         await States(world).Post(first);
-        _crowd.Allow(_state.Items.Count / 2);
+        _peers.Allow(_state.Items.Count / 2);
         await UntilAsync(world, r => r.Stored > 50);
 
         Assert.Null((await States(world).Post(second)).Refusal);
         Assert.NotNull((await States(world).Post(first)).Refusal);
-        _crowd.Allow(int.MaxValue);
+        _peers.Allow(int.MaxValue);
         await UntilAsync(world, r => r.State == StateSyncState.Complete);
         Assert.Equal(
             [(6UL, StateSyncState.Complete), (5UL, StateSyncState.Superseded)],
@@ -80,7 +80,7 @@ public sealed class StateSyncGrainTests
         await using World world = await StartAsync();
         BlockId block = await StateBlocks.AddAsync(world.Store, 5, _state.Root);
         await States(world).Post(block);
-        _crowd.Allow(_state.Items.Count / 2);
+        _peers.Allow(_state.Items.Count / 2);
         await UntilAsync(world, r => r.Stored > 50);
 
         Assert.False(await States(world).Prune([_state.Root]));
@@ -102,7 +102,7 @@ public sealed class StateSyncGrainTests
         Assert.Contains("No safe block", (await States(world).Post(null)).Refusal);
 
         // The status reports that the peers serve only blocks.
-        _crowd.IsSpoken = false;
+        _peers.IsSpoken = false;
         await States(world).Post(await StateBlocks.AddAsync(world.Store, 5, _state.Root));
         await UntilAsync(world, r => r.Text.Contains("None of the 2 known sources serves state", StringComparison.Ordinal));
     }
@@ -131,7 +131,7 @@ public sealed class StateSyncGrainTests
     private async Task<World> StartAsync()
     {
         World world = await World.StartAsync();
-        world.Crowd.States = _crowd;
+        world.ScriptedPeers.States = _peers;
         await world.AddAsync(ScriptedPeer.Honest("a"), ScriptedPeer.Honest("b"));
         return world;
     }

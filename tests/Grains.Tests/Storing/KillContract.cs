@@ -34,7 +34,7 @@ public abstract class KillContract
         Assert.NotNull(before.BannedUntil);
 
         await world.KillAsync();
-        int dials = world.Crowd.Links.Count(l => l.What == "connect");
+        int dials = world.ScriptedPeers.Links.Count(l => l.What == "connect");
         await world.StartSiloAsync();
         PeerReport after = await world.Peer("lying").GetReport();
         Assert.Equal(before.BannedUntil!.Value, after.BannedUntil!.Value, TimeSpan.FromMilliseconds(1));
@@ -43,7 +43,7 @@ public abstract class KillContract
         Assert.Equal(RefusalReason.Banned, (await world.Peer("lying").Fetch(PeerMessages.Order(1))).Reason);
 
         // A banned peer is not dialed.
-        Assert.Equal(dials, world.Crowd.Links.Count(l => l.What == "connect"));
+        Assert.Equal(dials, world.ScriptedPeers.Links.Count(l => l.What == "connect"));
 
         await world.KillAsync();
         time.Skip(TimeSpan.FromHours(6));
@@ -76,7 +76,7 @@ public abstract class KillContract
             TestStore store = world.Store;
             await world.KillAsync();
             HashSet<ulong> acknowledged = [.. store.Durable.Keys];   // snapshot here: an in-flight commit may return later
-            int asked = world.Crowd.Log.Length;
+            int asked = world.ScriptedPeers.Log.Length;
             tap.Open(Last);
 
             // Every block that the killed run committed must be present. There may be more, from a commit that returned too late.
@@ -95,7 +95,7 @@ public abstract class KillContract
         RangeReport report = await world.EndAsync(range);
         Assert.True(report.State == RangeState.Complete, $"{Seeds.Describe(round)}: {report.State}");
         await world.AssertHoldsAsync(First, Last);
-        Asked[] log = world.Crowd.Log;
+        Asked[] log = world.ScriptedPeers.Log;
         foreach ((int askedBefore, HashSet<ulong> durable) in lives)
             Assert.DoesNotContain(log.Skip(askedBefore), a => durable.Contains(a.Number));
         Assert.InRange(lives[0].Durable.Count, 1, (int)Last - 1);

@@ -8,16 +8,16 @@ namespace OpSync.Grains.Tests.Storing;
 /// <summary>Documents that are encrypted in the database.</summary>
 public sealed class SecretBoxTests
 {
-    private static readonly byte[] s_json = """{"Url":"http://user:password@node:8551","JwtSecret":"AQID"}"""u8.ToArray();
-    private static readonly byte[] s_first = RandomNumberGenerator.GetBytes(32), s_second = RandomNumberGenerator.GetBytes(32);
+    private static readonly byte[] Json = """{"Url":"http://user:password@node:8551","JwtSecret":"AQID"}"""u8.ToArray();
+    private static readonly byte[] First = RandomNumberGenerator.GetBytes(32), s_second = RandomNumberGenerator.GetBytes(32);
 
     [Fact]
     public void Encrypted_document_hides_the_password_and_decrypts_only_with_its_grain_id_and_a_used_key()
     {
-        byte[] stored = new SecretBox([s_first, s_second]).Encrypt("node/a", s_json);
+        byte[] stored = new SecretBox([First, s_second]).Encrypt("node/a", Json);
         Assert.DoesNotContain("password", Encoding.UTF8.GetString(stored), StringComparison.Ordinal);
         Assert.True(new SecretBox([s_second]).TryDecrypt("node/a", stored, out byte[]? json));
-        Assert.Equal(s_json, json);
+        Assert.Equal(Json, json);
         Assert.False(new SecretBox([s_second]).TryDecrypt("node/b", stored, out _));
         Assert.False(new SecretBox([RandomNumberGenerator.GetBytes(32)]).TryDecrypt("node/a", stored, out _));
         Assert.False(new SecretBox([]).TryDecrypt("node/a", stored, out _));
@@ -26,8 +26,8 @@ public sealed class SecretBoxTests
     [Fact]
     public void Unencrypted_document_of_an_older_version_is_read_and_nothing_is_encrypted_without_keys()
     {
-        Assert.True(new SecretBox([s_first]).TryDecrypt("node/a", s_json, out byte[]? json));
-        Assert.Equal(s_json, json);
-        Assert.Equal(s_json, new SecretBox([]).Encrypt("node/a", s_json));
+        Assert.True(new SecretBox([First]).TryDecrypt("node/a", Json, out byte[]? json));
+        Assert.Equal(Json, json);
+        Assert.Equal(Json, new SecretBox([]).Encrypt("node/a", Json));
     }
 }

@@ -71,7 +71,7 @@ public sealed class StoreWriterTests
         RangeReport ended = await world.EndAsync(range);
         Assert.Equal((RangeState.Complete, 300UL, "None"), (ended.State, ended.Stored, ended.StallCode));
         await world.AssertHoldsAsync(First, 300);
-        Assert.Empty(world.Crowd.AskedTwice());
+        Assert.Empty(world.ScriptedPeers.AskedTwice());
         await world.BudgetReturnsAsync();
     }
 
@@ -87,11 +87,12 @@ public sealed class StoreWriterTests
         await world.UntilAsync(range, r => r.Cursor is null);
 
         await world.KillAsync();
-        int asked = world.Crowd.Log.Length;
+        int asked = world.ScriptedPeers.Log.Length;
         await world.StartSiloAsync();
 
         Assert.Equal(RangeState.Complete, (await world.EndAsync(range)).State);
-        Assert.Equal(Enumerable.Range(1, 200).Select(n => (ulong)n), world.Crowd.Log.Skip(asked).Select(a => a.Number).Order());
+        Assert.Equal(
+            Enumerable.Range(1, 200).Select(n => (ulong)n), world.ScriptedPeers.Log.Skip(asked).Select(a => a.Number).Order());
         await world.AssertHoldsAsync(First, 300);
     }
 
@@ -101,7 +102,7 @@ public sealed class StoreWriterTests
         await using World world = await World.StartAsync();
         await world.AddAsync(ScriptedPeer.Honest("honest"));
         await world.EndAsync(await world.PostAsync(First, 50, TrustRank.Caller));
-        int asked = world.Crowd.Log.Length;
+        int asked = world.ScriptedPeers.Log.Length;
 
         // The blocks are already stored. Only their rank must be raised, which fails the first time.
         world.Store.FailRaiseOnce = true;
@@ -111,6 +112,6 @@ public sealed class StoreWriterTests
         Assert.Equal((RangeState.Complete, 50UL), (ended.State, ended.Stored));
         Assert.False(world.Store.FailRaiseOnce);
         await world.AssertHoldsAsync(First, 50);
-        Assert.Equal(asked, world.Crowd.Log.Length);
+        Assert.Equal(asked, world.ScriptedPeers.Log.Length);
     }
 }

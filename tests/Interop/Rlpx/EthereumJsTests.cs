@@ -17,7 +17,7 @@ namespace OpSync.Interop.Rlpx;
 /// <summary>Block exchange over RLPx against ethereumjs, in both roles.</summary>
 public sealed class EthereumJsTests : IAsyncDisposable
 {
-    private static readonly TimeSpan s_patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
     private readonly string _chain = Path.GetTempFileName();
     private readonly NodeKey _key = NodeKey.Create();
@@ -28,9 +28,9 @@ public sealed class EthereumJsTests : IAsyncDisposable
         File.WriteAllBytes(_chain, DevnetFile.Content);
         EthNodeOptions options = new()
         {
-            DialTimeout = s_patience,
-            StatusTimeout = s_patience,
-            Rlpx = new RlpxOptions { HandshakeTimeout = s_patience, QuietMax = s_patience },
+            DialTimeout = Patience,
+            StatusTimeout = Patience,
+            Rlpx = new RlpxOptions { HandshakeTimeout = Patience, QuietMax = Patience },
         };
         _node = new EthNode(
             options, _key, DevnetFile.Genesis.Chain, DevnetFile.Blocks, null, NullLogger.Instance, TimeProvider.System);
@@ -74,12 +74,12 @@ public sealed class EthereumJsTests : IAsyncDisposable
         await using JsPeer js = await StartAsync(serves: true);
         EthPeer peer = await DialAsync(js);
         HeadersQuery query = new(DevnetBlocks.Last, null, DevnetBlocks.Last, 0, IsDownwards: true);
-        using EthReply headers = await peer.GetHeadersAsync(query, s_patience, Token);
+        using EthReply headers = await peer.GetHeadersAsync(query, Patience, Token);
         Assert.True(query.TryMatch(headers.Items!, out HeaderInfo[]? facts));
         Assert.Equal(DevnetBlocks.Last, facts.Length);
 
         Hash32[] hashes = [.. facts.Select(static header => header.Hash)];
-        using EthReply bodies = await peer.GetBodiesAsync(hashes, s_patience, Token);
+        using EthReply bodies = await peer.GetBodiesAsync(hashes, Patience, Token);
         BodyMatcher matcher = new([.. Enumerable.Range(0, facts.Length).Select(i => headers.Items![i])]);
         for (int i = 0; i < facts.Length; i++)
         {

@@ -9,7 +9,7 @@ namespace OpSync.K8s.Images;
 /// <summary>Checks the compose files as Docker Compose resolves them. No container is started.</summary>
 public sealed class StandaloneComposeTests
 {
-    private static readonly string s_config =
+    private static readonly string Config =
         File.ReadAllText(RepositoryRoot.Combine("deploy", "standalone", "config", "opsync.json"));
 
     [Fact]
@@ -20,7 +20,7 @@ public sealed class StandaloneComposeTests
     public async Task Configured_urls_point_to_ports_that_the_clients_open_for_the_same_chain()
     {
         JsonObject services = await ResolveServicesAsync("standalone/compose.yaml");
-        JsonNode config = JsonNode.Parse(s_config)!, chain = config["chains"]![0]!;
+        JsonNode config = JsonNode.Parse(Config)!, chain = config["chains"]![0]!;
         string[] FlagsOf(string service) => [.. services[service]!["command"]!.AsArray().Select(static a => a!.ToString())];
         void AssertListens(string url, string server, params string[] flags) => Assert.Superset(
             new HashSet<string>([$"--{server}.addr=0.0.0.0", $"--{server}.port={new Uri(url).Port}", .. flags]),
@@ -53,7 +53,7 @@ public sealed class StandaloneComposeTests
         string output = await ConfigCheck.RunAsync(
             [.. service["command"]!.AsArray().Select(static a => a!.ToString())],
             service["environment"]!.AsObject().ToDictionary(static v => v.Key, static v => $"{v.Value}"),
-            s_config,
+            Config,
             Manifest.Items(service["secrets"])
                 .ToDictionary(static s => $"/run/secrets/{s["source"]}", static _ => new string('a', 64)));
 

@@ -12,9 +12,9 @@ internal static class Overlay
     /// <summary>Production with metrics and alerts.</summary>
     public const string Monitored = "prod-monitoring";
 
-    private static readonly ConcurrentDictionary<string, Lazy<string>> s_rendered = new();
+    private static readonly ConcurrentDictionary<string, Lazy<string>> Rendered = new();
 
-    private static readonly Lazy<bool> s_hasKustomize = new(static () => Skip.FindTool("kubectl") is not null
+    private static readonly Lazy<bool> HasKustomize = new(static () => Skip.FindTool("kubectl") is not null
         && JsonNode.Parse(Kubectl("version", "--client", "-o", "json"))!["kustomizeVersion"]?.ToString() is ['v', .. var version]
         && int.Parse(version.Split('.')[0]) >= 5);
 
@@ -26,8 +26,8 @@ internal static class Overlay
     /// <summary>Renders an overlay. Skips the calling test if kubectl is missing or too old.</summary>
     public static IReadOnlyList<Manifest> Render(string name)
     {
-        Skip.Unless(s_hasKustomize.Value, "kubectl 1.27 or later, which includes Kustomize 5, is not installed.");
-        string yaml = s_rendered.GetOrAdd(
+        Skip.Unless(HasKustomize.Value, "kubectl 1.27 or later, which includes Kustomize 5, is not installed.");
+        string yaml = Rendered.GetOrAdd(
             name, static n => new(() => Kubectl("kustomize", RepositoryRoot.Combine("k8s", "overlays", n)))).Value;
         return [.. Yaml.ReadAll(yaml, name).Select(static n => new Manifest(n.AsObject()))];
     }

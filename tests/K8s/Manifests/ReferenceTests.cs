@@ -142,12 +142,13 @@ public sealed partial class ReferenceTests
     public void Each_production_silo_has_its_own_load_balancer()
     {
         IReadOnlyList<Manifest> objects = Overlay.Render("prod");
-        Manifest[] doors = [.. objects.Where(o => o.Kind == "Service" && o.Node["spec"]!["type"]?.ToString() == "LoadBalancer")];
+        Manifest[] gateways =
+            [.. objects.Where(o => o.Kind == "Service" && o.Node["spec"]!["type"]?.ToString() == "LoadBalancer")];
         (JsonObject Labels, JsonObject Spec)[] silos =
             [.. Selectors.Pods(objects).Where(p => p.Labels["app.kubernetes.io/component"]?.ToString() == "silo")];
 
         Assert.Equal(3, silos.Length);
-        Assert.All(silos, s => Assert.Single(doors, d => Selectors.Matches(d.Node["spec"]!["selector"], s.Labels)));
+        Assert.All(silos, s => Assert.Single(gateways, d => Selectors.Matches(d.Node["spec"]!["selector"], s.Labels)));
     }
 
     [Theory]

@@ -7,7 +7,7 @@ namespace OpSync.Libp2p.Tests.Crypto;
 
 public sealed class Ed25519Tests
 {
-    private static readonly BigInteger s_order =
+    private static readonly BigInteger Order =
         BigInteger.Pow(2, 252)
         + BigInteger.Parse("27742317777372353535851937790883648493", System.Globalization.CultureInfo.InvariantCulture);
 
@@ -62,7 +62,7 @@ public sealed class Ed25519Tests
         byte[] seed = Seeds.Create(4).NextBytes(32), key = new byte[32], signature = new byte[64];
         Ed25519.PublicKey(seed, key);
         Ed25519.Sign(seed, "text"u8, signature);
-        BigInteger s = new BigInteger(signature.AsSpan(32), isUnsigned: true) + s_order;
+        BigInteger s = new BigInteger(signature.AsSpan(32), isUnsigned: true) + Order;
         Assert.True(s.TryWriteBytes(signature.AsSpan(32), out int written, isUnsigned: true));
         Assert.Equal(32, written);
 

@@ -21,7 +21,7 @@ internal sealed class GossipNode : IGossipHandler, ISwarmObserver, IAsyncDisposa
 {
     public const string Topic = "/blocks";
 
-    private static readonly TimeSpan s_patience = TimeSpan.FromHours(1);
+    private static readonly TimeSpan Patience = TimeSpan.FromHours(1);
 
     private readonly PeerIdentity _identity = PeerIdentity.Create(KeyType.Ed25519);
     private readonly FakeTime? _time;
@@ -33,9 +33,9 @@ internal sealed class GossipNode : IGossipHandler, ISwarmObserver, IAsyncDisposa
         _time = isRealTime ? null : new FakeTime();
         _options = (options ?? new GossipsubOptions()) with
         {
-            GossipReadTimeout = options?.GossipReadTimeout ?? s_patience,
-            GossipWriteTimeout = s_patience,
-            ValidationTimeout = s_patience,
+            GossipReadTimeout = options?.GossipReadTimeout ?? Patience,
+            GossipWriteTimeout = Patience,
+            ValidationTimeout = Patience,
         };
         Swarm = new Swarm(Patient.Swarm, _identity, NullLogger.Instance, TimeProvider.System, this);
         Gossip = new GossipMember(Swarm, _options, this, _time ?? TimeProvider.System, NullLogger.Instance);

@@ -12,7 +12,7 @@ namespace OpSync.Libp2p.Tests.Gossipsub;
 /// <summary>The gossipsub wire format.</summary>
 public sealed class GossipRpcTests
 {
-    private static readonly GossipId s_short = new("ab"u8);
+    private static readonly GossipId Short = new("ab"u8);
 
     /// <summary>Written by hand from the protobuf of the specifications.</summary>
     public static TheoryData<string, string> Golden => new()
@@ -46,10 +46,10 @@ public sealed class GossipRpcTests
                 Assert.Equal([("/t", TimeSpan.FromMinutes(1))], rpc.Prunes);
                 break;
             case "ihave":
-                Assert.Equal(("/t", s_short), (rpc.IHaves[0].Topic, Assert.Single(rpc.IHaves[0].Ids)));
+                Assert.Equal(("/t", Short), (rpc.IHaves[0].Topic, Assert.Single(rpc.IHaves[0].Ids)));
                 break;
             default:
-                Assert.Equal([s_short], name == "iwant" ? rpc.IWants : rpc.IDontWants);
+                Assert.Equal([Short], name == "iwant" ? rpc.IWants : rpc.IDontWants);
                 break;
         }
     }
@@ -57,7 +57,7 @@ public sealed class GossipRpcTests
     [Fact]
     public void Message_matches_the_spec_encoding_and_its_frame_can_be_reused_for_forwarding()
     {
-        GossipFrame message = GossipFrame.Create(s_short, "/t", "hello"u8);
+        GossipFrame message = GossipFrame.Create(Short, "/t", "hello"u8);
         Assert.Equal("0d" + "120b" + "120568656c6c6f" + "22022f74", Convert.ToHexStringLower(message.Bytes.Span));
         Assert.Equal("hello"u8, message.Data.Span);
 
@@ -66,7 +66,7 @@ public sealed class GossipRpcTests
         Assert.True(GossipFrame.IsPlain("/t", message.Bytes.Length, 5, 5));
         Assert.False(GossipFrame.IsPlain("/t", message.Bytes.Length + 1, 5, 5));
         Assert.False(GossipFrame.IsPlain("/t", message.Bytes.Length, 9, 5));
-        GossipFrame same = GossipFrame.FromPlain(s_short, "/t", message.Bytes, 5, 5);
+        GossipFrame same = GossipFrame.FromPlain(Short, "/t", message.Bytes, 5, 5);
         Assert.Equal("hello"u8, same.Data.Span);
     }
 
@@ -78,7 +78,7 @@ public sealed class GossipRpcTests
     public void Message_of_any_size_round_trips_and_a_nonempty_frame_can_be_forwarded_as_is(int size)
     {
         byte[] data = Seeds.Create(size).NextBytes(size);
-        GossipFrame message = GossipFrame.Create(s_short, "/t", data);
+        GossipFrame message = GossipFrame.Create(Short, "/t", data);
         Assert.Equal(data, message.Data);
         GossipPublished read = Assert.Single(ReadFrame(message.Bytes.Span, out int start).Messages);
         Assert.Equal(size, read.DataSize);
@@ -100,7 +100,7 @@ public sealed class GossipRpcTests
         foreach ((string name, _) in Golden.Select(static row => row.Data)) writer.Add(Command(name));
         byte[] frame = writer.Take();
         Assert.True(writer.IsEmpty);
-        GossipFrame message = GossipFrame.Create(s_short, "/t", "m"u8);
+        GossipFrame message = GossipFrame.Create(Short, "/t", "m"u8);
         byte[] body = [.. Part(90, "what"u8), .. frame[Skip(frame)..], .. message.Bytes.Span[1..]];
         GossipRpc rpc = Read(body);
         Assert.Equal([1, 1, 1, 1, 1, 1, 1], Counts(rpc));
@@ -111,7 +111,7 @@ public sealed class GossipRpcTests
     [Fact]
     public void Truncated_message_is_malformed()
     {
-        byte[] body = GossipFrame.Create(s_short, "/t", "hello"u8).Bytes.ToArray()[1..];
+        byte[] body = GossipFrame.Create(Short, "/t", "hello"u8).Bytes.ToArray()[1..];
         for (int n = 1; n < body.Length; n++)
             Assert.Equal(GossipRpcVerdict.Malformed, GossipRpcReader.Read(body.AsSpan(0, n), out _));
     }
@@ -182,9 +182,9 @@ public sealed class GossipRpcTests
         "subscribe" => new GossipCommand.Subscription(Peer(1), "/t", IsOn: true),
         "graft" => new GossipCommand.Graft(Peer(1), "/t"),
         "prune" => new GossipCommand.Prune(Peer(1), "/t", TimeSpan.FromMinutes(1)),
-        "ihave" => new GossipCommand.IHave(Peer(1), "/t", [s_short]),
-        "iwant" => new GossipCommand.IWant(Peer(1), [s_short]),
-        _ => new GossipCommand.IDontWant(Peer(1), s_short),
+        "ihave" => new GossipCommand.IHave(Peer(1), "/t", [Short]),
+        "iwant" => new GossipCommand.IWant(Peer(1), [Short]),
+        _ => new GossipCommand.IDontWant(Peer(1), Short),
     };
 
     private static byte[] Write(GossipCommand.Tell command)

@@ -6,7 +6,7 @@ namespace OpSync.Libp2p.Tests.Gossipsub;
 /// <summary>The outbound queue for a slow peer.</summary>
 public sealed class OutboundQueueTests
 {
-    private static readonly GossipsubOptions s_options = new()
+    private static readonly GossipsubOptions Options = new()
     {
         OutboundQueueMax = 3,
         OutboundBytesMax = 100,
@@ -14,7 +14,7 @@ public sealed class OutboundQueueTests
         OutboundFullTime = TimeSpan.FromSeconds(10),
     };
 
-    private readonly OutboundQueue _queue = new(s_options);
+    private readonly OutboundQueue _queue = new(Options);
     private TimeSpan _now;
 
     [Fact]

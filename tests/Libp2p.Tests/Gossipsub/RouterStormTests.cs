@@ -11,9 +11,9 @@ public sealed class RouterStormTests
     private const int Peers = 60;
     private const int Messages = 400;
 
-    private static readonly string[] s_topics = ["/a", "/b", "/c", "/d", "/e", "/f"];
+    private static readonly string[] Topics = ["/a", "/b", "/c", "/d", "/e", "/f"];
 
-    private static readonly GossipsubOptions s_options = new()
+    private static readonly GossipsubOptions Options = new()
     {
         SeenMax = 100,
         HistoryBytesMax = 5_000,
@@ -63,7 +63,7 @@ public sealed class RouterStormTests
     /// <summary>A router and a generator of random events for it.</summary>
     private sealed class Storm(Random random, int seed)
     {
-        private readonly RouterHarness _harness = new(s_options, seed);
+        private readonly RouterHarness _harness = new(Options, seed);
         private readonly HashSet<string> _subscribed = [];
         private readonly List<GossipFrame> _judging = [];
         private bool _isBeat;
@@ -74,7 +74,7 @@ public sealed class RouterStormTests
         {
             GossipRouter router = _harness.Router;
             int peer = random.Next(Peers);
-            string topic = s_topics[random.Next(s_topics.Length)];
+            string topic = Topics[random.Next(Topics.Length)];
             GossipFrame message = Message(random.Next(Messages), size: random.Next(4, 2_000), topic);
             _harness.Now += TimeSpan.FromMilliseconds(random.Next(30));
             _isBeat = false;
@@ -120,11 +120,11 @@ public sealed class RouterStormTests
         public void Check()
         {
             GossipRouter router = _harness.Router;
-            Assert.InRange(router.SeenCount, 0, s_options.SeenMax);
-            Assert.InRange(router.HistoryBytes, 0, s_options.HistoryBytesMax);
-            Assert.InRange(router.PeerCount, Connected.Count, Connected.Count + s_options.GonePeersMax);
-            Assert.InRange(router.PromiseCount, 0, Peers * s_options.IHavesMax * 7);
-            foreach (string name in s_topics)
+            Assert.InRange(router.SeenCount, 0, Options.SeenMax);
+            Assert.InRange(router.HistoryBytes, 0, Options.HistoryBytesMax);
+            Assert.InRange(router.PeerCount, Connected.Count, Connected.Count + Options.GonePeersMax);
+            Assert.InRange(router.PromiseCount, 0, Peers * Options.IHavesMax * 7);
+            foreach (string name in Topics)
             {
                 if (router.Find(name) is not { } topic)
                 {
@@ -134,11 +134,11 @@ public sealed class RouterStormTests
                 Assert.Equal(_subscribed.Contains(name), topic.IsSubscribed);
                 Assert.Subset(topic.Subscribers, topic.Mesh);
                 Assert.All(topic.Subscribers, p => Assert.True(p.IsConnected && p.Topics.Contains(name)));
-                Assert.All(topic.Subscribers, static p => Assert.InRange(p.Topics.Count, 1, s_options.SubscriptionsMax));
+                Assert.All(topic.Subscribers, static p => Assert.InRange(p.Topics.Count, 1, Options.SubscriptionsMax));
                 if (_isBeat && topic.IsSubscribed)
                 {
                     // Peers grafted by special rules may exceed the limit until the next heartbeat.
-                    Assert.InRange(topic.Mesh.Count, 0, s_options.MeshSizeMax + s_options.MeshOutboundMin + 2);
+                    Assert.InRange(topic.Mesh.Count, 0, Options.MeshSizeMax + Options.MeshOutboundMin + 2);
                     Assert.All(topic.Mesh, p => Assert.True(p.Score(_harness.Now) >= 0));
                 }
             }

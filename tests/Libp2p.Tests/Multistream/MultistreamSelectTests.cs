@@ -11,7 +11,7 @@ public sealed class MultistreamSelectTests
     private const string A = "/a/1";
     private const string B = "/opstack/req/payload_by_number/10/0";
 
-    private static readonly HashSet<string> s_both = [A, B];
+    private static readonly HashSet<string> Both = [A, B];
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
@@ -21,7 +21,7 @@ public sealed class MultistreamSelectTests
     public async Task Both_sides_select_the_same_protocol_and_consume_only_the_negotiation_bytes(int readSizeMax)
     {
         InMemoryDuplex pair = new(readSizeMax: readSizeMax);
-        Task<MultistreamResult> listening = MultistreamSelect.ListenAsync(pair.Right, s_both, Token).AsTask();
+        Task<MultistreamResult> listening = MultistreamSelect.ListenAsync(pair.Right, Both, Token).AsTask();
         MultistreamResult dialled = await MultistreamSelect.DialAsync(pair.Left, ["/unknown", B, A], Token);
 
         Assert.Equal(new(MultistreamVerdict.Selected, B), dialled);
@@ -86,7 +86,7 @@ public sealed class MultistreamSelectTests
         InMemoryDuplex pair = new();
         pair.Right.Abort();
         Assert.Equal(MultistreamVerdict.Closed, (await MultistreamSelect.DialAsync(pair.Left, [A], Token)).Verdict);
-        Assert.Equal(MultistreamVerdict.Closed, (await MultistreamSelect.ListenAsync(pair.Left, s_both, Token)).Verdict);
+        Assert.Equal(MultistreamVerdict.Closed, (await MultistreamSelect.ListenAsync(pair.Left, Both, Token)).Verdict);
         Assert.Equal(MultistreamVerdict.Closed, (await MultistreamSelect.ConfirmAsync(pair.Left, A, Token)).Verdict);
     }
 
@@ -96,7 +96,7 @@ public sealed class MultistreamSelectTests
         InMemoryDuplex pair = new();
         await pair.Left.WriteAsync(Bytes(Header + Line("/x/1") + Line("/x/2") + Line(B) + "payload"), Token);
         using RecordingStream recorded = new(pair.Right);
-        MultistreamResult result = await MultistreamSelect.ListenAsync(recorded, s_both, Token);
+        MultistreamResult result = await MultistreamSelect.ListenAsync(recorded, Both, Token);
 
         Assert.Equal(new(MultistreamVerdict.Selected, B), result);
         Assert.Equal([Header + Line("na") + Line("na") + Line(B)], recorded.Writes);
@@ -107,7 +107,7 @@ public sealed class MultistreamSelectTests
     public async Task Listener_greets_and_answers_a_dialer_that_waits_for_each_line()
     {
         InMemoryDuplex pair = new();
-        Task<MultistreamResult> listening = MultistreamSelect.ListenAsync(pair.Right, s_both, Token).AsTask();
+        Task<MultistreamResult> listening = MultistreamSelect.ListenAsync(pair.Right, Both, Token).AsTask();
         Assert.Equal(Header, await ReadAsync(pair.Left, Header.Length));
         await pair.Left.WriteAsync(Bytes(Header), Token);
         await pair.Left.WriteAsync(Bytes(Line("/x/1")), Token);
@@ -122,7 +122,7 @@ public sealed class MultistreamSelectTests
     {
         InMemoryDuplex pair = new();
         await pair.Left.WriteAsync(Bytes(Header + Line("ls") + Line(A)), Token);
-        Assert.True((await MultistreamSelect.ListenAsync(pair.Right, s_both, Token)).IsSelected);
+        Assert.True((await MultistreamSelect.ListenAsync(pair.Right, Both, Token)).IsSelected);
         Assert.Equal(Header, await ReadAsync(pair.Left, Header.Length));
         string listing = Line(A) + Line(B) + "\n";
         Assert.Equal((char)listing.Length + listing, await ReadAsync(pair.Left, 1 + listing.Length));
@@ -147,13 +147,13 @@ public sealed class MultistreamSelectTests
         InMemoryDuplex pair = new();
         await pair.Left.WriteAsync(
             Bytes(Header + string.Concat(Enumerable.Repeat(Line("/x/1"), MultistreamSelect.ProposalsMax - 1)) + Line(A)), Token);
-        Assert.Equal(MultistreamVerdict.Selected, (await MultistreamSelect.ListenAsync(pair.Right, s_both, Token)).Verdict);
+        Assert.Equal(MultistreamVerdict.Selected, (await MultistreamSelect.ListenAsync(pair.Right, Both, Token)).Verdict);
 
         pair = new();
         await pair.Left.WriteAsync(
             Bytes(Header + string.Concat(Enumerable.Repeat(Line("/x/1"), MultistreamSelect.ProposalsMax)) + Line(A)), Token);
         Assert.Equal(
-            MultistreamVerdict.TooManyProposals, (await MultistreamSelect.ListenAsync(pair.Right, s_both, Token)).Verdict);
+            MultistreamVerdict.TooManyProposals, (await MultistreamSelect.ListenAsync(pair.Right, Both, Token)).Verdict);
     }
 
     [Theory]
@@ -169,7 +169,7 @@ public sealed class MultistreamSelectTests
     {
         InMemoryDuplex pair = new();
         await pair.Left.WriteAsync(Encoding.Latin1.GetBytes(text), Token);
-        Assert.Equal(new(expected, null), await MultistreamSelect.ListenAsync(pair.Right, s_both, Token));
+        Assert.Equal(new(expected, null), await MultistreamSelect.ListenAsync(pair.Right, Both, Token));
     }
 
     [Fact]
@@ -192,7 +192,7 @@ public sealed class MultistreamSelectTests
             InMemoryDuplex pair = new();
             await pair.Left.WriteAsync(text.AsMemory(0, size), Token);
             pair.Left.CloseWrite();
-            Assert.Equal(new(MultistreamVerdict.Closed, null), await MultistreamSelect.ListenAsync(pair.Right, s_both, Token));
+            Assert.Equal(new(MultistreamVerdict.Closed, null), await MultistreamSelect.ListenAsync(pair.Right, Both, Token));
         }
     }
 
@@ -202,7 +202,7 @@ public sealed class MultistreamSelectTests
         MemoryStream closed = new();
         closed.Dispose();
         Assert.Equal(MultistreamVerdict.Closed, (await MultistreamSelect.DialAsync(closed, [A], Token)).Verdict);
-        Assert.Equal(MultistreamVerdict.Closed, (await MultistreamSelect.ListenAsync(closed, s_both, Token)).Verdict);
+        Assert.Equal(MultistreamVerdict.Closed, (await MultistreamSelect.ListenAsync(closed, Both, Token)).Verdict);
     }
 
     [Fact]
@@ -212,7 +212,7 @@ public sealed class MultistreamSelectTests
         InMemoryDuplex pair = new();
         Task<MultistreamResult> dialling = MultistreamSelect.DialAsync(pair.Left, [A], source.Token).AsTask();
         Task<MultistreamResult> listening =
-            MultistreamSelect.ListenAsync(new InMemoryDuplex().Left, s_both, source.Token).AsTask();
+            MultistreamSelect.ListenAsync(new InMemoryDuplex().Left, Both, source.Token).AsTask();
         await source.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => dialling);
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => listening);

@@ -8,8 +8,8 @@ namespace OpSync.Libp2p.Tests.Noise;
 
 public sealed class SecureChannelTests
 {
-    private static readonly byte[] s_forth = [.. Enumerable.Repeat((byte)1, 32)];
-    private static readonly byte[] s_back = [.. Enumerable.Repeat((byte)2, 32)];
+    private static readonly byte[] Forth = [.. Enumerable.Repeat((byte)1, 32)];
+    private static readonly byte[] Back = [.. Enumerable.Repeat((byte)2, 32)];
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
@@ -165,7 +165,7 @@ public sealed class SecureChannelTests
     [Fact]
     public async Task Empty_frames_are_skipped_and_not_treated_as_eof()
     {
-        using CipherState sender = new(s_forth);
+        using CipherState sender = new(Forth);
         byte[] bytes = new byte[18 + 18 + 19];
         for (int i = 0; i < 2; i++)
         {
@@ -184,8 +184,8 @@ public sealed class SecureChannelTests
     public async Task Nonce_exhaustion_closes_both_directions()
     {
         InMemoryDuplex pair = new();
-        await using SecureChannel left = new(pair.Left, new(s_forth, CipherState.CounterEnd - 1), new(s_back));
-        await using SecureChannel right = new(pair.Right, new(s_back), new(s_forth, CipherState.CounterEnd - 1));
+        await using SecureChannel left = new(pair.Left, new(Forth, CipherState.CounterEnd - 1), new(Back));
+        await using SecureChannel right = new(pair.Right, new(Back), new(Forth, CipherState.CounterEnd - 1));
         await left.WriteAsync(default, new byte[] { 1 }, Token);
         Assert.Equal([1], (await right.ReadAsync(Token)).ToArray());
 
@@ -273,9 +273,9 @@ public sealed class SecureChannelTests
         Assert.Equal(ChannelFault.Closed, fault.Fault);
     }
 
-    private static SecureChannel Left(Stream transport) => new(transport, new CipherState(s_forth), new CipherState(s_back));
+    private static SecureChannel Left(Stream transport) => new(transport, new CipherState(Forth), new CipherState(Back));
 
-    private static SecureChannel Right(Stream transport) => new(transport, new CipherState(s_back), new CipherState(s_forth));
+    private static SecureChannel Right(Stream transport) => new(transport, new CipherState(Back), new CipherState(Forth));
 
     /// <summary>Frames of these plaintext sizes, as the left side sends them.</summary>
     private static async Task<byte[]> SealAsync(int[] sizes)

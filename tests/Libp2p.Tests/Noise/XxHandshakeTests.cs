@@ -6,9 +6,9 @@ namespace OpSync.Libp2p.Tests.Noise;
 public sealed class XxHandshakeTests
 {
     // The published cacophony vector for Noise_XX_25519_ChaChaPoly_SHA256, transport messages included.
-    private static readonly byte[] s_prologue = Hex("4a6f686e2047616c74");
+    private static readonly byte[] Prologue = Hex("4a6f686e2047616c74");
 
-    private static readonly (string Payload, string Ciphertext)[] s_messages =
+    private static readonly (string Payload, string Ciphertext)[] Messages =
     [
         ("4c756477696720766f6e204d69736573",
             "ca35def5ae56cec33dc2036731ab14896bc4c75dbb07a61f879f8e3afa4c79444c756477696720766f6e204d69736573"),
@@ -30,16 +30,16 @@ public sealed class XxHandshakeTests
         using DhKeyPair initiatorStatic = new(Hex("e61ef9919cde45dd5f82166404bd08e38bceb5dfdfded0a34c8df7ed542214d1"));
         using DhKeyPair responderStatic = new(Hex("4a3acbfdb163dec651dfa3194dece676d437029c62a408b4c5ea9114246e4893"));
         using XxHandshake initiator = new(
-            true, initiatorStatic, new(Hex("893e28b9dc6ca8d611ab664754b8ceb7bac5117349a4439a6b0569da977c464a")), s_prologue);
+            true, initiatorStatic, new(Hex("893e28b9dc6ca8d611ab664754b8ceb7bac5117349a4439a6b0569da977c464a")), Prologue);
         using XxHandshake responder = new(
-            false, responderStatic, new(Hex("bbdb4cdbd309f1a1f2e1456967fe288cadd6f712d65dc7b7793d5e63da6b375b")), s_prologue);
+            false, responderStatic, new(Hex("bbdb4cdbd309f1a1f2e1456967fe288cadd6f712d65dc7b7793d5e63da6b375b")), Prologue);
 
         for (int i = 0; i < XxHandshake.Messages; i++)
         {
             (XxHandshake writer, XxHandshake reader) = i % 2 == 0 ? (initiator, responder) : (responder, initiator);
-            byte[] payload = Hex(s_messages[i].Payload), target = new byte[256], read = new byte[256];
+            byte[] payload = Hex(Messages[i].Payload), target = new byte[256], read = new byte[256];
             Assert.True(writer.TryWrite(payload, target, out int size));
-            Assert.Equal(s_messages[i].Ciphertext, Convert.ToHexStringLower(target.AsSpan(0, size)));
+            Assert.Equal(Messages[i].Ciphertext, Convert.ToHexStringLower(target.AsSpan(0, size)));
             Assert.True(reader.TryRead(target.AsSpan(0, size), read, out int readSize));
             Assert.Equal(payload, read[..readSize]);
         }
@@ -52,13 +52,13 @@ public sealed class XxHandshakeTests
 
         (CipherState fromInitiator, CipherState toInitiator) = initiator.Split();
         (CipherState fromResponder, CipherState toResponder) = responder.Split();
-        for (int i = XxHandshake.Messages; i < s_messages.Length; i++)
+        for (int i = XxHandshake.Messages; i < Messages.Length; i++)
         {
             // The fourth message is the responder's, because the vector keeps alternating.
             (CipherState send, CipherState receive) = i % 2 == 0 ? (fromInitiator, toResponder) : (fromResponder, toInitiator);
-            byte[] payload = Hex(s_messages[i].Payload), sealedBytes = new byte[payload.Length + CipherState.TagSize];
+            byte[] payload = Hex(Messages[i].Payload), sealedBytes = new byte[payload.Length + CipherState.TagSize];
             Assert.True(send.TryEncrypt(payload, sealedBytes));
-            Assert.Equal(s_messages[i].Ciphertext, Convert.ToHexStringLower(sealedBytes));
+            Assert.Equal(Messages[i].Ciphertext, Convert.ToHexStringLower(sealedBytes));
             byte[] opened = new byte[payload.Length];
             Assert.True(receive.TryDecrypt(sealedBytes, opened));
             Assert.Equal(payload, opened);

@@ -13,7 +13,7 @@ namespace OpSync.Libp2p.Tests.Protocols;
 
 public sealed class ExchangeTests
 {
-    private static readonly string[] s_echo = ["/block/1", "/block/0"];
+    private static readonly string[] Echo = ["/block/1", "/block/0"];
 
     private static readonly ExchangeLimits s_patient = new()
     {
@@ -58,7 +58,7 @@ public sealed class ExchangeTests
         Assert.Equal(ExchangeOutcome.Unsupported, (await AskAsync(client, server)).Outcome);
         using var otherIdentity = PeerIdentity.Create(KeyType.Ed25519);
         ExchangeResult result = await Exchange.RequestAsync(
-            client.Swarm, otherIdentity.Id, s_echo, new byte[8], new ExchangeLimits(), Ct);
+            client.Swarm, otherIdentity.Id, Echo, new byte[8], new ExchangeLimits(), Ct);
         Assert.Equal(ExchangeOutcome.NotConnected, result.Outcome);
     }
 
@@ -70,7 +70,7 @@ public sealed class ExchangeTests
         server.Swarm.Handle("/block/0", ServeAsync);
         await client.IdentifiedAsync(server.Id);
         // as if the peer had supported it earlier
-        client.Swarm.Find(server.Id, client.Swarm.Connections[0].Id)!.SetSupported(s_echo[0], isSupported: true);
+        client.Swarm.Find(server.Id, client.Swarm.Connections[0].Id)!.SetSupported(Echo[0], isSupported: true);
         for (int i = 0; i < 2; i++)
         {
             ExchangeResult result = await AskAsync(client, server);
@@ -282,7 +282,7 @@ public sealed class ExchangeTests
 
     private static Task<ExchangeResult> AskAsync(
         Node client, Node server, int seed = 1, int size = 1_000, ExchangeLimits? limits = null, CancellationToken? ct = null) =>
-        Exchange.RequestAsync(client.Swarm, server.Id, s_echo, Request(seed, size), limits ?? s_patient, ct ?? Ct).AsTask();
+        Exchange.RequestAsync(client.Swarm, server.Id, Echo, Request(seed, size), limits ?? s_patient, ct ?? Ct).AsTask();
 
     private static byte[] Request(int seed, int size)
     {

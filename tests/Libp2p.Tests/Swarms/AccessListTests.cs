@@ -9,8 +9,8 @@ namespace OpSync.Libp2p.Tests.Swarms;
 
 public sealed class AccessListTests
 {
-    private static readonly IPAddress s_here = IPAddress.Parse("10.1.2.3");
-    private static readonly IPAddress s_elsewhere = IPAddress.Parse("192.0.2.1");
+    private static readonly IPAddress Here = IPAddress.Parse("10.1.2.3");
+    private static readonly IPAddress Elsewhere = IPAddress.Parse("192.0.2.1");
 
     private readonly FakeTime _time = new();
     private readonly PeerId _peer = NewPeer();
@@ -20,7 +20,7 @@ public sealed class AccessListTests
     public void Empty_list_allows_all_peers()
     {
         AccessList list = new(_time);
-        Assert.True(list.IsAllowed(_peer, s_here));
+        Assert.True(list.IsAllowed(_peer, Here));
         Assert.True(list.IsAllowed(null, IPAddress.IPv6Loopback));
         Assert.Empty(list.List());
     }
@@ -30,13 +30,13 @@ public sealed class AccessListTests
     {
         AccessList list = new(_time);
         Assert.True(list.BlockPeer(_peer, null));
-        Assert.False(list.IsAllowed(_peer, s_here));
-        Assert.False(list.IsAllowed(_peer, s_elsewhere));
-        Assert.True(list.IsAllowed(_other, s_here));
-        Assert.True(list.IsAllowed(null, s_here));   // checked again once the peer ID is known
+        Assert.False(list.IsAllowed(_peer, Here));
+        Assert.False(list.IsAllowed(_peer, Elsewhere));
+        Assert.True(list.IsAllowed(_other, Here));
+        Assert.True(list.IsAllowed(null, Here));   // checked again once the peer ID is known
 
         list.UnblockPeer(_peer);
-        Assert.True(list.IsAllowed(_peer, s_here));
+        Assert.True(list.IsAllowed(_peer, Here));
     }
 
     [Fact]
@@ -87,11 +87,11 @@ public sealed class AccessListTests
         list.BlockPeer(_peer, until);
         list.BlockNetwork(IPNetwork.Parse("10.0.0.0/8"), until + TimeSpan.FromSeconds(1));
         _time.Advance(TimeSpan.FromHours(1) - TimeSpan.FromTicks(1));
-        Assert.False(list.IsAllowed(_peer, s_elsewhere));
+        Assert.False(list.IsAllowed(_peer, Elsewhere));
 
         _time.Advance(TimeSpan.FromTicks(1));
-        Assert.True(list.IsAllowed(_peer, s_elsewhere));
-        Assert.False(list.IsAllowed(_peer, s_here));
+        Assert.True(list.IsAllowed(_peer, Elsewhere));
+        Assert.False(list.IsAllowed(_peer, Here));
         Assert.Equal(IPNetwork.Parse("10.0.0.0/8"), Assert.Single(list.List()).Network);
     }
 
@@ -101,11 +101,11 @@ public sealed class AccessListTests
         AccessList list = new(_time);
         list.BlockNetwork(IPNetwork.Parse("10.0.0.0/8"), null);
         list.AllowNetwork(IPNetwork.Parse("10.1.0.0/16"));
-        Assert.True(list.IsAllowed(null, s_here));
+        Assert.True(list.IsAllowed(null, Here));
         Assert.False(list.IsAllowed(null, IPAddress.Parse("10.2.0.1")));
 
         list.BlockPeer(_peer, null);
-        Assert.False(list.IsAllowed(_peer, s_here));   // a blocked peer in an allowed network
+        Assert.False(list.IsAllowed(_peer, Here));   // a blocked peer in an allowed network
         list.AllowPeer(_peer);
         Assert.True(list.IsAllowed(_peer, IPAddress.Parse("10.2.0.1")));   // an allowed peer in a blocked network
     }
@@ -114,15 +114,15 @@ public sealed class AccessListTests
     public void Allow_only_mode_admits_listed_entries_and_permits_handshakes_if_a_peer_is_listed()
     {
         AccessList list = new(_time) { AllowOnly = true };
-        Assert.False(list.IsAllowed(null, s_here));
+        Assert.False(list.IsAllowed(null, Here));
         list.AllowNetwork(IPNetwork.Parse("192.0.2.0/24"));
-        Assert.True(list.IsAllowed(_other, s_elsewhere));
-        Assert.False(list.IsAllowed(null, s_here));
+        Assert.True(list.IsAllowed(_other, Elsewhere));
+        Assert.False(list.IsAllowed(null, Here));
 
         list.AllowPeer(_peer);
-        Assert.True(list.IsAllowed(null, s_here));
-        Assert.True(list.IsAllowed(_peer, s_here));
-        Assert.False(list.IsAllowed(_other, s_here));
+        Assert.True(list.IsAllowed(null, Here));
+        Assert.True(list.IsAllowed(_peer, Here));
+        Assert.False(list.IsAllowed(_other, Here));
     }
 
     [Fact]
@@ -135,7 +135,7 @@ public sealed class AccessListTests
         list.BlockNetwork(IPNetwork.Parse("11.0.0.0/8"), now + TimeSpan.FromMinutes(2));
         Assert.False(list.BlockPeer(_other, now + TimeSpan.FromSeconds(1)));   // it would itself be evicted first
         Assert.True(list.BlockPeer(_other, null));
-        Assert.True(list.IsAllowed(null, s_here));
+        Assert.True(list.IsAllowed(null, Here));
 
         _time.Advance(TimeSpan.FromMinutes(3));
         Assert.True(list.AllowNetwork(IPNetwork.Parse("12.0.0.0/8")));

@@ -95,14 +95,14 @@ public sealed class ConnectionTableTests : IAsyncDisposable
     {
         ConnectionTable table = Table(new SwarmOptions { InboundConnectionsMax = 4 });
         Connection friend = Connect(table, "10.0.0.1")!, used = Connect(table, "10.0.0.2")!;
-        Connection crowd = Connect(table, "10.0.0.3")!, lone = Connect(table, "10.0.1.1")!;
+        Connection peers = Connect(table, "10.0.0.3")!, lone = Connect(table, "10.0.1.1")!;
         table.Protect(friend.Info.Peer, true);
         used.CountUse(1);
         // none has been idle long enough, so rejected without a handshake
         Assert.Equal("InboundConnectionsMax", Admit(table, "10.0.2.1").Refusal);
 
         _harness.Time.Advance(new SwarmOptions().CrowdGrace);
-        Assert.NotNull(Connect(table, "10.0.2.1", crowd));
+        Assert.NotNull(Connect(table, "10.0.2.1", peers));
         Assert.Equal("InboundConnectionsMax", Admit(table, "10.0.3.1").Refusal);   // no larger subnet has an idle connection
         _harness.Time.Advance(new SwarmOptions().IdleGrace);
         Assert.NotNull(Connect(table, "10.0.3.1", lone));
@@ -129,17 +129,17 @@ public sealed class ConnectionTableTests : IAsyncDisposable
     public void Full_table_evicts_active_connections_of_a_dominant_subnet_for_peers_of_new_subnets()
     {
         ConnectionTable table = Table(new SwarmOptions { InboundConnectionsMax = 64 });
-        Connection[] crowd = [.. Enumerable.Range(1, 8).Select(i => Connect(table, $"10.0.0.{i % 4}")!)];
+        Connection[] peers = [.. Enumerable.Range(1, 8).Select(i => Connect(table, $"10.0.0.{i % 4}")!)];
         Connection[] few = [.. Enumerable.Range(0, 56).Select(i => Connect(table, $"10.1.{i / 4}.1")!)];
-        foreach (Connection connection in crowd.Concat(few)) connection.CountUse(1);
-        table.Protect(crowd[7].Info.Peer, true);
+        foreach (Connection connection in peers.Concat(few)) connection.CountUse(1);
+        table.Protect(peers[7].Info.Peer, true);
 
         _harness.Time.Advance(new SwarmOptions().IdleGrace);
-        Connection first = Connect(table, "10.0.2.1", crowd[0])!;
+        Connection first = Connect(table, "10.0.2.1", peers[0])!;
         first.CountUse(1);
         Assert.Equal("InboundConnectionsMax", Admit(table, "10.0.2.2").Refusal);   // seven are not four times as many as two
         Assert.Equal("InboundConnectionsMax", Admit(table, "10.0.0.99").Refusal);
-        foreach (int i in Enumerable.Range(1, 3)) Connect(table, $"10.0.{2 + i}.1", crowd[i])!.CountUse(1);
+        foreach (int i in Enumerable.Range(1, 3)) Connect(table, $"10.0.{2 + i}.1", peers[i])!.CountUse(1);
         Assert.Equal("InboundConnectionsMax", Admit(table, "10.0.6.1").Refusal);   // four are a small share of the total
     }
 
@@ -148,16 +148,16 @@ public sealed class ConnectionTableTests : IAsyncDisposable
     {
         ConnectionTable table = Table(new SwarmOptions { InboundConnectionsMax = 4 });
         Connection lone = Connect(table, "10.0.1.1")!;
-        Queue<Connection> crowd = new(Enumerable.Range(1, 3).Select(i => Connect(table, $"10.0.0.{i}")!));
+        Queue<Connection> peers = new(Enumerable.Range(1, 3).Select(i => Connect(table, $"10.0.0.{i}")!));
         Assert.Equal("InboundConnectionsMax", Admit(table, "10.0.0.99").Refusal);
         for (int i = 4; i < 20; i++)
         {
             _harness.Time.Advance(new SwarmOptions().IdleGrace);
-            crowd.Enqueue(Connect(table, $"10.0.0.{i}", crowd.Dequeue())!);
+            peers.Enqueue(Connect(table, $"10.0.0.{i}", peers.Dequeue())!);
         }
 
         _harness.Time.Advance(new SwarmOptions().CrowdGrace);
-        Assert.NotNull(Connect(table, "10.0.2.1", crowd.Dequeue()));
+        Assert.NotNull(Connect(table, "10.0.2.1", peers.Dequeue()));
         Assert.Equal([lone], table.Snapshot(lone.Info.Peer));
     }
 

@@ -15,7 +15,7 @@ namespace OpSync.Silo.Tests.Fetching;
 /// <summary>Every limit has XML documentation, because docs/monitoring.md relies on it for details.</summary>
 public sealed class LimitsTests
 {
-    private static readonly Type[] s_options =
+    private static readonly Type[] Options =
     [
         typeof(SwarmOptions), typeof(YamuxOptions), typeof(NoiseOptions),
         typeof(ServeOptions), typeof(BulkOptions), typeof(PeerLinkOptions),
@@ -25,7 +25,7 @@ public sealed class LimitsTests
     [Fact]
     public void Every_numeric_and_duration_option_has_a_description()
     {
-        (string Name, string Text)[] limits = [.. s_options.SelectMany(Describe)];
+        (string Name, string Text)[] limits = [.. Options.SelectMany(Describe)];
         Assert.True(limits.Length > 60, $"only {limits.Length} limits were found");
         Assert.DoesNotContain(limits, static l => l.Text.Length < 15);
     }

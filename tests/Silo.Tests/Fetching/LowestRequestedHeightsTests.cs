@@ -6,20 +6,20 @@ namespace OpSync.Silo.Tests.Fetching;
 /// <summary>Which heights a stopping silo still requests.</summary>
 public sealed class LowestRequestedHeightsTests
 {
-    private static readonly RangeKey s_range = new(10, "a", 1), s_next = new(10, "a", 2);
+    private static readonly RangeKey Range = new(10, "a", 1), s_next = new(10, "a", 2);
 
     [Fact]
     public void IsAbove_is_true_only_above_the_lowest_height_requested_for_the_same_range_generation()
     {
         LowestRequestedHeights asked = new();
-        foreach (ulong number in (ulong[])[90, 70, 80]) asked.Add(s_range, number);
+        foreach (ulong number in (ulong[])[90, 70, 80]) asked.Add(Range, number);
 
-        Assert.True(asked.IsAbove(s_range, 71));
-        Assert.False(asked.IsAbove(s_range, 70));
+        Assert.True(asked.IsAbove(Range, 71));
+        Assert.False(asked.IsAbove(Range, 70));
         Assert.False(asked.IsAbove(s_next, 71));
 
-        asked.Remove(s_range);
-        Assert.False(asked.IsAbove(s_range, 71));
+        asked.Remove(Range);
+        Assert.False(asked.IsAbove(Range, 71));
     }
 
     [Fact]

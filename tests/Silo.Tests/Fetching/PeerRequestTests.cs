@@ -15,26 +15,26 @@ namespace OpSync.Silo.Tests.Fetching;
 /// <summary>Response verification and fault attribution.</summary>
 public sealed class PeerRequestTests
 {
-    private static readonly byte[] s_one = [1], s_two = [2], s_large = new byte[600];
+    private static readonly byte[] One = [1], s_two = [2], s_large = new byte[600];
 
-    private static readonly GetStateItemsRequest s_state = new([Key(s_one, false), Key(s_two, true), Key(s_large, true)]);
+    private static readonly GetStateItemsRequest State = new([Key(One, false), Key(s_two, true), Key(s_large, true)]);
 
     [Fact]
     public void State_items_may_arrive_in_any_order_and_with_gaps()
     {
-        PeerResponse answer = FetchOutcomes.From(s_state.Check([s_large, null, s_one]));
+        PeerResponse answer = FetchOutcomes.From(State.Check([s_large, null, One]));
         StateItemsResponse found = Assert.IsType<StateItemsResponse>(answer.Value);
         Assert.Equal((FetchOutcome.Good, 3), (answer.Outcome, found.Covered));
-        Assert.Equal([s_state.Items[2].Hash, s_state.Items[0].Hash], found.Hashes);
+        Assert.Equal([State.Items[2].Hash, State.Items[0].Hash], found.Hashes);
     }
 
     [Fact]
     public void Unrequested_item_is_a_hash_mismatch_and_earlier_items_are_kept()
     {
-        PeerResponse answer = FetchOutcomes.From(s_state.Check([s_one, [3], s_two]), isOwnForm: false);
+        PeerResponse answer = FetchOutcomes.From(State.Check([One, [3], s_two]), isOwnForm: false);
         Assert.Equal(FetchOutcome.HashMismatch, answer.Outcome);
-        Assert.Equal([s_state.Items[0].Hash], Assert.IsType<StateItemsResponse>(answer.Value).Hashes);
-        Assert.Equal(FetchOutcome.HashMismatch, FetchOutcomes.From(s_state.Check([s_one, s_one])).Outcome);
+        Assert.Equal([State.Items[0].Hash], Assert.IsType<StateItemsResponse>(answer.Value).Hashes);
+        Assert.Equal(FetchOutcome.HashMismatch, FetchOutcomes.From(State.Check([One, One])).Outcome);
     }
 
     [Fact]

@@ -20,7 +20,7 @@ namespace OpSync.Silo.Tests.Fetching;
 /// </summary>
 public sealed class RpcReceiptsTests : HttpMessageHandler, IReadBudget
 {
-    private static readonly Hash32 s_root = ReceiptList.ComputeRoot([ReceiptOf(0)], hasNonces: false);
+    private static readonly Hash32 Root = ReceiptList.ComputeRoot([ReceiptOf(0)], hasNonces: false);
 
     private readonly ShiftedTime _time = new();
     private readonly List<string> _methods = [];
@@ -138,7 +138,7 @@ public sealed class RpcReceiptsTests : HttpMessageHandler, IReadBudget
 
     private static GetReceiptsRequest Request(int blocks) => new(
         [.. Enumerable.Range(1, blocks).Select(
-            static n => new ReceiptsBlockRef(new BlockId((ulong)n, Hash32.Parse($"0x{n:x64}")), s_root))]);
+            static n => new ReceiptsBlockRef(new BlockId((ulong)n, Hash32.Parse($"0x{n:x64}")), Root))]);
 
     private static Receipt ReceiptOf(ulong number) => new(0x7e, true, 0xb000, default, number);
 

@@ -6,7 +6,7 @@ namespace OpSync.Silo.Tests.Fetching;
 /// <summary>Which heights of a grant are grouped into one request.</summary>
 public sealed class SpanPlanTests
 {
-    private static readonly PeerLinkOptions s_options = new() { SpanBlocksMax = 4, SpanBytesMax = 1_000 };
+    private static readonly PeerLinkOptions Options = new() { SpanBlocksMax = 4, SpanBytesMax = 1_000 };
 
     [Fact]
     public void Consecutive_heights_are_grouped_regardless_of_order_and_returned_highest_first() =>
@@ -29,7 +29,7 @@ public sealed class SpanPlanTests
 
     private static string[] Cut(ulong[] numbers, int size = 10, ulong? urgent = null) =>
     [
-        .. SpanPlan.Cut([.. numbers.Select((n, i) => new BlockRequest((ulong)i, n, n == urgent, size))], s_options)
+        .. SpanPlan.Cut([.. numbers.Select((n, i) => new BlockRequest((ulong)i, n, n == urgent, size))], Options)
             .Select(static s => s.Count == 1 ? $"{s[0].Number}" : $"{s[0].Number}-{s[^1].Number}"),
     ];
 }

@@ -114,13 +114,13 @@ public sealed class OutboundHttpHandlerTests
         int begins, int ends, bool isReported)
     {
         DateTimeOffset now = TimeProvider.System.GetUtcNow();
-        CertificateExpiryTracker book = new(TimeProvider.System);
+        CertificateExpiryTracker tracker = new(TimeProvider.System);
         using X509Certificate2 certificate = NamedServer.Certificate(now.AddDays(begins), now.AddDays(ends));
         using NamedServer server = new("127.0.0.1", 0, "there", certificate);
         using JsonRpcClient rpc = new(TimeProvider.System, handler: new OutboundHttpHandler(
-            TimeProvider.System, book, static (_, _) => Task.FromResult(Parse("127.0.0.1"))));
+            TimeProvider.System, tracker, static (_, _) => Task.FromResult(Parse("127.0.0.1"))));
         await AskAsync(rpc, $"https://client.example:{server.Port}");
-        Assert.Equal(isReported ? ["client.example"] : [], book.Expiring.Select(static e => e.Whose));
+        Assert.Equal(isReported ? ["client.example"] : [], tracker.Expiring.Select(static e => e.Whose));
     }
 
     /// <summary>Simulates replicas behind one host name, one of which was not renewed.</summary>
@@ -128,21 +128,21 @@ public sealed class OutboundHttpHandlerTests
     public void Expiring_certificate_is_not_masked_by_a_newer_one_of_the_same_host_while_still_seen()
     {
         FakeTime time = new(TimeProvider.System.GetUtcNow());
-        CertificateExpiryTracker book = new(time);
+        CertificateExpiryTracker tracker = new(time);
         DateTimeOffset now = time.GetUtcNow();
         using X509Certificate2 old = NamedServer.Certificate(now.AddDays(-300), now.AddDays(3));
         using X509Certificate2 renewed = NamedServer.Certificate(now, now.AddDays(300));
         for (int i = 0; i < 3; i++)
         {
-            book.Record("replicas", old);
+            tracker.Record("replicas", old);
             time.Advance(TimeSpan.FromMinutes(5));
-            book.Record("replicas", renewed);
-            Assert.Single(book.Expiring);
+            tracker.Record("replicas", renewed);
+            Assert.Single(tracker.Expiring);
         }
 
         time.Advance(TimeSpan.FromMinutes(5));
-        book.Record("replicas", renewed);
-        Assert.Empty(book.Expiring);
+        tracker.Record("replicas", renewed);
+        Assert.Empty(tracker.Expiring);
     }
 
     private static JsonRpcClient Client(TimeProvider time, params string[] addresses) =>

@@ -15,7 +15,7 @@ public sealed class WebhookTests
 {
     private static readonly DateTimeOffset s_began = new(2026, 12, 1, 8, 0, 0, TimeSpan.Zero);
 
-    private static readonly HealthSummary s_verdict = new();
+    private static readonly HealthSummary Verdict = new();
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
@@ -49,11 +49,11 @@ public sealed class WebhookTests
             IncidentOf(3),   // rejected permanently, which must not block the next one
             IncidentOf(4) with { Node = null, Level = Severity.Warning },
         ];
-        webhooks.Publish([IncidentOf(1), .. others], s_verdict);
+        webhooks.Publish([IncidentOf(1), .. others], Verdict);
         await TestTime.UntilAsync(() => Task.FromResult(receivers.Ids("good.example")), static ids => ids.Length == 3);
-        await AdvanceUntilAsync(time, () => webhooks.Publish([IncidentOf(1), .. others], s_verdict).Count == 0);
+        await AdvanceUntilAsync(time, () => webhooks.Publish([IncidentOf(1), .. others], Verdict).Count == 0);
         Incident resolved = IncidentOf(1) with { Ended = s_began.AddMinutes(5) };
-        await AdvanceUntilAsync(time, () => webhooks.Publish([resolved, .. others], s_verdict).Count == 0);
+        await AdvanceUntilAsync(time, () => webhooks.Publish([resolved, .. others], Verdict).Count == 0);
         Assert.Equal([1, 3, 4, 1], receivers.Ids("good.example"));
         Assert.Equal([1, 4, 1], receivers.Ids("bad.example"));
         JsonNode[] notes = receivers.Taken("bad.example");
@@ -89,17 +89,17 @@ public sealed class WebhookTests
             new WebhookSettings { Urls = [new Uri("http://a.example")] }, ServerHeaders.None, time,
             new LogLines<WebhookNotifier>(), receivers);
         await AdvanceUntilAsync(
-            time, () => webhooks.Publish([IncidentOf(1), IncidentOf(2)], s_verdict).Count == 2 && time.Elapsed.TotalHours > 2);
+            time, () => webhooks.Publish([IncidentOf(1), IncidentOf(2)], Verdict).Count == 2 && time.Elapsed.TotalHours > 2);
         Assert.InRange(receivers.Asked("a.example"), 1, 130);
         Assert.False(webhooks.HasReceivers);
 
         Incident[] current = [IncidentOf(1), IncidentOf(2) with { Ended = s_began.AddHours(1) }];
-        webhooks.Publish(current, s_verdict);
+        webhooks.Publish(current, Verdict);
         int failed = receivers.Asked("a.example");
         await AdvanceUntilAsync(
-            time, () => webhooks.Publish(current, s_verdict).Count > 0 && receivers.Asked("a.example") > failed + 1);
+            time, () => webhooks.Publish(current, Verdict).Count > 0 && receivers.Asked("a.example") > failed + 1);
         Volatile.Write(ref isDown, false);
-        await AdvanceUntilAsync(time, () => webhooks.Publish(current, s_verdict).Count == 0);
+        await AdvanceUntilAsync(time, () => webhooks.Publish(current, Verdict).Count == 0);
         Assert.Equal([2, 1], receivers.Ids("a.example"));
         Assert.NotNull(receivers.Taken("a.example")[0]["incident"]!["ended"]);
         Assert.True(webhooks.HasReceivers);
@@ -121,7 +121,7 @@ public sealed class WebhookTests
         Assert.Equal(["critical"], LevelsAt("b.example"));
 
         Task DeliverAsync(Severity level) => TestTime.UntilAsync(
-            () => Task.FromResult(webhooks.Publish([IncidentOf(1) with { Level = level }], s_verdict)),
+            () => Task.FromResult(webhooks.Publish([IncidentOf(1) with { Level = level }], Verdict)),
             static ids => ids.Count == 0);
         IEnumerable<string> LevelsAt(string host) => receivers.Taken(host).Select(static n => (string)n["incident"]!["level"]!);
     }
@@ -141,7 +141,7 @@ public sealed class WebhookTests
             using WebhookNotifier webhooks = new(
                 new WebhookSettings { Urls = [.. hosts.Select(static h => new Uri($"http://{h}.example"))] }, ServerHeaders.None,
                 new FakeTime(), new LogLines<WebhookNotifier>(), receivers);
-            await TestTime.UntilAsync(() => Task.FromResult(webhooks.Publish(incidents, s_verdict, accepted)), isDone);
+            await TestTime.UntilAsync(() => Task.FromResult(webhooks.Publish(incidents, Verdict, accepted)), isDone);
         }
     }
 
@@ -149,7 +149,7 @@ public sealed class WebhookTests
     public void Message_that_keeps_failing_blocks_only_later_messages_about_the_same_problem()
     {
         IncidentOutbox outbox = CreateOutbox(new FakeTime());
-        outbox.Update([IncidentOf(1) with { Ended = s_began }, IncidentOf(2), IncidentOf(3) with { Node = "other" }], s_verdict);
+        outbox.Update([IncidentOf(1) with { Ended = s_began }, IncidentOf(2), IncidentOf(3) with { Node = "other" }], Verdict);
         Assert.Equal(
             [1, 1, 1, 1, 1, 3, 1, 3],
             Enumerable.Range(0, 8).Select(_ => (int)JsonNode.Parse(outbox.Next()!.Formats.First())!["incident"]!["id"]!));
@@ -167,7 +167,7 @@ public sealed class WebhookTests
         JsonNode? Accept(Func<IEnumerable<byte[]>, byte[]> choose)
         {
             time.Advance(IncidentOutbox.ResendInterval);
-            outbox.Update([IncidentOf(1)], s_verdict);
+            outbox.Update([IncidentOf(1)], Verdict);
             if (outbox.Next() is not { } next) return null;
             byte[] body = choose(next.Formats);
             next.OnDone(body);
@@ -198,7 +198,7 @@ public sealed class WebhookTests
         using WebhookNotifier webhooks = new(
             new WebhookSettings { Urls = [new Uri(listener.Prefixes.First())] }, ServerHeaders.None, TimeProvider.System, log);
         await webhooks.StartAsync(Token);
-        webhooks.Publish([IncidentOf(1)], s_verdict);
+        webhooks.Publish([IncidentOf(1)], Verdict);
         await TestTime.UntilAsync(() => Task.FromResult(log.All), static all => all.Length > 0);
         Assert.Contains("the URL redirects", log.All[0], StringComparison.Ordinal);
         await webhooks.StopAsync(Token);
@@ -237,7 +237,7 @@ public sealed class WebhookTests
             new WebhookSettings { Urls = [new Uri("http://a.example")] }, ServerHeaders.None, TimeProvider.System,
             new LogLines<WebhookNotifier>(), receivers);
         await webhooks.StartAsync(Token);
-        webhooks.Publish([IncidentOf(1)], s_verdict);
+        webhooks.Publish([IncidentOf(1)], Verdict);
         await TestTime.UntilAsync(() => Task.FromResult(receivers.Taken("a.example")), static taken => taken.Length == 1);
         Assert.Equal(expected, (string?)receivers.Taken("a.example")[0][field]);
         await webhooks.StopAsync(Token);
@@ -270,7 +270,7 @@ public sealed class WebhookTests
         Task UntilFiringAsync(Incident current, string expected) => TestTime.UntilAsync(
             () =>
             {
-                webhooks.Publish([current], s_verdict);
+                webhooks.Publish([current], Verdict);
                 return alertmanager.GetFiringAsync();
             },
             firing => firing == expected, static firing => firing);
@@ -296,7 +296,7 @@ public sealed class WebhookTests
             using WebhookNotifier webhooks = new(
                 new WebhookSettings { Urls = [alertmanager.Url] }, ServerHeaders.None, time, new LogLines<WebhookNotifier>());
             await TestTime.UntilAsync(
-                () => Task.FromResult(webhooks.Publish([current], s_verdict)), static ids => ids.Count == 0);
+                () => Task.FromResult(webhooks.Publish([current], Verdict)), static ids => ids.Count == 0);
         }
     }
 

@@ -10,7 +10,7 @@ namespace OpSync.Silo.Tests.Serving;
 /// <summary>Per-peer rate limits, and isolation between peers.</summary>
 public sealed class ServeThrottleTests
 {
-    private static readonly IPAddress s_here = IPAddress.Loopback;
+    private static readonly IPAddress Here = IPAddress.Loopback;
 
     private readonly FakeTime _time = new();
     private readonly PeerId[] _peers = [.. Enumerable.Range(0, 4).Select(_ => NewPeer())];
@@ -52,11 +52,11 @@ public sealed class ServeThrottleTests
         ServeThrottle throttle = new(new ServeOptions { PeerRate = 1, PeerBurst = 1 }, _time);
         Assert.Equal([0, 1_000, 2_000, 3_000, 4_000, 5_000, 6_000, 7_000, 8_000], Ask(throttle, _peers[0], 9));
 
-        for (int i = 0; i < 100; i++) Assert.NotNull(throttle.Admit(_peers[0], s_here).Refusal);
+        for (int i = 0; i < 100; i++) Assert.NotNull(throttle.Admit(_peers[0], Here).Refusal);
 
         _time.Advance(TimeSpan.FromSeconds(1));
-        Assert.Equal(new ServeAdmission(null, TimeSpan.FromSeconds(8)), throttle.Admit(_peers[0], s_here));
-        Assert.NotNull(throttle.Admit(_peers[0], s_here).Refusal);
+        Assert.Equal(new ServeAdmission(null, TimeSpan.FromSeconds(8)), throttle.Admit(_peers[0], Here));
+        Assert.NotNull(throttle.Admit(_peers[0], Here).Refusal);
     }
 
     [Fact]
@@ -93,7 +93,7 @@ public sealed class ServeThrottleTests
             },
             _time);
         Assert.Equal([0, 1_000], Ask(throttle, _peers[0], 2));
-        for (int i = 0; i < 10; i++) Assert.NotNull(throttle.Admit(_peers[1], s_here).Refusal);
+        for (int i = 0; i < 10; i++) Assert.NotNull(throttle.Admit(_peers[1], Here).Refusal);
 
         _time.Advance(TimeSpan.FromSeconds(2));
         Assert.Equal([0, 1_000], Ask(throttle, _peers[1], 2));
@@ -105,12 +105,12 @@ public sealed class ServeThrottleTests
         ServeThrottle throttle = new(new ServeOptions { PeerRate = 1, PeerBurst = 1, WaitingMax = 2 }, _time);
         Assert.Equal([0, 1_000, 2_000], Ask(throttle, _peers[0], 3));
 
-        Assert.NotNull(throttle.Admit(_peers[0], s_here).Refusal);
+        Assert.NotNull(throttle.Admit(_peers[0], Here).Refusal);
         // requests that need not wait do not count
-        Assert.Equal(new ServeAdmission(null, TimeSpan.Zero), throttle.Admit(_peers[1], s_here));
-        throttle.WaitEnded(s_here);
+        Assert.Equal(new ServeAdmission(null, TimeSpan.Zero), throttle.Admit(_peers[1], Here));
+        throttle.WaitEnded(Here);
 
-        Assert.Equal(new ServeAdmission(null, TimeSpan.FromSeconds(3)), throttle.Admit(_peers[0], s_here));
+        Assert.Equal(new ServeAdmission(null, TimeSpan.FromSeconds(3)), throttle.Admit(_peers[0], Here));
     }
 
     [Fact]
@@ -118,12 +118,12 @@ public sealed class ServeThrottleTests
     {
         ServeThrottle throttle = new(new ServeOptions { PeerRate = 0.1, PeerBurst = 1, PeersMax = 3 }, _time);
         for (int i = 0; i < 3; i++) Assert.Equal([0], Ask(throttle, _peers[i], 1));
-        Assert.NotNull(throttle.Admit(_peers[0], s_here).Refusal);   // a rejected request still counts as activity
+        Assert.NotNull(throttle.Admit(_peers[0], Here).Refusal);   // a rejected request still counts as activity
 
         Assert.Equal([0], Ask(throttle, _peers[3], 1));
 
-        Assert.NotNull(throttle.Admit(_peers[0], s_here).Refusal);
-        Assert.NotNull(throttle.Admit(_peers[2], s_here).Refusal);
+        Assert.NotNull(throttle.Admit(_peers[0], Here).Refusal);
+        Assert.NotNull(throttle.Admit(_peers[2], Here).Refusal);
         Assert.Equal([0], Ask(throttle, _peers[1], 1));
     }
 
@@ -135,7 +135,7 @@ public sealed class ServeThrottleTests
             _time);
         Assert.Equal(
             [null, null, "HostFactor", "HostFactor"],
-            Enumerable.Range(0, 4).Select(_ => throttle.Admit(NewPeer(), s_here).Refusal));
+            Enumerable.Range(0, 4).Select(_ => throttle.Admit(NewPeer(), Here).Refusal));
 
         IPAddress neighbour = IPAddress.Parse("127.0.0.2"), untrusted = IPAddress.Parse("127.0.1.1");
         Assert.Equal([null, "SubnetFactor"], Enumerable.Range(0, 2).Select(_ => throttle.Admit(NewPeer(), neighbour).Refusal));
@@ -159,15 +159,15 @@ public sealed class ServeThrottleTests
         }
 
         Assert.InRange(refusals["CrowdedWait"], 300, 400);
-        ServeAdmission late = throttle.Admit(_peers[0], s_here);
+        ServeAdmission late = throttle.Admit(_peers[0], Here);
         Assert.Null(late.Refusal);
         Assert.InRange(late.Wait, options.CrowdedWait, TimeSpan.FromMilliseconds(750));
-        Assert.Equal("CrowdedWait", throttle.Admit(_peers[0], s_here).Refusal);
+        Assert.Equal("CrowdedWait", throttle.Admit(_peers[0], Here).Refusal);
     }
 
     private static int?[] Ask(ServeThrottle throttle, PeerId peer, int times) =>
     [
-        .. Enumerable.Range(0, times).Select(_ => throttle.Admit(peer, s_here))
+        .. Enumerable.Range(0, times).Select(_ => throttle.Admit(peer, Here))
             .Select(a => a.Refusal is null ? (int?)a.Wait.TotalMilliseconds : null)
     ];
 

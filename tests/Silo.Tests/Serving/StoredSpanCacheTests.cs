@@ -11,7 +11,7 @@ namespace OpSync.Silo.Tests.Serving;
 /// <summary>One lookup of a store's contiguous runs is shared by all callers.</summary>
 public sealed class StoredSpanCacheTests
 {
-    private static readonly BlockRun s_island = new(new BlockRange(5, 9), TestChain.Right.HashAt(9), TestChain.Right.HashAt(4));
+    private static readonly BlockRun Island = new(new BlockRange(5, 9), TestChain.Right.HashAt(9), TestChain.Right.HashAt(4));
     private readonly FakeTime _time = new();
     private readonly Queue<TaskCompletionSource<IReadOnlyList<BlockRun>>> _walks = new();
     private CancellationToken _walkToken;
@@ -29,7 +29,7 @@ public sealed class StoredSpanCacheTests
 
         await leaving.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => first);
-        walk.SetResult([s_island]);
+        walk.SetResult([Island]);
 
         Assert.Equal([new AvailableSpan(5, 9)], await second);
         Assert.Equal((1, false), (_walked, _walkToken.IsCancellationRequested));
@@ -42,7 +42,7 @@ public sealed class StoredSpanCacheTests
         Walk().SetException(new IOException("The disk had a bad moment."));
         await Assert.ThrowsAsync<IOException>(() => held.GetAsync(Token));
 
-        Walk().SetResult([s_island]);
+        Walk().SetResult([Island]);
         await held.GetAsync(Token);
         await held.GetAsync(Token);
         Assert.Equal(2, _walked);

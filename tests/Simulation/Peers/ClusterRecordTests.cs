@@ -106,7 +106,7 @@ public sealed class ClusterRecordTests
     private BlockVerdict Block(string network, DateTimeOffset? until = null) => _world.Wait(Cluster.BlockNetwork(network, until));
 
     private void Ban(int peer, bool byOperator = false) => _world.Wait(Cluster.ReportPeerBan(
-        new PeerBanUpdate($"peer {peer}", IsBanned: true, _world.Agenda.Wall.Date.AddHours(1), [], byOperator, 1)));
+        new PeerBanUpdate($"peer {peer}", IsBanned: true, _world.Scheduler.Wall.Date.AddHours(1), [], byOperator, 1)));
 
     private void Readmit(int peer) =>
         _world.Wait(Cluster.ReportPeerBan(new PeerBanUpdate($"peer {peer}", IsBanned: false, null, [], ByOperator: false, 2)));

@@ -24,7 +24,7 @@ public sealed class FollowClient : IFedChain, IFeedWorld
         bool hasDeepReorgs = world.Plan.HasGhosts || (ulong)world.Plan.ReorganisedMax > ClientModel.StatesMax / 2;
         ClientKind[] kinds = hasDeepReorgs ? [ClientKind.Reth, ClientKind.Nethermind] : Enum.GetValues<ClientKind>();
         ClientKind kind = kinds[world.Random.Next(kinds.Length)];
-        Model = new ClientModel(Genesis, kind) { Clock = () => Agenda.Wall };
+        Model = new ClientModel(Genesis, kind) { Clock = () => Scheduler.Wall };
         ulong has = world.Tip.Id.Number - (ulong)world.Random.Next((int)Math.Min(50, world.Tip.Id.Number));
         foreach (L2BlockRef block in Down(world.Tree.Ancestor(world.Tip, has), 1).Reverse())
             Model.NewPayload(block.Id, block.ParentHash);
@@ -44,7 +44,7 @@ public sealed class FollowClient : IFedChain, IFeedWorld
 
     public ClientFeed Feed { get; }
 
-    public EventScheduler Agenda => _world.Agenda;
+    public EventScheduler Scheduler => _world.Scheduler;
 
     public Trace Trace => _world.Trace;
 
@@ -64,7 +64,7 @@ public sealed class FollowClient : IFedChain, IFeedWorld
 
     public TimeSpan Short() => _world.Short();
 
-    public void OnChoose(NodeStep.Choose heads, BlockId? said)
+    public void OnChoose(NodeStep.UpdateForkchoice heads, BlockId? said)
     {
         if (heads.Finalized is { } final) _node.Checks.OnFinal(final);
         L2BlockRef head = _world.Tree.Find(heads.Head.Hash) ?? new L2BlockRef(Genesis, default, 0, null, 0);
@@ -83,10 +83,10 @@ public sealed class FollowClient : IFedChain, IFeedWorld
     /// <summary>Kills the client, which loses its latest blocks and restarts after the given time.</summary>
     public void Kill(TimeSpan time)
     {
-        Trace.Add(Agenda.Now, "killed", _name, 0, time);
+        Trace.Add(Scheduler.Now, "killed", _name, 0, time);
         Feed.Calls.Die();
         Model.Restart(_world.Random.Next(4));
-        Agenda.AfterAnyway(time, () => Feed.Calls.IsUp = true);
+        Scheduler.AfterAnyway(time, () => Feed.Calls.IsUp = true);
     }
 
     /// <summary>Upgrades the client to a version that supports the hardfork.</summary>

@@ -65,7 +65,7 @@ public sealed class FollowNode
     public bool IsUnsure => _reconciler.Heads.IsUnconfirmed;
 
     /// <summary>The lowest safe height that it has published in the last minute; 0 if it had none.</summary>
-    public ulong LowestRecentSafe => _safeHeights.Where(s => _world.Agenda.Now - s.Value < TimeSpan.FromMinutes(1))
+    public ulong LowestRecentSafe => _safeHeights.Where(s => _world.Scheduler.Now - s.Value < TimeSpan.FromMinutes(1))
         .Select(static s => s.Key).Append(Heads.Safe?.Id.Number ?? 0).Min();
 
     public bool IsUp { get; private set; }
@@ -76,7 +76,7 @@ public sealed class FollowNode
     /// <summary>Clock skew.</summary>
     public TimeSpan Skew { get; set; }
 
-    public DateTimeOffset Now => _world.Agenda.Wall + Skew;
+    public DateTimeOffset Now => _world.Scheduler.Wall + Skew;
 
     /// <summary>The sync state that the service reports.</summary>
     public FollowState State => FollowStatus.Evaluate(
@@ -85,7 +85,7 @@ public sealed class FollowNode
         Now).State;
 
     /// <summary>A monotonic clock, as in the head grain.</summary>
-    private Instant Steady => (Instant)_begun.Wall + (_world.Agenda.Now - _begun.At);
+    private Instant Steady => (Instant)_begun.Wall + (_world.Scheduler.Now - _begun.At);
 
     /// <summary>Starts the process from its persisted state.</summary>
     public void Start()
@@ -96,7 +96,7 @@ public sealed class FollowNode
             _writtenSigners.Signers.Current, _writtenSigners.Signers.Previous, _writtenSigners.ChangedAt);
         (_seen, _taken) = (new SeenBlocks(), default);
         _tracker = new CatchUpDetector(SilenceMin);
-        _begun = (Now, _world.Agenda.Now);
+        _begun = (Now, _world.Scheduler.Now);
         _store.CallsLeft = null;
         FollowOptions following = new() { Depth = _plan.Depth, Signer = _world.Signer };
         _reconciler = new HeadReconciler(_world.Chain, following, _store, _ranges, WriteAsync, _written, Steady);
@@ -149,7 +149,7 @@ public sealed class FollowNode
     public void After(TimeSpan delay, Action act)
     {
         int life = _life;
-        _world.Agenda.AfterAnyway(delay, () =>
+        _world.Scheduler.AfterAnyway(delay, () =>
         {
             if (life == _life) act();
         });
@@ -157,15 +157,15 @@ public sealed class FollowNode
 
     private void Take(L2BlockRef block)
     {
-        _world.Trace.Add(_world.Agenda.Now, $"{Name} signed {EventText.Of(block.Id)} on {EventText.Of(block.ParentHash)}");
+        _world.Trace.Add(_world.Scheduler.Now, $"{Name} signed {EventText.Of(block.Id)} on {EventText.Of(block.ParentHash)}");
         Do(() => _reconciler.OnSignedBlockAsync(block, Steady));
     }
 
     private void Tick()
     {
-        _store.IsAway = _world.Agenda.Now < _awayUntil;
+        _store.IsAway = _world.Scheduler.Now < _awayUntil;
         if (!_store.IsAway && _world.Roll(_world.Plan.Outages / 4))
-            _awayUntil = _world.Agenda.Now + TimeSpan.FromSeconds(_world.Random.Next(1, 30));
+            _awayUntil = _world.Scheduler.Now + TimeSpan.FromSeconds(_world.Random.Next(1, 30));
         After(TimeSpan.FromSeconds(1), Tick);
         Do(async () =>
         {
@@ -201,28 +201,28 @@ public sealed class FollowNode
         }
         catch (IOException)
         {
-            (_failedAt, _isViewCurrent) = (_world.Agenda.Now, false);
+            (_failedAt, _isViewCurrent) = (_world.Scheduler.Now, false);
             if (_store.CallsLeft != 0) return;
-            _world.Trace.Add(_world.Agenda.Now, "dies during a reconcile pass", Name);
+            _world.Trace.Add(_world.Scheduler.Now, "dies during a reconcile pass", Name);
             Kill();
             Start();
             return;
         }
 
         ChainHeads before = Heads;
-        _safeHeights[before.Safe?.Id.Number ?? 0] = _world.Agenda.Now;
+        _safeHeights[before.Safe?.Id.Number ?? 0] = _world.Scheduler.Now;
         (Heads, Record) = (_reconciler.Heads, _reconciler.Record);
         if ((before.ContiguousHead, before.Unsafe?.Id, before.Safe?.Id)
             != (Heads.ContiguousHead, Heads.Unsafe?.Id, Heads.Safe?.Id))
         {
             _world.Trace.Add(
-                _world.Agenda.Now, $"{Name} is whole up to {EventText.Of(Heads.ContiguousHead)} below "
+                _world.Scheduler.Now, $"{Name} is whole up to {EventText.Of(Heads.ContiguousHead)} below "
                     + $"{EventText.Of(Heads.Unsafe?.Id)}, safe {EventText.Of(Heads.Safe?.Id)}");
             foreach (FollowClient client in Clients) client.Feed.Notify();
         }
 
         if (before.Finalized?.Id != Heads.Finalized?.Id)
-            _world.Trace.Add(_world.Agenda.Now, $"{Name} calls {Heads.Finalized?.Id} final");
+            _world.Trace.Add(_world.Scheduler.Now, $"{Name} calls {Heads.Finalized?.Id} final");
         if (_isViewCurrent && !Store.HasChangedSince(Record.ChangesSeen)) Check();
     }
 
@@ -230,7 +230,7 @@ public sealed class FollowNode
     private void Check()
     {
         _reader.OnUpdate(Heads, Record, Store);
-        Checks.OnStepped(isDone: _world.Agenda.Now - _failedAt > TimeSpan.FromSeconds(12));
+        Checks.OnStepped(isDone: _world.Scheduler.Now - _failedAt > TimeSpan.FromSeconds(12));
         if (Heads.ContiguousHead is not { } whole || whole == _solid) return;
         Came(whole, whole.Number - Math.Min(whole.Number, _solid?.Number ?? whole.Number));
         _solid = whole;
@@ -262,7 +262,7 @@ public sealed class FollowNode
             _reconciler.Sources.OnResponse(source.Name, heads, Steady);
             if (heads is null) continue;
             _world.Trace.Add(
-                _world.Agenda.Now, $"{Name} told {EventText.Of(heads.Unsafe?.Id)}, safe {EventText.Of(heads.Safe?.Id)}, "
+                _world.Scheduler.Now, $"{Name} told {EventText.Of(heads.Unsafe?.Id)}, safe {EventText.Of(heads.Safe?.Id)}, "
                     + $"final {EventText.Of(heads.Finalized?.Id)}, at {EventText.Of(heads.At?.Id)}");
         }
 

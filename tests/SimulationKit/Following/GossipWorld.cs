@@ -27,7 +27,7 @@ public sealed class GossipWorld
     /// <summary>Delay before a new sequencer key is used, so that every service can read it from L1 first.</summary>
     public static readonly TimeSpan SignerDelay = TimeSpan.FromSeconds(90);
 
-    private static readonly Address s_stranger = Named(0xee);
+    private static readonly Address Stranger = Named(0xee);
 
     private readonly List<L2BlockRef> _tips = [];   // the sequencer's head after each step
     private readonly List<SignedBlock> _received = [];
@@ -48,7 +48,7 @@ public sealed class GossipWorld
         BlockId genesis = new(0, new SimChain(1, static _ => 0).Hash(0));
         ulong before = (ulong)(plan.BlocksBefore * plan.BlockTime.TotalSeconds);
         Chain = new ChainSpec(
-            1, genesis, (ulong)Agenda.Wall.ToUnixTimeSeconds() - before, default, ForkSchedule.FromGenesis(Fork.Lagoon),
+            1, genesis, (ulong)Scheduler.Wall.ToUnixTimeSeconds() - before, default, ForkSchedule.FromGenesis(Fork.Lagoon),
             new BlockTime(0, (ulong)plan.BlockTime.TotalMilliseconds));
         Tree = new BlockTree(Chain);
         _tip = Tree.Extend(genesis);
@@ -56,13 +56,13 @@ public sealed class GossipWorld
         Others = new OtherWriters(this);
         Nodes = [.. plan.Followers.Select((f, i) => new FollowNode(this, f, $"node {i}"))];
         foreach (FollowNode node in plan.HasOthers ? Nodes : []) Others.Leave(node, isOld: Random.Next(2) == 0);
-        Agenda.AfterAnyway(plan.BlockTime, Produce);
-        if (plan.HasLiars) Agenda.AfterAnyway(plan.BlockTime * 3, Lie);
+        Scheduler.AfterAnyway(plan.BlockTime, Produce);
+        if (plan.HasLiars) Scheduler.AfterAnyway(plan.BlockTime * 3, Lie);
     }
 
     public FollowPlan Plan { get; }
 
-    public EventScheduler Agenda { get; } = new();
+    public EventScheduler Scheduler { get; } = new();
 
     public Trace Trace { get; }
 
@@ -92,13 +92,13 @@ public sealed class GossipWorld
     /// <exception cref="SimulationException">An invariant was violated, or a service is not fully synced at the end.</exception>
     public void Run()
     {
-        while (_tip.Id.Number < _lastAt) Agenda.TryStep(TimeSpan.MaxValue);
-        TimeSpan limit = Agenda.Now + SettleMax + (10 * Plan.BlockTime);
+        while (_tip.Id.Number < _lastAt) Scheduler.TryStep(TimeSpan.MaxValue);
+        TimeSpan limit = Scheduler.Now + SettleMax + (10 * Plan.BlockTime);
         while (Nodes.Any(n => FindLack(n) is not null))
         {
-            TimeSpan next = Agenda.Now + TimeSpan.FromSeconds(1);   // checking costs more than a step
-            while (Agenda.Now < next && Agenda.TryStep(limit)) { }
-            if (Agenda.Now >= next) continue;
+            TimeSpan next = Scheduler.Now + TimeSpan.FromSeconds(1);   // checking costs more than a step
+            while (Scheduler.Now < next && Scheduler.TryStep(limit)) { }
+            if (Scheduler.Now >= next) continue;
             IEnumerable<string> lacks = Nodes.Where(n => FindLack(n) is not null).Select(n => $"{n.Name} {FindLack(n)}");
             throw new SimulationException(string.Join("; ", lacks));
         }
@@ -123,7 +123,7 @@ public sealed class GossipWorld
             {
                 if (Roll(Plan.Loss)) continue;
                 TimeSpan delay = Roll(Plan.Late) ? TimeSpan.FromSeconds(30 * Random.NextDouble()) : Short();
-                Agenda.AfterAnyway(delay, () => node.ReceiveGossip(message));
+                Scheduler.AfterAnyway(delay, () => node.ReceiveGossip(message));
             }
         }
     }
@@ -184,20 +184,20 @@ public sealed class GossipWorld
     private void Produce()
     {
         int made = (int)_tip.Id.Number - Plan.BlocksBefore;
-        if (made >= Plan.RotatedAfter && _rotatedAt == DateTimeOffset.MaxValue) (Signer, _rotatedAt) = (Named(2), Agenda.Wall);
+        if (made >= Plan.RotatedAfter && _rotatedAt == DateTimeOffset.MaxValue) (Signer, _rotatedAt) = (Named(2), Scheduler.Wall);
         ulong leftMax = Math.Min((ulong)Plan.ReorganisedMax, _tip.Id.Number - Math.Max(1, _final));
         if (leftMax > 0 && Roll(Plan.Reorganised))
         {
             ulong left = (ulong)Random.Next(1, (int)leftMax + 1);
-            Trace.Add(Agenda.Now, $"the sequencer leaves {left} blocks", "", _tip.Id.Number);
+            Trace.Add(Scheduler.Now, $"the sequencer leaves {left} blocks", "", _tip.Id.Number);
             if (Plan.HasGhosts && Random.Next(2) == 0) (_ghost, _ghostBlocks) = (_tip, Random.Next(1, 100));
             if (Plan.HasInvalid) CallInvalid(Tree.Ancestor(_tip, _tip.Id.Number - left + 1).Id, "reth", "Geth");
             _tip = Tree.Ancestor(_tip, _tip.Id.Number - left);
         }
 
         // The sequencer catches up after reorgs and stalls.
-        ulong due = Chain.ExpectedNumberAt((ulong)Agenda.Wall.ToUnixTimeSeconds()) ?? 0;
-        Address signer = Agenda.Wall - _rotatedAt > SignerDelay ? Signer : Named(1);
+        ulong due = Chain.ExpectedNumberAt((ulong)Scheduler.Wall.ToUnixTimeSeconds()) ?? 0;
+        Address signer = Scheduler.Wall - _rotatedAt > SignerDelay ? Signer : Named(1);
         while (_tip.Id.Number < Math.Min(due, _lastAt))
         {
             _tip = Tree.Extend(_tip.Id);
@@ -219,7 +219,7 @@ public sealed class GossipWorld
         if (made >= Plan.Blocks && !IsFaultFree) Calm();
         if (!IsFaultFree && Random.Next(Plan.DisturbedEvery) == 0) Disturb();
         int pause = Roll(0.01) ? Random.Next(1, 50) : 1;
-        if (_tip.Id.Number < _lastAt) Agenda.AfterAnyway(Plan.BlockTime * pause, Produce);
+        if (_tip.Id.Number < _lastAt) Scheduler.AfterAnyway(Plan.BlockTime * pause, Produce);
     }
 
     /// <summary>Reports a block as invalid once per client, as silos of the previous release do.</summary>
@@ -230,7 +230,8 @@ public sealed class GossipWorld
             foreach (string client in clients)
             {
                 TimeSpan delay = TimeSpan.FromSeconds(20 * Random.NextDouble());
-                Agenda.AfterAnyway(delay, () => node.Take(new ClientHeadStatus(client, client, "", null, block, IsKept: true)));
+                Scheduler.AfterAnyway(
+                    delay, () => node.Take(new ClientHeadStatus(client, client, "", null, block, IsKept: true)));
             }
         }
     }
@@ -239,7 +240,7 @@ public sealed class GossipWorld
     {
         IsFaultFree = true;
         _lastAt = _tip.Id.Number + LastBlocks;
-        Trace.Add(Agenda.Now, "the network is whole");
+        Trace.Add(Scheduler.Now, "the network is whole");
         foreach (FollowNode node in Nodes)
         {
             (node.Side, node.Skew) = (0, TimeSpan.Zero);
@@ -258,19 +259,19 @@ public sealed class GossipWorld
         switch (Random.Next(node.Clients.Count > 0 ? 6 : 4))
         {
             case 0:
-                Trace.Add(Agenda.Now, "restarted", node.Name);
+                Trace.Add(Scheduler.Now, "restarted", node.Name);
                 node.Kill();
                 node.Start();
                 break;
             case 1:
-                Trace.Add(Agenda.Now, "down", node.Name, 0, time);
+                Trace.Add(Scheduler.Now, "down", node.Name, 0, time);
                 node.Kill();
-                Agenda.AfterAnyway(time, node.Start);
+                Scheduler.AfterAnyway(time, node.Start);
                 break;
             case 2:
                 foreach (FollowNode other in Nodes) other.Side = Random.Next(2);
-                Trace.Add(Agenda.Now, "parted", string.Concat(Nodes.Select(static n => n.Side)), 0, time);
-                Agenda.AfterAnyway(time, () =>
+                Trace.Add(Scheduler.Now, "parted", string.Concat(Nodes.Select(static n => n.Side)), 0, time);
+                Scheduler.AfterAnyway(time, () =>
                 {
                     foreach (FollowNode other in Nodes) other.Side = 0;
                 });
@@ -280,8 +281,8 @@ public sealed class GossipWorld
                 break;
             default:
                 node.Skew = TimeSpan.FromSeconds(Random.Next(-70, 70));
-                Trace.Add(Agenda.Now, "has a wrong clock", node.Name, 0, node.Skew);
-                Agenda.AfterAnyway(time, () => node.Skew = TimeSpan.Zero);
+                Trace.Add(Scheduler.Now, "has a wrong clock", node.Name, 0, node.Skew);
+                Scheduler.AfterAnyway(time, () => node.Skew = TimeSpan.Zero);
                 break;
         }
     }
@@ -292,14 +293,14 @@ public sealed class GossipWorld
         // The replaced signer's key is stolen, and anything it signs is accepted during the grace period. By the end it must be
         // rejected, allowing for a service that was down during the change and learns of it up to an hour later.
         bool isStolen = Signer != Named(1)
-            && (!IsFaultFree || Agenda.Wall - _rotatedAt > SignerRotation.Grace + TimeSpan.FromMinutes(75));
+            && (!IsFaultFree || Scheduler.Wall - _rotatedAt > SignerRotation.Grace + TimeSpan.FromMinutes(75));
         L2BlockRef parent = Tree.Ancestor(_tip, _tip.Id.Number - (ulong)Random.Next((int)Math.Min(5, _tip.Id.Number)));
         BlockId below = Random.Next(3) == 0 ? new BlockId((ulong)Random.NextInt64(), parent.Id.Hash) : parent.Id;
-        L2BlockRef forged = Tree.Extend(below) with { Timestamp = (ulong)Agenda.Wall.ToUnixTimeSeconds() };
+        L2BlockRef forged = Tree.Extend(below) with { Timestamp = (ulong)Scheduler.Wall.ToUnixTimeSeconds() };
         SignedBlock message = Random.Next(3) == 0 && _received.Count > 0
-            ? _received[Random.Next(_received.Count)] : new SignedBlock(forged, isStolen ? Named(1) : s_stranger);
-        foreach (FollowNode node in Nodes) Agenda.AfterAnyway(Short(), () => node.ReceiveGossip(message));
-        Agenda.AfterAnyway(Plan.BlockTime * Random.Next(1, 6), Lie);
+            ? _received[Random.Next(_received.Count)] : new SignedBlock(forged, isStolen ? Named(1) : Stranger);
+        foreach (FollowNode node in Nodes) Scheduler.AfterAnyway(Short(), () => node.ReceiveGossip(message));
+        Scheduler.AfterAnyway(Plan.BlockTime * Random.Next(1, 6), Lie);
     }
 
     private static Address Named(byte name)

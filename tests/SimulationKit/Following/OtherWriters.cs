@@ -43,7 +43,7 @@ public sealed class OtherWriters(GossipWorld world)
         switch (world.Random.Next(4))
         {
             case 0 when node.Record.From is { } from:
-                world.Trace.Add(world.Agenda.Now, "prunes below", node.Name, from);
+                world.Trace.Add(world.Scheduler.Now, "prunes below", node.Name, from);
                 node.Store.Prune(from);
                 break;
             case 1 when node.Heads.Rejected.Count == 0:
@@ -65,7 +65,7 @@ public sealed class OtherWriters(GossipWorld world)
     private void Order(FollowNode node, L2BlockRef top)
     {
         ulong count = 1 + (ulong)world.Random.Next(RunMax);
-        world.Trace.Add(world.Agenda.Now, "gets a range with an anchor", node.Name, top.Id.Number, count);
+        world.Trace.Add(world.Scheduler.Now, "gets a range with an anchor", node.Name, top.Id.Number, count);
         if (Write(node, top, count, TrustRank.Configured)) return;
         ulong first = top.Id.Number - Math.Min(count - 1, top.Id.Number - 1);
         node.Store.Switch(new SetCanonicalRequest(top.Id, TrustRank.Configured, first));

@@ -33,10 +33,10 @@ public sealed class SimSource(GossipWorld world, FollowerPlan plan, string name)
     public SourceHeads? Poll(ulong? ask)
     {
         if (world.IsFaultFree) _mood = Mood.Well;
-        else if (world.Plan.HasWrongSources && world.Agenda.Now >= _until)
+        else if (world.Plan.HasWrongSources && world.Scheduler.Now >= _until)
         {
             _mood = world.Random.Next(2) == 0 ? Mood.Well : (Mood)world.Random.Next(1, 5);
-            _until = world.Agenda.Now + TimeSpan.FromSeconds(world.Random.Next(5, 400));
+            _until = world.Scheduler.Now + TimeSpan.FromSeconds(world.Random.Next(5, 400));
         }
 
         if (_mood == Mood.Silent) return null;
@@ -45,7 +45,7 @@ public sealed class SimSource(GossipWorld world, FollowerPlan plan, string name)
         if (seen is not { } now) return null;
         L2BlockRef? old = _mood == Mood.Restarting ? world.Tree.Ancestor(now.Head, 1) : null;
         L2BlockRef? at = ask <= now.Head.Id.Number ? world.Tree.Ancestor(now.Head, ask.Value) : null;
-        ulong l1 = (ulong)world.Agenda.Now.TotalSeconds;
+        ulong l1 = (ulong)world.Scheduler.Now.TotalSeconds;
         return _last = new SourceHeads(now.Told.Unsafe, old ?? now.Told.Safe, old ?? now.Told.Finalized, at, l1);
     }
 }

@@ -21,9 +21,9 @@ public sealed class DriverWorld
     /// <summary>
     /// Maximum time for which two instances may both drive. They detect each other with checks that can collide a few times.
     /// </summary>
-    private static readonly TimeSpan s_togetherMax = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan TogetherMax = TimeSpan.FromMinutes(2);
 
-    private static readonly TimeSpan s_length = TimeSpan.FromMinutes(40), s_quiet = TimeSpan.FromMinutes(11);
+    private static readonly TimeSpan Length = TimeSpan.FromMinutes(40), s_quiet = TimeSpan.FromMinutes(11);
 
     private readonly Random _random;
     private readonly TimeSpan _blockTime;
@@ -48,12 +48,12 @@ public sealed class DriverWorld
         _isOpNodeConfigured = seed % 2 == 0;
         if (_hasOpNode) DriveByOpNode();   // the client gets its initial blocks from the op-node
         for (int i = _random.Next(_hasOpNode ? 1 : 2, 4); i > 0; i--) _services.Add(new Seat(this, $"opsync {i}"));
-        _freeAt = Agenda.Now;
-        Agenda.AfterAnyway(_blockTime, Produce);
-        Agenda.AfterAnyway(TimeSpan.FromSeconds(30), Disturb);
+        _freeAt = Scheduler.Now;
+        Scheduler.AfterAnyway(_blockTime, Produce);
+        Scheduler.AfterAnyway(TimeSpan.FromSeconds(30), Disturb);
     }
 
-    public EventScheduler Agenda { get; } = new();
+    public EventScheduler Scheduler { get; } = new();
 
     public Trace Trace { get; } = new(200);
 
@@ -81,7 +81,7 @@ public sealed class DriverWorld
     /// </exception>
     public void Run()
     {
-        while (Agenda.TryStep(s_length))
+        while (Scheduler.TryStep(Length))
         {
         }
     }
@@ -93,42 +93,42 @@ public sealed class DriverWorld
     private void Produce()
     {
         _chain.Produce(1);
-        _madeAt[_chain.Tip.Number] = Agenda.Now;
+        _madeAt[_chain.Tip.Number] = Scheduler.Now;
         if (_random.Next(20) == 0) _chain.Derive();
         _chain.AskSource();
         while (_chain.Stored != _chain.Tip) _chain.Follow();
-        foreach (Seat service in _services) Agenda.AfterAnyway(Short(300), service.Feed.Notify);
-        if (_isOpNodeUp) Agenda.AfterAnyway(Short(500), DriveByOpNode);
+        foreach (Seat service in _services) Scheduler.AfterAnyway(Short(300), service.Feed.Notify);
+        if (_isOpNodeUp) Scheduler.AfterAnyway(Short(500), DriveByOpNode);
         if (_isOpNodeUp && _isOpNodeConfigured)
         {
-            foreach (Seat service in _services) (service.Feed.Queue as EngineDriver)?.OnOpNodeAtTip(Agenda.Steady);
+            foreach (Seat service in _services) (service.Feed.Queue as EngineDriver)?.OnOpNodeAtTip(Scheduler.Steady);
         }
 
         CheckLag();
-        Agenda.AfterAnyway(_blockTime, Produce);
+        Scheduler.AfterAnyway(_blockTime, Produce);
     }
 
     private void CheckLag()
     {
         if (!HasDriver || !_madeAt.TryGetValue(Client.Head.Number + 1, out TimeSpan made))
         {
-            _freeAt = HasDriver ? _freeAt : Agenda.Now;
+            _freeAt = HasDriver ? _freeAt : Scheduler.Now;
             return;
         }
 
-        TimeSpan lag = Agenda.Now - (made > _freeAt ? made : _freeAt);
+        TimeSpan lag = Scheduler.Now - (made > _freeAt ? made : _freeAt);
         if (lag > LagMax) throw new SimulationException($"The client has stood at {Client.Head} for {lag}");
     }
 
     /// <summary>Checks that if two instances start driving simultaneously, one goes to standby.</summary>
     private void NoteDriver(Seat seat)
     {
-        TimeSpan now = Agenda.Now;
+        TimeSpan now = Scheduler.Now;
         if (_chose is not { } last || now - last.At > TimeSpan.FromSeconds(10)) (_sameAt, _aloneAt) = (now, now);
         else if (last.Seat != seat) _sameAt = now;
         else if (now - _sameAt > TimeSpan.FromSeconds(10)) _aloneAt = now;
         _chose = (seat, now);
-        if (now - _aloneAt > s_togetherMax) throw new SimulationException("Two OpSyncs drive one client");
+        if (now - _aloneAt > TogetherMax) throw new SimulationException("Two OpSyncs drive one client");
     }
 
     private void DriveByOpNode()
@@ -150,23 +150,23 @@ public sealed class DriverWorld
         TimeSpan away = TimeSpan.FromSeconds(_random.Next(1, 90));
         if (_hasOpNode)
         {
-            Trace.Add(Agenda.Now, "the op-node is away", "", 0, away);
+            Trace.Add(Scheduler.Now, "the op-node is away", "", 0, away);
             _isOpNodeUp = false;
-            Agenda.AfterAnyway(away, () =>
+            Scheduler.AfterAnyway(away, () =>
             {
-                (_isOpNodeUp, _opNodeAt) = (true, Agenda.Now);
+                (_isOpNodeUp, _opNodeAt) = (true, Scheduler.Now);
                 DriveByOpNode();
             });
         }
         else
         {
             Seat service = _services[_random.Next(_services.Count)];
-            Trace.Add(Agenda.Now, "is away", service.Name, 0, away);
+            Trace.Add(Scheduler.Now, "is away", service.Name, 0, away);
             service.Stop();
-            Agenda.AfterAnyway(away, service.Start);
+            Scheduler.AfterAnyway(away, service.Start);
         }
 
-        Agenda.AfterAnyway(away + (_hasOpNode ? s_quiet : TimeSpan.FromSeconds(_random.Next(60, 300))), Disturb);
+        Scheduler.AfterAnyway(away + (_hasOpNode ? s_quiet : TimeSpan.FromSeconds(_random.Next(60, 300))), Disturb);
     }
 
     /// <summary>One OpSync.</summary>
@@ -191,7 +191,7 @@ public sealed class DriverWorld
 
         public bool IsUp { get; private set; }
 
-        EventScheduler IFeedWorld.Agenda => _world.Agenda;
+        EventScheduler IFeedWorld.Scheduler => _world.Scheduler;
 
         Trace IFeedWorld.Trace => _world.Trace;
 
@@ -210,10 +210,10 @@ public sealed class DriverWorld
             Feed.Stop();
         }
 
-        void IFeedWorld.OnChoose(NodeStep.Choose heads, BlockId? said)
+        void IFeedWorld.OnChoose(NodeStep.UpdateForkchoice heads, BlockId? said)
         {
             _world.NoteDriver(this);
-            TimeSpan together = _world.Agenda.Now - _world._opNodeAt;
+            TimeSpan together = _world.Scheduler.Now - _world._opNodeAt;
             if (_world._isOpNodeUp && together > (_world._isOpNodeConfigured ? GiveBackMax : UnconfiguredGiveBackMax))
                 throw new SimulationException($"{Name} drives beside an op-node that has been there for {together}");
         }

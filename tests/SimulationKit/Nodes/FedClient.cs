@@ -16,7 +16,7 @@ public sealed partial class FedClient
     public FedClient(NodeWorld world, ClientPlan plan, string name)
     {
         (_world, _plan, _name) = (world, plan, name);
-        Model = new ClientModel(world.Chain.Genesis, plan.Kind) { Clock = () => world.Agenda.Wall };
+        Model = new ClientModel(world.Chain.Genesis, plan.Kind) { Clock = () => world.Scheduler.Wall };
         Feed = new ClientFeed(world.Chain, Model, plan, world, name)
         {
             Stepped = Check,
@@ -69,7 +69,7 @@ public sealed partial class FedClient
             Model.SetHead(ulong.Parse(unwind.Groups[1].ValueSpan, CultureInfo.InvariantCulture));
         else if (text.Contains("restart it", StringComparison.Ordinal)) Model.Restart(0);
         else return;
-        _world.Trace.Add(_world.Agenda.Now, $"{this} is repaired: {text}");
+        _world.Trace.Add(_world.Scheduler.Now, $"{this} is repaired: {text}");
     }
 
     /// <summary>Simulates an operator who fixes the cause of false INVALID responses and resumes the client.</summary>

@@ -64,7 +64,7 @@ internal sealed class FleetClient : FleetMember
         _isReth = plan.Kind == ClientKind.Reth;
         _model = new ClientModel(world.Chain.Genesis, plan.Kind)
         {
-            Clock = () => world.Agenda.Wall,
+            Clock = () => world.Scheduler.Wall,
             OutdatedFrom = world.Random.Next(3) == 0 ? upgradeAt : null,
             Keeps = world.Random.Next(2) == 0 ? (ulong)world.Random.Next(5, 200) : null,
         };

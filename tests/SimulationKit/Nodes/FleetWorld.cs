@@ -34,19 +34,19 @@ public sealed class FleetWorld : IFeedWorld
             _members.Add(isOpNode ? new FleetOpNode(this, $"op-node {i}") : new FleetClient(this, $"client {i}", _upgradeAt));
         }
 
-        Agenda.AfterAnyway(_blockTime, Produce);
-        Agenda.AfterAnyway(Short(), Follow);
+        Scheduler.AfterAnyway(_blockTime, Produce);
+        Scheduler.AfterAnyway(Short(), Follow);
         TimeSpan at = TimeSpan.FromSeconds(Random.Next(1, 30));
         for (int events = Random.Next(1, 12); events > 0; events--)
         {
-            Agenda.AfterAnyway(at, Disturb);
+            Scheduler.AfterAnyway(at, Disturb);
             at += TimeSpan.FromSeconds(Random.Next(4) == 0 ? Random.Next(60) : Random.Next(5));
         }
 
         Note(at);
     }
 
-    public EventScheduler Agenda { get; } = new();
+    public EventScheduler Scheduler { get; } = new();
 
     public Trace Trace { get; }
 
@@ -76,7 +76,7 @@ public sealed class FleetWorld : IFeedWorld
     /// <exception cref="SimulationException">A node is neither at the tip nor reported as needing an upgrade.</exception>
     public void Run()
     {
-        while (Agenda.TryStep(_calmAt + ConvergenceTimeout))
+        while (Scheduler.TryStep(_calmAt + ConvergenceTimeout))
         {
         }
 
@@ -92,10 +92,10 @@ public sealed class FleetWorld : IFeedWorld
     /// <summary>Marks an event as ongoing for the given time, which delays the final check.</summary>
     public void Note(TimeSpan time)
     {
-        if (Agenda.Now + time > _calmAt) _calmAt = Agenda.Now + time;
+        if (Scheduler.Now + time > _calmAt) _calmAt = Scheduler.Now + time;
     }
 
-    void IFeedWorld.OnChoose(NodeStep.Choose heads, BlockId? said)
+    void IFeedWorld.OnChoose(NodeStep.UpdateForkchoice heads, BlockId? said)
     {
         if (heads.Finalized is { } final && !Chain.IsBelow(final, Chain.TrueFinalized))
             throw new SimulationException($"A client was sent {final} as finalized, but it is non-canonical");
@@ -106,7 +106,7 @@ public sealed class FleetWorld : IFeedWorld
         Chain.Produce(1);
         if (Random.Next(10) == 0) Chain.Derive();
         foreach (FleetMember member in _members) member.Gossip(Chain.Block(Chain.Tip));
-        Agenda.AfterAnyway(_blockTime, Produce);
+        Scheduler.AfterAnyway(_blockTime, Produce);
     }
 
     private void Follow()
@@ -117,7 +117,7 @@ public sealed class FleetWorld : IFeedWorld
             foreach (FleetMember member in _members) member.Feed.Notify();
         }
 
-        Agenda.AfterAnyway(Random.Next(4) == 0 ? Short() * 10 : Short(), Follow);
+        Scheduler.AfterAnyway(Random.Next(4) == 0 ? Short() * 10 : Short(), Follow);
     }
 
     private void Disturb()
@@ -125,7 +125,7 @@ public sealed class FleetWorld : IFeedWorld
         switch (Random.Next(8))
         {
             case 0:
-                Trace.Add(Agenda.Now, "the service restarts");
+                Trace.Add(Scheduler.Now, "the service restarts");
                 foreach (FleetMember member in _members) member.Feed.Stop();
                 Act(TimeSpan.FromSeconds(Random.Next(1, 10)), () =>
                 {
@@ -135,12 +135,12 @@ public sealed class FleetWorld : IFeedWorld
             case 1:
             case 2:
                 _left = Chain.Leave(Random.Next(1, 30), isSafeLeft: true);
-                Trace.Add(Agenda.Now, "blocks are replaced", "", (ulong)_left.Length);
+                Trace.Add(Scheduler.Now, "blocks are replaced", "", (ulong)_left.Length);
                 foreach (FleetMember member in _members) member.Bury(_left, isDead: true);
                 break;
             case 3:
                 if (Chain.TryReturn(_left) is not { } others) break;
-                Trace.Add(Agenda.Now, "the chain comes back to blocks that it had left", "", (ulong)_left.Length);
+                Trace.Add(Scheduler.Now, "the chain comes back to blocks that it had left", "", (ulong)_left.Length);
                 foreach (FleetMember member in _members)
                 {
                     member.Bury(_left, isDead: false);
@@ -151,7 +151,7 @@ public sealed class FleetWorld : IFeedWorld
                 break;
             default:
                 FleetMember some = _members[Random.Next(_members.Count)];
-                Trace.Add(Agenda.Now, some.Disturb(), some.Name);
+                Trace.Add(Scheduler.Now, some.Disturb(), some.Name);
                 break;
         }
     }
@@ -160,6 +160,6 @@ public sealed class FleetWorld : IFeedWorld
     public void Act(TimeSpan time, Action act)
     {
         Note(time);
-        Agenda.AfterAnyway(time, act);
+        Scheduler.AfterAnyway(time, act);
     }
 }

@@ -6,7 +6,7 @@ namespace OpSync.SimulationKit.Nodes;
 /// <summary>The simulation that hosts a <see cref="ClientFeed"/>.</summary>
 public interface IFeedWorld
 {
-    EventScheduler Agenda { get; }
+    EventScheduler Scheduler { get; }
 
     Trace Trace { get; }
 
@@ -16,5 +16,5 @@ public interface IFeedWorld
     /// <summary>Called before a forkchoice update is sent to a client.</summary>
     /// <param name="heads">The heads being sent.</param>
     /// <param name="said">The trusted source's latest safe head at the time the heads were chosen.</param>
-    void OnChoose(NodeStep.Choose heads, BlockId? said);
+    void OnChoose(NodeStep.UpdateForkchoice heads, BlockId? said);
 }

@@ -15,7 +15,7 @@ public sealed class NodeWorld : IFeedWorld
     private static readonly TimeSpan SourcePeriod = TimeSpan.FromSeconds(2);
 
     /// <summary>Minimum downtime of a killed client.</summary>
-    private static readonly TimeSpan s_restartMin = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan RestartMin = TimeSpan.FromSeconds(1);
 
     private readonly TimeSpan _start;
     private bool _isUp = true, _isAsked = true;
@@ -23,17 +23,17 @@ public sealed class NodeWorld : IFeedWorld
     public NodeWorld(NodePlan plan, int eventsKept = Trace.Usual)
     {
         (Plan, Trace, Random) = (plan, new Trace(eventsKept), new Random(plan.Seed));
-        _start = Agenda.Now;
+        _start = Scheduler.Now;
         Chain = new DerivedChain(Random, plan.BlocksBefore, plan.SafeLag);
         Clients = [.. plan.Clients.Select((c, i) => new FedClient(this, c, $"client {i}"))];
-        Agenda.AfterAnyway(plan.BlockTime, Produce);
-        Agenda.AfterAnyway(Short(), AskSource);
-        Agenda.AfterAnyway(Short(), Follow);
+        Scheduler.AfterAnyway(plan.BlockTime, Produce);
+        Scheduler.AfterAnyway(Short(), AskSource);
+        Scheduler.AfterAnyway(Short(), Follow);
     }
 
     public NodePlan Plan { get; }
 
-    public EventScheduler Agenda { get; } = new();
+    public EventScheduler Scheduler { get; } = new();
 
     public Trace Trace { get; }
 
@@ -50,11 +50,12 @@ public sealed class NodeWorld : IFeedWorld
     /// <exception cref="SimulationException">An invariant was violated, or a client is not at the tip at the end.</exception>
     public void Run()
     {
-        while (!IsFaultFree && Agenda.TryStep(TimeSpan.MaxValue)) { }
-        TimeSpan limit = Agenda.Now + SettleMax;
+        while (!IsFaultFree && Scheduler.TryStep(TimeSpan.MaxValue)) { }
+        TimeSpan limit = Scheduler.Now + SettleMax;
         while (Clients.FirstOrDefault(c => FindLack(c) is not null) is { } client)
         {
-            if (!Agenda.TryStep(limit)) throw new SimulationException($"{client} {FindLack(client)}; {client.Feed.Queue.Status}");
+            if (!Scheduler.TryStep(limit))
+                throw new SimulationException($"{client} {FindLack(client)}; {client.Feed.Queue.Status}");
         }
 
         foreach (FedClient client in Clients)
@@ -64,7 +65,7 @@ public sealed class NodeWorld : IFeedWorld
     }
 
     /// <summary>Checks that all heads sent to a client are canonical and on one branch.</summary>
-    public void OnChoose(NodeStep.Choose heads, BlockId? said)
+    public void OnChoose(NodeStep.UpdateForkchoice heads, BlockId? said)
     {
         if (heads.Finalized is { } final && !Chain.IsBelow(final, Chain.TrueFinalized))
             throw new SimulationException($"A client was sent {final} as finalized, but it is non-canonical");
@@ -95,13 +96,13 @@ public sealed class NodeWorld : IFeedWorld
     private void Produce()
     {
         // After a reorg, the sequencer catches up faster than real time.
-        int due = Plan.BlocksBefore + (int)((Agenda.Now - _start) / Plan.BlockTime);
+        int due = Plan.BlocksBefore + (int)((Scheduler.Now - _start) / Plan.BlockTime);
         if (!IsFaultFree && due > Plan.BlocksBefore + Plan.Blocks) Calm();
         if (IsFaultFree && due > Plan.BlocksBefore + Plan.Blocks + 100) return;   // the sequencer stops
         Chain.Produce(Math.Clamp(due - (int)Chain.Tip.Number, 0, 10));
         if (Random.Next(10) == 0) Chain.Derive();
         if (!IsFaultFree && Random.Next(Plan.DisturbedEvery) == 0) Disturb();
-        Agenda.AfterAnyway(Plan.BlockTime, Produce);
+        Scheduler.AfterAnyway(Plan.BlockTime, Produce);
     }
 
     private void AskSource()
@@ -113,13 +114,13 @@ public sealed class NodeWorld : IFeedWorld
             if (before != (Chain.Safe, Chain.Finalized)) NotifyFeeds();
         }
 
-        Agenda.AfterAnyway(SourcePeriod, AskSource);
+        Scheduler.AfterAnyway(SourcePeriod, AskSource);
     }
 
     private void Follow()
     {
         if (_isUp && Chain.Follow()) NotifyFeeds();
-        Agenda.AfterAnyway(Random.Next(4) == 0 ? Short() * 20 : Short(), Follow);
+        Scheduler.AfterAnyway(Random.Next(4) == 0 ? Short() * 20 : Short(), Follow);
     }
 
     private void NotifyFeeds()
@@ -130,20 +131,20 @@ public sealed class NodeWorld : IFeedWorld
     private void Calm()
     {
         IsFaultFree = true;
-        Trace.Add(Agenda.Now, "calm");
+        Trace.Add(Scheduler.Now, "calm");
         foreach (FedClient client in Clients)
         {
             client.Feed.Calls.IsUp = true;
             client.Correct();
         }
 
-        Agenda.AfterAnyway(TimeSpan.FromMinutes(1), Repair);
+        Scheduler.AfterAnyway(TimeSpan.FromMinutes(1), Repair);
     }
 
     private void Repair()
     {
         foreach (FedClient client in Clients) client.Repair();
-        Agenda.AfterAnyway(TimeSpan.FromMinutes(1), Repair);
+        Scheduler.AfterAnyway(TimeSpan.FromMinutes(1), Repair);
     }
 
     private void Disturb()
@@ -153,50 +154,50 @@ public sealed class NodeWorld : IFeedWorld
         switch (Random.Next(8))
         {
             case 0:
-                Trace.Add(Agenda.Now, "killed", $"{client}", 0, time);
+                Trace.Add(Scheduler.Now, "killed", $"{client}", 0, time);
                 client.Kill();
-                TimeSpan down = time > s_restartMin && Random.Next(2) == 0 ? time : s_restartMin;
-                Agenda.AfterAnyway(down, () => client.Feed.Calls.IsUp = true);
+                TimeSpan down = time > RestartMin && Random.Next(2) == 0 ? time : RestartMin;
+                Scheduler.AfterAnyway(down, () => client.Feed.Calls.IsUp = true);
                 break;
             case 1 when _isUp:
-                Trace.Add(Agenda.Now, "the service is down", "", 0, time);
+                Trace.Add(Scheduler.Now, "the service is down", "", 0, time);
                 _isUp = false;
                 Chain.Silence();
                 foreach (FedClient fed in Clients) fed.Feed.Stop();
-                Agenda.AfterAnyway(time, () =>
+                Scheduler.AfterAnyway(time, () =>
                 {
                     _isUp = true;
                     foreach (FedClient fed in Clients) fed.Feed.Start();
                 });
                 break;
             case 2 when _isAsked:
-                Trace.Add(Agenda.Now, "the trusted source is silent", "", 0, time);
+                Trace.Add(Scheduler.Now, "the trusted source is silent", "", 0, time);
                 _isAsked = false;
                 Chain.Silence();
-                Agenda.AfterAnyway(time, () => _isAsked = true);
+                Scheduler.AfterAnyway(time, () => _isAsked = true);
                 break;
             case 3:
             case 4:
                 bool isSafeLeft = Random.Next(2) == 0;
                 int depth = Random.Next(1, Plan.ReplacedMax + 1);
-                Trace.Add(Agenda.Now, isSafeLeft ? "L1 goes back" : "blocks are replaced", "", (ulong)depth);
+                Trace.Add(Scheduler.Now, isSafeLeft ? "L1 goes back" : "blocks are replaced", "", (ulong)depth);
                 Chain.Leave(depth, isSafeLeft);
                 break;
             case 5:
                 Chain.Produce(1);
-                Trace.Add(Agenda.Now, "a signed block is invalid", "", Chain.Tip.Number);
+                Trace.Add(Scheduler.Now, "a signed block is invalid", "", Chain.Tip.Number);
                 BlockId wrong = Chain.Tip;
                 foreach (FedClient all in Clients) all.Model.Bad.Add(wrong.Hash);
-                Agenda.AfterAnyway(time, () => LeaveWrong(wrong));
+                Scheduler.AfterAnyway(time, () => LeaveWrong(wrong));
                 break;
             case 6:
                 Chain.Produce(1);
-                Trace.Add(Agenda.Now, "calls a good block invalid", $"{client}", Chain.Tip.Number);
+                Trace.Add(Scheduler.Now, "calls a good block invalid", $"{client}", Chain.Tip.Number);
                 client.Model.Bad.Add(Chain.Tip.Hash);
                 break;
             default:
-                Trace.Add(Agenda.Now, "somebody else drives", $"{client}", 0, time);
-                for (TimeSpan at = default; at < time; at += SourcePeriod) Agenda.AfterAnyway(at, client.Drive);
+                Trace.Add(Scheduler.Now, "somebody else drives", $"{client}", 0, time);
+                for (TimeSpan at = default; at < time; at += SourcePeriod) Scheduler.AfterAnyway(at, client.Drive);
                 break;
         }
     }

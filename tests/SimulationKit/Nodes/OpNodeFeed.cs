@@ -14,13 +14,13 @@ public sealed class OpNodeFeed(IFedChain chain, OpNodeModel model, IFeedWorld wo
     /// <summary>Time that the node spends reading L1 after a reset.</summary>
     private static readonly TimeSpan s_reset = TimeSpan.FromSeconds(5);
 
-    public override SimCalls Calls { get; } = new SimOpNodeCalls(model, () => Reset(model, world.Agenda));
+    public override SimCalls Calls { get; } = new SimOpNodeCalls(model, () => Reset(model, world.Scheduler));
 
     protected override NodeDriver MakeQueue() => new OpNodeDriver(Now, Memory.Head?.Number);
 
-    private static TimeSpan Reset(OpNodeModel model, EventScheduler agenda)
+    private static TimeSpan Reset(OpNodeModel model, EventScheduler scheduler)
     {
-        agenda.AfterAnyway(s_reset, () => model.Reset());   // payloads queued meanwhile are discarded
+        scheduler.AfterAnyway(s_reset, () => model.Reset());   // payloads queued meanwhile are discarded
         return s_reset;
     }
 }

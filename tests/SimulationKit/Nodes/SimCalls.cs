@@ -7,7 +7,7 @@ namespace OpSync.SimulationKit.Nodes;
 /// <summary>The calls of a simulated node, without JSON and HTTP.</summary>
 public abstract class SimCalls : INodeCalls
 {
-    private static readonly NodeRpcResponse s_unreachable = new(NodeStatusCode.Unreachable);
+    private static readonly NodeRpcResponse Unreachable = new(NodeStatusCode.Unreachable);
 
     private int _deaths;
 
@@ -21,17 +21,17 @@ public abstract class SimCalls : INodeCalls
     public void Die() => (IsUp, _deaths) = (false, _deaths + 1);
 
     public Task<(NodeHeads? Heads, NodeRpcResponse? Error)> GetHeadsAsync() =>
-        CallAsync<(NodeHeads?, NodeRpcResponse?)>(() => ((Look(), null), default), (null, s_unreachable));
+        CallAsync<(NodeHeads?, NodeRpcResponse?)>(() => ((Look(), null), default), (null, Unreachable));
 
     public Task<(BlockId? Block, NodeRpcResponse? Error)> BlockAsync(ulong? number) => CallAsync<(BlockId?, NodeRpcResponse?)>(
         () => (!Tells(number) ? (null, new NodeRpcResponse(NodeStatusCode.Failed))
             : At(number) is { } block ? (block, null) : (null, new NodeRpcResponse(NodeStatusCode.Lacking)), default),
-        (null, s_unreachable));
+        (null, Unreachable));
 
     public Task<NodeRpcResponse> PushAsync(StoredBlock block, StoredBlock? following) =>
-        CallAsync(() => Take(block), s_unreachable);
+        CallAsync(() => Take(block), Unreachable);
 
-    public Task<NodeStepResult> DoAsync(NodeStep step) => CallAsync(() => Do(step), new NodeStepResult.Failed(s_unreachable));
+    public Task<NodeStepResult> DoAsync(NodeStep step) => CallAsync(() => Do(step), new NodeStepResult.Failed(Unreachable));
 
     /// <summary>Returns the node's heads, or null if it has none.</summary>
     protected abstract NodeHeads? Look();
@@ -59,10 +59,10 @@ public abstract class SimCalls : INodeCalls
 public sealed class SimEngineCalls(ClientModel model) : SimCalls
 {
     /// <summary>Extra execution time for a side-chain block.</summary>
-    private static readonly TimeSpan s_sideBlock = TimeSpan.FromMilliseconds(300);
+    private static readonly TimeSpan SideBlock = TimeSpan.FromMilliseconds(300);
 
     /// <summary>Time that a client needs per reorged block.</summary>
-    private static readonly TimeSpan s_replacing = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan Replacing = TimeSpan.FromMilliseconds(200);
 
     /// <summary>The reported client version; null if there is none.</summary>
     public NodeSoftwareInfo? Program { get; set; }
@@ -73,7 +73,7 @@ public sealed class SimEngineCalls(ClientModel model) : SimCalls
     public ResolvedNodeEndpoint? Server { get; init; }
 
     /// <summary>Called with the heads before each forkchoice update.</summary>
-    public Action<NodeStep.Choose> OnForkchoiceUpdate { get; init; } = static _ => { };
+    public Action<NodeStep.UpdateForkchoice> OnForkchoiceUpdate { get; init; } = static _ => { };
 
     /// <summary>True if queries for the safe and finalized blocks fail.</summary>
     public bool FailsTagQueries { get; init; }
@@ -92,15 +92,15 @@ public sealed class SimEngineCalls(ClientModel model) : SimCalls
     protected override (NodeRpcResponse Answer, TimeSpan Work) Take(StoredBlock block)
     {
         int sides = model.SidePayloads;
-        return (model.NewPayload(block.Id, block.ParentHash), (model.SidePayloads - sides) * s_sideBlock);
+        return (model.NewPayload(block.Id, block.ParentHash), (model.SidePayloads - sides) * SideBlock);
     }
 
     protected override (NodeStepResult Reply, TimeSpan Work) Do(NodeStep step)
     {
-        NodeStep.Choose heads = (NodeStep.Choose)step;
+        NodeStep.UpdateForkchoice heads = (NodeStep.UpdateForkchoice)step;
         OnForkchoiceUpdate(heads);
         (BlockId? safe, BlockId? finalized) = heads.Tags;
-        return (new NodeStepResult.Chosen(model.Choose(heads.Head, safe, finalized)), model.Replaced * s_replacing);
+        return (new NodeStepResult.ForkchoiceUpdated(model.Choose(heads.Head, safe, finalized)), model.Replaced * Replacing);
     }
 }
 

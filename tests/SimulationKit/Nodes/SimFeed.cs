@@ -36,7 +36,7 @@ public abstract class SimFeed(IFedChain chain, IFeedWorld world, string name, Ti
     /// <summary>Called with each node status reported to the chain.</summary>
     public Action<ClientHeadStatus> Said { get; init; } = static _ => { };
 
-    public Instant Now => world.Agenda.Steady;
+    public Instant Now => world.Scheduler.Steady;
 
     /// <summary>The trusted source's safe head at the time the last step was chosen.</summary>
     protected BlockId? NamedSafe { get; private set; }
@@ -58,7 +58,7 @@ public abstract class SimFeed(IFedChain chain, IFeedWorld world, string name, Ti
     /// <summary>Resumes the node, as an operator would.</summary>
     public void Resume()
     {
-        (Memory, _resumedAt) = (Memory with { Refused = null }, world.Agenda.Wall);
+        (Memory, _resumedAt) = (Memory with { Refused = null }, world.Scheduler.Wall);
         Start();
     }
 
@@ -86,8 +86,8 @@ public abstract class SimFeed(IFedChain chain, IFeedWorld world, string name, Ti
         await PassAsync(world.Short());   // the chain may change before the call is sent
         if (step is NodeStep.Fetch fetch) Ordered(fetch);
         NodeStepResult reply = step is NodeStep.Fetch
-            ? new NodeStepResult.Ordered("They are being fetched.") : await _steps.DoAsync(step, Calls);
-        world.Trace.Add(world.Agenda.Now, name, detail: (step, reply));
+            ? new NodeStepResult.BackfillRequested("They are being fetched.") : await _steps.DoAsync(step, Calls);
+        world.Trace.Add(world.Scheduler.Now, name, detail: (step, reply));
         return reply;
     }
 
@@ -109,7 +109,7 @@ public abstract class SimFeed(IFedChain chain, IFeedWorld world, string name, Ti
     {
         TaskCompletionSource over = new();
         (_awaited, _isListening) = (over, isForNews);
-        world.Agenda.AfterAnyway(time, () => Continue(over));
+        world.Scheduler.AfterAnyway(time, () => Continue(over));
         return over.Task;
     }
 

@@ -9,7 +9,7 @@ namespace OpSync.SimulationKit.Nodes;
 /// </summary>
 public sealed class TurnWorld
 {
-    private static readonly TimeSpan s_length = TimeSpan.FromDays(3), s_step = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan Length = TimeSpan.FromDays(3), s_step = TimeSpan.FromSeconds(2);
 
     /// <summary>Maximum age of the client status that OpSync has.</summary>
     private static readonly TimeSpan ReportAgeMax = TimeSpan.FromSeconds(6);
@@ -37,12 +37,12 @@ public sealed class TurnWorld
         _least = _rules.MinAvailable(count);
         _clients = [.. Enumerable.Range(0, count).Select(i => new SimClient($"node-{i}", _random, lives ?? LivesIn(count)))];
         StartService();
-        Agenda.AfterAnyway(s_step, Step);
-        Agenda.AfterAnyway(TimeSpan.FromMinutes(5), CallCommand);
-        Agenda.AfterAnyway(TimeSpan.FromMinutes(_random.Next(1, 60)), Disturb);
+        Scheduler.AfterAnyway(s_step, Step);
+        Scheduler.AfterAnyway(TimeSpan.FromMinutes(5), CallCommand);
+        Scheduler.AfterAnyway(TimeSpan.FromMinutes(_random.Next(1, 60)), Disturb);
     }
 
-    public EventScheduler Agenda { get; } = new();
+    public EventScheduler Scheduler { get; } = new();
 
     public Trace Trace { get; } = new(60);
 
@@ -76,14 +76,14 @@ public sealed class TurnWorld
     {
         while (_stored?.Nodes.All(static n => n.Stage == RollingRestartStage.Done) != true)
         {
-            if (!Agenda.TryStep(s_length)) throw new SimulationException("The turn does not end");
+            if (!Scheduler.TryStep(Length)) throw new SimulationException("The turn does not end");
         }
 
         if (Array.Find(_clients, static c => c.Upgrades == 0) is { } left)
             throw new SimulationException($"{left.Name} was not restarted");
     }
 
-    private DateTimeOffset Now => Agenda.Wall;
+    private DateTimeOffset Now => Scheduler.Wall;
 
     /// <summary>Large fleets get mostly reliable clients, because otherwise too few would ever be at the tip.</summary>
     private TimeSpan LivesIn(int count) =>
@@ -96,7 +96,7 @@ public sealed class TurnWorld
 
     private void StartService()
     {
-        _turn = new RollingRestartController(_stored, Agenda.Steady);
+        _turn = new RollingRestartController(_stored, Scheduler.Steady);
         _stuck = new StuckClientRestartPolicy(_storedRestarts);
     }
 
@@ -111,13 +111,13 @@ public sealed class TurnWorld
         }
 
         if (_turn is not null) Probe();
-        Agenda.AfterAnyway(s_step, Step);
+        Scheduler.AfterAnyway(s_step, Step);
     }
 
     /// <summary>Performs the command's periodic poll for the nodes to restart next.</summary>
     private void Ask(string holder)
     {
-        if (!_turn!.OnHeartbeat(holder, _scripts, Agenda.Steady))
+        if (!_turn!.OnHeartbeat(holder, _scripts, Scheduler.Steady))
         {
             _holder = null;
             return;
@@ -125,7 +125,7 @@ public sealed class TurnWorld
 
         string[] before = [.. _turn.Out];
         FleetNode[] fleet = IsCareless ? [.. Fleet.Select(static f => f with { IsAtTip = true })] : Fleet;
-        _turn.Reconcile(fleet, _stuck!.Current(fleet, Agenda.Steady) is not null, Agenda.Steady);
+        _turn.Reconcile(fleet, _stuck!.Current(fleet, Scheduler.Steady) is not null, Scheduler.Steady);
         Store();
         foreach (string name in _turn.Out.Except(before)) Check(name, "is taken out");
         if (_random.Next(50) == 0) return;   // the response is lost
@@ -141,7 +141,7 @@ public sealed class TurnWorld
 
         if (!_turn.State.IsOver) return;
         foreach (RollingRestartNode node in _turn.State.Nodes.Where(static n => n.HasFailed))
-            Trace.Add(Agenda.Now, "stops at", node.Name, 0, node.Stage);
+            Trace.Add(Scheduler.Now, "stops at", node.Name, 0, node.Stage);
         EndCommand(isKilled: false);
     }
 
@@ -153,7 +153,7 @@ public sealed class TurnWorld
     /// </summary>
     private void Check(string name, string what)
     {
-        Trace.Add(Agenda.Now, what, name);
+        Trace.Add(Scheduler.Now, what, name);
         if (!Find(name).Observed.IsAtTarget) return;   // it serves no traffic
         int there = _clients.Count(c => c.Name != name && !_turn!.Out.Contains(c.Name) && Now - c.TipAt <= ReportAgeMax);
         if (there < _least) throw new SimulationException($"{name} {what} while {there} others are at the tip, of {_least}");
@@ -166,7 +166,7 @@ public sealed class TurnWorld
         {
             if (!client.Observed.IsStuck && client.Failures == 0 && client.Name != _restarted) continue;   // saves time
             bool isFree = !_turn!.Out.Any();
-            if (!_stuck!.ShouldRestart(client.Name, Fleet, isFree, Agenda.Steady))
+            if (!_stuck!.ShouldRestart(client.Name, Fleet, isFree, Scheduler.Steady))
             {
                 client.Failures = 0;
                 continue;
@@ -177,7 +177,7 @@ public sealed class TurnWorld
             if (!client.IsHung) throw new SimulationException($"{client.Name} is restarted and was not stuck");
             if (Now - _restartedAt < TimeSpan.FromMinutes(15) && Find(_restarted!).IsAway(Now))
                 throw new SimulationException($"{client.Name} is restarted while {_restarted} is not back");
-            Trace.Add(Agenda.Now, "is restarted by its probe", client.Name);
+            Trace.Add(Scheduler.Now, "is restarted by its probe", client.Name);
             (_restarted, _restartedAt, Restarts) = (client.Name, Now, Restarts + 1);
             client.Restart(Now, _random);
         }
@@ -194,13 +194,13 @@ public sealed class TurnWorld
         {
             foreach (SimClient client in _clients.Where(static c => c.IsBroken)) client.Repair(Now, _random);
             RollingRestartSpec spec = new($"command {++_calls}", null, _rules);
-            string? refusal = _turn.Begin(spec, Fleet, Agenda.Steady);
+            string? refusal = _turn.Begin(spec, Fleet, Scheduler.Steady);
             Store();
-            Trace.Add(Agenda.Now, "calls", spec.Holder, 0, refusal);
+            Trace.Add(Scheduler.Now, "calls", spec.Holder, 0, refusal);
             if (refusal is null) _holder = spec.Holder;
         }
 
-        Agenda.AfterAnyway(TimeSpan.FromMinutes(_random.Next(2, 40)), CallCommand);
+        Scheduler.AfterAnyway(TimeSpan.FromMinutes(_random.Next(2, 40)), CallCommand);
     }
 
     private void EndCommand(bool isKilled)
@@ -220,16 +220,16 @@ public sealed class TurnWorld
     {
         if (_random.Next(3) == 0 && _holder is not null)
         {
-            Trace.Add(Agenda.Now, "is killed", _holder);
+            Trace.Add(Scheduler.Now, "is killed", _holder);
             EndCommand(isKilled: true);
         }
         else if (_turn is not null)
         {
-            Trace.Add(Agenda.Now, "OpSync is away");
+            Trace.Add(Scheduler.Now, "OpSync is away");
             _turn = null;
-            Agenda.AfterAnyway(TimeSpan.FromSeconds(_random.Next(1, 200)), StartService);
+            Scheduler.AfterAnyway(TimeSpan.FromSeconds(_random.Next(1, 200)), StartService);
         }
 
-        Agenda.AfterAnyway(TimeSpan.FromMinutes(_random.Next(10, 200)), Disturb);
+        Scheduler.AfterAnyway(TimeSpan.FromMinutes(_random.Next(10, 200)), Disturb);
     }
 }

@@ -9,7 +9,7 @@ public sealed class PostgresMembersTests : IAsyncLifetime
 {
     private const int Active = 3, Dead = 6;
 
-    private static readonly DateTime s_now = new(2026, 10, 1, 12, 0, 0, DateTimeKind.Utc);
+    private static readonly DateTime Now = new(2026, 10, 1, 12, 0, 0, DateTimeKind.Utc);
 
     private PostgresOptions _options = null!;
 
@@ -100,7 +100,7 @@ public sealed class PostgresMembersTests : IAsyncLifetime
         await database.QueryAsync(
             "InsertMembershipKey", ("DeploymentId", "c"), ("Address", "10.0.0.1"),
             ("Port", 1), ("Generation", 1), ("SiloName", "s"), ("HostName", "h"),
-            ("Status", Active), ("ProxyPort", 2), ("StartTime", s_now), ("IAmAliveTime", s_now), ("Version", 0));
+            ("Status", Active), ("ProxyPort", 2), ("StartTime", Now), ("IAmAliveTime", Now), ("Version", 0));
         await using NpgsqlCommand select = database.Source.CreateCommand("SELECT contract FROM orleansmembershiptable");
         Assert.Equal(PostgresMembers.Contract, await select.ExecuteScalarAsync(Token));
     }

@@ -4,9 +4,9 @@ namespace OpSync.Sync.Tests.Fetching;
 
 public sealed class HedgingPolicyTests
 {
-    private static readonly TimeSpan s_least = TimeSpan.FromMilliseconds(50), s_most = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan Least = TimeSpan.FromMilliseconds(50), s_most = TimeSpan.FromSeconds(2);
 
-    private readonly HedgingPolicy _rule = new(0.05, s_least, s_most);
+    private readonly HedgingPolicy _rule = new(0.05, Least, s_most);
     private readonly Random _random = new(1);
 
     [Fact]
@@ -33,7 +33,7 @@ public sealed class HedgingPolicyTests
     public void Old_samples_decay_and_the_hedge_delay_is_clamped()
     {
         for (int i = 0; i < 1_000; i++) _rule.AddSample(TimeSpan.Zero);
-        Assert.Equal(s_least, _rule.HedgeDelay(weight: 1));
+        Assert.Equal(Least, _rule.HedgeDelay(weight: 1));
         for (int i = 0; i < 2_000; i++) _rule.AddSample(TimeSpan.FromSeconds(3));
         Assert.InRange(_rule.Median.TotalSeconds, 2.8, 3.2);
         Assert.Equal(s_most, _rule.HedgeDelay(weight: 1));
@@ -51,6 +51,6 @@ public sealed class HedgingPolicyTests
         _rule.Count(200, isHedge: false);
         Assert.True(_rule.Allows(10, isIdle: false));
         Assert.False(_rule.Allows(11, isIdle: false));
-        Assert.False(new HedgingPolicy(0, s_least, s_most).Allows(1, isIdle: true));
+        Assert.False(new HedgingPolicy(0, Least, s_most).Allows(1, isIdle: true));
     }
 }

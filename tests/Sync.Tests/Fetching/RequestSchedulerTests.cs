@@ -5,7 +5,7 @@ namespace OpSync.Sync.Tests.Fetching;
 /// <summary>Tests the scheduler in isolation, without blocks or an anchor.</summary>
 public sealed class RequestSchedulerTests
 {
-    private static readonly RequestOptions s_noCopies = new() { HedgeShareMax = 0 };
+    private static readonly RequestOptions NoCopies = new() { HedgeShareMax = 0 };
 
     private readonly List<RequestBatch> _asks = [];
     private readonly List<RequestCancellation> _cancels = [];
@@ -37,8 +37,8 @@ public sealed class RequestSchedulerTests
         Assert.Empty(Asked(requests));
         Assert.Equal(StallReason.NobodyHasHeight, requests.Stalls.ExplainWait(0, _now).Reason);
 
-        Assert.Equal(_now + s_noCopies.NobodyHasRetry, requests.NextDue(_now));
-        _now += s_noCopies.NobodyHasRetry;
+        Assert.Equal(_now + NoCopies.NobodyHasRetry, requests.NextDue(_now));
+        _now += NoCopies.NobodyHasRetry;
         Assert.Single(Asked(requests));
     }
 
@@ -161,7 +161,7 @@ public sealed class RequestSchedulerTests
         Assert.InRange(askedAt.Count, 10, 18);
     }
 
-    private RequestScheduler Create(HeightOrder order, params string[] peers) => Create(order, s_noCopies, peers);
+    private RequestScheduler Create(HeightOrder order, params string[] peers) => Create(order, NoCopies, peers);
 
     private RequestScheduler Create(HeightOrder order, RequestOptions options, params string[] peers)
     {

@@ -9,7 +9,7 @@ public sealed class ClockTests
     /// <summary>Number of steps per interval.</summary>
     private const int Steps = 20;
 
-    private static readonly DateTimeOffset s_start = new(2026, 12, 1, 0, 0, 0, TimeSpan.Zero);
+    private static readonly DateTimeOffset Start = new(2026, 12, 1, 0, 0, 0, TimeSpan.Zero);
 
     /// <summary>
     /// Each interval's length and a function that starts it and returns a predicate for whether it has elapsed.
@@ -30,9 +30,9 @@ public sealed class ClockTests
         foreach (TimeSpan set in (TimeSpan[])[default, TimeSpan.FromHours(-1), TimeSpan.FromHours(1), TimeSpan.FromDays(-60)])
         {
             Func<DateTimeOffset, bool> isOver = begin();
-            Assert.False(isOver(s_start), "It has not begun.");
+            Assert.False(isOver(Start), "It has not begun.");
             int step = 1;
-            while (!isOver(s_start + (step * length / Steps) + (step > Steps / 2 ? set : default)) && step < 10 * Steps) step++;
+            while (!isOver(Start + (step * length / Steps) + (step > Steps / 2 ? set : default)) && step < 10 * Steps) step++;
             Assert.InRange(step, Steps / 2, (set == default ? 1 : 1.5) * Steps + 2);
         }
     }
@@ -41,15 +41,15 @@ public sealed class ClockTests
     {
         Span<byte> other = stackalloc byte[Address.Size];
         other.Fill(1);
-        SignerRotation book = new(default(Address), null, default);
-        book.Set(new Address(other), s_start);
-        return now => book.At(now).Previous is null;
+        SignerRotation rotation = new(default(Address), null, default);
+        rotation.Set(new Address(other), Start);
+        return now => rotation.At(now).Previous is null;
     }
 
     private static Func<DateTimeOffset, bool> FallSilent()
     {
         CatchUpDetector tracker = new(TimeSpan.FromSeconds(30));
-        tracker.OnBlock(s_start, 1, s_start);
+        tracker.OnBlock(Start, 1, Start);
         return tracker.IsCaughtUp;
     }
 }

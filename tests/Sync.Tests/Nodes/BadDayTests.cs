@@ -7,7 +7,7 @@ namespace OpSync.Sync.Tests.Nodes;
 /// <summary>Failures observed in real clients. Each client must recover automatically.</summary>
 public sealed class BadDayTests
 {
-    private static readonly Instant s_start = (Instant)DateTimeOffset.UnixEpoch;
+    private static readonly Instant Start = (Instant)DateTimeOffset.UnixEpoch;
 
     /// <summary>
     /// op-reth rebuilds indices at startup and then reports syncing until it gets a new head. Waiting for the sync to end would
@@ -64,14 +64,14 @@ public sealed class BadDayTests
     public void Block_rejected_by_a_client_is_no_longer_reported_and_is_resent_after_a_reconnect()
     {
         OpSync.Codec.Primitives.BlockId[] chain = [.. DevnetBlocks.Ids];
-        EngineDriver queue = new(new EngineDriverOptions { Refused = chain[300] }, s_start);
-        queue.On(new NodeStepResult.Looked(new NodeHeads(chain[299]), HeadRelation.Canonical), s_start);
+        EngineDriver queue = new(new EngineDriverOptions { Refused = chain[300] }, Start);
+        queue.On(new NodeStepResult.HeadsReported(new NodeHeads(chain[299]), HeadRelation.Canonical), Start);
         Assert.Equal((chain[300], 1), (queue.Refused, queue.Reconnects));   // it may have restarted before this driver started
-        queue.On(new NodeStepResult.Failed(new NodeRpcResponse(NodeStatusCode.Unreachable)), s_start);
-        queue.On(new NodeStepResult.Looked(new NodeHeads(chain[299]), HeadRelation.Canonical), s_start);
+        queue.On(new NodeStepResult.Failed(new NodeRpcResponse(NodeStatusCode.Unreachable)), Start);
+        queue.On(new NodeStepResult.HeadsReported(new NodeHeads(chain[299]), HeadRelation.Canonical), Start);
         Assert.Equal((null, 2), (queue.Report.Refused, queue.Reconnects));
         Assert.Equal(
-            new NodeStep.Resend(chain[300]), queue.Next(new NodeSyncTarget(chain[299]), s_start + TimeSpan.FromSeconds(1)));
+            new NodeStep.Resend(chain[300]), queue.Next(new NodeSyncTarget(chain[299]), Start + TimeSpan.FromSeconds(1)));
     }
 
     /// <summary>A rejected block is sent to no client, so repeating a stale rejection would block it forever.</summary>
@@ -79,7 +79,7 @@ public sealed class BadDayTests
     public void Rejected_block_is_no_longer_reported_once_the_client_changes_version_or_is_unreachable()
     {
         OpSync.Codec.Primitives.BlockId[] chain = [.. DevnetBlocks.Ids];
-        Instant now = s_start;
+        Instant now = Start;
         EngineDriver queue = new(new EngineDriverOptions { Refused = chain[300] }, now);
         Look("1");
         Assert.Equal((chain[299], null), queue.Report);
@@ -94,7 +94,7 @@ public sealed class BadDayTests
         Assert.Equal((null, null), queue.Report);
 
         void Look(string version) => queue.On(
-            new NodeStepResult.Looked(
+            new NodeStepResult.HeadsReported(
                 new NodeHeads(chain[299], Software: new NodeSoftwareInfo("reth", version)), HeadRelation.Canonical),
             now);
     }
@@ -203,7 +203,7 @@ public sealed class BadDayTests
         {
             NodeStep step = feed.Next(null, now);
             if (step is NodeStep.Wait wait) now += wait.Timeout;
-            else feed.On(new NodeStepResult.Looked(new NodeHeads(chain.At(++looks)), HeadRelation.Unknown), now);
+            else feed.On(new NodeStepResult.HeadsReported(new NodeHeads(chain.At(++looks)), HeadRelation.Unknown), now);
         }
 
         Assert.Equal((30UL, chain.At(30)), (looks, feed.Head));

@@ -47,7 +47,7 @@ public sealed class ClientTroubleTests
         EngineWorld world = new(kind: ClientKind.Reth) { Top = 400, HasPeers = true };
         world.RunUntilTip();
         world.Steps.Clear();
-        world.RunUntil(() => world.Steps is [NodeStep.Look]);   // the next poll is far off
+        world.RunUntil(() => world.Steps is [NodeStep.GetHeads]);   // the next poll is far off
         world.Engine.Restart(lost: 70);
         world.Engine.Bad.Add(world.At(401).Hash);
         world.Top = 401;
@@ -62,7 +62,7 @@ public sealed class ClientTroubleTests
         world.RunUntilTip();
         world.Reorganise(391);
         world.Steps.Clear();
-        world.RunUntil(() => world.Steps is [NodeStep.Look]);
+        world.RunUntil(() => world.Steps is [NodeStep.GetHeads]);
         world.Top = 390;
         world.RunFor(TimeSpan.FromSeconds(1));
         Assert.NotEqual(NodeState.Ahead, world.Queue.Status.State);
@@ -131,7 +131,7 @@ public sealed class ClientTroubleTests
         EngineWorld world = new(kind: ClientKind.Reth);
         world.RunUntilTip();
         world.Reorganise(300);
-        world.Fault = () => world.Steps[^1] is NodeStep.Choose ? NodeStatusCode.TooDeep : null;
+        world.Fault = () => world.Steps[^1] is NodeStep.UpdateForkchoice ? NodeStatusCode.TooDeep : null;
         world.RunFor(TimeSpan.FromMinutes(1));
         Assert.Contains("`op-reth stage unwind to-block 299`", world.Queue.Status.Text, StringComparison.Ordinal);
     }

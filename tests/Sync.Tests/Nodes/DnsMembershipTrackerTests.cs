@@ -5,7 +5,7 @@ namespace OpSync.Sync.Tests.Nodes;
 /// <summary>Tests DNS discovery of nodes.</summary>
 public sealed class DnsMembershipTrackerTests
 {
-    private static readonly TimeSpan s_pause = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan Pause = TimeSpan.FromSeconds(3);
 
     private readonly DnsMembershipTracker _watch = new();
     private readonly HashSet<string> _nodes = [];
@@ -37,7 +37,7 @@ public sealed class DnsMembershipTrackerTests
         Step(Set(1, 2), Set());
         TimeSpan start = _now;   // the first lookup without it
         while (_nodes.Count == 2 && _now < TimeSpan.FromHours(2)) Step(hasAnswer ? Set(1) : null, isSilent ? Set(2) : Set());
-        Assert.Equal(seconds, _nodes.Count == 2 ? null : (int)(_now - s_pause - start).TotalSeconds);
+        Assert.Equal(seconds, _nodes.Count == 2 ? null : (int)(_now - Pause - start).TotalSeconds);
         Assert.Contains(Node(1), _nodes);
     }
 
@@ -58,7 +58,7 @@ public sealed class DnsMembershipTrackerTests
         _nodes.ExceptWith(remove);
         _nodes.UnionWith(add);
         foreach (string node in add) _watch.Done(node);
-        _now += s_pause;
+        _now += Pause;
         return (add, remove);
     }
 

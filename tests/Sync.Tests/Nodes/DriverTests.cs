@@ -8,7 +8,7 @@ namespace OpSync.Sync.Tests.Nodes;
 /// <summary>Tests an execution client that has another driver: its own op-node, an op-supernode, or another OpSync.</summary>
 public sealed class DriverTests
 {
-    private static readonly TimeSpan s_blockTime = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan BlockTime = TimeSpan.FromSeconds(2);
 
     /// <summary>OpSync is added to a running setup.</summary>
     [Fact]
@@ -17,7 +17,7 @@ public sealed class DriverTests
         EngineWorld world = Start();
         for (int n = 0; n < 30; n++) Produce(world, isDriven: true);
         Assert.Equal(NodeState.Standby, world.Queue.Status.State);
-        Assert.DoesNotContain(world.Steps, static s => s is NodeStep.Push or NodeStep.Choose);
+        Assert.DoesNotContain(world.Steps, static s => s is NodeStep.Push or NodeStep.UpdateForkchoice);
     }
 
     [Fact]
@@ -49,7 +49,7 @@ public sealed class DriverTests
             Assert.Equal(world.Top, world.Queue.LatestFailover!.FailbackBlock);
             world.Steps.Clear();
             for (int n = 0; n < 5; n++) Produce(world, isDriven: true);
-            Assert.DoesNotContain(world.Steps, static s => s is NodeStep.Push or NodeStep.Choose);
+            Assert.DoesNotContain(world.Steps, static s => s is NodeStep.Push or NodeStep.UpdateForkchoice);
         }
     }
 
@@ -129,7 +129,7 @@ public sealed class DriverTests
             world.Top++;
             world.RunFor(TimeSpan.FromMilliseconds(20));
             if (world.Engine.Head.Number != world.Top) delayed++;
-            world.RunFor(s_blockTime);
+            world.RunFor(BlockTime);
         }
 
         Assert.InRange(delayed, 0, 1);
@@ -144,7 +144,7 @@ public sealed class DriverTests
         for (int n = 0; n < 20; n++)
         {
             Drive(world, world.Top + 1);
-            world.RunFor(s_blockTime);
+            world.RunFor(BlockTime);
             world.Top++;
         }
 
@@ -190,7 +190,7 @@ public sealed class DriverTests
         world.Top++;
         world.RunFor(TimeSpan.FromMilliseconds(300));
         if (isDriven) Drive(world, world.Top);
-        world.RunFor(s_blockTime - TimeSpan.FromMilliseconds(300));
+        world.RunFor(BlockTime - TimeSpan.FromMilliseconds(300));
     }
 
     /// <summary>Produces blocks until a condition holds, and returns the elapsed seconds.</summary>
@@ -216,11 +216,12 @@ public sealed class DriverTests
             NodeStep step = looker.Next(new NodeSyncTarget(chain[50]), now);
             steps.Add(step.GetType());
             BlockId head = chain[second < 80 ? 20 : 30];
-            if (step is NodeStep.Look) looker.On(new NodeStepResult.Looked(new NodeHeads(head), HeadRelation.Canonical), now);
+            if (step is NodeStep.GetHeads)
+                looker.On(new NodeStepResult.HeadsReported(new NodeHeads(head), HeadRelation.Canonical), now);
             if (states.LastOrDefault() != looker.Status.State) states.Add(looker.Status.State);
         }
 
-        Assert.Equal([typeof(NodeStep.Look), typeof(NodeStep.Wait)], steps.OrderBy(static t => t.Name));
+        Assert.Equal([typeof(NodeStep.GetHeads), typeof(NodeStep.Wait)], steps.OrderBy(static t => t.Name));
         Assert.Equal([NodeState.Standby, NodeState.Waiting, NodeState.Standby, NodeState.Waiting], states);   // 0 is "starting"
     }
 

@@ -47,7 +47,7 @@ internal sealed class EngineWorld : ListStore
     /// <summary>All steps executed against the client, in order.</summary>
     public List<NodeStep> Steps { get; } = [];
 
-    public IEnumerable<NodeStep.Choose> Choices => Steps.OfType<NodeStep.Choose>();
+    public IEnumerable<NodeStep.UpdateForkchoice> Choices => Steps.OfType<NodeStep.UpdateForkchoice>();
 
     public bool IsAtTip => Queue.Status.State == NodeState.AtTip && Engine.Head == Chain[(int)Top];
 
@@ -130,7 +130,8 @@ internal sealed class EngineWorld : ListStore
                 // These statuses apply to payloads and forkchoice updates, not to queries.
                 if (step is NodeStep.Push push && fault is not (NodeStatusCode.BadHeads or NodeStatusCode.Invalid))
                     return new NodeStepResult.Pushed(null, 0, PushStopReason.Refused, wrong, Chain[(int)push.First]);
-                if (step is NodeStep.Choose && fault != NodeStatusCode.Invalid) return new NodeStepResult.Chosen(wrong);
+                if (step is NodeStep.UpdateForkchoice && fault != NodeStatusCode.Invalid)
+                    return new NodeStepResult.ForkchoiceUpdated(wrong);
             }
             else
             {
@@ -142,6 +143,6 @@ internal sealed class EngineWorld : ListStore
         if (step is not NodeStep.Fetch fetch) return Do(step, new SimEngineCalls(Engine) { FailsTagQueries = FailsTagQueries });
         Lowest = Math.Min(Lowest, fetch.First);
         if (fetch.First <= BrokenAt) BrokenAt = null;
-        return new NodeStepResult.Ordered("They are being fetched.");
+        return new NodeStepResult.BackfillRequested("They are being fetched.");
     }
 }

@@ -5,7 +5,7 @@ namespace OpSync.Sync.Tests.Nodes;
 /// <summary>Tests background loops that must survive any failure.</summary>
 public sealed class LoopTests
 {
-    private static readonly TimeSpan s_pause = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan Pause = TimeSpan.FromSeconds(5);
 
     [Theory]
     [InlineData(typeof(InvalidOperationException))]
@@ -17,13 +17,13 @@ public sealed class LoopTests
         List<Exception> reported = [];
         int count = 0;
         Task loop = Loop.RunPeriodicAsync(
-            s_pause, time,
+            Pause, time,
             _ => ++count is 1 or 3 ? throw (Exception)Activator.CreateInstance(type)! : Task.CompletedTask,
             reported.Add, stop.Token);
         for (int i = 1; i < 4; i++)
         {
             while (Volatile.Read(ref count) < i) await Task.Yield();
-            time.Advance(s_pause - TimeSpan.FromTicks(1));
+            time.Advance(Pause - TimeSpan.FromTicks(1));
             Assert.Equal((i, false), (Volatile.Read(ref count), loop.IsCompleted));
             time.Advance(TimeSpan.FromTicks(1));
         }
@@ -39,7 +39,7 @@ public sealed class LoopTests
     {
         using CancellationTokenSource stop = new();
         Task loop = Loop.RunPeriodicAsync(
-            s_pause, new FakeTime(), stopped => Task.Delay(Timeout.Infinite, stopped),
+            Pause, new FakeTime(), stopped => Task.Delay(Timeout.Infinite, stopped),
             static e => Assert.Fail($"{e}"), stop.Token);
         await stop.CancelAsync();
         await loop;

@@ -7,7 +7,7 @@ namespace OpSync.Sync.Tests.Nodes;
 /// <summary>Tests which client state is persisted and reported to the chain, and how often.</summary>
 public sealed class NodeRunnerTests : INodeRunnerHost
 {
-    private static readonly Instant s_start = (Instant)DateTimeOffset.UnixEpoch;
+    private static readonly Instant Start = (Instant)DateTimeOffset.UnixEpoch;
 
     private readonly ListStore _store = new();
     private readonly List<(double At, PersistedNodeState Memory)> _kept = [];
@@ -18,9 +18,9 @@ public sealed class NodeRunnerTests : INodeRunnerHost
 
     public NodeRunnerTests() => _client = new ClientModel(_store.Genesis, ClientKind.Reth);
 
-    public Instant Now { get; private set; } = s_start;
+    public Instant Now { get; private set; } = Start;
 
-    private double Seconds => (Now - s_start).TotalSeconds;
+    private double Seconds => (Now - Start).TotalSeconds;
 
     [Fact]
     public async Task Advancing_head_is_persisted_every_minute_and_reported_every_two_seconds()

@@ -31,8 +31,8 @@ public sealed class NodeStepExecutorTests
     public void Forkchoice_update_is_sent_only_if_each_head_matches_the_stored_hash_and_rank(
         int head, int? safe, int? final, int? dead, bool isNotified)
     {
-        List<NodeStep.Choose> received = [];
-        NodeStep.Choose heads = new(Id(head)!.Value, Id(safe), Id(final));
+        List<NodeStep.UpdateForkchoice> received = [];
+        NodeStep.UpdateForkchoice heads = new(Id(head)!.Value, Id(safe), Id(final));
 
         NodeStepResult reply = _store.Do(
             heads, new SimEngineCalls(new ClientModel(_store.Genesis)) { OnForkchoiceUpdate = received.Add });
@@ -79,7 +79,7 @@ public sealed class NodeStepExecutorTests
     {
         (_store.Lowest, SimEngineCalls node) = (1, new SimEngineCalls(new ClientModel(_store.Chain[head])));
         _store.Reorganise(left);
-        Assert.Equal(place, Assert.IsType<NodeStepResult.Looked>(_store.Do(new NodeStep.Look(), node)).Relation);
+        Assert.Equal(place, Assert.IsType<NodeStepResult.HeadsReported>(_store.Do(new NodeStep.GetHeads(), node)).Relation);
     }
 
     [Fact]

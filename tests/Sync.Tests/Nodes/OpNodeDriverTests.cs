@@ -7,7 +7,7 @@ namespace OpSync.Sync.Tests.Nodes;
 /// <summary>Tests syncing an op-node, whose only acknowledgment of a payload is its head.</summary>
 public sealed class OpNodeDriverTests
 {
-    private static readonly Instant s_start = (Instant)DateTimeOffset.UnixEpoch;
+    private static readonly Instant Start = (Instant)DateTimeOffset.UnixEpoch;
 
     [Theory]
     [InlineData(HeadRelation.Replaced)]
@@ -15,9 +15,9 @@ public sealed class OpNodeDriverTests
     public void Node_on_a_reorged_branch_is_not_at_the_tip(HeadRelation place)
     {
         List<BlockId> chain = DevnetBlocks.Ids;
-        OpNodeDriver queue = new(s_start);
-        queue.On(new NodeStepResult.Looked(new NodeHeads(chain[400]), place), s_start);
-        Assert.Equal(new NodeStep.Compare(400), queue.Next(new NodeSyncTarget(chain[400]), s_start));
+        OpNodeDriver queue = new(Start);
+        queue.On(new NodeStepResult.HeadsReported(new NodeHeads(chain[400]), place), Start);
+        Assert.Equal(new NodeStep.Compare(400), queue.Next(new NodeSyncTarget(chain[400]), Start));
         Assert.Equal(NodeState.Waiting, queue.Status.State);
         Assert.Contains("block 400", queue.Status.Text, StringComparison.Ordinal);
     }
@@ -27,18 +27,18 @@ public sealed class OpNodeDriverTests
     public void Node_on_a_non_canonical_branch_is_reset_once()
     {
         List<BlockId> chain = DevnetBlocks.Ids;
-        Instant now = s_start;
+        Instant now = Start;
         OpNodeDriver queue = new(now);
         BlockId dead = new(400, chain[1].Hash);
         int resets = 0;
-        for (bool isFinding = false; now < s_start + TimeSpan.FromMinutes(5); now += TimeSpan.FromMilliseconds(50))
+        for (bool isFinding = false; now < Start + TimeSpan.FromMinutes(5); now += TimeSpan.FromMilliseconds(50))
         {
             NodeStep step = queue.Next(new NodeSyncTarget(chain[401]), now);
             if (step is NodeStep.Reset) (resets, isFinding) = (resets + 1, true);
             NodeStepResult? reply = step switch
             {
-                NodeStep.Look when isFinding => new NodeStepResult.Failed(new NodeRpcResponse(NodeStatusCode.NotReady)),
-                NodeStep.Look => new NodeStepResult.Looked(new NodeHeads(dead), HeadRelation.Replaced),
+                NodeStep.GetHeads when isFinding => new NodeStepResult.Failed(new NodeRpcResponse(NodeStatusCode.NotReady)),
+                NodeStep.GetHeads => new NodeStepResult.HeadsReported(new NodeHeads(dead), HeadRelation.Replaced),
                 NodeStep.Compare c => new NodeStepResult.Compared(
                     c.Number, c.Number < 400 ? chain[(int)c.Number] : dead, chain[(int)c.Number]),
                 NodeStep.Push p => new NodeStepResult.Pushed(chain[(int)p.Last], (int)(p.Last - p.First) + 1),
@@ -46,7 +46,7 @@ public sealed class OpNodeDriverTests
                 _ => null,
             };
             if (reply is not null) queue.On(reply, now);
-            if (step is NodeStep.Look) isFinding = false;
+            if (step is NodeStep.GetHeads) isFinding = false;
         }
 
         Assert.Equal(1, resets);
@@ -58,10 +58,10 @@ public sealed class OpNodeDriverTests
     public void Refused_payload_is_explained_in_the_status(NodeStatusCode status, string words)
     {
         List<BlockId> chain = DevnetBlocks.Ids;
-        OpNodeDriver queue = new(s_start);
-        queue.On(new NodeStepResult.Looked(new NodeHeads(chain[400]), HeadRelation.Canonical), s_start);
-        Assert.IsType<NodeStep.Push>(queue.Next(new NodeSyncTarget(chain[460]), s_start));
-        queue.On(new NodeStepResult.Pushed(null, 0, PushStopReason.Refused, new NodeRpcResponse(status), chain[401]), s_start);
+        OpNodeDriver queue = new(Start);
+        queue.On(new NodeStepResult.HeadsReported(new NodeHeads(chain[400]), HeadRelation.Canonical), Start);
+        Assert.IsType<NodeStep.Push>(queue.Next(new NodeSyncTarget(chain[460]), Start));
+        queue.On(new NodeStepResult.Pushed(null, 0, PushStopReason.Refused, new NodeRpcResponse(status), chain[401]), Start);
         Assert.Equal(NodeState.Refusing, queue.Status.State);
         Assert.Contains(words, queue.Status.Text, StringComparison.Ordinal);
     }
@@ -70,9 +70,9 @@ public sealed class OpNodeDriverTests
     [Fact]
     public void Query_blocked_by_a_proxy_is_not_blamed_on_the_admin_API()
     {
-        OpNodeDriver queue = new(s_start);
+        OpNodeDriver queue = new(Start);
         NodeRpcResponse answer = new(NodeStatusCode.NoMethod, "rpc method is not whitelisted");
-        queue.On(new NodeStepResult.Failed(answer), s_start);
+        queue.On(new NodeStepResult.Failed(answer), Start);
         Assert.Contains("or its proxy", queue.Status.Text, StringComparison.Ordinal);
         Assert.DoesNotContain("--rpc.enable-admin", queue.Status.Text, StringComparison.Ordinal);
     }
@@ -88,7 +88,7 @@ public sealed class OpNodeDriverTests
         for (int seed = 0; seed < 500; seed++)
         {
             Random random = Seeds.Create(0x09de + seed);
-            Instant now = s_start, calm = now + TimeSpan.FromMinutes(5), end = now + TimeSpan.FromMinutes(15);
+            Instant now = Start, calm = now + TimeSpan.FromMinutes(5), end = now + TimeSpan.FromMinutes(15);
             OpNodeDriver queue = new(now);
             SortedSet<ulong> waiting = [];
             ulong head = 0, top = (ulong)random.Next(1, 460);
@@ -107,10 +107,10 @@ public sealed class OpNodeDriverTests
                     case var _ when isBad:
                         queue.On(new NodeStepResult.Failed(new NodeRpcResponse(NodeStatusCode.Unreachable)), now);
                         break;
-                    case NodeStep.Look:
+                    case NodeStep.GetHeads:
                         while (waiting.Remove(head + 1)) head++;
                         waiting.RemoveWhere(n => n <= head);
-                        queue.On(new NodeStepResult.Looked(new NodeHeads(chain[(int)head]), HeadRelation.Canonical), now);
+                        queue.On(new NodeStepResult.HeadsReported(new NodeHeads(chain[(int)head]), HeadRelation.Canonical), now);
                         break;
                     case NodeStep.Push push:
                         for (ulong n = push.First; n <= push.Last; n++) waiting.Add(n);

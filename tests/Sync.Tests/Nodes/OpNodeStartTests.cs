@@ -104,13 +104,14 @@ public sealed class OpNodeStartTests
         Instant now = (Instant)DateTimeOffset.UnixEpoch;
         OpNodeDriver queue = new(now);
         NodeHeads heads = new(store.At(440), Safe: store.At(430));
-        NodeStep step = new NodeStep.Look();
+        NodeStep step = new NodeStep.GetHeads();
         for (int i = 0; i < 100 && step is not NodeStep.Push; i++)
         {
             step = queue.Next(new NodeSyncTarget(store.At(420)), now);
             if (step is NodeStep.Wait wait) now += wait.Timeout;
-            else if (step is NodeStep.Look) queue.On(new NodeStepResult.Looked(heads, HeadRelation.Left), now);
-            else if (step is NodeStep.Compare { Number: var at }) queue.On(new NodeStepResult.Unavailable(at, store.At(at)), now);
+            else if (step is NodeStep.GetHeads) queue.On(new NodeStepResult.HeadsReported(heads, HeadRelation.Left), now);
+            else if (step is NodeStep.Compare { Number: var at })
+                queue.On(new NodeStepResult.BlockUnavailable(at, store.At(at)), now);
             else if (step is NodeStep.Reset) heads = heads with { Safe = store.At(400) };
         }
 

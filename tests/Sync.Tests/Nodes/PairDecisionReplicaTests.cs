@@ -99,10 +99,10 @@ public sealed class PairDecisionReplicaTests
     [Fact]
     public void Number_of_stored_decisions_is_bounded()
     {
-        PairDecisionReplica book = new([]);
+        PairDecisionReplica replica = new([]);
         for (int n = 0; n < PairDecisionReplica.DecisionsMax + 10; n++)
-            book.RecordLocal($"{n}", "1", "paused", null, (Instant)DateTimeOffset.UnixEpoch);
-        Assert.Equal(PairDecisionReplica.DecisionsMax, book.All.Count);
+            replica.RecordLocal($"{n}", "1", "paused", null, (Instant)DateTimeOffset.UnixEpoch);
+        Assert.Equal(PairDecisionReplica.DecisionsMax, replica.All.Count);
     }
 
     private void Meet()
@@ -113,7 +113,7 @@ public sealed class PairDecisionReplicaTests
 
     private sealed class Service(TimeSpan clock)
     {
-        private readonly PairDecisionReplica _book = new([]);
+        private readonly PairDecisionReplica _replica = new([]);
         private DateTimeOffset _now = DateTimeOffset.UnixEpoch.AddYears(57) + clock;
         private int _mark;
 
@@ -134,7 +134,7 @@ public sealed class PairDecisionReplicaTests
         public void SyncTo(Service other)
         {
             other.Look();
-            if (_book.Find("n") is not { } mine) return;
+            if (_replica.Find("n") is not { } mine) return;
             PairDecision seen = mine with
             {
                 Own = mine.Others,
@@ -142,11 +142,11 @@ public sealed class PairDecisionReplicaTests
                 At = other.Now + (mine.At - Now),
                 End = other.Now + (mine.End - Now),
             };
-            if (!other._book.Merge(seen)) return;
-            (other.State, other._mark) = (other._book.Find("n")!.Value, other._mark + 1);
-            other._book.MarkApplied("n", $"{other._mark}");
+            if (!other._replica.Merge(seen)) return;
+            (other.State, other._mark) = (other._replica.Find("n")!.Value, other._mark + 1);
+            other._replica.MarkApplied("n", $"{other._mark}");
         }
 
-        private void Look(Instant? end = null) => _book.RecordLocal("n", $"{_mark}", State, end, Now);
+        private void Look(Instant? end = null) => _replica.RecordLocal("n", $"{_mark}", State, end, Now);
     }
 }

@@ -14,8 +14,8 @@ public sealed class PendingCallStatusTests
     public static TheoryData<NodeStep, NodeState, string> Steps => new()
     {
         { new NodeStep.Push(459, 460, null), NodeState.Syncing, "blocks 459 to 460 for 12 s" },
-        { new NodeStep.Choose(Block, null, null), NodeState.Syncing, "block 460 for 12 s" },
-        { new NodeStep.Look(), NodeState.Unreachable, "not answered for 12 s" },
+        { new NodeStep.UpdateForkchoice(Block, null, null), NodeState.Syncing, "block 460 for 12 s" },
+        { new NodeStep.GetHeads(), NodeState.Unreachable, "not answered for 12 s" },
         { new NodeStep.Compare(400), NodeState.Unreachable, "not answered for 12 s" },
     };
 
@@ -36,7 +36,7 @@ public sealed class PendingCallStatusTests
     {
         NodeStatus before = new(NodeState.AtTip, "", Asked);
         Assert.All<NodeStep>(
-            [new NodeStep.Push(460, 460, null), new NodeStep.Choose(Block, null, null)],
+            [new NodeStep.Push(460, 460, null), new NodeStep.UpdateForkchoice(Block, null, null)],
             step => Assert.Equal(
                 NodeState.Unreachable, PendingCallStatus.During(before, step, Asked, Asked + TimeSpan.FromSeconds(45)).State));
     }
@@ -46,9 +46,9 @@ public sealed class PendingCallStatusTests
     {
         Assert.False(PendingCallStatus.IsStuck(new NodeStep.Push(459, 460, null), TimeSpan.FromMinutes(9)));
         Assert.True(PendingCallStatus.IsStuck(new NodeStep.Push(459, 460, null), TimeSpan.FromMinutes(10)));
-        Assert.False(PendingCallStatus.IsStuck(new NodeStep.Choose(Block, null, null), TimeSpan.FromMinutes(10)));
+        Assert.False(PendingCallStatus.IsStuck(new NodeStep.UpdateForkchoice(Block, null, null), TimeSpan.FromMinutes(10)));
         // it may be unreachable only from OpSync
-        Assert.False(PendingCallStatus.IsStuck(new NodeStep.Look(), TimeSpan.FromHours(1)));
+        Assert.False(PendingCallStatus.IsStuck(new NodeStep.GetHeads(), TimeSpan.FromHours(1)));
     }
 
     /// <summary>Clients must not be shown as at the tip when the sequencer has stopped.</summary>
@@ -66,7 +66,7 @@ public sealed class PendingCallStatusTests
     public void Known_problem_stays_in_the_status_during_a_retry()
     {
         NodeStatus before = new(NodeState.Refusing, "Compare the JWT secret.", Asked);
-        Assert.Equal(before, PendingCallStatus.During(before, new NodeStep.Look(), Asked, Asked + TimeSpan.FromSeconds(12)));
+        Assert.Equal(before, PendingCallStatus.During(before, new NodeStep.GetHeads(), Asked, Asked + TimeSpan.FromSeconds(12)));
     }
 
     [Theory]

@@ -6,13 +6,13 @@ namespace OpSync.Sync.Tests.Nodes;
 /// <summary>Tests rolling restarts, and when a stuck client may be restarted.</summary>
 public sealed class RollingRestartControllerTests
 {
-    private static readonly Instant s_start = (Instant)new DateTimeOffset(2027, 1, 11, 0, 0, 0, TimeSpan.Zero);
-    private static readonly RollingRestartOptions s_rules = new() { Drain = TimeSpan.Zero };
+    private static readonly Instant Start = (Instant)new DateTimeOffset(2027, 1, 11, 0, 0, 0, TimeSpan.Zero);
+    private static readonly RollingRestartOptions Rules = new() { Drain = TimeSpan.Zero };
 
     private readonly Dictionary<string, FleetNode> _fleet = [];
     private readonly Dictionary<string, int?> _scripts = [];
-    private RollingRestartController _turn = new(null, s_start);
-    private Instant _now = s_start;
+    private RollingRestartController _turn = new(null, Start);
+    private Instant _now = Start;
 
     [Theory]
     [InlineData(1, 1, 0)]
@@ -55,7 +55,7 @@ public sealed class RollingRestartControllerTests
     public void Nodes_restart_in_the_specified_order()
     {
         Fill("a", "b", "c");
-        Assert.Null(_turn.Begin(new RollingRestartSpec("one", ["c", "a", "b", "a"], s_rules), [.. _fleet.Values], _now));
+        Assert.Null(_turn.Begin(new RollingRestartSpec("one", ["c", "a", "b", "a"], Rules), [.. _fleet.Values], _now));
         Assert.Equal(["c", "a", "b"], _turn.State!.Nodes.Select(static n => n.Name));
     }
 
@@ -112,9 +112,9 @@ public sealed class RollingRestartControllerTests
         _scripts.Clear();
         Assert.Equal("Done Away", Pass(4));   // its script runs again
         Assert.NotNull(Call("four"));         // another command is running it
-        Assert.NotNull(_turn.Begin(new RollingRestartSpec("three", ["a"], s_rules), [.. _fleet.Values], _now));
+        Assert.NotNull(_turn.Begin(new RollingRestartSpec("three", ["a"], Rules), [.. _fleet.Values], _now));
         Assert.Null(
-            _turn.Begin(new RollingRestartSpec("three", ["a"], s_rules) { IsFromStart = true }, [.. _fleet.Values], _now));
+            _turn.Begin(new RollingRestartSpec("three", ["a"], Rules) { IsFromStart = true }, [.. _fleet.Values], _now));
     }
 
     /// <summary>
@@ -204,7 +204,7 @@ public sealed class RollingRestartControllerTests
         foreach (string name in names) _fleet[name] = AtTip(name);
     }
 
-    private string? Call(string holder) => _turn.Begin(new RollingRestartSpec(holder, null, s_rules), [.. _fleet.Values], _now);
+    private string? Call(string holder) => _turn.Begin(new RollingRestartSpec(holder, null, Rules), [.. _fleet.Values], _now);
 
     /// <summary>Polls every 2 seconds as the command does, and returns the nodes' stages.</summary>
     private string Pass(int seconds)

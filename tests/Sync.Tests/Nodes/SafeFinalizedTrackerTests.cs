@@ -48,7 +48,7 @@ public sealed class SafeFinalizedTrackerTests
         world.Supported = new NodeHeads(world.At(200), world.At(150), world.At(100));
         world.GiveFork(from: 460, to: 300);
         world.RunUntilTip();
-        int asked = world.Steps.FindIndex(static s => s is not NodeStep.Look);
+        int asked = world.Steps.FindIndex(static s => s is not NodeStep.GetHeads);
         Assert.IsType<NodeStep.FindHeads>(world.Steps[asked]);
         Assert.Equal(new NodeStep.Compare(200), world.Steps[asked + 1]);
         Assert.All(world.Choices, static c => Assert.Equal((null, null), (c.Safe, c.Finalized)));
@@ -99,10 +99,10 @@ public sealed class SafeFinalizedTrackerTests
         int questions = 0;
         EngineDriver queue = world.Queue;
         NodeStep step = queue.Next(world.Tip, world.Now);
-        Assert.IsType<NodeStep.Look>(step);
-        queue.On(new NodeStepResult.Looked(new NodeHeads(world.At(460)), HeadRelation.Canonical), world.Now);
+        Assert.IsType<NodeStep.GetHeads>(step);
+        queue.On(new NodeStepResult.HeadsReported(new NodeHeads(world.At(460)), HeadRelation.Canonical), world.Now);
         Instant now = world.Now + TimeSpan.FromSeconds(3);   // no other driver was detected
-        while (queue.Next(world.Tip, now) is not NodeStep.Choose)
+        while (queue.Next(world.Tip, now) is not NodeStep.UpdateForkchoice)
         {
             NodeStep question = queue.Next(world.Tip, now);
             if (question is NodeStep.Confirm confirm) queue.On(new NodeStepResult.Confirmed(world.At(confirm.Number)), now);
@@ -112,14 +112,14 @@ public sealed class SafeFinalizedTrackerTests
 
         queue.On(new NodeStepResult.Outdated(), now);
         Assert.IsType<NodeStep.Wait>(queue.Next(world.Tip, now));
-        Assert.IsType<NodeStep.Look>(queue.Next(world.Tip, now + TimeSpan.FromSeconds(1)));
+        Assert.IsType<NodeStep.GetHeads>(queue.Next(world.Tip, now + TimeSpan.FromSeconds(1)));
     }
 
     [Fact]
     public void Client_that_rejects_the_safe_and_finalized_heads_still_gets_its_blocks()
     {
         EngineWorld world = new();
-        world.Fault = () => world.Steps[^1] is NodeStep.Choose { Safe: not null } ? NodeStatusCode.BadHeads : null;
+        world.Fault = () => world.Steps[^1] is NodeStep.UpdateForkchoice { Safe: not null } ? NodeStatusCode.BadHeads : null;
         world.RunFor(TimeSpan.FromMinutes(1));
         Assert.Equal(460UL, world.Engine.Head.Number);
         world.Fault = static () => null;

@@ -5,7 +5,7 @@ namespace OpSync.Sync.Tests.Nodes;
 /// <summary>Pauses and restarts are persisted in wall-clock time and measured with a monotonic clock.</summary>
 public sealed class SteadyTimeTests
 {
-    private static readonly TimeSpan s_pause = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan Pause = TimeSpan.FromMinutes(10);
 
     /// <summary>Wall-clock time jumps when the clock is adjusted and after the machine is suspended.</summary>
     [Theory]
@@ -16,12 +16,12 @@ public sealed class SteadyTimeTests
         SetClock clock = new();
         SteadyTime steady = new(clock);
         clock.Wall += TimeSpan.FromHours(hours);
-        Assert.Equal(s_pause, steady.RestoreEnd(clock.Wall, clock.Wall + s_pause) - steady.Now);
+        Assert.Equal(Pause, steady.RestoreEnd(clock.Wall, clock.Wall + Pause) - steady.Now);
 
-        Instant end = steady.RestoreEnd(clock.Wall, clock.Wall + s_pause);
+        Instant end = steady.RestoreEnd(clock.Wall, clock.Wall + Pause);
         clock.Wall += TimeSpan.FromHours(hours);
-        Assert.Equal(s_pause, end - steady.Now);
-        Assert.Equal(clock.Wall + s_pause, steady.TimeOfDay(end));
+        Assert.Equal(Pause, end - steady.Now);
+        Assert.Equal(clock.Wall + Pause, steady.TimeOfDay(end));
         Assert.Equal(steady.Now, steady.RestoreStart(clock.Wall));
     }
 
@@ -29,7 +29,7 @@ public sealed class SteadyTimeTests
     public void Remaining_time_survives_a_restart_and_never_exceeds_the_original_length()
     {
         SetClock clock = new();
-        (DateTimeOffset begun, DateTimeOffset until) = (clock.Wall, clock.Wall + s_pause);
+        (DateTimeOffset begun, DateTimeOffset until) = (clock.Wall, clock.Wall + Pause);
         clock.Pass(TimeSpan.FromMinutes(4));
         SteadyTime steady = new(clock);
         Assert.Equal(TimeSpan.FromMinutes(6), steady.RestoreEnd(begun, until) - steady.Now);
@@ -37,7 +37,7 @@ public sealed class SteadyTimeTests
 
         clock.Wall -= TimeSpan.FromHours(1);   // the clock was ahead when the interval was persisted
         steady = new SteadyTime(clock);
-        Assert.Equal(s_pause, steady.RestoreEnd(begun, until) - steady.Now);
+        Assert.Equal(Pause, steady.RestoreEnd(begun, until) - steady.Now);
         Assert.Equal(steady.Now, steady.RestoreStart(begun));
         Assert.True(steady.RestoreEnd(begun, DateTimeOffset.MaxValue) > steady.Now);
     }

@@ -91,13 +91,13 @@ public sealed class FairShareTests
     [Fact]
     public void Many_new_claims_share_a_quarter_until_each_was_served_once()
     {
-        PeerRequester[] crowd =
+        PeerRequester[] peers =
             [.. Enumerable.Range(0, 100).Select(i => new PeerRequester($"{i}", PeerRequester.UnproductivePriority(0)))];
-        for (int i = 0; i < 100; i++) Round(1, [new PeerRequester("busy"), .. crowd]);
+        for (int i = 0; i < 100; i++) Round(1, [new PeerRequester("busy"), .. peers]);
         Assert.Equal(100, _got["busy"]);
-        Assert.Equal(8 + 33, crowd.Sum(c => _got[c.Id]), tolerance: 3.0);   // 8 are served immediately
-        for (int i = 0; i < 300; i++) Round(1, [new PeerRequester("busy"), .. crowd]);
-        Assert.All(crowd, c => Assert.InRange(_got[c.Id], 1, 2));
+        Assert.Equal(8 + 33, peers.Sum(c => _got[c.Id]), tolerance: 3.0);   // 8 are served immediately
+        for (int i = 0; i < 300; i++) Round(1, [new PeerRequester("busy"), .. peers]);
+        Assert.All(peers, c => Assert.InRange(_got[c.Id], 1, 2));
     }
 
     [Fact]

@@ -6,7 +6,7 @@ namespace OpSync.Sync.Tests.Peers;
 public sealed class PeerPolicyTests
 {
     /// <summary>Disables adaptive behavior, which has its own tests.</summary>
-    private static readonly PeerPolicyOptions s_options = new() { InFlightStart = 16, LearnsRate = false };
+    private static readonly PeerPolicyOptions Options = new() { InFlightStart = 16, LearnsRate = false };
     private TimeSpan _now = TimeSpan.FromSeconds(10);
     private DateTimeOffset _wall = new(2026, 11, 21, 0, 0, 0, TimeSpan.Zero);
 
@@ -24,7 +24,7 @@ public sealed class PeerPolicyTests
     [Fact]
     public void Requests_in_flight_are_limited_and_freed_by_reports()
     {
-        PeerPolicy policy = Policy(s_options with { InFlightMax = 3 });
+        PeerPolicy policy = Policy(Options with { InFlightMax = 3 });
         Assert.Equal(3, Admit(policy, 5).Granted);
         Assert.Equal(RefusalReason.InFlightFull, Admit(policy, 1).Reason);
         Report(policy, FetchOutcome.NotFound);
@@ -35,7 +35,7 @@ public sealed class PeerPolicyTests
     [Fact]
     public void In_flight_slots_of_requests_without_a_reported_outcome_are_freed_after_a_timeout()
     {
-        PeerPolicy policy = Policy(s_options with { InFlightMax = 3 });
+        PeerPolicy policy = Policy(Options with { InFlightMax = 3 });
         Admit(policy, 3);
         Pass(PeerPolicyOptions.InFlightTimeout);
         Assert.Equal(3, Admit(policy, 3).Granted);
@@ -76,7 +76,7 @@ public sealed class PeerPolicyTests
     [Fact]
     public void Failed_requests_lower_the_score_but_do_not_count_toward_the_ban_threshold()
     {
-        PeerPolicy policy = Policy(s_options with { BanLies = 20, BanScore = -45 });
+        PeerPolicy policy = Policy(Options with { BanLies = 20, BanScore = -45 });
         for (int i = 0; i < 9; i++) Report(policy, FetchOutcome.Failed);
         Lie(policy, 2);
         Assert.Equal((-49, null), (Snapshot(policy).Score, Snapshot(policy).BannedUntil));
@@ -199,7 +199,7 @@ public sealed class PeerPolicyTests
     [Fact]
     public void Configured_peer_gets_a_cooldown_instead_of_a_ban()
     {
-        PeerPolicy policy = Policy(s_options with { Configured = true });
+        PeerPolicy policy = Policy(Options with { Configured = true });
         Lie(policy, 10);
         Assert.Null(Snapshot(policy).BannedUntil);
         Assert.Equal(RefusalReason.Resting, Admit(policy, 1).Reason);
@@ -425,7 +425,7 @@ public sealed class PeerPolicyTests
     [Fact]
     public void Operator_block_without_expiry_bans_even_a_protected_peer_until_it_is_unblocked()
     {
-        PeerPolicy policy = Policy(s_options with { Configured = true });
+        PeerPolicy policy = Policy(Options with { Configured = true });
         policy.Protect(true, _wall);
         policy.Block(null, _wall);
         Pass(TimeSpan.FromDays(10_000));
@@ -565,7 +565,7 @@ public sealed class PeerPolicyTests
     }
 
     private PeerPolicy Policy(PeerPolicyOptions? options = null, PeerState? state = null) =>
-        new(options ?? s_options, state, _wall, _now);
+        new(options ?? Options, state, _wall, _now);
 
     private void Pass(TimeSpan time)
     {

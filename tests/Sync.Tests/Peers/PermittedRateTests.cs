@@ -9,7 +9,7 @@ public sealed class PermittedRateTests(ITestOutputHelper output)
     private static readonly TimeSpan Length = TimeSpan.FromMinutes(
         Environment.GetEnvironmentVariable("OPSYNC_LONG") == "1" ? 60 : 10);
     private static readonly TimeSpan Lookup = TimeSpan.FromMilliseconds(10);
-    private static readonly ServerLimits s_limits = ServerLimits.OpNode;
+    private static readonly ServerLimits Limits = ServerLimits.OpNode;
 
     /// <summary>
     /// Dedicated servers, each allowing 4/s with a burst of 15, plus one malicious and one unresponsive server.
@@ -28,7 +28,7 @@ public sealed class PermittedRateTests(ITestOutputHelper output)
 
         net.RunUntil(Length);
 
-        double permitted = servers * (s_limits.PeerBurst + (s_limits.PeerRate * Length.TotalSeconds));
+        double permitted = servers * (Limits.PeerBurst + (Limits.PeerRate * Length.TotalSeconds));
         double share = askers.Sum(a => a.Blocks) / permitted;
         output.WriteLine(
             $"{servers} servers: {share:P1} of the permitted rate; faulty: {malicious.Lies} answers; "
@@ -52,7 +52,7 @@ public sealed class PermittedRateTests(ITestOutputHelper output)
 
         net.RunUntil(Length);
 
-        double permitted = s_limits.TotalBurst + (s_limits.TotalRate * Length.TotalSeconds);
+        double permitted = Limits.TotalBurst + (Limits.TotalRate * Length.TotalSeconds);
         double share = askers.Sum(a => a.Blocks) / permitted;
         IEnumerable<string> rates =
             askers.Select(a => a.Policy.Snapshot(net.Now, DateTimeOffset.UnixEpoch + net.Now).Rate.ToString("F1"));
@@ -110,7 +110,7 @@ public sealed class PermittedRateTests(ITestOutputHelper output)
 
         net.RunUntil(Length);
 
-        double share = asker.Blocks / (s_limits.PeerBurst + (s_limits.PeerRate * Length.TotalSeconds));
+        double share = asker.Blocks / (Limits.PeerBurst + (Limits.PeerRate * Length.TotalSeconds));
         output.WriteLine($"{share:P1} of the permitted rate");
         Assert.InRange(share, 0.95, 1);
     }
@@ -135,7 +135,7 @@ public sealed class PermittedRateTests(ITestOutputHelper output)
 
     private static TimeSpan RoundTrip(int i) => TimeSpan.FromMilliseconds(20 + (40 * (i % 5)));
 
-    private static OpNodeServer NewServer() => new(s_limits, background: 0, new Random(1));
+    private static OpNodeServer NewServer() => new(Limits, background: 0, new Random(1));
 
     private static PeerPolicy Policy() => new(new PeerPolicyOptions(), null, DateTimeOffset.UnixEpoch, TimeSpan.Zero);
 

@@ -4,7 +4,7 @@ namespace OpSync.Sync.Tests.Peers;
 
 public sealed class RateLearnerTests
 {
-    private static readonly TimeSpan s_way = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan Way = TimeSpan.FromMilliseconds(100);
     private TimeSpan _now = TimeSpan.FromSeconds(1_000);
 
     [Fact]
@@ -42,7 +42,7 @@ public sealed class RateLearnerTests
         for (int i = 0; i < 8; i++)
         {
             _now += between ?? TimeSpan.FromMilliseconds(250);
-            learner.OnResponse(s_way + late, _now);
+            learner.OnResponse(Way + late, _now);
         }
     }
 }

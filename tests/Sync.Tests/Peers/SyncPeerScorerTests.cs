@@ -4,10 +4,10 @@ namespace OpSync.Sync.Tests.Peers;
 
 public sealed class SyncPeerScorerTests
 {
-    private readonly DecayingScoreCounters _book = new();
+    private readonly DecayingScoreCounters _counters = new();
     private readonly SyncPeerScorer _scorer;
 
-    public SyncPeerScorerTests() => _scorer = new SyncPeerScorer(_book);
+    public SyncPeerScorerTests() => _scorer = new SyncPeerScorer(_counters);
 
     [Fact]
     public void Responses_are_scored_by_outcome()
@@ -42,18 +42,18 @@ public sealed class SyncPeerScorerTests
     public void Rejected_payload_penalty_halves_over_time()
     {
         _scorer.OnRejectedPayload(chainId: 10);
-        _book.Decay(PeerPolicyOptions.MisbehaviorHalfLife);
+        _counters.Decay(PeerPolicyOptions.MisbehaviorHalfLife);
         Assert.Equal(-10, _scorer.Score, 9);
     }
 
     [Fact]
     public void Changing_the_rules_of_one_chain_clears_only_the_penalties_incurred_on_that_chain()
     {
-        _book.SetRules(10, "wrong", out _);
-        _book.SetRules(8_453, "right", out _);
+        _counters.SetRules(10, "wrong", out _);
+        _counters.SetRules(8_453, "right", out _);
         _scorer.OnRejectedPayload(10);
         _scorer.OnRejectedPayload(8_453);
-        Assert.Equal(1, _book.SetRules(10, "corrected", out bool isFirst));
+        Assert.Equal(1, _counters.SetRules(10, "corrected", out bool isFirst));
         Assert.False(isFirst);
         Assert.Equal(-20, _scorer.Score);
     }

@@ -24,11 +24,11 @@ public sealed class AnchorSetTests
         {
             foreach (TrustRank second in ranks)
             {
-                AnchorSet book = new([Anchor(7, first)]);
-                AnchorAddResult verdict = book.Add(Anchor(7, second, fork: 1), "source", out HashConflict? found);
+                AnchorSet anchors = new([Anchor(7, first)]);
+                AnchorAddResult verdict = anchors.Add(Anchor(7, second, fork: 1), "source", out HashConflict? found);
                 bool wins = second > first;
                 Assert.Equal(wins ? AnchorAddResult.Repointed : AnchorAddResult.Contradicted, verdict);
-                Assert.Equal(TestChain.Hash(7, wins ? 1UL : 0), book.At(7)!.Value.Hash);
+                Assert.Equal(TestChain.Hash(7, wins ? 1UL : 0), anchors.At(7)!.Value.Hash);
                 Assert.Equal(
                     new HashConflict(7, TestChain.Hash(7, wins ? 1UL : 0), TestChain.Hash(7, wins ? 0UL : 1), "source"), found);
             }

@@ -4,8 +4,8 @@ namespace OpSync.Sync.Tests.Ranges;
 
 public sealed class RangeSyncAnchorTests
 {
-    private static readonly TimeSpan s_gracePeriod = new RangeSyncOptions().AnchorMismatchGracePeriod;
-    private static readonly TimeSpan s_silence = RangeSyncOptions.AnchorSilenceGracePeriod;
+    private static readonly TimeSpan GracePeriod = new RangeSyncOptions().AnchorMismatchGracePeriod;
+    private static readonly TimeSpan Silence = RangeSyncOptions.AnchorSilenceGracePeriod;
 
     [Fact]
     public void Range_fails_after_the_grace_period_if_its_sole_peer_conflicts_with_the_anchor()
@@ -14,7 +14,7 @@ public sealed class RangeSyncAnchorTests
         Assert.Equal(RangeResult.None, script.Core.Result);
         Assert.Equal(StallReason.HashMismatch, script.Status.Stall);
 
-        RunUntil(script, s_gracePeriod, script => script.Good(12, fork: 1));
+        RunUntil(script, GracePeriod, script => script.Good(12, fork: 1));
         Assert.Equal(RangeResult.AnchorMismatch, script.Core.Result);
         Assert.Equal(new HashConflict(12, TestChain.Hash(12), TestChain.Hash(12, 1), "a"), Assert.Single(script.Contradictions));
         Assert.Empty(script.Charges);
@@ -29,7 +29,7 @@ public sealed class RangeSyncAnchorTests
         for (int i = 0; i < 100; i++)
         {
             foreach (ulong height in script.Open.Values.Select(o => o.Item.Number).ToArray()) script.Good(height, fork: 1);
-            script.Wait(s_gracePeriod / 200);
+            script.Wait(GracePeriod / 200);
         }
 
         Assert.NotEmpty(script.Asked.Skip(before));
@@ -71,7 +71,7 @@ public sealed class RangeSyncAnchorTests
     public void Anchor_block_from_a_peer_joining_in_the_grace_period_is_promoted_and_the_other_penalized()
     {
         Script script = new Script(10, 12).Peers("a").Good(12, fork: 1);
-        script.Wait(s_gracePeriod / 2);
+        script.Wait(GracePeriod / 2);
         script.Peers("a", "late").Good(12, peer: "late");
         Assert.Equal([12], script.Promoted.Select(b => b.Number));
         Assert.Equal("a", Assert.Single(script.Charges).Peer.Value);
@@ -81,7 +81,7 @@ public sealed class RangeSyncAnchorTests
     public void Two_peers_against_the_anchor_fail_the_range_once_a_silent_third_exceeds_its_grace_period()
     {
         Script script = new Script(10, 12).Peers("a", "b", "c").Good(12, fork: 1).Good(12, fork: 1);
-        RunUntil(script, s_silence - TimeSpan.FromMilliseconds(1), _ => { });
+        RunUntil(script, Silence - TimeSpan.FromMilliseconds(1), _ => { });
         Assert.Equal(RangeResult.None, script.Core.Result);
         Assert.Equal(StallReason.HashMismatch, script.Status.Stall);
         Assert.True(script.WakeAt <= script.Now + TimeSpan.FromMilliseconds(1));
@@ -97,7 +97,7 @@ public sealed class RangeSyncAnchorTests
         script.Step(
             new RangeEvent.PeersChanged([new(new PeerKey("a"), 9), new(new PeerKey("b"), 9)], Awaited: [new PeerKey("c")]));
         script.Good(12, fork: 1).Good(12, fork: 1);
-        script.Wait(s_silence / 2);
+        script.Wait(Silence / 2);
         Assert.Equal(RangeResult.None, script.Core.Result);
         script.Peers("a", "b", "c").Good(12, peer: "c");
         Assert.Equal([12], script.Promoted.Select(p => p.Number));
@@ -108,7 +108,7 @@ public sealed class RangeSyncAnchorTests
     public void Two_peers_against_the_anchor_fail_the_range_after_the_grace_period_if_a_third_lacks_it()
     {
         Script script = new Script(10, 12).Peers("a", "b", "c").Good(12, fork: 1).Good(12, fork: 1);
-        RunUntil(script, s_gracePeriod + TimeSpan.FromSeconds(8), s => s.Fail(12, FetchOutcome.NotFound));
+        RunUntil(script, GracePeriod + TimeSpan.FromSeconds(8), s => s.Fail(12, FetchOutcome.NotFound));
         Assert.Equal(RangeResult.AnchorMismatch, script.Core.Result);
     }
 
@@ -116,7 +116,7 @@ public sealed class RangeSyncAnchorTests
     public void One_conflicting_peer_does_not_fail_the_range_while_another_has_not_responded()
     {
         Script script = new Script(10, 12).Peers("a", "b").Good(12, fork: 1);
-        script.Wait(s_gracePeriod * 2);
+        script.Wait(GracePeriod * 2);
         Assert.Equal(RangeResult.None, script.Core.Result);
         script.Good(12);
         Assert.Single(script.Charges);
@@ -126,7 +126,7 @@ public sealed class RangeSyncAnchorTests
     public void Peers_that_report_different_hashes_do_not_count_as_agreeing()
     {
         Script script = new Script(10, 12).Peers("a", "b").Good(12, fork: 1).Good(12, fork: 2);
-        script.Wait(s_gracePeriod * 2);
+        script.Wait(GracePeriod * 2);
         Assert.Equal(RangeResult.None, script.Core.Result);
         Assert.Equal(StallReason.HashMismatch, script.Status.Stall);
         Assert.Empty(script.Charges);
@@ -138,7 +138,7 @@ public sealed class RangeSyncAnchorTests
         Script script = new Script(10, 12).Peers("a", "b");
         FetchReply lie = script.Take(12, FetchOutcome.Good, TestChain.Block(12, 1));
         script.Reply(lie).Reply(lie, lie);
-        script.Wait(s_gracePeriod);
+        script.Wait(GracePeriod);
         Assert.Equal(RangeResult.None, script.Core.Result);
     }
 
@@ -157,7 +157,7 @@ public sealed class RangeSyncAnchorTests
         script.Fail(12, FetchOutcome.NotFound);
         script.Good(12, fork: 1);
         Assert.Equal(RangeResult.None, script.Core.Result);
-        RunUntil(script, s_gracePeriod + TimeSpan.FromSeconds(8), Answer);
+        RunUntil(script, GracePeriod + TimeSpan.FromSeconds(8), Answer);
         Assert.Equal(RangeResult.AnchorMismatch, script.Core.Result);
 
         void Answer(Script s)
@@ -172,7 +172,7 @@ public sealed class RangeSyncAnchorTests
     public void Stored_anchor_block_penalizes_the_peer_that_sent_a_different_one()
     {
         Script script = new Script(10, 12).Peers("a", "b").Good(12, fork: 1);
-        script.Step(new RangeEvent.IslandStored(TestChain.Island(12, 12)));
+        script.Step(new RangeEvent.RunStored(TestChain.Island(12, 12)));
         Assert.Single(script.Charges);
         Assert.Equal(11UL, script.Status.Cursor);
     }
@@ -185,7 +185,7 @@ public sealed class RangeSyncAnchorTests
         foreach (string _ in maliciousPeers) AnswerAs(script, honestFork: 0);
         script.Peers([.. maliciousPeers, "a", "b"]).Good(12, fork: 9, peer: "a").Good(12, fork: 9, peer: "b");
 
-        RunUntil(script, s_silence, s => AnswerAs(s, honestFork: 9));
+        RunUntil(script, Silence, s => AnswerAs(s, honestFork: 9));
         Assert.Equal(RangeResult.AnchorMismatch, script.Core.Result);
         Assert.Equal(TestChain.Hash(12, 9), Assert.Single(script.Contradictions).Found);
     }

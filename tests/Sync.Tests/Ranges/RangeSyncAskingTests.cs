@@ -4,7 +4,7 @@ namespace OpSync.Sync.Tests.Ranges;
 
 public sealed class RangeSyncAskingTests
 {
-    private static readonly RangeSyncOptions s_defaults = new();
+    private static readonly RangeSyncOptions Defaults = new();
 
     [Fact]
     public void Initial_requests_go_from_the_top_down_and_only_the_cursor_is_urgent()
@@ -12,7 +12,7 @@ public sealed class RangeSyncAskingTests
         Script script = new Script(1, 100).Peers(10, "a");
         Assert.Equal(Enumerable.Range(0, 10).Select(i => 100 - (ulong)i), script.Asked.Select(a => a.Item.Number));
         Assert.Equal([100UL], script.Asked.Where(a => a.Item.Urgent).Select(a => a.Item.Number));
-        Assert.All(script.Asked, a => Assert.Equal(s_defaults.SizeExpectedFirst, a.Item.SizeExpected));
+        Assert.All(script.Asked, a => Assert.Equal(Defaults.SizeExpectedFirst, a.Item.SizeExpected));
     }
 
     [Fact]
@@ -83,7 +83,7 @@ public sealed class RangeSyncAskingTests
             pauses.Add(script.Now - from);
         }
 
-        Assert.Equal([1, 2, 4, 8, 8, 8], pauses.Select(p => (int)(p / s_defaults.NobodyHasRetry)));
+        Assert.Equal([1, 2, 4, 8, 8, 8], pauses.Select(p => (int)(p / Defaults.NobodyHasRetry)));
         script.Good(10);
         Assert.Single(script.Promoted);
     }
@@ -197,7 +197,7 @@ public sealed class RangeSyncAskingTests
         Script script = new Script(10, 10).Peers("a", "b");
         string first = script.FindOpen(10)!.Value.Peer.Value;
         FetchReply late = script.Take(10, FetchOutcome.Good, TestChain.Block(10));
-        script.Wait(s_defaults.ReplyLost - TimeSpan.FromTicks(1));
+        script.Wait(Defaults.ReplyLost - TimeSpan.FromTicks(1));
         Assert.Null(script.FindOpen(10));
         script.Wait(TimeSpan.FromTicks(1));
         Assert.NotEqual(first, script.FindOpen(10)!.Value.Peer.Value);
@@ -279,7 +279,7 @@ public sealed class RangeSyncAskingTests
     [Fact]
     public void Reorged_anchor_ends_the_range_with_that_reason()
     {
-        Script script = new Script(1, 10).Peers("a").Good(10).Good(5).Step(new RangeEvent.AnchorLeft("It was reorged out."));
+        Script script = new Script(1, 10).Peers("a").Good(10).Good(5).Step(new RangeEvent.AnchorReorged("It was reorged out."));
         Assert.Equal(RangeResult.AnchorMismatch, script.Last.Finished);
         Assert.Equal("It was reorged out.", script.Status.StallText);
         Assert.Equal([5], script.Rejected.Select(b => b.Number));

@@ -80,7 +80,7 @@ public class RangeSyncHeadersTests
         Assert.Equal(2UL, script.Status.Stored);
 
         // Block 7 is not acknowledged yet, but the store already reports it.
-        script.Step(new RangeEvent.IslandStored(TestChain.Island(4, 7)));
+        script.Step(new RangeEvent.RunStored(TestChain.Island(4, 7)));
         for (ulong number = 20; number > 7; number--) script.Good(number);
 
         Assert.Equal(3UL, script.Status.Cursor);

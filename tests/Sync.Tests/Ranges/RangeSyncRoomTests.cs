@@ -6,28 +6,28 @@ namespace OpSync.Sync.Tests.Ranges;
 public sealed class RangeSyncRoomTests
 {
     private const long MiB = 1 << 20;
-    private static readonly RangeSyncOptions s_options =
+    private static readonly RangeSyncOptions Options =
         new() { HedgeShareMax = 0, SizeExpectedFirst = 1 << 20, WindowBytesMax = 64 * MiB };
 
     [Fact]
     public void In_flight_requests_stay_within_the_memory_share_of_the_range_and_grow_with_it()
     {
-        Script script = new(Script.Target(1, 1_000), s_options);
-        script.Step(new RangeEvent.Room(new WindowShare(8 * MiB, 1_000))).Peers("a");
+        Script script = new(Script.Target(1, 1_000), Options);
+        script.Step(new RangeEvent.WindowResized(new WindowShare(8 * MiB, 1_000))).Peers("a");
         Assert.Equal(8, script.Open.Count);
-        script.Step(new RangeEvent.Room(new WindowShare(1_000 * MiB, 32)));
+        script.Step(new RangeEvent.WindowResized(new WindowShare(1_000 * MiB, 32)));
         Assert.Equal(32, script.Open.Count);
-        script.Step(new RangeEvent.Room(new WindowShare(1_000 * MiB, 1_000)));
+        script.Step(new RangeEvent.WindowResized(new WindowShare(1_000 * MiB, 1_000)));
         Assert.Equal(64, script.Open.Count);
     }
 
     [Fact]
     public void Shrinking_share_keeps_blocks_already_received()
     {
-        Script script = new Script(Script.Target(1, 1_000), s_options).Peers("a");
+        Script script = new Script(Script.Target(1, 1_000), Options).Peers("a");
         foreach (ulong number in script.Open.Values.Select(o => o.Item.Number).Where(n => n < 1_000).ToArray())
             script.Good(number, size: (int)MiB / 2);
-        script.Step(new RangeEvent.Room(new WindowShare(4 * MiB, 64)));
+        script.Step(new RangeEvent.WindowResized(new WindowShare(4 * MiB, 64)));
         Assert.Empty(script.Rejected);
         int open = script.Open.Count;
         script.Wait(TimeSpan.FromSeconds(1));
@@ -40,7 +40,7 @@ public sealed class RangeSyncRoomTests
     [Fact]
     public void Memory_shortage_halves_the_window_once_and_stored_blocks_reopen_it()
     {
-        Script script = new Script(Script.Target(1, 1_000), s_options).Peers("a", "b");
+        Script script = new Script(Script.Target(1, 1_000), Options).Peers("a", "b");
         Assert.Equal(64, script.Open.Count);
         foreach (ulong number in script.Open.Values.Select(o => o.Item.Number).ToArray())
             script.Fail(number, FetchOutcome.OurFault);
@@ -58,7 +58,7 @@ public sealed class RangeSyncRoomTests
     [Fact]
     public void Slow_store_pauses_fetching_which_then_resumes_without_refetching()
     {
-        Script script = new Script(Script.Target(1, 1_000), s_options).Peers("a");
+        Script script = new Script(Script.Target(1, 1_000), Options).Peers("a");
         for (ulong number = 1_000; script.FindOpen(number) is not null; number--) script.Good(number, size: (int)MiB);
         Assert.Equal(64, script.Promoted.Count);
         Assert.Empty(script.Open);
@@ -76,8 +76,8 @@ public sealed class RangeSyncRoomTests
     [Fact]
     public void Desired_memory_share_is_twice_the_expected_size_of_the_range_up_to_the_window_limit()
     {
-        Assert.Equal(new WindowShare(20 * MiB, 10), new Script(Script.Target(1, 10), s_options).Core.DesiredShare);
-        Assert.Equal(new WindowShare(64 * MiB, 4_096), new Script(Script.Target(1, 10_000), s_options).Core.DesiredShare);
+        Assert.Equal(new WindowShare(20 * MiB, 10), new Script(Script.Target(1, 10), Options).Core.DesiredShare);
+        Assert.Equal(new WindowShare(64 * MiB, 4_096), new Script(Script.Target(1, 10_000), Options).Core.DesiredShare);
     }
 
     [Fact]

@@ -5,8 +5,8 @@ namespace OpSync.Sync.Tests.Ranges;
 
 public sealed class RangeSyncSpeedTests
 {
-    private static readonly TimeSpan s_fast = TimeSpan.FromMilliseconds(20);
-    private static readonly TimeSpan s_slow = TimeSpan.FromMilliseconds(400);
+    private static readonly TimeSpan Fast = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan Slow = TimeSpan.FromMilliseconds(400);
 
     [Fact]
     public void Peer_selection_favors_the_fast_peer_and_keeps_exploring_the_others()
@@ -17,7 +17,7 @@ public sealed class RangeSyncSpeedTests
             Latency world = new(seed, peers: 6, inFlight: 64, slowOneIn: 0, slowFactor: 1)
             {
                 Options = new() { WindowBlocksMax = 64 },
-                Pace = (peer, _) => peer.Value == "p3" ? s_fast : s_slow,
+                Pace = (peer, _) => peer.Value == "p3" ? Fast : Slow,
             };
             world.Run(10_000);
             PeerKey[] later = [.. world.Asked.Where(a => a.At > TimeSpan.FromSeconds(5)).Select(a => a.Peer)];
@@ -36,7 +36,7 @@ public sealed class RangeSyncSpeedTests
             Latency world = new(seed, peers: 4, inFlight: 4, slowOneIn: 0, slowFactor: 1)
             {
                 Pace = (peer, now) =>
-                    peer.Value != "p0" ? TimeSpan.FromMilliseconds(60) : now < turn ? s_fast : TimeSpan.FromSeconds(2),
+                    peer.Value != "p0" ? TimeSpan.FromMilliseconds(60) : now < turn ? Fast : TimeSpan.FromSeconds(2),
             };
             world.Run(4_000);
             double before = Share(TimeSpan.FromSeconds(2), turn),
@@ -57,7 +57,7 @@ public sealed class RangeSyncSpeedTests
     {
         Latency world = new(seed: 1, peers: 4, inFlight: 8, slowOneIn: 0, slowFactor: 1)
         {
-            Pace = (peer, _) => peer.Value == "p0" ? TimeSpan.FromSeconds(4) : s_fast,
+            Pace = (peer, _) => peer.Value == "p0" ? TimeSpan.FromSeconds(4) : Fast,
         };
         world.Run(20_000);
 

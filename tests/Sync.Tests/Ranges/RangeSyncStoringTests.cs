@@ -5,7 +5,7 @@ namespace OpSync.Sync.Tests.Ranges;
 
 public sealed class RangeSyncStoringTests
 {
-    private static readonly RangeSyncOptions s_defaults = new();
+    private static readonly RangeSyncOptions Defaults = new();
 
     [Theory]
     [InlineData(null)]
@@ -16,9 +16,9 @@ public sealed class RangeSyncStoringTests
     {
         Script script = new Script(10, 11).Peers("a").Good(11);
         if (answer is { } word) script.Answer(11, word);
-        script.Wait(s_defaults.PromoteRepeat);
+        script.Wait(Defaults.PromoteRepeat);
         Assert.Equal([11, 11], script.Promoted.Select(b => b.Number));
-        script.Ack(11).Wait(s_defaults.PromoteRepeat * 3);
+        script.Ack(11).Wait(Defaults.PromoteRepeat * 3);
         Assert.Equal(2, script.Promoted.Count);
     }
 
@@ -78,7 +78,7 @@ public sealed class RangeSyncStoringTests
     {
         Script script = new Script(10, 11).Peers("a").Step(new RangeEvent.StoreState("disk full: free 1 GB")).Good(11);
         Assert.Equal((StallReason.StoreStalled, "disk full: free 1 GB"), (script.Status.Stall, script.Status.StallText));
-        script.Wait(s_defaults.PromoteRepeat * 2);
+        script.Wait(Defaults.PromoteRepeat * 2);
         Assert.Single(script.Promoted);
         script.Step(new RangeEvent.StoreState(null));
         Assert.Equal(2, script.Promoted.Count);
@@ -202,7 +202,7 @@ public sealed class RangeSyncStoringTests
     {
         Script script = new Script(10, 20).Peers("a").Good(15).Good(14, fork: 1);
         FetchReply late = script.Take(13, FetchOutcome.Good, TestChain.Block(13));
-        script.Step(new RangeEvent.IslandStored(TestChain.Island(10, 20)));
+        script.Step(new RangeEvent.RunStored(TestChain.Island(10, 20)));
         Assert.Equal(RangeResult.Complete, script.Core.Result);
         Assert.Equal([15, 14], script.Rejected.Select(b => b.Number));
         Assert.Empty(script.Charges);
@@ -216,12 +216,12 @@ public sealed class RangeSyncStoringTests
         Script script = new(10, 100);
         script.Step(new RangeEvent.Withheld([new BlockRange(10, 100)])).Peers("a");
         Assert.Empty(script.Asked);
-        script.Step(new RangeEvent.IslandStored(TestChain.Island(41, 60)));
-        script.Step(new RangeEvent.IslandStored(TestChain.Island(21, 40)));
-        script.Step(new RangeEvent.IslandStored(TestChain.Island(61, 100)));
+        script.Step(new RangeEvent.RunStored(TestChain.Island(41, 60)));
+        script.Step(new RangeEvent.RunStored(TestChain.Island(21, 40)));
+        script.Step(new RangeEvent.RunStored(TestChain.Island(61, 100)));
         Assert.Equal(20UL, script.Status.Cursor);
         Assert.Equal(80UL, script.Status.Stored);
-        script.Step(new RangeEvent.IslandStored(TestChain.Island(10, 20)));
+        script.Step(new RangeEvent.RunStored(TestChain.Island(10, 20)));
         Assert.Equal(RangeResult.Complete, script.Core.Result);
     }
 

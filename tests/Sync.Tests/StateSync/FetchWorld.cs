@@ -105,7 +105,8 @@ internal sealed class FetchWorld
         foreach (StateStoreLookup look in todo.Lookups)
         {
             Assert.InRange(look.Keys.Count, 1, 1_024);
-            Later(_random.Next(1, 5), new StateFetchEvent.Looked(look.LookupId, [.. look.Keys.Select(Store.ContainsKey)]));
+            Later(_random.Next(1, 5),
+                new StateFetchEvent.LookupCompleted(look.LookupId, [.. look.Keys.Select(Store.ContainsKey)]));
         }
 
         if (todo.Store is { } batch)

@@ -145,7 +145,7 @@ public class StateFetcherTests
         TimeSpan now = TimeSpan.FromSeconds(1);
         AvailablePeer[] both = [new(new PeerKey("a"), 1), new(new PeerKey("b"), 1)];
         StateStoreLookup look = core.Step(new StateFetchEvent.SourcesChanged(both), now).Lookups.Single();
-        StateItemsFetch ask = core.Step(new StateFetchEvent.Looked(look.LookupId, [false]), now).Requests.Single();
+        StateItemsFetch ask = core.Step(new StateFetchEvent.LookupCompleted(look.LookupId, [false]), now).Requests.Single();
         StateReply lie = new(ask.RequestId, ask.Peer, FetchOutcome.HashMismatch, [], 0, now);
         ask = core.Step(new StateFetchEvent.Replied(lie), now).Requests.Single();
         StateItem root = new(state.Root, state.Items[ask.Items[0]]);
@@ -162,7 +162,7 @@ public class StateFetcherTests
         TimeSpan now = TimeSpan.FromSeconds(1);
         AvailablePeer a = new(new PeerKey("a"), 1), b = new(new PeerKey("b"), 1);
         StateStoreLookup look = core.Step(new StateFetchEvent.SourcesChanged([a]), now).Lookups.Single();
-        StateItemsFetch first = core.Step(new StateFetchEvent.Looked(look.LookupId, [false]), now).Requests.Single();
+        StateItemsFetch first = core.Step(new StateFetchEvent.LookupCompleted(look.LookupId, [false]), now).Requests.Single();
         Assert.Empty(core.Step(new StateFetchEvent.SourcesChanged([]), now).Requests);
         Assert.Contains("No source", core.Status.Text);
         StateItemsFetch second = core.Step(new StateFetchEvent.SourcesChanged([a, b]), now).Requests.Single();
@@ -197,7 +197,8 @@ public class StateFetcherTests
         StateFetcher core = new(hash, new StateFetchOptions(), 1);
         AvailablePeer a = new(new PeerKey("a"), 1);
         StateStoreLookup look = core.Step(new StateFetchEvent.SourcesChanged([a]), TimeSpan.Zero).Lookups.Single();
-        StateItemsFetch ask = core.Step(new StateFetchEvent.Looked(look.LookupId, [false]), TimeSpan.Zero).Requests.Single();
+        StateItemsFetch ask =
+            core.Step(new StateFetchEvent.LookupCompleted(look.LookupId, [false]), TimeSpan.Zero).Requests.Single();
         StateItem sent = new(hash, text);
         StateReply reply = new(ask.RequestId, a.Peer, FetchOutcome.Good, [sent], 1, TimeSpan.FromMilliseconds(5));
         core.Step(new StateFetchEvent.Replied(reply), TimeSpan.Zero);

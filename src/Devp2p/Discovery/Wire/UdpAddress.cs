@@ -13,7 +13,7 @@ internal readonly record struct UdpAddress(UInt128 Ip, ushort Port)
     private const int Ip4Offset = 4;
     private const int Ip6Offset = 8;
 
-    private static readonly UInt128 s_mapped = (UInt128)0xffff << 32;
+    private static readonly UInt128 Mapped = (UInt128)0xffff << 32;
 
     public bool IsIp4 => Ip >> 32 == 0xffff;
 
@@ -31,7 +31,7 @@ internal readonly record struct UdpAddress(UInt128 Ip, ushort Port)
         ReadOnlySpan<byte> bytes = source.Buffer.Span;
         UInt128 ip = source.Family == AddressFamily.InterNetworkV6
             ? BinaryPrimitives.ReadUInt128BigEndian(bytes[Ip6Offset..])
-            : s_mapped | BinaryPrimitives.ReadUInt32BigEndian(bytes[Ip4Offset..]);
+            : Mapped | BinaryPrimitives.ReadUInt32BigEndian(bytes[Ip4Offset..]);
         return new UdpAddress(ip, BinaryPrimitives.ReadUInt16BigEndian(bytes[PortOffset..]));
     }
 

@@ -24,7 +24,7 @@ internal sealed class LogSearch(
     /// <summary>Fraction of the request timeout available for searching. The rest is for sending the results.</summary>
     private const double TimeShare = 0.6;
 
-    private static readonly string[] s_rangeKeys = ["fromBlock", "toBlock"];
+    private static readonly string[] RangeKeys = ["fromBlock", "toBlock"];
 
     /// <summary>Writes the logs that match a filter as an array.</summary>
     public async Task WriteAsync(RpcCall call, JsonElement query)
@@ -32,7 +32,7 @@ internal sealed class LogSearch(
         LogFilter filter = LogFilter.Read(query);
         if (RpcCall.Member(query, "blockHash") is { ValueKind: not JsonValueKind.Undefined } hash)
         {
-            if (s_rangeKeys.Any(key => RpcCall.Member(query, key).ValueKind != JsonValueKind.Undefined))
+            if (RangeKeys.Any(key => RpcCall.Member(query, key).ValueKind != JsonValueKind.Undefined))
                 throw RpcException.InvalidParameters("blockHash cannot be combined with fromBlock or toBlock");
             await WriteOfBlockAsync(call, hash, filter);
             return;
@@ -73,8 +73,8 @@ internal sealed class LogSearch(
         ulong[] ends = [latestNumber, latestNumber];
         for (int i = 0; i < ends.Length; i++)
         {
-            if (RpcCall.Member(query, s_rangeKeys[i]) is { ValueKind: not JsonValueKind.Undefined } end)
-                ends[i] = (await blocks.ResolveAsync(call, end, s_rangeKeys[i])).Number ?? latestNumber;
+            if (RpcCall.Member(query, RangeKeys[i]) is { ValueKind: not JsonValueKind.Undefined } end)
+                ends[i] = (await blocks.ResolveAsync(call, end, RangeKeys[i])).Number ?? latestNumber;
         }
 
         if (ends[0] > ends[1])

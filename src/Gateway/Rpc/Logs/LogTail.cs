@@ -36,7 +36,7 @@ internal sealed class LogTail(GatewayChain chain, LogFilter filter, BlockLogs lo
     /// <summary>Number of headers in a gap that are scanned per step.</summary>
     private const ulong ScanBlocksMax = 256;
 
-    private static readonly byte[] s_removed = "true}"u8.ToArray();
+    private static readonly byte[] Removed = "true}"u8.ToArray();
 
     /// <summary>Length of the JSON suffix of a log that is not removed.</summary>
     private const int EndLength = 6;   // false}
@@ -134,7 +134,7 @@ internal sealed class LogTail(GatewayChain chain, LogFilter filter, BlockLogs lo
 
             foreach (byte[] log in found)
             {
-                all.Add([.. log.AsSpan(0, log.Length - EndLength), .. s_removed]);
+                all.Add([.. log.AsSpan(0, log.Length - EndLength), .. Removed]);
                 bytes += log.Length;
             }
         }

@@ -137,7 +137,8 @@ internal sealed class EthMethods(
         else
         {
             WriteProgress(
-                call.Result, above.Min(static r => r.First), head ?? above.Min(static r => r.First), above.Max(static r => r.Last));
+                call.Result,
+                above.Min(static r => r.First), head ?? above.Min(static r => r.First), above.Max(static r => r.Last));
         }
     }
 

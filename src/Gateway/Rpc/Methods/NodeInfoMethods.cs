@@ -13,7 +13,7 @@ namespace OpSync.Gateway.Rpc.Methods;
 internal static class NodeInfoMethods
 {
     /// <summary>The namespaces listed by <c>rpc_modules</c>: those that any caller may use.</summary>
-    private static readonly string[] s_modules = ["eth", "net", "opp2p", "optimism", "rpc", "web3"];
+    private static readonly string[] Modules = ["eth", "net", "opp2p", "optimism", "rpc", "web3"];
 
     /// <summary>Handles a call. Returns false if this class does not handle the method.</summary>
     public static bool TryHandle(RpcCall call)
@@ -41,7 +41,7 @@ internal static class NodeInfoMethods
                 return true;
             case "rpc_modules":
                 call.Result.WriteStartObject();
-                foreach (string module in s_modules) call.Result.WriteString(module, "1.0"u8);
+                foreach (string module in Modules) call.Result.WriteString(module, "1.0"u8);
                 call.Result.WriteEndObject();
                 return true;
             default:

@@ -10,11 +10,11 @@ namespace OpSync.Gateway.Rpc.Methods;
 internal sealed record PeerInfo
 {
     private const int Connected = 1;
-    private static readonly string s_noNodeId = new('0', 64);
+    private static readonly string NoNodeId = new('0', 64);
 
     public required string PeerId { get; init; }
 
-    public string NodeId { get; init; } = s_noNodeId;
+    public string NodeId { get; init; } = NoNodeId;
 
     public required string Agent { get; init; }
 
@@ -44,7 +44,7 @@ internal sealed record PeerInfo
     public static PeerInfo Of(SiloPresence silo, ulong chainId) => new()
     {
         PeerId = silo.PeerId,
-        NodeId = silo.NodeId.Length > 0 ? silo.NodeId : s_noNodeId,
+        NodeId = silo.NodeId.Length > 0 ? silo.NodeId : NoNodeId,
         Agent = silo.Agent,
         ProtocolVersion = silo.ProtocolVersion,
         Addresses = silo.Addresses,

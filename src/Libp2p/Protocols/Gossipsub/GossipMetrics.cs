@@ -8,19 +8,19 @@ internal static class GossipMetrics
     /// <summary>Name of the histogram of <see cref="Forwarded"/>.</summary>
     public const string ForwardDuration = "opsync.libp2p.gossip.forward.duration";
 
-    private static readonly Meter s_meter = new("OpSync.Libp2p");
+    private static readonly Meter Meter = new("OpSync.Libp2p");
 
-    private static readonly Counter<long> s_messages =
-        s_meter.CreateCounter<long>("opsync.libp2p.gossip.messages", "{message}", "Messages received by gossip, by outcome.");
+    private static readonly Counter<long> Messages =
+        Meter.CreateCounter<long>("opsync.libp2p.gossip.messages", "{message}", "Messages received by gossip, by outcome.");
 
-    private static readonly Histogram<double> s_forward = s_meter.CreateHistogram<double>(
+    private static readonly Histogram<double> Forward = Meter.CreateHistogram<double>(
         ForwardDuration,
         "s",
         "Time from the last byte of an accepted message until it is queued for all mesh peers, excluding validation.",
         null,
         new InstrumentAdvice<double> { HistogramBucketBoundaries = [0.0001, 0.0002, 0.0005, 0.001, 0.002, 0.005, 0.01, 0.1] });
 
-    private static readonly Histogram<double> s_relay = s_meter.CreateHistogram<double>(
+    private static readonly Histogram<double> Relay = Meter.CreateHistogram<double>(
         "opsync.libp2p.gossip.relay.duration",
         "s",
         "Time from the last byte of an accepted message until it is queued for all mesh peers, including validation.",
@@ -42,9 +42,9 @@ internal static class GossipMetrics
     /// <param name="validationTime">The part of that time spent in validation.</param>
     public static void Forwarded(TimeSpan duration, TimeSpan validationTime)
     {
-        s_forward.Record((duration - validationTime).TotalSeconds);
-        s_relay.Record(duration.TotalSeconds);
+        Forward.Record((duration - validationTime).TotalSeconds);
+        Relay.Record(duration.TotalSeconds);
     }
 
-    private static void Count(string outcome) => s_messages.Add(1, new KeyValuePair<string, object?>("outcome", outcome));
+    private static void Count(string outcome) => Messages.Add(1, new KeyValuePair<string, object?>("outcome", outcome));
 }

@@ -18,7 +18,7 @@ internal static class ResponseBufferPool
     private const int Step = 2_048;
     private const long PooledBytesMax = 48L << 20;
 
-    private static readonly ConcurrentQueue<byte[]>[] s_idle =
+    private static readonly ConcurrentQueue<byte[]>[] Idle =
         [.. Enumerable.Range(0, SizeMax / Step).Select(static _ => new ConcurrentQueue<byte[]>())];
     private static long s_pooledBytes;
 
@@ -27,7 +27,7 @@ internal static class ResponseBufferPool
     {
         if (size > SizeMax) return GC.AllocateUninitializedArray<byte>(size);
         int steps = Math.Max(1, (size + Step - 1) / Step);
-        if (!s_idle[steps - 1].TryDequeue(out byte[]? buffer)) return GC.AllocateUninitializedArray<byte>(steps * Step);
+        if (!Idle[steps - 1].TryDequeue(out byte[]? buffer)) return GC.AllocateUninitializedArray<byte>(steps * Step);
         Interlocked.Add(ref s_pooledBytes, -buffer.Length);
         return buffer;
     }
@@ -38,6 +38,6 @@ internal static class ResponseBufferPool
         if (buffer.Length is 0 or > SizeMax || buffer.Length % Step != 0) return;
         if (Interlocked.Add(ref s_pooledBytes, buffer.Length) > PooledBytesMax)
             Interlocked.Add(ref s_pooledBytes, -buffer.Length);
-        else s_idle[(buffer.Length / Step) - 1].Enqueue(buffer);
+        else Idle[(buffer.Length / Step) - 1].Enqueue(buffer);
     }
 }
