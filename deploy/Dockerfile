@@ -15,7 +15,7 @@ WORKDIR /source
 COPY global.json Directory.Build.props Directory.Build.targets Directory.Packages.props ./
 COPY --from=projects src src
 RUN dotnet restore src/Cli -p:_IsPublishing=true
-COPY BannedSymbols.txt .editorconfig ./
+COPY BannedSymbols.txt CodeMetricsConfig.txt .editorconfig ./
 COPY src src
 # The commit that "opsync version" reports. The build context has no .git directory.
 ARG COMMIT=

@@ -11,7 +11,7 @@ WORKDIR /source
 COPY global.json Directory.Build.props Directory.Build.targets Directory.Packages.props ./
 COPY --from=projects src src
 RUN dotnet restore src/Cli -p:_IsPublishing=true
-COPY BannedSymbols.txt .editorconfig ./
+COPY BannedSymbols.txt CodeMetricsConfig.txt .editorconfig ./
 COPY src src
 ARG COMMIT=
 RUN dotnet publish src/Cli --no-restore -c Release --no-self-contained -p:PublishSingleFile=false -p:SourceRevisionId=$COMMIT -o /app

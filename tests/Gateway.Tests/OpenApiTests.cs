@@ -138,7 +138,8 @@ public sealed class OpenApiTests
         await gateway.PostAsync(
             $"/v1/chains/{TestGateway.ChainName}/states", $"{{\"block\":\"2:{state}\"}}", HttpStatusCode.Accepted);
         int asked = 0;
-        foreach (RouteEndpoint route in gateway.Services.GetRequiredService<EndpointDataSource>().Endpoints.OfType<RouteEndpoint>())
+        foreach (RouteEndpoint route in gateway.Services.GetRequiredService<EndpointDataSource>()
+            .Endpoints.OfType<RouteEndpoint>())
         {
             if (route.Metadata.GetMetadata<IHttpMethodMetadata>()?.HttpMethods.Contains(HttpMethods.Get) != true) continue;
             string path = $"/{route.RoutePattern.RawText!.Trim('/')}".Replace(

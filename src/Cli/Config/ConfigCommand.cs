@@ -87,7 +87,8 @@ internal static class ConfigCommand
         if (serviceConfig.Role == Role.Silo)
         {
             yield return $"silo '{cluster.SiloName}' at {cluster.Address?.ToString() ?? "this host's address"}, "
-                + $"ports {cluster.SiloPort} and {cluster.GatewayPort}, identity {serviceConfig.KeyFile}, health on {serviceConfig.HealthListen}";
+                + $"ports {cluster.SiloPort} and {cluster.GatewayPort}, identity {serviceConfig.KeyFile}, "
+                + $"health on {serviceConfig.HealthListen}";
         }
     }
 }

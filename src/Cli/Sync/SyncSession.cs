@@ -66,7 +66,7 @@ internal sealed class SyncSession(ChainSpec chain, DataDirectory store, PeerIden
             ISyncManagerGrain manager = grains.GetSyncManager(chain.ChainId);
             DateTimeOffset? deadline = TimeProvider.System.GetUtcNow() + plan.Timeout - watch.Elapsed;
             TargetPostResult posted = await manager.Post(post with { Deadline = deadline });
-            if (posted.Report is null) throw new CommandFailedException(posted.Refusal);
+            if (posted.Report is null) throw new CommandFailedException(posted.Refusal ?? "The request was refused.");
             TargetReport target = posted.Report;
             await WatchAsync(watch, async () =>
             {
@@ -89,7 +89,7 @@ internal sealed class SyncSession(ChainSpec chain, DataDirectory store, PeerIden
             await AddPeersAsync(grains);
             IStateSyncGrain states = grains.GetStateSync(chain.ChainId);
             StateSyncPostResult posted = await states.Post(block);
-            StateReport report = posted.Report ?? throw new CommandFailedException(posted.Refusal);
+            StateReport report = posted.Report ?? throw new CommandFailedException(posted.Refusal ?? "The request was refused.");
             await WatchAsync(watch, async () =>
             {
                 report = (await states.List()).First(s => s.Block == block);

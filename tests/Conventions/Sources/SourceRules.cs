@@ -5,8 +5,6 @@ namespace OpSync.Conventions.Sources;
 /// <summary>Repository conventions for source files. Each rule takes one file and returns its violations.</summary>
 internal static partial class SourceRules
 {
-    private const int FileLinesMax = 500;
-
     /// <summary>Maximum number of lines for a public type that shares another type's file.</summary>
     private const int CompanionLinesMax = 30;
 
@@ -53,12 +51,6 @@ internal static partial class SourceRules
         group Namespace().Match(file.Code).Groups[1].Value by type.Name into places
         where places.Distinct().Skip(1).Any()
         select $"There is a public {places.Key} in {string.Join(" and ", places.Distinct())}.";
-
-    public static IEnumerable<string> Length(SourceFile file)
-    {
-        int lines = file.Text.Count(c => c == '\n');
-        if (lines > FileLinesMax) yield return $"{file.Path} has {lines} lines; {FileLinesMax} is the limit.";
-    }
 
     /// <summary>
     /// Finds lines over the limit. Raw string literals are exempt, because a line break changes their value, and so are lines

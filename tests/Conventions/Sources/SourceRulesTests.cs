@@ -17,9 +17,6 @@ public class SourceRulesTests
     public void Public_type_names_are_unique() => Faults.None(SourceRules.Namesakes(SourceTree.CSharp("src")));
 
     [Fact]
-    public void Source_files_have_at_most_500_lines() => Holds(SourceRules.Length, SourceTree.CSharp("src"));
-
-    [Fact]
     public void Lines_are_within_the_editorconfig_limit()
     {
         string setting = File.ReadLines(RepositoryRoot.Combine(".editorconfig"))
@@ -88,12 +85,6 @@ public class SourceRulesTests
         ];
         Assert.Equal(found, SourceRules.Namesakes(files).Any());
     }
-
-    [Theory]
-    [InlineData(500, false)]
-    [InlineData(501, true)]
-    public void Long_file_is_detected(int lines, bool found) =>
-        Finds(SourceRules.Length, "src/A.cs", new string('\n', lines), found);
 
     [Theory]
     [InlineData("// TODO later", true)]
