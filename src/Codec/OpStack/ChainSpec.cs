@@ -69,6 +69,9 @@ public sealed class ChainSpec
     /// </summary>
     public ulong SequencingWindow { get; init; } = SequencingWindowDefault;
 
+    /// <summary>The sequencing window alone: the number of L1 blocks after which nodes force blocks that have no batch.</summary>
+    public ulong BatchWindow { get; init; } = SequencingWindowDefault;
+
     /// <summary>Fork times.</summary>
     public ForkSchedule Forks { get; }
 

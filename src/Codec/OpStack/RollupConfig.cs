@@ -175,6 +175,7 @@ public static class RollupConfig
         return new ChainSpec(chainId, l2, genesisTime, l1, forks, blockTimes.ToArray())
         {
             SequencingWindow = Math.Max(file.SeqWindowSize ?? ChainSpec.SequencingWindowDefault, file.AltDa ?? 0),
+            BatchWindow = file.SeqWindowSize ?? ChainSpec.SequencingWindowDefault,
             DenimTime = file.Base?.Denim,
             BaseForks = (file.Base?.Azul, file.Base?.Beryl, file.Base?.Cobalt),
             Network = network,

@@ -101,6 +101,24 @@ public sealed record HeadsReport
 
     /// <summary>Address in hex that signs the blocks of several peers in place of the known signer; or null.</summary>
     [Id(23)] public string? UnknownSigner { get; init; }
+
+    /// <summary>
+    /// The lowest known blocks of the branches that no client may be sent. Null before the first reconcile pass, and from older
+    /// silos.
+    /// </summary>
+    [Id(24)] public BlockId[]? Excluded { get; init; }
+
+    /// <summary>Describes the condition for which the finalized head waits, and what ends the wait; or null.</summary>
+    [Id(25)] public string? FinalityWait { get; init; }
+
+    /// <summary>States that blocks are finalized without a proof; null if a proof is required.</summary>
+    [Id(26)] public string? FinalityNotice { get; init; }
+
+    /// <summary>The sources' safe block, which may not be linked to the head yet; null unless a proof is required.</summary>
+    [Id(27)] public BlockId? ClaimedSafe { get; init; }
+
+    /// <summary>The sources' finalized block, which may be non-canonical; null unless a proof is required.</summary>
+    [Id(28)] public BlockId? ClaimedFinalized { get; init; }
 }
 
 /// <summary>Status of one trusted source of a chain, or of all of them combined.</summary>

@@ -62,7 +62,7 @@ public interface IHeadGrain : IGrainWithIntegerKey
     /// Returns a snapshot once <see cref="HeadsReport.Sequence"/> exceeds a value, or after a timeout (long poll).
     /// </summary>
     /// <param name="after">Last sequence number known to the caller.</param>
-    /// <param name="wait">Maximum wait, up to 20 s.</param>
+    /// <param name="wait">Maximum wait, up to 1 s. Older silos wait up to 20 s.</param>
     [Alias("wait"), AlwaysInterleave, ResponseTimeout("00:00:30")]
     Task<HeadsReport> Wait(long after, TimeSpan wait);
 }

@@ -47,4 +47,16 @@ public sealed record SourceUpdate(
 
     /// <summary>True if its latest rollup config has all our hardfork times; false also if none was read.</summary>
     [Id(15)] public bool HasOurHardforkTimes { get; init; }
+
+    /// <summary>Unix time of its latest L1 block; 0 if not reported.</summary>
+    [Id(16)] public ulong L1Time { get; init; }
+
+    /// <summary>Unix time of its finalized L1 block; 0 if not reported.</summary>
+    [Id(17)] public ulong L1FinalizedTime { get; init; }
+
+    /// <summary>True if it may derive batches without checking their parent hash; null from older silos.</summary>
+    [Id(18)] public bool? SkipsParentCheck { get; init; }
+
+    /// <summary>True if its dependency set has several chains.</summary>
+    [Id(19)] public bool HasInterop { get; init; }
 }

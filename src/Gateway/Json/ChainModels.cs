@@ -28,6 +28,10 @@ internal sealed record ChainJson
     /// <summary>Finalized head as reported by a trusted source, or null.</summary>
     [JsonRequired] public BlockId? Finalized { get; init; }
 
+    /// <summary>Why the finalized head waits, or a notice that it needs no proof. Omitted if neither applies.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? FinalityWait { get; init; }
+
     [JsonRequired] public ulong Blocks { get; init; }
 
     [JsonRequired] public int Anchors { get; init; }

@@ -56,6 +56,7 @@ internal static class JsonMapper
             ? new HeadJson { Number = head.Id.Number, Hash = head.Id.Hash.ToString(), Timestamp = head.Block.Timestamp }
             : null,
             LocalSafe = report.LocalSafe,
+            FinalityWait = report.FinalityWait ?? report.FinalityNotice,
             SourceAnswers = report.Source is { } source ? source.Problem is null : null,
             Sources = SourcesOf(report),
             From = report.From,

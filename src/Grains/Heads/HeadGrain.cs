@@ -28,7 +28,8 @@ internal sealed class HeadGrain(
 {
     private static readonly TimeSpan TickPeriod = TimeSpan.FromMilliseconds(250);
 
-    private static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(20);
+    /// <summary>Maximum duration of a long poll. Orleans deactivates or migrates a grain only after its calls end.</summary>
+    private static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(1);
 
     /// <summary>How long deactivation waits for a running reconcile pass.</summary>
     private static readonly TimeSpan DeactivationTimeout = TimeSpan.FromSeconds(2);

@@ -21,6 +21,7 @@ internal sealed class HeadPublisher(
     private readonly CatchUpDetector _catchUp = new(StallThresholdMin);
     private TaskCompletionSource _changed = NewSignal();
     private (FollowState, BlockId?, BlockId?, BlockId?, BlockId?, long, bool) _published;
+    private BlockId[]? _excluded;
     private BlockId? _contiguousHead;
     private long _lastReorgSequence = LatestOf(reconciler.Record);
 
@@ -65,7 +66,9 @@ internal sealed class HeadPublisher(
         var current = (
             state, View.ContiguousHead, View.Unsafe?.Id, View.Safe?.Id, View.Finalized?.Id, _lastReorgSequence,
             View.IsUnconfirmed);
-        if (current == _published) return;
+        bool hasNewExclusions = View.ForkChoice is not null && _excluded?.SequenceEqual(View.Rejected) != true;
+        if (current == _published && !hasNewExclusions) return;
+        if (hasNewExclusions) _excluded = [.. View.Rejected];
         if (state != previous && View.ContiguousHead is { } top) Log.FollowStateChanged(log, chain.ChainId, state, top.Number);
         else if (state != previous) Log.FollowStateChangedWithoutBlocks(log, chain.ChainId, state);
         _published = current;
@@ -105,6 +108,7 @@ internal sealed class HeadPublisher(
             ClockProblem = silos.ClockProblem,
             FinalityHold = source.DescribeHold(View.ForkChoice?.Hold),
             UnknownSigner = silos.UnknownSigner,
+            Excluded = _excluded,
         };
     }
 

@@ -44,6 +44,12 @@ internal sealed class FollowConfigParser(SettingValues values)
                 "sources" => true,
                 _ => throw new UsageException($"Invalid value '{t}': expected sequencer or sources."),
             }),
+            Finality = values.Get<FinalityMode?>(Settings.ChainFollowFinality[index], static t => t switch
+            {
+                "proven" => FinalityMode.Proven,
+                "source" => FinalityMode.Source,
+                _ => throw new UsageException($"Invalid value '{t}': expected proven or source."),
+            }),
             Signer = configured ?? known,
             IsNetworkSigner = configured is null && known is not null,
             L1 = l1,

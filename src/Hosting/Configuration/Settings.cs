@@ -102,6 +102,13 @@ internal static class Settings
         "chains[].follow.onConflict", "sequencer",
         "Whose branch to follow while the trusted sources conflict with the sequencer: sequencer or sources") with
     { IsLive = true };
+    public static readonly EntrySetting<string?> ChainFollowFinality = Text(
+        "chains[].follow.finality",
+        "When to finalize: proven (after the chain has grown on top) or source (as reported; for static chains and mocks)") with
+    {
+        IsLive = true,
+        DefaultText = "proven on a live chain",
+    };
     public static readonly EntrySetting<string> ChainKeep = Text(
         "chains[].keep", "all",
         "Block retention: a number of blocks (100000), days (30d), a size (50GB) or all. The oldest blocks are pruned") with

@@ -35,6 +35,9 @@ public sealed record FollowOptions
     /// <summary>True if the operator has decided that the sources win a conflict with the sequencer.</summary>
     public bool FollowsSourcesInConflict { get; init; }
 
+    /// <summary>The configured finality mode; null to require a proof once the chain is known to be live.</summary>
+    public FinalityMode? Finality { get; init; }
+
     /// <summary>The first trusted source, or null.</summary>
     public SourceEndpoint? Source => Sources.Count > 0 ? Sources[0] : null;
 
