@@ -5,6 +5,7 @@ using Xunit;
 namespace OpSync.ProcessKit;
 
 /// <summary>The demo sequencer in a separate process. It produces blocks on schedule, serves them and gossips them.</summary>
+/// <remarks>It serves old blocks like another OpSync instance. For a current op-node, use <see cref="LiveChain"/>.</remarks>
 internal sealed class Sequencer : IAsyncDisposable
 {
 

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Net;
 using System.Net.WebSockets;
 using System.Text;
@@ -12,12 +13,14 @@ namespace OpSync.TestKit;
 
 /// <summary>
 /// Serves a <see cref="ClientModel"/> over the Engine API. Validates JWTs, method versions and each payload's hash.
+/// Like a real Engine port, it also serves the blocks and receipts that the client has.
 /// </summary>
 public sealed class ScriptedEngine : IAsyncDisposable
 {
     private readonly ChainSpec _chain;
     private readonly ulong _chainId;
     private readonly HttpListener _listener;
+    private readonly ClientBlocks _blocks;
     private Task _serving;
     private int _indexed;
     private readonly Lock _lock = new();
@@ -32,6 +35,7 @@ public sealed class ScriptedEngine : IAsyncDisposable
         ChainSpec chain, ulong? chainId = null, ClientKind kind = ClientKind.Geth, IPEndPoint? endPoint = null)
     {
         (_chain, _chainId) = (chain, chainId ?? chain.ChainId);
+        _blocks = new ClientBlocks(chain);
         Model = new ClientModel(chain.Genesis, kind);
         Url = new Uri($"http://{endPoint ?? new IPEndPoint(IPAddress.Loopback, FreePort.Find())}/");
         _listener = new HttpListener { Prefixes = { Url.ToString() } };
@@ -50,6 +54,12 @@ public sealed class ScriptedEngine : IAsyncDisposable
 
     /// <summary>Number of payloads and forkchoice updates received.</summary>
     public int Orders { get; private set; }
+
+    /// <summary>Number of requests for a block with its transactions, by height. Includes blocks that it lacks.</summary>
+    public ConcurrentDictionary<ulong, int> BlockReads { get; } = new();
+
+    /// <summary>Number of calls, by method.</summary>
+    public ConcurrentDictionary<string, int> Calls { get; } = new();
 
     /// <summary>True to act as the regular RPC port, which needs no token and reports upcoming hardforks.</summary>
     public bool IsOrdinary { get; init; }
@@ -92,6 +102,30 @@ public sealed class ScriptedEngine : IAsyncDisposable
     public void Do(Action<ClientModel> act)
     {
         lock (_lock) act(Model);
+    }
+
+    /// <summary>Executes a payload and makes it the head, as the client's own op-node would.</summary>
+    public void Import(byte[] ssz, PayloadVersion version)
+    {
+        ExecutionPayloadView payload = ClientBlocks.Read(ssz, version);
+        BlockId block = new(payload.BlockNumber, payload.BlockHash);
+        lock (_lock)
+        {
+            _blocks.Add(block.Hash, ssz, version);
+            Model.NewPayload(block, payload.ParentHash);
+            Model.Choose(block, null, null);
+        }
+    }
+
+    /// <summary>Imports the blocks of <see cref="DevnetChain"/> from the head up to a height.</summary>
+    public void ImportDevnet(ulong last)
+    {
+        PayloadResponseReader reader = new(_chain);
+        foreach ((ulong number, byte[] response) in DevnetChain.Responses().Take((int)last).Skip((int)Head))
+        {
+            reader.Read(response, number, out BlockInfo block);
+            Import(reader.Ssz.ToArray(), block.Version);
+        }
     }
 
     public async ValueTask DisposeAsync()
@@ -144,6 +178,11 @@ public sealed class ScriptedEngine : IAsyncDisposable
     private async Task<byte[]> AnswerAsync(Stream body)
     {
         using JsonDocument call = await JsonDocument.ParseAsync(body);
+        if (call.RootElement.ValueKind == JsonValueKind.Array)
+        {
+            lock (_lock) return Encoding.UTF8.GetBytes($"[{string.Join(',', call.RootElement.EnumerateArray().Select(Answer))}]");
+        }
+
         string method = call.RootElement.GetProperty("method").GetString()!;
         if (IsStuck && method.StartsWith("engine_newPayload", StringComparison.Ordinal))
         {
@@ -158,6 +197,7 @@ public sealed class ScriptedEngine : IAsyncDisposable
     {
         JsonElement parameters = call.GetProperty("params");
         string method = call.GetProperty("method").GetString()!;
+        Calls[method] = Calls.GetValueOrDefault(method) + 1;
         string answer = method switch
         {
             "eth_chainId" => Result($"\"0x{_chainId:x}\""),
@@ -167,9 +207,12 @@ public sealed class ScriptedEngine : IAsyncDisposable
                 """),
             "eth_syncing" => Result(Syncing()),
             "engine_getClientVersionV1" => Name(parameters[0].GetProperty("code").GetString()!),
-            "eth_getBlockByNumber" => Block(parameters[0].GetString()!),
+            "eth_getBlockByNumber" or "eth_getBlockByHash" => Block(parameters[0].GetString()!, parameters[1].GetBoolean()),
+            "eth_getBlockReceipts" => Receipts(parameters[0].GetString()!),
             "engine_forkchoiceUpdatedV3" => Choose(parameters[0]),
             _ when method.StartsWith("engine_newPayloadV", StringComparison.Ordinal) => Take(method, parameters),
+            "eth_config" when Model.Name == nameof(ClientKind.Geth) => Error(-32603, "method handler crashed"),
+            _ when Model.Name == "reth" => Error(-32601, "Method not found"),
             _ => Error(-32601, $"the method {method} does not exist/is not available"),
         };
         return $"{{\"jsonrpc\":\"2.0\",\"id\":{call.GetProperty("id").GetRawText()},{answer}}}";
@@ -190,21 +233,31 @@ public sealed class ScriptedEngine : IAsyncDisposable
         code is "BU" or "EJ" or "EG" or "GE" or "GR" or "LH" or "LS" or "NM" or "NB" or "PM" or "TE" or "TK" or "RH"
         ? Result($"[{{\"code\":\"GE\",\"name\":\"{Model.Name}\"}}]") : Error(-32602, "Invalid params");
 
-    private string Block(string which)
+    private string Block(string which, bool isFull)
     {
-        if (which.StartsWith("0x", StringComparison.Ordinal) && !Model.Tells(Convert.ToUInt64(which, 16)))
-            return Error(4444, "pruned history unavailable");
-        BlockId? block = which switch
+        BlockId? block = Find(which);
+        bool isTag = !which.StartsWith("0x", StringComparison.Ordinal);
+        ulong? number = isTag || Hash32.TryParse(which, out _) ? block?.Number : Convert.ToUInt64(which, 16);
+        if (number is { } height)
         {
-            "latest" => Model.Head,
-            "safe" => Model.Safe,
-            "finalized" => Model.Finalized,
-            _ => Model.At(Convert.ToUInt64(which, 16)),
-        };
-        if (block is { } found) return Result($"{{\"number\":\"0x{found.Number:x}\",\"hash\":\"{found.Hash}\"}}");
-        return IsNethermind || which.StartsWith("0x", StringComparison.Ordinal) ? Result("null")
-            : Error(-32000, $"{which} block not found");
+            if (isFull) BlockReads[height] = BlockReads.GetValueOrDefault(height) + 1;
+            if (!isTag && !Model.Tells(height)) return Error(4444, "pruned history unavailable");
+        }
+
+        if (block is { } found) return Result(_blocks.WriteBlock(found, Model.Find(found.Hash)?.Parent ?? default, isFull));
+        return IsNethermind || !isTag ? Result("null") : Error(-32000, $"{which} block not found");
     }
+
+    private string Receipts(string which) => Result(Find(which) is { } block ? _blocks.WriteReceipts(block) : "null");
+
+    private BlockId? Find(string which) => which switch
+    {
+        "latest" => Model.Head,
+        "safe" => Model.Safe,
+        "finalized" => Model.Finalized,
+        _ when Hash32.TryParse(which, out Hash32 hash) => Model.Find(hash)?.Id,
+        _ => Model.At(Convert.ToUInt64(which, 16)),
+    };
 
     private string Take(string method, JsonElement parameters)
     {
@@ -215,9 +268,13 @@ public sealed class ScriptedEngine : IAsyncDisposable
         if (!method.EndsWith(expected, StringComparison.Ordinal)) return Error(-38005, "Unsupported fork");
         string root = version.HasEnvelope() ? $",\"parentBeaconBlockRoot\":{parameters[2].GetRawText()}" : "";
         using JsonDocument envelope = JsonDocument.Parse($"{{\"executionPayload\":{payload.GetRawText()}{root}}}");
-        return PayloadJson.ReadEnvelope(envelope.RootElement, _chain, out ExecutionPayload read, out _) is { } fault
-            ? Result(Status(new NodeRpcResponse(NodeStatusCode.Invalid, fault)))
-            : Result(Status(Model.NewPayload(new BlockId(read.BlockNumber, read.BlockHash), read.ParentHash)));
+        if (PayloadJson.ReadEnvelope(envelope.RootElement, _chain, out ExecutionPayload read, out _) is { } fault)
+        {
+            return Result(Status(new NodeRpcResponse(NodeStatusCode.Invalid, fault)));
+        }
+
+        _blocks.Add(read.BlockHash, read.ToSsz(version), version);
+        return Result(Status(Model.NewPayload(new BlockId(read.BlockNumber, read.BlockHash), read.ParentHash)));
     }
 
     private string Choose(JsonElement heads)
