@@ -23,11 +23,12 @@ public sealed class RpcEndpoint : IAsyncDisposable
     /// <summary>Starts the server on a free port.</summary>
     /// <param name="chainId">The chain ID that it reports.</param>
     /// <param name="block">Returns a block as JSON by hex number or hash, or null.</param>
-    public RpcEndpoint(ulong chainId, Func<string, byte[]?> block)
+    /// <param name="address">The listen address; defaults to loopback.</param>
+    public RpcEndpoint(ulong chainId, Func<string, byte[]?> block, IPAddress? address = null)
     {
         (_chainId, _block) = (chainId, block);
         int port = FreePort.Find();
-        Url = new Uri($"http://127.0.0.1:{port}/");
+        Url = new Uri($"http://{address ?? IPAddress.Loopback}:{port}/");
         _listener = new HttpListener { Prefixes = { Url.ToString() } };
         _listener.Start();
         _serving = Task.Run(ServeAsync);
