@@ -31,7 +31,12 @@ public sealed record HealthSummary
     [JsonConverter(typeof(EnumText<HealthState>))]
     public HealthState State
     {
-        get => Count > 0 ? HealthState.NotWell : Delay is null ? HealthState.Well : HealthState.CatchingUp;
+        get
+        {
+            if (Count > 0) return HealthState.NotWell;
+            return Delay is null ? HealthState.Well : HealthState.CatchingUp;
+        }
+
         init => _hasNoDelay = value != HealthState.CatchingUp;
     }
 

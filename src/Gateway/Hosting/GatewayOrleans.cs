@@ -16,7 +16,10 @@ internal static class GatewayOrleans
     /// Timeout for a grain call, after which the caller may retry. By then a dead silo has been detected (within 7 s by default)
     /// and this process knows it, so the retry goes to another silo.
     /// </summary>
-    private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(8), ResponseTimeoutFast = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(8);
+
+    /// <summary>The same with fast failover.</summary>
+    private static readonly TimeSpan ResponseTimeoutFast = TimeSpan.FromSeconds(5);
 
     private static readonly TimeSpan ConnectRetryDelay = TimeSpan.FromSeconds(1);
 
@@ -25,7 +28,11 @@ internal static class GatewayOrleans
         // as in the silos
         client.Configure<ExceptionSerializationOptions>(
             static o => o.SupportedNamespacePrefixes.UnionWith(["OpSync.", "Npgsql"]));
-        client.Configure<ClusterOptions>(o => (o.ClusterId, o.ServiceId) = (cluster.ClusterId, cluster.ServiceId));
+        client.Configure<ClusterOptions>(o =>
+        {
+            o.ClusterId = cluster.ClusterId;
+            o.ServiceId = cluster.ServiceId;
+        });
         client.Configure<GatewayOptions>(static o => o.GatewayListRefreshPeriod = RefreshPeriod);
         client.Configure<ClientMessagingOptions>(
             o => o.ResponseTimeout = cluster.FastFailover ? ResponseTimeoutFast : ResponseTimeout);
@@ -44,6 +51,10 @@ internal static class GatewayOrleans
         // does not prolong this.
         client.Services.AddKeyedSingleton<TimeProvider>(
             TimeProviderNames.Messaging, static (s, _) => new SteadyTimeProvider(s.GetRequiredService<TimeProvider>()));
-        client.UseAdoNetClustering(o => (o.Invariant, o.ConnectionString) = ("Npgsql", cluster.ConnectionString));
+        client.UseAdoNetClustering(o =>
+        {
+            o.Invariant = "Npgsql";
+            o.ConnectionString = cluster.ConnectionString;
+        });
     });
 }

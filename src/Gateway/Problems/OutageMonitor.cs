@@ -25,9 +25,9 @@ internal sealed class OutageMonitor(
         if (chains.All is not [{ } chain, ..]) return;
         IBlockReaderGrain reader = grains.GetReader(chain.ChainId);
         BlockPageQuery query = new(chain.Spec.Genesis.Number, chain.Spec.Genesis.Number, 1, 1, TimeSpan.Zero);
-        outages.Record(await RespondsAsync(() => reader.Read(query)) ? UnavailableComponent.Nothing
-            : await RespondsAsync(reader.Ping) ? UnavailableComponent.Database
-            : UnavailableComponent.Silos);
+        if (await RespondsAsync(() => reader.Read(query))) outages.Record(UnavailableComponent.Nothing);
+        else if (await RespondsAsync(reader.Ping)) outages.Record(UnavailableComponent.Database);
+        else outages.Record(UnavailableComponent.Silos);
     }
 
     private async Task<bool> RespondsAsync(Func<Task> call)

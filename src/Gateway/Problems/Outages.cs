@@ -11,10 +11,12 @@ internal sealed class Outages(TimeProvider time)
     public Outage? Current => _current;
 
     /// <summary>Records a probe result. The same result twice in a row confirms the outage and keeps its start time.</summary>
-    public void Record(UnavailableComponent missing) => _current =
-        missing == UnavailableComponent.Nothing ? null
-        : _current is { } known && known.What == missing ? known with { IsConfirmed = true }
-        : new Outage(missing, time.GetUtcNow());
+    public void Record(UnavailableComponent missing)
+    {
+        if (missing == UnavailableComponent.Nothing) _current = null;
+        else if (_current is { } known && known.What == missing) _current = known with { IsConfirmed = true };
+        else _current = new Outage(missing, time.GetUtcNow());
+    }
 }
 
 internal enum UnavailableComponent

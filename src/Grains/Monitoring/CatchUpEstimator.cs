@@ -35,12 +35,14 @@ internal static class CatchUpEstimator
             return $"Catching up: {blocks}{(seconds is { } s ? $", {FormatDuration(s)}" : "")}.";
         }
 
-        return late.Length > 0
-            ? $"Catching up: {Incidents.FormatNames(late)} {(late.Length == 1 ? "is" : "are")} not at the tip yet."
-            : pending.FirstOrDefault(
-                static f => f.Level > Severity.Notice && f.Condition != Conditions.RangeStalled) is { } delay
-                ? $"Possible problem: {FirstSentence(delay.Text)}"
-            : null;
+        if (late.Length > 0)
+        {
+            return $"Catching up: {Incidents.FormatNames(late)} {(late.Length == 1 ? "is" : "are")} not at the tip yet.";
+        }
+
+        HealthFinding? delay =
+            pending.FirstOrDefault(static f => f.Level > Severity.Notice && f.Condition != Conditions.RangeStalled);
+        return delay is null ? null : $"Possible problem: {FirstSentence(delay.Text)}";
     }
 
     /// <summary>True if a node should have newer blocks. A paused node is never late.</summary>

@@ -116,17 +116,13 @@ internal static class ChainHealthRules
                 ? [new HealthFinding(Conditions.SourceSilent, Sentence(silent))] : [];
         }
 
-        bool areAllUnresponsive = heads.Sources.All(static s => s.Trouble == "sourceSilent");
         return heads.Sources.Where(static s => s.Trouble is not null).GroupBy(static s => s.Trouble!).Select(g =>
         {
             HealthFinding found = new(
                 Conditions.Find(g.Key) ?? Conditions.SourceStopped,   // a newer silo may report a code that is unknown here
                 string.Join(" ", g.Select(static s => $"{s.Host}: {Sentence(s.Problem!)}")))
             {
-                Advice = g.Key != "sourceSilent" ? null
-                    : !areAllUnresponsive ? "The other sources determine the safe and finalized heads. Start or remove it."
-                    : (heads.Signer is null ? "No" : "New blocks still arrive, but no")
-                        + " block becomes safe or finalized. Start the source, or configure a second one.",
+                Advice = g.Key == "sourceSilent" ? AdviseOnSilentSource(heads) : null,
             };
 
             // The outage started at the last response, not when it was detected.
@@ -135,14 +131,31 @@ internal static class ChainHealthRules
         });
     }
 
+    private static string AdviseOnSilentSource(HeadsReport heads)
+    {
+        if (heads.Sources.Any(static s => s.Trouble != "sourceSilent"))
+        {
+            return "The other sources determine the safe and finalized heads. Start or remove it.";
+        }
+
+        string opening = heads.Signer is null ? "No" : "New blocks still arrive, but no";
+        return $"{opening} block becomes safe or finalized. Start the source, or configure a second one.";
+    }
+
+    private static string FormatDays(double days) => days switch
+    {
+        < 1 => "less than a day",
+        < 2 => "a day",
+        _ => $"{(int)days} days",
+    };
+
     private static HealthFinding? CheckStore(StoreReport? store) => store switch
     {
         { Problem: { } problem } =>
             new HealthFinding(Conditions.StoreFull, problem) { Advice = null, GracePeriod = TimeSpan.Zero },
         { DaysLeft: < DaysLeftMin and var days } => new HealthFinding(
             Conditions.DiskFills,
-            $"The disk will be full in {(days < 1 ? "less than a day" : days < 2 ? "a day" : $"{(int)days} days")} "
-                + "at the chain's current growth rate.")
+            $"The disk will be full in {FormatDays(days)} at the chain's current growth rate.")
         {
             IsUrgent = days < 1,
         },

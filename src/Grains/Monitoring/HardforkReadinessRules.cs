@@ -11,10 +11,11 @@ namespace OpSync.Grains.Monitoring;
 /// </summary>
 internal static class HardforkReadinessRules
 {
-    /// <summary>
-    /// How long before a hardfork the warning starts, leaving time to upgrade a fleet, and when it becomes critical.
-    /// </summary>
-    private static readonly TimeSpan Soon = TimeSpan.FromDays(30), Urgent = TimeSpan.FromDays(2);
+    /// <summary>How long before a hardfork the warning starts, leaving time to upgrade a fleet.</summary>
+    private static readonly TimeSpan Soon = TimeSpan.FromDays(30);
+
+    /// <summary>How long before a hardfork the warning becomes critical.</summary>
+    private static readonly TimeSpan Urgent = TimeSpan.FromDays(2);
 
     /// <param name="incidents">An open hardfork incident must not resolve merely because its hardfork time has passed.</param>
     public static IEnumerable<HealthFinding> Evaluate(
@@ -119,10 +120,12 @@ internal static class HardforkReadinessRules
     /// Returns whether a node is ready for a hardfork; null if it does not report that. op-geth lists only L1 hardforks, so an
     /// omission proves nothing.
     /// </summary>
-    private static bool? IsReadyFor(NodeReport node, PlannedFork fork) =>
-        node.ForkTimes is not { } times ? null
-            : times.Contains(fork.Time) ? true
-            : node.Version?.StartsWith(ClientName.Geth, StringComparison.Ordinal) == true ? null : false;
+    private static bool? IsReadyFor(NodeReport node, PlannedFork fork)
+    {
+        if (node.ForkTimes is not { } times) return null;
+        if (times.Contains(fork.Time)) return true;
+        return node.Version?.StartsWith(ClientName.Geth, StringComparison.Ordinal) == true ? null : false;
+    }
 
     private static string FormatRemaining(TimeSpan remaining) => remaining switch
     {

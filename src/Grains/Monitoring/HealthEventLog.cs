@@ -59,6 +59,10 @@ internal sealed class HealthEventLog(ILogger log)
 
     private static string SeverityOf(Incident incident) => EnumText<Severity>.Of(incident.Level);
 
-    private static string SubjectOf(Incident incident) =>
-        incident.Node is { } node ? $"node {node}" : incident.ChainId is { } id ? $"chain {id}" : "the service";
+    private static string SubjectOf(Incident incident) => incident switch
+    {
+        { Node: { } node } => $"node {node}",
+        { ChainId: { } id } => $"chain {id}",
+        _ => "the service",
+    };
 }

@@ -73,9 +73,40 @@ internal sealed class IncidentTracker(HealthMonitorDocument document)
     {
         _evaluatedAt = clock;
         _startedAt ??= clock;
-        List<Incident> changed = [];
+        OrderedDictionary<IncidentKey, HealthFinding> seen = Track(findings, now, clock);
+        List<Incident> changed = OpenOrUpdate(seen, now, clock);
+        Pending = [.. seen.Where(s => _problems[s.Key].Incident is null).Select(static s => s.Value)];
+        List<Incident> present = [.. seen.Keys.Select(k => _problems[k].Incident).OfType<Incident>()];
+        foreach ((IncidentKey key, TrackedProblem problem) in _problems.Where(t => !seen.ContainsKey(t.Key)).ToArray())
+        {
+            if (problem.Incident is { } held && isUnknown?.Invoke(held) == true)
+            {
+                problem.SeenAt = now;
+                problem.SeenLast = clock;
+                if (!problem.IsUnconfirmed) present.Add(held);
+            }
+
+            if (Expire(key, problem, now, clock) is { } resolved) changed.Add(resolved);
+        }
+
+        Summary = new HealthSummary
+        {
+            Count = Incidents.GroupByCause(present.Where(static i => i.Level > Severity.Notice)).Count(),
+            Troubles =
+            [
+                .. present.OrderByDescending(static i => i.Level).ThenBy(static i => i.Cause ?? i.Id)
+                    .ThenBy(static i => Incidents.SortKeyOf(i.Node ?? ""), StringComparer.Ordinal)
+                    .Take(HealthSummary.ProblemsMax),
+            ],
+        };
+        return changed;
+    }
+
+    /// <summary>Records that the findings' problems are present, and returns the first finding of each.</summary>
+    private OrderedDictionary<IncidentKey, HealthFinding> Track(
+        IEnumerable<HealthFinding> findings, DateTimeOffset now, TimeSpan clock)
+    {
         OrderedDictionary<IncidentKey, HealthFinding> seen = [];
-        HashSet<string> lasting = [];
         foreach (HealthFinding finding in findings)
         {
             if (!seen.TryAdd(finding.Key, finding)) continue;
@@ -88,8 +119,22 @@ internal sealed class IncidentTracker(HealthMonitorDocument document)
             problem.SeenAt = now;
             problem.SeenLast = clock;
             if (clock - _startedAt >= StartupTime) problem.IsUnconfirmed = false;
-            if (problem.Incident is null && clock - problem.BeganAt >= finding.GracePeriod) lasting.Add(finding.Cause);
         }
+
+        return seen;
+    }
+
+    /// <summary>Returns the incidents that opened or changed severity.</summary>
+    private List<Incident> OpenOrUpdate(OrderedDictionary<IncidentKey, HealthFinding> seen, DateTimeOffset now, TimeSpan clock)
+    {
+        List<Incident> changed = [];
+        HashSet<string> lasting =
+        [
+            .. from finding in seen.Values
+               let tracked = _problems[finding.Key]
+               where tracked.Incident is null && clock - tracked.BeganAt >= finding.GracePeriod
+               select finding.Cause,
+        ];
 
         // A finding with the same cause as one that has outlasted its grace period is reported with it, however new it is.
         foreach ((IncidentKey key, HealthFinding finding) in seen)
@@ -109,42 +154,26 @@ internal sealed class IncidentTracker(HealthMonitorDocument document)
             if (current.Level != known.Level) changed.Add(current);
         }
 
-        Pending = [.. seen.Where(s => _problems[s.Key].Incident is null).Select(static s => s.Value)];
-        List<Incident> present = [.. seen.Keys.Select(k => _problems[k].Incident).OfType<Incident>()];
-        foreach ((IncidentKey key, TrackedProblem problem) in _problems.Where(t => !seen.ContainsKey(t.Key)).ToArray())
+        return changed;
+    }
+
+    /// <summary>Stops tracking an absent problem, after the resolve delay if it has an incident.</summary>
+    /// <returns>The incident, if it was resolved.</returns>
+    private Incident? Expire(IncidentKey key, TrackedProblem problem, DateTimeOffset now, TimeSpan clock)
+    {
+        if (problem.SeenAt is null)
         {
-            if (problem.Incident is { } held && isUnknown?.Invoke(held) == true)
-            {
-                problem.SeenAt = now;
-                problem.SeenLast = clock;
-                if (!problem.IsUnconfirmed) present.Add(held);
-            }
-
-            if (problem.SeenAt is null)
-            {
-                problem.SeenAt = now;
-                problem.SeenLast = clock;   // opened before a restart
-            }
-
-            if (problem.Incident is not null && clock - problem.SeenLast < ResolveDelay) continue;
-            _problems.Remove(key);
-            if (problem.Incident is not { } open) continue;
-            DateTimeOffset ended = problem.SeenAt.Value < now ? problem.SeenAt.Value : now;
-            Replace(problem, open with { Began = open.Began < ended ? open.Began : ended, Ended = ended });
-            changed.Add(problem.Incident);
+            // The incident opened before a restart, so its resolve delay starts now.
+            problem.SeenAt = now;
+            problem.SeenLast = clock;
         }
 
-        Summary = new HealthSummary
-        {
-            Count = Incidents.GroupByCause(present.Where(static i => i.Level > Severity.Notice)).Count(),
-            Troubles =
-            [
-                .. present.OrderByDescending(static i => i.Level).ThenBy(static i => i.Cause ?? i.Id)
-                    .ThenBy(static i => Incidents.SortKeyOf(i.Node ?? ""), StringComparer.Ordinal)
-                    .Take(HealthSummary.ProblemsMax),
-            ],
-        };
-        return changed;
+        if (problem.Incident is not null && clock - problem.SeenLast < ResolveDelay) return null;
+        _problems.Remove(key);
+        if (problem.Incident is not { } open) return null;
+        DateTimeOffset ended = problem.SeenAt.Value < now ? problem.SeenAt.Value : now;
+        Replace(problem, open with { Began = open.Began < ended ? open.Began : ended, Ended = ended });
+        return problem.Incident;
     }
 
     private Incident Begin(TrackedProblem problem, HealthFinding finding)

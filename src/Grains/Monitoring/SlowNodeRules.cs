@@ -11,10 +11,11 @@ internal static class SlowNodeRules
     /// <summary>Minimum excess over the other clients, in seconds per block. A smaller difference causes no delay.</summary>
     private const double ExcessSecondsMin = 0.1;
 
-    /// <summary>
-    /// Factors over the other clients' execution time above which one client, or all clients of one version, are slow.
-    /// </summary>
-    private const double ClientFactor = 3, VersionFactor = 2;
+    /// <summary>Factor over the other clients' execution time above which one client is slow.</summary>
+    private const double ClientFactor = 3;
+
+    /// <summary>Factor over the other versions' execution time above which all clients of one version are slow.</summary>
+    private const double VersionFactor = 2;
 
     private static readonly TimeSpan GracePeriod = TimeSpan.FromMinutes(2);
 
@@ -28,15 +29,22 @@ internal static class SlowNodeRules
         {
             double executionTime = node.BlockSeconds!.Value;
             double others = Median(known.Where(n => n != node));
-            string? text = executionTime > blockTime
-                ? $"Block execution takes {FormatSeconds(executionTime)}, but the block time is {FormatSeconds(blockTime)}: "
-                    + $"the client cannot keep up."
-                : node.Version == slow && slow is not null
-                ? $"Block execution takes {FormatSeconds(executionTime)}, as on all nodes with {slow}; other versions take "
-                    + $"{FormatSeconds(Median(known.Where(n => n.Version != slow)))}."
-                : executionTime > ClientFactor * others && executionTime > others + ExcessSecondsMin
-                ? $"Block execution takes {FormatSeconds(executionTime)}; other nodes take {FormatSeconds(others)}."
-                : null;
+            string takes = $"Block execution takes {FormatSeconds(executionTime)}";
+            string? text = null;
+            if (executionTime > blockTime)
+            {
+                text = $"{takes}, but the block time is {FormatSeconds(blockTime)}: the client cannot keep up.";
+            }
+            else if (node.Version == slow && slow is not null)
+            {
+                text = $"{takes}, as on all nodes with {slow}; other versions take "
+                    + $"{FormatSeconds(Median(known.Where(n => n.Version != slow)))}.";
+            }
+            else if (executionTime > ClientFactor * others && executionTime > others + ExcessSecondsMin)
+            {
+                text = $"{takes}; other nodes take {FormatSeconds(others)}.";
+            }
+
             if (text is not null)
             {
                 yield return new HealthFinding(executionTime > blockTime ? Conditions.NodeTooSlow : Conditions.NodeSlow, text)

@@ -88,9 +88,12 @@ internal sealed record IncidentPayload(
     private static string Escape(string text) => text.Replace("&", "&amp;", StringComparison.Ordinal)
         .Replace("<", "&lt;", StringComparison.Ordinal).Replace(">", "&gt;", StringComparison.Ordinal);
 
-    private static string TextOf(TimeSpan time) =>
-        time < TimeSpan.FromMinutes(2) ? Amount(time.TotalSeconds, "s")
-            : time < TimeSpan.FromHours(2) ? Amount(time.TotalMinutes, "min") : Amount(time.TotalHours, "h");
+    private static string TextOf(TimeSpan time) => time switch
+    {
+        { TotalMinutes: < 2 } => Amount(time.TotalSeconds, "s"),
+        { TotalHours: < 2 } => Amount(time.TotalMinutes, "min"),
+        _ => Amount(time.TotalHours, "h"),
+    };
 
     private static string Amount(double amount, string unit) =>
         string.Create(CultureInfo.InvariantCulture, $"{amount:F0} {unit}");
