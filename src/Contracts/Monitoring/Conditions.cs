@@ -240,6 +240,19 @@ public static class Conditions
         "storeFull", Critical, "The block store cannot accept blocks.",
         "Free space with 'opsync blocks prune', or enlarge the disk. OpSync resumes automatically."));
 
+    public static readonly Condition DatabaseUnavailable = Add(new(
+        "databaseUnavailable", Warning, "OpSync or one of its silos cannot reach PostgreSQL.",
+        "Check PostgreSQL and the network path to it. Do not restart OpSync, which cannot start without the database.")
+    { CriticalWhen = "no silo can reach it" });
+
+    public static readonly Condition SiloLost = Add(new(
+        "siloLost", Warning, "A silo is not responding, or was declared dead and has not been replaced.",
+        "Check the silo's machine, network and log, and start the silo again."));
+
+    public static readonly Condition SiloCrashLoop = Add(new(
+        "siloCrashLoop", Warning, "A silo was lost at least 3 times in 30 minutes.",
+        "Check the silo's log, memory limit and CPU limit."));
+
     public static readonly Condition ClockOff = Add(new(
         "clockOff", Critical, "The system clock is skewed.",
         "Run a time service such as chrony. Block validation and Engine API tokens depend on the clock."));

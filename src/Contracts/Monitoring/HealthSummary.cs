@@ -65,6 +65,9 @@ public sealed record HealthSummary
     /// <summary>Status of the other instance of the HA pair; null if no pair is configured.</summary>
     [Id(3), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] public PairReport? Pair { get; init; }
 
+    /// <summary>The silos, by name; null outside a cluster.</summary>
+    [Id(4), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] public SiloReport[]? Silos { get; init; }
+
     /// <summary>If there are no problems: one sentence on what is still catching up. Null if nothing is.</summary>
     [Id(2), JsonIgnore] public string? Delay { get => _hasNoDelay ? null : field; init; }
 }
