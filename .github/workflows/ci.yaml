@@ -23,6 +23,8 @@ jobs:
     steps:
       - run: apt-get update -q && apt-get install -y -q --no-install-recommends ca-certificates curl git jq libicu76 procps
       - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0   # the upgrade test builds the previous release from its commit
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/setup-dotnet@v4
         with:
