@@ -1,11 +1,19 @@
 # Shortcuts for common tasks.
-.PHONY: build test long demo bench sim fmt archive dockerfiles release ci
+.PHONY: build test long coverage demo bench sim fmt archive dockerfiles release ci
 build:
 	dotnet build -c Release OpSync.Orleans.sln
 test:
 	dotnet test -c Release OpSync.Orleans.sln
 long:
 	OPSYNC_LONG=1 dotnet test -c Release OpSync.Orleans.sln
+# Line and branch coverage of src/COVERED by the default tests of TESTS, as Cobertura files in artifacts/coverage.
+COVERED ?= Sync
+TESTS ?= Sync.Tests Simulation
+coverage:
+	for project in $(TESTS); do \
+	  dotnet test -c Release tests/$$project -p:RunAnalyzers=false --results-directory artifacts/coverage/$$project \
+	    --collect 'XPlat Code Coverage;Include=[OpSync.$(COVERED)]*;SingleHit=true' || exit; \
+	done
 demo:
 	dotnet run -c Release --project src/Cli -- demo
 bench:
