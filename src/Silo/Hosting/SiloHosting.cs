@@ -87,6 +87,8 @@ public static class SiloHosting
         services.AddSingleton<IHeadSourcePoller>(s => s.GetRequiredService<HeadSourcePoller>());
         services.AddSingleton<ClusterPeerIds>();
         services.AddSingleton<ChainWakeUpService>();
+        services.AddSingleton<SiloRegistration>();
+        services.AddSingleton<FetchDrainer>();
         services.AddSingleton<PeerRequestSender>();
         services.AddSingleton<SourceFailoverClient>();
         services.AddSingleton<NextRangeId>(

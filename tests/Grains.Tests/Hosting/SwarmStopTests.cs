@@ -84,9 +84,8 @@ public sealed class SwarmStopTests
                 links, null!, new SignerDirectory()), new ClockSkewMonitor(time), time, NullLogger<BlockGossip>.Instance);
         ExecutionNetwork nodes = new(chains, settings.Identity, time, NullLogger.Instance);
         return new SwarmService(
-            settings, holder, access, clusterAccess, links, asker, verifier,
-            reports, budget, null!, chains, new SwarmEventDispatcher(),
-            gossip, nodes, new PeerFinder(settings, chains, nodes, null!, time, NullLogger<PeerFinder>.Instance),
-            null!, null!, time, NullLogger<SwarmService>.Instance);
+            settings, holder, access, new SwarmEventDispatcher(), links, null!, gossip, nodes,
+            new PeerFinder(settings, chains, nodes, null!, time, NullLogger<PeerFinder>.Instance), clusterAccess, null!,
+            new FetchDrainer(links, asker, verifier, reports, budget, time), time, NullLogger<SwarmService>.Instance);
     }
 }
