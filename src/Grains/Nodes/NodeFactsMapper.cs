@@ -17,11 +17,15 @@ internal static class NodeFactsMapper
             Untold = Map(facts.Unavailable),
         };
 
-        NodeFactReport? Map(NodeFact? fact) => fact is not { } known ? null : new NodeFactReport
+        NodeFactReport? Map(NodeFact? fact)
         {
-            Block = known.Block,
-            Since = known.Since.TimeOfDay(clockOffset),
-            Note = known.Text.Length > 0 ? known.Text : null,
-        };
+            if (fact is not { } known) return null;
+            return new NodeFactReport
+            {
+                Block = known.Block,
+                Since = known.Since.TimeOfDay(clockOffset),
+                Note = known.Text.Length > 0 ? known.Text : null,
+            };
+        }
     }
 }

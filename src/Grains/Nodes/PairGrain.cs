@@ -233,8 +233,8 @@ internal sealed class PairGrain(
         else if (await node.GetOverrides() is { Setup.IsConfigured: true } local)
         {
             // A node that a command added outlives its file entry, so later commands still matter for it.
-            _replica.MarkApplied(
-                key, local.WasAddedByCommand ? (isOn ? Fingerprint(local.Setup) : Deferred) : (isOn ? Configured : ""));
+            if (local.WasAddedByCommand) _replica.MarkApplied(key, isOn ? Fingerprint(local.Setup) : Deferred);
+            else _replica.MarkApplied(key, isOn ? Configured : "");
         }
         else if (!isOn)
         {
@@ -300,7 +300,12 @@ internal sealed class PairGrain(
 
     private static string Fingerprint(FleetPauseReport? pause) => pause is null ? "" : $"{pause.Begun:O}";
 
-    private static string ValueOf(NodeOverrides node) => node.IsPaused ? Paused + node.Why : node.IsResumed ? Resumed : "";
+    private static string ValueOf(NodeOverrides node) => node switch
+    {
+        { IsPaused: true } => Paused + node.Why,
+        { IsResumed: true } => Resumed,
+        _ => "",
+    };
 
     private static string Fingerprint(NodeOverrides node) => $"{node.IsPaused} {node.At:O}";
 

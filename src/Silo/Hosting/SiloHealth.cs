@@ -36,11 +36,12 @@ public sealed class SiloHealth
     /// Liveness check: returns problems that a restart would fix. Passes if this silo can activate a grain and call it; stores
     /// and other silos are not checked. Fails during shutdown, which a failed component may have triggered.
     /// </summary>
-    public async Task<IReadOnlyList<string>> CheckAliveAsync() =>
-        _lifetime.ApplicationStopping.IsCancellationRequested ? ["stopping"]
-        : await ProbeAsync(_grains.GetNewReader(_time).Ping, AliveTimeout).ConfigureAwait(false) is { } problem
-            ? [$"the grains: {problem}"]
-            : [];
+    public async Task<IReadOnlyList<string>> CheckAliveAsync()
+    {
+        if (_lifetime.ApplicationStopping.IsCancellationRequested) return ["stopping"];
+        string? problem = await ProbeAsync(_grains.GetNewReader(_time).Ping, AliveTimeout).ConfigureAwait(false);
+        return problem is null ? [] : [$"the grains: {problem}"];
+    }
 
     /// <summary>
     /// Readiness check: returns reasons not to send work to this silo. Passes if the silo is not stopping, is a cluster member,
@@ -78,8 +79,8 @@ public sealed class SiloHealth
             async () => full = (await chain.Store.GetUsageAsync(CancellationToken.None).ConfigureAwait(false)).Problem,
                 StoreTimeout)
             .ConfigureAwait(false);
-        return (problem ?? (mustBeWritable ? full : null)) is { } reason ? $"store of chain {chain.Spec.ChainId}: {reason}"
-            : null;
+        if (mustBeWritable) problem ??= full;
+        return problem is null ? null : $"store of chain {chain.Spec.ChainId}: {problem}";
     }
 
     /// <summary>Runs a probe. Returns null on success, or an error message that reveals no internals.</summary>

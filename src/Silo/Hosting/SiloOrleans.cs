@@ -49,8 +49,11 @@ internal static class SiloOrleans
         }
         else
         {
-            silo.UseAdoNetReminderService(
-                o => (o.Invariant, o.DataSource) = (PostgresDatabase.Invariant, DatabaseOf(settings).Source));
+            silo.UseAdoNetReminderService(o =>
+            {
+                o.Invariant = PostgresDatabase.Invariant;
+                o.DataSource = DatabaseOf(settings).Source;
+            });
         }
     }
 
@@ -86,9 +89,17 @@ internal static class SiloOrleans
 
     private static void Join(ISiloBuilder silo, SiloCluster cluster, NpgsqlDataSource source)
     {
-        silo.Configure<ClusterOptions>(o => (o.ClusterId, o.ServiceId) = (cluster.ClusterId, cluster.ServiceId));
+        silo.Configure<ClusterOptions>(o =>
+        {
+            o.ClusterId = cluster.ClusterId;
+            o.ServiceId = cluster.ServiceId;
+        });
         silo.Configure<SiloOptions>(o => o.SiloName = cluster.SiloName);
-        silo.UseAdoNetClustering(o => (o.Invariant, o.DataSource) = (PostgresDatabase.Invariant, source));
+        silo.UseAdoNetClustering(o =>
+        {
+            o.Invariant = PostgresDatabase.Invariant;
+            o.DataSource = source;
+        });
         if (cluster.Address is { } address) silo.ConfigureEndpoints(address, cluster.SiloPort, cluster.GatewayPort);
         else silo.ConfigureEndpoints(cluster.SiloPort, cluster.GatewayPort);
         if (cluster.Tls is { } tls) silo.UseTls(tls);
