@@ -1,6 +1,8 @@
 using Microsoft.Extensions.Logging;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
+using OpSync.Libp2p.Identity;
+using OpSync.Libp2p.Swarms;
 
 namespace OpSync.Silo;
 
@@ -105,6 +107,21 @@ internal static partial class Log
 
     [LoggerMessage(5049, LogLevel.Warning, "DNS discovery for '{Group}' failed; its nodes are unchanged: {Reason}")]
     public static partial void NodesNotFound(ILogger logger, string group, string reason);
+
+    [LoggerMessage(5080, LogLevel.Warning, "Lost the database and all other silos; this silo's nodes are on standby")]
+    public static partial void SiloIsolated(ILogger logger);
+
+    [LoggerMessage(5081, LogLevel.Information, "Reconnected to the database or to another silo")]
+    public static partial void SiloReconnected(ILogger logger);
+
+    [LoggerMessage(5082, LogLevel.Warning, "Lost the database; moving this silo's work to silos that still reach it")]
+    public static partial void SiloEvacuating(ILogger logger);
+
+    [LoggerMessage(5083, LogLevel.Warning, "Moving node {Node} to silo {Silo}: the node is unreachable from this silo")]
+    public static partial void NodeRerouted(ILogger logger, string node, string silo);
+
+    [LoggerMessage(5084, LogLevel.Debug, "Failed to connect to {PeerId} for gossip: {Outcome}")]
+    public static partial void GossipDialFailed(ILogger logger, PeerId peerId, DialOutcome outcome);
 
     [LoggerMessage(5050, LogLevel.Error, "{Part} failed and is restarting")]
     public static partial void Failed(ILogger logger, string part, Exception exception);

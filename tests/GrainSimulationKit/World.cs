@@ -248,11 +248,11 @@ public sealed class World
         silo.Add(Options.Create(Plan.Access));
         silo.Add(StubProxy.Of<IHostApplicationLifetime>(static (_, _) => CancellationToken.None));
         silo.Add(new SecretBox([]));
-        silo.Add(nodes);
-        silo.Add(new SyncTargetWatcher(silo.Grains, nodes, Time));
-        silo.Add(new OpNodeDirectory());
-        silo.Add(StubProxy.Of<INodePlacement>(static (_, _) => null));
-        silo.Add(Plan.Pair ?? StubProxy.Of<IPairLink>(static (_, _) => null));
+        IPairLink pair = Plan.Pair ?? StubProxy.Of<IPairLink>(static (_, _) => null);
+        silo.Add(pair);
+        silo.Add(new NodeServices(
+            nodes, new SyncTargetWatcher(silo.Grains, nodes, Time), new OpNodeDirectory(), new SingleSiloPlacement(), chains,
+            pair, silo.Grains, Time));
     }
 
     private void Introduce(PeerRecord record) => _ = TryAsync(

@@ -90,8 +90,12 @@ public sealed record NodeReport
 
     /// <summary>Number of blocks that the node should receive and does not have yet; null if unknown.</summary>
     [JsonIgnore]
-    public ulong? Missing => KeptAt is null ? Behind
-        : this is { Head: { } head, Top: { } top } ? Math.Max(top.Number, head.Number) - head.Number : null;
+    public ulong? Missing => this switch
+    {
+        { KeptAt: null } => Behind,
+        { Head: { } head, Top: { } top } => Math.Max(top.Number, head.Number) - head.Number,
+        _ => null,
+    };
 
     /// <summary>True while the node is not responding, regardless of its state: a paused node can also be unreachable.</summary>
     [Id(29), JsonIgnore] public bool IsSilent { get => field || State == NodeState.Unreachable; init; }
@@ -152,6 +156,12 @@ public sealed record NodeReport
     /// Number of times in the last 10 minutes that the node came back after being unreachable. Several indicate a crash loop.
     /// </summary>
     [Id(33), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)] public int RecentRestarts { get; init; }
+
+    /// <summary>Name of the silo that drives the node; null outside a cluster.</summary>
+    [Id(42), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] public string? Silo { get; init; }
+
+    /// <summary>The node's configured driver, <c>opsync</c> or <c>op-supernode</c>; null for any.</summary>
+    [Id(43), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] public string? Driver { get; init; }
 }
 
 /// <summary>A failover: the client's own driver stopped, and OpSync took over.</summary>

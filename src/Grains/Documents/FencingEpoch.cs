@@ -21,6 +21,9 @@ internal sealed class FencingEpoch(TimeProvider time)
     private long _renewedAt;
     private bool _isLost;
 
+    /// <summary>The activation's clock.</summary>
+    public TimeProvider Time => time;
+
     /// <summary>The epoch; 0 until this activation has incremented it.</summary>
     public long Value { get; private set; }
 

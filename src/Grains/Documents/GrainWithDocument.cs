@@ -29,7 +29,15 @@ internal abstract class GrainWithDocument<T>(IPersistentState<StateBlob> state, 
 {
     private static readonly TimeSpan ReminderPeriod = TimeSpan.FromMinutes(1);
 
+    /// <summary>Maximum wait for a reminder update, which the silo that owns the reminder writes.</summary>
+    private static readonly TimeSpan ReminderTimeout = TimeSpan.FromSeconds(1);
+
+    /// <summary>Maximum wait for the last write at deactivation. If it succeeds later, the next activation reloads.</summary>
+    private static readonly TimeSpan LastWriteTimeout = TimeSpan.FromSeconds(1);
+
     private Task _writing = Task.CompletedTask;
+    private Task _updatingReminder = Task.CompletedTask;
+    private StateBlob _stored = new();   // as last read or written
     private bool _isClosed;
     private bool? _hasReminder;   // null if unknown: a previous activation may have left a reminder
 
@@ -78,8 +86,10 @@ internal abstract class GrainWithDocument<T>(IPersistentState<StateBlob> state, 
             byte[] json = JsonSerializer.SerializeToUtf8Bytes(Document, Json);
 
             // An unencrypted document keeps its version number, so that older versions can read it.
-            (state.State.Version, state.State.Json) = Box is { HasKeys: true } box
-                ? (T.CurrentVersion + 1, box.Encrypt(Name, json)) : (T.CurrentVersion, json);
+            StateBlob next = Box is { HasKeys: true } box
+                ? new StateBlob { Version = T.CurrentVersion + 1, Json = box.Encrypt(Name, json) }
+                : new StateBlob { Version = T.CurrentVersion, Json = json };
+            state.State = next;
             try
             {
                 await state.WriteStateAsync();
@@ -92,9 +102,14 @@ internal abstract class GrainWithDocument<T>(IPersistentState<StateBlob> state, 
                 throw;
             }
 
+            _stored = next;
             IsLocked = false;
             epoch.OnWritten(Document.Epoch);
-            await UpdateReminderAsync();
+            if (_isClosed || !_updatingReminder.IsCompleted) return;
+
+            // The document is stored, so the write must not fail because another silo has lost the store.
+            _updatingReminder = TryAsync(UpdateReminderAsync());
+            await _updatingReminder.WaitAtMostAsync(ReminderTimeout, epoch.Time);
         }
     }
 
@@ -144,6 +159,7 @@ internal abstract class GrainWithDocument<T>(IPersistentState<StateBlob> state, 
 
     private Task ReadAsync(CancellationToken cancellationToken)
     {
+        _stored = state.State;
         if (!state.RecordExists || state.State.Version == 0) return Task.CompletedTask;
         if (state.State.Version > T.CurrentVersion + (Box is null ? 0 : 1))
         {
@@ -160,16 +176,22 @@ internal abstract class GrainWithDocument<T>(IPersistentState<StateBlob> state, 
     /// <summary>Waits for the last write. Background work may outlive the activation, but can no longer write.</summary>
     private async Task EndAsync(CancellationToken cancellationToken)
     {
-        await _writing.WaitAsync(cancellationToken).ConfigureAwait(
-            ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        await _writing.WaitAtMostAsync(LastWriteTimeout, epoch.Time, cancellationToken);
         _isClosed = true;
+
+        // A migration carries the state in place of a read, so it must not contain a change whose write has failed.
+        if (_writing.IsCompleted) state.State = _stored;
     }
 
+    /// <summary>Brings the reminder up to date. After a failure, the next write retries.</summary>
     private async Task UpdateReminderAsync()
     {
-        if (Reminder is not var (name, isNeeded) || isNeeded == _hasReminder) return;
-        if (isNeeded) await this.RegisterOrUpdateReminder(name, ReminderPeriod, ReminderPeriod);
-        else if (await this.GetReminder(name) is { } reminder) await this.UnregisterReminder(reminder);
-        _hasReminder = isNeeded;
+        while (!_isClosed && Reminder is var (name, isNeeded) && isNeeded != _hasReminder)
+        {
+            _hasReminder = null;
+            if (isNeeded) await this.RegisterOrUpdateReminder(name, ReminderPeriod, ReminderPeriod);
+            else if (await this.GetReminder(name) is { } reminder) await this.UnregisterReminder(reminder);
+            _hasReminder = isNeeded;
+        }
     }
 }

@@ -1,8 +1,26 @@
+using OpSync.Contracts.Nodes;
+
 namespace OpSync.Grains.Nodes;
 
-/// <summary>Assigns nodes to the silos of a cluster so that the load is balanced.</summary>
+/// <summary>Decides which silo of a cluster drives a node.</summary>
 public interface INodePlacement
 {
-    /// <summary>Returns the silo to which a node should migrate; null if it stays on this one.</summary>
-    SiloAddress? FindOther(string node);
+    /// <summary>Name of this silo; null outside a cluster.</summary>
+    string? SiloName { get; }
+
+    /// <summary>True if this silo reaches neither the store nor another silo, so the others may have replaced it.</summary>
+    bool IsIsolated { get; }
+
+    /// <summary>Returns the node's assigned silo, if that is another silo that is ready and reaches the node.</summary>
+    Task<SiloAddress?> FindAssignedSiloAsync(string node, Uri url);
+
+    /// <summary>Returns a silo that reaches the node; null if this silo reaches it too, or none does.</summary>
+    Task<SiloAddress?> FindSiloWithRouteAsync(string node, Uri url);
+
+    /// <summary>Activates a node again as soon as its current activation has ended.</summary>
+    /// <param name="handoff">Memory for the next activation, if that is on this silo.</param>
+    void Reactivate(string node, Task deactivated, NodeHandoff? handoff);
+
+    /// <summary>Removes and returns the memory that was passed to <see cref="Reactivate"/>.</summary>
+    NodeHandoff? TakeHandoff(string node);
 }

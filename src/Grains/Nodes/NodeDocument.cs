@@ -1,6 +1,6 @@
-using System.Globalization;
 using System.Text.Json.Serialization;
 using OpSync.Codec.Primitives;
+using OpSync.Contracts.Nodes;
 using OpSync.Grains.Documents;
 using OpSync.Sync.Nodes;
 
@@ -35,7 +35,8 @@ internal sealed record NodeDocument : IDocument
     public bool WasAddedByCommand { get; set; }
 
     /// <summary>Human-readable description of what the setup is missing; or null.</summary>
-    public string? Lacks { get; set; }
+    [JsonPropertyName("Lacks")]
+    public string? SetupProblem { get; set; }
 
     /// <summary>The regular JSON-RPC URL of an execution client, or null.</summary>
     public string? Rpc { get; set; }
@@ -43,85 +44,51 @@ internal sealed record NodeDocument : IDocument
     /// <summary>The configured lagging head at which the node is held; null for the tip.</summary>
     public string? KeptAt { get; set; }
 
-    /// <summary>True if an operator has paused the node individually.</summary>
+    /// <summary>The node's pauses. The next eight properties are their stored form.</summary>
     [JsonIgnore]
-    public bool IsPaused { get; set; }
+    public NodePauseState Pause { get; set; } = new();
 
-    /// <summary>When the node was last paused or resumed.</summary>
-    [JsonIgnore]
-    public DateTimeOffset PausedAt { get; set; }
-
-    /// <summary>When the node resumes automatically; null for never.</summary>
-    [JsonIgnore]
-    public DateTimeOffset? PausedUntil { get; set; }
-
-    /// <summary>Reason for the pause, if one was given.</summary>
-    [JsonIgnore]
-    public string PausedFor { get; set; } = "";
-
-    /// <summary>Persisted form of the four properties above.</summary>
-    public IndividualPause? Own
+    [JsonPropertyName("Own")]
+    public IndividualPause? Individual
     {
-        get => new IndividualPause(IsPaused, PausedAt, PausedUntil, PausedFor);
+        get => Pause.Individual;
         set
         {
-            if (value is not var (isPaused, at, until, reason)) return;
-            IsPaused = isPaused;
-            PausedAt = at;
-            PausedUntil = until;
-            PausedFor = reason;
+            if (value is null) return;
+            Pause = Pause with { Individual = value };
             _hasIndividualPause = true;
         }
     }
 
     /// <summary>Pause state for older silos, for which a pause is the only reason not to drive a node.</summary>
     [JsonPropertyName("IsPaused")]
-    public bool FormerIsPaused { get => IsHalted || HasSupernode; set => IsPaused = _hasIndividualPause ? IsPaused : value; }
+    public bool LegacyIsPaused
+    {
+        get => Pause.IsPaused || HasSupernode;
+        set => ReadLegacyPause(Pause.Individual with { IsPaused = value });
+    }
 
-    /// <inheritdoc cref="FormerIsPaused"/>
+    /// <inheritdoc cref="LegacyIsPaused"/>
     [JsonPropertyName("PausedAt")]
-    public DateTimeOffset FormerPausedAt
-    {
-        get => IsPaused ? PausedAt : PausedWithAll?.Begun ?? PausedAt;
-        set => PausedAt = _hasIndividualPause ? PausedAt : value;
-    }
+    public DateTimeOffset LegacyPausedAt { get => Pause.Since; set => ReadLegacyPause(Pause.Individual with { At = value }); }
 
-    /// <inheritdoc cref="FormerIsPaused"/>
+    /// <inheritdoc cref="LegacyIsPaused"/>
     [JsonPropertyName("PausedUntil")]
-    public DateTimeOffset? FormerPausedUntil
+    public DateTimeOffset? LegacyPausedUntil
     {
-        get => HasSupernode || (IsPaused && PausedUntil is null) ? null
-            : IsPaused && !(PausedWithAll?.Until > PausedUntil) ? PausedUntil : PausedWithAll?.Until;
-        set => PausedUntil = _hasIndividualPause ? PausedUntil : value;
+        get => HasSupernode ? null : Pause.LastToEnd?.Until;
+        set => ReadLegacyPause(Pause.Individual with { Until = value });
     }
 
-    /// <inheritdoc cref="FormerIsPaused"/>
+    /// <inheritdoc cref="LegacyIsPaused"/>
     [JsonPropertyName("PausedFor")]
-    public string FormerPausedFor { get => PausedFor; set => PausedFor = _hasIndividualPause ? PausedFor : value; }
+    public string LegacyPausedFor { get => Pause.Individual.Why; set => ReadLegacyPause(Pause.Individual with { Why = value }); }
 
-    /// <summary>True if the node was resumed explicitly, rather than by the expiry of a pause.</summary>
-    public bool IsResumed { get; set; }
+    public bool IsResumed { get => Pause.IsResumed; set => Pause = Pause with { IsResumed = value }; }
 
-    /// <summary>The fleet-wide pause, while it applies to this node; or null.</summary>
-    public NodePause? PausedWithAll { get; set; }
+    public NodePause? PausedWithAll { get => Pause.Fleet; set => Pause = Pause with { Fleet = value }; }
 
-    /// <summary>When an operator ended a fleet-wide pause for this node alone; null if a new one has begun since.</summary>
-    public DateTimeOffset? ExemptSince { get; set; }
-
-    /// <summary>True if the node must not be sent anything.</summary>
-    [JsonIgnore]
-    public bool IsHalted => IsPaused || PausedWithAll is not null;
-
-    /// <summary>Human-readable end time and reason of the pause.</summary>
-    [JsonIgnore]
-    public string PauseText => (IsPaused, PausedUntil, PausedWithAll) switch
-    {
-        (true, null, _) => "",
-        (true, { } until, null) => FormatPause(until, PausedFor),
-        (true, { } until, { } all) when until > all.Until => FormatPause(until, PausedFor),
-        (_, _, { } all) => FormatPause(all.Until, all.Why),
-        _ => "",
-    };
+    public DateTimeOffset? ExemptSince { get => Pause.ExemptSince; set => Pause = Pause with { ExemptSince = value }; }
 
     /// <summary>
     /// The node's head at the time of writing, displayed while it is unreachable. Sync resumes from the head that the node
@@ -133,7 +100,8 @@ internal sealed record NodeDocument : IDocument
     public BlockId? Refused { get; set; }
 
     /// <summary>Number of times the node recovered after being unreachable.</summary>
-    public int Returns { get; set; }
+    [JsonPropertyName("Returns")]
+    public int Reconnects { get; set; }
 
     /// <summary>
     /// True if the node had no other driver at the time of writing, which shortens the standby period on the next start.
@@ -154,15 +122,69 @@ internal sealed record NodeDocument : IDocument
     /// <summary>Fencing epoch: increases with each activation that drives the node.</summary>
     public long Epoch { get; set; }
 
-    private static string FormatPause(DateTimeOffset until, string reason) =>
-        string.Create(CultureInfo.InvariantCulture, $"Until {until.UtcDateTime:yyyy-MM-dd HH:mm} UTC. {reason}").TrimEnd();
+    /// <summary>False if the node was removed or never configured.</summary>
+    [JsonIgnore]
+    public bool Exists => ChainId != 0;
+
+    public PersistedNodeState ToProgress() => new(Head, Refused, IsAlone, Reconnects, OpenFailover);
+
+    public NodeDocument WithProgress(PersistedNodeState progress) => this with
+    {
+        Head = progress.Head,
+        Refused = progress.Refused,
+        IsAlone = progress.IsSoleDriver,
+        Reconnects = progress.Reconnects,
+        OpenFailover = progress.OpenFailover,
+    };
+
+    public NodeSetup ToSetup() => new()
+    {
+        ChainId = ChainId,
+        Kind = Kind,
+        Url = Url,
+        JwtSecret = JwtSecret,
+        SyncMode = SyncMode,
+        SkipsStartCheck = SkipsStartCheck,
+        IsConfigured = IsConfigured,
+        Rpc = Rpc,
+        Head = KeptAt,
+        HasSupernode = HasSupernode,
+        IsSoleDriver = IsSoleDriver,
+    };
+
+    /// <summary>Returns the document with new settings. Observations are kept only if the settings name the same node.</summary>
+    public NodeDocument WithSetup(NodeSetup setup)
+    {
+        bool isSameNode = ChainId == setup.ChainId && Kind == setup.Kind && Url == setup.Url;
+
+        // Keep the previous secret while the secret file is missing.
+        bool keepsSecret = (isSameNode && setup.Lacks is not null) || JwtSecret.AsSpan().SequenceEqual(setup.JwtSecret);
+        return this with
+        {
+            ChainId = setup.ChainId,
+            Kind = setup.Kind,
+            Url = setup.Url,
+            JwtSecret = keepsSecret ? JwtSecret : setup.JwtSecret,
+            SyncMode = setup.SyncMode,
+            SkipsStartCheck = setup.SkipsStartCheck,
+            IsConfigured = setup.IsConfigured,
+            WasAddedByCommand = IsConfigured ? WasAddedByCommand : setup.IsConfigured && Exists,
+            Rpc = setup.Rpc,
+            SetupProblem = setup.Lacks,
+            HasSupernode = setup.HasSupernode,
+            IsSoleDriver = setup.IsSoleDriver,
+            KeptAt = setup.Head,
+            Head = isSameNode ? Head : null,
+            Refused = isSameNode ? Refused : null,
+            OpenFailover = isSameNode && !setup.HasSupernode ? OpenFailover : null,
+        };
+    }
+
+    private void ReadLegacyPause(IndividualPause pause)
+    {
+        if (!_hasIndividualPause) Pause = Pause with { Individual = pause };
+    }
 }
-
-/// <summary>An individual node's pause, or its end.</summary>
-internal sealed record IndividualPause(bool IsPaused, DateTimeOffset At, DateTimeOffset? Until, string Why);
-
-/// <summary>A pause with an expiry time.</summary>
-internal sealed record NodePause(DateTimeOffset Begun, DateTimeOffset Until, string Why);
 
 /// <summary>Persisted state of the node registry grain.</summary>
 internal sealed class NodeRegistryDocument : IDocument

@@ -120,6 +120,7 @@ internal sealed record ChainConfig(
         Following = Following,
         Endpoints = Endpoints,
         Peers = [.. Peers.Select(static p => p.Id)],
+        PeerAddresses = [.. Peers.Select(static p => p.Address)],
         Retention = Keep,
         Receipts = Receipts,
     };

@@ -22,6 +22,9 @@ public sealed record ChainOptions
     /// <summary>Peers and execution clients configured for this chain.</summary>
     public IReadOnlyList<string> Peers { get; init; } = [];
 
+    /// <summary>The configured addresses of <see cref="Peers"/>.</summary>
+    public IReadOnlyList<string> PeerAddresses { get; init; } = [];
+
     /// <summary>Peer IDs of all configured data sources: peers, execution clients and RPC endpoints.</summary>
     public IEnumerable<string> ConfiguredSourceIds => Peers.Concat(Endpoints.Select(static e => e.Key.Value));
 }

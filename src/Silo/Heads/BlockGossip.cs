@@ -33,6 +33,7 @@ internal sealed class BlockGossip : IGossipHandler, IAsyncDisposable
     private readonly IGrainFactory _grains;
     private readonly SwarmEventDispatcher _events;
     private readonly SignedBlockFetcher _signed;
+    private readonly ClusterPeerIds _silos;
     private readonly ClockSkewMonitor _clock;
     private readonly TimeProvider _time;
     private readonly ILogger<BlockGossip> _log;
@@ -47,7 +48,7 @@ internal sealed class BlockGossip : IGossipHandler, IAsyncDisposable
     public BlockGossip(
         SiloSettings settings, ChainRegistry chains, SignerDirectory signers, IGrainFactory grains, IByteBudget budget,
         IStoreQueue writer, RecentPayloadCache payloads,
-        SwarmEventDispatcher signal, SignedBlockFetcher signed,
+        SwarmEventDispatcher signal, SignedBlockFetcher signed, ClusterPeerIds silos,
         ClockSkewMonitor clock, TimeProvider time, ILogger<BlockGossip> log)
     {
         _settings = settings;
@@ -58,6 +59,7 @@ internal sealed class BlockGossip : IGossipHandler, IAsyncDisposable
         _time = time;
         _log = log;
         _clock = clock;
+        _silos = silos;
         _chains = chains.Chains.Where(static c => c.Options.Following.IsOn)
             .Select(c => new ChainGossip(c, signers, budget, writer, payloads, Penalize, time))
             .ToFrozenDictionary(static c => c.ChainId);
@@ -79,6 +81,9 @@ internal sealed class BlockGossip : IGossipHandler, IAsyncDisposable
                 Task.Run(() => RunWithRetryAsync(() => PollLoopAsync(c)))
             ]));
     }
+
+    /// <summary>True if a recent block of the chain was signed by an address other than its known signers.</summary>
+    public bool HasUnknownSigner(ulong chainId) => _chains.GetValueOrDefault(chainId) is { HasUnknownSigner: true };
 
     public GossipId IdOf(string topic, ReadOnlySpan<byte> data) =>
         _byTopic.TryGetValue(topic, out ChainGossip? chain) ? chain.IdOf(topic, data) : default;
@@ -186,6 +191,8 @@ internal sealed class BlockGossip : IGossipHandler, IAsyncDisposable
     /// </summary>
     private void Penalize(PeerId peer, ulong chainId)
     {
+        // Another silo may learn of a new signer or hardfork first, and must not be banned for relaying its blocks.
+        if (_silos.Contains(new PeerKey(peer.ToString()))) return;
         if (_pendingPenalties.TryAdd(peer, true)) _ = PenalizeAsync(peer, chainId);
     }
 

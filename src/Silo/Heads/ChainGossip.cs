@@ -3,6 +3,7 @@ using System.Collections.Frozen;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Heads;
+using OpSync.Grains.Documents;
 using OpSync.Libp2p.Identity;
 using OpSync.Libp2p.Protocols.Gossipsub;
 using OpSync.Silo.Chains;
@@ -17,7 +18,7 @@ namespace OpSync.Silo.Heads;
 /// <remarks>
 /// <code>
 /// message ──► validated ──► relayed by gossipsub
-///                ├────► sent to execution clients at the tip
+///                ├────► tip path, before any store or grain call
 ///                └────► store writer ──► reported to the head grain once durable
 /// </code>
 /// </remarks>
@@ -31,6 +32,15 @@ internal sealed class ChainGossip(
     /// </summary>
     private const int ReceivedMax = 64;
 
+    /// <summary>
+    /// A block that waited this long for the store is reported only if it is still the latest. Fork choice would treat it as
+    /// newly signed, although its branch may have been reorged out during the outage.
+    /// </summary>
+    private static readonly TimeSpan ReportDelayMax = TimeSpan.FromSeconds(10);
+
+    /// <summary>Maximum wait for the store to confirm a block's parent. The block then counts as unlinked.</summary>
+    private static readonly TimeSpan ParentLookupTimeout = TimeSpan.FromMilliseconds(500);
+
     private readonly FrozenDictionary<string, PayloadVersion> _topics =
         BlockTopic.Versions.ToFrozenDictionary(v => BlockTopic.Name(chain.Spec.ChainId, v));
 
@@ -41,6 +51,8 @@ internal sealed class ChainGossip(
     private readonly Queue<GossipedBlock> _received = new();
     private readonly UnknownSignerTracker _unknownSigners = new();
     private readonly ClockSkewDetector _clock = new();
+    private volatile Task _overdueLookup = Task.CompletedTask;
+    private long _importCount;
     private Hash32 _lastAccepted;   // hash of the last accepted block
     private TaskCompletionSource _signal = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
@@ -50,6 +62,14 @@ internal sealed class ChainGossip(
     public ServedChain Served => chain;
 
     public IReadOnlyCollection<string> Topics => _topics.Keys;
+
+    public bool HasUnknownSigner
+    {
+        get
+        {
+            lock (_lock) return _unknownSigners.Any;
+        }
+    }
 
     /// <summary>Completes when a block has been received.</summary>
     public Task BlockReceived
@@ -125,12 +145,10 @@ internal sealed class ChainGossip(
     /// <returns>False if the block is not known to link to the chain. It is hidden until fork choice selects it.</returns>
     public async ValueTask<bool> ImportAsync(L2BlockRef block, StoredBlock stored, long receivedAt, PeerId? from = null)
     {
+        payloads.OnSignedBlock(chain.Spec, stored);
+        long sequence = Interlocked.Increment(ref _importCount);
         bool isLinked = !chain.IsOnlyLinked || await IsLinkedAsync(block).ConfigureAwait(false);
-        if (isLinked)
-        {
-            _lastAccepted = block.Id.Hash;
-            payloads.OnSignedBlock(chain.Spec, stored);
-        }
+        if (isLinked) _lastAccepted = block.Id.Hash;
 
         // An unlinked block is stored too. Otherwise, after one lost block, backfill would have to overtake gossip.
         AppendItem item = new(stored, isLinked ? TrustRank.Signed : TrustRank.Doubted);
@@ -143,16 +161,35 @@ internal sealed class ChainGossip(
         // A block that was not stored is still reported, and is fetched later like any other.
         void Report(AppendResult? result)
         {
-            if (result is not null) SiloGossipMetrics.Stored(time.GetElapsedTime(receivedAt));
+            TimeSpan delay = time.GetElapsedTime(receivedAt);
+            if (result is not null) SiloGossipMetrics.Stored(delay);
+            if (delay > ReportDelayMax && sequence != Interlocked.Read(ref _importCount)) return;
             Add(new GossipedBlock(
                 block, IsStored: result is not null, IsCanonical: isLinked && result is { Conflict: null }, from?.ToString()));
         }
     }
 
-    /// <summary>True if the parent is canonical or queued for storage.</summary>
+    /// <summary>True if the parent is known to be canonical or queued for storage.</summary>
     private async ValueTask<bool> IsLinkedAsync(L2BlockRef block)
     {
         if (block.Id.Number == 0 || block.ParentHash == _lastAccepted) return true;
+        if (!_overdueLookup.IsCompleted) return false;
+
+        Task<bool> lookup = HasCanonicalParentAsync(block);
+        try
+        {
+            return await lookup.WaitAsync(ParentLookupTimeout, time).ConfigureAwait(false);
+        }
+        catch (Exception e) when (TransientErrors.IsTransient(e))
+        {
+            lookup.Ignore();
+            _overdueLookup = lookup;
+            return false;
+        }
+    }
+
+    private async Task<bool> HasCanonicalParentAsync(L2BlockRef block)
+    {
         CanonicalEntry? below = await chain.Store.GetCanonicalAsync(
             block.Id.Number - 1, CancellationToken.None).ConfigureAwait(false);
         return below is { Rank: >= TrustRank.Signed } entry && entry.Hash == block.ParentHash;

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using OpSync.Codec.Primitives;
 using OpSync.Contracts.Heads;
 using OpSync.Contracts.Nodes;
 using OpSync.Contracts.Ranges;
@@ -17,13 +18,11 @@ internal sealed class ChainWakeUpService(
     SiloSettings settings, ChainRegistry chains, IGrainFactory grains,
     ClusterPeerIds own, TimeProvider time, IHostApplicationLifetime lifetime, ILogger<ChainWakeUpService> log)
 {
-    /// <summary>
-    /// Maximum attempts per chain. A few suffice: an active chain reviews its ranges every few seconds, and an inactive one is
-    /// woken by its reminder.
-    /// </summary>
-    private const int AttemptsMax = 5;
+    /// <summary>Maximum attempts per grain. A few suffice, because a reminder also wakes each chain and node.</summary>
+    private const int AttemptsMax = 7;
 
-    private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(2);
+    /// <summary>Starts low, because calls fail only briefly while silos learn of a membership change.</summary>
+    private static readonly Backoff RetryBackoff = new(TimeSpan.FromMilliseconds(200), TimeSpan.FromSeconds(3));
 
     /// <summary>A short command may stop the silo before all grains are awake. The calls then fail, which is no fault.</summary>
     private bool IsStopping => lifetime.ApplicationStopping.IsCancellationRequested;
@@ -35,45 +34,46 @@ internal sealed class ChainWakeUpService(
     /// <summary>Starts waking all chains and nodes in the background.</summary>
     public void Begin()
     {
-        foreach (ulong chain in chains.ChainIds) _ = WakeAsync(chain);
-        _ = WakeNodesAsync();
+        _ = RetryAsync(nameof(INodeRegistryGrain), WakeNodesAsync);
+        foreach (ulong chain in chains.ChainIds) _ = RetryAsync(nameof(IChainGrain), () => WakeChainAsync(chain));
     }
 
-    /// <summary>Wakes the node grains. One attempt suffices, because each also has a reminder.</summary>
+    /// <summary>Wakes one node. Failures are retried and logged.</summary>
+    public Task WakeNodeAsync(string node) => RetryAsync(nameof(INodeGrain), () => grains.GetNode(node).Poke());
+
+    /// <summary>Wakes the nodes concurrently, so that one on an unresponsive silo does not delay the others.</summary>
     private async Task WakeNodesAsync()
     {
-        try
-        {
-            foreach (string node in await grains.GetNodeRegistry().List().ConfigureAwait(false))
-                await grains.GetNode(node).Poke().ConfigureAwait(false);
-        }
-        catch (Exception e)
-        {
-            if (!IsStopping) Log.DeliveryFailed(log, nameof(INodeGrain), 1, e);
-        }
+        string[] nodes = await grains.GetNodeRegistry().List().ConfigureAwait(false);
+        await Task.WhenAll(nodes.Select(WakeNodeAsync)).ConfigureAwait(false);
     }
 
-    private async Task WakeAsync(ulong chain)
+    private async Task WakeChainAsync(ulong chain)
+    {
+        await JoinAsync(chain).ConfigureAwait(false);
+        await grains.GetChain(chain).Poke().ConfigureAwait(false);
+        await grains.GetHeads(chain).Poke().ConfigureAwait(false);
+        await grains.GetSyncManager(chain).Poke().ConfigureAwait(false);
+        await grains.GetStateSync(chain).Poke().ConfigureAwait(false);
+        await grains.GetReceiptPrefetch(chain).Poke().ConfigureAwait(false);
+    }
+
+    private async Task RetryAsync(string grain, Func<Task> wake)
     {
         for (int attempt = 1; attempt <= AttemptsMax; attempt++)
         {
             try
             {
-                await JoinAsync(chain).ConfigureAwait(false);
-                await grains.GetChain(chain).Poke().ConfigureAwait(false);
-                await grains.GetHeads(chain).Poke().ConfigureAwait(false);
-                await grains.GetSyncManager(chain).Poke().ConfigureAwait(false);
-                await grains.GetStateSync(chain).Poke().ConfigureAwait(false);
-                await grains.GetReceiptPrefetch(chain).Poke().ConfigureAwait(false);
+                await wake().ConfigureAwait(false);
                 return;
             }
             catch (Exception e)
             {
                 if (IsStopping) return;
-                Log.DeliveryFailed(log, nameof(IChainGrain), attempt, e);
+                if (attempt is 1 or AttemptsMax) Log.DeliveryFailed(log, grain, attempt, e);
             }
 
-            await Task.Delay(RetryAfter, time).ConfigureAwait(false);
+            await Task.Delay(RetryBackoff.After(attempt - 1), time).ConfigureAwait(false);
         }
     }
 }

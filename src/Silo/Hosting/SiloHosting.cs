@@ -14,6 +14,7 @@ using OpSync.Grains.Ranges;
 using OpSync.Grains.Receipts;
 using OpSync.Libp2p.Swarms;
 using OpSync.Silo.Chains;
+using OpSync.Silo.Cluster;
 using OpSync.Silo.Fetching;
 using OpSync.Silo.Heads;
 using OpSync.Silo.Http;
@@ -120,7 +121,7 @@ public static class SiloHosting
         services.AddSingleton<INodeLinks, NodeLinks>();
         services.AddSingleton<SyncTargetWatcher>();
         services.AddSingleton<OpNodeDirectory>();
-        services.AddSingleton<INodePlacement, NodePlacement>();
+        services.AddSingleton<NodeServices>();
         services.AddSingleton(s => new ServeProtocol(
             chains, serve, s.GetRequiredService<TimeProvider>(),
             settings.SharesServeRates ? ActivatorUtilities.CreateInstance<ServeLeases>(s, serve) : null,
@@ -133,8 +134,8 @@ public static class SiloHosting
         services.AddSingleton<IPairLink>(s => new PairLink(
             () => current.CurrentValue.Pair, s.GetRequiredService<OutboundHttpHandler>(), s.GetRequiredService<TimeProvider>()));
 
-        // Hosted services stop in reverse order: first the swarm, then the grains. The store writer stops last and persists what
-        // they submitted.
+        // Hosted services stop in reverse order: nodes move to other silos, then the swarm stops, then the grains. The store
+        // writer stops last and persists what they submitted.
         services.AddHostedService(s => s.GetRequiredService<StoreWriter>());
         services.AddHostedService(s => s.GetRequiredService<Verifier>());
         if (settings.Cluster is not null) services.AddHostedService<WarmUp>();
@@ -142,8 +143,12 @@ public static class SiloHosting
             services.AddHostedService(s => ActivatorUtilities.CreateInstance<DatabaseClockPoller>(s, database));
         services.AddHostedService(s => s.GetRequiredService<WebhookNotifier>());
         addOrleans(builder, settings);
+        ClusterServices.AddTo(services, settings);
         services.AddHostedService(s => s.GetRequiredService<HeadSourcePoller>());
         services.AddHostedService<SwarmService>();
+        services.AddHostedService<GossipConnections>();
+        services.AddHostedService<SignerRefresher>();
+        services.AddHostedService<SiloEvacuator>();
         services.AddSingleton<StoreMonitor>();
         services.AddHostedService(s => s.GetRequiredService<StoreMonitor>());
         services.AddHostedService<HealthMonitorService>();

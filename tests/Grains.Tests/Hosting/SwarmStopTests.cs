@@ -81,7 +81,8 @@ public sealed class SwarmStopTests
         BlockGossip gossip = new(
             settings, chains, new SignerDirectory(), null!, budget, null!,
             new RecentPayloadCache(), new SwarmEventDispatcher(), new SignedBlockFetcher(
-                links, null!, new SignerDirectory()), new ClockSkewMonitor(time), time, NullLogger<BlockGossip>.Instance);
+                links, null!, new SignerDirectory()),
+            new ClusterPeerIds(), new ClockSkewMonitor(time), time, NullLogger<BlockGossip>.Instance);
         ExecutionNetwork nodes = new(chains, settings.Identity, time, NullLogger.Instance);
         return new SwarmService(
             settings, holder, access, new SwarmEventDispatcher(), links, null!, gossip, nodes,

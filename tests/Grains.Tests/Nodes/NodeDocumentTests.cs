@@ -28,7 +28,7 @@ public sealed class NodeDocumentTests
 
         Assert.Equal(hasSupernode || isPausedWithAll, (bool)json["IsPaused"]!);
         Assert.Equal(isPausedWithAll ? Now.AddHours(1) : null, (DateTimeOffset?)json["PausedUntil"]);
-        Assert.Equal((false, isPausedWithAll, hasSupernode), (read.IsPaused, read.IsHalted, read.HasSupernode));
+        Assert.Equal((false, isPausedWithAll, hasSupernode), (read.Individual!.IsPaused, read.Pause.IsPaused, read.HasSupernode));
     }
 
     [Fact]
@@ -37,6 +37,6 @@ public sealed class NodeDocumentTests
         NodeDocument read = JsonSerializer.Deserialize(
             """{"ChainId":10,"IsPaused":true,"PausedAt":"2026-12-01T00:00:00+00:00","PausedFor":"why"}""",
             StateJson.Default.NodeDocument)!;
-        Assert.Equal((true, Now, null, "why"), (read.IsPaused, read.PausedAt, read.PausedUntil, read.PausedFor));
+        Assert.Equal(new IndividualPause(true, Now, null, "why"), read.Individual);
     }
 }

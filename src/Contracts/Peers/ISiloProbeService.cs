@@ -1,0 +1,29 @@
+using Orleans.CodeGeneration;
+using Orleans.Services;
+
+namespace OpSync.Contracts.Peers;
+
+/// <summary>Responds on every silo, without the store or the grain directory. Silos before 0.3.0 do not have it.</summary>
+/// <remarks>Orleans addresses a grain service by the full name of its interface, so this one must not be renamed.</remarks>
+[Alias("opsync.ISiloProbeService"), Version(1)]
+public interface ISiloProbeService : IGrainService
+{
+    /// <summary>Returns the silo's state from memory.</summary>
+    [Alias("get")]
+    Task<SiloProbeReport> GetReport();
+
+    /// <summary>Returns true if a node responds to this silo.</summary>
+    /// <param name="origin">Scheme, host and port of the node.</param>
+    [Alias("can-reach")]
+    Task<bool> CanReach(string origin);
+}
+
+/// <summary>The state that a silo reports to the other silos.</summary>
+/// <param name="HasStore">False if the silo does not reach the database.</param>
+/// <param name="IsStarted">True once the silo has started its swarm.</param>
+/// <param name="IsStopping">True once a graceful stop has begun.</param>
+/// <param name="GossipAddresses">The silo's libp2p listen addresses, with its peer ID.</param>
+[GenerateSerializer, Immutable, Alias("opsync.silo-probe-report")]
+public sealed record SiloProbeReport(
+    [property: Id(0)] bool HasStore, [property: Id(1)] bool IsStarted, [property: Id(2)] bool IsStopping,
+    [property: Id(3)] string[] GossipAddresses);

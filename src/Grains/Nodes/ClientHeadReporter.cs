@@ -1,0 +1,47 @@
+using Microsoft.Extensions.Logging;
+using OpSync.Contracts.Heads;
+using OpSync.Grains.Documents;
+using OpSync.Sync.Heads;
+
+namespace OpSync.Grains.Nodes;
+
+/// <summary>
+/// Sends a node's head status to fork choice in the background. One call is in flight, so that statuses arrive in order, and only
+/// the latest status waits for it.
+/// </summary>
+internal sealed class ClientHeadReporter(IGrainFactory grains, ILogger log)
+{
+    private (ulong ChainId, ClientHeadStatus Status)? _unsent;
+    private Task _sending = Task.CompletedTask;
+
+    public void Report(ulong chainId, ClientHeadStatus status)
+    {
+        _unsent = (chainId, status);
+        Flush();
+    }
+
+    /// <summary>Sends the latest status unless it was delivered.</summary>
+    public void Flush()
+    {
+        if (_sending.IsCompleted) _sending = SendAsync();
+    }
+
+    private async Task SendAsync()
+    {
+        while (_unsent is var (chainId, status))
+        {
+            _unsent = null;
+            try
+            {
+                await grains.GetHeads(chainId).ReportClientHead(new ClientHeadUpdate(
+                    status.Node, status.Client, status.Machine, status.Executed, status.Refused, status.Run, status.IsWitness));
+            }
+            catch (Exception e)
+            {
+                if (!TransientErrors.IsTransient(e)) Log.CallFailed(log, "heads", e);
+                _unsent ??= (chainId, status);
+                return;
+            }
+        }
+    }
+}

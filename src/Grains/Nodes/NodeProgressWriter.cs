@@ -1,0 +1,60 @@
+using OpSync.Grains.Documents;
+
+namespace OpSync.Grains.Nodes;
+
+/// <summary>Writes a node's document in the background, so that the node advances while the store fails or hangs.</summary>
+/// <param name="tryWrite">Writes the current document, and returns false if that failed.</param>
+internal sealed class NodeProgressWriter(FencingEpoch epoch, Func<Task<bool>> tryWrite, TimeProvider time)
+{
+    /// <summary>Maximum wait for a fencing write. A store that takes longer is treated as unavailable.</summary>
+    private static readonly TimeSpan FencingTimeout = TimeSpan.FromSeconds(2);
+
+    private Task _writing = Task.CompletedTask;
+    private long _startedAt;
+    private bool _hasChanges;
+    private bool _hasFailed;
+
+    /// <summary>Set while a command replaces the document.</summary>
+    public bool IsSuspended { get; set; }
+
+    /// <summary>True if the process may have been frozen before the latest write.</summary>
+    public bool WasFrozen { get; private set; }
+
+    /// <summary>Starts a write, or leaves it to the next tick if one is in flight.</summary>
+    public void RequestWrite()
+    {
+        _hasChanges = true;
+        if (_writing.IsCompleted && !IsSuspended && !epoch.IsLost) _writing = WriteAsync();
+    }
+
+    /// <summary>Records that the process is running, and retries a failed or deferred write.</summary>
+    public void OnTick()
+    {
+        epoch.Renew();
+        if (_hasChanges) RequestWrite();
+    }
+
+    /// <summary>
+    /// Returns false if another activation has replaced this one. Waits for a write only after activation or a freeze, and only
+    /// while the store works: the cluster cannot replace a silo without the store.
+    /// </summary>
+    public async ValueTask<bool> ConfirmOwnershipAsync(CancellationToken stop)
+    {
+        epoch.Renew();
+        if (epoch.IsHeld || _hasFailed) return !epoch.IsLost;
+
+        if (_writing.IsCompleted) RequestWrite();
+        TimeSpan remaining = FencingTimeout - time.GetElapsedTime(_startedAt);
+        if (remaining > TimeSpan.Zero) await _writing.WaitAtMostAsync(remaining, time, stop);
+        return !epoch.IsLost;
+    }
+
+    private async Task WriteAsync()
+    {
+        WasFrozen = epoch.Value > 0 && !epoch.IsHeld && !_hasFailed;
+        _startedAt = time.GetTimestamp();
+        _hasChanges = false;
+        _hasFailed = !await tryWrite();
+        _hasChanges |= _hasFailed;
+    }
+}

@@ -1,0 +1,261 @@
+using Microsoft.Extensions.Logging;
+using OpSync.Codec.Json;
+using OpSync.Codec.OpStack;
+using OpSync.Contracts.Heads;
+using OpSync.Sync.Heads;
+using OpSync.Sync.Nodes;
+
+namespace OpSync.Grains.Nodes;
+
+/// <summary>Runs the <see cref="NodeRunner"/> of one node on its grain's scheduler, and connects it to the silo.</summary>
+/// <remarks>Writes, reports and backfill requests run in the background, so that their failure does not stop the node.</remarks>
+internal sealed class NodeSession(string name, IGrainContext context, NodeServices silo, NodeProgressWriter writer, ILogger log)
+    : INodeRunnerHost, IDisposable
+{
+    private readonly NodeBackfill _backfill = new(name, silo.Grains, silo.Time);
+    private readonly ClientHeadReporter _reporter = new(silo.Grains, log);
+    private readonly TaskCompletionSource _firstPoll = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private NodeRunner? _runner;
+    private (NodeAddress Node, ChainSpec Chain) _driven;   // the target of the current driver
+    private PersistedNodeState _progress;
+    private HeadsReport? _heads;
+    private Task _running = Task.CompletedTask;
+    private CancellationTokenSource _stop = new();
+    private ulong? _opNodeTip;
+    private ExecutionTimeAverage _executionTime;
+
+    public string Name => name;
+
+    /// <summary>The settings and pauses in effect. A command's changes appear here once they are stored.</summary>
+    public NodeDocument Settings { get; private set; } = new();
+
+    /// <summary>Monotonic time for the driver, so that adjusting the wall clock does not extend its delays.</summary>
+    public SteadyTime Clock { get; } = new(silo.Time);
+
+    public Instant Now => Clock.Now;
+
+    public bool MayBeReplaced => silo.Placement.IsIsolated;
+
+    public NodeDriver? Driver { get; private set; }
+
+    public NodeSyncTarget? Target { get; private set; }
+
+    public (NodeStep Step, Instant Since)? PendingCall { get; private set; }
+
+    /// <summary>Why the runner has ended; null while it runs.</summary>
+    public string? Fault { get; private set; }
+
+    public long FailedCalls { get; private set; }
+
+    /// <summary>The client's recent execution time per block, in seconds; null if unknown.</summary>
+    public double? BlockSeconds => _executionTime.Seconds;
+
+    /// <summary>The observations that survive a restart, with the latest head.</summary>
+    public PersistedNodeState Progress => _progress with { Head = Driver?.Head ?? _progress.Head };
+
+    /// <summary>Completes when the first call to the node has ended.</summary>
+    public Task FirstPoll => _firstPoll.Task;
+
+    public bool IsRunning => !_running.IsCompleted;
+
+    public bool HasSlowCall => Now - PendingCall?.Since >= PendingCallStatus.ResponseGracePeriod;
+
+    public bool IsUnresponsive => HasSlowCall || Driver?.Status.State == NodeState.Unreachable;
+
+    public NodeFollowDistance? FollowDistance =>
+        Settings.KeptAt is { } text && NodeFollowDistance.TryParse(text, out NodeFollowDistance distance) ? distance : null;
+
+    /// <summary>A trusted source identifies non-canonical blocks. Without one, the node's heads are checked against L1.</summary>
+    public bool ChecksHeads => Settings.Kind == NodeKind.Engine
+        && silo.Chains.Find(ChainId) is { Following.Source: null } && silo.Links.HasL1(ChainId);
+
+    private ulong ChainId => Settings.ChainId;
+
+    private double Spread => (uint)context.ActivationId.GetHashCode() / (double)uint.MaxValue;
+
+    /// <param name="wasActive">True if the previous activation was the node's active driver until a moment ago.</param>
+    public void Start(NodeDocument settings, bool wasActive)
+    {
+        Settings = settings;
+        _progress = settings.ToProgress();
+        _stop = new CancellationTokenSource();
+        if (settings.Exists) _running = RunAsync(wasActive, _stop.Token);
+    }
+
+    /// <summary>Cancels the call in flight, and returns once no further call can be made.</summary>
+    public async Task StopAsync()
+    {
+        await _stop.CancelAsync();
+        await _running;
+        _progress = Progress;
+        _runner = null;
+        Driver = null;
+        Target = null;
+        silo.OpNodes.Remove(name);
+    }
+
+    /// <summary>Restarts the runner after a failure, and does the work that must continue while a step hangs.</summary>
+    public void OnTick()
+    {
+        if (!IsRunning && !_stop.IsCancellationRequested) _running = RunAsync(wasActive: false, _stop.Token);
+        ExchangeOpNodeStatus();
+        _runner?.RepeatRejectionAsync().Ignore();
+        _reporter.Flush();
+
+        // The chain keeps advancing while the node is busy, unresponsive or in a backoff.
+        if (_heads is not null) silo.Targets.RefreshAsync(ChainId).Ignore();
+    }
+
+    /// <summary>Ends the runner if the activation is discarded without a regular deactivation.</summary>
+    public void Dispose() => _stop.Cancel();
+
+    async Task<NodeSyncTarget?> INodeRunnerHost.FindTipAsync(CancellationToken stop)
+    {
+        (_heads, NodeSyncTarget? tip) = await silo.Targets.FindAsync(ChainId).WaitAsync(stop);
+        tip = tip?.For(Driver?.Head);
+        Target = FollowDistance is { } distance ? await FindLaggingTargetAsync(distance, tip, stop) : tip;
+        Fault = null;
+        return Target;
+    }
+
+    async Task INodeRunnerHost.WaitAsync(NodeStep.Wait wait, CancellationToken stop)
+    {
+        using IDisposable? early = wait.Delivered is { } taken && FollowDistance is null
+            ? silo.Links.ExpectBlock(_driven.Node, taken, stop)
+            : null;
+        await (wait.WakesOnUpdate
+            ? silo.Targets.WaitAsync(ChainId, _heads!.Sequence, wait.Timeout, stop)
+            : Task.Delay(wait.Timeout, silo.Time, stop));
+    }
+
+    async Task<NodeStepResult> INodeRunnerHost.DoAsync(NodeStep step, CancellationToken stop)
+    {
+        if (step is NodeStep.Fetch fetch)
+        {
+            return new NodeStepResult.BackfillRequested(await _backfill.RequestAsync(ChainId, fetch, Target?.Top, stop));
+        }
+
+        if (!await writer.ConfirmOwnershipAsync(stop)) await _stop.CancelAsync();
+        stop.ThrowIfCancellationRequested();
+        PendingCall = (step, Now);
+        try
+        {
+            NodeStepResult reply = await silo.Links.DoAsync(_driven.Node, step, stop);
+            FailedCalls += reply.FailedCalls;
+            if (reply is NodeStepResult.Pushed { ExecutionTime.Ticks: > 0 } pushed)
+            {
+                _executionTime.Add(pushed.Count, pushed.ExecutionTime);
+            }
+
+            return reply;
+        }
+        finally
+        {
+            PendingCall = null;
+            _firstPoll.TrySetResult();
+        }
+    }
+
+    Task INodeRunnerHost.PersistAsync(PersistedNodeState persisted)
+    {
+        _progress = persisted;
+        writer.RequestWrite();
+        return Task.CompletedTask;
+    }
+
+    Task INodeRunnerHost.ReportAsync(ClientHeadStatus status)
+    {
+        _reporter.Report(ChainId, status);
+        return Task.CompletedTask;
+    }
+
+    private async Task RunAsync(bool wasActive, CancellationToken stop)
+    {
+        try
+        {
+            if (silo.Chains.Find(ChainId) is not { } chain) return;
+
+            NodeAddress node = new(
+                ChainId, Settings.Kind, new Uri(Settings.Url),
+                Settings.JwtSecret is { } secret ? new JwtSecret(secret) : null, Settings.SkipsStartCheck,
+                Settings.Rpc is { } rpc ? new Uri(rpc) : null);
+            _driven = (node, chain.Spec);
+            _progress = Progress;
+            Driver = CreateDriver(chain.Spec, wasActive);
+            _runner = new NodeRunner(name, Driver, _progress, this)
+            {
+                IsPaused = Settings.Pause.IsPaused,
+                PausedAt = Settings.Pause.Individual.At,
+                IsKeptSafe = FollowDistance?.Rank > TrustRank.Signed,
+                Spread = Spread,
+            };
+            await _runner.RunAsync(stop);
+        }
+        catch (OperationCanceledException) when (stop.IsCancellationRequested)
+        {
+            // Expected when stopping.
+        }
+        catch (Exception e)
+        {
+            Log.CallFailed(log, $"node {name}", e);   // the next tick restarts the runner
+            Fault = $"Driving the node failed and will be retried: {e.GetBaseException().Message}";
+        }
+    }
+
+    private NodeDriver CreateDriver(ChainSpec chain, bool wasActive)
+    {
+        if (Settings.Pause.IsPaused || Settings.HasSupernode) return new PassiveNodeDriver(Settings.Kind, _progress.Refused, Now);
+        if (Settings.Kind == NodeKind.OpNode) return new OpNodeDriver(Now, _progress.Head?.Number, chain.Genesis.Number);
+
+        Failover? failover = _progress.OpenFailover;
+        if (failover is not null && failover.At > Now) failover = failover with { At = Now };
+        ulong newest = chain.ExpectedNumberAt((ulong)silo.Time.GetUtcNow().ToUnixTimeSeconds()) ?? chain.Genesis.Number;
+        return new EngineDriver(
+            new EngineDriverOptions
+            {
+                Mode = Settings.SyncMode,
+                ChecksHeads = ChecksHeads,
+                Genesis = chain.Genesis.Number,
+                Refused = _progress.Refused,
+                OpenFailover = failover,
+                BlockTime = chain.TimeOf(newest + 1) - chain.TimeOf(newest),
+                IsAlone = _progress.IsSoleDriver,
+                IsSoleDriver = Settings.IsSoleDriver && silo.Pair.Address is null,   // in an HA pair, one instance must stand by
+                Spread = Spread,
+            },
+            Now);
+    }
+
+    /// <summary>
+    /// Returns the sync target of a client held at a lagging head. While that target is unknown, the previous one is kept.
+    /// </summary>
+    private async Task<NodeSyncTarget?> FindLaggingTargetAsync(
+        NodeFollowDistance distance, NodeSyncTarget? tip, CancellationToken stop)
+    {
+        if (tip is { } newest && newest.HeightOf(distance, _driven.Chain) is { } height)
+        {
+            return await silo.Links.FindTipAsync(ChainId, newest, height, stop).WaitAsync(stop);
+        }
+
+        return Target is { } previous ? new NodeSyncTarget(previous.Top) : null;
+    }
+
+    /// <summary>
+    /// Publishes an op-node's status, or passes it to the driver of a client on the same host after a failover.
+    /// </summary>
+    private void ExchangeOpNodeStatus()
+    {
+        if (Driver?.Server is not { } server) return;
+        if (Driver is OpNodeDriver)
+        {
+            ulong? tip = Driver.Status.State == NodeState.AtTip ? Driver.Head?.Number : null;
+            silo.OpNodes.Set(name, ChainId, server.Address, tip);
+        }
+        else if (Driver is EngineDriver { LatestFailover: { FailbackAt: null } failover } engine)
+        {
+            ulong? tip = silo.OpNodes.Find(ChainId, server.Address).Tip;
+            if (tip > failover.Block && tip != _opNodeTip) engine.OnOpNodeAtTip(Now);
+            _opNodeTip = tip;
+        }
+    }
+}

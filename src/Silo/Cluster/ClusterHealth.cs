@@ -1,0 +1,39 @@
+namespace OpSync.Silo.Cluster;
+
+/// <summary>One silo's conclusions from its probes of the store and of the other silos. Orleans decides membership.</summary>
+internal sealed record ClusterHealth
+{
+    /// <summary>Consecutive failed probes after which the store or a silo counts as lost.</summary>
+    public const int MissesMax = 3;
+
+    /// <summary>
+    /// Consecutive rounds in which another silo must have the store while this one does not. Silos notice the start and the end
+    /// of a database outage at slightly different times, which must not move grains.
+    /// </summary>
+    public const int ConfirmationsMin = 3;
+
+    /// <summary>The other active silos.</summary>
+    public IReadOnlyList<SiloObservation> Others { get; private init; } = [];
+
+    public bool HasStore => StoreMisses < MissesMax;
+
+    /// <summary>True if other silos may have evicted this one without its knowledge.</summary>
+    public bool IsIsolated => !HasStore && Others.Count > 0 && Others.All(static s => s.Responds != true);
+
+    /// <summary>True if this silo has lost the store and another has not.</summary>
+    public bool MustEvacuate => Confirmations >= ConfirmationsMin;
+
+    private long StoreMisses { get; init; }
+
+    private long Confirmations { get; init; }
+
+    public SiloObservation? Find(SiloAddress silo) => Others.FirstOrDefault(s => s.Address.Equals(silo));
+
+    /// <summary>Returns the state after a round of probes.</summary>
+    public ClusterHealth After(bool hasStoreResponded, IReadOnlyList<SiloObservation> others)
+    {
+        ClusterHealth next = new() { Others = others, StoreMisses = hasStoreResponded ? 0 : StoreMisses + 1 };
+        bool isConfirmed = !next.HasStore && others.Any(static s => s.IsHealthy);
+        return isConfirmed ? next with { Confirmations = Confirmations + 1 } : next;
+    }
+}

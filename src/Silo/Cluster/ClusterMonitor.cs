@@ -1,0 +1,71 @@
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using OpSync.Contracts.Peers;
+using OpSync.Silo.Peers;
+
+namespace OpSync.Silo.Cluster;
+
+/// <summary>Completes if the database responds, and fails or hangs otherwise.</summary>
+internal delegate Task StoreProbe(CancellationToken cancellationToken);
+
+/// <summary>Probes the database and the other silos every second.</summary>
+internal sealed class ClusterMonitor(
+    IClusterMembershipService membership, ILocalSiloDetails self, SiloProbeClient probes, StoreProbe probeStore,
+    SwarmHolder swarm, IHostApplicationLifetime lifetime, [FromKeyedServices(TimeProviderNames.Membership)] TimeProvider time,
+    ILogger<ClusterMonitor> log) : BackgroundService
+{
+    public static readonly TimeSpan Period = TimeSpan.FromSeconds(1);
+
+    private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(1.5);
+
+    /// <summary>A late database probe runs on for this long, so that it can fail over to another database host.</summary>
+    private static readonly TimeSpan StoreCallTimeout = TimeSpan.FromSeconds(3);
+
+    private volatile ClusterHealth _current = new();
+
+    public ClusterHealth Current => _current;
+
+    public bool IsStopping => lifetime.ApplicationStopping.IsCancellationRequested;
+
+    public SiloProbeReport DescribeSelf() => new(
+        Current.HasStore, IsStarted: swarm.IsReady, IsStopping,
+        swarm.IsReady ? [.. swarm.Value.ListenAddresses.Select(static a => a.ToString())] : []);
+
+    protected override Task ExecuteAsync(CancellationToken stoppingToken) =>
+        Loop.RunPeriodicAsync(Period, time, ProbeAsync, e => Log.Failed(log, nameof(ClusterMonitor), e), stoppingToken);
+
+    private async Task ProbeAsync(CancellationToken stop)
+    {
+        Task<bool> store = SucceedsAsync(CallStoreAsync(), stop);
+        SiloObservation[] others = await Task.WhenAll(membership.CurrentSnapshot.Members.Values
+            .Where(m => m.Status == SiloStatus.Active && !m.SiloAddress.Equals(self.SiloAddress))
+            .Select(m => ProbeSiloAsync(m, stop))).ConfigureAwait(false);
+        ClusterHealth next = _current.After(await store.ConfigureAwait(false), others);
+        stop.ThrowIfCancellationRequested();
+        if (next.IsIsolated && !_current.IsIsolated) Log.SiloIsolated(log);
+        if (!next.IsIsolated && _current.IsIsolated) Log.SiloReconnected(log);
+        _current = next;
+    }
+
+    private async Task CallStoreAsync()
+    {
+        using CancellationTokenSource timeout = new(StoreCallTimeout, time);
+        await probeStore(timeout.Token).ConfigureAwait(false);
+    }
+
+    private async Task<SiloObservation> ProbeSiloAsync(ClusterMember member, CancellationToken stop)
+    {
+        SiloObservation known = _current.Find(member.SiloAddress) ?? new SiloObservation(member.SiloAddress, member.Name);
+        if (probes.Find(member.SiloAddress) is not { } service) return known;
+        Task<SiloProbeReport> call = service.GetReport();
+        return known.After(await SucceedsAsync(call, stop).ConfigureAwait(false) ? await call.ConfigureAwait(false) : null);
+    }
+
+    private async Task<bool> SucceedsAsync(Task call, CancellationToken stop)
+    {
+        call.Ignore();
+        await call.WaitAsync(ProbeTimeout, time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return call.IsCompletedSuccessfully;
+    }
+}

@@ -1,0 +1,27 @@
+using Microsoft.Extensions.DependencyInjection;
+using OpSync.Grains.Nodes;
+using OpSync.Silo.Hosting;
+using OpSync.Silo.Http;
+
+namespace OpSync.Silo.Cluster;
+
+/// <summary>Registers the services that probe silos and place grains.</summary>
+internal static class ClusterServices
+{
+    public static void AddTo(IServiceCollection services, SiloSettings settings)
+    {
+        services.AddSingleton<StoreProbe>(stop => settings.Database?.GetTimeAsync(stop) ?? Task.CompletedTask);
+        services.AddSingleton(static s =>
+            new NodeRouteProbe(s.GetRequiredService<OutboundHttpHandler>(), s.GetRequiredService<TimeProvider>()));
+        services.AddGrainService<SiloProbeService>();
+        services.AddSingleton<SiloProbeClient>();
+        services.AddSingleton<ClusterMonitor>();
+        services.AddHostedService(static s => s.GetRequiredService<ClusterMonitor>());
+
+        services.AddSingleton<PlacementStrategy, HealthySiloPlacement>();
+        services.AddPlacementDirector<HealthySiloPlacement, HealthySiloDirector>();
+        services.AddSingleton<INodePlacement, NodePlacement>();
+        services.AddSingleton<LocalActivations>();
+        services.AddSingleton<IConfigureGrainContextProvider>(static s => s.GetRequiredService<LocalActivations>());
+    }
+}

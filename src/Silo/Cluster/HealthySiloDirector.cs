@@ -1,0 +1,63 @@
+using Orleans.Runtime.Placement;
+
+namespace OpSync.Silo.Cluster;
+
+/// <summary>The strategy of <see cref="HealthySiloDirector"/>.</summary>
+/// <remarks>
+/// It is the silo's default, not a grain attribute. An attribute would enter the cluster manifest, where older silos could not
+/// resolve it.
+/// </remarks>
+internal sealed class HealthySiloPlacement : PlacementStrategy;
+
+/// <summary>
+/// Places grains on the healthiest silos: nodes by rendezvous hashing of their names, and other grains as Orleans would.
+/// </summary>
+internal sealed class HealthySiloDirector(
+    ClusterMonitor cluster, IClusterMembershipService membership, PlacementDirectorResolver directors) : IPlacementDirector
+{
+    private static readonly ResourceOptimizedPlacement OrleansDefault = new();
+
+    private enum Fitness
+    {
+        Unavailable,
+        WithoutStore,
+        Healthy,
+    }
+
+    public async Task<SiloAddress> OnAddActivation(PlacementStrategy strategy, PlacementTarget target, IPlacementContext context)
+    {
+        SiloAddress[] compatible = context.GetCompatibleSilos(target);
+        if (compatible is [var only]) return only;
+        if (IPlacementDirector.GetPlacementHint(target.RequestContextData, compatible) is { } hint) return hint;
+
+        SiloAddress[] best = [.. compatible.GroupBy(s => FitnessOf(s, context.LocalSilo)).MaxBy(static g => g.Key)!];
+        if (target.GrainIdentity.Type != LocalActivations.NodeType)
+        {
+            SiloAddress proposed = await directors.GetPlacementDirector(OrleansDefault)
+                .OnAddActivation(OrleansDefault, target, context).ConfigureAwait(false);
+            if (best.Contains(proposed)) return proposed;
+        }
+
+        string key = $"{target.GrainIdentity.Key}";
+        return best.MaxBy(s => RendezvousHash.WeightOf(key, NameOf(s)))!;
+    }
+
+    private string NameOf(SiloAddress silo) =>
+        membership.CurrentSnapshot.Members.TryGetValue(silo, out ClusterMember? member) ? member.Name : "";
+
+    private Fitness FitnessOf(SiloAddress silo, SiloAddress self)
+    {
+        if (silo.Equals(self))
+        {
+            if (cluster.IsStopping) return Fitness.Unavailable;
+            return cluster.Current.HasStore ? Fitness.Healthy : Fitness.WithoutStore;
+        }
+
+        return cluster.Current.Find(silo) switch
+        {
+            { IsAvailable: false } => Fitness.Unavailable,
+            { HasStore: false } => Fitness.WithoutStore,
+            _ => Fitness.Healthy,
+        };
+    }
+}

@@ -1,0 +1,34 @@
+using System.Collections.Concurrent;
+using System.Diagnostics.CodeAnalysis;
+using Orleans.Metadata;
+
+namespace OpSync.Silo.Cluster;
+
+/// <summary>Tracks this silo's activations that another silo can host: those with the default placement.</summary>
+internal sealed class LocalActivations : IConfigureGrainContextProvider, IConfigureGrainContext
+{
+    public static readonly GrainType NodeType = GrainType.Create("node");
+
+    public static readonly GrainType HeadType = GrainType.Create("heads");
+
+    private readonly ConcurrentDictionary<IGrainContext, bool> _active = new();
+
+    /// <summary>A snapshot of the activations.</summary>
+    public ICollection<IGrainContext> All => _active.Keys;
+
+    public bool TryGetConfigurator(
+        GrainType grainType, GrainProperties properties, [NotNullWhen(true)] out IConfigureGrainContext? configurator)
+    {
+        configurator = properties.Properties.ContainsKey(WellKnownGrainTypeProperties.PlacementStrategy) ? null : this;
+        return configurator is not null;
+    }
+
+    public void Configure(IGrainContext context) => _ = TrackAsync(context);
+
+    private async Task TrackAsync(IGrainContext context)
+    {
+        _active[context] = true;
+        await context.Deactivated.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        _active.TryRemove(context, out _);
+    }
+}

@@ -1,0 +1,74 @@
+using System.Collections.Concurrent;
+using Microsoft.Extensions.Logging;
+using OpSync.Contracts.Nodes;
+using OpSync.Grains.Documents;
+using OpSync.Grains.Nodes;
+using OpSync.Silo.Hosting;
+
+namespace OpSync.Silo.Cluster;
+
+/// <summary>Finds a better silo for an active node. <see cref="HealthySiloDirector"/> places new activations.</summary>
+internal sealed class NodePlacement(
+    SiloSettings settings, ILocalSiloDetails self, ClusterMonitor cluster, SiloProbeClient probes, NodeRouteProbe routes,
+    ChainWakeUpService wakeUp, TimeProvider time, ILogger<NodePlacement> log) : INodePlacement
+{
+    private readonly ConcurrentDictionary<string, NodeHandoff> _handoffs = new();
+
+    public string? SiloName => settings.Cluster?.SiloName;
+
+    public bool IsIsolated => cluster.Current.IsIsolated;
+
+    public async Task<SiloAddress?> FindAssignedSiloAsync(string node, Uri url)
+    {
+        SiloObservation? best = RankOthers(node).FirstOrDefault(static s => s.IsSettled);
+        if (best is null || RendezvousHash.WeightOf(node, best.Name) <= RendezvousHash.WeightOf(node, self.Name)) return null;
+        return await CanReachAsync(best, url).ConfigureAwait(false) ? best.Address : null;
+    }
+
+    public async Task<SiloAddress?> FindSiloWithRouteAsync(string node, Uri url)
+    {
+        // A silo without the store would give the node up again, unless no silo has the store.
+        bool needsStore = cluster.Current.HasStore;
+        foreach (SiloObservation silo in RankOthers(node).Where(s => needsStore ? s.IsHealthy : s.IsAvailable))
+        {
+            if (!await CanReachAsync(silo, url).ConfigureAwait(false)) continue;
+
+            // This silo probes last, so that a node that has just restarted stays here.
+            if (await routes.CanReachAsync(NodeRouteProbe.OriginOf(url)).ConfigureAwait(false)) return null;
+            Log.NodeRerouted(log, node, silo.Name);
+            return silo.Address;
+        }
+
+        return null;
+    }
+
+    public void Reactivate(string node, Task deactivated, NodeHandoff? handoff)
+    {
+        if (handoff is not null) _handoffs[node] = handoff;
+        DetachedWork.Run(async () =>
+        {
+            await deactivated.ConfigureAwait(false);
+            await wakeUp.WakeNodeAsync(node).ConfigureAwait(false);
+            _handoffs.TryRemove(node, out _);
+        });
+    }
+
+    public NodeHandoff? TakeHandoff(string node) => _handoffs.TryRemove(node, out NodeHandoff? handoff) ? handoff : null;
+
+    private IOrderedEnumerable<SiloObservation> RankOthers(string node) =>
+        cluster.Current.Others.OrderByDescending(s => RendezvousHash.WeightOf(node, s.Name));
+
+    private async Task<bool> CanReachAsync(SiloObservation silo, Uri url)
+    {
+        if (probes.Find(silo.Address) is not { } service) return false;
+        try
+        {
+            return await service.CanReach(NodeRouteProbe.OriginOf(url)).WaitAsync(2 * NodeRouteProbe.Timeout, time)
+                .ConfigureAwait(false);
+        }
+        catch (Exception e) when (TransientErrors.IsTransient(e))
+        {
+            return false;   // the node's grain checks again later
+        }
+    }
+}

@@ -1,0 +1,60 @@
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using OpSync.Silo.Hosting;
+
+namespace OpSync.Silo.Cluster;
+
+/// <summary>Moves grains to other silos when this silo stops, or when it has lost the store and another silo has not.</summary>
+/// <remarks>
+/// Node and head grains migrate with their memory. Other grains are deactivated, and reload their state on their next silo.
+/// <see cref="HealthySiloDirector"/> selects the destinations.
+/// </remarks>
+internal sealed class SiloEvacuator(
+    ClusterMonitor cluster, LocalActivations activations, ChainWakeUpService wakeUp,
+    [FromKeyedServices(TimeProviderNames.Membership)] TimeProvider time, ILogger<SiloEvacuator> log) : BackgroundService
+{
+    /// <summary>Maximum wait for grains to leave. A grain finishes its current call first, which may hang on the store.</summary>
+    private static readonly TimeSpan LeaveTimeout = TimeSpan.FromSeconds(2);
+
+    private static readonly DeactivationReason StoreLost =
+        new(DeactivationReasonCode.ApplicationRequested, "This silo has lost its connection to the database.");
+
+    private bool _isEvacuating;
+
+    /// <summary>Runs before the swarm stops, so that nodes receive gossiped blocks until they have moved.</summary>
+    public override async Task StopAsync(CancellationToken cancellationToken)
+    {
+        await base.StopAsync(cancellationToken).ConfigureAwait(false);
+        if (cancellationToken.IsCancellationRequested || !cluster.Current.Others.Any(static s => s.IsAvailable)) return;
+        await MoveAsync([.. activations.All.Where(Migrates)], cancellationToken).ConfigureAwait(false);
+    }
+
+    protected override Task ExecuteAsync(CancellationToken stoppingToken) => Loop.RunPeriodicAsync(
+        ClusterMonitor.Period, time, CheckAsync, e => Log.Failed(log, nameof(SiloEvacuator), e), stoppingToken);
+
+    private static bool Migrates(IGrainContext grain) =>
+        grain.GrainId.Type == LocalActivations.NodeType || grain.GrainId.Type == LocalActivations.HeadType;
+
+    private async Task CheckAsync(CancellationToken stop)
+    {
+        bool mustEvacuate = cluster.Current.MustEvacuate;
+        if (mustEvacuate && !_isEvacuating) Log.SiloEvacuating(log);
+        _isEvacuating = mustEvacuate;
+        if (!mustEvacuate || activations.All is not { Count: > 0 } grains) return;
+        await MoveAsync(grains, stop).ConfigureAwait(false);
+        wakeUp.Begin();
+    }
+
+    private async Task MoveAsync(ICollection<IGrainContext> grains, CancellationToken cancellationToken)
+    {
+        foreach (IGrainContext grain in grains)
+        {
+            if (Migrates(grain)) grain.Migrate(requestContext: [], CancellationToken.None);
+            else grain.Deactivate(StoreLost, CancellationToken.None);
+        }
+
+        await Task.WhenAll(grains.Select(static g => g.Deactivated)).WaitAsync(LeaveTimeout, time, cancellationToken)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+}

@@ -1,0 +1,14 @@
+using Microsoft.Extensions.Logging;
+using OpSync.Contracts.Peers;
+
+namespace OpSync.Silo.Cluster;
+
+/// <summary>Responds to the probes of other silos.</summary>
+internal sealed class SiloProbeService(
+    GrainId id, Orleans.Runtime.Silo silo, ILoggerFactory logs, ClusterMonitor cluster, NodeRouteProbe routes)
+    : GrainService(id, silo, logs), ISiloProbeService
+{
+    public Task<SiloProbeReport> GetReport() => Task.FromResult(cluster.DescribeSelf());
+
+    public Task<bool> CanReach(string origin) => routes.CanReachAsync(origin);
+}

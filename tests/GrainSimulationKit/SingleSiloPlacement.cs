@@ -1,0 +1,22 @@
+using OpSync.Contracts.Nodes;
+using OpSync.Grains.Nodes;
+
+namespace OpSync.GrainSimulationKit;
+
+/// <summary>Keeps all nodes on the simulated silo. Only calls and reminders activate them.</summary>
+internal sealed class SingleSiloPlacement : INodePlacement
+{
+    public string? SiloName => null;
+
+    public bool IsIsolated => false;
+
+    public Task<SiloAddress?> FindAssignedSiloAsync(string node, Uri url) => Task.FromResult<SiloAddress?>(null);
+
+    public Task<SiloAddress?> FindSiloWithRouteAsync(string node, Uri url) => Task.FromResult<SiloAddress?>(null);
+
+    public void Reactivate(string node, Task deactivated, NodeHandoff? handoff)
+    {
+    }
+
+    public NodeHandoff? TakeHandoff(string node) => null;
+}

@@ -1,0 +1,103 @@
+using Microsoft.Extensions.Hosting;
+using OpSync.Contracts.Nodes;
+using OpSync.Grains.Nodes;
+using OpSync.Silo.Cluster;
+using OpSync.TestKit;
+using Orleans.TestingHost;
+using Xunit;
+using static OpSync.Grains.Tests.Cluster.FleetCluster;
+
+namespace OpSync.Grains.Tests.Cluster;
+
+/// <summary>Nodes move between silos that stop, fail or lose a connection.</summary>
+[Long]
+public sealed class NodeMigrationTests
+{
+    private const string Node = "replica-0";
+
+    [Fact]
+    public async Task Stopping_silo_hands_over_its_nodes_with_their_last_report_and_without_the_store()
+    {
+        await using FleetCluster fleet = new();
+        await fleet.StartAsync(silos: 2, clients: 1);
+        InProcessSiloHandle stopping = fleet.FindSilo(Node)!;
+        InProcessSiloHandle other = fleet.Silos.Single(s => s != stopping);
+        NodeReport before = (await fleet.Grains.GetNode(Node).GetReport())!;
+        foreach (SiloFaults faults in fleet.Faults) faults.Store.Begin();
+        Get<SiloFaults>(other).Clients.Begin();   // its first poll cannot supply the head
+
+        Get<IHostApplicationLifetime>(stopping).StopApplication();
+        await Get<IEnumerable<IHostedService>>(stopping).OfType<SiloEvacuator>().Single().StopAsync(CancellationToken.None);
+
+        await UntilAsync(() => fleet.FindSilo(Node) == other && fleet.FindSilo(fleet.Heads) == other, "The grains did not move.");
+        NodeReport after = (await fleet.Grains.GetNode(Node).GetReport())!;
+        Assert.InRange(after.Head!.Value.Number, before.Head!.Value.Number, fleet.Tip);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Clients_advance_after_a_silo_has_left_and_are_rebalanced_when_one_joins(bool isKilled)
+    {
+        await using FleetCluster fleet = new();
+        await fleet.StartAsync(silos: 3, clients: 9);
+        await UntilBalancedAsync();
+        InProcessSiloHandle leaving = fleet.FindSilo(Node)!;
+
+        await (isKilled ? fleet.Cluster.KillSiloAsync(leaving) : fleet.Cluster.StopSiloAsync(leaving));
+        await fleet.ClientsAdvanceAsync();
+        InProcessSiloHandle joined = await fleet.Cluster.StartAdditionalSiloAsync();
+
+        await UntilBalancedAsync();
+        Assert.Contains(fleet.Clients.Keys, node => fleet.FindSilo(node) == joined);
+        await fleet.ClientsAdvanceAsync();
+        Assert.All(fleet.Clients.Values, static client => Assert.Empty(client.Model.Mistakes));
+
+        Task UntilBalancedAsync() => UntilAsync(
+            () => fleet.Clients.Keys.All(n => fleet.FindSilo(n) == fleet.Silos.MaxBy(s => RendezvousHash.WeightOf(n, s.Name))),
+            "Some nodes are not on their assigned silos.");
+    }
+
+    [Fact]
+    public async Task Silo_that_has_lost_the_store_gives_up_its_grains_and_a_pause_holds()
+    {
+        await using FleetCluster fleet = new();
+        await fleet.StartAsync(silos: 2, clients: 6);
+        InProcessSiloHandle cut = fleet.FindSilo(fleet.Heads)!;
+        string paused = fleet.Clients.Keys.First(node => fleet.FindSilo(node) == cut);
+        await fleet.Grains.GetNode(paused).Pause(on: true);
+        ulong tipAtPause = fleet.Tip;
+
+        Get<SiloFaults>(cut).Store.Begin();
+
+        await UntilAsync(
+            () => fleet.FindSilo(fleet.Heads) != cut && fleet.Clients.Keys.All(node => fleet.FindSilo(node) != cut),
+            "The silo keeps its grains.");
+        await fleet.StoreAdvancesAsync();
+        await fleet.ClientsAdvanceAsync(except: paused);
+        Assert.InRange(fleet.Clients[paused].Head, 1UL, tipAtPause);
+
+        // The silo still owns some of the nodes' reminders, which must not fail their commands.
+        foreach (string node in fleet.Clients.Keys) await fleet.Grains.GetNode(node).Pause(on: false);
+        await fleet.ClientsAdvanceAsync();
+    }
+
+    [Fact]
+    public async Task Node_moves_only_if_another_silo_reaches_it_and_its_own_does_not()
+    {
+        await using FleetCluster fleet = new();
+        await fleet.StartAsync(silos: 2, clients: 1);
+        InProcessSiloHandle cut = fleet.FindSilo(Node)!;
+        InProcessSiloHandle other = fleet.Silos.Single(s => s != cut);
+        Uri url = fleet.Clients[Node].Url;
+        Assert.Null(await Get<INodePlacement>(cut).FindSiloWithRouteAsync(Node, url));
+        foreach (SiloFaults faults in fleet.Faults) faults.Clients.Begin();
+        Assert.Null(await Get<INodePlacement>(cut).FindSiloWithRouteAsync(Node, url));
+
+        Get<SiloFaults>(other).Clients.End();
+
+        await fleet.ClientsAdvanceAsync();
+        Assert.Same(other, fleet.FindSilo(Node));
+        Assert.Null(await Get<INodePlacement>(other).FindAssignedSiloAsync(Node, url));
+    }
+}
