@@ -30,9 +30,13 @@ public sealed record NodeGroup(string Name, NodeSetup Setup)
     public bool Has(string node) => node == Name || AddressOf(node) is not null;
 
     /// <summary>How the node of that name is set up.</summary>
-    public NodeSetup SetupOf(string node) => AddressOf(node) is not { } address ? Setup : Setup with
+    public NodeSetup SetupOf(string node)
     {
-        Url = PinnedUrl.Pin(new Uri(Setup.Url), address).AbsoluteUri,
-        Rpc = Setup.Rpc is { } rpc ? PinnedUrl.Pin(new Uri(rpc), address).AbsoluteUri : null,
-    };
+        if (AddressOf(node) is not { } address) return Setup;
+        return Setup with
+        {
+            Url = PinnedUrl.Pin(new Uri(Setup.Url), address).AbsoluteUri,
+            Rpc = Setup.Rpc is { } rpc ? PinnedUrl.Pin(new Uri(rpc), address).AbsoluteUri : null,
+        };
+    }
 }

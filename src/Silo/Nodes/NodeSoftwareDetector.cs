@@ -155,10 +155,13 @@ internal sealed class NodeSoftwareDetector(TimeProvider time)
             "This URL is an execution client, not an op-node. Configure its Engine API (usually port 8551) as engine.");
     }
 
-    private static NodeRpcResponse? Compare(NodeAddress node, ulong? id) =>
-        id is null ? new NodeRpcResponse(NodeStatusCode.Failed, "no chain id in the response")
-            : id == node.ChainId ? null : new NodeRpcResponse(
-                NodeStatusCode.ChainMismatch, $"Node is on chain {id}, expected {node.ChainId}: correct its URL or its chain.");
+    private static NodeRpcResponse? Compare(NodeAddress node, ulong? id)
+    {
+        if (id is null) return new NodeRpcResponse(NodeStatusCode.Failed, "no chain id in the response");
+        if (id == node.ChainId) return null;
+        return new NodeRpcResponse(
+            NodeStatusCode.ChainMismatch, $"Node is on chain {id}, expected {node.ChainId}: correct its URL or its chain.");
+    }
 
     private static async Task<(ulong? Id, NodeRpcResponse? Error)> ChainIdAsync(NodeRpc rpc)
     {

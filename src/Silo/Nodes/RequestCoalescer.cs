@@ -23,7 +23,12 @@ internal sealed class RequestCoalescer<TResult>(Func<Task<TResult>> send)
     {
         await before.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ForceYielding);
         Task<TResult> mine;
-        lock (_lock) (_next, mine) = (null, Begin());
+        lock (_lock)
+        {
+            mine = Begin();
+            _next = null;
+        }
+
         return await mine.ConfigureAwait(false);
     }
 

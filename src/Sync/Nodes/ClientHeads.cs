@@ -57,24 +57,7 @@ internal sealed class ClientHeads
         BlockId taken = blocks.Delivered!.Value;
         NodeHeads heads = Known!;
 
-        // A client that stays below the safe or finalized head gets its own head in their place.
-        if (_ranked is var (head, rank, runEnd) && head == taken)
-        {
-            NodeSyncTarget own = tip.At(head, rank);
-
-            // A safe head above a gap may be on another branch than the blocks that were marked safe before it.
-            bool isLinked = rank == TrustRank.Finalized || tip.Safe?.Number <= runEnd;
-            BlockId? safe = isLinked && tip.Safe?.Number <= tip.Top.Number ? own.Safe : null;
-            tip = tip with { Safe = safe ?? tip.Safe, Finalized = own.Finalized ?? tip.Finalized };
-        }
-
-        // Nethermind rejects the whole update if it lowers the finalized block, or names a safe block below that.
-        if (heads is { Client: ClientName.Nethermind, Finalized.Number: var floor })
-        {
-            if (tip.Safe?.Number < floor) tip = tip with { Safe = null };
-            if (tip.Finalized?.Number < floor) tip = tip with { Finalized = null };
-        }
-
+        tip = ApplyFinalizedFloor(LowerToHead(tip, taken));
         bool isHead = blocks.SinceForkchoice == 0 && !blocks.NeedsForkchoice && heads.Unsafe == taken;
         if (isHead && !blocks.IsReorging && _safeFinalized.HeightToConfirm(taken, tip, now) is { } height)
             return new NodeStep.Confirm(taken, height);
@@ -86,13 +69,39 @@ internal sealed class ClientHeads
         return isHead && isKnown ? null : SetPending(desired);
     }
 
+    /// <summary>A client that stays below the safe or finalized head gets its own head in their place.</summary>
+    private NodeSyncTarget LowerToHead(NodeSyncTarget tip, BlockId delivered)
+    {
+        if (_ranked is not var (head, rank, runEnd) || head != delivered) return tip;
+        NodeSyncTarget own = tip.At(head, rank);
+
+        // A safe head above a gap may be on another branch than the blocks that were marked safe before it.
+        bool isLinked = rank == TrustRank.Finalized || tip.Safe?.Number <= runEnd;
+        BlockId? safe = isLinked && tip.Safe?.Number <= tip.Top.Number ? own.Safe : null;
+        return tip with { Safe = safe ?? tip.Safe, Finalized = own.Finalized ?? tip.Finalized };
+    }
+
+    /// <summary>Nethermind rejects an update that lowers the finalized block, or names a safe block below that.</summary>
+    private NodeSyncTarget ApplyFinalizedFloor(NodeSyncTarget tip)
+    {
+        if (Known is not { Client: ClientName.Nethermind, Finalized: { } floor }) return tip;
+        if (tip.Safe?.Number < floor.Number) tip = tip with { Safe = null };
+        if (tip.Finalized?.Number < floor.Number) tip = tip with { Finalized = null };
+        return tip;
+    }
+
     /// <summary>
     /// Records the forkchoice update that is sent next. op-geth and op-reth ignore a zero hash. Nethermind stores it, and the
     /// Engine API allows that, so every other client is sent its own tags instead.
     /// </summary>
-    public NodeStep.UpdateForkchoice SetPending(NodeStep.UpdateForkchoice heads) => _pending =
-        Known?.Client is ClientName.Geth or ClientName.Reth || _tags == _rejectedTags ? heads
-            : heads with { Own = (heads.Safe is null ? _tags.Safe : null, heads.Finalized is null ? _tags.Finalized : null) };
+    public NodeStep.UpdateForkchoice SetPending(NodeStep.UpdateForkchoice heads)
+    {
+        bool sendsZeroHashes = Known?.Client is ClientName.Geth or ClientName.Reth || _tags == _rejectedTags;
+        BlockId? ownSafe = heads.Safe is null ? _tags.Safe : null;
+        BlockId? ownFinalized = heads.Finalized is null ? _tags.Finalized : null;
+        _pending = sendsZeroHashes ? heads : heads with { Own = (ownSafe, ownFinalized) };
+        return _pending;
+    }
 
     /// <summary>Records the client's block at the height to confirm.</summary>
     public void OnConfirmation(BlockId? theirs, Instant now) => _safeFinalized.OnConfirmation(theirs, now);
@@ -103,11 +112,7 @@ internal sealed class ClientHeads
     {
         (NodeHeads heads, HeadRelation relation) = polled;
         _ranked = polled.Rank is { } rank ? (heads.Unsafe, rank, polled.RunEnd) : null;
-        _wereTagsKnown |= heads.AreTagsKnown;
-        _tags = heads.AreTagsKnown
-            ? (heads.Safe, heads.Finalized)
-            : (heads.Safe ?? _tags.Safe, heads.Finalized ?? _tags.Finalized);
-        heads = heads with { Safe = _tags.Safe, Finalized = _tags.Finalized };
+        heads = RecordTags(heads);
         BlockId? expected = blocks.Delivered is null ? null : Known?.Unsafe;
         BlockId? before = _seen;
         _seen = heads.Unsafe;
@@ -132,6 +137,16 @@ internal sealed class ClientHeads
         if (_unmoved < 2) return HeadsComparison.Changed;
         _unmoved = 1;
         return HeadsComparison.Unmoved;
+    }
+
+    /// <summary>Records the polled tags, and returns the heads with the previous tag in place of a failed query.</summary>
+    private NodeHeads RecordTags(NodeHeads heads)
+    {
+        _wereTagsKnown |= heads.AreTagsKnown;
+        _tags = heads.AreTagsKnown
+            ? (heads.Safe, heads.Finalized)
+            : (heads.Safe ?? _tags.Safe, heads.Finalized ?? _tags.Finalized);
+        return heads with { Safe = _tags.Safe, Finalized = _tags.Finalized };
     }
 
     /// <summary>True if the client has accepted a forkchoice update since the last reset.</summary>

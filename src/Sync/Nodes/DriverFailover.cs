@@ -22,8 +22,11 @@ internal sealed class DriverFailover(EngineDriverOptions options)
     private static readonly TimeSpan StallMin = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan StallMax = TimeSpan.FromMinutes(5);
 
-    /// <summary>Duration of a probe. It is jittered so that of two OpSyncs that probe together, one sees the other.</summary>
-    private static readonly TimeSpan ProbeMin = TimeSpan.FromMilliseconds(500), ProbeJitter = TimeSpan.FromMilliseconds(1_500);
+    /// <summary>Minimum duration of a probe.</summary>
+    private static readonly TimeSpan ProbeMin = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>Jitter of that duration, so that of two OpSyncs that probe together, one sees the other.</summary>
+    private static readonly TimeSpan ProbeJitter = TimeSpan.FromMilliseconds(1_500);
 
     /// <summary>Initial backoff after a probe whose evidence was misleading.</summary>
     private static readonly TimeSpan ProbeBackoffMin = TimeSpan.FromSeconds(1);
@@ -145,19 +148,16 @@ internal sealed class DriverFailover(EngineDriverOptions options)
         switch (_stage)
         {
             case Stage.Active:
-                if (hasAll || isFar || !((_hasEvidence && now >= _probeNotBefore) || _routineProbeAt <= now)) return true;
+                if (hasAll || isFar || !IsProbeDue(now)) return true;
                 _stage = Stage.Probing;
                 _newerAt = now;
                 return false;
             case Stage.Probing when hasAll:   // the withheld block was reorged out, which proves nothing
                 return Activate(now);
             case Stage.Probing when newer >= ProbeMin + (_jitter * ProbeJitter):
-                _probeNotBefore = now + _probeBackoff;
-                _probeBackoff = Min(2 * _probeBackoff, RoutineProbeInterval);
-                IsAlone = !_hadOtherDriver && !_hasEvidence;
+                OnProbeFoundNothing(now);
                 return Activate(now);
-            case Stage.Starting when stalledFor >= (IsAlone || isFar ? UsualDelay : _stallThreshold)
-                && (hasAll || newer >= UsualDelay):
+            case Stage.Starting when stalledFor >= StartDelay(isFar) && (hasAll || newer >= UsualDelay):
                 return Activate(now);
             case Stage.Standby when stalledFor >= FailoverDelay(now) && newer >= UsualDelay:
                 Latest = new Failover((Latest?.Count ?? 0) + 1, now, _known.Head);
@@ -171,6 +171,17 @@ internal sealed class DriverFailover(EngineDriverOptions options)
     private static TimeSpan Max(TimeSpan one, TimeSpan other) => one > other ? one : other;
 
     private static TimeSpan Min(TimeSpan one, TimeSpan other) => one < other ? one : other;
+
+    private TimeSpan StartDelay(bool isFar) => IsAlone || isFar ? UsualDelay : _stallThreshold;
+
+    private bool IsProbeDue(Instant now) => (_hasEvidence && now >= _probeNotBefore) || _routineProbeAt <= now;
+
+    private void OnProbeFoundNothing(Instant now)
+    {
+        _probeNotBefore = now + _probeBackoff;
+        _probeBackoff = Min(2 * _probeBackoff, RoutineProbeInterval);
+        IsAlone = !_hadOtherDriver && !_hasEvidence;
+    }
 
     private void AddEvidence(Instant now)
     {

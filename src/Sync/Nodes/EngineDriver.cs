@@ -2,69 +2,52 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Sync.Nodes;
 
-/// <summary>Drives an execution client through the Engine API: selects the next payloads and forkchoice update.</summary>
+/// <summary>Drives an execution client through the Engine API: selects the next call, and handles its response.</summary>
 /// <remarks>
 /// <code>
-/// poll ─► common ancestor ─► payloads, forkchoice update every 32 ──► at the tip
-///   ▲                                                                     │
-///   └───── after a failure, periodically, and after a reorg ◄─────────────┘
+///    ┌───────────────── a failure, a reorg, or a head other than the one sent ────────────────┐
+///    ▼                                                                                        │
+/// Polling ──► Observing ── no other driver ──► Locating ── common ancestor ──► Delivering ◄──► Idle
+///                                 │                                                ▲
+///                                 └── new or far behind ──► EL sync ───────────────┘
+///
+/// State       Applies while                   Sends                                    Decided by
+/// Polling     the client's heads are unknown  GetHeads                                 HeadPollSchedule
+/// Observing   another driver may be active    GetHeads, at least every second          DriverFailover
+/// EL sync     the client uses its own peers   the tip: Push, UpdateForkchoice          ElSyncTracker
+/// Locating    its position is unknown         FindHeads, Compare                       ClientLocator
+/// Delivering  it lacks stored blocks          Push of up to 32, UpdateForkchoice       PayloadDeliveryCursor
+///             it lacks safe or finalized      Confirm, UpdateForkchoice                ClientHeads
+/// Idle        nothing can be sent             GetHeads, about every 10 s               HeadPollSchedule
 /// </code>
-/// Safe and finalized blocks come from the trusted sources, and are sent only once the client has them (<see
-/// cref="SafeFinalizedTracker"/>).
+/// The state is not stored: <see cref="Decide"/> selects the first row that applies. An INVALID response is handled by <see
+/// cref="RejectedBlockRetry"/>, and an unexpected SYNCING by <see cref="StuckClientRecovery"/>.
 /// </remarks>
 public sealed class EngineDriver : NodeDriver
 {
-    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan ShortPollInterval = TimeSpan.FromSeconds(2);
-
     /// <summary>Retry interval while the client refuses connections, which is cheap to detect.</summary>
     private static readonly TimeSpan ReconnectInterval = TimeSpan.FromSeconds(1);
 
-    /// <summary>
-    /// Interval for resending a rejected block. The client may have been upgraded, and a repeated rejection is cheap.
-    /// </summary>
-    private static readonly TimeSpan ResendInterval = TimeSpan.FromSeconds(10);
-
-    /// <summary>Delay before the status recommends a rewind, which discards blocks and is therefore the last resort.</summary>
-    private static readonly TimeSpan RewindAdviceDelay = TimeSpan.FromSeconds(15);
-
-    /// <summary>Retry delay while the canonical chain is changing.</summary>
-    private static readonly TimeSpan ShortDelay = TimeSpan.FromMilliseconds(250);
-
-    private readonly EngineDriverOptions _options;
-    private readonly ElSyncTracker _elSync;
-    private readonly PayloadDeliveryCursor _blocks;
     private readonly ClientHeads _heads = new();
+    private readonly RejectedBlockRetry _rejection = new();
+    private readonly PayloadDeliveryCursor _blocks;
     private readonly DriverFailover _failover;
-
-    private Instant _polledAt;
-    private bool _mustPoll;
-    private bool _isChecked;
-    private bool _hasTrustedHeads;               // a trusted source supplies the safe or finalized head
-    private CommonAncestorSearch? _common;
-    private ulong? _unavailableHeight;                // the query for this height failed
-    private bool _isDoubtful;              // the client is ahead, or its blocks were just reorged out
-    private bool _keepsOldBranch;                  // it keeps reorged-out blocks until it gets new ones
-
-    private ulong _extraRewindDepth;                 // how far below the assumed common ancestor to resume
-    private int _syncingResponses;
-    private int _resends;       // unexpected SYNCING responses; resends that they caused
-    private (BlockId Top, Instant Until) _rejectionRecheck;
-    private Instant _resendAt;       // when the rejected block is sent again
-    private (ulong To, Instant Since)? _pendingRewind;   // a rewind that the client does not perform
+    private readonly HeadPollSchedule _polls;
+    private readonly ElSyncTracker _elSync;
+    private readonly StuckClientRecovery _recovery;
+    private readonly ClientLocator _locator;
 
     public EngineDriver(EngineDriverOptions options, Instant now) : base(now)
     {
-        _options = options;
-        _elSync = new ElSyncTracker(options);
         _blocks = new PayloadDeliveryCursor(options);
         _failover = new DriverFailover(options);
+        _polls = new HeadPollSchedule(_failover, _blocks);
+        _elSync = new ElSyncTracker(options);
+        _recovery = new StuckClientRecovery(_blocks, options.Genesis);
+        _locator = new ClientLocator(options, _heads, _blocks, _recovery);
         Refused = options.Refused;
         if (Refused is not null) Reconnects++;   // it may have been upgraded while OpSync was down
     }
-
-    /// <summary>True while the client reports progress in execution-layer sync.</summary>
-    public bool IsElSyncAdvancing(Instant now) => _elSync.IsAdvancing(now);
 
     public override bool IsSoleDriver => _failover.IsAlone;
 
@@ -79,55 +62,124 @@ public sealed class EngineDriver : NodeDriver
     public override (BlockId? Safe, BlockId? Finalized) SafeAndFinalized =>
         _heads.Known is { } heads ? (heads.Safe, heads.Finalized) : base.SafeAndFinalized;
 
+    /// <summary>True while the client reports progress in execution-layer sync.</summary>
+    public bool IsElSyncAdvancing(Instant now) => _elSync.IsAdvancing(now);
+
     /// <inheritdoc cref="DriverFailover.OnOpNodeAtTip"/>
     public void OnOpNodeAtTip(Instant now) => _failover.OnOpNodeAtTip(now);
 
-    protected override void OnReconnected() => _resendAt = default;
+    protected override NodeStep Decide(NodeSyncTarget? tip, Instant now)
+    {
+        if (_heads.Known is not { } heads || _polls.IsRequired) return new NodeStep.GetHeads();
+        if (Refused is { } rejected && _rejection.NeedsResend(rejected, heads.Unsafe, tip, now))
+        {
+            return new NodeStep.Resend(rejected);
+        }
+
+        if (tip is not { } target) return Postpone("No blocks are stored for this node yet.", now);
+
+        bool isReorgedOut = _heads.Relation is HeadRelation.Left or HeadRelation.Replaced;
+        if (!_failover.MayDrive(target.Top, isReorgedOut, now)) return Observe(heads, target.Top, now);
+        if (_heads.MayLoseTags && target.Finalized is null)
+        {
+            return Postpone("Queries for the client's safe and finalized blocks fail. An update would erase them.", now);
+        }
+
+        NodeStep step = Drive(heads, target, now);
+        if (step is NodeStep.UpdateForkchoice update) _failover.OnForkchoiceSent(update);
+        return step;
+    }
+
+    private NodeStep Drive(NodeHeads heads, NodeSyncTarget target, Instant now)
+    {
+        if (_blocks.Delivered is null) _elSync.TryBegin(heads, target.Top, now);
+        if (_elSync.IsOn) return ContinueElSync(target.Top, now);
+        if (_blocks.Delivered is not { } delivered) return _locator.Next(target);
+
+        bool hasChainReorged = delivered.Number >= target.Top.Number && delivered != target.Top;
+        if (hasChainReorged) Reset();
+        if (hasChainReorged || _polls.IsDue(now)) return new NodeStep.GetHeads();
+
+        BlockId? withheld = now < _rejection.ResendAt ? Refused : null;
+        return _blocks.Next(target.Top, withheld?.Number)
+            ?? _heads.Next(_blocks, target, now)
+            ?? Idle(delivered, target.Top, now);
+    }
+
+    private NodeStep Postpone(string reason, Instant now)
+    {
+        SetStatus(NodeState.Waiting, reason, now);
+        return _polls.PollEvery(RetryStatus.UsualDelay, wakesOnUpdate: true, now);
+    }
+
+    /// <summary>Polls the client without driving it, because another driver is or may be active.</summary>
+    private NodeStep Observe(NodeHeads heads, BlockId top, Instant now)
+    {
+        const string StandbyText = "Another driver advances this client. OpSync takes over if its head stalls.";
+        if (_failover.IsStandby) SetStatus(NodeState.Standby, StandbyText, now);
+        else if (heads.Progress is not null) SetStatus(NodeState.Syncing, _elSync.Describe(now), now);
+        else if (heads.Unsafe == top) SetStatus(NodeState.AtTip, "", now);
+        return _polls.PollEvery(_failover.PollInterval, wakesOnUpdate: false, now);
+    }
+
+    private NodeStep ContinueElSync(BlockId top, Instant now)
+    {
+        SetStatus(NodeState.Syncing, _elSync.Describe(now), now);
+        NodeStep step = _elSync.Next(top, now);
+        return step is NodeStep.UpdateForkchoice update ? _heads.SetPending(update) : step;
+    }
+
+    /// <summary>Waits for a chain update, the next poll, or the retry of a rejected block.</summary>
+    private NodeStep Idle(BlockId delivered, BlockId top, Instant now)
+    {
+        bool rejectsNextBlock = delivered.Number < top.Number;
+        if (rejectsNextBlock)
+        {
+            if (_rejection.TryBeginRecheck(top, now)) return new NodeStep.Compare(delivered.Number + 1);
+            SetStatus(NodeState.Stopped, RejectedBlockRetry.Describe(Refused, RefusalText), now);
+        }
+        else if (_blocks.KeepsOldBranch)
+        {
+            string text = $"Blocks above {delivered.Number} were reorged out. The client follows with the next block.";
+            SetStatus(NodeState.Waiting, text, now);
+        }
+        else
+        {
+            SetStatus(NodeState.AtTip, "", now);
+        }
+
+        TimeSpan timeout = _polls.Remaining(now);
+        TimeSpan untilResend = _rejection.ResendAt - now;
+        if (Refused is not null && untilResend > TimeSpan.Zero && untilResend < timeout) timeout = untilResend;
+        return new NodeStep.Wait(timeout, WakesOnUpdate: true, delivered == top && !_blocks.KeepsOldBranch ? delivered : null);
+    }
+
+    protected override void OnReconnected() => _rejection.Expedite();
 
     protected override void Handle(NodeStepResult reply, Instant now)
     {
         switch (reply)
         {
             case NodeStepResult.HeadsReported reported: OnHeadsReported(reported, now); break;
-            case NodeStepResult.Found found:
-                _isChecked = true;
-                if (found.Heads.Unsafe != _heads.Known!.Unsafe) _common = Compare(found.Heads.Unsafe.Number);
+            case NodeStepResult.Found found: _locator.OnCheckedAgainstL1(found.Heads.Unsafe); break;
+            case NodeStepResult.Compared compared when _locator.IsSearching:
+                _locator.OnCompared(compared);
+                OnSearchAdvanced(now);
                 break;
-            case NodeStepResult.Compared both when _common is { } common:
-                common.OnCompared(both.Theirs, both.Ours);
-                if (both.Number <= _unavailableHeight)
-                {
-                    _unavailableHeight = null;
-                    UnavailableInfo = null;
-                }
-
-                OnCompared(common, now);
+            case NodeStepResult.BlockUnavailable unavailable when _locator.IsSearching:
+                _locator.OnUnavailable(unavailable);
+                OnSearchAdvanced(now);
                 break;
-            case NodeStepResult.BlockUnavailable unavailable when _common is { } common:
-                common.OnUnavailable(unavailable.Ours);
-                _unavailableHeight = unavailable.Number;
-                UnavailableInfo = $"The client's blocks at and below height {unavailable.Number}.";
-                OnCompared(common, now);
-                break;
-            case NodeStepResult.Compared both: Review(both.Ours); break;
-            case NodeStepResult.BlockUnavailable unavailable: Review(unavailable.Ours); break;
+            case NodeStepResult.Compared compared: OnRejectionRechecked(compared.Ours); break;
+            case NodeStepResult.BlockUnavailable unavailable: OnRejectionRechecked(unavailable.Ours); break;
             case NodeStepResult.Confirmed confirmed: _heads.OnConfirmation(confirmed.Theirs, now); break;
             case NodeStepResult.Unconfirmed: _heads.Assume(); break;
             case NodeStepResult.Pushed pushed: OnPushed(pushed, now); break;
-            case NodeStepResult.Resent resent:
-                _resendAt = now + ResendInterval;
-                if (resent.Response is null or { Status: NodeStatusCode.Valid }) Refused = null;
-                break;
+            case NodeStepResult.Resent resent: OnResent(resent.Response, now); break;
             case NodeStepResult.ForkchoiceUpdated updated: OnForkchoiceUpdated(updated.Response, now); break;
-            case NodeStepResult.Outdated:
-                Reset();
-                if (_elSync.IsOffering) _elSync.End();   // its head is not stored: backfill what it needs
-                else _elSync.OnFailed();
-                BackOff(Status.State, Status.Text, now, ShortDelay);
-                break;
+            case NodeStepResult.Outdated: OnOutdated(now); break;
             case NodeStepResult.BackfillRequested backfill:
-                Reset();   // it may get blocks elsewhere in the meantime
-                BackOff(NodeState.Waiting, backfill.Text, now, ShortPollInterval);
+                Restart(new RetryStatus(NodeState.Waiting, backfill.Text, RetryStatus.UsualDelay), now);
                 break;
             case NodeStepResult.Failed failed:
                 _failover.OnUnreachable();
@@ -136,229 +188,74 @@ public sealed class EngineDriver : NodeDriver
         }
     }
 
-    protected override NodeStep Decide(NodeSyncTarget? tip, Instant now)
-    {
-        if (_heads.Known is not { } heads || _mustPoll) return new NodeStep.GetHeads();
-
-        // Fork choice hides a block that clients rejected. Only a new attempt shows that this client was upgraded.
-        if (Refused is { } rejected && now >= _resendAt && !(tip?.Top.Number >= rejected.Number)
-            && heads.Unsafe.Number + 1 == rejected.Number)
-        {
-            return new NodeStep.Resend(rejected);
-        }
-
-        if (tip is not { } known) return Postpone("No blocks are stored for this node yet.", now);
-
-        bool isReorgedOut = _heads.Relation is HeadRelation.Left or HeadRelation.Replaced;
-        if (!_failover.MayDrive(known.Top, isReorgedOut, now)) return Observe(heads, known.Top, now);
-        if (_heads.MayLoseTags && known.Finalized is null)
-            return Postpone("Queries for the client's safe and finalized blocks fail. An update would erase them.", now);
-        if (_elSync.IsOn || (_blocks.Delivered is null && _elSync.TryBegin(heads, known.Top, now)))
-        {
-            SetStatus(NodeState.Syncing, _elSync.Describe(now), now);
-            NodeStep step = _elSync.Next(known.Top, now);
-            if (step is not NodeStep.UpdateForkchoice forkchoice) return step;
-            _failover.OnForkchoiceSent(forkchoice);
-            return _heads.SetPending(forkchoice);
-        }
-
-        if (_blocks.Delivered is not { } taken)
-        {
-            _hasTrustedHeads = known.Safe is not null || known.Finalized is not null;
-            if (_options.ChecksHeads && !_isChecked && !_hasTrustedHeads) return new NodeStep.FindHeads(heads);
-            _common ??= Compare(Resume(heads));
-            return new NodeStep.Compare(_common.Next(known.Top.Number));
-        }
-
-        bool isReorged = taken.Number >= known.Top.Number && taken != known.Top;   // the chain has reorged
-        if (isReorged) Reset();
-        if (isReorged || IsPollDue(now)) return new NodeStep.GetHeads();
-        NodeStep? next = _blocks.Next(known.Top, now < _resendAt ? Refused?.Number : null) ?? _heads.Next(_blocks, known, now);
-        if (next is NodeStep.UpdateForkchoice update) _failover.OnForkchoiceSent(update);
-        return next ?? Wait(taken, known.Top, now);
-    }
-
-    private NodeStep Postpone(string why, Instant now)
-    {
-        SetStatus(NodeState.Waiting, why, now);
-        TimeSpan left = ShortPollInterval - (now - _polledAt);
-        return left > TimeSpan.Zero ? new NodeStep.Wait(left, WakesOnUpdate: true) : new NodeStep.GetHeads();
-    }
-
-    private bool IsPollDue(Instant now) => _blocks.SinceForkchoice == 0
-        ? now - _polledAt >= _failover.PollInterval + _failover.PollDeferral
-        : now - _polledAt >= _failover.PollInterval && _failover.PollDeferral > TimeSpan.Zero && !_blocks.IsReorging;
-
-    /// <summary>Polls the client without driving it, because another driver is or may be active.</summary>
-    private NodeStep Observe(NodeHeads heads, BlockId top, Instant now)
-    {
-        if (_failover.IsStandby)
-        {
-            SetStatus(
-                NodeState.Standby, "Another driver advances this client. OpSync takes over if its head stalls.", now);
-        }
-        else if (heads.Progress is not null)
-        {
-            SetStatus(NodeState.Syncing, _elSync.Describe(now), now);
-        }
-        else if (heads.Unsafe == top)
-        {
-            SetStatus(NodeState.AtTip, "", now);
-        }
-
-        TimeSpan delay = _failover.PollInterval - (now - _polledAt);
-        return delay > TimeSpan.Zero ? new NodeStep.Wait(delay, WakesOnUpdate: false) : new NodeStep.GetHeads();
-    }
-
-    private NodeStep Wait(BlockId taken, BlockId top, Instant now)
-    {
-        if (taken.Number < top.Number)
-        {
-            // The client rejected the next block. Any chain update may have replaced that block.
-            if (_rejectionRecheck.Top != top || now >= _rejectionRecheck.Until)
-            {
-                _rejectionRecheck = (top, now + BackoffMax);
-                return new NodeStep.Compare(taken.Number + 1);
-            }
-
-            SetStatus(NodeState.Stopped, Refusal, now);
-        }
-        else if (_keepsOldBranch)
-        {
-            SetStatus(
-                NodeState.Waiting, $"Blocks above {taken.Number} were reorged out. The client follows with the next block.", now);
-        }
-        else
-        {
-            SetStatus(NodeState.AtTip, "", now);
-        }
-
-        TimeSpan untilPoll = _failover.PollInterval + _failover.PollDeferral - (now - _polledAt);
-        TimeSpan untilResend = _resendAt - now;
-        return new NodeStep.Wait(
-            (taken.Number < top.Number || (Refused is not null && now < _resendAt)) && untilResend < untilPoll
-                ? untilResend : untilPoll,
-            WakesOnUpdate: true, taken == top && !_keepsOldBranch ? taken : null);
-    }
-
-    private string Refusal =>
-        $"The client rejects block {Refused?.Number} {Refused?.Hash} as invalid: {RefusalText}. If other nodes have that "
-            + "block, upgrade it or correct the hardfork times in its genesis. The block is resent every 10 s.";
-
-    /// <summary>Clears the rejection if the chain now has a different block at that height.</summary>
-    private void Review(BlockId? ours)
-    {
-        if (ours is { } other && other != Refused) Refused = null;
-    }
-
-    private CommonAncestorSearch Compare(ulong newest) => new(newest, _options.Genesis, _extraRewindDepth);
-
-    /// <summary>
-    /// Returns the height to resume from. After a restart, some clients report a head that they have not executed and accept
-    /// nothing above it, so known blocks are resent, from further down each time.
-    /// </summary>
-    private ulong Resume(NodeHeads heads)
-    {
-        ulong back = _resends == 0 ? 0 : 1UL << Math.Min(10, _resends + 1);
-        return heads.Unsafe.Number - Math.Min(back, heads.Unsafe.Number - Math.Min(_options.Genesis, heads.Unsafe.Number));
-    }
-
     private void OnHeadsReported(NodeStepResult.HeadsReported polled, Instant now)
     {
         NodeHeads heads = polled.Heads;
-        _polledAt = now;
-        _mustPoll = false;
+        _polls.OnPolled(now);
         _elSync.OnHeads(heads, now);
-        _failover.OnHeads(heads, _elSync.IsOn || heads.Progress is not null, now);
+        _failover.OnHeads(heads, isBusy: _elSync.IsOn || heads.Progress is not null, now);
 
         // On standby no payload is sent, so only the client's head shows that it was upgraded.
-        if (_failover.IsStandby && polled.Relation == HeadRelation.Canonical && heads.Unsafe.Number >= Refused?.Number)
-            Refused = null;
-        switch (_heads.OnHeads(polled, _blocks))
+        bool hasPassedRejected = polled.Relation == HeadRelation.Canonical && heads.Unsafe.Number >= Refused?.Number;
+        if (_failover.IsStandby && hasPassedRejected) Refused = null;
+
+        HeadsComparison comparison = _heads.OnHeads(polled, _blocks);
+        if (comparison == HeadsComparison.AsSent)
         {
-            case HeadsComparison.AsSent:
-                if (_heads.HasAccepted) _pendingRewind = null;   // otherwise its head merely has not changed
-                break;
-            case HeadsComparison.Kept:
-                _keepsOldBranch = true;
-                Head = heads.Unsafe;
-                _pendingRewind = null;
-                _blocks.OnBranchKept();
-                break;
-            case var comparison:
-                if (comparison == HeadsComparison.Unmoved)
-                {
-                    AwaitRewind((_blocks.IsFork ? _blocks.CommonAncestor : heads.Unsafe)!.Value.Number,
-                        $"The client returns VALID for new blocks, but its head stays at block {heads.Unsafe.Number}.", now);
-                }
-
-                _common = null;
-                _keepsOldBranch = false;
-                Head = heads.Unsafe;
-                _blocks.Reset();
-                break;
-        }
-    }
-
-    private void OnCompared(CommonAncestorSearch common, Instant now)
-    {
-        if (!common.IsOver) return;
-        NodeHeads heads = _heads.Known!;
-        if (common.Found is { } found && (!common.IsAhead || _heads.Relation == HeadRelation.Left))
-        {
-            _common = null;
-            _isDoubtful = false;
-            _blocks.Begin(common, heads.Unsafe.Number);
-            if (_blocks.IsFork && !_hasTrustedHeads && !heads.AreTagsKnown)
-            {
-                Reset();
-                const string Why =
-                    "The client needs a reorg, which is postponed because the query for its finalized block fails.";
-                BackOff(NodeState.Waiting, Why, now, ShortPollInterval);
-                return;
-            }
-
-            if (_blocks.IsFork && !_hasTrustedHeads && heads.Finalized?.Number > found.Number)
-            {
-                Reset();
-                string why = $"The client finalized block {heads.Finalized.Value.Number}, which is not on the stored chain. "
-                    + "Configure a trusted source (chains[].source) to decide which branch is canonical.";
-                BackOff(NodeState.Stopped, why, now, ShortPollInterval);
-                return;
-            }
-
-            if (_blocks.IsFork)
-                SetStatus(NodeState.Syncing, $"Reorging the client from block {found.Number + 1}.", now);
+            if (_heads.HasAccepted) _recovery.CancelRewind();   // otherwise its head merely has not changed
             return;
         }
 
-        Reset();
-        if (common.IsAhead && _heads.Relation != HeadRelation.Unknown && !_isDoubtful)
+        Head = heads.Unsafe;
+        if (comparison == HeadsComparison.Kept)
         {
-            // The chain reached the client's head a moment ago. If it has reorged since, the next poll shows that.
-            _isDoubtful = true;
-            BackOff(Status.State, Status.Text, now, ShortDelay);
+            _recovery.CancelRewind();
+            _blocks.OnBranchKept();
+            return;
         }
-        else if (common.IsAhead)
+
+        if (comparison == HeadsComparison.Unmoved)
         {
-            _isDoubtful = false;
-            string text = $"The client is at block {heads.Unsafe.Number}, ahead of OpSync at {common.Found!.Value.Number}.";
-            BackOff(NodeState.Ahead, text, now, ShortPollInterval);
+            BlockId rewindTo = _blocks.IsFork ? _blocks.CommonAncestor!.Value : heads.Unsafe;
+            string problem = $"The client returns VALID for new blocks, but its head stays at block {heads.Unsafe.Number}.";
+            RetryStatus retry = _recovery.AwaitRewind(rewindTo.Number, problem, Client, now);
+            BackOff(retry.State, retry.Text, now, retry.Delay);
         }
-        else if (common.HasLost)
+
+        _locator.Reset();
+        _blocks.Reset();
+    }
+
+    private void OnSearchAdvanced(Instant now)
+    {
+        UnavailableInfo = _locator.UnavailableHeight is { } height ? $"The client's blocks at and below height {height}." : null;
+        if (_locator.Conclude(Status) is { } obstacle)
         {
-            BackOff(NodeState.Starting, "The client has just lost blocks.", now);
+            Restart(obstacle, now);
         }
-        else if (common.IsUnavailable)
+        else if (_blocks is { IsFork: true, CommonAncestor: { } ancestor })
         {
-            BackOff(NodeState.Waiting, "Block queries to the client fail.", now);
+            SetStatus(NodeState.Syncing, $"Reorging the client from block {ancestor.Number + 1}.", now);
         }
-        else
-        {
-            BackOff(
-                NodeState.Stopped,
-                "The client shares no block with this chain. Check whether it has another genesis.", now, BackoffMax);
-        }
+    }
+
+    /// <summary>Clears the rejection if the chain now has a different block at that height.</summary>
+    private void OnRejectionRechecked(BlockId? canonical)
+    {
+        if (canonical is not null && canonical != Refused) Refused = null;
+    }
+
+    private void OnResent(NodeRpcResponse? response, Instant now)
+    {
+        _rejection.Postpone(now);
+        if (response is null or { Status: NodeStatusCode.Valid }) Refused = null;
+    }
+
+    private void OnOutdated(Instant now)
+    {
+        if (_elSync.IsOffering) _elSync.End();   // its head is not stored: backfill what it needs
+        else _elSync.OnFailed();
+        Restart(new RetryStatus(Status.State, Status.Text, RetryStatus.ShortDelay), now);
     }
 
     private void OnPushed(NodeStepResult.Pushed pushed, Instant now)
@@ -366,76 +263,114 @@ public sealed class EngineDriver : NodeDriver
         if (pushed.Last?.Number >= Refused?.Number) Refused = null;
         if (_elSync.IsOn)
         {
-            if (pushed.End == PushStopReason.Refused && !ElSyncTracker.Accepts(pushed.Response!))
-                OnRefused(pushed.Response!, pushed.At, now);
-            else if (!_elSync.IsOffering) _elSync.OnPushed();
-            else OnOffered(pushed);
+            OnPushedInElSync(pushed, now);
             return;
         }
 
-        if (pushed.Last is not null) _keepsOldBranch = false;
         if (_blocks.OnPushed(pushed))
         {
-            _syncingResponses = 0;
-            _resends = 0;
-            _extraRewindDepth = 0;
+            _recovery.OnProgress();
             ResetBackoff();
             bool isBehind = Status.State != NodeState.AtTip || pushed.Count >= EngineDriverOptions.ForkchoiceInterval;
             if (isBehind && !_blocks.IsReorging) SetStatus(NodeState.Syncing, "", now);
         }
 
-        if (pushed.End == PushStopReason.Refused) OnRefused(pushed.Response!, pushed.At, now);
-        if (pushed.End != PushStopReason.Detached || _blocks.TryLower(pushed.Count == 0)) return;
-        ulong at = _blocks.Delivered!.Value.Number;
-        bool isAgain = _blocks.Detached > 1;
-        Reset();
-        if (isAgain) BackOff(NodeState.Waiting, $"The client's block {at} is not on the stored branch.", now);
+        if (pushed.End == PushStopReason.Refused)
+        {
+            OnPayloadRefused(pushed.Response!, pushed.At, now);
+        }
+        else if (pushed.End == PushStopReason.Detached && !_blocks.TryLower(isFirst: pushed.Count == 0))
+        {
+            string text = $"The client's block {_blocks.Delivered!.Value.Number} is not on the stored branch.";
+            Restart(_blocks.Detached > 1 ? new RetryStatus(NodeState.Waiting, text) : null, now);
+        }
     }
 
-    /// <summary>Handles the response of a client whose EL sync stalled and that was sent the block after its head.</summary>
-    private void OnOffered(NodeStepResult.Pushed pushed)
+    private void OnPushedInElSync(NodeStepResult.Pushed pushed, Instant now)
     {
+        if (pushed.End == PushStopReason.Refused && !ElSyncTracker.Accepts(pushed.Response!))
+        {
+            Fail(pushed.Response!, pushed.At, now);
+            return;
+        }
+
+        if (!_elSync.IsOffering)
+        {
+            _elSync.OnPushed();
+            return;
+        }
+
+        // EL sync has stalled, and the client was sent the block after its head.
         if (pushed.End == PushStopReason.Missing) _elSync.OnMissing();
         if (pushed.Last is null && pushed.End != PushStopReason.Detached) return;
         _elSync.End();
-        if (pushed.Last is { } taken) _blocks.Begin(taken);
+        if (pushed.Last is { } accepted) _blocks.Begin(accepted);
         else Reset();   // its head was reorged out
     }
 
     /// <summary>Handles a payload response other than VALID.</summary>
-    private void OnRefused(NodeRpcResponse response, BlockId? at, Instant now)
+    private void OnPayloadRefused(NodeRpcResponse response, BlockId? at, Instant now)
     {
-        string statusText = response.Status.ToString().ToUpperInvariant();
         if (!ElSyncTracker.Accepts(response))
         {
             Fail(response, at, now);
         }
-        else if (TryDeferToElSync(now) || TryDeeper())
+        else if (TryDeferToElSync(now) || _recovery.TryDeeper())
         {
             Reset();
         }
-        // op-geth needs a forkchoice update first.
-        else if (_syncingResponses == 0)
+        else if (_recovery.TryForkchoiceFirst())
         {
-            _syncingResponses = 1;
-            _mustPoll = true;
+            _polls.Require();
             _blocks.NeedsForkchoice = true;
         }
         else
         {
-            Repeat($"The client returns {statusText} for block {at?.Number} although it has the parent.", now);
+            string status = response.Status.ToString().ToUpperInvariant();
+            string problem = $"The client returns {status} for block {at?.Number} although it has the parent.";
+            Restart(_recovery.Escalate(problem, Client, now), now);
         }
     }
 
-    /// <summary>
-    /// Returns true if the common ancestor was only assumed, because the client has pruned that height, and turned out to be
-    /// wrong. The next attempt starts further down.
-    /// </summary>
-    private bool TryDeeper()
+    private void OnForkchoiceUpdated(NodeRpcResponse response, Instant now)
     {
-        if (_blocks is not { IsBlind: true, IsFork: true, CommonAncestor: { } shared }) return false;
-        _extraRewindDepth = shared.Number > _options.Genesis ? Math.Max(1, 4 * _extraRewindDepth) : 0;
-        return _extraRewindDepth > 0;
+        BlockId head = _heads.PendingHead;
+        if (response.Status == NodeStatusCode.Valid)
+        {
+            OnForkchoiceAccepted(head);
+        }
+        else if (!ElSyncTracker.Accepts(response))
+        {
+            if (response.Status == NodeStatusCode.BadHeads) _heads.Refuse(now);
+            Fail(response, head, now);
+        }
+        else if (_elSync.IsOn)
+        {
+            _elSync.OnForkchoiceUpdated();
+        }
+        else if (TryDeferToElSync(now) || _recovery.TryDeeper())
+        {
+            Reset();
+        }
+        else
+        {
+            string problem = $"The client no longer has block {head.Number}, which it had accepted.";
+            Restart(_recovery.Escalate(problem, Client, now), now);
+        }
+    }
+
+    private void OnForkchoiceAccepted(BlockId head)
+    {
+        if (_elSync.IsOn)
+        {
+            _locator.SkipL1Check();
+            _blocks.Begin(head);
+            _elSync.End();
+        }
+
+        Head = head;
+        if (_heads.Accept()) _polls.Require();
+        _blocks.OnForkchoiceAccepted();
     }
 
     /// <summary>
@@ -445,104 +380,53 @@ public sealed class EngineDriver : NodeDriver
     {
         if (_elSync.TryBegin(now)) return true;
         if (_heads.Known?.Progress is null) return false;
-        TryDeeper();
+        _recovery.TryDeeper();
         BackOff(NodeState.Syncing, _elSync.Describe(now), now, ElSyncTracker.ResendInterval);
         return true;
     }
 
-    private void OnForkchoiceUpdated(NodeRpcResponse response, Instant now)
+    private void Fail(NodeRpcResponse response, BlockId? at, Instant now)
     {
-        BlockId head = _heads.PendingHead;
-        if (response.Status == NodeStatusCode.Valid)
+        if (response.Status == NodeStatusCode.Invalid && at is { } rejected)
         {
-            if (_elSync.IsOn)
-            {
-                _isChecked = true;
-                _blocks.Begin(head);
-                _elSync.End();
-            }
-
-            Head = head;
-            _mustPoll |= _heads.Accept();
-            _blocks.OnForkchoiceAccepted();
+            OnInvalid(rejected, response.Text, now);
         }
-        else if (ElSyncTracker.Accepts(response))
+        else if (response.Status == NodeStatusCode.TooDeep && _blocks.CommonAncestor is { } ancestor)
         {
-            if (_elSync.IsOn) _elSync.OnForkchoiceUpdated();
-            else if (TryDeferToElSync(now) || TryDeeper()) Reset();
-            else Repeat($"The client no longer has block {head.Number}, which it had accepted.", now);
+            string problem = $"The client refuses to reorg to block {ancestor.Number}: the reorg is too deep.";
+            Restart(_recovery.AwaitRewind(ancestor.Number, problem, Client, now), now);
         }
         else
         {
-            if (response.Status == NodeStatusCode.BadHeads) _heads.Refuse(now);
-            Fail(response, head, now);
+            _elSync.OnFailed();
+            (NodeState state, string text) = NodeErrorMessages.Explain(NodeKind.Engine, response, at);
+            Restart(new RetryStatus(state, text, response.Status == NodeStatusCode.Unreachable ? ReconnectInterval : null), now);
         }
     }
 
-    /// <summary>Starts over from a poll: immediately at first, then with a backoff.</summary>
-    private void Repeat(string text, Instant now)
+    private void OnInvalid(BlockId rejected, string reason, Instant now)
     {
-        bool isFork = _blocks.IsFork;
-        bool isEmpty = _blocks.Delivered?.Number == _options.Genesis;
-        if (!isFork) _resends++;
-        if (++_syncingResponses > 2 && isFork)
-        {
-            AwaitRewind(_blocks.CommonAncestor!.Value.Number, text, now);
-        }
-        else if (_syncingResponses > 2)
-        {
-            BackOff(NodeState.Refusing, text + (isEmpty && Client == ClientName.Geth
-                ? " op-geth does this with an empty database unless it runs with --syncmode=full."
-                : " It may be in execution-layer sync. If this persists, restart it."), now);
-        }
+        // Keep the first reason: later responses only say that the block was rejected before.
+        if (rejected != Refused || RefusalText.Length == 0) RefusalText = reason;
+        Refused = rejected;
+        _rejection.Postpone(now);
+        _blocks.NeedsForkchoice = true;   // op-reth continues after a forkchoice update below the block
+        _polls.Require();   // a rejection does not prove that it still has that head
+        if (_elSync.IsOn || rejected == _blocks.Delivered) Reset();
+        _elSync.OnRejected(_rejection.ResendAt);
+    }
 
+    /// <summary>Returns to the Polling state, after the delay of a retry if there is one.</summary>
+    private void Restart(RetryStatus? retry, Instant now)
+    {
         Reset();
+        if (retry is not null) BackOff(retry.State, retry.Text, now, retry.Delay);
     }
 
-    /// <summary>
-    /// Handles a client that does not reorg to a block. After a delay, the status recommends a manual rewind, which the Engine
-    /// API cannot perform.
-    /// </summary>
-    private void AwaitRewind(ulong to, string why, Instant now)
-    {
-        if (_pendingRewind?.To != to) _pendingRewind = (to, now);
-        if (now - _pendingRewind.Value.Since < RewindAdviceDelay)
-            BackOff(NodeState.Waiting, $"{why} Retrying.", now, ShortPollInterval);
-        else BackOff(NodeState.Stopped, $"{why} {RewindAdvice.Describe(Client, to)}", now, PollInterval);
-    }
-
-    private void Fail(NodeRpcResponse response, BlockId? at, Instant now)
-    {
-        if (response.Status == NodeStatusCode.Invalid && at is { } refused)
-        {
-            // Keep the first reason: later responses only say that the block was rejected before.
-            if (refused != Refused || RefusalText.Length == 0) RefusalText = response.Text;
-            Refused = refused;
-            _resendAt = now + ResendInterval;
-            _blocks.NeedsForkchoice = true;   // op-reth continues after a forkchoice update below the block
-            _mustPoll = true;          // a rejection does not prove that it still has that head
-            if (_elSync.IsOn || refused == _blocks.Delivered) Reset();
-            _elSync.OnRejected(_resendAt);
-            return;
-        }
-
-        if (response.Status == NodeStatusCode.TooDeep && _blocks.CommonAncestor is { } shared)
-        {
-            AwaitRewind(shared.Number, $"The client refuses to reorg to block {shared.Number}: the reorg is too deep.", now);
-            Reset();
-            return;
-        }
-
-        Reset();
-        _elSync.OnFailed();
-        (NodeState state, string why) = NodeErrorMessages.Explain(NodeKind.Engine, response, at);
-        BackOff(state, why, now, response.Status == NodeStatusCode.Unreachable ? ReconnectInterval : null);
-    }
-
+    /// <summary>Forgets the client's heads and position, so that the next step is a poll.</summary>
     private void Reset()
     {
-        _common = null;
-        _keepsOldBranch = false;
+        _locator.Reset();
         _blocks.Reset();
         _heads.Reset();
     }

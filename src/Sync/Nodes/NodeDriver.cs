@@ -96,39 +96,39 @@ public abstract class NodeDriver(Instant now)
             NodeStepResult.Failed failed => failed.Response,
             _ => null,
         };
-        if (response?.Status == NodeStatusCode.Unreachable)
-        {
-            _isUnavailable = true;
-        }
-        else if (reply is NodeStepResult.HeadsReported && _isUnavailable)
+        if (response?.Status == NodeStatusCode.Unreachable) _isUnavailable = true;
+        if (reply is NodeStepResult.HeadsReported polled) RecordPoll(polled.Heads, now);
+        if (reply is NodeStepResult.HeadsUnknown) _reported = null;
+        Handle(reply, now);
+        if (reply is NodeStepResult.Resent { Response.Status: NodeStatusCode.Valid } accepted) _acceptedLater = accepted.Block;
+        else if (Head != before || _isUnavailable || response?.Status == NodeStatusCode.Invalid) _acceptedLater = null;
+        if (response?.Status == NodeStatusCode.Invalid) _calledInvalid = Refused;
+        UpdateFacts(before, now);
+    }
+
+    private void RecordPoll(NodeHeads heads, Instant now)
+    {
+        if (_isUnavailable)
         {
             _isUnavailable = false;
             _calledInvalid = null;
-            Reconnects = Reconnects + 1;
+            Reconnects++;
             CountRecentRestarts(now);
             _restarts.Enqueue(now);
             OnReconnected();
         }
 
-        if (reply is NodeStepResult.HeadsReported { Heads: var heads })
-        {
-            if (heads.Software?.Version != Software?.Version) _calledInvalid = null;
-            Client = heads.Client;
-            Server = heads.Server;
-            Software = heads.Software;
-            _reported = heads.Reported;
-            _reportsExecuted = heads.ReportsExecuted;
-            _safeAndFinalized = (heads.Safe, heads.Finalized);
-        }
-        else if (reply is NodeStepResult.HeadsUnknown)
-        {
-            _reported = null;
-        }
+        if (heads.Software?.Version != Software?.Version) _calledInvalid = null;
+        Client = heads.Client;
+        Server = heads.Server;
+        Software = heads.Software;
+        _reported = heads.Reported;
+        _reportsExecuted = heads.ReportsExecuted;
+        _safeAndFinalized = (heads.Safe, heads.Finalized);
+    }
 
-        Handle(reply, now);
-        if (reply is NodeStepResult.Resent { Response.Status: NodeStatusCode.Valid } accepted) _acceptedLater = accepted.Block;
-        else if (Head != before || _isUnavailable || response?.Status == NodeStatusCode.Invalid) _acceptedLater = null;
-        if (response?.Status == NodeStatusCode.Invalid) _calledInvalid = Refused;
+    private void UpdateFacts(BlockId? before, Instant now)
+    {
         Facts = Facts.Update(
             _reported, _reportsExecuted ? Head : null,
             Refused is { } refused ? (refused, RefusalText) : null, UnavailableInfo, now);

@@ -14,11 +14,7 @@ public static class NodeErrorMessages
         string detail = response.Text.Length == 0 ? "" : $" Response: {response.Text.TrimEnd('.', '\n')}.";
         return response.Status switch
         {
-            NodeStatusCode.Unreachable => (NodeState.Unreachable,
-                response.Text.Contains(": ", StringComparison.Ordinal)   // the text includes a cause or advice
-                    ? $"Node is unreachable: {response.Text.TrimEnd('.')}."
-                    : $"Node is unreachable{(response.Text.Length == 0 ? "" : $": {response.Text.TrimEnd('.')}")}. "
-                        + "Check that it is running and that its URL is correct."),
+            NodeStatusCode.Unreachable => (NodeState.Unreachable, DescribeUnreachable(response.Text)),
             NodeStatusCode.Timeout => (NodeState.Unreachable,
                 $"Node timed out on {block}. Check whether its host is overloaded or its disk is full."),
             NodeStatusCode.Forbidden when response.Text.Contains("missing", StringComparison.OrdinalIgnoreCase) => (
@@ -48,5 +44,12 @@ public static class NodeErrorMessages
                 $"Node rejects the safe and finalized heads of the trusted source. It may be on another branch.{detail}"),
             _ => (NodeState.Refusing, $"Node failed on {block}. Check its log and its free disk space.{detail}"),
         };
+    }
+
+    private static string DescribeUnreachable(string cause)
+    {
+        string text = cause.Length == 0 ? "Node is unreachable." : $"Node is unreachable: {cause.TrimEnd('.')}.";
+        bool hasAdvice = cause.Contains(": ", StringComparison.Ordinal);
+        return hasAdvice ? text : $"{text} Check that it is running and that its URL is correct.";
     }
 }

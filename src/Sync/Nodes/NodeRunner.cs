@@ -12,8 +12,11 @@ public sealed class NodeRunner(string name, NodeDriver driver, PersistedNodeStat
 {
     private static readonly TimeSpan PersistInterval = TimeSpan.FromMinutes(1);
 
-    /// <summary>Intervals for reporting a changed and an unchanged status to fork choice.</summary>
-    private static readonly TimeSpan ReportInterval = TimeSpan.FromSeconds(2), RepeatReportInterval = TimeSpan.FromSeconds(30);
+    /// <summary>Interval for reporting a changed status to fork choice.</summary>
+    private static readonly TimeSpan ReportInterval = TimeSpan.FromSeconds(2);
+
+    /// <summary>Interval for repeating an unchanged status.</summary>
+    private static readonly TimeSpan RepeatReportInterval = TimeSpan.FromSeconds(30);
 
     private readonly int _reconnectsBefore = persisted.Reconnects;
     private Instant _persistedAt;
@@ -60,13 +63,18 @@ public sealed class NodeRunner(string name, NodeDriver driver, PersistedNodeStat
             driver.Head ?? persisted.Head,   // keep the last known head while the node is unreachable
             driver.Refused, driver is PassiveNodeDriver ? persisted.IsSoleDriver : driver.IsSoleDriver,
             _reconnectsBefore + driver.Reconnects,
-            driver is not EngineDriver engine ? persisted.OpenFailover
-                : engine.LatestFailover is { FailbackAt: null } open ? open : null);
+            FindOpenFailover());
         bool isDue = host.Now - _persistedAt >= PersistInterval * (1 - (Spread / 4));
         if ((isDue ? known : known with { Head = persisted.Head }) == persisted) return Task.CompletedTask;
         persisted = known;
         _persistedAt = host.Now;
         return host.PersistAsync(known);
+    }
+
+    private Failover? FindOpenFailover()
+    {
+        if (driver is not EngineDriver engine) return persisted.OpenFailover;
+        return engine.LatestFailover is { FailbackAt: null } open ? open : null;
     }
 
     /// <summary>Reports the node's executed and rejected blocks, from which fork choice determines invalid blocks.</summary>
@@ -77,9 +85,10 @@ public sealed class NodeRunner(string name, NodeDriver driver, PersistedNodeStat
         if (driver.Refused is null && (driver.Client is null || (IsPaused && driver.Report.Executed is null)))
             return Task.CompletedTask;
         bool canValidate = driver is EngineDriver;
+        BlockId? vote = canValidate ? driver.Report.Refused : null;
 
         // Fork choice may have lost a persisted rejection in a crash. Without a client name, it only holds finality.
-        BlockId? rejected = driver.Client is null ? driver.Refused : canValidate ? driver.Report.Refused : null;
+        BlockId? rejected = driver.Client is null ? driver.Refused : vote;
         ClientHeadStatus status = new(
             name, driver.Client ?? "", driver.Server?.Address ?? "", driver.Report.Executed, rejected,
             Run: $"{driver.Software?.Version} {PausedAt:O} {persisted.Reconnects}", IsWitness: !canValidate || IsKeptSafe);

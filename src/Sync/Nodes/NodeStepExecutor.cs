@@ -122,7 +122,9 @@ public sealed class NodeStepExecutor(INodeStore store)
             ? block : null;
 
     /// <summary>Returns the canonical entry at a height, or null.</summary>
-    private async ValueTask<CanonicalEntry?> FindAsync(ulong number) =>
-        number == store.Genesis.Number ? new CanonicalEntry(number, store.Genesis.Hash, TrustRank.Finalized)
-            : await store.FindAsync(number) is { Rank: >= TrustRank.Signed } entry ? entry : null;
+    private async ValueTask<CanonicalEntry?> FindAsync(ulong number)
+    {
+        if (number == store.Genesis.Number) return new CanonicalEntry(number, store.Genesis.Hash, TrustRank.Finalized);
+        return await store.FindAsync(number) is { Rank: >= TrustRank.Signed } entry ? entry : null;
+    }
 }

@@ -32,8 +32,11 @@ public readonly record struct NodeSyncTarget(BlockId Top, BlockId? Safe = null, 
     {
         return new NodeSyncTarget(block, Lower(Safe, TrustRank.Safe), Lower(Finalized, TrustRank.Finalized));
 
-        BlockId? Lower(BlockId? head, TrustRank rankMin) =>
-            head is null || head.Value.Number < block.Number ? head : rank >= rankMin ? block : null;
+        BlockId? Lower(BlockId? head, TrustRank rankMin)
+        {
+            if (head is null || head.Value.Number < block.Number) return head;
+            return rank >= rankMin ? block : null;
+        }
     }
 }
 

@@ -28,8 +28,11 @@ public sealed class OpNodeDriver(Instant now, ulong? seen = null, ulong genesis 
     /// <summary>A window without progress for this long is considered lost and is sent again.</summary>
     private static readonly TimeSpan LostAfter = TimeSpan.FromSeconds(10);
 
-    /// <summary>Base and per-block time allowed for an execution client to fetch blocks from its peers.</summary>
-    private static readonly TimeSpan PeersMin = TimeSpan.FromSeconds(10), PeersBlock = TimeSpan.FromMilliseconds(50);
+    /// <summary>Base time allowed for an execution client to fetch blocks from its peers.</summary>
+    private static readonly TimeSpan PeersMin = TimeSpan.FromSeconds(10);
+
+    /// <summary>Additional time allowed for each missing block.</summary>
+    private static readonly TimeSpan PeersBlock = TimeSpan.FromMilliseconds(50);
 
     private BlockId? _head;
     private BlockId? _posted;
@@ -163,21 +166,27 @@ public sealed class OpNodeDriver(Instant now, ulong? seen = null, ulong genesis 
         if (relation is not (HeadRelation.Replaced or HeadRelation.Left)) _recovery = null;
         else if (_recovery?.OrphanedHead != head) _recovery = new OpNodeReorgRecovery(head, genesis);
         _recovery?.Safe = heads.Safe;
-        if (head != _head)
-        {
-            // The node may have rewound, or received newer blocks by gossip.
-            bool hasMoved = head.Number > _head?.Number;
-            if (head != _resetAt?.Head) _resetAt = null;
-            if (!hasMoved || head.Number >= _posted?.Number) _posted = null;
-            _head = head;
-            Head = head;
-            _movedAt = now;
-            if (hasMoved) _lost = 0;
-            if (hasMoved) ResetBackoff();
-            if (hasMoved && !_hasNoTip && Status.State != NodeState.AtTip) SetStatus(NodeState.Syncing, "", now);
-            return;
-        }
+        if (head != _head) OnHeadChanged(head, now);
+        else OnHeadUnchanged(head, now);
+    }
 
+    /// <summary>The node has executed posted blocks, rewound, or received newer blocks by gossip.</summary>
+    private void OnHeadChanged(BlockId head, Instant now)
+    {
+        bool hasRisen = head.Number > _head?.Number;
+        if (head != _resetAt?.Head) _resetAt = null;
+        if (!hasRisen || head.Number >= _posted?.Number) _posted = null;
+        _head = head;
+        Head = head;
+        _movedAt = now;
+        if (!hasRisen) return;
+        _lost = 0;
+        ResetBackoff();
+        if (!_hasNoTip && Status.State != NodeState.AtTip) SetStatus(NodeState.Syncing, "", now);
+    }
+
+    private void OnHeadUnchanged(BlockId head, Instant now)
+    {
         if (_posted is null)
         {
             _movedAt = now;

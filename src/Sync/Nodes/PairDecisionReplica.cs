@@ -64,7 +64,12 @@ public sealed class PairDecisionReplica(IEnumerable<PairDecision> known)
 
         bool isNewer = theirs.Own >= ours.Own && theirs.Others >= ours.Others;
         bool isOlder = theirs.Own <= ours.Own && theirs.Others <= ours.Others;
-        PairDecision winner = isNewer == isOlder ? Later(ours, theirs) : isNewer ? theirs : ours;
+        PairDecision winner = (isNewer, isOlder) switch
+        {
+            (true, false) => theirs,
+            (false, true) => ours,
+            _ => Later(ours, theirs),
+        };
         bool isAgain = isNewer && !isOlder;   // the decision was repeated, and the local state may have changed since
         bool isApplied = ours.Mark is not null && !isAgain && IsSame(ours, winner);
         PairDecision next = (isApplied ? ours : winner) with

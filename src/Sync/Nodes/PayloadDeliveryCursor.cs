@@ -36,6 +36,9 @@ internal sealed class PayloadDeliveryCursor(EngineDriverOptions options)
     /// <summary>True while the client is switching to another branch.</summary>
     public bool IsReorging => IsFork && !_isOnStoredBranch;
 
+    /// <summary>True if the client keeps blocks that were reorged out until it gets new ones.</summary>
+    public bool KeepsOldBranch { get; private set; }
+
     /// <summary>Starts delivery at the common ancestor.</summary>
     /// <param name="common">The search that found it.</param>
     /// <param name="newest">Height of the client's latest block.</param>
@@ -86,6 +89,7 @@ internal sealed class PayloadDeliveryCursor(EngineDriverOptions options)
         if (pushed.End == PushStopReason.Missing) _missing = (pushed.Last ?? Delivered)!.Value.Number + 1;
         if (pushed.Last is not { } last) return false;
         Delivered = last;
+        KeepsOldBranch = false;
         Detached = 0;
         if (last.Number <= _known) return false;
         SinceForkchoice += pushed.Count;
@@ -123,7 +127,11 @@ internal sealed class PayloadDeliveryCursor(EngineDriverOptions options)
     }
 
     /// <summary>Records that the client stays on its branch until it gets a block that is not an ancestor of its head.</summary>
-    public void OnBranchKept() => _isOnStoredBranch = false;
+    public void OnBranchKept()
+    {
+        _isOnStoredBranch = false;
+        KeepsOldBranch = true;
+    }
 
     /// <summary>Marks the client's position as unknown.</summary>
     public void Reset()
@@ -131,6 +139,7 @@ internal sealed class PayloadDeliveryCursor(EngineDriverOptions options)
         Delivered = null;
         CommonAncestor = null;
         IsFork = false;
+        KeepsOldBranch = false;
         SinceForkchoice = 0;
         NeedsForkchoice = false;
         _missing = null;

@@ -6,11 +6,17 @@ public static class PendingCallStatus
     /// <summary>How long a call may be pending before the last status is considered stale.</summary>
     public static readonly TimeSpan ResponseGracePeriod = TimeSpan.FromSeconds(5);
 
-    /// <summary>A batch of blocks takes seconds to execute, while a reorg of thousands takes many minutes.</summary>
-    private static readonly TimeSpan ExecutionMax = TimeSpan.FromMinutes(10), ReorgMax = TimeSpan.FromMinutes(20);
+    /// <summary>A batch of blocks takes seconds to execute.</summary>
+    private static readonly TimeSpan ExecutionMax = TimeSpan.FromMinutes(10);
 
-    /// <summary>A step that takes longer, outside a reorg, is hanging. Each further block of a batch adds to the limit.</summary>
-    private static readonly TimeSpan HangThreshold = TimeSpan.FromSeconds(45), HangThresholdPerBlock = TimeSpan.FromSeconds(2);
+    /// <summary>A reorg of thousands of blocks takes many minutes.</summary>
+    private static readonly TimeSpan ReorgMax = TimeSpan.FromMinutes(20);
+
+    /// <summary>A step that takes longer, outside a reorg, is hanging.</summary>
+    private static readonly TimeSpan HangThreshold = TimeSpan.FromSeconds(45);
+
+    /// <summary>Added to that threshold for each further block of a batch.</summary>
+    private static readonly TimeSpan HangThresholdPerBlock = TimeSpan.FromSeconds(2);
 
     /// <summary>True if a call to a client has been pending for too long.</summary>
     public static bool IsStuck(NodeStep step, TimeSpan elapsed) =>

@@ -67,7 +67,12 @@ internal sealed class SafeFinalizedTracker
     }
 
     /// <summary>Records that the client rejected the safe and finalized blocks.</summary>
-    public void Refuse(Instant now) => (_confirmed, _refused, _refusedAt) = (null, _confirmed, now);
+    public void Refuse(Instant now)
+    {
+        _refused = _confirmed;
+        _refusedAt = now;
+        _confirmed = null;
+    }
 
     /// <summary>Clears the confirmation, because the client's branch is unknown.</summary>
     public void Reset()
@@ -76,6 +81,9 @@ internal sealed class SafeFinalizedTracker
         _lacked = null;
     }
 
-    private static BlockId? Highest(BlockId head, in NodeSyncTarget tip) =>
-        tip.Safe?.Number <= head.Number ? tip.Safe : tip.Finalized?.Number <= head.Number ? tip.Finalized : null;
+    private static BlockId? Highest(BlockId head, in NodeSyncTarget tip)
+    {
+        if (tip.Safe?.Number <= head.Number) return tip.Safe;
+        return tip.Finalized?.Number <= head.Number ? tip.Finalized : null;
+    }
 }

@@ -1,0 +1,100 @@
+using OpSync.Codec.Primitives;
+
+namespace OpSync.Sync.Nodes;
+
+/// <summary>Finds the stored block from which delivery to an execution client starts, or the reason that there is none.</summary>
+internal sealed class ClientLocator(
+    EngineDriverOptions options, ClientHeads heads, PayloadDeliveryCursor blocks, StuckClientRecovery recovery)
+{
+    private CommonAncestorSearch? _search;
+    private bool _isCheckedAgainstL1;
+    private bool _hasTrustedHeads;   // a trusted source supplies the safe or finalized head
+    private bool _isAheadSuspected;   // the client is ahead, or its blocks were just reorged out
+
+    /// <summary>True while a search for the common ancestor is running.</summary>
+    public bool IsSearching => _search is not null;
+
+    /// <summary>The height at which the query for the client's block failed, or null.</summary>
+    public ulong? UnavailableHeight { get; private set; }
+
+    /// <summary>Returns the next query: the check against L1 if it is needed, then the comparisons with the store.</summary>
+    public NodeStep Next(NodeSyncTarget target)
+    {
+        _hasTrustedHeads = target.Safe is not null || target.Finalized is not null;
+        if (options.ChecksHeads && !_isCheckedAgainstL1 && !_hasTrustedHeads) return new NodeStep.FindHeads(heads.Known!);
+        _search ??= SearchFrom(recovery.ResumeHeight(heads.Known!.Unsafe.Number));
+        return new NodeStep.Compare(_search.Next(target.Top.Number));
+    }
+
+    /// <summary>Records the highest block of the client that L1 supports.</summary>
+    public void OnCheckedAgainstL1(BlockId supported)
+    {
+        _isCheckedAgainstL1 = true;
+        if (supported != heads.Known!.Unsafe) _search = SearchFrom(supported.Number);
+    }
+
+    /// <summary>Skips the check against L1, because the client has synced to a canonical block.</summary>
+    public void SkipL1Check() => _isCheckedAgainstL1 = true;
+
+    public void OnCompared(NodeStepResult.Compared compared)
+    {
+        _search!.OnCompared(compared.Theirs, compared.Ours);
+        if (compared.Number <= UnavailableHeight) UnavailableHeight = null;
+    }
+
+    public void OnUnavailable(NodeStepResult.BlockUnavailable unavailable)
+    {
+        _search!.OnUnavailable(unavailable.Ours);
+        UnavailableHeight = unavailable.Number;
+    }
+
+    /// <summary>If the search is over, starts delivery at the common ancestor.</summary>
+    /// <returns>The reason that delivery cannot start; null if it has started or the search continues.</returns>
+    public RetryStatus? Conclude(NodeStatus status)
+    {
+        if (_search is not { IsOver: true } search) return null;
+        _search = null;
+        if (search.Found is not { } ancestor) return DescribeFailure(search);
+        if (search.IsAhead && heads.Relation != HeadRelation.Left) return DescribeAhead(ancestor, status);
+        _isAheadSuspected = false;
+        blocks.Begin(search, heads.Known!.Unsafe.Number);
+        return blocks.IsFork && !_hasTrustedHeads ? ProtectFinalized(ancestor) : null;
+    }
+
+    /// <summary>Abandons the search.</summary>
+    public void Reset() => _search = null;
+
+    private static RetryStatus DescribeFailure(CommonAncestorSearch search)
+    {
+        if (search.HasLost) return new RetryStatus(NodeState.Starting, "The client has just lost blocks.");
+        if (search.IsUnavailable) return new RetryStatus(NodeState.Waiting, "Block queries to the client fail.");
+        const string Text = "The client shares no block with this chain. Check whether it has another genesis.";
+        return new RetryStatus(NodeState.Stopped, Text, NodeDriver.BackoffMax);
+    }
+
+    private RetryStatus DescribeAhead(BlockId top, NodeStatus status)
+    {
+        // The chain reached the client's head a moment ago. If it has reorged since, the next poll shows that.
+        _isAheadSuspected = heads.Relation != HeadRelation.Unknown && !_isAheadSuspected;
+        if (_isAheadSuspected) return new RetryStatus(status.State, status.Text, RetryStatus.ShortDelay);
+        string text = $"The client is at block {heads.Known!.Unsafe.Number}, ahead of OpSync at {top.Number}.";
+        return new RetryStatus(NodeState.Ahead, text, RetryStatus.UsualDelay);
+    }
+
+    /// <summary>Without a trusted source the store may be wrong, so no client is reorged below its finalized block.</summary>
+    private RetryStatus? ProtectFinalized(BlockId ancestor)
+    {
+        if (!heads.Known!.AreTagsKnown)
+        {
+            const string Text = "The client needs a reorg, which is postponed because the query for its finalized block fails.";
+            return new RetryStatus(NodeState.Waiting, Text, RetryStatus.UsualDelay);
+        }
+
+        if (heads.Known.Finalized is not { } finalized || finalized.Number <= ancestor.Number) return null;
+        string text = $"The client finalized block {finalized.Number}, which is not on the stored chain. "
+            + "Configure a trusted source (chains[].source) to decide which branch is canonical.";
+        return new RetryStatus(NodeState.Stopped, text, RetryStatus.UsualDelay);
+    }
+
+    private CommonAncestorSearch SearchFrom(ulong height) => new(height, options.Genesis, recovery.ExtraRewindDepth);
+}

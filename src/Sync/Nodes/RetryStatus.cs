@@ -1,0 +1,12 @@
+namespace OpSync.Sync.Nodes;
+
+/// <summary>The status that a driver reports while it waits to retry.</summary>
+/// <param name="Delay">Time until the retry; null for exponential backoff.</param>
+internal sealed record RetryStatus(NodeState State, string Text, TimeSpan? Delay = null)
+{
+    /// <summary>Retry delay while the canonical chain is changing.</summary>
+    public static readonly TimeSpan ShortDelay = TimeSpan.FromMilliseconds(250);
+
+    /// <summary>Retry delay for a condition that usually ends without an operator.</summary>
+    public static readonly TimeSpan UsualDelay = TimeSpan.FromSeconds(2);
+}

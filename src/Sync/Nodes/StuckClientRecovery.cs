@@ -1,0 +1,88 @@
+namespace OpSync.Sync.Nodes;
+
+/// <summary>Escalates the recovery of an execution client that does not follow blocks whose parent it should have.</summary>
+/// <remarks>
+/// The steps are: a forkchoice update, resending from further down each time, a backoff, and finally the advice to rewind the
+/// client, which the Engine API cannot do.
+/// </remarks>
+/// <param name="genesis">Height of the first block of the chain.</param>
+internal sealed class StuckClientRecovery(PayloadDeliveryCursor blocks, ulong genesis)
+{
+    private const int ImmediateRetries = 2;
+
+    /// <summary>Delay before the status recommends a rewind, which discards blocks and is therefore the last resort.</summary>
+    private static readonly TimeSpan RewindAdviceDelay = TimeSpan.FromSeconds(15);
+
+    private static readonly TimeSpan RewindPollInterval = TimeSpan.FromSeconds(10);
+
+    private int _syncingResponses;
+    private int _resends;
+    private (ulong To, Instant Since)? _pendingRewind;
+
+    /// <summary>How far below an assumed common ancestor delivery resumes.</summary>
+    public ulong ExtraRewindDepth { get; private set; }
+
+    /// <summary>
+    /// Returns the height to resume from. After a restart, some clients report a head that they have not executed and accept
+    /// nothing above it, so known blocks are resent, from further down each time.
+    /// </summary>
+    public ulong ResumeHeight(ulong head)
+    {
+        ulong depth = _resends == 0 ? 0 : 1UL << Math.Min(10, _resends + 1);
+        ulong aboveGenesis = head - Math.Min(genesis, head);
+        return head - Math.Min(depth, aboveGenesis);
+    }
+
+    /// <summary>Ends the escalation.</summary>
+    public void OnProgress()
+    {
+        _syncingResponses = 0;
+        _resends = 0;
+        ExtraRewindDepth = 0;
+    }
+
+    /// <summary>Records that the client has followed a forkchoice update, so it needs no rewind.</summary>
+    public void CancelRewind() => _pendingRewind = null;
+
+    /// <summary>
+    /// Returns true if the common ancestor was only assumed, because the client has pruned that height, and turned out to be
+    /// wrong. The next attempt starts further down.
+    /// </summary>
+    public bool TryDeeper()
+    {
+        if (blocks is not { IsBlind: true, IsFork: true, CommonAncestor: { } ancestor }) return false;
+        ExtraRewindDepth = ancestor.Number > genesis ? Math.Max(1, 4 * ExtraRewindDepth) : 0;
+        return ExtraRewindDepth > 0;
+    }
+
+    /// <summary>Returns true for the first SYNCING response, after which op-geth may only need a forkchoice update.</summary>
+    public bool TryForkchoiceFirst()
+    {
+        if (_syncingResponses > 0) return false;
+        _syncingResponses = 1;
+        return true;
+    }
+
+    /// <summary>Records another unexpected SYNCING response.</summary>
+    /// <returns>Null to retry immediately.</returns>
+    public RetryStatus? Escalate(string problem, string? client, Instant now)
+    {
+        if (!blocks.IsFork) _resends++;
+        _syncingResponses++;
+        if (_syncingResponses <= ImmediateRetries) return null;
+        if (blocks.IsFork) return AwaitRewind(blocks.CommonAncestor!.Value.Number, problem, client, now);
+        string advice = blocks.Delivered?.Number == genesis && client == ClientName.Geth
+            ? "op-geth does this with an empty database unless it runs with --syncmode=full."
+            : "It may be in execution-layer sync. If this persists, restart it.";
+        return new RetryStatus(NodeState.Refusing, $"{problem} {advice}");
+    }
+
+    /// <summary>Returns the status of a client that cannot continue from a height. After a delay, it advises a rewind.</summary>
+    public RetryStatus AwaitRewind(ulong to, string problem, string? client, Instant now)
+    {
+        if (_pendingRewind?.To != to) _pendingRewind = (to, now);
+        return now - _pendingRewind.Value.Since < RewindAdviceDelay
+            ? new RetryStatus(NodeState.Waiting, $"{problem} Retrying.", RetryStatus.UsualDelay)
+            : new RetryStatus(NodeState.Stopped, $"{problem} {RewindAdvice.Describe(client, to)}", RewindPollInterval);
+    }
+}
