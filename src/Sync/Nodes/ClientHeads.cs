@@ -33,6 +33,7 @@ internal sealed class ClientHeads
     private (BlockId Head, TrustRank Rank, ulong? RunEnd)? _ranked;   // the head at the last poll, if it was canonical
     private (BlockId? Safe, BlockId? Finalized) _tags;
     private (BlockId? Safe, BlockId? Finalized) _rejectedTags;
+    private BlockId? _deadFinalized;   // a finalized block of the client that is not canonical
     private bool _wereTagsKnown;
     private int _unmoved;
 
@@ -81,10 +82,15 @@ internal sealed class ClientHeads
         return tip with { Safe = safe ?? tip.Safe, Finalized = own.Finalized ?? tip.Finalized };
     }
 
-    /// <summary>Nethermind rejects an update that lowers the finalized block, or names a safe block below that.</summary>
+    /// <summary>
+    /// Drops heads below the client's finalized block, which a more recent driver may have set. Only a non-canonical finalized
+    /// block is lowered, and not in Nethermind, which would reject the whole update.
+    /// </summary>
     private NodeSyncTarget ApplyFinalizedFloor(NodeSyncTarget tip)
     {
-        if (Known is not { Client: ClientName.Nethermind, Finalized: { } floor }) return tip;
+        if (Known!.Finalized is not { } floor) return tip;
+        bool isOffChain = floor == _deadFinalized || floor.Number > Known.Unsafe.Number;
+        if (isOffChain && Known.Client != ClientName.Nethermind) return tip;
         if (tip.Safe?.Number < floor.Number) tip = tip with { Safe = null };
         if (tip.Finalized?.Number < floor.Number) tip = tip with { Finalized = null };
         return tip;
@@ -112,6 +118,7 @@ internal sealed class ClientHeads
     {
         (NodeHeads heads, HeadRelation relation) = polled;
         _ranked = polled.Rank is { } rank ? (heads.Unsafe, rank, polled.RunEnd) : null;
+        if (polled.IsFinalizedReorgedOut) _deadFinalized = heads.Finalized;
         heads = RecordTags(heads);
         BlockId? expected = blocks.Delivered is null ? null : Known?.Unsafe;
         BlockId? before = _seen;
@@ -120,7 +127,7 @@ internal sealed class ClientHeads
         if (heads.Unsafe == expected)
         {
             Known = heads;
-            _unmoved = 0;
+            if (HasAccepted) _unmoved = 0;
             return HeadsComparison.AsSent;
         }
 

@@ -13,6 +13,7 @@ namespace OpSync.Sync.Nodes;
 /// A probe withholds one new block to see whether another driver delivers it. It delays the block only if there is none, so it
 /// normally needs evidence: heads that changed without OpSync, or an op-node at the tip on the client's host. Evidence alone is
 /// not enough, because an op-node that is missing blocks still updates the safe head but does not advance the client.
+/// An active driver returns to Starting if the client advanced during a break in contact, or if its silo may have been replaced.
 /// </remarks>
 internal sealed class DriverFailover(EngineDriverOptions options)
 {
@@ -37,17 +38,23 @@ internal sealed class DriverFailover(EngineDriverOptions options)
     /// </summary>
     private static readonly TimeSpan RoutineProbeInterval = TimeSpan.FromMinutes(5);
 
+    /// <summary>Probe interval of a silo that may have been replaced. It limits how long two silos drive one client.</summary>
+    private static readonly TimeSpan ReplacedProbeInterval = TimeSpan.FromSeconds(5);
+
     /// <summary>Failbacks less than this apart count as flapping.</summary>
     private static readonly TimeSpan FlapWindow = TimeSpan.FromMinutes(10);
 
     private readonly TimeSpan _stallThreshold = Max(3 * options.BlockTime, StallMin);
-    private Stage _stage = options.IsSoleDriver ? Stage.Active : Stage.Starting;
+    private Stage _stage = options.IsSoleDriver || options.WasActive ? Stage.Active : Stage.Starting;
     private double _jitter = options.Spread;
     private (BlockId, string?)? _seen;                          // head and sync progress at the last poll
     private bool _isComparable;                                 // changes since that poll can be attributed to a driver
     private (ulong Head, ulong Safe, ulong Finalized) _known;   // as polled, or as sent since
     private Instant _movedAt;                                   // when the head last changed
     private Instant? _newerAt;                                  // since when the client is missing stored blocks
+    private Instant? _contactAt;                                // the last poll or forkchoice update
+    private bool _mayBeReplaced;
+    private bool _wasActive;                                    // before its silo may have been replaced
     private bool _hasEvidence;
     private bool _hasUnexpectedHeads;
     private bool _hadOtherDriver = options.OpenFailover is not null;
@@ -64,6 +71,9 @@ internal sealed class DriverFailover(EngineDriverOptions options)
         Probing,
         Standby,
     }
+
+    /// <summary>True while OpSync is the client's driver.</summary>
+    public bool IsActive => _stage is Stage.Active or Stage.Probing;
 
     /// <summary>True while another driver advances the client.</summary>
     public bool IsStandby => _stage == Stage.Standby;
@@ -86,17 +96,69 @@ internal sealed class DriverFailover(EngineDriverOptions options)
     /// How long a due poll waits for the next block. Between that block's payload and its forkchoice update, a poll reveals a
     /// driver that is at least as fast as OpSync.
     /// </summary>
-    public TimeSpan PollDeferral => _stage == Stage.Active && !options.IsSoleDriver ? options.BlockTime * 1.25 : TimeSpan.Zero;
+    public TimeSpan PollDeferral => _stage == Stage.Active && !IsExclusive ? options.BlockTime * 1.25 : TimeSpan.Zero;
+
+    /// <summary>True if no other driver can exist.</summary>
+    private bool IsExclusive => options.IsSoleDriver && !_mayBeReplaced;
+
+    /// <summary>True if another driver has had time to take over since the last contact, so a poll must come first.</summary>
+    public bool IsContactStale(Instant now) => IsActive && !IsExclusive && now - _contactAt > _stallThreshold;
+
+    /// <summary>Records whether another silo may have taken over the client.</summary>
+    /// <returns>True if that has changed.</returns>
+    public bool SetMayBeReplaced(bool mayBeReplaced, Instant now)
+    {
+        if (mayBeReplaced == _mayBeReplaced) return false;
+        _mayBeReplaced = mayBeReplaced;
+        if (mayBeReplaced)
+        {
+            _wasActive = IsActive;
+            if (IsActive) StepDown(now);
+        }
+        else if (IsExclusive || (_wasActive && _stage == Stage.Starting && !_hasUnexpectedHeads))
+        {
+            Activate(now);
+        }
+
+        return true;
+    }
 
     /// <summary>Records the heads of a forkchoice update that is about to be sent.</summary>
-    public void OnForkchoiceSent(NodeStep.UpdateForkchoice heads) => _known = (
-        Math.Max(_known.Head, heads.Head.Number), heads.Safe?.Number ?? _known.Safe, heads.Finalized?.Number ?? _known.Finalized);
+    public void OnForkchoiceSent(NodeStep.UpdateForkchoice heads, Instant now)
+    {
+        _contactAt = now;
+        _known.Head = Math.Max(_known.Head, heads.Head.Number);
+        _known.Safe = heads.Safe?.Number ?? _known.Safe;
+        _known.Finalized = heads.Finalized?.Number ?? _known.Finalized;
+    }
 
     /// <summary>Records the polled heads of the client.</summary>
     /// <param name="isBusy">True during EL sync, when the client's heads move without any driver.</param>
     public void OnHeads(NodeHeads heads, bool isBusy, Instant now)
     {
-        bool isCompared = _isComparable && !isBusy && !options.IsSoleDriver;
+        if (_contactAt is null && IsActive && !IsExclusive) Activate(now);   // schedules the probes after a handover
+        if (!isBusy && WasTakenOver(heads.Unsafe, now)) StepDown(now);
+        _contactAt = now;
+        CompareHeads(heads, isBusy, now);
+    }
+
+    /// <summary>True if the client advanced during a break in contact.</summary>
+    private bool WasTakenOver(BlockId head, Instant now)
+    {
+        bool wasUnreachable = _seen is null && _contactAt is not null;
+        return IsActive && !IsExclusive && (wasUnreachable || IsContactStale(now)) && head.Number > _known.Head;
+    }
+
+    private void StepDown(Instant now)
+    {
+        _stage = Stage.Starting;
+        _movedAt = now;
+    }
+
+    /// <summary>Searches the polled heads for changes that OpSync did not make.</summary>
+    private void CompareHeads(NodeHeads heads, bool isBusy, Instant now)
+    {
+        bool isCompared = _isComparable && !isBusy && !IsExclusive;
         (ulong Head, ulong Safe, ulong Finalized) polled =
             (heads.Unsafe.Number, heads.Safe?.Number ?? _known.Safe, heads.Finalized?.Number ?? _known.Finalized);
         bool hasRisen = isCompared && polled.Head > _known.Head;
@@ -160,7 +222,7 @@ internal sealed class DriverFailover(EngineDriverOptions options)
             case Stage.Starting when stalledFor >= StartDelay(isFar) && (hasAll || newer >= UsualDelay):
                 return Activate(now);
             case Stage.Standby when stalledFor >= FailoverDelay(now) && newer >= UsualDelay:
-                Latest = new Failover((Latest?.Count ?? 0) + 1, now, _known.Head);
+                if (!options.IsSoleDriver) Latest = new Failover((Latest?.Count ?? 0) + 1, now, _known.Head);
                 _probeBackoff = ProbeBackoffMin;
                 return Activate(now);
             default:
@@ -196,7 +258,8 @@ internal sealed class DriverFailover(EngineDriverOptions options)
         _stage = Stage.Active;
         _hasEvidence = false;
         _hasUnexpectedHeads = false;
-        _routineProbeAt = IsAlone ? null : now + (RoutineProbeInterval * (1 + _jitter));
+        _routineProbeAt = IsAlone || IsExclusive ? null : now + (RoutineProbeInterval * (1 + _jitter));
+        if (_mayBeReplaced) _routineProbeAt = now + ReplacedProbeInterval;
         return true;
     }
 

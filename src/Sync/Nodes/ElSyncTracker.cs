@@ -172,6 +172,12 @@ internal sealed class ElSyncTracker(EngineDriverOptions options)
         _notBefore = retryAt > _notBefore ? retryAt : _notBefore;
     }
 
+    /// <summary>
+    /// Lets EL sync start again immediately, because OpSync lacks the blocks that it would send instead. A client that is far
+    /// behind thus has a target whenever it finds its first peer.
+    /// </summary>
+    public void OnBackfillNeeded() => _notBefore = default;
+
     /// <summary>Ends EL sync.</summary>
     public void End() => IsOn = false;
 }

@@ -36,6 +36,7 @@ public sealed class EngineDriver : NodeDriver
     private readonly ElSyncTracker _elSync;
     private readonly StuckClientRecovery _recovery;
     private readonly ClientLocator _locator;
+    private bool _isFarBehind;   // the client lacks at least a full batch of blocks
 
     public EngineDriver(EngineDriverOptions options, Instant now) : base(now)
     {
@@ -54,6 +55,9 @@ public sealed class EngineDriver : NodeDriver
     /// <summary>True between an accepted payload and its forkchoice update, unless the client has rejected a block.</summary>
     public bool IsForkchoicePending => _blocks.SinceForkchoice > 0 && Refused is null;
 
+    /// <inheritdoc cref="DriverFailover.IsActive"/>
+    public bool IsActive => _failover.IsActive;
+
     public override bool IsReorging => _blocks.IsReorging;
 
     /// <inheritdoc cref="DriverFailover.Latest"/>
@@ -70,7 +74,8 @@ public sealed class EngineDriver : NodeDriver
 
     protected override NodeStep Decide(NodeSyncTarget? tip, Instant now)
     {
-        if (_heads.Known is not { } heads || _polls.IsRequired) return new NodeStep.GetHeads();
+        if (_failover.SetMayBeReplaced(MayBeReplaced, now)) _polls.Require();
+        if (_heads.Known is not { } heads || _polls.IsRequired(now)) return new NodeStep.GetHeads();
         if (Refused is { } rejected && _rejection.NeedsResend(rejected, heads.Unsafe, tip, now))
         {
             return new NodeStep.Resend(rejected);
@@ -86,7 +91,7 @@ public sealed class EngineDriver : NodeDriver
         }
 
         NodeStep step = Drive(heads, target, now);
-        if (step is NodeStep.UpdateForkchoice update) _failover.OnForkchoiceSent(update);
+        if (step is NodeStep.UpdateForkchoice update) _failover.OnForkchoiceSent(update, now);
         return step;
     }
 
@@ -100,6 +105,7 @@ public sealed class EngineDriver : NodeDriver
         if (hasChainReorged) Reset();
         if (hasChainReorged || _polls.IsDue(now)) return new NodeStep.GetHeads();
 
+        _isFarBehind = target.Top.Number >= delivered.Number + EngineDriverOptions.ForkchoiceInterval;
         BlockId? withheld = now < _rejection.ResendAt ? Refused : null;
         return _blocks.Next(target.Top, withheld?.Number)
             ?? _heads.Next(_blocks, target, now)
@@ -179,6 +185,7 @@ public sealed class EngineDriver : NodeDriver
             case NodeStepResult.ForkchoiceUpdated updated: OnForkchoiceUpdated(updated.Response, now); break;
             case NodeStepResult.Outdated: OnOutdated(now); break;
             case NodeStepResult.BackfillRequested backfill:
+                if (Refused is null) _elSync.OnBackfillNeeded();
                 Restart(new RetryStatus(NodeState.Waiting, backfill.Text, RetryStatus.UsualDelay), now);
                 break;
             case NodeStepResult.Failed failed:
@@ -200,13 +207,14 @@ public sealed class EngineDriver : NodeDriver
         if (_failover.IsStandby && hasPassedRejected) Refused = null;
 
         HeadsComparison comparison = _heads.OnHeads(polled, _blocks);
+        Head = heads.Unsafe;
         if (comparison == HeadsComparison.AsSent)
         {
-            if (_heads.HasAccepted) _recovery.CancelRewind();   // otherwise its head merely has not changed
+            // Without an accepted forkchoice update, the head merely has not changed.
+            if (_heads.HasAccepted && _recovery.OnHeadConfirmed(heads.Unsafe)) ResetBackoff();
             return;
         }
 
-        Head = heads.Unsafe;
         if (comparison == HeadsComparison.Kept)
         {
             _recovery.CancelRewind();
@@ -267,13 +275,8 @@ public sealed class EngineDriver : NodeDriver
             return;
         }
 
-        if (_blocks.OnPushed(pushed))
-        {
-            _recovery.OnProgress();
-            ResetBackoff();
-            bool isBehind = Status.State != NodeState.AtTip || pushed.Count >= EngineDriverOptions.ForkchoiceInterval;
-            if (isBehind && !_blocks.IsReorging) SetStatus(NodeState.Syncing, "", now);
-        }
+        bool isCatchingUp = _blocks.OnPushed(pushed) && (Status.State != NodeState.AtTip || _isFarBehind);
+        if (isCatchingUp && !_blocks.IsReorging && !_recovery.IsAwaitingRewind) SetStatus(NodeState.Syncing, "", now);
 
         if (pushed.End == PushStopReason.Refused)
         {
@@ -368,7 +371,7 @@ public sealed class EngineDriver : NodeDriver
             _elSync.End();
         }
 
-        Head = head;
+        if (!_recovery.IsAwaitingRewind) Head = head;
         if (_heads.Accept()) _polls.Require();
         _blocks.OnForkchoiceAccepted();
     }

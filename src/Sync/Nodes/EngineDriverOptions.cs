@@ -28,6 +28,9 @@ public sealed record EngineDriverOptions
     /// </summary>
     public double Spread { get; init; }
 
+    /// <summary>True if the previous driver handed the client over while it was active, as in a grain migration.</summary>
+    public bool WasActive { get; init; }
+
     /// <summary>A block that the client rejected before this driver started, or null.</summary>
     public BlockId? Refused { get; init; }
 
@@ -38,6 +41,9 @@ public sealed record EngineDriverOptions
     /// Blocks between forkchoice updates. After 128 without one, op-geth has dropped the state that it needs and returns SYNCING.
     /// </summary>
     public const int ForkchoiceInterval = 32;
+
+    /// <summary>Execution time after which a forkchoice update follows sooner, so that a slow client's head advances.</summary>
+    public static readonly TimeSpan ForkchoiceDelayMax = TimeSpan.FromSeconds(1);
 
     /// <summary>
     /// In execution-layer mode, the lag in blocks above which EL sync starts again. Sending fewer blocks is faster than starting

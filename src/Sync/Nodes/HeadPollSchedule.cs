@@ -4,17 +4,18 @@ namespace OpSync.Sync.Nodes;
 internal sealed class HeadPollSchedule(DriverFailover failover, PayloadDeliveryCursor blocks)
 {
     private Instant _polledAt;
+    private bool _isRequired;
 
     /// <summary>True if a poll must precede any other call.</summary>
-    public bool IsRequired { get; private set; }
+    public bool IsRequired(Instant now) => _isRequired || (failover.IsContactStale(now) && !blocks.IsReorging);
 
     /// <summary>Makes a poll the next call.</summary>
-    public void Require() => IsRequired = true;
+    public void Require() => _isRequired = true;
 
     public void OnPolled(Instant now)
     {
         _polledAt = now;
-        IsRequired = false;
+        _isRequired = false;
     }
 
     /// <summary>Returns the time until the periodic poll of a driven client that receives no block.</summary>

@@ -76,6 +76,9 @@ public abstract class NodeDriver(Instant now)
     /// <summary>True while the node is switching to another branch, which can take minutes.</summary>
     public virtual bool IsReorging => false;
 
+    /// <inheritdoc cref="INodeRunnerHost.MayBeReplaced"/>
+    public bool MayBeReplaced { get; set; }
+
     /// <summary>Returns the next step.</summary>
     /// <param name="tip">The sync target; null if nothing is stored.</param>
     public NodeStep Next(NodeSyncTarget? tip, Instant now)

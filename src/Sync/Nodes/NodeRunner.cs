@@ -41,6 +41,7 @@ public sealed class NodeRunner(string name, NodeDriver driver, PersistedNodeStat
         while (!stop.IsCancellationRequested)
         {
             NodeSyncTarget? tip = await host.FindTipAsync(stop);   // before each step: the chain may have changed
+            driver.MayBeReplaced = host.MayBeReplaced;
             NodeStep step = driver.Next(tip, host.Now);
             if (step is NodeStep.Wait wait) await host.WaitAsync(wait, stop);
             else driver.On(await host.DoAsync(step, stop), host.Now);
@@ -114,6 +115,9 @@ public readonly record struct PersistedNodeState(
 public interface INodeRunnerHost
 {
     Instant Now { get; }
+
+    /// <summary>True while another silo may have taken over the node, because this one was frozen or is isolated.</summary>
+    bool MayBeReplaced => false;
 
     /// <summary>Returns the current sync target; null if nothing is stored.</summary>
     Task<NodeSyncTarget?> FindTipAsync(CancellationToken cancellationToken);

@@ -40,7 +40,14 @@ public sealed class NodeStepExecutor(INodeStore store)
         if (heads is null) return new NodeStepResult.HeadsUnknown();
         (HeadRelation relation, TrustRank? rank) = await GetRelationAsync(heads.Unsafe);
         ulong? runEnd = rank == TrustRank.Safe ? await store.FindRunEndAsync(heads.Unsafe.Number) : null;
-        return new NodeStepResult.HeadsReported(heads, relation) { Rank = rank, RunEnd = runEnd };
+        bool isFinalizedDead = heads.Finalized is { } finalized
+            && (await GetRelationAsync(finalized)).Relation is HeadRelation.Replaced or HeadRelation.Left;
+        return new NodeStepResult.HeadsReported(heads, relation)
+        {
+            Rank = rank,
+            RunEnd = runEnd,
+            IsFinalizedReorgedOut = isFinalizedDead,
+        };
     }
 
     private async Task<NodeStepResult> ResendAsync(BlockId block, INodeCalls node) =>
@@ -82,6 +89,10 @@ public sealed class NodeStepExecutor(INodeStore store)
                 return new NodeStepResult.Pushed(last, i, PushStopReason.Refused, response, blocks[i].Id);
             last = blocks[i].Id;
             executionTime += response.ExecutionTime;
+            if (executionTime >= EngineDriverOptions.ForkchoiceDelayMax)
+            {
+                return new NodeStepResult.Pushed(last, i + 1) { ExecutionTime = executionTime };
+            }
         }
 
         return new NodeStepResult.Pushed(last, blocks.Count) { ExecutionTime = executionTime };

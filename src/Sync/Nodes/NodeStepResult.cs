@@ -24,6 +24,9 @@ public abstract record NodeStepResult
 
         /// <summary>Last height of the contiguous run that contains the node's head; null unless its rank is safe.</summary>
         public ulong? RunEnd { get; init; }
+
+        /// <summary>True if the node's finalized block is known to be non-canonical.</summary>
+        public bool IsFinalizedReorgedOut { get; init; }
     }
 
     /// <summary>A rejected block was sent again.</summary>
@@ -78,7 +81,7 @@ public abstract record NodeStepResult
 /// <summary>Why sending stopped.</summary>
 public enum PushStopReason
 {
-    /// <summary>All blocks were sent.</summary>
+    /// <summary>The batch is complete, or has reached its limit in size or execution time.</summary>
     Done,
 
     /// <summary>The next block is not stored here.</summary>

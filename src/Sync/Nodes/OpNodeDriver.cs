@@ -20,6 +20,8 @@ public sealed class OpNodeDriver(Instant now, ulong? seen = null, ulong genesis 
     /// <summary>Maximum number of unacknowledged blocks.</summary>
     public const int WindowMax = 128;
 
+    private const string AddEngineCommand = "'opsync nodes add NAME --engine URL --jwt-secret FILE'";
+
     private static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan ShortPollInterval = TimeSpan.FromMilliseconds(500);
@@ -76,6 +78,12 @@ public sealed class OpNodeDriver(Instant now, ulong? seen = null, ulong genesis 
     protected override NodeStep Decide(NodeSyncTarget? tip, Instant now)
     {
         if (!_isPolled) return new NodeStep.GetHeads();
+        if (MayBeReplaced)
+        {
+            _isPolled = false;
+            return new NodeStep.Wait(ShortPollInterval, WakesOnUpdate: false);
+        }
+
         _hasNoTip = tip is null;
         if (tip is not { } known)
         {
@@ -128,7 +136,7 @@ public sealed class OpNodeDriver(Instant now, ulong? seen = null, ulong genesis 
         {
             SetStatus(
                 NodeState.Stopped, $"{gap} A reset had no effect, as with a light op-node (--l2.follow.source). Add the client's "
-                    + "Engine API as a node: 'opsync nodes add NAME --engine URL --jwt-secret FILE'.", now);
+                    + $"Engine API as a node: {AddEngineCommand}.", now);
         }
         else
         {
@@ -149,9 +157,11 @@ public sealed class OpNodeDriver(Instant now, ulong? seen = null, ulong genesis 
         if (_isMissing) return new NodeStep.Fetch(probe.Block, top.Number);
         if (probe.Next(top, now) is { } step) return step;
         _isPolled = false;
-        SetStatus(probe.IsExhausted ? NodeState.Refusing : NodeState.Waiting, probe.IsExhausted
+        string problem = probe.IsExhausted
             ? "The node accepts blocks, but its execution client does not receive them. Check both logs, and restart it."
-            : "The node reports no head yet. OpSync is searching for the block from which it can continue.", now);
+            : "The node reports no head yet. OpSync is searching for the block from which it can continue.";
+        string advice = $"If it is a light op-node or in execution-layer sync, add its client's Engine API: {AddEngineCommand}.";
+        SetStatus(probe.IsExhausted ? NodeState.Refusing : NodeState.Waiting, $"{problem} {advice}", now);
         return new NodeStep.Wait(ShortPollInterval, WakesOnUpdate: false);
     }
 

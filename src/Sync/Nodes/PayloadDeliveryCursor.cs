@@ -11,6 +11,7 @@ internal sealed class PayloadDeliveryCursor(EngineDriverOptions options)
     private bool _isOnStoredBranch;        // the client's head is on the stored branch
     private BlockId? _brokenAt;  // the last block that was not the parent of the next stored one
     private ulong? _missing;     // the lowest block that the client needs and that is not stored
+    private TimeSpan _executionTime;   // of the blocks since the last forkchoice update
 
     /// <summary>The highest stored block that the client has; null if unknown.</summary>
     public BlockId? Delivered { get; private set; }
@@ -35,6 +36,9 @@ internal sealed class PayloadDeliveryCursor(EngineDriverOptions options)
 
     /// <summary>True while the client is switching to another branch.</summary>
     public bool IsReorging => IsFork && !_isOnStoredBranch;
+
+    /// <summary>True if the client has accepted a block that it did not have when delivery started.</summary>
+    public bool HasNewBlocks => Delivered?.Number > _known;
 
     /// <summary>True if the client keeps blocks that were reorged out until it gets new ones.</summary>
     public bool KeepsOldBranch { get; private set; }
@@ -76,7 +80,8 @@ internal sealed class PayloadDeliveryCursor(EngineDriverOptions options)
 
         int most = IsReorging ? _first : EngineDriverOptions.ForkchoiceInterval;
         BlockId delivered = Delivered!.Value;
-        if (NeedsForkchoice || SinceForkchoice >= most) return null;
+        bool isOverdue = !IsReorging && _executionTime >= EngineDriverOptions.ForkchoiceDelayMax;
+        if (NeedsForkchoice || SinceForkchoice >= most || isOverdue) return null;
         ulong last = Math.Min(top.Number, delivered.Number + (ulong)(most - SinceForkchoice));
         if (refused > delivered.Number) last = Math.Min(last, refused.Value - 1);
         return last > delivered.Number ? new NodeStep.Push(delivered.Number + 1, last, delivered.Hash) : null;
@@ -93,6 +98,7 @@ internal sealed class PayloadDeliveryCursor(EngineDriverOptions options)
         Detached = 0;
         if (last.Number <= _known) return false;
         SinceForkchoice += pushed.Count;
+        _executionTime += pushed.ExecutionTime;
         return true;
     }
 
@@ -124,6 +130,7 @@ internal sealed class PayloadDeliveryCursor(EngineDriverOptions options)
         SinceForkchoice = 0;
         NeedsForkchoice = false;
         _isOnStoredBranch = true;
+        _executionTime = default;
     }
 
     /// <summary>Records that the client stays on its branch until it gets a block that is not an ancestor of its head.</summary>
@@ -143,5 +150,6 @@ internal sealed class PayloadDeliveryCursor(EngineDriverOptions options)
         SinceForkchoice = 0;
         NeedsForkchoice = false;
         _missing = null;
+        _executionTime = default;
     }
 }

@@ -16,7 +16,8 @@ internal sealed class RejectedBlockRetry
     /// <summary>Returns the status text of a client that rejects a block.</summary>
     public static string Describe(BlockId? block, string reason) =>
         $"The client rejects block {block?.Number} {block?.Hash} as invalid: {reason}. If other nodes have that "
-            + "block, upgrade it or correct the hardfork times in its genesis. The block is resent every 10 s.";
+            + "block, restart the client, which may have cached a temporary error. If the rejection persists, upgrade it "
+            + "or correct the hardfork times in its genesis. The block is resent every 10 s.";
 
     /// <summary>Starts the interval until the next attempt.</summary>
     public void Postpone(Instant now) => ResendAt = now + ResendInterval;

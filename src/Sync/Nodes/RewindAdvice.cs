@@ -8,9 +8,13 @@ internal static class RewindAdvice
     /// <param name="to">The height to rewind to.</param>
     public static string Describe(string? client, ulong to)
     {
-        string reth = $"stop it, run `op-reth stage unwind to-block {to}`, and start it again";
+        string reth = $"stop it, run `op-reth stage unwind --chain CHAIN --datadir DIR to-block {to}` with the chain and "
+            + "data directory of its start command, and start it again";
         string geth = $"run `debug.setHead(\"0x{to:x}\")` in its console (`geth attach`)";
-        string nethermind = $"call `debug_resetHead` with the hash of block {to} (requires the Debug JSON-RPC module)";
+
+        // debug_resetHead only stores the head from which Nethermind starts next time.
+        string nethermind = $"call `debug_resetHead` with the hash of block {to} (requires the Debug JSON-RPC module), "
+            + "then restart it";
         return client switch
         {
             ClientName.Reth => $"To rewind it, {reth}.",

@@ -1,3 +1,5 @@
+using OpSync.Codec.Primitives;
+
 namespace OpSync.Sync.Nodes;
 
 /// <summary>Escalates the recovery of an execution client that does not follow blocks whose parent it should have.</summary>
@@ -17,7 +19,11 @@ internal sealed class StuckClientRecovery(PayloadDeliveryCursor blocks, ulong ge
 
     private int _syncingResponses;
     private int _resends;
+    private BlockId? _confirmedHead;
     private (ulong To, Instant Since)? _pendingRewind;
+
+    /// <summary>True while the client is suspected of needing a rewind. Its VALID responses then prove nothing.</summary>
+    public bool IsAwaitingRewind => _pendingRewind is not null;
 
     /// <summary>How far below an assumed common ancestor delivery resumes.</summary>
     public ulong ExtraRewindDepth { get; private set; }
@@ -33,12 +39,17 @@ internal sealed class StuckClientRecovery(PayloadDeliveryCursor blocks, ulong ge
         return head - Math.Min(depth, aboveGenesis);
     }
 
-    /// <summary>Ends the escalation.</summary>
-    public void OnProgress()
+    /// <summary>Records that a poll returned the head that was sent. Accepted payloads alone are no progress.</summary>
+    /// <returns>True if that head is a new block, which ends the escalation.</returns>
+    public bool OnHeadConfirmed(BlockId head)
     {
+        CancelRewind();
+        if (!blocks.HasNewBlocks || head == _confirmedHead) return false;
+        _confirmedHead = head;
         _syncingResponses = 0;
         _resends = 0;
         ExtraRewindDepth = 0;
+        return true;
     }
 
     /// <summary>Records that the client has followed a forkchoice update, so it needs no rewind.</summary>
@@ -55,10 +66,13 @@ internal sealed class StuckClientRecovery(PayloadDeliveryCursor blocks, ulong ge
         return ExtraRewindDepth > 0;
     }
 
-    /// <summary>Returns true for the first SYNCING response, after which op-geth may only need a forkchoice update.</summary>
+    /// <summary>
+    /// Returns true for the first SYNCING response, and for one that follows accepted blocks. op-geth may then only need a
+    /// forkchoice update.
+    /// </summary>
     public bool TryForkchoiceFirst()
     {
-        if (_syncingResponses > 0) return false;
+        if (_syncingResponses > 0) return blocks.SinceForkchoice > 0;
         _syncingResponses = 1;
         return true;
     }

@@ -76,6 +76,12 @@ public sealed class ClientModel
     /// <summary>True while the client is in a stage that reports no progress.</summary>
     public bool IsAtWork { get; set; }
 
+    /// <summary>True if a frozen client cannot execute a child of the blocks whose state it has lost, like op-geth.</summary>
+    public bool NeedsParentState { get; set; }
+
+    /// <summary>The execution time that it reports for each new block.</summary>
+    public TimeSpan ExecutionTime { get; set; }
+
     /// <summary>Blocks for which it returns INVALID.</summary>
     public HashSet<Hash32> Bad { get; } = [];
 
@@ -136,8 +142,9 @@ public sealed class ClientModel
         if (_kind == ClientKind.Geth && id.Number > Head.Number + StatesMax) return new NodeRpcResponse(NodeStatusCode.Syncing);
         if (_kind == ClientKind.Geth && below.Id.Number + StatesMax < Head.Number)
             return new NodeRpcResponse(NodeStatusCode.Accepted);
+        if (_isFrozen && NeedsParentState && below.Id.Number > Head.Number) return new NodeRpcResponse(NodeStatusCode.Accepted);
         Insert(id, parent);
-        return new NodeRpcResponse(NodeStatusCode.Valid);
+        return new NodeRpcResponse(NodeStatusCode.Valid, ExecutionTime: ExecutionTime);
     }
 
     /// <summary><c>engine_forkchoiceUpdated</c> without attributes.</summary>

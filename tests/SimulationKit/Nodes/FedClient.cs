@@ -118,6 +118,6 @@ public sealed partial class FedClient
     [GeneratedRegex("debug.setHead\\(\"0x([0-9a-f]+)")]
     private static partial Regex BackTo();
 
-    [GeneratedRegex("(?:unwind to-block|the hash of block) ([0-9]+)")]
+    [GeneratedRegex("(?:to-block|the hash of block) ([0-9]+)")]
     private static partial Regex UnwindTo();
 }

@@ -89,6 +89,27 @@ public sealed class ClientTagTests
         Assert.Equal((world.At(380), world.At(360)), (world.Engine.Safe, world.Engine.Finalized));
     }
 
+    [Theory]
+    [InlineData(ClientKind.Geth)]
+    [InlineData(ClientKind.Reth)]
+    public void Canonical_finalized_block_is_never_lowered(ClientKind kind)
+    {
+        EngineWorld world = new(kind: kind) { Top = 300 };
+        world.RunUntilTip();
+        world.SafeLag = 100;
+        world.RunUntilTip();
+        Assert.Equal((world.At(280), world.At(260)), (world.Engine.Safe, world.Engine.Finalized));
+    }
+
+    [Fact]
+    public void Finalized_block_on_a_dead_branch_is_replaced_by_a_lower_one()
+    {
+        EngineWorld world = new(kind: ClientKind.Reth) { SafeLag = 100 };
+        world.GiveFork(from: 300, to: 350, finalized: 320);
+        world.RunUntilTip();
+        Assert.Equal(world.At(260), world.Engine.Finalized);
+    }
+
     [Fact]
     public void Nethermind_is_not_sent_its_own_safe_block_after_that_was_reorged_out()
     {

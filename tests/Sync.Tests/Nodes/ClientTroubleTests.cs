@@ -89,6 +89,66 @@ public sealed class ClientTroubleTests
         world.RunUntilTip();
     }
 
+    [Theory]
+    [InlineData(5)]
+    [InlineData(20)]
+    [InlineData(128)]
+    public void Client_that_has_lost_the_state_of_stored_blocks_stays_stopped_with_rewind_advice(int lost)
+    {
+        EngineWorld world = new() { Top = 400 };
+        world.RunUntilTip();
+        world.Engine.NeedsParentState = true;
+        world.Engine.Restart(lost, isFrozen: true);
+        world.Top = 405;
+        world.RunFor(TimeSpan.FromSeconds(30));
+        NodeStatus status = world.Queue.Status;
+        Assert.Equal(NodeState.Stopped, status.State);
+        Assert.Contains($"debug.setHead(\"0x{400 - lost:x}\")", status.Text, StringComparison.Ordinal);
+
+        Assert.InRange(world.RunFor(TimeSpan.FromMinutes(1)), 1, 50);
+        Assert.Equal(status, world.Queue.Status);
+        world.Engine.SetHead(world.Engine.Head.Number);
+        world.RunUntilTip();
+    }
+
+    [Theory]
+    [InlineData(2_200, 1)]
+    [InlineData(300, 4)]
+    [InlineData(10, 32)]
+    public void Slow_client_gets_a_forkchoice_update_after_each_second_of_execution(int milliseconds, ulong blocks)
+    {
+        EngineWorld world = new() { SafeLag = null };
+        world.Engine.ExecutionTime = TimeSpan.FromMilliseconds(milliseconds);
+        world.RunUntilTip();
+        Assert.Equal([blocks, 2 * blocks, 3 * blocks], world.Choices.Take(3).Select(static c => c.Head.Number));
+    }
+
+    [Fact]
+    public void Empty_client_that_finds_its_first_peer_after_two_minutes_syncs_from_it()
+    {
+        EngineDriverOptions options = new() { Mode = NodeSyncMode.ExecutionLayer, SelfSyncMin = 100 };
+        foreach (bool reportsSyncing in (bool[])[true, false])
+        {
+            EngineWorld world = new(options, ClientKind.Reth) { Lowest = 400, Top = 450, CanBackfill = false };
+            world.Engine.Restart(lost: 0, isWaking: reportsSyncing);
+            world.RunFor(TimeSpan.FromMinutes(2));
+            Assert.Equal(world.At(world.Top), world.Choices.Last().Head);
+            world.HasPeers = true;
+            world.Top++;
+            Assert.InRange(world.RunUntil(() => world.IsAtTip), TimeSpan.Zero, TimeSpan.FromSeconds(30));
+        }
+    }
+
+    /// <summary>op-reth caches a database timeout during execution as an invalid block.</summary>
+    [Fact]
+    public void Advice_for_a_rejected_block_names_a_restart_before_an_upgrade()
+    {
+        EngineWorld world = new(kind: ClientKind.Reth);
+        world.Engine.Bad.Add(world.At(200).Hash);
+        world.RunUntil(() => world.Queue.Status.State == NodeState.Stopped);
+        Assert.Matches("restart the client.*upgrade it", world.Queue.Status.Text);
+    }
+
     [Fact]
     public void Stalled_Nethermind_is_reported_with_its_own_rewind_command()
     {
@@ -98,6 +158,7 @@ public sealed class ClientTroubleTests
         world.Top = 405;
         world.RunUntil(() => world.Queue.Status.State == NodeState.Stopped);
         Assert.Contains("`debug_resetHead` with the hash of block 380", world.Queue.Status.Text, StringComparison.Ordinal);
+        Assert.Contains("then restart it", world.Queue.Status.Text, StringComparison.Ordinal);
         Assert.DoesNotContain("op-reth", world.Queue.Status.Text, StringComparison.Ordinal);
     }
 
@@ -133,7 +194,8 @@ public sealed class ClientTroubleTests
         world.Reorganise(300);
         world.Fault = () => world.Steps[^1] is NodeStep.UpdateForkchoice ? NodeStatusCode.TooDeep : null;
         world.RunFor(TimeSpan.FromMinutes(1));
-        Assert.Contains("`op-reth stage unwind to-block 299`", world.Queue.Status.Text, StringComparison.Ordinal);
+        Assert.Contains(
+            "`op-reth stage unwind --chain CHAIN --datadir DIR to-block 299`", world.Queue.Status.Text, StringComparison.Ordinal);
     }
 
     /// <summary>EL sync has no timeout, and the client keeps receiving new heads.</summary>

@@ -97,6 +97,52 @@ public sealed class DriverTests
         }
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Driver_returns_on_standby_if_the_client_advanced_during_a_break_in_contact(bool isFrozen)
+    {
+        EngineWorld world = Start(isAlone: true);
+        world.RunUntilTip();
+        world.Fault = static () => NodeStatusCode.Unreachable;
+        if (isFrozen) world.Freeze(TimeSpan.FromSeconds(20));
+        else world.RunFor(TimeSpan.FromSeconds(20));
+        world.Top += 10;
+        Drive(world, world.Top);
+        world.Fault = static () => null;
+        world.Steps.Clear();
+        for (int n = 0; n < 5; n++) Produce(world, isDriven: true);
+        Assert.Equal(NodeState.Standby, world.Queue.Status.State);
+        Assert.All(world.Steps, static s => Assert.IsType<NodeStep.GetHeads>(s));
+    }
+
+    [Fact]
+    public void Sole_driver_that_may_be_replaced_drives_only_while_no_other_silo_does()
+    {
+        EngineWorld world = new(new EngineDriverOptions { IsSoleDriver = true }, ClientKind.Reth) { Top = 300 };
+        world.RunUntilTip();
+        world.Queue.MayBeReplaced = true;
+        world.Steps.Clear();
+        for (int n = 0; n < 10; n++) Produce(world, isDriven: true);
+        Assert.All(world.Steps, static s => Assert.IsType<NodeStep.GetHeads>(s));
+
+        Assert.InRange(Until(world, isDriven: false, () => world.Engine.Head.Number == world.Top), 5, 9);
+        Assert.InRange(Until(world, isDriven: true, () => world.Queue.Status.State == NodeState.Standby), 1, 10);
+
+        world.Queue.MayBeReplaced = false;
+        Produce(world, isDriven: false);
+        Assert.True(world.IsAtTip);
+        Assert.Null(world.Queue.LatestFailover);
+    }
+
+    [Fact]
+    public void Driver_that_was_active_before_a_migration_continues_immediately()
+    {
+        EngineWorld world = new(new EngineDriverOptions { WasActive = true }, ClientKind.Reth, isAlone: false) { Top = 300 };
+        Drive(world, 299);
+        Assert.InRange(world.RunUntil(() => world.IsAtTip), TimeSpan.Zero, TimeSpan.FromSeconds(1));
+    }
+
     [Fact]
     public void Client_outages_count_as_recent_restarts_for_ten_minutes()
     {

@@ -34,6 +34,9 @@ internal sealed class EngineWorld : ListStore
     /// <summary>False if the source reports a safe head but no finalized head.</summary>
     public bool HasFinalized { get; set; } = true;
 
+    /// <summary>False if the missing blocks are too many to backfill.</summary>
+    public bool CanBackfill { get; init; } = true;
+
     public bool FailsTagQueries { get; set; }
 
     public bool HasPeers { set => Engine.Peers = value ? FindOnChain : null; }
@@ -75,6 +78,9 @@ internal sealed class EngineWorld : ListStore
         Assert.True(holds(), $"{Queue.Status}, head {Engine.Head}");
         return Now - began;
     }
+
+    /// <summary>Advances time without running the driver, as if its process were frozen.</summary>
+    public void Freeze(TimeSpan time) => Now += time;
 
     /// <summary>Preloads the client with another branch, optionally with a finalized block on it.</summary>
     public void GiveFork(int from, int to, int? finalized = null)
@@ -141,7 +147,7 @@ internal sealed class EngineWorld : ListStore
 
         if (step is NodeStep.FindHeads find) return new NodeStepResult.Found(Supported ?? find.Heads);
         if (step is not NodeStep.Fetch fetch) return Do(step, new SimEngineCalls(Engine) { FailsTagQueries = FailsTagQueries });
-        Lowest = Math.Min(Lowest, fetch.First);
+        if (CanBackfill) Lowest = Math.Min(Lowest, fetch.First);
         if (fetch.First <= BrokenAt) BrokenAt = null;
         return new NodeStepResult.BackfillRequested("They are being fetched.");
     }

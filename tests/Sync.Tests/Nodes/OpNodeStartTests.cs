@@ -35,6 +35,16 @@ public sealed class OpNodeStartTests
         Assert.Equal(world.At(460), world.Node.Executed);
     }
 
+    [Theory]
+    [InlineData(2)]
+    [InlineData(60)]
+    public void Node_without_a_head_is_reported_with_advice_to_add_its_Engine_API(int seconds)
+    {
+        OpNodeWorld world = new(OpNodeKind.NewBase, has: 300, seen: 400, isSilent: true);
+        world.RunFor(TimeSpan.FromSeconds(seconds));
+        Assert.Contains("opsync nodes add NAME --engine URL", world.Queue.Status.Text, StringComparison.Ordinal);
+    }
+
     [Fact]
     public void Node_that_accepts_none_of_the_blocks_sent_is_reported_with_advice_to_restart_it()
     {
