@@ -58,9 +58,12 @@ internal sealed class UpOptions
                 _ => new Option<string?>(setting.Flag)
                 {
                     Description = description,
-                    HelpName = setting.Kind is SettingKind.Whole or SettingKind.Decimal ? "N"
-                        : setting.Kind == SettingKind.Path ? "FILE"
-                        : "TEXT"
+                    HelpName = setting.Kind switch
+                    {
+                        SettingKind.Whole or SettingKind.Decimal => "N",
+                        SettingKind.Path => "FILE",
+                        _ => "TEXT",
+                    },
                 },
             }));
         }

@@ -10,7 +10,9 @@ internal sealed class ClientBlockReader(Stream stream, ChainSpec chain, PayloadR
     : BlockReader(stream, payloads)
 {
     /// <summary>An RLP list longer than 55 bytes starts with 0xf7 plus the size of its length field.</summary>
-    private const int LongList = 0xf7, LengthSizeMax = 4;
+    private const int LongList = 0xf7;
+
+    private const int LengthSizeMax = 4;
 
     private bool _hasBegun;
 

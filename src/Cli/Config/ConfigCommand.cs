@@ -68,9 +68,10 @@ internal static class ConfigCommand
 
         if (serviceConfig.Gateway is { } gateway)
         {
+            string jwt = gateway.JwtSecret is null ? "" : " and a JWT secret";
+            string reads = gateway.OpenRead ? "are open" : "need a token";
             yield return $"http on {string.Join(", ", gateway.Listen)}: " + (gateway.HasCredentials
-                ? $"{gateway.Tokens.Count} tokens{(gateway.JwtSecret is null ? "" : " and a JWT secret")}, "
-                    + $"reads {(gateway.OpenRead ? "are open" : "need a token")}"
+                ? $"{gateway.Tokens.Count} tokens{jwt}, reads {reads}"
                 : "no token, so only local requests are allowed, and they have full access");
         }
 

@@ -39,31 +39,44 @@ internal static class ExistingConfig
         if (previous["p2p"] is JsonObject network && network.ContainsKey("discovery")) wanted.Remove("p2p");
         string directory = Path.GetDirectoryName(Path.GetFullPath(file))!;
         JsonObject[] chains = Entries(previous, "chains");
-        JsonObject[] nodes = Entries(previous, "nodes");
         foreach (JsonObject chain in Entries(wanted, "chains"))
         {
             if (Array.Find(chains, c => IsSameChain(c, chain, directory)) is not { } known) continue;
-            string? name = Text(known, "name") ?? Text(known, "network")?.Replace('_', '-');
-            string? called = Text(chain, "name") ?? Text(chain, "network")?.Replace('_', '-');
-            foreach (JsonObject node in Entries(wanted, "nodes").Where(n => name is not null && Text(n, "chain") == called))
-            {
-                if (called is not null) node["chain"] = name;
-            }
-
-            // Keep the existing source of the chain's rules, and its name, which other settings may reference.
-            if (known.ContainsKey("network")) chain.Remove("rollup");
-            if (known.ContainsKey("rollup")) chain.Remove("network");
-            if (known.ContainsKey("name") || known.ContainsKey("network")) chain.Remove("name");
-            foreach (string list in Lists.Where(l => chain.ContainsKey(l) && !(l == "source" && hasSource)))
-            {
-                string[] all = [.. Texts(known[list]).Union(Texts(chain[list]))];
-                chain[list] = all is [var only] && list == "source" ? only
-                    : new JsonArray([.. all.Select(static t => JsonValue.Create(t))]);
-            }
+            MergeChain(known, chain, Entries(wanted, "nodes"), hasSource);
         }
 
+        KeepNodeNames(Entries(previous, "nodes"), Entries(wanted, "nodes"));
+        return JsonMerge.Apply(text, wanted, (known, entry) => UrlOf(known) is { } url
+            ? url == UrlOf(entry) : UrlOf(entry) is null && IsSameChain(known, entry, directory));
+    }
+
+    /// <summary>Adapts a generated chain, and the generated nodes that refer to it, to the chain's existing entry.</summary>
+    private static void MergeChain(JsonObject known, JsonObject chain, JsonObject[] nodes, bool hasSource)
+    {
+        if (NameOf(known) is { } name && NameOf(chain) is { } generated)
+        {
+            foreach (JsonObject node in nodes.Where(n => Text(n, "chain") == generated)) node["chain"] = name;
+        }
+
+        // Keep the existing source of the chain's rules, and its name, which other settings may reference.
+        if (known.ContainsKey("network")) chain.Remove("rollup");
+        if (known.ContainsKey("rollup")) chain.Remove("network");
+        if (known.ContainsKey("name") || known.ContainsKey("network")) chain.Remove("name");
+        foreach (string list in Lists.Where(l => chain.ContainsKey(l) && !(l == "source" && hasSource)))
+        {
+            string[] all = [.. Texts(known[list]).Union(Texts(chain[list]))];
+            chain[list] = all is [var only] && list == "source" ? only
+                : new JsonArray([.. all.Select(static t => JsonValue.Create(t))]);
+        }
+    }
+
+    private static string? NameOf(JsonObject chain) => Text(chain, "name") ?? Text(chain, "network")?.Replace('_', '-');
+
+    /// <summary>Gives each generated node the name of the existing node with its URL, or else an unused name.</summary>
+    private static void KeepNodeNames(JsonObject[] nodes, JsonObject[] generated)
+    {
         HashSet<string> taken = [.. nodes.Select(static n => Text(n, "name")).OfType<string>()];
-        foreach (JsonObject node in Entries(wanted, "nodes"))
+        foreach (JsonObject node in generated)
         {
             if (Array.Find(nodes, n => UrlOf(n) == UrlOf(node)) is { } known)
             {
@@ -77,9 +90,6 @@ internal static class ExistingConfig
             for (int i = 2; !taken.Add(name); i++) name = $"{first}-{i}";
             node["name"] = name;
         }
-
-        return JsonMerge.Apply(text, wanted, (known, entry) => UrlOf(known) is { } url
-            ? url == UrlOf(entry) : UrlOf(entry) is null && IsSameChain(known, entry, directory));
     }
 
     /// <summary>Returns a setting of a chain as it is written in the file, or null.</summary>

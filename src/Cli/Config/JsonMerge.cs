@@ -52,8 +52,9 @@ internal sealed class JsonMerge
 
         void Visit(Part part, string path)
         {
+            string prefix = path.Length == 0 ? "" : $"{path}.";
             foreach ((int index, Part child) in part.Children.Index())
-                Visit(child, child.Name is null ? $"{path}[{index}]" : path.Length == 0 ? child.Name : $"{path}.{child.Name}");
+                Visit(child, child.Name is null ? $"{path}[{index}]" : prefix + child.Name);
             if (merge._text[part.Start] is not ((byte)'"' or (>= (byte)'0' and <= (byte)'9'))) return;
             if (replace(path, Parse(merge._text.AsSpan(part.Start..part.End))!.ToString()) is { } other)
                 merge._edits.Add((part.Start, part.End, JsonValue.Create(other).ToJsonString(Indented)));

@@ -32,7 +32,8 @@ internal static class CheckPrinter
         {
             PrintTable(checks);
             Console.Out.WriteLine();
-            Console.Out.WriteLine(Terminal.HasColors ? AnsiColors.Text(text, bad == 0 ? Tone.Good : Tone.Bad) : text);
+            Tone tone = bad == 0 ? Tone.Good : Tone.Bad;
+            Console.Out.WriteLine(Terminal.HasColors ? AnsiColors.Text(text, tone) : text);
         }
 
         return bad == 0 ? ExitCode.Done : ExitCode.Failed;

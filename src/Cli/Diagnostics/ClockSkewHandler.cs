@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using OpSync.Cli.Output;
 
 namespace OpSync.Cli.Diagnostics;
 
@@ -29,17 +30,16 @@ internal sealed class ClockSkewHandler(TimeProvider time, HttpMessageHandler inn
             string way = median > 0 ? "behind" : "ahead of";
             return new CheckResult(
                 clock, Severity.Critical,
-                $"This machine's clock is {OpSync.Cli.Output.DisplayFormat.Duration(Math.Abs(median))} {way} that of the nodes.",
+                $"This machine's clock is {DisplayFormat.Duration(Math.Abs(median))} {way} that of the nodes.",
                 "Synchronize it, for example with systemd-timesyncd or chrony. Otherwise new blocks and tokens are rejected.");
         }
 
-        return ahead.FirstOrDefault(a => Math.Abs(a.Value) > SkewSecondsMax) is { Key: { } server, Value: var skew }
-            ? new CheckResult(
-                clock, Severity.Warning,
-                $"The clock of {server} is {OpSync.Cli.Output.DisplayFormat.Duration(Math.Abs(skew))} "
-                    + $"{(skew > 0 ? "ahead" : "behind")}.",
-                "Synchronize that machine's clock.")
-            : new CheckResult(clock, null, "This machine's clock matches the nodes' clocks.");
+        (string? server, double skew) = ahead.FirstOrDefault(static a => Math.Abs(a.Value) > SkewSecondsMax);
+        if (server is null) return new CheckResult(clock, null, "This machine's clock matches the nodes' clocks.");
+        string direction = skew > 0 ? "ahead" : "behind";
+        return new CheckResult(
+            clock, Severity.Warning, $"The clock of {server} is {DisplayFormat.Duration(Math.Abs(skew))} {direction}.",
+            "Synchronize that machine's clock.");
     }
 
     protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)

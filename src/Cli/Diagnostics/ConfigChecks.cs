@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Net;
 using System.Net.Sockets;
 using OpSync.Cli.Output;
 using OpSync.Cli.Remote;
@@ -174,7 +173,12 @@ internal sealed class ConfigChecks(
 
         // The service does not query a trusted source's chain ID either.
         if (found.HidesChain) found = found with { Fault = null, ChainId = chain };
-        ProbedNodeKind wanted = kind == SourceKind.OpNode ? ProbedNodeKind.OpNode : isAny ? found.Kind : ProbedNodeKind.Execution;
+        ProbedNodeKind wanted = kind switch
+        {
+            SourceKind.OpNode => ProbedNodeKind.OpNode,
+            SourceKind.Execution => ProbedNodeKind.Execution,
+            _ => found.Kind,
+        };
         if (found.Fault is null && (found.Kind != wanted || found.Kind == ProbedNodeKind.Engine))
         {
             return new CheckResult(
@@ -220,10 +224,7 @@ internal sealed class ConfigChecks(
         }
         catch (IOException e)
         {
-            IPEndPoint listen = config.Gateway!.Listen[0];
-            IPAddress address = listen.Address.Equals(IPAddress.Any) ? IPAddress.Loopback
-                : listen.Address.Equals(IPAddress.IPv6Any) ? IPAddress.IPv6Loopback : listen.Address;
-            Uri url = new($"http://{new IPEndPoint(address, listen.Port)}");
+            Uri url = new($"http://{LocalService.Reachable(config.Gateway!.Listen[0])}");
             return await IsOpSyncAsync(url, cancellationToken)
                 ? new CheckResult(
                     about, null, $"OpSync is running at {url.Authority}. Check it with 'opsync doctor --gateway {url}'.")
@@ -252,11 +253,10 @@ internal sealed class ConfigChecks(
         string what, Uri url, string advice, CancellationToken cancellationToken)
     {
         string about = $"{what} {url.Host}";   // the rest of the URL may be secret
-        return await PeerReachability.ConnectAsync(url.IdnHost, url.Port, cancellationToken) is { } problem
-            ? new CheckResult(
-                about, Severity.Warning, $"Failed to connect to port {url.Port}: {problem}.", advice)
-            : new CheckResult(about, null, what == "webhook"
-                ? "Reachable. Use --send-alert to send a test notification." : "Reachable.");
+        if (await PeerReachability.ConnectAsync(url.IdnHost, url.Port, cancellationToken) is { } problem)
+            return new CheckResult(about, Severity.Warning, $"Failed to connect to port {url.Port}: {problem}.", advice);
+        return new CheckResult(
+            about, null, what == "webhook" ? "Reachable. Use --send-alert to send a test notification." : "Reachable.");
     }
 
     /// <summary>Checks a directory's free space and whether the current user can write to it.</summary>
@@ -273,7 +273,8 @@ internal sealed class ConfigChecks(
 
         long free = new DriveInfo(existingDirectory).AvailableFreeSpace;
         string text = $"{DisplayFormat.Bytes(free)} free in {directory}, writable by user {Environment.UserName}.";
-        return free >= FreeLow ? new CheckResult("disk", null, text) : new CheckResult(
+        if (free >= FreeLow) return new CheckResult("disk", null, text);
+        return new CheckResult(
             "disk", free < FreeMin ? Severity.Critical : Severity.Warning, text,
             "Set 'dataDir' to a larger disk, or reduce retention with 'keep', for example \"30d\".");
     }

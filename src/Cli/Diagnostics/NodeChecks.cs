@@ -49,10 +49,11 @@ internal static class NodeChecks
         }
 
         // The service itself reports a stalled node that it drives. A stalled data source is a warning.
-        return new CheckResult(
-            about, isDriven ? Severity.Notice : Severity.Warning, $"{age} Its head is not advancing.",
-            isDriven ? "OpSync will sync it to the tip; 'opsync status' shows the progress."
-                : node.Kind == ProbedNodeKind.OpNode ? "Check its log: is it synced, and is its L1 endpoint reachable?"
-                : "Check its log, and the log of the op-node that drives it.");
+        string stalled = $"{age} Its head is not advancing.";
+        if (isDriven) return new CheckResult(about, Severity.Notice, stalled, "While OpSync runs, 'opsync status' shows why.");
+        string advice = node.Kind == ProbedNodeKind.OpNode
+            ? "Check its log: is it synced, and is its L1 endpoint reachable?"
+            : "Check its log, and the log of the op-node that drives it.";
+        return new CheckResult(about, Severity.Warning, stalled, advice);
     }
 }

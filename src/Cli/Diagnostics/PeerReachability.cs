@@ -10,20 +10,24 @@ namespace OpSync.Cli.Diagnostics;
 /// <summary>Checks whether a peer's address accepts TCP connections. Only the service verifies the peer's identity.</summary>
 internal static class PeerReachability
 {
-    /// <summary>
-    /// Connects and disconnects. Skips execution clients at public addresses: they throttle an IP address for 30 s after each
-    /// connection, which would block the service if it starts next.
-    /// </summary>
+    /// <summary>Connects and disconnects.</summary>
     /// <param name="peer">A multiaddr or an enode URL.</param>
     /// <returns>The connection error, or null if the peer is reachable or cannot be checked here.</returns>
-    public static async Task<string?> TryAsync(string peer, CancellationToken cancellationToken)
+    public static async Task<string?> TryAsync(string peer, CancellationToken cancellationToken) =>
+        await FindTargetAsync(peer, cancellationToken) is { } target
+            ? await ConnectAsync(target.Host, target.Port, cancellationToken)
+            : null;
+
+    /// <summary>
+    /// Returns the address to check, or null for a /dnsaddr peer and for an execution client at a public address. Those clients
+    /// throttle an IP address for 30 s after each connection, which would block the service if it starts next.
+    /// </summary>
+    public static async Task<DnsEndPoint?> FindTargetAsync(string peer, CancellationToken cancellationToken)
     {
-        (string? host, int? port) = EnodeUrl.TryParse(peer, out EnodeUrl? enode) ? (enode.Host, enode.TcpPort)
-            : Multiaddr.TryParse(peer, out Multiaddr? address) ? (address.IpAddress?.ToString() ?? address.Host, address.TcpPort)
-            : (null, null);
-        if (host is null || port is null) return null;   // /dnsaddr resolves to other addresses
-        if (enode is not null && await IsPublicAsync(host, cancellationToken)) return null;
-        return await ConnectAsync(host, port.Value, cancellationToken);
+        if (EnodeUrl.TryParse(peer, out EnodeUrl? enode))
+            return await IsPublicAsync(enode.Host, cancellationToken) ? null : new DnsEndPoint(enode.Host, enode.TcpPort);
+        if (!Multiaddr.TryParse(peer, out Multiaddr? address) || address.TcpPort is not { } port) return null;
+        return (address.IpAddress?.ToString() ?? address.Host) is { } host ? new DnsEndPoint(host, port) : null;
     }
 
     /// <summary>Connects to a host and port. Returns the error, or null on success.</summary>

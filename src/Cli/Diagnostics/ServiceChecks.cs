@@ -39,60 +39,65 @@ internal static class ServiceChecks
             .. Incidents.GroupByCause(problems)
                 .Select(t => new CheckResult(AboutOf(t, status), t[0].Level, t[0].Text, t[0].Advice)),
         ];
-        foreach (NodeReport node in nodes.Where(n => !problems.Any(t => t.Node == n.Name)))
-        {
-            string head = node.Head is { } block ? $", at block {block.Number}" : "";
-            string executionTime = node.BlockSeconds is { } seconds
-                ? string.Create(CultureInfo.InvariantCulture, $", {1_000 * seconds:0} ms per block") : "";
-            string state = $"The node is {DisplayFormat.Humanize(EnumText<NodeState>.Of(node.State))}{head}{executionTime}.";
-            Severity? level = node.State switch
-            {
-                NodeState.Unreachable or NodeState.Refusing or NodeState.Stopped => Severity.Critical,
-                NodeState.AtTip or NodeState.Ahead or NodeState.Standby => null,
-                _ => Severity.Notice,
-            };
-            checks.Add(new CheckResult($"node {node.Name}", level, state, node.Note));
-        }
-
+        checks.AddRange(nodes.Where(n => !problems.Any(t => t.Node == n.Name)).Select(EvaluateNode));
         foreach (ChainDetailJson detail in chains)
         {
             ChainJson chain = detail.Chain;
             bool hasProblem = problems.Any(t => t.ChainId == chain.ChainId && t.Node is null);
-            foreach (SourceJson source in detail.Sources.Where(s => s.Problem is null || !hasProblem))
-            {
-                CheckResult check = source.Problem is { } problem
-                    ? new CheckResult($"source {source.Host}", Severity.Warning, $"The source reports no heads: {problem}.")
-                    : new CheckResult(
-                        $"source {source.Host}", null, $"The source reports the safe and finalized heads of {chain.Name}.");
-                bool mayMiss = check.Level is null && Networks.HasInterop(chain.ChainId, status.Now)
-                    && source.Kind != EnumText<SourceKind>.Of(SourceKind.Supernode);
-                checks.Add(mayMiss ? check.NoSupernode() : check);
-            }
-
-            if (hasProblem) continue;
-            checks.Add(new CheckResult(
-                chain.Name,
-                chain.Problem is not null ? Severity.Critical
-                    : chain.State is "behind" or "waiting" ? Severity.Notice : null,
-                chain.Problem ?? $"The chain is {DisplayFormat.Humanize(chain.State ?? "off")}; "
-                    + $"{chain.UsablePeers} of {chain.Peers} peers are usable.",
-                chain.Note));
-            if (chain.Store is { Problem: null, Bytes: > 0 } store)
-            {
-                string days = store.DaysLeft is { } left
-                    ? string.Create(CultureInfo.InvariantCulture, $"; enough free space for {Math.Floor(left)} days") : "";
-                checks.Add(
-                    new CheckResult($"disk of {chain.Name}", null, $"{DisplayFormat.Bytes(store.Bytes)} stored{days}."));
-            }
+            checks.AddRange(
+                detail.Sources.Where(s => s.Problem is null || !hasProblem).Select(s => EvaluateSource(s, chain, status.Now)));
+            if (!hasProblem) checks.AddRange(EvaluateChain(chain));
         }
 
         return checks;
     }
 
-    private static string AboutOf(IReadOnlyList<Incident> group, StatusJson status) =>
-        Incidents.FormatNodes(group) is { } nodes ? $"{(group.Count == 1 ? "node" : "nodes")} {nodes}"
-        : group[0].ChainId is { } id
-            ? status.Chains.FirstOrDefault(c => c.ChainId == id)?.Name
-                ?? string.Create(CultureInfo.InvariantCulture, $"chain {id}")
-        : "service";
+    private static CheckResult EvaluateNode(NodeReport node)
+    {
+        string head = node.Head is { } block ? $", at block {block.Number}" : "";
+        string executionTime = node.BlockSeconds is { } seconds
+            ? string.Create(CultureInfo.InvariantCulture, $", {1_000 * seconds:0} ms per block") : "";
+        string state = $"The node is {DisplayFormat.Humanize(EnumText<NodeState>.Of(node.State))}{head}{executionTime}.";
+        Severity? level = node.State switch
+        {
+            NodeState.Unreachable or NodeState.Refusing or NodeState.Stopped => Severity.Critical,
+            NodeState.AtTip or NodeState.Ahead or NodeState.Standby => null,
+            _ => Severity.Notice,
+        };
+        return new CheckResult($"node {node.Name}", level, state, node.Note);
+    }
+
+    private static CheckResult EvaluateSource(SourceJson source, ChainJson chain, DateTimeOffset now)
+    {
+        string about = $"source {source.Host}";
+        if (source.Problem is { } problem)
+            return new CheckResult(about, Severity.Warning, $"The source reports no heads: {problem}.");
+        CheckResult check = new(about, null, $"The source reports the safe and finalized heads of {chain.Name}.");
+        bool isSupernode = source.Kind == EnumText<SourceKind>.Of(SourceKind.Supernode);
+        return Networks.HasInterop(chain.ChainId, now) && !isSupernode ? check.NoSupernode() : check;
+    }
+
+    private static IEnumerable<CheckResult> EvaluateChain(ChainJson chain)
+    {
+        Severity? level = chain switch
+        {
+            { Problem: not null } => Severity.Critical,
+            { State: "behind" or "waiting" } => Severity.Notice,
+            _ => null,
+        };
+        string state = DisplayFormat.Humanize(chain.State ?? "off");
+        string text = chain.Problem ?? $"The chain is {state}; {chain.UsablePeers} of {chain.Peers} peers are usable.";
+        yield return new CheckResult(chain.Name, level, text, chain.Note);
+        if (chain.Store is not { Problem: null, Bytes: > 0 } store) yield break;
+        string days = store.DaysLeft is { } left
+            ? string.Create(CultureInfo.InvariantCulture, $"; enough free space for {Math.Floor(left)} days") : "";
+        yield return new CheckResult($"disk of {chain.Name}", null, $"{DisplayFormat.Bytes(store.Bytes)} stored{days}.");
+    }
+
+    private static string AboutOf(IReadOnlyList<Incident> group, StatusJson status)
+    {
+        if (Incidents.FormatNodes(group) is { } nodes) return group.Count == 1 ? $"node {nodes}" : $"nodes {nodes}";
+        if (group[0].ChainId is not { } id) return "service";
+        return status.Chains.FirstOrDefault(c => c.ChainId == id)?.Name ?? $"chain {id}";
+    }
 }

@@ -53,8 +53,8 @@ internal static class UpgradeCheckCommand
             return [new CheckResult(directory, Severity.Critical, e.Message)];
         }
 
-        return files.Count > 0 ? files.Select(Evaluate)
-            : !isAll ? []
+        return files.Count > 0 || !isAll
+            ? files.Select(Evaluate)
             : throw new UsageException($"'{directory}' contains no OpSync data. Specify the data directory with --data-dir.");
     }
 

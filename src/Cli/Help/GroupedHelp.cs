@@ -93,9 +93,7 @@ internal sealed class GroupedHelp(SynchronousCommandLineAction usual) : Synchron
             yield return (title, rows);
         }
 
-        ILookup<string, Option> settings = command.Options.ToLookup(
-            static o => SettingTable.All.FirstOrDefault(s => !s.IsIndexed && s.Flag == o.Name) is not { } setting ? "-"
-                : setting.Path.Contains('.', StringComparison.Ordinal) ? setting.Path.Split('.')[0] : "");
+        ILookup<string, Option> settings = command.Options.ToLookup(SectionOf);
         if (!settings.Contains("cluster")) yield break;   // other commands share only a few flag names and are not grouped
         foreach ((string title, string[] names) in SettingGroups)
         {
@@ -126,5 +124,12 @@ internal sealed class GroupedHelp(SynchronousCommandLineAction usual) : Synchron
         }
 
         output.WriteLine();
+    }
+
+    /// <summary>Returns the section of a flag's setting: empty at the top level, and "-" if the flag is not a setting.</summary>
+    private static string SectionOf(Option option)
+    {
+        if (SettingTable.All.FirstOrDefault(s => !s.IsIndexed && s.Flag == option.Name) is not { } setting) return "-";
+        return setting.Path.Split('.') is [var section, _, ..] ? section : "";
     }
 }

@@ -14,9 +14,10 @@ internal static class ParseErrorMessages
         string name = NameOf(parsed.CommandResult);
         string? unknown = parsed.UnmatchedTokens.FirstOrDefault();
         bool isOption = unknown?.StartsWith('-') == true;
-        string hint = unknown is null ? "" : NameSuggester.Hint(
-            unknown, isOption ? OptionsOf(parsed.CommandResult)
-                : command.Subcommands.Where(static c => !c.Hidden).SelectMany(static c => c.Aliases.Prepend(c.Name)));
+        IEnumerable<string> known = isOption
+            ? OptionsOf(parsed.CommandResult)
+            : command.Subcommands.Where(static c => !c.Hidden).SelectMany(static c => c.Aliases.Prepend(c.Name));
+        string hint = unknown is null ? "" : NameSuggester.Hint(unknown, known);
         if (unknown is not null && (hint.Length > 0 || command.Subcommands.Count > 0))
         {
             // Other errors, such as a missing command, are consequences of this one.

@@ -154,10 +154,14 @@ internal static class InitConfigBuilder
     private static string NameOf(ProbedNode node, IReadOnlyList<ProbedNode> nodes, HashSet<string> taken)
     {
         string host = node.Url.IdnHost.Trim('[', ']').Replace(':', '-');
-        string kind = node.Kind == ProbedNodeKind.OpNode ? "op-node"
-            : node.Software.Length > 0 ? node.Software.ToLowerInvariant() : "engine";
-        string name = node.Url.IsLoopback ? kind
-            : nodes.Count(n => n.AcceptsPayloads && n.Url.IdnHost == node.Url.IdnHost) > 1 ? $"{host}-{kind}" : host;
+        string kind = node switch
+        {
+            { Kind: ProbedNodeKind.OpNode } => "op-node",
+            { Software.Length: > 0 } => node.Software.ToLowerInvariant(),
+            _ => "engine",
+        };
+        string remoteName = nodes.Count(n => n.AcceptsPayloads && IsOnSameHost(n, node)) > 1 ? $"{host}-{kind}" : host;
+        string name = node.Url.IsLoopback ? kind : remoteName;
         string found = name;
         for (int i = 2; !taken.Add(found); i++) found = string.Create(CultureInfo.InvariantCulture, $"{name}-{i}");
         return found;

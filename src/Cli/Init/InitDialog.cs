@@ -190,9 +190,13 @@ internal sealed class InitDialog(InitAnswers answers, NodeProber prober, Func<st
         while (ask is not null)
         {
             string l1 = isOnL1 ? ", or an L1 URL to read it from" : "";
-            string fallback = present.Signer is { } signer ? $"keep {signer}"
-                : present.L1 is not null ? "keep the configured L1 endpoint"
-                : chain.Sources is [var first, ..] ? $"rely on {first.DisplayUrl} alone" : "skip";
+            string fallback = present switch
+            {
+                { Signer: { } signer } => $"keep {signer}",
+                { L1: not null } => "keep the configured L1 endpoint",
+                _ when chain.Sources is [var first, ..] => $"rely on {first.DisplayUrl} alone",
+                _ => "skip",
+            };
             string? answer = await ask($"Enter the address that signs new blocks of {chain.Name}{l1} (empty to {fallback}):");
             if (string.IsNullOrEmpty(answer)) break;
             try
@@ -239,11 +243,14 @@ internal sealed class InitDialog(InitAnswers answers, NodeProber prober, Func<st
         return null;
     }
 
-    private static Uri ReadUrl(string text) =>
-        Uri.TryCreate(text.Contains("://", StringComparison.Ordinal) ? text : "http://" + text, UriKind.Absolute, out Uri? url)
+    private static Uri ReadUrl(string text)
+    {
+        string withScheme = text.Contains("://", StringComparison.Ordinal) ? text : "http://" + text;
+        return Uri.TryCreate(withScheme, UriKind.Absolute, out Uri? url)
             && url is { Scheme: "http" or "https" or "ws" or "wss", Host.Length: > 0 }
             ? url
             : throw new UsageException($"'{text}' is not a valid node URL. Example: http://10.0.0.7:9545.");
+    }
 
     private static SecretFile ReadSecret(string file) => TextFile.TryReadSecret(file, out JwtSecret? secret, out string? error)
         ? new SecretFile(file, secret) : throw new UsageException($"The secret '{file}' {error}.");

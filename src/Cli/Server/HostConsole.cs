@@ -49,9 +49,13 @@ internal sealed class HostConsole : IHostConsole
         }
         else
         {
-            logging.AddSimpleConsole(o => (o.SingleLine, o.UseUtcTimestamp, o.TimestampFormat, o.ColorBehavior) =
-                (true, true, "yyyy-MM-dd HH:mm:ss.fff ",
-                    Terminal.HasErrorColors ? LoggerColorBehavior.Enabled : LoggerColorBehavior.Disabled));
+            logging.AddSimpleConsole(static o =>
+            {
+                o.SingleLine = true;
+                o.UseUtcTimestamp = true;
+                o.TimestampFormat = "yyyy-MM-dd HH:mm:ss.fff ";
+                o.ColorBehavior = Terminal.HasErrorColors ? LoggerColorBehavior.Enabled : LoggerColorBehavior.Disabled;
+            });
         }
 
         logging.Services.Configure<ConsoleLoggerOptions>(o => o.LogToStandardErrorThreshold = LogLevel.Trace);

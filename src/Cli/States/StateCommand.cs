@@ -43,7 +43,8 @@ internal static class StateCommand
     {
         IReadOnlyList<StateRoot> roots = states is null ? [] : await states.GetRootsAsync(cancellationToken);
         if (block is { } one) roots = [.. roots.Where(r => r.Block == one)];
-        return roots.Count > 0 ? roots : throw new CommandFailedException(
+        if (roots.Count > 0) return roots;
+        throw new CommandFailedException(
             $"{(block is null ? "No state" : $"No complete state of block {block}")} is stored. "
             + "'opsync state list' lists the stored states; 'opsync state import' stores one.");
     }

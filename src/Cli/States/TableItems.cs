@@ -85,8 +85,12 @@ internal sealed class TableItems : IStateItems
 
             StateDumpItem? account = await PeekAsync(_accounts, cancellationToken);
             StateDumpItem? slot = await PeekAsync(_slots, cancellationToken);
-            int order = slot is null ? 1 : account is null ? -1
-                : TableRows.SortKeyOf(slot).Key.CompareTo(TableRows.SortKeyOf(account).Key);
+            int order = (slot, account) switch
+            {
+                (null, _) => 1,
+                (_, null) => -1,
+                _ => TableRows.SortKeyOf(slot).Key.CompareTo(TableRows.SortKeyOf(account).Key),
+            };
             if (Fault is not null || (account is null && slot is null)) break;
             if (order < 0)
             {

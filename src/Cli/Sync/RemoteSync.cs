@@ -121,11 +121,18 @@ internal static class RemoteSync
     public static string? TimeLeft(TimeLeftReport timeLeft)
     {
         if (timeLeft is not { LowSeconds: { } low, HighSeconds: { } high }) return null;
-        (int size, string unit) =
-            high < 100 ? (1, "s") : high < 6_000 ? (60, "min") : high < 172_800 ? (3_600, "h") : (86_400, "days");
+        (int size, string unit) = high switch
+        {
+            < 100 => (1, "s"),
+            < 6_000 => (60, "min"),
+            < 172_800 => (3_600, "h"),
+            _ => (86_400, "days"),
+        };
         double from = Math.Round(low / size);
         double to = Math.Ceiling(high / size);
-        return FormattableString.Invariant($"{(from == to ? "" : from == 0 ? "up to " : $"{from:F0} to ")}{to:F0} {unit}");
+        string upper = FormattableString.Invariant($"{to:F0} {unit}");
+        if (from == to) return upper;
+        return from == 0 ? $"up to {upper}" : FormattableString.Invariant($"{from:F0} to {upper}");
     }
 
     /// <summary>Formats a range's status as one line.</summary>

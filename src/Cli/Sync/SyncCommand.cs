@@ -195,10 +195,12 @@ internal static class SyncCommand
         }
     }
 
-    private static SourceEndpoint? SourceOf(string? url, string? kind) => url is null ? null : new SourceEndpoint(
-        RpcEndpointConfigParser.Url(url),
-        kind is null ? null : SourceConfigParser.KindOf(kind, "--source-kind "),
-        []);
+    private static SourceEndpoint? SourceOf(string? url, string? kind)
+    {
+        if (url is null) return null;
+        return new SourceEndpoint(
+            RpcEndpointConfigParser.Url(url), kind is null ? null : SourceConfigParser.KindOf(kind, "--source-kind "), []);
+    }
 
     private static Address? SignerOf(string? text, ulong chainId)
     {

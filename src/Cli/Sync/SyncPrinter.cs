@@ -88,9 +88,14 @@ internal static class SyncPrinter
         TextTable.Print([.. peers.Select((p, i) => (p, roles is not null && i < roles.Count ? roles[i] : ""))], columns);
     }
 
-    private static string StateOf(SyncJson.PeerJson peer) =>
-        peer.Banned ? "banned" : peer.Problem.Length > 0 ? peer.Problem : peer.Resting ? "resting"
-            : peer is { Requests: > 0, Ok: 0 } ? "served nothing" : "ok";
+    private static string StateOf(SyncJson.PeerJson peer) => peer switch
+    {
+        { Banned: true } => "banned",
+        { Problem.Length: > 0 } => peer.Problem,
+        { Resting: true } => "resting",
+        { Requests: > 0, Ok: 0 } => "served nothing",
+        _ => "ok",
+    };
 
     private static SyncJson.PeerJson ToJson(PeerReport peer) => new()
     {

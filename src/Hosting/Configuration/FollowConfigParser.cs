@@ -77,11 +77,15 @@ internal sealed class FollowConfigParser(SettingValues values)
     }
 
     /// <summary>Parses the receipt retention policy. Null retains receipts as long as their blocks.</summary>
-    public RetentionPolicy? Receipts(int index) => values.Get<RetentionPolicy?>(Settings.ChainReceipts[index], static t =>
-        t.Equals("all", StringComparison.OrdinalIgnoreCase) ? null
-        : t.Equals("none", StringComparison.OrdinalIgnoreCase) ? RetentionPolicy.Nothing
-        : Policy(t) is { Unit: not RetentionUnit.Bytes } policy ? policy
-        : throw new UsageException($"'{t}' is not a retention policy: expected days (30d), a number of blocks, all or none."));
+    public RetentionPolicy? Receipts(int index) => values.Get(Settings.ChainReceipts[index], ParseReceipts);
+
+    private static RetentionPolicy? ParseReceipts(string text)
+    {
+        if (text.Equals("all", StringComparison.OrdinalIgnoreCase)) return null;
+        if (text.Equals("none", StringComparison.OrdinalIgnoreCase)) return RetentionPolicy.Nothing;
+        return Policy(text) is { Unit: not RetentionUnit.Bytes } policy ? policy : throw new UsageException(
+            $"'{text}' is not a retention policy: expected days (30d), a number of blocks, all or none.");
+    }
 
     private static RetentionPolicy? Policy(string text) =>
         RetentionPolicy.TryParse(JsonText.WholeNumber(text) ?? text, out RetentionPolicy policy) ? policy : null;

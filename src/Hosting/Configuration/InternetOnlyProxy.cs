@@ -22,8 +22,11 @@ internal sealed class InternetOnlyProxy(IWebProxy inner) : IWebProxy
 
     public bool IsBypassed(Uri host) => IsLocal(host.IdnHost.TrimEnd('.')) || inner.IsBypassed(host);
 
-    private static bool IsLocal(string host) => IPAddress.TryParse(host, out IPAddress? address)
-        ? !PublicAddress.IsPublic(address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address)
-        : !host.Contains('.', StringComparison.Ordinal)
+    private static bool IsLocal(string host)
+    {
+        if (IPAddress.TryParse(host, out IPAddress? address))
+            return !PublicAddress.IsPublic(address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address);
+        return !host.Contains('.', StringComparison.Ordinal)
             || LocalEnds.Any(end => host.EndsWith(end, StringComparison.OrdinalIgnoreCase));
+    }
 }

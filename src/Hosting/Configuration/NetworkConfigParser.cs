@@ -43,9 +43,12 @@ internal sealed class NetworkConfigParser(SettingValues values)
 
         // A port without an address uses the libp2p listen address.
         IPAddress address = listen is [{ IpAddress: { } first }, ..] ? first : IPAddress.Any;
-        IPEndPoint? own = ushort.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out ushort number)
-            ? new IPEndPoint(address, number) : SettingValues.TryEndPoint(text, out IPEndPoint? read) ? read : null;
-        if (own is null)
+        IPEndPoint? own;
+        if (ushort.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out ushort number))
+        {
+            own = new IPEndPoint(address, number);
+        }
+        else if (!SettingValues.TryEndPoint(text, out own))
         {
             values.AddError(
                 Settings.EthListen, $"'{text}' is not a port, an address with a port such as 10.0.0.5:30303, or none.");

@@ -19,9 +19,11 @@ internal static class NetworkWarnings
         string lack = missing.Length > 0 ? $"{network} has no built-in time for {string.Join(", ", missing)}. " : "";
         string left = !hasLeft ? ""
             : "op-node dropped this network in v1.21.0, so its built-in hardfork times date from August 2026. ";
-        string loss = Array.Find(missing, RollupWarnings.ChangesLayout) is var layout and not Fork.Bedrock
-            ? $" Otherwise blocks are rejected after {layout} activates."
-            : missing.Contains(Fork.Jovian) ? " Otherwise new blocks received by gossip are rejected." : "";
+        string loss = "";
+        if (Array.Find(missing, RollupWarnings.ChangesLayout) is var layout and not Fork.Bedrock)
+            loss = $" Otherwise blocks are rejected after {layout} activates.";
+        else if (missing.Contains(Fork.Jovian))
+            loss = " Otherwise new blocks received by gossip are rejected.";
         return $"{lack}{left}If a newer hardfork has activated, pass --rollup FILE from a synced node.{loss}";
     }
 }

@@ -81,89 +81,98 @@ internal sealed class NodeConfigParser(SettingValues values)
 
     private NodeSetup? Read(int index, IReadOnlyList<ChainConfig> chains)
     {
-        string? named = values.Get(Settings.NodeChain[index]);
-        ChainConfig? chain = named is null ? (chains.Count == 1 ? chains[0] : null)
-            : chains.FirstOrDefault(
-                c => c.Name.Equals(named, StringComparison.OrdinalIgnoreCase) || $"{c.Spec.ChainId}" == named);
-        if (chain is null && chains.Count > 0)
-        {
-            values.AddError(
-                Settings.NodeChain[index], named is null
-                    ? "is required, because several chains are configured." : $"'{named}' is not a configured chain.");
-        }
-
-        string? engine = values.Get(Settings.NodeEngine[index]);
-        string? opNode = values.Get(Settings.NodeOpNode[index]);
-        if (engine is null == opNode is null)
+        ChainConfig? chain = ReadChain(Settings.NodeChain[index], chains);
+        bool isEngine = values.Has(Settings.NodeEngine[index]);
+        if (isEngine == values.Has(Settings.NodeOpNode[index]))
         {
             values.AddErrorAt(
                 EntryPath(index), "A node needs exactly one of engine (an execution client's Engine API) and opNode.");
             return null;
         }
 
-        Setting setting = engine is null ? Settings.NodeOpNode[index] : Settings.NodeEngine[index];
-        bool isUrl = NodeSetup.TryReadUrl(engine ?? opNode, out Uri? url);
-        if (!isUrl) values.AddError(setting, "This is not an http, https, ws or wss URL.");
-        string? rpc = values.Get(Settings.NodeRpc[index]);
-        if (rpc is not null && !NodeSetup.TryReadUrl(rpc, out _))
-            values.AddError(Settings.NodeRpc[index], "This is not an http, https, ws or wss URL.");
-        string mode = values.Get(Settings.NodeSyncMode[index]);
-        if (SyncModeText.Find(mode) is null)
-            values.AddError(Settings.NodeSyncMode[index], $"'{mode}' is not consensus-layer or execution-layer.");
-        string? head = values.Get(Settings.NodeHead[index]) is not "newest" and var text ? text : null;
-        if (head is not null && !NodeFollowDistance.TryParse(head, out _))
-        {
-            values.AddError(
-                Settings.NodeHead[index],
-                $"'{head}' is not newest, safe, finalized, or a time up to 30 days such as 90m, 1h or 2d.");
-        }
-        else if (head is not null && engine is null)
-        {
-            values.AddError(
-                Settings.NodeHead[index],
-                "Only an execution client (engine) can follow a lagging head: an op-node reads L1 itself.");
-        }
-
-        string? driver = values.Get(Settings.NodeDriver[index]);
-        if (driver is not (null or NodeSetup.Supernode or NodeSetup.SoleDriver))
-        {
-            values.AddError(Settings.NodeDriver[index], $"'{driver}' is not {NodeSetup.Supernode} or {NodeSetup.SoleDriver}. "
-                + "Omit the setting for a client that has its own op-node.");
-        }
-        else if (driver is not null && engine is null)
-        {
-            values.AddError(Settings.NodeDriver[index], "Only an execution client (engine) has a driver.");
-        }
-
-        JwtSecret? secret = null;
-        string? missingSecret = null;
-        if (values.Get(Settings.NodeJwtSecret[index]) is { } file && !TextFile.TryReadSecret(file, out secret, out string? error))
-        {
-            // A client generates its secret on first start. The file is picked up once it exists.
-            if (error is TextFile.Missing or TextFile.Empty)
-            {
-                missingSecret = values.WithoutSecret(
-                    Settings.NodeJwtSecret[index].Path, $"The client's JWT secret is missing: {file} {error}.");
-            }
-
-            if (missingSecret is null) values.AddError(Settings.NodeJwtSecret[index], $"{file} {error}.");
-            else values.AddWarning(Settings.NodeJwtSecret[index], missingSecret);
-        }
-
-        return chain is null || !isUrl ? null : new NodeSetup
+        Uri? url = values.Get(isEngine ? Settings.NodeEngine[index] : Settings.NodeOpNode[index], ParseUrl);
+        Uri? rpc = values.Get(Settings.NodeRpc[index], ParseUrl);
+        NodeSyncMode mode = values.Get(Settings.NodeSyncMode[index], static t =>
+            SyncModeText.Find(t) ?? throw new UsageException($"'{t}' is not consensus-layer or execution-layer."));
+        string? head = values.Get(Settings.NodeHead[index], t => ParseHead(t, isEngine));
+        string? driver = values.Get(Settings.NodeDriver[index], t => ParseDriver(t, isEngine));
+        JwtSecret? secret = ReadSecret(Settings.NodeJwtSecret[index], out string? missingSecret);
+        if (chain is null || url is null) return null;
+        return new NodeSetup
         {
             ChainId = chain.Spec.ChainId,
-            Kind = engine is null ? NodeKind.OpNode : NodeKind.Engine,
-            Url = url!.ToString(),
+            Kind = isEngine ? NodeKind.Engine : NodeKind.OpNode,
+            Url = url.ToString(),
             JwtSecret = secret?.Bytes.ToArray(),
             Lacks = missingSecret,
-            SyncMode = SyncModeText.Find(mode) ?? default,
+            SyncMode = mode,
             SkipsStartCheck = values.Get(Settings.NodeSkipSyncStartCheck[index]),
             IsConfigured = true,
-            Rpc = rpc,
+            Rpc = rpc?.OriginalString,
             Head = head,
             HasSupernode = driver == NodeSetup.Supernode,
             IsSoleDriver = driver == NodeSetup.SoleDriver,
         };
+    }
+
+    private ChainConfig? ReadChain(Setting<string?> setting, IReadOnlyList<ChainConfig> chains)
+    {
+        if (chains.Count == 0) return null;   // reported as an error of the chains
+        if (values.Get(setting) is not { } name)
+        {
+            if (chains.Count == 1) return chains[0];
+            values.AddError(setting, "is required, because several chains are configured.");
+            return null;
+        }
+
+        ChainConfig? chain = chains.FirstOrDefault(
+            c => c.Name.Equals(name, StringComparison.OrdinalIgnoreCase) || $"{c.Spec.ChainId}" == name);
+        if (chain is null) values.AddError(setting, $"'{name}' is not a configured chain.");
+        return chain;
+    }
+
+    /// <param name="missing">A message if the file does not exist yet; otherwise null.</param>
+    private JwtSecret? ReadSecret(Setting<string?> setting, out string? missing)
+    {
+        missing = null;
+        if (values.Get(setting) is not { } file) return null;
+        if (TextFile.TryReadSecret(file, out JwtSecret? secret, out string? error)) return secret;
+
+        // A client generates its secret on first start. The file is picked up once it exists.
+        if (error is TextFile.Missing or TextFile.Empty)
+        {
+            missing = values.WithoutSecret(setting.Path, $"The client's JWT secret is missing: {file} {error}.");
+            values.AddWarning(setting, missing);
+        }
+        else
+        {
+            values.AddError(setting, $"{file} {error}.");
+        }
+
+        return null;
+    }
+
+    private static Uri ParseUrl(string text) =>
+        NodeSetup.TryReadUrl(text, out Uri? url) ? url : throw new UsageException("This is not an http, https, ws or wss URL.");
+
+    /// <summary>Returns null for a node that follows the tip.</summary>
+    private static string? ParseHead(string text, bool isEngine)
+    {
+        if (text is "newest") return null;
+        if (!NodeFollowDistance.TryParse(text, out _))
+            throw new UsageException($"'{text}' is not newest, safe, finalized, or a time up to 30 days such as 90m, 1h or 2d.");
+        return isEngine ? text : throw new UsageException(
+            "Only an execution client (engine) can follow a lagging head: an op-node reads L1 itself.");
+    }
+
+    private static string ParseDriver(string text, bool isEngine)
+    {
+        if (text is not (NodeSetup.Supernode or NodeSetup.SoleDriver))
+        {
+            throw new UsageException($"'{text}' is not {NodeSetup.Supernode} or {NodeSetup.SoleDriver}. "
+                + "Omit the setting for a client that has its own op-node.");
+        }
+
+        return isEngine ? text : throw new UsageException("Only an execution client (engine) has a driver.");
     }
 }

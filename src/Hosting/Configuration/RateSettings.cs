@@ -10,15 +10,14 @@ internal static class RateSettings
     public static PeerPolicyOptions PeerOptions(double? peerRate)
     {
         PeerPolicyOptions defaults = new();
-        return peerRate is not { } rate
-            ? defaults
-            : defaults with
-            {
-                Rate = rate,
-                LearnsRate = false,
-                Burst = (int)Math.Clamp(rate, defaults.Burst, 100_000),
-                InFlightMax = rate > 50 ? 32 : defaults.InFlightMax
-            };
+        if (peerRate is not { } rate) return defaults;
+        return defaults with
+        {
+            Rate = rate,
+            LearnsRate = false,
+            Burst = (int)Math.Clamp(rate, defaults.Burst, 100_000),
+            InFlightMax = rate > 50 ? 32 : defaults.InFlightMax,
+        };
     }
 
     /// <summary>Returns the serving limits for a per-peer rate, or the defaults if the rate is null.</summary>

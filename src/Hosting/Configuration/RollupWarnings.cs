@@ -11,8 +11,11 @@ namespace OpSync.Hosting.Configuration;
 /// </summary>
 internal static class RollupWarnings
 {
-    /// <summary>Limits on the number and length of compared keys. Real files have about 30 short keys.</summary>
-    private const int KeysMax = 256, KeyLengthMax = 64;
+    /// <summary>Maximum number of compared keys. Real files have about 30.</summary>
+    private const int KeysMax = 256;
+
+    /// <summary>Maximum length of a compared key.</summary>
+    private const int KeyLengthMax = 64;
 
     /// <summary>Returns the warnings.</summary>
     /// <param name="chain">The parsed chain, or null if parsing failed. In that case only misspelled keys are reported.</param>

@@ -16,8 +16,14 @@ internal static class SecretFileReader
         return Encoding.UTF8.GetString(text.Span)
             .Split(['\r', '\n'], StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)
             .Where(static line => !line.StartsWith("-----", StringComparison.Ordinal))
-            .SelectMany(static line => line.Contains("://", StringComparison.Ordinal) ? Secret.In(Secrecy.Url, line)
-                : line.Split([':', ' '])[^1] is { Length: >= LengthMin } word
-                    ? [new Secret(word.StartsWith("0x", StringComparison.Ordinal) ? word[2..] : word)] : []);
+            .SelectMany(SecretsIn);
+    }
+
+    private static IEnumerable<Secret> SecretsIn(string line)
+    {
+        if (line.Contains("://", StringComparison.Ordinal)) return Secret.In(Secrecy.Url, line);
+        string word = line.Split([':', ' '])[^1];
+        if (word.Length < LengthMin) return [];
+        return [new Secret(word.StartsWith("0x", StringComparison.Ordinal) ? word[2..] : word)];
     }
 }

@@ -55,15 +55,12 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role)
         // Gateways share the silos' file, but need not be given the secret's variable.
         if (role != Role.Silo && values.IsUnresolved(Settings.ClusterSecret))
             values.Problems.RemoveAll(static p => p.Path == Settings.ClusterSecret.Path);
-        return values.Problems.Count > 0 ? null : new ServiceConfig
+        if (values.Problems.Count > 0) return null;
+        return new ServiceConfig
         {
             Role = role,
             DataDir = dataDir,
-            Postgres = cluster is null ? postgres
-                : postgres! with
-                {
-                    Manner = new MemberSettings(_cluster.Tls is not null, role == Role.Silo ? cluster.FastFailover : null),
-                },
+            Postgres = WithMemberSettings(postgres, cluster),
             Chains = chains,
             Nodes = nodes,
             NodeGroups = nodeParser.Groups,
@@ -82,6 +79,13 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role)
             Missing = _missing,
             Secrets = secrets,
         };
+    }
+
+    private PostgresOptions? WithMemberSettings(PostgresOptions? postgres, SiloCluster? cluster)
+    {
+        if (postgres is null || cluster is null) return postgres;
+        bool? fastFailover = role == Role.Silo ? cluster.FastFailover : null;
+        return postgres with { Manner = new MemberSettings(_cluster.Tls is not null, fastFailover) };
     }
 
     /// <summary>Parses the silo settings. A gateway uses only the cluster part.</summary>
@@ -295,7 +299,7 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role)
         }
         catch (UsageException e)
         {
-            string path = values.Has(network) ? network.Path : values.Has(file) ? file.Path : EntryPath(index);
+            string path = Array.Find([network, file], values.Has)?.Path ?? EntryPath(index);
             values.AddErrorAt(path, e.Message.Replace("--", "", StringComparison.Ordinal));
             return null;
         }

@@ -36,8 +36,11 @@ internal sealed partial class SettingValues
     /// <summary>Values that were given for a secret file but look like its content, by setting path.</summary>
     private readonly Dictionary<string, Secret> _pasted = [];
 
-    /// <summary>Paths of the settings that refer to an unset variable, and names of all referenced variables.</summary>
-    private readonly HashSet<string> _unresolved = [], _referenced = [];
+    /// <summary>Paths of the settings that refer to an unset variable.</summary>
+    private readonly HashSet<string> _unresolved = [];
+
+    /// <summary>Names of all referenced variables.</summary>
+    private readonly HashSet<string> _referenced = [];
 
     /// <summary>The steps that produced these values, replayed on reload.</summary>
     private readonly List<Action<SettingValues>> _steps = [];
@@ -368,14 +371,7 @@ internal sealed partial class SettingValues
             ? element.EnumerateArray().ToArray()
             : [element])
         {
-            bool fits = (setting.Kind, item.ValueKind) switch
-            {
-                (_, JsonValueKind.String) => true,
-                (SettingKind.Whole or SettingKind.Decimal or SettingKind.Text or SettingKind.List, JsonValueKind.Number) => true,
-                (SettingKind.Switch, JsonValueKind.True or JsonValueKind.False) => true,
-                _ => false,
-            };
-            if (!fits)
+            if (!Accepts(setting.Kind, item.ValueKind))
             {
                 Problems.Add(new ConfigProblem(
                     path, source, $"must be {DescribeKind(setting.Kind)}, not {item.ValueKind.ToString().ToLowerInvariant()}."));
@@ -473,6 +469,14 @@ internal sealed partial class SettingValues
         string hint = Problems.Count < ReportedErrorsMax ? NameSuggester.Hint(generic, SettingTable.All.Select(s => s.Path)) : "";
         return new(path, source, "is not a known setting." + hint);
     }
+
+    private static bool Accepts(SettingKind kind, JsonValueKind value) => value switch
+    {
+        JsonValueKind.String => true,
+        JsonValueKind.Number => kind is SettingKind.Whole or SettingKind.Decimal or SettingKind.Text or SettingKind.List,
+        JsonValueKind.True or JsonValueKind.False => kind == SettingKind.Switch,
+        _ => false,
+    };
 
     private static bool IsList(string path) => Setting.Generic(path) + "[]." is var prefix
         && SettingTable.All.Any(s => s.Path.StartsWith(prefix, StringComparison.Ordinal));
