@@ -35,7 +35,8 @@ public static partial class Redactor
     {
         lock (Gate)
         {
-            string[] added = [.. secrets.Where(static s => s.Length >= LengthMin).Except(s_secrets)];
+            string[] added =
+                [.. secrets.Where(static s => s.Length >= LengthMin && !VariableReference().IsMatch(s)).Except(s_secrets)];
             if (added.Length == 0) return;
             foreach (string secret in added) ByAge.Enqueue(secret);
             while (ByAge.Count > SecretsMax) ByAge.Dequeue();
@@ -81,4 +82,8 @@ public static partial class Redactor
     /// <summary>Also matches a URL that was mistaken for a file path, which collapses its double slash.</summary>
     [GeneratedRegex(@"(?:https?|wss?):/+([^\s,]+)", RegexOptions.IgnoreCase)]
     private static partial Regex Url();
+
+    /// <summary>An unexpanded <c>${NAME}</c> is not a secret, and the error about the unset variable must show it.</summary>
+    [GeneratedRegex(@"^\$\{[A-Za-z_][A-Za-z0-9_]*\}$")]
+    private static partial Regex VariableReference();
 }

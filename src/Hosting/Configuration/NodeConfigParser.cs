@@ -158,7 +158,7 @@ internal sealed class NodeConfigParser(SettingValues values)
     /// <summary>Returns null for a node that follows the tip.</summary>
     private static string? ParseHead(string text, bool isEngine)
     {
-        if (text is "newest") return null;
+        if (text is "newest" or "latest") return null;
         if (!NodeFollowDistance.TryParse(text, out _))
             throw new UsageException($"'{text}' is not newest, safe, finalized, or a time up to 30 days such as 90m, 1h or 2d.");
         return isEngine ? text : throw new UsageException(

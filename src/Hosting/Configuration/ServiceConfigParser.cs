@@ -184,7 +184,7 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role)
             values.AddErrorAt(
                 Settings.Chains,
                 "At least one chain is needed: {\"network\": \"op-mainnet\"} or {\"rollup\": \"rollup.json\"}; "
-                    + "on the command line --network or --rollup.");
+                    + "on the command line --network or --rollup. 'opsync init' creates a configuration from your nodes.");
         }
 
         if (entries.Count > ChainsMax)

@@ -48,6 +48,9 @@ internal abstract record Setting(string Path, SettingKind Kind, string? Default,
     /// <summary>Human-readable default; empty if there is none.</summary>
     public string DefaultText { get; init; } = Default ?? "";
 
+    /// <summary>True if <see cref="DefaultText"/> is a keyword that may be written in place of omitting the setting.</summary>
+    public bool HasDefaultKeyword => Default is null && DefaultText.Length > 0 && DefaultText.All(char.IsAsciiLetterLower);
+
     /// <summary>True if a change takes effect without a restart.</summary>
     public bool IsLive { get; init; }
 

@@ -22,10 +22,10 @@ internal sealed partial class SettingValues
     private const int ReportedErrorsMax = 10;
 
     /// <summary>
-    /// Matches prefixed variables that are not settings: those of remote commands and tests, and those that Kubernetes injects
-    /// for a Service named opsync.
+    /// Matches prefixed variables that are not settings: those of remote commands and tests, and the service links that
+    /// Kubernetes injects for each Service whose name starts with opsync.
     /// </summary>
-    [GeneratedRegex("^OPSYNC_(CONFIG|GATEWAY|TOKEN|LONG|PORT|PORT_.*|SERVICE_.*|[A-Z]+_PORT|[A-Z]+_PORT_.*|[A-Z]+_SERVICE_.*)$")]
+    [GeneratedRegex(@"^OPSYNC_(CONFIG|GATEWAY|TOKEN|LONG|([A-Z]+_)?PORT|(\w+_)?(PORT|SERVICE)_.*)$")]
     private static partial Regex NoSetting();
 
     [GeneratedRegex(@"^([^\[]+)\[([0-9]+)\]")]
@@ -172,6 +172,7 @@ internal sealed partial class SettingValues
             if (NoSetting().IsMatch(name)) continue;
             string? path = SettingTable.All.Select(s => s.PathOf(name)).FirstOrDefault(p => p is not null);
             string text = Variables.WithoutQuotes((string)variables[name]!);
+            if (IsServiceLink(name, text)) continue;
             if (path is null && _referenced.Contains(name)) continue;
             if (path is null)
             {
@@ -186,6 +187,13 @@ internal sealed partial class SettingValues
             }
         }
     }
+
+    /// <summary>
+    /// The link of the Service opsync-cluster-gateway has the same name as the variable of cluster.gatewayPort, so only its
+    /// value, such as tcp://10.0.0.1:8645, identifies it.
+    /// </summary>
+    private static bool IsServiceLink(string name, string value) =>
+        name.EndsWith("_PORT", StringComparison.Ordinal) && value.Split("://") is ["tcp" or "udp" or "sctp", _];
 
     /// <summary>Adds a value from a string. List items are comma-separated.</summary>
     public void AddText(string path, string value, string source)
@@ -364,7 +372,7 @@ internal sealed partial class SettingValues
         }
 
         List<string> items = [];
-        bool isDataDir = setting == Settings.DataDir || setting == Settings.ChainDataDir.Declaration;
+        bool isDataDir = IsDataDir(setting);
         string? pasted = null;
         string text = "";
         foreach (JsonElement item in element.ValueKind == JsonValueKind.Array && setting.Kind == SettingKind.List
@@ -397,44 +405,49 @@ internal sealed partial class SettingValues
         if (items is [""]) Warnings.Add(new ConfigProblem(path, source, "is empty. Set a value, or remove the key."));
         Add(setting, path, items, source, pasted);
 
-        void OnVariable(string name, bool isSet, int position)
-        {
-            _referenced.Add(name);
-            if (isSet && Variables.Get(name) is "" && text != $"${{{name}}}")
-                Warnings.Add(new ConfigProblem(path, source, $"The environment variable {name} is empty."));
-            if (isSet) return;
-            if (Expansion.IsInLiteralPassword(setting.Secrecy, text, position))
-            {
-                ConfigProblem warning = new(
-                    path, source, "contains ${...}, but no such environment variable is set. The text is used literally.");
-                if (!Warnings.Contains(warning)) Warnings.Add(warning);
-                return;
-            }
+        void OnVariable(string name, bool isSet, int position) =>
+            AddReference(setting, path, source, text, name, isSet, position);
+    }
 
-            _unresolved.Add(path);
-            HasUnreadFile |= isDataDir;
-            Problems.Add(new ConfigProblem(
-                path, source, $"The environment variable {name} is not set. For the literal text, write $${{{name}}}."));
+    private static bool IsDataDir(Setting setting) => setting == Settings.DataDir || setting == Settings.ChainDataDir.Declaration;
+
+    /// <summary>Records a reference to an environment variable in a value, and reports it if it is unset or empty.</summary>
+    private void AddReference(Setting setting, string path, string source, string text, string name, bool isSet, int position)
+    {
+        _referenced.Add(name);
+        if (isSet && Variables.Get(name) is "" && text != $"${{{name}}}")
+            Warnings.Add(new ConfigProblem(path, source, $"The environment variable {name} is empty."));
+        if (isSet) return;
+        if (Expansion.IsInLiteralPassword(setting.Secrecy, text, position))
+        {
+            ConfigProblem warning = new(
+                path, source, "contains ${...}, but no such environment variable is set. The text is used literally.");
+            if (!Warnings.Contains(warning)) Warnings.Add(warning);
+            return;
         }
+
+        _unresolved.Add(path);
+        HasUnreadFile |= IsDataDir(setting);
+        Problems.Add(new ConfigProblem(
+            path, source, $"The environment variable {name} is not set. For the literal text, write $${{{name}}}."));
     }
 
     /// <summary>Normalizes and validates a value in any of the formats that users and tools write.</summary>
     /// <param name="written">A path as it was written, before it was made absolute; null if it is unchanged.</param>
     private void Add(Setting setting, string path, IReadOnlyList<string> given, string source, string? written = null)
     {
+        if (setting.HasDefaultKeyword && given is [var keyword] && keyword.Trim() == setting.DefaultText)
+        {
+            _values.Remove(path);
+            return;
+        }
+
         foreach (string value in given) Redactor.RegisterUrlsIn(value);   // in any setting, since a URL may be misplaced
         foreach (string value in given) Secret.RegisterKeysIn(written ?? value);
         _pasted.Remove(path);
         if (setting.Secrecy == Secrecy.File && given is [var file] && Secret.LooksPasted(written ??= file) && !Path.Exists(file))
             _pasted[path] = new Secret(written.Trim());
-        IReadOnlyList<string> items = setting.Kind switch
-        {
-            SettingKind.List => ValueParser.Items(given),
-            SettingKind.Whole => [.. given.Select(static t => JsonText.WholeNumber(BlockArgumentParser.Ungroup(t.Trim())) ?? t)],
-            SettingKind.Switch => [.. given.Select(static t => t.Trim().ToLowerInvariant())],
-            SettingKind.Path => [.. given.Select(Expansion.Home)],
-            _ => [.. given.Select(static t => t.Trim())],
-        };
+        IReadOnlyList<string> items = Normalize(setting.Kind, given);
         bool fits = setting.Kind switch
         {
             SettingKind.Switch => items is ["true" or "false"],
@@ -455,6 +468,15 @@ internal sealed partial class SettingValues
                 new ConfigProblem(path, source, $"must be {DescribeKind(setting.Kind)}, not '{string.Join(',', items)}'."));
         }
     }
+
+    private static IReadOnlyList<string> Normalize(SettingKind kind, IReadOnlyList<string> given) => kind switch
+    {
+        SettingKind.List => ValueParser.Items(given),
+        SettingKind.Whole => [.. given.Select(static t => JsonText.WholeNumber(BlockArgumentParser.Ungroup(t.Trim())) ?? t)],
+        SettingKind.Switch => [.. given.Select(static t => t.Trim().ToLowerInvariant())],
+        SettingKind.Path => [.. given.Select(Expansion.Home)],
+        _ => [.. given.Select(static t => t.Trim())],
+    };
 
     /// <summary>Creates the error for an unknown setting, or for a section that was given a value of the wrong type.</summary>
     private ConfigProblem Unknown(string path, string source)
