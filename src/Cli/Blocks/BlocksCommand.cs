@@ -113,6 +113,7 @@ internal static class BlocksCommand
             Print(
                 parsed.GetValue(stores.Json), new StoreJson { ChainId = chain.ChainId, Verified = verified, Problem = problem },
                 problem is null ? $"{verified} blocks verified" : $"{verified} blocks verified, then: {problem}");
+            if (problem is null) await ReportGapsAsync(store.Blocks, ct);
             return problem is null ? ExitCode.Done : ExitCode.Failed;
         });
 
@@ -123,6 +124,13 @@ internal static class BlocksCommand
         stores.AddTo(command);
         command.SetAction(ListAsync);
         return command;
+    }
+
+    private static async Task ReportGapsAsync(IBlockStore store, CancellationToken cancellationToken)
+    {
+        int runs = (await store.GetIslandsAsync(AllHeights, TrustRank.Caller, cancellationToken)).Count;
+        if (runs > 1)
+            Terminal.WriteError($"Not checked: the links between {runs} separate runs. 'opsync blocks runs' lists them.");
     }
 
     private static string? OriginOf(ReadOnlySpan<byte> ssz, PayloadVersion version, ChainSpec chain) =>

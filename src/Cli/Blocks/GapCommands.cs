@@ -57,6 +57,7 @@ internal static class GapCommands
             string[] addresses = ValueParser.Items(parsed.GetValue(peers));
             if (remote.IsGiven(parsed, stores.Local))
             {
+                UnusedOptions.Report(parsed, "by a running service", peerRate);
                 using GatewayClient client = remote.Connect(parsed);
                 string chain = await stores.FindChainAsync(parsed, client, cancellationToken);
                 await RemoteSync.AddPeersAsync(client, chain, addresses, cancellationToken);
@@ -81,6 +82,7 @@ internal static class GapCommands
         IBlockStore store, ulong? first, CancellationToken cancellationToken)
     {
         IReadOnlyList<BlockRun> runs = await store.GetIslandsAsync(BlocksCommand.AllHeights, TrustRank.Caller, cancellationToken);
+        if (runs.Count == 0) Terminal.WriteError(Gaps.EmptyStoreNote);
         Dictionary<ulong, Hash32> below = runs.ToDictionary(static i => i.Range.First, static i => i.FirstParentHash);
         ulong? genesis = runs is [{ } lowest, ..] && lowest.LastHash == store.GenesisHash ? lowest.Range.Last : null;
         return
@@ -97,7 +99,8 @@ internal static class GapCommands
         using PeerIdentity identity = IdentityFile.LoadOrCreate(Path.Combine(location.Directory, IdentityFile.DefaultName));
         long filled = 0;
         int exitCode = ExitCode.Done;
-        foreach (StoreJson.Span gap in await FindAsync(store.Blocks, first, cancellationToken))
+        IReadOnlyList<StoreJson.Span> gaps = await FindAsync(store.Blocks, first, cancellationToken);
+        foreach (StoreJson.Span gap in gaps)
         {
             CanonicalEntry above = (await store.Blocks.GetCanonicalAsync(gap.Last + 1, cancellationToken))!.Value;
             SyncPlan plan = SyncCommand.MakePlan(
@@ -116,7 +119,7 @@ internal static class GapCommands
             if (exitCode != ExitCode.Done) break;
         }
 
-        IReadOnlyList<StoreJson.Span> left = await FindAsync(store.Blocks, first, CancellationToken.None);
+        IReadOnlyList<StoreJson.Span> left = gaps.Count == 0 ? [] : await FindAsync(store.Blocks, first, CancellationToken.None);
         BlocksCommand.Print(
             json, new StoreJson { ChainId = location.Chain.ChainId, Filled = filled, Missing = left },
             $"{filled} blocks backfilled, {left.Count} gaps left");

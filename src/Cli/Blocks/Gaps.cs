@@ -3,6 +3,8 @@ namespace OpSync.Cli.Blocks;
 /// <summary>Finds what is missing between stored blocks.</summary>
 internal static class Gaps
 {
+    public const string EmptyStoreNote = "No blocks are stored, so no gap can be found. 'opsync sync' fetches a range.";
+
     /// <summary>
     /// Returns the gaps between runs of stored blocks, in ascending order. Heights above the highest run are unknown and not
     /// reported.

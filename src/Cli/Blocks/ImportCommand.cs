@@ -45,6 +45,8 @@ internal static class ImportCommand
             ulong last = trusted?.Number ?? top.Number;
             (long inserted, long conflicts) = await StoreAsync(blocks.Read(), store.Blocks, rank, last, cancellationToken);
             await Console.Out.WriteLineAsync($"{inserted} new blocks stored up to height {last}, trust {rank}");
+            if (top.Number > last)
+                Terminal.WriteError($"Blocks {last + 1}..{top.Number} were skipped: an anchor cannot verify blocks above it.");
             if (reader.IsTruncated) Terminal.WriteError($"The file is truncated: its last complete block is {top.Id}.");
             if (conflicts == 0) return reader.IsTruncated && trusted is null ? ExitCode.Incomplete : ExitCode.Done;
             Terminal.WriteError($"{conflicts} heights were skipped: a different block of equal or higher trust is stored.");

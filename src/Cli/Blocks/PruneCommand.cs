@@ -52,7 +52,7 @@ internal static class PruneCommand
             await using StoredBlocks store = await OpenAsync(stores, parsed, !isDry, cancellationToken);
             BlockRange[] stored = await ListAsync(store, cancellationToken);
             Terminal.WriteError(Describe(stored, end));
-            if (isDry) return ExitCode.Done;
+            if (isDry) return EndDryRun();
             if (!isConfirmed && !await Prompt.IsConfirmedAsync("Delete them?", cancellationToken))
                 throw new CommandFailedException("Nothing was deleted.");
             try
@@ -113,7 +113,9 @@ internal static class PruneCommand
         ChainDetailJson detail = await client.GetAsync<ChainDetailJson>(path, cancellationToken);
         BlockRange[] stored = [.. detail.Islands.Select(static i => new BlockRange(i.First, i.Last))];
         Terminal.WriteError(Describe(stored, below));
-        if (isDry) return ExitCode.Done;
+        if (detail.IslandCount > stored.Length)
+            Terminal.WriteError($"These counts omit the {detail.IslandCount - stored.Length} lowest runs, which are pruned too.");
+        if (isDry) return EndDryRun();
         if (!isConfirmed)
         {
             if (!Prompt.CanAsk)
@@ -151,6 +153,12 @@ internal static class PruneCommand
             _ => store.Problem,
         };
         return End(json, detail.Chain.ChainId, begun.Blocks, left, reason);
+    }
+
+    public static int EndDryRun()
+    {
+        Terminal.WriteError("Dry run: nothing was deleted.");
+        return ExitCode.Done;
     }
 
     private static ulong CountBelow(IEnumerable<BlockRange> stored, ulong below) =>

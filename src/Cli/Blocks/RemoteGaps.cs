@@ -15,12 +15,17 @@ internal sealed record RemoteGaps(ulong ChainId, IReadOnlyList<StoreJson.Span> G
     /// <summary>Number of gaps backfilled concurrently. A chain allows 256 open ranges across all callers.</summary>
     private const int BatchSize = 64;
 
+    /// <summary>True if the requested heights have further gaps, which the service does not report.</summary>
+    public bool IsPartial { get; init; }
+
     public static async Task<RemoteGaps> FindAsync(
         GatewayClient client, string chain, ulong? first, CancellationToken cancellationToken)
     {
         ChainDetailJson detail = await client.GetAsync<ChainDetailJson>(
             $"/v1/chains/{Uri.EscapeDataString(chain)}", cancellationToken);
-        if (detail.IslandCount > detail.Islands.Length)
+        if (detail.Islands.Length == 0) Terminal.WriteError(Blocks.Gaps.EmptyStoreNote);
+        bool isPartial = detail.IslandCount > detail.Islands.Length && (first ?? 0) < detail.Islands[0].First;
+        if (isPartial)
         {
             Terminal.WriteError(
                 $"The service reports only the highest {detail.Islands.Length} of {detail.IslandCount} contiguous runs: "
@@ -39,7 +44,7 @@ internal sealed record RemoteGaps(ulong ChainId, IReadOnlyList<StoreJson.Span> G
                 gap.First, gap.Last, block.RootElement.GetProperty("executionPayload").GetProperty("parentHash").GetString()!));
         }
 
-        return new RemoteGaps(detail.Chain.ChainId, gaps);
+        return new RemoteGaps(detail.Chain.ChainId, gaps) { IsPartial = isPartial };
     }
 
     /// <summary>Requests a backfill of the gaps in batches and waits for each.</summary>
@@ -58,6 +63,12 @@ internal sealed record RemoteGaps(ulong ChainId, IReadOnlyList<StoreJson.Span> G
 
             foreach (RangeReport range in ranges)
                 exitCode = Math.Max(exitCode, await RemoteSync.WatchAsync(client, range, 0, json, cancellationToken));
+        }
+
+        if (IsPartial && exitCode == ExitCode.Done)
+        {
+            Terminal.WriteError("Lower gaps were not backfilled. Run the same command again.");
+            return ExitCode.Incomplete;
         }
 
         if (Gaps.Count == 0) Terminal.WriteError("Nothing is missing between the lowest and the highest stored block.");

@@ -37,7 +37,12 @@ internal sealed class RemoteOptions
     /// <param name="local">Options that apply only to local execution.</param>
     public bool IsGiven(ParseResult parsed, params IEnumerable<Option> local)
     {
-        if (parsed.GetValue(_gateway) is not null) return true;
+        if (parsed.GetValue(_gateway) is not null)
+        {
+            UnusedOptions.Report(parsed, "with --gateway", local);
+            return true;
+        }
+
         bool isLocal = local.Any(o => parsed.GetResult(o) is { Implicit: false });
         if (string.IsNullOrEmpty(Variables.Get(Variable)) || isLocal) return false;
         Terminal.WriteError($"Using the service at {Variables.Get(Variable)}, from {Variable}.");
@@ -46,10 +51,11 @@ internal sealed class RemoteOptions
 
     /// <summary>Creates a client for the specified gateway or the locally configured service.</summary>
     /// <param name="seconds">The command's timeout; 0 for none.</param>
-    public GatewayClient Connect(ParseResult parsed, double seconds = 0)
+    /// <param name="own">The service to call, whatever the options specify; null to use the options.</param>
+    public GatewayClient Connect(ParseResult parsed, double seconds = 0, LocalService? own = null)
     {
         string? named = parsed.GetValue(_gateway) ?? Variables.Get(Variable);
-        LocalService? own = string.IsNullOrEmpty(named) ? LocalService.Find() : null;
+        if (string.IsNullOrEmpty(named)) own ??= LocalService.Find();
         if (own?.ConfigError is { } configError)
             Terminal.WriteError($"{configError} Trying the service at {own.Address}.");
         string text = own?.Address.ToString() ?? named!;

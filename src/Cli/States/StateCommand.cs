@@ -118,6 +118,9 @@ internal static class StateCommand
                 verified.Add(StatesJson.State.Of(root) with { Accounts = reader.Accounts, Slots = reader.Slots });
             }
 
+            foreach (StateRoot root in only is null ? await states!.GetWantedRootsAsync(ct) : [])
+                Terminal.WriteError($"Not checked: the incomplete state of block {root.Block}.");
+
             StatesJson result = new()
             {
                 ChainId = store.Blocks.ChainId,

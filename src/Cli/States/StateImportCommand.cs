@@ -34,7 +34,7 @@ internal static class StateImportCommand
             StatesJson result = new() { ChainId = store.Blocks.ChainId, States = [StatesJson.State.Of(root)] };
             if ((await states.GetRootsAsync(ct)).Contains(root))
             {
-                StateCommand.Print(isJson, result, $"The state of block {id} is stored already.");
+                StateCommand.Print(isJson, result, $"The state of block {id} is stored already. The dump was not checked.");
                 return ExitCode.Done;
             }
 

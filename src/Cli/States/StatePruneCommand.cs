@@ -41,7 +41,8 @@ internal static class StatePruneCommand
             Terminal.WriteError(removed.Length == 0
                 ? $"No states to delete; {complete.Count} retained."
                 : $"States to delete ({complete.Except(removed).Count()} retained): {Names(removed)}");
-            if (isDry || states is null) return ExitCode.Done;
+            if (isDry) return PruneCommand.EndDryRun();
+            if (states is null) return ExitCode.Done;
             if (removed.Length > 0 && !parsed.GetValue(force) && !await Prompt.IsConfirmedAsync("Delete them?", ct))
                 throw new CommandFailedException("Nothing was deleted.");
 

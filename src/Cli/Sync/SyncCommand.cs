@@ -62,6 +62,8 @@ internal static class SyncCommand
         command.SetAction(async (parsed, cancellationToken) =>
         {
             await Task.Yield();   // the command must have started before a signal arrives, or the signal just kills it
+            if (parsed.GetValue(to) is null) UnusedOptions.Report(parsed, "without --to", source, sourceKind);
+            else UnusedOptions.Report(parsed, "with --to", last, anchor);
             if (remote.IsGiven(parsed, [dataDir, source, sourceKind, signer, peerRate, .. endpoints.All]))
             {
                 if (endpoints.AnyIn(parsed))
@@ -109,7 +111,7 @@ internal static class SyncCommand
             if (parsed.GetValue(to) is { } block)
             {
                 if (parsed.GetValue(first) is { } lowest) location.CheckHeight("--first", lowest);
-                plan = plan with { Source = SourceOf(parsed.GetValue(source), parsed.GetValue(sourceKind)) };
+                plan = plan with { Anchor = null, Source = SourceOf(parsed.GetValue(source), parsed.GetValue(sourceKind)) };
                 return await SyncToTargetAsync(
                     location, plan, block, parsed.GetValue(first), parsed.GetValue(json), cancellationToken);
             }

@@ -63,12 +63,14 @@ public sealed class GapsTests(SharedChains chains)
         }
 
         Opsync.Result missing = (await Opsync.RunAsync("blocks", "missing", "--data-dir", temp["data"])).ExpectExit(0);
+        Opsync.Result verified = (await Opsync.RunAsync("blocks", "verify", "--data-dir", temp["data"])).ExpectExit(0);
         int filled = await Program.CreateRoot()
             .Parse(["blocks", "fill", "--data-dir", temp["data"], "--peer", chain.Server.Address, "--peer-rate", "1000"])
             .InvokeAsync(cancellationToken: Token);
 
         Assert.Equal("11..20  10 blocks\n31..40  10 blocks\n", missing.Output);
         Assert.Equal(0, filled);
+        Assert.Contains("Not checked: the links between 3 separate runs", verified.Error, StringComparison.Ordinal);
         await using DataDirectory now = DataDirectory.OpenReader(temp["data"]);
         Assert.Equal(
             [new BlockRange(1, 50)],
