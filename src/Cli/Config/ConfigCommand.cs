@@ -2,6 +2,7 @@ using System.CommandLine;
 using OpSync.Cli.Arguments;
 using OpSync.Cli.Output;
 using OpSync.Contracts.Nodes;
+using OpSync.Hosting;
 using OpSync.Hosting.Configuration;
 
 namespace OpSync.Cli.Config;
@@ -11,8 +12,10 @@ internal static class ConfigCommand
 {
     public static Command Create()
     {
+        Option<bool> strict = new("--strict") { Description = "Treat warnings as errors (exit code 2)" };
         Command check = Validating(
-            new Command("check", "Validate a configuration and explain every error."), static (_, _, config) => Describe(config));
+            new Command("check", "Validate a configuration and explain every error.") { strict },
+            static (_, _, config) => Describe(config), strict);
         Option<bool> json = new("--json") { Description = "Print one JSON object" };
         Command show = Validating(
             new Command("show", "Print the effective settings and the origin of each, without secrets.") { json },
@@ -23,7 +26,8 @@ internal static class ConfigCommand
     }
 
     /// <summary>Makes a command read the configuration as the service does, and print a result if it is valid.</summary>
-    private static Command Validating(Command command, Func<ParseResult, SettingValues, ServiceConfig, IEnumerable<string>> print)
+    private static Command Validating(
+        Command command, Func<ParseResult, SettingValues, ServiceConfig, IEnumerable<string>> print, Option<bool>? strict = null)
     {
         UpOptions options = new();
         Option<Role> role = new("--role")
@@ -39,9 +43,17 @@ internal static class ConfigCommand
             SettingValues values = options.Read(parsed);
             if (values.Note is { } note) Terminal.WriteError(note);
             ServiceConfig? config = new ServiceConfigParser(values, parsed.GetValue(role)).Parse();
+            if (config is { Role: not Role.Gateway })
+            {
+                values.Warnings.AddRange(SetupWarnings.FindMissingSources(values, config));
+                values.Warnings.AddRange(SetupWarnings.FindMissingSecrets(values));
+            }
+
             foreach (ConfigProblem warning in values.Warnings) Terminal.WriteError($"warning: {warning}");
             foreach (string problem in values.FormatErrors()) Terminal.WriteError(problem);
             if (config is null) return ExitCode.Usage;
+            if (strict is not null && parsed.GetValue(strict) && values.Warnings.Count > 0)
+                throw new UsageException("The configuration has warnings, which --strict treats as errors.");
             foreach (string line in print(parsed, values, config)) await Console.Out.WriteLineAsync(line);
             return ExitCode.Done;
         });

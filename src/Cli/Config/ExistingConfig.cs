@@ -62,6 +62,7 @@ internal static class ExistingConfig
         if (known.ContainsKey("network")) chain.Remove("rollup");
         if (known.ContainsKey("rollup")) chain.Remove("network");
         if (known.ContainsKey("name") || known.ContainsKey("network")) chain.Remove("name");
+        if (known["follow"] is JsonObject follow && follow.ContainsKey("finality")) chain.Remove("follow");
         foreach (string list in Lists.Where(l => chain.ContainsKey(l) && !(l == "source" && hasSource)))
         {
             string[] all = [.. Texts(known[list]).Union(Texts(chain[list]))];
@@ -82,6 +83,7 @@ internal static class ExistingConfig
             {
                 if (known.ContainsKey("name")) node["name"] = Text(known, "name");
                 else node.Remove("name");
+                if (known.ContainsKey("driver")) node.Remove("driver");   // the generated value is only inferred
                 continue;
             }
 
@@ -96,7 +98,7 @@ internal static class ExistingConfig
     public static string? ChainSetting(string file, ulong chainId, string setting) =>
         Array.Find(
             EntriesOf(file, "chains"), c => IdOf(c, Path.GetDirectoryName(Path.GetFullPath(file))!) == chainId) is { } chain
-            && Text(chain, setting) is { Length: > 0 } text ? text : null;
+            && Texts(chain[setting]).Any() && chain[setting]?.ToString() is { Length: > 0 } text ? text : null;
 
     /// <summary>Returns the names of the nodes and groups in list order, with null for an unnamed entry.</summary>
     public static string?[] NodesOf(string file)

@@ -24,7 +24,7 @@ internal static class AlertsCommand
                 throw new UsageException("No alert receivers are configured. Set alerts.webhook.");
             IReadOnlyList<CheckResult> checks =
                 await AlertChecks.RunAsync(serviceConfig.Silo, TimeProvider.System, cancellationToken);
-            return CheckPrinter.Print(checks, parsed.GetValue(json));
+            return CheckPrinter.Print(checks, parsed.GetValue(json), "All test notifications were delivered.");
         });
         return new Command("alerts", "Test the alert receivers.") { attempt };
     }

@@ -14,10 +14,12 @@ internal static class CheckPrinter
         int bad = checks.Count(static t => t.NeedsAction);
         string text = bad switch
         {
-            0 => healthyText ?? (checks.All(static t => t.Level is null) ? "Healthy." : "No action required."),
+            0 => healthyText ?? (checks.All(static t => t.Level is null) ? "Healthy." : "No check failed; see the notes."),
             1 => "1 problem requires action.",
             _ => $"{bad} problems require action.",
         };
+        string[] skipped = [.. checks.Where(static t => t.IsSkipped).Select(static t => t.About)];
+        if (skipped.Length > 0) text += $" Not checked: {string.Join(", ", skipped)}.";
         if (json)
         {
             DoctorJson result = new()

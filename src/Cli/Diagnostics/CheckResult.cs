@@ -1,3 +1,6 @@
+using System.Globalization;
+using OpSync.Codec.OpStack;
+
 namespace OpSync.Cli.Diagnostics;
 
 /// <summary>The result of one check.</summary>
@@ -10,17 +13,29 @@ internal sealed record CheckResult(string About, Severity? Level, string Text, s
     /// <summary>True if operator action is required.</summary>
     public bool NeedsAction => Level > Severity.Notice;
 
+    /// <summary>True if the check could not be run.</summary>
+    public bool IsSkipped { get; private init; }
+
+    /// <summary>True for a notice about the configuration itself, which <c>--strict</c> treats as a failure.</summary>
+    public bool IsConfigWarning { get; init; }
+
     /// <summary>The text followed by the advice.</summary>
     public string FullText => Advice is null ? Text : $"{Text} {Advice}";
 
+    public static CheckResult Skipped(string about, string reason) =>
+        new(about, Severity.Notice, $"Not checked: {reason}") { IsSkipped = true };
+
     /// <summary>
-    /// Adds a notice that a trusted source on an interop chain is not an op-supernode. It is only a notice, because the source
-    /// may follow an op-supernode, which cannot be detected.
+    /// Adds a notice that a trusted source is not an op-supernode, if its chain has or will have interop. It is only a notice,
+    /// because the source may follow an op-supernode, which cannot be detected.
     /// </summary>
-    public CheckResult NoSupernode() => this with
+    public CheckResult NoSupernode(ulong chainId) => Networks.InteropTime(chainId) is not { } activation ? this : this with
     {
         Level = Level ?? Severity.Notice,
-        Text = $"{Text} The source is not an op-supernode, so other chains can invalidate blocks that it reports as safe.",
+        Text = string.Create(
+            CultureInfo.InvariantCulture,
+            $"{Text} The source is not an op-supernode. From {activation:yyyy-MM-dd}, other chains can invalidate blocks that "
+                + $"it reports as safe.").TrimStart(),
         Advice = $"{Advice} Use an op-supernode, or make the source follow one with --l2.follow.source.".TrimStart(),
     };
 }

@@ -23,11 +23,18 @@ internal sealed class ConfigChecks(
     private const long FreeMin = 1_000_000_000;
     private const long FreeLow = 10_000_000_000;
 
+    /// <summary>True once the checks have found the configured service running on this machine.</summary>
+    public bool IsServiceRunning { get; private set; }
+
     /// <summary>Runs the checks and returns their results in configuration order.</summary>
     public async Task<IReadOnlyList<CheckResult>> RunAsync(CancellationToken cancellationToken)
     {
         List<Task<CheckResult>> checks = [];
         foreach ((string name, NodeSetup node) in config.Nodes) checks.Add(CheckNodeAsync(name, node, cancellationToken));
+        checks.AddRange(
+            from node in config.Nodes
+            where node.Value.Rpc is not null
+            select CheckRpcAsync(node.Key, node.Value, cancellationToken));
         foreach (NodeGroup group in config.NodeGroups)
         {
             try
@@ -61,25 +68,37 @@ internal sealed class ConfigChecks(
                 "Correct alerts.heartbeat, or the heartbeat service raises false alerts.", cancellationToken));
         }
 
-        if (config.Silo.Network.Networks.Count > 0 && config.Silo.Listen.Count > 0)
-        {
-            int? port = config.Silo.Listen[0].TcpPort;
-            int? other = config.Silo.Network.Networks.FirstOrDefault(static n => n.IsOfBase)?.PortBeside(port);
-            string ofBase = other is null ? "" : $", and UDP port {other} for Base's execution clients";
-            checks.Add(Task.FromResult(new CheckResult(
-                "firewall", Severity.Notice, string.Create(
-                    CultureInfo.InvariantCulture,
-                    $"Peer discovery needs inbound access to TCP and UDP port {port}{ofBase}. ")
-                    + "This cannot be checked from this machine.")));
-        }
-
         return
         [
-            .. await Task.WhenAll(checks), .. await alerts, .. await FindDuplicatesAsync(cancellationToken),
+            .. await Task.WhenAll(checks), .. ListSkipped(), .. await alerts, .. await FindDuplicatesAsync(cancellationToken),
             .. await FindSupernodesAsync(cancellationToken),
             .. SetupAdvice.FindMissingEngines(
                 [.. config.Nodes.Select(static n => ($"op-node {n.Key}", n.Value.ChainId, new Uri(n.Value.Url), n.Value.Kind))]),
         ];
+    }
+
+    private IEnumerable<CheckResult> ListSkipped()
+    {
+        if (config.Silo.Network.Networks.Count > 0 && config.Silo.Listen is [{ TcpPort: var port }, ..])
+        {
+            int? other = config.Silo.Network.Networks.FirstOrDefault(static n => n.IsOfBase)?.PortBeside(port);
+            string ofBase = other is null ? "" : $", and UDP port {other} for Base's execution clients";
+            yield return CheckResult.Skipped(
+                "firewall", $"peer discovery needs inbound access to TCP and UDP port {port}{ofBase}.");
+        }
+
+        if (IsServiceRunning) yield break;
+        if (config.Postgres is not null) yield return CheckResult.Skipped("PostgreSQL", "'opsync upgrade-check' connects to it.");
+        if (config.Silo.Pair is not null) yield return CheckResult.Skipped("HA pair", "only a running service connects to it.");
+    }
+
+    /// <summary>A failure is only a notice, because OpSync drives the node without this URL.</summary>
+    private async Task<CheckResult> CheckRpcAsync(string name, NodeSetup node, CancellationToken cancellationToken)
+    {
+        ProbedNode found = await prober.ProbeAsync(new Uri(node.Rpc!), [], cancellationToken);
+        CheckResult check = NodeChecks.Evaluate(
+            $"rpc of {name}", found with { Head = null }, later: null, node.ChainId, isDriven: false, time.GetUtcNow());
+        return check.NeedsAction ? check with { Level = Severity.Notice } : check;
     }
 
     /// <summary>
@@ -138,6 +157,13 @@ internal sealed class ConfigChecks(
                 chain.Name, Severity.Warning, "The chain has no trusted source or signer, so new blocks cannot be verified.",
                 "Set its source to a trusted op-node, or its signer to the address that signs its blocks."));
         }
+        else if (chain.Gateway.Sources.Count == 0)
+        {
+            CheckResult missing = new(
+                chain.Name, Severity.Notice, "The chain has no trusted source, so its safe and finalized heads do not advance.",
+                "Set chains[].source to a trusted op-node or op-supernode.");
+            yield return Task.FromResult(missing with { IsConfigWarning = true });
+        }
 
         if (SetupAdvice.FindMissingL1(chain.Name, id, chain.Following.L1 is not null) is { } notice)
             yield return Task.FromResult(notice);
@@ -151,11 +177,13 @@ internal sealed class ConfigChecks(
     private static async Task<CheckResult> CheckPeerAsync(NamedPeer peer, CancellationToken cancellationToken)
     {
         string about = $"peer {ShortId.Within([peer.Id])(peer.Id)}";
-        return await PeerReachability.TryAsync(peer.Address, cancellationToken) is { } problem
+        if (await PeerReachability.FindTargetAsync(peer.Address, cancellationToken) is not { } target)
+            return CheckResult.Skipped(about, "only a running service dials public execution clients and /dnsaddr peers.");
+        return await PeerReachability.ConnectAsync(target.Host, target.Port, cancellationToken) is { } problem
             ? new CheckResult(
                 about, Severity.Warning, $"Peer is unreachable at {peer.Address}: {problem}.",
                 "Start it, open its port, or remove it from the configuration.")
-            : new CheckResult(about, null, "No problem found.");
+            : new CheckResult(about, null, "The peer accepts connections.");
     }
 
     private async Task<CheckResult> CheckSourceAsync(
@@ -189,8 +217,8 @@ internal sealed class ConfigChecks(
 
         CheckResult check = await EvaluateAsync(about, found, [], chain, isDriven: false, cancellationToken);
         bool mayMiss = kind != SourceKind.Supernode && found.Fault is null && found.ChainId == chain
-            && Networks.HasInterop(chain, time.GetUtcNow());
-        return mayMiss && !await prober.IsSupernodeAsync(url, cancellationToken) ? check.NoSupernode() : check;
+            && Networks.InteropTime(chain) is not null;
+        return mayMiss && !await prober.IsSupernodeAsync(url, cancellationToken) ? check.NoSupernode(chain) : check;
     }
 
     private async Task<CheckResult> CheckNodeAsync(
@@ -220,14 +248,22 @@ internal sealed class ConfigChecks(
         try
         {
             PortCheck.Check(config);
-            return new CheckResult(about, null, "The service's ports are available.");
+            if (config.Silo is { Network.Networks.Count: > 0, Listen: [{ IpAddress: { } address, TcpPort: { } port }, ..] }
+                && !LocalPorts.IsFree(address, port, SocketType.Dgram))
+            {
+                return new CheckResult(
+                    about, Severity.Critical, $"Discovery cannot listen on UDP port {port}: another program is using it.",
+                    "Set p2p.listen to another port.");
+            }
+
+            return new CheckResult(about, null, "The service's ports are available; it is not running on this machine.");
         }
         catch (IOException e)
         {
             Uri url = new($"http://{LocalService.Reachable(config.Gateway!.Listen[0])}");
-            return await IsOpSyncAsync(url, cancellationToken)
-                ? new CheckResult(
-                    about, null, $"OpSync is running at {url.Authority}. Check it with 'opsync doctor --gateway {url}'.")
+            IsServiceRunning = await IsOpSyncAsync(url, cancellationToken);
+            return IsServiceRunning
+                ? new CheckResult(about, null, $"OpSync is running at {url.Authority}.")
                 : new CheckResult(about, Severity.Critical, e.Message);
         }
     }

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
 using OpSync.Cli.Arguments;
+using OpSync.Cli.Config;
 using OpSync.Cli.Output;
 using OpSync.Cli.Remote;
 using OpSync.Hosting;
@@ -22,17 +23,20 @@ internal static class DoctorCommand
         Option<string?> config = Flag.Of<string?>(
             "--config", "FILE", "Configuration file to check from this machine; default: opsync.json in the current directory");
         Option<bool> sendAlert = new("--send-alert") { Description = "Also send a test notification to each alerts.webhook" };
+        Option<bool> strict = new("--strict") { Description = "Treat warnings about the configuration file as failures" };
         Command command = new("doctor", "Check a service's configuration and connections, and suggest fixes.")
         {
             config,
             sendAlert,
+            strict,
             remote.Json
         };
         remote.AddTo(command);
         command.SetAction(async (parsed, cancellationToken) =>
         {
             bool json = parsed.GetValue(remote.Json);
-            if (remote.IsGiven(parsed, config) || (parsed.GetValue(config) is null && !AmbientConfig.HasFile))
+            bool isRemote = remote.IsGiven(parsed, config);
+            if (isRemote || (parsed.GetValue(config) is null && !AmbientConfig.HasFile))
             {
                 if (parsed.GetValue(sendAlert))
                 {
@@ -40,44 +44,93 @@ internal static class DoctorCommand
                         "--send-alert requires the configuration with the receivers. Specify --config FILE.");
                 }
 
+                if (parsed.GetValue(strict)) throw new UsageException("--strict checks a configuration. Specify --config FILE.");
                 using GatewayClient client = remote.Connect(parsed);
-                (IReadOnlyList<CheckResult> checks, string text) = await ServiceChecks.RunAsync(client, cancellationToken);
-                return CheckPrinter.Print(checks, json, text);
+                return await CheckServiceAsync(client, json, isRemote, cancellationToken);
             }
 
             SettingValues values = AmbientConfig.Read(parsed.GetValue(config));
             if (values.Note is { } note && !json) Terminal.WriteError(note);
-            return CheckPrinter.Print(await RunChecksAsync(
-                values, TimeProvider.System, RecheckDelay, parsed.GetValue(sendAlert), cancellationToken), json);
+            IReadOnlyList<CheckResult> checks = await RunChecksAsync(
+                values, TimeProvider.System, RecheckDelay, parsed.GetValue(sendAlert), cancellationToken,
+                () => remote.Connect(parsed, own: LocalService.Of(values)));
+            if (parsed.GetValue(strict))
+                checks = [.. checks.Select(static c => c.IsConfigWarning ? c with { Level = Severity.Warning } : c)];
+            return CheckPrinter.Print(checks, json);
         });
         return command;
+    }
+
+    /// <param name="isSpecified">False if the service's address is only the default.</param>
+    private static async Task<int> CheckServiceAsync(
+        GatewayClient client, bool json, bool isSpecified, CancellationToken cancellationToken)
+    {
+        try
+        {
+            (IReadOnlyList<CheckResult> checks, string text) = await ServiceChecks.RunAsync(client, cancellationToken);
+            return CheckPrinter.Print(checks, json, text);
+        }
+        catch (HttpRequestException e) when (!isSpecified && client.ConfigFile is null)
+        {
+            throw new CommandFailedException(
+                $"This directory has no {AmbientConfig.DefaultFile}: create one with 'opsync init', or specify --config FILE. "
+                    + e.Message, e);
+        }
     }
 
     /// <summary>Checks everything that a configuration references.</summary>
     /// <param name="recheckDelay">Delay before a node with a stale head is probed again.</param>
     /// <param name="sendsAlert">True to send a test notification to alert receivers.</param>
+    /// <param name="connect">Creates a client for the configured service, if it is running; null to omit the service.</param>
     internal static async Task<IReadOnlyList<CheckResult>> RunChecksAsync(
-        SettingValues values, TimeProvider time, TimeSpan recheckDelay, bool sendsAlert, CancellationToken cancellationToken)
+        SettingValues values, TimeProvider time, TimeSpan recheckDelay, bool sendsAlert, CancellationToken cancellationToken,
+        Func<GatewayClient>? connect = null)
     {
         const string about = "configuration";
         ServiceConfig? serviceConfig = new ServiceConfigParser(values, Role.Up).Parse();
         List<CheckResult> checks =
         [
             .. values.FormatErrors().Select(static p => new CheckResult(about, Severity.Critical, p)),
-            .. values.Warnings.Select(static w => new CheckResult(about, Severity.Notice, w.ToString())),
+            .. values.Warnings.Concat(SetupWarnings.FindMissingSecrets(values))
+                .Select(static w => new CheckResult(about, Severity.Notice, w.ToString()) { IsConfigWarning = true }),
         ];
         if (serviceConfig is null) return checks;
         if (checks.Count == 0) checks.Add(new CheckResult(about, null, "The configuration is valid."));
         CertificateExpiryTracker certificates = new(time);
         using ClockSkewHandler clock = new(time, new OutboundHttpHandler(time, certificates));
         using JsonRpcClient rpc = new(time, Keys(serviceConfig), clock);
-        ConfigChecks configChecks = new(serviceConfig, new NodeProber(rpc, time), time, recheckDelay, sendsAlert);
+        NodeProber prober = new(rpc, time);
+        ConfigChecks configChecks = new(serviceConfig, prober, time, recheckDelay, sendsAlert);
         checks.AddRange(await configChecks.RunAsync(cancellationToken));
+        checks.AddRange(await CheckBlockSupplyAsync(serviceConfig, prober.Results, time, cancellationToken));
         checks.AddRange(certificates.Expiring.Select(static c => new CheckResult(
             $"certificate of {c.Whose}", Severity.Warning, string.Create(
                 CultureInfo.InvariantCulture, $"The certificate expires on {c.Ends.UtcDateTime:yyyy-MM-dd}."),
             "Renew it before then.")));
         if (clock.Evaluate() is { } clockCheck) checks.Add(clockCheck);
+        if (configChecks.IsServiceRunning && connect is not null)
+        {
+            using GatewayClient client = connect();
+            checks.AddRange(await RunningServiceChecks.RunAsync(client, checks, cancellationToken));
+        }
+
+        return checks;
+    }
+
+    /// <summary>Checks each chain's backfill and gossip. <c>init</c> runs this on the file that it wrote.</summary>
+    internal static async Task<IReadOnlyList<CheckResult>> CheckBlockSupplyAsync(
+        ServiceConfig config, IReadOnlyDictionary<Uri, ProbedNode> probed, TimeProvider time, CancellationToken cancellationToken)
+    {
+        using OutboundHttpHandler http = new(time);
+        using JsonRpcClient rpc = new(time, Keys(config), http);
+        List<CheckResult> checks = [];
+        foreach (ChainConfig chain in config.Chains)
+        {
+            BlockSourceChecks backfill = new(config, chain, new BlockProbe(chain.Spec, rpc, time), probed);
+            checks.AddRange(await backfill.RunAsync(cancellationToken));
+            checks.AddRange(SetupAdvice.FindMissingGossip(config, chain, probed));
+        }
+
         return checks;
     }
 

@@ -50,7 +50,7 @@ internal static class NodeChecks
 
         // The service itself reports a stalled node that it drives. A stalled data source is a warning.
         string stalled = $"{age} Its head is not advancing.";
-        if (isDriven) return new CheckResult(about, Severity.Notice, stalled, "While OpSync runs, 'opsync status' shows why.");
+        if (isDriven) return new CheckResult(about, Severity.Notice, stalled, "'opsync status' shows whether it catches up.");
         string advice = node.Kind == ProbedNodeKind.OpNode
             ? "Check its log: is it synced, and is its L1 endpoint reachable?"
             : "Check its log, and the log of the op-node that drives it.";

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Text;
@@ -26,6 +27,14 @@ internal sealed class NodeProber(JsonRpcClient rpc, TimeProvider time)
     /// <summary>Maximum displayed length of a version string.</summary>
     private const int VersionLengthMax = 40;
 
+    /// <summary>Maximum number of chains read from an op-supernode.</summary>
+    private const int ChainsMax = 64;
+
+    private readonly ConcurrentDictionary<Uri, ProbedNode> _results = [];
+
+    /// <summary>The latest result for each probed URL.</summary>
+    public IReadOnlyDictionary<Uri, ProbedNode> Results => _results;
+
     /// <summary>Probes one URL.</summary>
     /// <param name="secrets">JWT secrets to try if the node requires one.</param>
     public async Task<ProbedNode> ProbeAsync(Uri url, IReadOnlyList<SecretFile> secrets, CancellationToken cancellationToken)
@@ -34,9 +43,10 @@ internal sealed class NodeProber(JsonRpcClient rpc, TimeProvider time)
         foreach (SecretFile secret in found.RequiresSecret ? secrets : [])
         {
             found = await ProbeAsync(url, secret, cancellationToken);
-            if (found.Fault is null) return found;
+            if (found.Fault is null) break;
         }
 
+        _results[url] = found;
         return found;
     }
 
@@ -63,7 +73,8 @@ internal sealed class NodeProber(JsonRpcClient rpc, TimeProvider time)
             (JsonElement id, NodeRpcResponse? failure) = await node.CallAsync("eth_chainId", "[]", JsonValueKind.String);
             if (failure is null && id.Number() is { } chain)
                 return await ProbeClientAsync(url, node, chain, secret, cancellationToken);
-            return await ProbeBehindProxyAsync(url, node) ?? new ProbedNode(url, ProbedNodeKind.None)
+            ProbedNode? other = await ProbeBehindProxyAsync(url, node) ?? await ProbeSupernodeRootAsync(url, node);
+            return other ?? new ProbedNode(url, ProbedNodeKind.None)
             {
                 Fault = "The server is neither an op-node nor an execution client. Check the port: "
                     + "op-node usually uses 9545, an execution client 8545, and its Engine API 8551.",
@@ -77,6 +88,24 @@ internal sealed class NodeProber(JsonRpcClient rpc, TimeProvider time)
             Fault = wantsSecret && secret is null
                 ? "This Engine API requires a JWT secret. Specify its file with --jwt-secret."
                 : NodeErrorMessages.Explain(NodeKind.Engine, problem, null).Text,
+        };
+    }
+
+    /// <summary>Detects the root URL of an op-supernode. Returns null for any other server.</summary>
+    private static async Task<ProbedNode?> ProbeSupernodeRootAsync(Uri url, NodeRpc node)
+    {
+        (JsonElement status, _) = await node.CallAsync(TrustedSourceClient.SupernodeMethod, "[]");
+        if (status.Member("chains") is not { ValueKind: JsonValueKind.Object } chains) return null;
+        List<ulong> ids = [];
+        foreach (JsonProperty chain in chains.EnumerateObject().Take(ChainsMax))
+        {
+            if (ulong.TryParse(chain.Name, NumberStyles.None, CultureInfo.InvariantCulture, out ulong id)) ids.Add(id);
+        }
+
+        return new ProbedNode(url, ProbedNodeKind.None)
+        {
+            SupernodeChains = ids,
+            Fault = $"This op-supernode can only be the trusted source of these chains: {string.Join(", ", ids)}.",
         };
     }
 
@@ -109,16 +138,20 @@ internal sealed class NodeProber(JsonRpcClient rpc, TimeProvider time)
         (_, NodeRpcResponse? closed) = await node.CallAsync("admin_postUnsafePayload", "[]", JsonValueKind.Null);
         (JsonElement self, _) = await node.CallAsync("opp2p_self", "[]");
         (string? reached, string? unreached) = await FindPeerAsync(url, self, cancellationToken);
+        bool isSupernode = await IsSupernodeAsync(url, cancellationToken);
+
+        // An op-supernode serves each chain under a path, where it reports the version of its embedded op-node.
+        string software = isSupernode && url.AbsolutePath != "/" ? "op-supernode" : $"{SoftwareOf(self)} {VersionOf(version)}";
         return new ProbedNode(url, ProbedNodeKind.OpNode)
         {
-            Software = $"{SoftwareOf(self)} {VersionOf(version)}".TrimEnd(),
+            Software = software.TrimEnd(),
             ChainId = id,
             Chain = chain,
             Rollup = isRead ? RollupWarnings.NameUnplanned(rollup, chain!) : null,
             SystemConfig = config.Member("l1_system_config_address").Text(),
             Head = HeadOf(heads),
             AcceptsPayloads = closed?.Status != NodeStatusCode.NoMethod,
-            IsSupernode = await IsSupernodeAsync(url, cancellationToken),
+            IsSupernode = isSupernode,
             Peer = reached,
             UnreachablePeer = unreached,
             ConnectedPeers = await FindConnectedPeersAsync(node),

@@ -51,6 +51,9 @@ internal sealed record ProbedNode(Uri Url, ProbedNodeKind Kind)
     /// <summary>True for an op-supernode, which must be the only driver of its clients.</summary>
     public bool IsSupernode { get; init; }
 
+    /// <summary>For the root URL of an op-supernode: the IDs of its chains, each of which is served at /ID.</summary>
+    public IReadOnlyList<ulong> SupernodeChains { get; init; } = [];
+
     /// <summary>True for an op-node that reports its heads but not its chain. That suffices for a trusted source.</summary>
     public bool HidesChain { get; init; }
 

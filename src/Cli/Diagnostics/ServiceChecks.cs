@@ -74,7 +74,7 @@ internal static class ServiceChecks
             return new CheckResult(about, Severity.Warning, $"The source reports no heads: {problem}.");
         CheckResult check = new(about, null, $"The source reports the safe and finalized heads of {chain.Name}.");
         bool isSupernode = source.Kind == EnumText<SourceKind>.Of(SourceKind.Supernode);
-        return Networks.HasInterop(chain.ChainId, now) && !isSupernode ? check.NoSupernode() : check;
+        return Networks.HasInterop(chain.ChainId, now) && !isSupernode ? check.NoSupernode(chain.ChainId) : check;
     }
 
     private static IEnumerable<CheckResult> EvaluateChain(ChainJson chain)

@@ -1,4 +1,5 @@
 using OpSync.Codec.OpStack;
+using OpSync.Hosting.Configuration;
 
 namespace OpSync.Cli.Diagnostics;
 
@@ -23,4 +24,23 @@ internal static class SetupAdvice
         hasL1 || Networks.SignerOf(chainId) is null ? null : new CheckResult(
             $"signer of {name}", Severity.Notice, "No L1 endpoint is configured, so OpSync cannot follow a change of the signer.",
             "Set chains[].l1 (or run 'opsync init --l1 URL'). Otherwise gossip is rejected once the sequencer rotates its key.");
+
+    /// <summary>
+    /// Returns a notice for each source that can keep extending a dead branch, if the chain has no gossip to contradict it.
+    /// </summary>
+    public static IEnumerable<CheckResult> FindMissingGossip(
+        ServiceConfig config, ChainConfig chain, IReadOnlyDictionary<Uri, ProbedNode> probed)
+    {
+        bool hasSigner = chain.Following is not { Signer: null, L1: null };
+        bool hasPeers = config.Silo.Network.Networks.Count > 0 || chain.Peers.Any(static p => p.Address.StartsWith('/'));
+        if (hasSigner && hasPeers) return [];
+        return from source in chain.Gateway.Sources
+               let software = probed.GetValueOrDefault(source.Url)?.Software.Split(' ')[0]
+               where software is "kona-node" or "base-consensus"
+               select new CheckResult(
+                   $"gossip of {chain.Name}", Severity.Notice,
+                   $"The source {source.Url.Authority} is {software}, some versions of which keep extending a dead branch. "
+                       + "Without gossip, OpSync may finalize that branch.",
+                   "Enable gossip: set chains[].signer or chains[].l1, and add a peer to chains[].peers.");
+    }
 }

@@ -36,7 +36,7 @@ internal static class UpgradeCheckCommand
             if (database is not null) checks.Add(await CheckDatabaseAsync(ValueParser.Database(database), cancellationToken));
             if (directory.Length > 0 && (database is null || Directory.Exists(directory)))
                 checks.AddRange(CheckDirectory(directory, isAll: database is null));
-            return CheckPrinter.Print(checks, parsed.GetValue(json));
+            return CheckPrinter.Print(checks, parsed.GetValue(json), "This version supports the format of the stored data.");
         });
         return command;
     }

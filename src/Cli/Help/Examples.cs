@@ -10,13 +10,14 @@ internal static class Examples
     {
         ["opsync"] =
         [
-            "opsync demo", "opsync init http://10.0.0.7:9545 http://10.0.0.8:8551", "opsync up --config opsync.json",
+            "opsync demo", "opsync init http://10.0.0.7:9545 http://10.0.0.7:8545 http://10.0.0.8:8551",
+            "opsync up --config opsync.json",
             "opsync status --watch",
         ],
         ["init"] =
         [
             "opsync init http://10.0.0.7:9545",
-            "opsync init http://10.0.0.7:9545 http://10.0.0.8:8551 --jwt-secret jwt.hex",
+            "opsync init http://10.0.0.7:9545 http://10.0.0.7:8545 http://10.0.0.8:8551 --jwt-secret jwt.hex",
         ],
         ["doctor"] = ["opsync doctor", "opsync doctor --gateway http://127.0.0.1:8645"],
         ["up"] =

@@ -3,6 +3,7 @@ using OpSync.Cli.Arguments;
 using OpSync.Cli.Config;
 using OpSync.Cli.Diagnostics;
 using OpSync.Cli.Output;
+using OpSync.Codec.OpStack;
 using OpSync.Hosting;
 using OpSync.Hosting.Configuration;
 using OpSync.Silo.Http;
@@ -16,7 +17,7 @@ internal static class InitCommand
     {
         Argument<string[]> urls = new("URL")
         {
-            Description = "Your nodes: an op-node (port 9545), an Engine API (8551), an execution client's JSON-RPC (8545)",
+            Description = "Your nodes: an op-node (port 9545) or op-supernode, its client's JSON-RPC (8545), Engine APIs (8551)",
             Arity = ArgumentArity.ZeroOrMore,
         };
         Option<string[]> secrets = Flag.Of<string[]>(
@@ -28,6 +29,8 @@ internal static class InitCommand
         Option<string?> l1 = new("--l1") { Description = "L1 endpoint from which to read the signer", HelpName = "URL" };
         Option<string?> rollup = CommonOptions.Rollup();
         rollup.Description = "Rollup config file, needed if no op-node provides it";
+        Option<string?> keep = Flag.Of<string?>(
+            "--keep", "AMOUNT", "Block retention: blocks (100000), days (30d) or a size (50GB) (default: all)");
         Option<string?> dataDir = new("--data-dir") { Description = "Data directory (default: opsync-data)", HelpName = "DIR" };
         Option<string> config = new("--config")
         {
@@ -38,7 +41,7 @@ internal static class InitCommand
         Option<bool> force = new("--force") { Description = "Replace existing files without confirmation" };
         Command command = new("init", "Set up a service: probe your nodes, check connectivity and write opsync.json.")
         {
-            urls, secrets, source, signer, l1, rollup, dataDir, config, force,
+            urls, secrets, source, signer, l1, rollup, keep, dataDir, config, force,
         };
         command.SetAction(async (parsed, cancellationToken) =>
         {
@@ -51,7 +54,11 @@ internal static class InitCommand
             }
 
             if (named.Length == 0)
-                throw new UsageException("Specify your nodes: opsync init http://10.0.0.7:9545 http://10.0.0.8:8551");
+            {
+                throw new UsageException(
+                    "Specify your nodes: opsync init http://10.0.0.7:9545 http://10.0.0.7:8545 http://10.0.0.8:8551");
+            }
+
             InitAnswers answers = new()
             {
                 Urls = named,
@@ -60,6 +67,7 @@ internal static class InitCommand
                 Signer = parsed.GetValue(signer),
                 L1 = parsed.GetValue(l1),
                 Rollup = parsed.GetValue(rollup),
+                Keep = parsed.GetValue(keep) is { } amount ? InitDialog.ReadKeep(amount) : null,
             };
             string target = Path.GetFullPath(parsed.GetValue(config)!);
             return await RunAsync(answers, target, parsed.GetValue(dataDir), parsed.GetValue(force), ask, cancellationToken);
@@ -77,14 +85,10 @@ internal static class InitCommand
         TimeProvider time = TimeProvider.System;
         using ClockSkewHandler clock = new(time, new OutboundHttpHandler(time));
         using JsonRpcClient rpc = new(time, null, clock);
-        InitDialog dialog = new(answers, new NodeProber(rpc, time), ask, target);
+        NodeProber prober = new(rpc, time);
+        InitDialog dialog = new(answers, prober, ask, target);
         IReadOnlyList<ProbedNode> found = await dialog.ProbeAsync(cancellationToken);
-        List<CheckResult> checks = [.. found.SelectMany(n => Evaluate(n, time.GetUtcNow()))];
-        checks.AddRange(SetupAdvice.FindMissingEngines(
-        [
-            .. found.Where(static n => n is { AcceptsPayloads: true, IsSupernode: false, DuplicateOf: null }).Select(static n =>
-                (n.DisplayUrl, n.ChainId, n.Url, n.Kind == ProbedNodeKind.OpNode ? NodeKind.OpNode : NodeKind.Engine)),
-        ]));
+        List<CheckResult> checks = [.. found.SelectMany(n => Evaluate(n, time.GetUtcNow())), .. FindMissingEngines(found)];
         if (clock.Evaluate() is { NeedsAction: true } clockProblem) checks.Add(clockProblem);
         CheckPrinter.PrintTable(checks);
         ProbedNode[] usable = [.. found.Where(static n => n is { Fault: null, DuplicateOf: null })];
@@ -95,14 +99,17 @@ internal static class InitCommand
                 "Not all of these nodes can be used, so nothing was written. Fix or omit the failing ones.");
         }
 
-        IReadOnlyList<InitChain> chains = await dialog.ChooseAsync(usable);
+        IReadOnlyList<InitChain> chains = await dialog.ChooseAsync(usable, cancellationToken);
         string directory = Path.GetDirectoryName(target)!;
         IEnumerable<string> peers = chains.SelectMany(
             c => InitConfigBuilder.PeersOf(c, [.. usable.Where(n => n.ChainId == c.Id)]));
         string?[] reached = await Task.WhenAll(
             peers.Select(async p => await PeerReachability.TryAsync(p, cancellationToken) is null ? p : null));
+
+        // With an existing file, the port may be in use by its own service.
+        int p2pPort = File.Exists(target) ? LocalPorts.DefaultP2p : LocalPorts.FindP2p();
         (string json, IReadOnlyList<string> sentences) = InitConfigBuilder.Build(
-            chains, usable, reached.OfType<string>().ToHashSet(), dataDir, directory);
+            chains, usable, reached.OfType<string>().ToHashSet(), dataDir, directory, p2pPort);
         foreach (InitChain chain in chains.Where(static c => c.Rollup is not null))
         {
             string file = Path.Combine(directory, InitConfigBuilder.RollupName(chain, chains.Count));
@@ -116,16 +123,54 @@ internal static class InitCommand
             ? MergeExisting(target, ref json, dataDir is not null, answers.Source is not null)
             : null;
         await ExistingConfig.ReplaceAsync(target, json, cancellationToken);
-        string name = InitConfigBuilder.Within(target, Environment.CurrentDirectory);
         if (kept is not null) Terminal.WriteError(kept);
+        await PrintResultAsync(target, chains, sentences, prober, cancellationToken);
+        return ExitCode.Done;
+    }
+
+    /// <summary>Describes and checks the file as it was written, including the settings kept from an existing file.</summary>
+    private static async Task PrintResultAsync(
+        string target, IReadOnlyList<InitChain> chains, IReadOnlyList<string> sentences, NodeProber prober,
+        CancellationToken cancellationToken)
+    {
+        ServiceConfig? written = ExistingConfig.ParseConfig(target);
+        string name = InitConfigBuilder.Within(target, Environment.CurrentDirectory);
         Console.Out.WriteLine($"\nWrote {name}. With this configuration, OpSync");
-        foreach (string sentence in sentences) Terminal.WriteOutput($"  - {sentence}.", indent: 4);
+        foreach (string sentence in sentences.Concat(written?.Chains.Select(DescribeRetention) ?? []))
+            Terminal.WriteOutput($"  - {sentence}.", indent: 4);
+
+        IReadOnlyList<CheckResult> supply = written is null
+            ? [CheckResult.Skipped("backfill", "the file has errors. 'opsync config check' lists them.")]
+            : await DoctorCommand.CheckBlockSupplyAsync(written, prober.Results, TimeProvider.System, cancellationToken);
+        Console.Out.WriteLine();
+        CheckPrinter.PrintTable([.. supply, .. FindMissingSupernodes(chains)]);
+
         string flag = name == AmbientConfig.DefaultFile ? "" : $" --config {name}";
         Console.Out.WriteLine(await ExistingConfig.DescribeReloadAsync(target, cancellationToken) is { } running
             ? $"\n{running}\nNext:  opsync status --watch" : $"\nNext:  opsync up --config {name}\nThen:  opsync status --watch");
         Console.Out.WriteLine($"If something is wrong:  opsync doctor{flag}");
-        return ExitCode.Done;
     }
+
+    private static string DescribeRetention(ChainConfig chain)
+    {
+        string size = DiskEstimate.Describe(chain.Spec, chain.Keep);
+        return chain.Keep is { } keep
+            ? $"keeps the latest {keep} of the blocks of {chain.Name}: {size}"
+            : $"keeps all blocks of {chain.Name}: {size}. To limit that, set chains[].keep, or use --keep 30d";
+    }
+
+    private static IEnumerable<CheckResult> FindMissingSupernodes(IReadOnlyList<InitChain> chains) =>
+        from chain in chains
+        where Networks.InteropTime(chain.Id) is not null
+        from source in chain.Sources
+        where !source.IsSupernode
+        select new CheckResult(source.DisplayUrl, null, "").NoSupernode(chain.Id);
+
+    private static IEnumerable<CheckResult> FindMissingEngines(IReadOnlyList<ProbedNode> nodes) => SetupAdvice.FindMissingEngines(
+    [
+        .. nodes.Where(static n => n is { AcceptsPayloads: true, IsSupernode: false, DuplicateOf: null }).Select(static n =>
+            (n.DisplayUrl, n.ChainId, n.Url, n.Kind == ProbedNodeKind.OpNode ? NodeKind.OpNode : NodeKind.Engine)),
+    ]);
 
     /// <summary>Merges unrelated settings of the existing configuration into the new one.</summary>
     /// <returns>A message describing what happened to the existing file.</returns>
@@ -157,7 +202,7 @@ internal static class InitCommand
         string chain = node.ChainId == 0 ? "" : $" It is on {ValueParser.NetworkOf(node.ChainId) ?? $"chain {node.ChainId}"}.";
         CheckResult check = NodeChecks.Evaluate(node.DisplayUrl, node, later: null, chain: null, isDriven: false, now);
         yield return check with { Text = check.Text + (node.Fault is null ? chain : "") };
-        if (node is { Kind: ProbedNodeKind.OpNode, AcceptsPayloads: false, Fault: null })
+        if (node is { Kind: ProbedNodeKind.OpNode, AcceptsPayloads: false, IsSupernode: false, Fault: null })
         {
             yield return new CheckResult(
                 node.DisplayUrl, Severity.Notice, "OpSync cannot send blocks to this op-node.",

@@ -5,6 +5,7 @@ using System.Text.Json.Nodes;
 using OpSync.Cli.Diagnostics;
 using OpSync.Codec.OpStack;
 using OpSync.Contracts.Nodes;
+using OpSync.Hosting.Configuration;
 using OpSync.Libp2p.Multiaddrs;
 using OpSync.Silo.Peers;
 
@@ -24,6 +25,19 @@ internal sealed record InitChain(ulong Id, string? Network, string Name, byte[]?
 
     /// <summary>L1 endpoint from which to read the signer address.</summary>
     public string? L1 { get; init; }
+
+    /// <summary>The JSON-RPC URL of the source's execution client, if it was entered at a prompt.</summary>
+    public Uri? SourceRpc { get; init; }
+
+    /// <summary>The retention policy to write; null to leave it unchanged.</summary>
+    public string? Keep { get; init; }
+
+    /// <summary>True if the chain is producing blocks, so that its growth can prove finality.</summary>
+    public bool IsLive { get; init; }
+
+    /// <summary>The chain's rules.</summary>
+    public ChainSpec Spec =>
+        Rollup is not null && RollupConfig.TryRead(Rollup, out ChainSpec? spec, out _) ? spec : ValueParser.Chain(Network, null);
 }
 
 /// <summary>Builds a configuration from the probe results, with a human-readable summary.</summary>
@@ -44,7 +58,7 @@ internal static class InitConfigBuilder
     /// <param name="directory">Directory of the configuration file, to which its paths are relative.</param>
     public static (string Json, IReadOnlyList<string> Sentences) Build(
         IReadOnlyList<InitChain> chains, IReadOnlyList<ProbedNode> nodes, IReadOnlySet<string> reached, string? dataDir,
-        string directory)
+        string directory, int p2pPort = LocalPorts.DefaultP2p)
     {
         List<string> summary = [];
         JsonArray chainList = [];
@@ -58,8 +72,7 @@ internal static class InitConfigBuilder
             foreach (ProbedNode node in own.Where(static n => n is { AcceptsPayloads: true, IsSupernode: false }))
             {
                 string name = NameOf(node, nodes, names);
-                bool hasSupernode = node.Kind == ProbedNodeKind.Engine && own.Any(n => n.IsSupernode && IsOnSameHost(n, node))
-                    && own.Count(n => n.Kind == ProbedNodeKind.Engine && IsOnSameHost(n, node)) == 1;
+                bool hasSupernode = HasSupernode(node, own);
                 JsonObject json = Node(node, name, directory, summary, hasSupernode);
                 isDriver |= node.Kind == ProbedNodeKind.Engine && !hasSupernode && !node.HasNoDriver;
                 if (chains.Count > 1) json.Insert(1, "chain", chain.Name);
@@ -70,16 +83,14 @@ internal static class InitConfigBuilder
             if (!isDriver) continue;
             summary.Add("stays on standby while an op-node drives a client, and takes over if the op-node fails"
                 + (chain.Sources is [{ Kind: ProbedNodeKind.OpNode } source, ..]
-                    ? $". The op-node {source.DisplayUrl} must keep running, with its own execution client" : ""));
+                    ? $". The source {source.DisplayUrl} must keep running, with its own execution client" : ""));
         }
 
         string data = dataDir is null ? "opsync-data" : Within(dataDir, directory);
         JsonObject root = new() { ["dataDir"] = data, ["chains"] = chainList };
         if (nodeList.Count > 0) root["nodes"] = nodeList;
 
-        // Discovery is enabled by default only for a named network, and here a rollup file replaces the name.
-        if (chains.Any(static c => c is { Network: not null, Rollup: not null }))
-            root["p2p"] = new JsonObject { ["discovery"] = true };
+        if (P2p(chains, p2pPort, summary) is { Count: > 0 } p2p) root["p2p"] = p2p;
         return (root.ToJsonString(Indented) + "\n", summary);
     }
 
@@ -94,6 +105,28 @@ internal static class InitConfigBuilder
             .DistinctBy(static a => a[(a.LastIndexOf('/') + 1)..]),
     ];
 
+    private static JsonObject P2p(IReadOnlyList<InitChain> chains, int port, List<string> summary)
+    {
+        JsonObject json = [];
+
+        // Discovery is enabled by default only for a named network, and here a rollup file replaces the name.
+        if (chains.Any(static c => c is { Network: not null, Rollup: not null })) json["discovery"] = true;
+        if (port != LocalPorts.DefaultP2p)
+        {
+            json["listen"] = $"/ip4/0.0.0.0/tcp/{port}";
+            summary.Add($"listens for peers on TCP and UDP port {port}, because another program uses {LocalPorts.DefaultP2p}");
+        }
+
+        return json;
+    }
+
+    private static bool HasSupernode(ProbedNode node, ProbedNode[] nodes) =>
+        node.Kind == ProbedNodeKind.Engine && nodes.Any(n => n.IsSupernode && IsOnSameHost(n, node))
+        && nodes.Count(n => n.Kind == ProbedNodeKind.Engine && IsOnSameHost(n, node)) == 1;
+
+    private static bool HasSigner(InitChain chain) =>
+        (chain.Signer ?? chain.L1) is not null || Networks.SignerOf(chain.Id) is not null;
+
     private static JsonObject Chain(InitChain chain, ProbedNode[] nodes, string[] peers, int chains, List<string> summary)
     {
         JsonObject json = [];
@@ -107,6 +140,15 @@ internal static class InitConfigBuilder
             json["name"] = chain.Name;
         }
 
+        AddTrust(json, chain, summary);
+        AddDataSources(json, chain, nodes, peers, summary);
+        if (chain.IsLive) json["follow"] = new JsonObject { ["finality"] = "proven" };
+        if (chain.Keep is { } keep) json["keep"] = keep;
+        return json;
+    }
+
+    private static void AddTrust(JsonObject json, InitChain chain, List<string> summary)
+    {
         if (chain.Signer is { } signer) json["signer"] = signer;
         if (chain.L1 is { } l1) json["l1"] = l1;
         if (chain.Sources is [var source, ..])
@@ -116,7 +158,7 @@ internal static class InitConfigBuilder
             string trusted = chain.Sources.Count == 1 ? source.DisplayUrl
                 : $"the majority of {string.Join(", ", chain.Sources.Select(static s => s.DisplayUrl))}";
             summary.Add($"follows {chain.Name}, and trusts {trusted} for safe and finalized heads");
-            if ((chain.Signer ?? chain.L1) is null && Networks.SignerOf(chain.Id) is null)
+            if (!HasSigner(chain))
             {
                 summary.Add(
                     "receives no new blocks while that source is down. Set a signer to accept blocks that the sequencer signed");
@@ -124,28 +166,29 @@ internal static class InitConfigBuilder
         }
         else
         {
-            summary.Add(Networks.SignerOf(chain.Id) is null && (chain.Signer ?? chain.L1) is null
+            summary.Add(!HasSigner(chain)
                 ? $"cannot verify new blocks of {chain.Name}: configure a source or a signer"
                 : $"follows {chain.Name}, and trusts the blocks that its sequencer signed");
         }
 
         if (SetupAdvice.FindMissingL1(chain.Name, chain.Id, chain.L1 is not null) is not null)
             summary.Add($"cannot follow a change of the block signer of {chain.Name}: set chains[].l1, or use --l1 URL");
+    }
+
+    private static void AddDataSources(JsonObject json, InitChain chain, ProbedNode[] nodes, string[] peers, List<string> summary)
+    {
         if (peers.Length > 0)
         {
             json["peers"] = new JsonArray([.. peers.Select(static p => JsonValue.Create(p))]);
-            summary.Add($"receives new and missing blocks from {Count(peers.Length, "peer")} of your network"
-                + (chain.Network is null ? "" : ", and from discovered peers"));
+            summary.Add($"connects to {Count(peers.Length, "peer")} of your network"
+                + (chain.Network is null ? "" : ", and to discovered peers"));
         }
 
-        ProbedNode[] endpoints = [.. nodes.Where(static n => n.Kind == ProbedNodeKind.Execution)];
-        if (endpoints.Length > 0)
-        {
-            json["endpoints"] = new JsonArray([.. endpoints.Select(static n => JsonValue.Create(n.Url.OriginalString))]);
-            summary.Add($"also fetches missing blocks from {string.Join(" and ", endpoints.Select(static n => n.DisplayUrl))}");
-        }
-
-        return json;
+        List<Uri> endpoints = [.. nodes.Where(static n => n.Kind == ProbedNodeKind.Execution).Select(static n => n.Url)];
+        if (chain.SourceRpc is { } sourceRpc) endpoints.Add(sourceRpc);
+        if (endpoints.Count == 0) return;
+        json["endpoints"] = new JsonArray([.. endpoints.Select(static u => JsonValue.Create(u.OriginalString))]);
+        summary.Add($"requests missing blocks from {string.Join(" and ", endpoints.Select(static u => u.Authority))}");
     }
 
     /// <summary>

@@ -1,11 +1,13 @@
 using OpSync.Cli.Config;
 using OpSync.Cli.Diagnostics;
+using OpSync.Cli.Output;
 using OpSync.Codec.Json;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Hosting;
 using OpSync.Hosting.Configuration;
 using OpSync.Storage;
+using OpSync.Sync.Storing;
 
 namespace OpSync.Cli.Init;
 
@@ -28,6 +30,9 @@ internal sealed record InitAnswers
 
     /// <summary>Rollup file for a chain whose config no op-node supplies.</summary>
     public string? Rollup { get; init; }
+
+    /// <summary>The block retention policy of every chain.</summary>
+    public string? Keep { get; init; }
 }
 
 /// <summary>Probes the operator's nodes and prompts for anything that they do not report.</summary>
@@ -36,6 +41,12 @@ internal sealed record InitAnswers
 internal sealed class InitDialog(InitAnswers answers, NodeProber prober, Func<string, Task<string?>>? ask, string config)
 {
     private const string NoSource = "none";
+
+    /// <summary>Number of invalid answers after which an optional prompt is skipped.</summary>
+    private const int AttemptsMax = 3;
+
+    /// <summary>A custom chain counts as live if a node's head is at most this old.</summary>
+    private static readonly TimeSpan LiveHeadAgeMax = TimeSpan.FromMinutes(10);
 
     private static readonly TimeSpan DriverRecheckDelay = TimeSpan.FromSeconds(2);
 
@@ -59,7 +70,7 @@ internal sealed class InitDialog(InitAnswers answers, NodeProber prober, Func<st
                 }
                 catch (UsageException e)
                 {
-                    OpSync.Cli.Output.Terminal.WriteError(e.Message);
+                    Terminal.WriteError(e.Message);
                     continue;
                 }
 
@@ -75,9 +86,40 @@ internal sealed class InitDialog(InitAnswers answers, NodeProber prober, Func<st
                 : $"{closed.DisplayUrl} rejects all secrets specified with --jwt-secret.");
         }
 
+        found = await ExpandSupernodesAsync(found, cancellationToken);
         ProbedNode[] marked = await Task.WhenAll(found.Select(n => MarkDriverlessAsync(n, found, cancellationToken)));
         return await DuplicateNodeDetector.MarkAsync(marked, cancellationToken);
     }
+
+    /// <summary>
+    /// Replaces the root URL of each op-supernode with the URLs of its chains: those of the other nodes, or else all of them.
+    /// </summary>
+    private async Task<ProbedNode[]> ExpandSupernodesAsync(ProbedNode[] nodes, CancellationToken cancellationToken)
+    {
+        List<ProbedNode> expanded = [];
+        foreach (ProbedNode node in nodes)
+        {
+            if (node.SupernodeChains.Count == 0) expanded.Add(node);
+            ulong[] used = [.. node.SupernodeChains.Where(id => nodes.Any(n => n.ChainId == id))];
+            foreach (ulong id in node.SupernodeChains)
+            {
+                if (used.Length == 0 || used.Contains(id))
+                {
+                    ProbedNode chain = await prober.ProbeAsync(ChainUrl(node.Url, id), [], cancellationToken);
+                    expanded.Add(chain with { IsSupernode = true });
+                }
+                else
+                {
+                    Terminal.WriteError($"Skipped chain {id} of the op-supernode {node.DisplayUrl}: no listed node is on it.");
+                }
+            }
+        }
+
+        return [.. expanded];
+    }
+
+    private static Uri ChainUrl(Uri supernode, ulong chainId) =>
+        new($"{supernode.GetLeftPart(UriPartial.Path).TrimEnd('/')}/{chainId}{supernode.Query}");
 
     /// <summary>An op-node that was not listed may be catching the client up, so an old head is polled a second time.</summary>
     private async Task<ProbedNode> MarkDriverlessAsync(ProbedNode node, ProbedNode[] all, CancellationToken cancellationToken)
@@ -94,7 +136,7 @@ internal sealed class InitDialog(InitAnswers answers, NodeProber prober, Func<st
     }
 
     /// <summary>Returns the chains of the usable nodes, each with its rules, trusted sources and signer.</summary>
-    public async Task<IReadOnlyList<InitChain>> ChooseAsync(IReadOnlyList<ProbedNode> nodes)
+    public async Task<IReadOnlyList<InitChain>> ChooseAsync(IReadOnlyList<ProbedNode> nodes, CancellationToken cancellationToken)
     {
         List<InitChain> chains = [];
         foreach (IGrouping<ulong, ProbedNode> group in nodes.GroupBy(static n => n.ChainId))
@@ -104,7 +146,15 @@ internal sealed class InitDialog(InitAnswers answers, NodeProber prober, Func<st
             (string? signer, string? l1) = IsForKnown(chain, nodes) || Networks.SignerOf(chain.Id) is null
                 ? await ChooseSignerAsync(chain, chain.Network is not null || group.Any(static n => n.SystemConfig is not null))
                 : (null, await AskForL1Async(chain));
-            chains.Add(chain with { Signer = signer, L1 = l1 });
+            DateTimeOffset recent = TimeProvider.System.GetUtcNow() - LiveHeadAgeMax;
+            chains.Add(chain with
+            {
+                Signer = signer,
+                L1 = l1,
+                IsLive = chain.Network is not null || group.Any(n => n.Head?.Time >= recent),
+                SourceRpc = await AskForSourceRpcAsync(chain, [.. group], cancellationToken),
+                Keep = answers.Keep ?? await AskForKeepAsync(chain),
+            });
         }
 
         if (answers.Source is { } source and not NoSource && !chains.Exists(static c => c.Sources.Count > 0))
@@ -148,7 +198,7 @@ internal sealed class InitDialog(InitAnswers answers, NodeProber prober, Func<st
         ProbedNode[] own = [.. nodes.Where(static n => n.Kind == ProbedNodeKind.OpNode)];
         ProbedNode[] candidates = own.Length > 0 ? own : [.. nodes.Where(static n => n.Kind == ProbedNodeKind.Execution)];
         if (answers.Source == NoSource || candidates.Length == 0) return [];
-        if (answers.Source is { } named) return [.. nodes.Where(n => n.Url == ReadUrl(named) && n.Kind != ProbedNodeKind.Engine)];
+        if (answers.Source is { } named) return [.. nodes.Where(n => IsSourceAt(n, ReadUrl(named)))];
         if (own.Length > 0) return own;
         if (ask is null)
         {
@@ -158,7 +208,7 @@ internal sealed class InitDialog(InitAnswers answers, NodeProber prober, Func<st
         }
 
         for (int i = 0; i < candidates.Length; i++)
-            OpSync.Cli.Output.Terminal.WriteError($"  {i + 1}  {candidates[i].DisplayUrl}  {candidates[i].Software}");
+            Terminal.WriteError($"  {i + 1}  {candidates[i].DisplayUrl}  {candidates[i].Software}");
         while (true)
         {
             string? answer = await ask(
@@ -205,7 +255,7 @@ internal sealed class InitDialog(InitAnswers answers, NodeProber prober, Func<st
             }
             catch (UsageException e)
             {
-                OpSync.Cli.Output.Terminal.WriteError(e.Message);
+                Terminal.WriteError(e.Message);
             }
         }
 
@@ -225,23 +275,66 @@ internal sealed class InitDialog(InitAnswers answers, NodeProber prober, Func<st
     private async Task<string?> AskForL1Async(InitChain chain)
     {
         string fallback = ExistingConfig.ChainSetting(config, chain.Id, "l1") is null ? "skip" : "keep the configured one";
-        while (ask is not null)
+        return await AskOptionalAsync(
+            $"URL of an L1 endpoint, so that OpSync follows changes of the block signer of {chain.Name} (Enter to {fallback}):",
+            static answer => Task.FromResult(ReadUrl(answer).OriginalString));
+    }
+
+    /// <summary>Prompts for an execution client that OpSync does not drive, if the chain has nodes but no endpoint.</summary>
+    private async Task<Uri?> AskForSourceRpcAsync(InitChain chain, ProbedNode[] nodes, CancellationToken cancellationToken)
+    {
+        bool hasEndpoint = nodes.Any(static n => n.Kind == ProbedNodeKind.Execution)
+            || ExistingConfig.ChainSetting(config, chain.Id, "endpoints") is not null;
+        if (hasEndpoint || !nodes.Any(static n => n.AcceptsPayloads)) return null;
+        string question = $"Current op-nodes do not serve missed blocks of {chain.Name}. Enter the JSON-RPC URL of the trusted "
+            + "source's execution client, usually port 8545 (empty to skip):";
+        return await AskOptionalAsync(question, async answer =>
         {
-            string? answer = await ask(
-                $"URL of an L1 endpoint, so that OpSync follows changes of the block signer of {chain.Name} "
-                + $"(Enter to {fallback}):");
+            ProbedNode found = await prober.ProbeAsync(ReadUrl(answer), [], cancellationToken);
+            return found.Kind == ProbedNodeKind.Execution && found.ChainId == chain.Id
+                ? found.Url
+                : throw new UsageException(found.Fault ?? $"{found.DisplayUrl} is not an execution RPC of chain {chain.Id}.");
+        });
+    }
+
+    /// <summary>Prompts for the retention policy of a new file. An existing file may have blocks that must stay.</summary>
+    private async Task<string?> AskForKeepAsync(InitChain chain)
+    {
+        if (ask is null || File.Exists(config)) return null;
+        string question = $"Blocks of {chain.Name} need {DiskEstimate.Describe(chain.Spec, keep: null)}. "
+            + "Enter how much to keep, such as 30d or 50GB (empty for all):";
+        return await AskOptionalAsync(question, static answer => Task.FromResult(ReadKeep(answer)));
+    }
+
+    /// <summary>Prompts until <paramref name="read"/> accepts the answer. Returns null if the prompt is skipped.</summary>
+    private async Task<T?> AskOptionalAsync<T>(string question, Func<string, Task<T>> read)
+        where T : class
+    {
+        if (ask is null) return null;
+        for (int attempt = 0; attempt < AttemptsMax; attempt++)
+        {
+            if (await ask(question) is not { Length: > 0 } answer) return null;
             try
             {
-                return string.IsNullOrEmpty(answer) ? null : ReadUrl(answer).OriginalString;
+                return await read(answer);
             }
             catch (UsageException e)
             {
-                OpSync.Cli.Output.Terminal.WriteError(e.Message);
+                Terminal.WriteError(e.Message);
             }
         }
 
+        Terminal.WriteError($"Skipped after {AttemptsMax} invalid answers.");
         return null;
     }
+
+    /// <summary>Returns the text if it is a valid <c>chains[].keep</c>.</summary>
+    public static string ReadKeep(string text) => text == "all" || RetentionPolicy.TryParse(text, out _)
+        ? text
+        : throw new UsageException($"Invalid retention '{text}'. Expected blocks (100000), days (30d), a size (50GB) or all.");
+
+    private static bool IsSourceAt(ProbedNode node, Uri url) =>
+        node.Kind != ProbedNodeKind.Engine && (node.Url == url || (node.IsSupernode && node.Url == ChainUrl(url, node.ChainId)));
 
     private static Uri ReadUrl(string text)
     {

@@ -94,7 +94,9 @@ public sealed class InitTests : IDisposable
         InitAnswers answers = new() { Urls = [client.Url.ToString()] };
 
         await InitCommand.RunAsync(
-            answers, Config, null, isForced: false, static _ => Task.FromResult<string?>("http://127.0.0.1:1"), Token);
+            answers, Config, null, isForced: false,
+            static question => Task.FromResult(question.Contains("L1", StringComparison.Ordinal) ? "http://127.0.0.1:1" : null),
+            Token);
 
         JsonNode written = JsonNode.Parse(await File.ReadAllTextAsync(Config, Token))!;
         Assert.Equal("http://127.0.0.1:1", (string?)written["chains"]![0]!["l1"]);
@@ -157,7 +159,7 @@ public sealed class InitTests : IDisposable
         string secret = await SecretAsync(engine), other = _temp["other.hex"];
         await File.WriteAllTextAsync(other, new string('1', 64), Token);
         const string signer = "0x57cacbb0d30b01eb2462e5dc940c161aff3230d3";
-        Queue<string> said = new([_temp["nowhere"], other, secret, "7", signer]);
+        Queue<string> said = new([_temp["nowhere"], other, secret, "7", signer, "", ""]);
         List<string> questions = [];
         InitAnswers answers = new() { Urls = [first.Url.ToString(), second.Url.ToString(), engine.Url.ToString()] };
 
