@@ -44,6 +44,26 @@ public sealed partial class DocumentationExampleTests
         minimum: 4, FindConfigErrors);
 
     [Fact]
+    public void Documented_defaults_are_accepted() => AssertAll(
+        from page in Pages
+        where page.Name == "configuration.md"
+        from row in DefaultRow().Matches(page.Text)
+        select (page.Name, $"{row.Groups[1].Value}={row.Groups[2].Value}"),
+        minimum: 40, static example => FindValueErrors(example.Split('=')[0], example.Split('=')[1]));
+
+    [Fact]
+    public void Inline_setting_values_are_accepted() => AssertAll(
+        FindInProse(InlineValue()), minimum: 5, static member =>
+        {
+            (string name, JsonNode? value) = JsonNode.Parse($"{{{member}}}")!.AsObject().Single();
+            return SettingTable.All.Where(s => s.Path.Split('.')[^1] == name).Take(1)
+                .SelectMany(s => FindValueErrors(s.Path, $"{value}"));
+        });
+
+    [Fact]
+    public void Latest_is_accepted_as_a_node_head() => Assert.Empty(FindValueErrors("nodes[].head", "latest"));
+
+    [Fact]
     public void Command_reference_lists_every_visible_top_level_command()
     {
         string page = Pages.Single(static p => p.Name == "cli.md").Text;
@@ -60,6 +80,7 @@ public sealed partial class DocumentationExampleTests
         Assert.NotEmpty(FindCommandErrors("nodes pause --until", isComplete: false));
         Assert.NotEmpty(FindCommandErrors("peers add", isComplete: true));
         Assert.NotEmpty(FindSettingErrors("nodes[].jwt"));
+        Assert.NotEmpty(FindValueErrors("nodes[].driver", "anybody"));
         Assert.NotEmpty(FindConfigErrors("\"http\": { \"open\": true }"));
         Assert.NotEmpty(FindConfigErrors("\"pair\": { \"url\": \"10.0.0.6\", \"token\": \"pair.token\" }"));
     }
@@ -93,6 +114,22 @@ public sealed partial class DocumentationExampleTests
         SettingTable.All.Any(s => s.Path == path || s.Path.StartsWith(path + ".", StringComparison.Ordinal)
             || s.Path.StartsWith(path + "[]", StringComparison.Ordinal)) ? [] : ["unknown setting"];
 
+    /// <summary>Validates one value in an otherwise valid configuration, in the roles that read every setting.</summary>
+    private static IEnumerable<string> FindValueErrors(string path, string value)
+    {
+        foreach (Role role in (Role[])[Role.Up, Role.Silo])
+        {
+            SettingValues values = new();
+            values.AddText("postgres", "Host=db;Database=opsync", "test");
+            values.AddText("chains[0].network", "op-mainnet", "test");
+            values.AddText("chains[0].endpoints", "http://10.0.0.7:8545", "test");
+            values.AddText("nodes[0].engine", "http://10.0.0.8:8551", "test");
+            values.AddText(path.Replace("[]", "[0]", StringComparison.Ordinal), value, "test");
+            new ServiceConfigParser(values, role).Parse();
+            foreach (string error in values.FormatErrors()) yield return error;
+        }
+    }
+
     /// <summary>Validates a whole file, or members of one, as <c>opsync config check</c> does.</summary>
     private static IEnumerable<string> FindConfigErrors(string json)
     {
@@ -120,6 +157,12 @@ public sealed partial class DocumentationExampleTests
         from page in Pages
         from match in pattern.Matches(CodeBlock().Replace(page.Text, "").Replace('\n', ' '))
         select (page.Name, match.Groups[1].Value);
+
+    [GeneratedRegex(@"^\| `([\w.\[\]]+)` \| `([^`]+)` \|", RegexOptions.Multiline)]
+    private static partial Regex DefaultRow();
+
+    [GeneratedRegex("""`("\w+": (?:"[^"`]+"|true|false|\d+))`""")]
+    private static partial Regex InlineValue();
 
     [GeneratedRegex(@"^```(\w*)\n(.*?)^```", RegexOptions.Singleline | RegexOptions.Multiline)]
     private static partial Regex CodeBlock();

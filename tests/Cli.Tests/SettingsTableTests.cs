@@ -15,15 +15,11 @@ public sealed class SettingsTableTests
     [Fact]
     public async Task Documented_settings_table_matches_the_program()
     {
-        const string Head = "| setting | default | description | a change takes effect |\n|---|---|---|---|\n";
         string path = RepositoryRoot.Combine("docs", "configuration.md");
         string page = await File.ReadAllTextAsync(path, TestContext.Current.CancellationToken);
-        string table = string.Concat(
-            SettingTable.All.Select(
-                static s => $"| `{s.Path}` | {(s.DefaultText.Length == 0 ? "none" : s.DefaultText)} | {s.Help} | "
-                    + $"{(s.IsLive ? "immediately" : "after a restart")} |\n"));
-        int start = page.IndexOf(Head, StringComparison.Ordinal) + Head.Length;
-        int end = page.IndexOf("\n\n", start, StringComparison.Ordinal) + 1;
+        string table = SettingsReference.Render();
+        int start = page.IndexOf('\n', page.IndexOf(Again, StringComparison.Ordinal)) + 1;
+        int end = page.IndexOf("\n## ", start, StringComparison.Ordinal);
 
         if (Environment.GetEnvironmentVariable("OPSYNC_WRITE_DOCS") == "1")
             await File.WriteAllTextAsync(path, page[..start] + table + page[end..], TestContext.Current.CancellationToken);
