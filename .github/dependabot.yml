@@ -11,7 +11,7 @@ updates:
       roslyn: { patterns: ["Microsoft.CodeAnalysis.*"] }
       xunit: { patterns: ["xunit.*"] }
   - package-ecosystem: npm
-    directories: ["/tests/Interop/*"]
+    directories: ["/tests/Interop/*", "/tests/K8s/schemas"]
     schedule: { interval: monthly }
   - package-ecosystem: github-actions
     directory: /
