@@ -85,6 +85,12 @@ internal static class BlockEndpoints
 
         if (loaded.Block is not { } stored)
             return Problem.NotFound("no-such-block", $"Block {block} is not stored; post a range that has it.");
+        return await SendAsync(context, found, stored, blockFormat, byHash);
+    }
+
+    private static async Task<IResult> SendAsync(
+        HttpContext context, GatewayChain chain, StoredPayload stored, BlockFormat blockFormat, bool byHash)
+    {
         string tag = TagOf(stored.Block.Hash, blockFormat);
         HttpResponse response = context.Response;
         response.Headers.ETag = tag;
@@ -98,7 +104,7 @@ internal static class BlockEndpoints
         if (blockFormat is BlockFormat.Ssz or BlockFormat.Wire)
             response.ContentLength = BlockFormatWriter.SentBytesMax(stored, blockFormat);
         if (HttpMethods.IsHead(context.Request.Method)) return TypedResults.Empty;
-        BlockFormatWriter.Write(response.BodyWriter, found.Spec, stored, blockFormat);
+        BlockFormatWriter.Write(response.BodyWriter, chain.Spec, stored, blockFormat);
         await response.BodyWriter.FlushAsync(context.RequestAborted);
         return TypedResults.Empty;
     }

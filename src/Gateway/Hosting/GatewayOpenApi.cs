@@ -96,32 +96,34 @@ internal static class GatewayOpenApi
             ];
             return Task.CompletedTask;
         });
-        options.AddSchemaTransformer(static (schema, context, _) =>
+        options.AddSchemaTransformer(static (schema, context, _) => DescribeSchemaAsync(schema, context));
+    }
+
+    private static Task DescribeSchemaAsync(OpenApiSchema schema, OpenApiSchemaTransformerContext context)
+    {
+        ICustomAttributeProvider? source = context.JsonPropertyInfo?.AttributeProvider
+            ?? (context.ParameterDescription?.ParameterDescriptor as IParameterInfoParameterDescriptor)?.ParameterInfo;
+        if (source?.GetCustomAttributes(
+            typeof(AllowedValuesAttribute), inherit: false) is [AllowedValuesAttribute allowed, ..])
         {
-            ICustomAttributeProvider? source = context.JsonPropertyInfo?.AttributeProvider
-                ?? (context.ParameterDescription?.ParameterDescriptor as IParameterInfoParameterDescriptor)?.ParameterInfo;
-            if (source?.GetCustomAttributes(
-                typeof(AllowedValuesAttribute), inherit: false) is [AllowedValuesAttribute allowed, ..])
-            {
-                schema.Enum = [.. allowed.Values.Select(static v => (JsonNode)JsonValue.Create((string)v!))];
-            }
+            schema.Enum = [.. allowed.Values.Select(static v => (JsonNode)JsonValue.Create((string)v!))];
+        }
 
-            Type type = TypeOf(context.JsonTypeInfo);
-            if (IsText(type)) schema.Type = JsonSchemaType.String;
-            if (!SharedNames.ContainsKey(type) || type.IsGenericType || schema.Required is { Count: > 0 })
-                return Task.CompletedTask;
-
-            // If a type marks no member as required, all are required. The library does not inspect nullable types.
-            schema.Required = new HashSet<string>();
-            foreach (JsonPropertyInfo member in context.JsonTypeInfo.Options.GetTypeInfo(type).Properties)
-            {
-                schema.Required.Add(member.Name);
-                if (IsText(member.PropertyType) && schema.Properties?[member.Name] is OpenApiSchema text)
-                    text.Type = JsonSchemaType.String;
-            }
-
+        Type type = TypeOf(context.JsonTypeInfo);
+        if (IsText(type)) schema.Type = JsonSchemaType.String;
+        if (!SharedNames.ContainsKey(type) || type.IsGenericType || schema.Required is { Count: > 0 })
             return Task.CompletedTask;
-        });
+
+        // If a type marks no member as required, all are required. The library does not inspect nullable types.
+        schema.Required = new HashSet<string>();
+        foreach (JsonPropertyInfo member in context.JsonTypeInfo.Options.GetTypeInfo(type).Properties)
+        {
+            schema.Required.Add(member.Name);
+            if (IsText(member.PropertyType) && schema.Properties?[member.Name] is OpenApiSchema text)
+                text.Type = JsonSchemaType.String;
+        }
+
+        return Task.CompletedTask;
     }
 
     private static Type TypeOf(JsonTypeInfo info) => Nullable.GetUnderlyingType(info.Type) ?? info.Type;
