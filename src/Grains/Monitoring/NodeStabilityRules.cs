@@ -35,6 +35,7 @@ internal static class NodeStabilityRules
                 CultureInfo.InvariantCulture,
                 $"{driver} stopped driving it at block {failover.Block:N0}. OpSync took over{failback}."));
             if (isPaired) found = found with { Advice = "Check the op-node and the other instance." };
+            if (failover.FailbackAt is not null) found = found with { Advice = null };
             if (!isPaired || now - failover.At <= PairFailoverShownMax) yield return found;
             else if (fleet.Any(n => n.Name == failover.Driver && n.State == NodeState.Unreachable))
                 yield return found with { GracePeriod = HealthFinding.KeepOpenOnly };

@@ -52,7 +52,7 @@ internal sealed record AlertmanagerPayload(
         if (incident.Node is { } node) labels["node"] = node;
         if (incident.Peer is { } peer) labels["peer"] = peer;
         Dictionary<string, string> content = new() { ["summary"] = incident.Text };
-        if (incident.Advice is { } advice) content["description"] = advice;
+        if (incident is { Ended: null, Advice: { } advice }) content["description"] = advice;
 
         // Alertmanager rejects an alert that ends before it starts, which can happen after a clock adjustment.
         return new AlertmanagerPayload(labels, content, end < incident.Began ? end.Value : incident.Began, end);

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using System.Text.RegularExpressions;
 using OpSync.Contracts;
 using OpSync.Contracts.Monitoring;
 
@@ -14,30 +15,36 @@ namespace OpSync.Silo.Monitoring;
 /// <param name="Incident">The first incident. <c>ended</c> is set if it is resolved.</param>
 /// <param name="Incidents">All incidents.</param>
 /// <param name="State">The current health status: <c>well</c>, <c>catchingUp</c> or <c>notWell</c>.</param>
-internal sealed record IncidentPayload(
+internal sealed partial record IncidentPayload(
     string Text, string Service, Incident Incident, IReadOnlyList<Incident> Incidents, string State)
 {
     /// <summary>Creates the payload for a group of incidents.</summary>
     /// <param name="health">The current health status.</param>
     public static IncidentPayload Of(IReadOnlyList<Incident> incidents, HealthSummary health, WebhookSettings settings)
     {
+        incidents = [.. incidents.Select(static i => i.Ended is null ? i : i with { Advice = null })];
         Incident first = incidents[0];
         string? subject = OpSync.Contracts.Monitoring.Incidents.FormatNodes(incidents)
             ?? (first.ChainId is { } id ? settings.Chains.GetValueOrDefault(id, $"chain {id}") : null);
-        string about = subject is null ? first.Text : $"{subject}: {first.Text}";
+        string problem = first.Ended is null ? first.Text : DescribeResolved(first);
+        string about = subject is null ? problem : $"{subject}: {problem}";
         string text = first.Ended is { } ended
-            ? $"{settings.Service}, resolved after {TextOf(ended - first.Began)}: {WithoutQuestions(about)} {health.DisplayText}"
+            ? $"{settings.Service}, resolved after {TextOf(ended - first.Began)}: {about} {health.DisplayText}"
             : $"{settings.Service}, {EnumText<Severity>.Of(first.Level)}: {about} {first.Advice}".TrimEnd();
         if (settings.Page is { } page) text += $" {page}";
         return new IncidentPayload(Escape(text), settings.Service, first, incidents, EnumText<HealthState>.Of(health.State));
     }
 
-    /// <summary>Removes questions to the operator, which are irrelevant once the incident is resolved.</summary>
-    private static string WithoutQuestions(string text)
-    {
-        string[] rest = [.. text.Split(". ").Where(static s => !s.EndsWith('?'))];
-        return rest.Length == 0 ? text : string.Join(". ", rest).TrimEnd('.') + ".";
-    }
+    /// <summary>
+    /// Returns an incident's text without the advice that it may include. The first sentence states the problem. The text of a
+    /// failover has no advice, and ends with the block of the failback.
+    /// </summary>
+    private static string DescribeResolved(Incident incident) =>
+        incident.Code == Conditions.NodeFailover.Code ? incident.Text : Advice().Replace(incident.Text, ".");
+
+    /// <summary>Matches everything after the first sentence, or from an instruction within it.</summary>
+    [GeneratedRegex(@"(?:\. |[:;] (?:add|check|enable|remove|restart|run|set|start|upgrade|use) ).*", RegexOptions.Singleline)]
+    private static partial Regex Advice();
 
     /// <summary>Returns a test notification in every supported format.</summary>
     public static byte[][] WriteTest(WebhookSettings settings, DateTimeOffset now)

@@ -26,6 +26,7 @@ public sealed class NodeStabilityRulesTests
 
         // Also if it began and ended between two evaluations.
         Assert.EndsWith("and returned to standby at block 1,056.", Find(Failback, 5)?.Text, StringComparison.Ordinal);
+        Assert.Null(Find(Failback, 5)!.Advice);
         Assert.Null(Find(Failback, 15));
     }
 

@@ -105,6 +105,18 @@ public sealed class WebhookTests
         Assert.True(webhooks.HasReceivers);
     }
 
+    [Theory]
+    [InlineData("nodeRefusing", "The node at 10.0.0.1 rejects the token. Check its secret.", "at 10.0.0.1 rejects the token.")]
+    [InlineData("pairSilent", "It failed: it rejects the token: set pair.token.", "It failed: it rejects the token.")]
+    [InlineData("nodeFailover", "The op-node stopped. OpSync returned to standby at block 9.", "to standby at block 9.")]
+    public void Resolution_has_no_advice(string code, string text, string ending)
+    {
+        Incident open = IncidentOf(1) with { Code = code, Text = text };
+        IncidentPayload payload = IncidentPayload.Of([open with { Ended = open.Began }], Verdict, new WebhookSettings());
+        Assert.EndsWith($"{ending} Healthy.", payload.Text, StringComparison.Ordinal);
+        Assert.Null(payload.Incident.Advice);
+    }
+
     [Fact]
     public async Task Escalation_is_sent_once_and_a_receiver_added_by_a_reload_gets_the_open_incident()
     {
@@ -345,7 +357,9 @@ public sealed class WebhookTests
         while (!isSo())
         {
             time.AdvanceToNext();
-            await Task.Delay(1, Token);
+
+            // Do not queue each of hundreds of steps behind other tests.
+            await Task.Delay(1, Token).ConfigureAwait(false);
         }
     }
 
