@@ -6,7 +6,6 @@ public sealed class AsyncCache<T>(TimeProvider time)
 {
     private readonly Lock _lock = new();
     private Task<T>? _current;
-    private Task<T>? _lastSuccess;
     private long _startedAt;
     private TimeSpan _duration;
 
@@ -22,9 +21,6 @@ public sealed class AsyncCache<T>(TimeProvider time)
     /// <summary>If true, a load that is still running at <see cref="AgeMax"/> is not shared with later callers.</summary>
     public bool ReplacesSlowLoads { get; init; }
 
-    /// <summary>If set, callers get the last successful result when a load fails or takes longer than this.</summary>
-    public TimeSpan? StaleAfter { get; init; }
-
     /// <summary>Returns the cached result, and calls <paramref name="load"/> if there is none or it has expired.</summary>
     public Task<T> GetAsync(Func<Task<T>> load)
     {
@@ -32,13 +28,12 @@ public sealed class AsyncCache<T>(TimeProvider time)
         {
             if (_current is null || IsExpired(_current))
             {
-                if (StaleAfter is not null && _current is { IsCompletedSuccessfully: true }) _lastSuccess = _current;
                 _startedAt = time.GetTimestamp();
                 _duration = TimeSpan.Zero;
                 _current = DurationFactor > 0 ? MeasureAsync(load, _startedAt) : load();
             }
 
-            return StaleAfter is { } timeout && _lastSuccess is { } stale ? OrStaleAsync(_current, stale, timeout) : _current;
+            return _current;
         }
     }
 
@@ -54,11 +49,5 @@ public sealed class AsyncCache<T>(TimeProvider time)
         T result = await load().ConfigureAwait(false);
         lock (_lock) _duration = time.GetElapsedTime(startedAt);
         return result;
-    }
-
-    private async Task<T> OrStaleAsync(Task<T> current, Task<T> stale, TimeSpan timeout)
-    {
-        await ((Task)current).WaitAsync(timeout, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        return await (current.IsCompletedSuccessfully ? current : stale).ConfigureAwait(false);
     }
 }

@@ -43,6 +43,9 @@ public sealed class PairLinkTests
         NodeOverrides orders = (await other.World.Grains.GetNode("n-1").GetOverrides())!;
         Assert.Equal(engine.JwtSecret, orders.Setup.JwtSecret);
         Assert.Equal("Its disk is changed.", orders.Why);
+        await TestTime.UntilAsync(
+            () => one.World.Grains.GetGrain<IPairReaderGrain>(0).GetNodes(),
+            static nodes => nodes is [{ Name: "n-1", State: NodeState.Paused, Head: not null, LagSeconds: > 0 }]);
 
         (there.To, back.To) = (null, null);
         await UntilAsync(one, static problem => problem is not null);

@@ -2,6 +2,7 @@ using System.Net;
 using System.Text.Json.Nodes;
 using Microsoft.Extensions.Logging.Abstractions;
 using OpSync.Contracts.StateSync;
+using OpSync.Gateway.Problems;
 using OpSync.Gateway.Tests.Kit;
 using OpSync.Gateway.Views;
 using OpSync.SiloKit;
@@ -60,8 +61,9 @@ public sealed class StateTests
             return Task.FromResult(states);
         });
         ShiftedTime time = new(new FrozenTime());
-        StateReportCache views = new(
-            new GrainReportReader(StubProxy.Of<IGrainFactory>((_, _) => grain), NullLogger<GrainReportReader>.Instance), time);
+        GrainReportReader reports = new(
+            StubProxy.Of<IGrainFactory>((_, _) => grain), new Outages(time), time, NullLogger<GrainReportReader>.Instance);
+        StateReportCache views = new(reports, time);
         for (int second = 0; second < 20; second++)
         {
             Assert.Equal(states[0], await views.FindAsync(TestChain.Id));

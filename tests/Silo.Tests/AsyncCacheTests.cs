@@ -38,23 +38,4 @@ public sealed class AsyncCacheTests
         _time.Advance(TimeSpan.FromSeconds(1));
         Assert.Equal(2, await cache.GetAsync(() => Task.FromResult(2)));
     }
-
-    [Fact]
-    public async Task Last_successful_value_is_returned_when_a_reload_is_slow_or_fails()
-    {
-        AsyncCache<int> cache = new(_time) { StaleAfter = TimeSpan.FromSeconds(1) };
-        TaskCompletionSource<int> second = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        Assert.Equal((1, 1), (await cache.GetAsync(() => Task.FromResult(1)), await cache.GetAsync(() => second.Task)));
-
-        _time.Advance(cache.AgeMax);
-        Task<int> late = cache.GetAsync(() => second.Task);
-        await _time.WhenArmedAsync(1, TestContext.Current.CancellationToken);
-        _time.AdvanceToNext();
-        Assert.Equal(1, await late);
-
-        Task<int> shared = cache.GetAsync(() => Task.FromResult(3));
-        second.SetResult(2);
-        Assert.Equal(2, await shared);
-        Assert.Equal(2, await cache.GetAsync(() => Task.FromException<int>(new TimeoutException())));
-    }
 }

@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.Hosting;
 using OpSync.Contracts.Heads;
+using OpSync.Contracts.Monitoring;
 using OpSync.Contracts.Ranges;
 using OpSync.Contracts.Serving;
 using OpSync.Contracts.Storing;
@@ -19,6 +20,7 @@ namespace OpSync.Gateway.Endpoints;
 internal static class HealthEndpoints
 {
     private static readonly TimeSpan AliveTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan ChainResponseExpected = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan ReadyTimeout = TimeSpan.FromSeconds(3);
 
     public static void Map(IEndpointRouteBuilder routes)
@@ -47,11 +49,26 @@ internal static class HealthEndpoints
         GatewaySettings settings, GatewayChains chains, IGrainFactory grains, TimeProvider time) =>
         settings.Cluster is null && chains.All is not []
             && await ProbeAsync(
-                () => Task.WhenAll(AnyAsync(chains, c => grains.GetChain(c).GetReport()), grains.GetNewReader(time).Ping()),
+                () => Task.WhenAll(ProbeChainsAsync(chains, grains, time), grains.GetNewReader(time).Ping()),
                 AliveTimeout, time)
                 is { } problem
             ? [$"the grains: {problem}"]
             : [];
+
+    /// <summary>
+    /// Succeeds if a chain's grain responds, or waits for an unavailable database. A process that is restarted then could not
+    /// start, and its clients would stall.
+    /// </summary>
+    private static async Task ProbeChainsAsync(GatewayChains chains, IGrainFactory grains, TimeProvider time)
+    {
+        Task response = AnyAsync(chains, c => grains.GetChain(c).GetReport());
+        await response.WaitAsync(ChainResponseExpected, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (response.IsCompletedSuccessfully) return;
+        Task<HealthSummary> health = grains.GetHealthMonitor().Evaluate();
+        await ((Task)health).WaitAsync(ReadyTimeout, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        Incident[] open = health.IsCompletedSuccessfully ? (await health).Troubles : [];
+        if (!open.Any(static i => i.Code == Conditions.DatabaseUnavailable.Code)) await response;
+    }
 
     private static async Task<IResult> ReadyAsync(
         HealthProbes probes, GatewayChains chains, IGrainFactory grains,

@@ -29,11 +29,17 @@ internal static class NodeHealthEndpoint
             .WithSummary("Returns 503 if a client is stuck on a block that others have passed. Only one client at a time.");
     }
 
-    private static async Task<IResult> ShowAliveAsync(string node, NodeStatusCache statusCache) =>
-        await statusCache.FindAsync(node) is not { } report ? NodeEndpoints.NoNode(node)
-        : await statusCache.MustRestartAsync(report)
+    private static Task<IResult> ShowAliveAsync(string node, NodeStatusCache statusCache) =>
+        PassIfUnknownAsync(CheckAliveAsync(node, statusCache));
+
+    private static async Task<IResult> CheckAliveAsync(string node, NodeStatusCache statusCache)
+    {
+        if ((await statusCache.FindAsync(node)).Value is not { } report) return NodeEndpoints.NoNode(node);
+        if (!report.IsStuck) return ToResult(true, "The client needs no restart.");
+        return await statusCache.MustRestartAsync(report)
             ? ToResult(false, "The client is stuck on a block that others have passed: restart it.")
-        : ToResult(true, report.IsStuck ? "The client is stuck, but must not be restarted yet." : "The client needs no restart.");
+            : ToResult(true, "The client is stuck, but must not be restarted yet.");
+    }
 
     private static async Task<IResult> ShowAsync(
         string node, [Range(0, LagMax)] double? maxLag, [Range(0, long.MaxValue)] long? maxBehind, NodeStatusCache statusCache)
@@ -41,10 +47,58 @@ internal static class NodeHealthEndpoint
         if (maxLag is < 0 or > LagMax or double.NaN)
             return Problem.Bad("bad-lag", $"maxLag must be a number of seconds from 0 to {LagMax}.");
         if (maxBehind < 0) return Problem.Bad("bad-behind", "maxBehind must not be negative.");
-        if (await statusCache.FindAsync(node) is not { } report) return NodeEndpoints.NoNode(node);
-        (bool isFresh, string text) = await statusCache.IsRestartingAsync(node) ? (false, "The node is in a rolling restart.")
-            : Evaluate(report, maxLag, maxBehind);
+        return await PassIfUnknownAsync(CheckHealthAsync(node, maxLag, maxBehind, statusCache));
+    }
+
+    private static async Task<IResult> CheckHealthAsync(string node, double? lagMax, long? behindMax, NodeStatusCache statusCache)
+    {
+        Task<bool> isRestarting = statusCache.IsRestartingAsync(node);
+        (NodeReport? report, TimeSpan? staleFor) = await statusCache.FindAsync(node);
+        if (report is null) return NodeEndpoints.NoNode(node);
+        if (await isRestarting) return ToResult(false, "The node is in a rolling restart.");
+        (bool isFresh, string text) = Evaluate(report, lagMax, behindMax);
+        if (!isFresh && (report.IsSilent || report.HasSlowCall) && await statusCache.FindInPairAsync(report) is { } remote
+            && Evaluate(AsSeenByPair(report, remote), lagMax, behindMax) is (true, var remoteText))
+        {
+            return ToResult(true, $"{remoteText} Only the other instance of the HA pair reaches the node.");
+        }
+
+        if (staleFor is { } age)
+        {
+            text = string.Create(CultureInfo.InvariantCulture, $"Last known status, from {age.TotalSeconds:F0} s ago: {text}");
+        }
+
         return ToResult(isFresh, text);
+    }
+
+    /// <summary>Combines the head that the other instance observes with this instance's tip and target.</summary>
+    private static NodeReport AsSeenByPair(NodeReport local, NodeReport remote)
+    {
+        // The other states, including paused, do not show whether the node responds.
+        bool isReached =
+            remote.State is NodeState.AtTip or NodeState.Ahead or NodeState.Standby or NodeState.Syncing or NodeState.Waiting;
+        double intendedLag = (local.LagSeconds - local.LateSeconds) ?? 0;
+        return local with
+        {
+            State = remote.State,
+            IsSilent = !isReached,
+            Head = remote.Head,
+            LagSeconds = remote.LagSeconds,
+            LateSeconds = remote.LagSeconds - intendedLag,
+        };
+    }
+
+    /// <summary>A 503 for a fault of OpSync would take all nodes out of rotation, or restart all of them.</summary>
+    private static async Task<IResult> PassIfUnknownAsync(Task<IResult> check)
+    {
+        try
+        {
+            return await check;
+        }
+        catch (Exception e) when (UnavailableErrors.Is(e))
+        {
+            return ToResult(true, "The node's status is unknown, because OpSync's silos or store are not responding.");
+        }
     }
 
     private static IResult ToResult(bool isHealthy, string text) => TypedResults.Text(

@@ -1,6 +1,8 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
+using OpSync.Contracts.Monitoring;
+using OpSync.Contracts.Nodes;
 using OpSync.Gateway.Json;
 using OpSync.Gateway.Security;
 using OpSync.Gateway.Views;
@@ -17,18 +19,29 @@ internal static class StatusEndpoints
 
     private static async Task<IResult> ShowAsync(
         GatewaySettings settings, GatewayChains chains, ChainViewCache views,
-        GrainReportReader reports, HealthSummaryCache healthCache,
-        GatewayClock clock) =>
-        TypedResults.Ok(new StatusJson
+        GrainReportReader reports, HealthSummaryCache healthCache, GatewayClock clock)
+    {
+        // Read concurrently, so that timeouts do not add up during an outage.
+        Task<ChainJson[]> summaries = views.ListAsync(chains.All);
+        Task<IReadOnlyList<NodeReport>> nodes = reports.OfNodesAsync(null);
+        Task<HealthSummary?> health = healthCache.FindAsync();
+        await Task.WhenAll(summaries, nodes, health);
+        return TypedResults.Ok(new StatusJson
         {
             Version = settings.Version,
             Now = clock.Now,
             UptimeSeconds = Math.Round(clock.Uptime.TotalSeconds, 1),
-            Anonymous = !settings.HasCredentials ? "all" : settings.OpenRead ? "read" : "none",
-            Chains = await views.ListAsync(chains.All),
-            Nodes = await reports.OfNodesAsync(null),
-            Verdict = await healthCache.FindAsync(),
+            Anonymous = settings switch
+            {
+                { HasCredentials: false } => "all",
+                { OpenRead: true } => "read",
+                _ => "none",
+            },
+            Chains = await summaries,
+            Nodes = await nodes,
+            Verdict = await health,
         });
+    }
 }
 
 /// <summary>Tracks the gateway's uptime.</summary>

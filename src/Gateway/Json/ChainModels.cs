@@ -127,6 +127,9 @@ internal sealed record SourceJson
 
     /// <summary>Why the source is excluded from the quorum, or null if it is included.</summary>
     public required string? Problem { get; init; }
+
+    /// <summary>The safe head that the source reports; omitted if it is unknown.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] public BlockId? Safe { get; init; }
 }
 
 /// <summary>The latest trusted block.</summary>

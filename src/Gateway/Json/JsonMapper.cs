@@ -39,7 +39,12 @@ internal static class JsonMapper
     public static BlockedJson Blocked(BlockedEntry entry) => new()
     {
         Subject = entry.Subject,
-        Kind = entry.IsPeer ? "peer" : entry.Subject.Contains('/', StringComparison.Ordinal) ? "subnet" : "address",
+        Kind = entry switch
+        {
+            { IsPeer: true } => "peer",
+            _ when entry.Subject.Contains('/', StringComparison.Ordinal) => "subnet",
+            _ => "address",
+        },
         ByOperator = entry.ByOperator,
         Until = entry.Until,
         Addresses = entry.From,
@@ -72,10 +77,10 @@ internal static class JsonMapper
     /// </summary>
     private static SourceJson[]? SourcesOf(HeadsReport report)
     {
-        SourceReport[] all = report.Sources is [_, ..] ? report.Sources : report.Source is { } one ? [one] : [];
+        SourceReport[] all = report is { Sources: null or [], Source: { } one } ? [one] : report.Sources ?? [];
         return all is [] ? null : [.. all.Select(static s => new SourceJson
         {
-            Kind = EnumText<SourceKind>.Of(s.Kind), Host = s.Host, Problem = s.Problem,
+            Kind = EnumText<SourceKind>.Of(s.Kind), Host = s.Host, Problem = s.Problem, Safe = s.Safe,
         })];
     }
 

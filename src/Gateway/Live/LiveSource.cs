@@ -27,6 +27,7 @@ internal sealed class LiveSource(
     public async Task ReadAsync(LiveSubject subject, LiveLog log)
     {
         HashSet<string> known = [];
+        ExceptionDispatchInfo? failure = null;
         if (subject is { ChainId: { } chainId, RangeId: { } rangeId })
         {
             RangeReport report = await grains.GetRange(chainId, rangeId).GetReport();
@@ -34,8 +35,7 @@ internal sealed class LiveSource(
         }
         else
         {
-            // An unreadable chain does not block events for the others, but no removals are published in that pass.
-            ExceptionDispatchInfo? failure = null;
+            // An unreadable chain does not block other events, but no removals are published in that pass.
             foreach (GatewayChain chain in chains.All.Where(c => subject.ChainId is null || subject.ChainId == c.ChainId))
             {
                 try
@@ -47,8 +47,6 @@ internal sealed class LiveSource(
                     failure ??= ExceptionDispatchInfo.Capture(e);
                 }
             }
-
-            failure?.Throw();
         }
 
         if (subject.RangeId is null)
@@ -69,6 +67,7 @@ internal sealed class LiveSource(
                 log.Set(key, "verdict", RedactedJson.Serialize(health));
         }
 
+        failure?.Throw();
         log.Retain(known);
     }
 
@@ -94,6 +93,7 @@ internal sealed class LiveSource(
         // Items beyond the live limits still exist and must not be reported as removed.
         known.UnionWith(report.EndedRangeIds.Concat(report.RangeIds).Select(id => RangeKey(chain.ChainId, id)));
         known.UnionWith(report.PeerIds.Select(PeerKey));
+        if (view.IsStale) return;
         foreach (string id in report.EndedRangeIds.TakeLast(EndedShown).Concat(report.RangeIds))
             Set(log, await reports.OfRangeAsync(chain.ChainId, id));
         foreach (string id in report.UsablePeerIds.Union(report.PeerIds).Take(PeersShown))

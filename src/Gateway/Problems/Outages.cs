@@ -10,6 +10,12 @@ internal sealed class Outages(TimeProvider time)
 
     public Outage? Current => _current;
 
+    /// <summary>Throws while no silo responds, so that a response does not consist only of last known values.</summary>
+    public void ThrowIfNoSiloResponds()
+    {
+        if (_current is { What: UnavailableComponent.Silos, IsConfirmed: true } outage) throw new OutageException(outage);
+    }
+
     /// <summary>Records a probe result. The same result twice in a row confirms the outage and keeps its start time.</summary>
     public void Record(UnavailableComponent missing)
     {

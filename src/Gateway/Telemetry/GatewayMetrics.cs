@@ -43,7 +43,7 @@ internal sealed class GatewayMetrics : IDisposable
         Chain("opsync.chain.finalized.height", "{block}", "Height of the finalized head.",
             static c => c.Finalized?.Number);
         Chain("opsync.chain.source.answers", null, "1 if a trusted source is responding, otherwise 0.",
-            static c => c.SourceAnswers is { } answers ? (answers ? 1 : 0) : null);
+            static c => c.SourceAnswers is { } answers ? Convert.ToInt32(answers) : null);
         _meter.CreateObservableGauge<int>(
             "opsync.source.counts", MeasureSources, null, "1 if the trusted source is included in the quorum, otherwise 0.");
         Chain("opsync.chain.missing", "{block}", "Blocks missing below the unsafe head of a followed chain.",
@@ -72,6 +72,7 @@ internal sealed class GatewayMetrics : IDisposable
                 reorgs.Add(new(latest is [.., var last] ? last.Sequence : 0, ChainLabels.Of(chain.ChainId, chain.Name)));
             string[] open = [.. view.Report.OpenRangeIds];
             all.Add(new Measurement<int>(open.Length, ChainLabels.Of(chain.ChainId, chain.Name)));
+            if (view.IsStale) continue;
             RangeReport[] reports = await Task.WhenAll(open.Select(id => _reports.OfRangeAsync(chain.ChainId, id)));
             stalled.AddRange(reports.Where(static r => r.IsStalled).CountBy(static r => r.Obstacle!.Code).Select(
                 reason => new Measurement<int>(

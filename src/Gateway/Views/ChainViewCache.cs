@@ -1,9 +1,10 @@
-using System.Runtime.ExceptionServices;
-using Microsoft.Extensions.Logging;
+using System.Collections.Concurrent;
+using System.Globalization;
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Heads;
 using OpSync.Contracts.Ranges;
 using OpSync.Contracts.Serving;
+using OpSync.Contracts.StateSync;
 using OpSync.Contracts.Storing;
 using OpSync.Gateway.Heads;
 using OpSync.Gateway.Json;
@@ -13,70 +14,68 @@ namespace OpSync.Gateway.Views;
 
 /// <summary>A chain's report and its contiguous runs.</summary>
 /// <param name="Heads">The head grain's report, or null if unavailable.</param>
-internal sealed record ChainView(ChainReport Report, BlockRun[] Islands, HeadsReport? Heads, ChainJson Chain);
+/// <param name="IsStale">True if the report or the runs are the last known ones. Other grains may then hang too.</param>
+internal sealed record ChainView(ChainReport Report, BlockRun[] Islands, HeadsReport? Heads, ChainJson Chain, bool IsStale);
 
-/// <summary>Caches chain snapshots, refreshing each at most once per second.</summary>
+/// <summary>
+/// Caches chain snapshots, refreshing each at most once per second. Every wait is bounded, so that the status works while the
+/// store or a silo is unresponsive.
+/// </summary>
 internal sealed class ChainViewCache(
-    GatewayChains served, IGrainFactory grains, HeadsReportCache heads,
-    StateReportCache states, TimeProvider time, ILogger<ChainViewCache> log)
+    GatewayChains served, IGrainFactory grains, HeadsReportCache heads, StateReportCache states, GrainReportReader reports,
+    Outages outages, TimeProvider time)
 {
-    private static readonly TimeSpan StoreTimeout = TimeSpan.FromSeconds(1);
+    private readonly ConcurrentDictionary<ulong, Parts> _parts = new();
 
     private PerChainCache<ChainView> Views => field ??= new(id => LoadAsync(served.Find(id)!), time);
 
-    /// <summary>Returns a snapshot that is at most one second old.</summary>
+    /// <summary>Returns a snapshot that is at most one second old, or is marked as stale.</summary>
     public Task<ChainView> GetAsync(GatewayChain chain) => Views.GetAsync(chain.ChainId);
 
-    /// <summary>
-    /// Returns chain summaries. An unreadable chain is listed with a problem. The call fails if no chain is readable or a grain
-    /// call times out.
-    /// </summary>
+    /// <summary>Returns chain summaries. An unreadable chain is listed with a problem. Fails only if no silo responds.</summary>
     public async Task<ChainJson[]> ListAsync(IReadOnlyList<GatewayChain> chains)
     {
-        List<ChainJson> shown = [];
-        ExceptionDispatchInfo? failure = null;
-        foreach (GatewayChain chain in chains)
-        {
-            try
-            {
-                shown.Add((await GetAsync(chain)).Chain);
-            }
-            catch (Exception e) when (e is not (TimeoutException or OperationCanceledException))
-            {
-                failure = ExceptionDispatchInfo.Capture(e);
-                Log.Unreadable(log, $"chain {chain.Name}", null, chain.Spec.ChainId, null, null, e);
-                shown.Add(Unread(chain));
-            }
-        }
-
-        if (failure is not null && shown.TrueForAll(static c => c.Problem is not null) && !await IsUnopenedAsync(chains[0]))
-            failure.Throw();
-        return [.. shown];
+        outages.ThrowIfNoSiloResponds();
+        return await Task.WhenAll(chains.Select(chain => reports.QueryAsync(
+            $"chain {chain.Name}", async () => (await GetAsync(chain)).Chain, () => Unread(chain), chainId: chain.ChainId,
+            catchesTimeout: true)));
     }
 
-    /// <summary>True if the store reports why it is not open, for example an unmounted disk.</summary>
-    private async Task<bool> IsUnopenedAsync(GatewayChain chain)
-    {
-        Task<StoreReport?> pending = FindStoreAsync(chain.ChainId).WaitAsync(StoreTimeout, time);
-        await ((Task)pending).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        return pending.IsCompletedSuccessfully && await pending is { Problem: not null, Bytes: 0 };
-    }
-
-    private static ChainJson Unread(GatewayChain chain) => new()
+    private ChainJson Unread(GatewayChain chain) => new()
     {
         ChainId = chain.ChainId,
         Name = chain.Name,
-        Problem = "Chain status is unavailable. See the gateway log for the cause.",
+        Problem = $"Chain status is unavailable. {outages.Current?.Text ?? "See the gateway log for the cause."}",
     };
 
     private async Task<ChainView> LoadAsync(GatewayChain chain)
     {
-        ChainReport report = await grains.GetChain(chain.ChainId).GetReport();
-        HeadsReport? tip = await heads.FindAsync(chain.ChainId);
-        TrustedHeads reported = await heads.FindSourceAsync(chain.ChainId);
+        outages.ThrowIfNoSiloResponds();
+        ulong id = chain.ChainId;
+        Parts parts = _parts.GetOrAdd(id, static (_, clock) => new Parts(clock), time);
+        Task<Reading<ChainReport>> reading = parts.Report.ReadAsync(() => grains.GetChain(id).GetReport());
+        Task<StoreReport?> store = FindCurrentAsync(parts.Store, async () => await grains.GetPruner(id).Reconcile());
+        Task<StateReport?> state = FindCurrentAsync(parts.State, () => states.FindAsync(id));
+        HeadsReport? tip = await FindCurrentAsync(parts.Heads, () => heads.FindAsync(id));
 
         // Read after the heads, so that the runs include every block that the heads report as stored.
-        BlockRun[] runs = (await grains.GetReader(chain.ChainId).GetRuns(new BlockRange(0, long.MaxValue))).Runs;
+        Task<Reading<BlockRun[]>> readingRuns =
+            parts.Runs.ReadAsync(async () => (await grains.GetReader(id).GetRuns(new BlockRange(0, long.MaxValue))).Runs);
+        await Task.WhenAll(reading, readingRuns, store, state);
+        (ChainReport report, TimeSpan? reportAge) = await reading;
+        (BlockRun[] runs, TimeSpan? runsAge) = await readingRuns;
+        ChainJson shown = Summarize(chain, report, runs, tip) with { Store = await store, StateSync = await state };
+        if ((runsAge ?? reportAge) is not { } age) return new ChainView(report, runs, tip, shown, IsStale: false);
+
+        // Replace the head grain's note, which attributes the lack of stored blocks to the chain.
+        string cause = outages.Current?.Text ?? "The store or a silo is not responding.";
+        string note = string.Create(CultureInfo.InvariantCulture, $"{cause} These figures are {age.TotalSeconds:F0} s old.");
+        return new ChainView(report, runs, tip, shown with { Note = note }, IsStale: true);
+    }
+
+    private ChainJson Summarize(GatewayChain chain, ChainReport report, BlockRun[] runs, HeadsReport? tip)
+    {
+        TrustedHeads? reported = tip is null ? null : TrustedHeads.Of(tip, chain.Sources is not []);
         ulong blocks = 0;
         foreach (BlockRun run in runs) blocks += run.Range.Count;
         ChainJson shown = new()
@@ -84,29 +83,29 @@ internal sealed class ChainViewCache(
             ChainId = chain.ChainId,
             Name = chain.Name,
             Stored = runs is [.., { } last] ? new BlockId(last.Range.Last, last.LastHash) : null,
-            Safe = Head(report, TrustRank.Safe, reported.Safe),
-            Finalized = Head(report, TrustRank.Finalized, reported.Finalized),
+            Safe = Head(report, TrustRank.Safe, reported?.Safe),
+            Finalized = Head(report, TrustRank.Finalized, reported?.Finalized),
             Blocks = blocks,
             Anchors = report.Anchors.Length,
             OpenRanges = report.RangeIds.Length,
             Peers = report.PeerIds.Length,
             UsablePeers = report.UsablePeerIds.Length,
             Note = HeadsReportCache.Unreadable,
-            Store = await FindStoreAsync(chain.ChainId),
-            StateSync = await states.FindAsync(chain.ChainId),
         };
-        return new ChainView(report, runs, tip, tip is null ? shown : shown.WithHeads(tip, chain.Spec, time.GetUtcNow()));
+        return tip is null ? shown : shown.WithHeads(tip, chain.Spec, time.GetUtcNow());
     }
 
-    private async Task<StoreReport?> FindStoreAsync(ulong chain)
+    /// <summary>Reads an optional part of the summary; null if it is unavailable.</summary>
+    private static async Task<T?> FindCurrentAsync<T>(LastKnown<T?> part, Func<Task<T?>> call)
+        where T : class
     {
         try
         {
-            return await grains.GetPruner(chain).Reconcile();
+            return await part.ReadAsync(call) is { StaleFor: null } current ? current.Value : null;
         }
         catch (Exception e) when (UnavailableErrors.Is(e) || e is ArgumentException)
         {
-            return null;   // older silos do not have this grain
+            return null;   // Orleans throws an ArgumentException for a grain that older silos do not have
         }
     }
 
@@ -118,5 +117,18 @@ internal sealed class ChainViewCache(
     {
         BlockId? anchor = report.Anchors.Where(a => a.Rank >= rankMin).Select(a => (BlockId?)a.Block).MaxBy(b => b?.Number);
         return anchor is { } a && !(reported?.Number > a.Number) ? anchor : reported;
+    }
+
+    private sealed class Parts(TimeProvider time)
+    {
+        public LastKnown<ChainReport> Report { get; } = LastKnown.ForStatus<ChainReport>(time);
+
+        public LastKnown<BlockRun[]> Runs { get; } = LastKnown.ForStatus<BlockRun[]>(time);
+
+        public LastKnown<HeadsReport?> Heads { get; } = LastKnown.ForStatus<HeadsReport?>(time);
+
+        public LastKnown<StoreReport?> Store { get; } = LastKnown.ForStatus<StoreReport?>(time);
+
+        public LastKnown<StateReport?> State { get; } = LastKnown.ForStatus<StateReport?>(time);
     }
 }

@@ -4,6 +4,7 @@ using OpSync.Contracts.Nodes;
 using OpSync.Contracts.Peers;
 using OpSync.Contracts.Ranges;
 using OpSync.Contracts.StateSync;
+using OpSync.Gateway.Problems;
 
 namespace OpSync.Gateway.Views;
 
@@ -11,8 +12,8 @@ namespace OpSync.Gateway.Views;
 /// Reads grain reports for lists. A grain whose state is unreadable or whose silo is down gets a placeholder report, so that it
 /// does not hide the others.
 /// </summary>
-/// <remarks>A timeout still fails the whole list, because many timeouts in sequence would take too long.</remarks>
-internal sealed class GrainReportReader(IGrainFactory grains, ILogger<GrainReportReader> log)
+/// <remarks>A timeout fails a list of peers or ranges, because many timeouts in sequence would take too long.</remarks>
+internal sealed class GrainReportReader(IGrainFactory grains, Outages outages, TimeProvider time, ILogger<GrainReportReader> log)
 {
     private const string Problem = "Status is unavailable. See the gateway log for the cause.";
     private const int LoggedMax = 1_024;
@@ -22,6 +23,9 @@ internal sealed class GrainReportReader(IGrainFactory grains, ILogger<GrainRepor
     /// second.
     /// </summary>
     private readonly ConcurrentDictionary<string, bool> _logged = new(StringComparer.Ordinal);
+
+    private readonly LastKnown<string[]> _nodeNames = LastKnown.ForStatus<string[]>(time);
+    private readonly ConcurrentDictionary<string, LastKnown<NodeReport?>> _nodes = new(StringComparer.Ordinal);
 
     public Task<PeerReport> OfPeerAsync(string id) =>
         QueryAsync($"peer {id}", () => grains.GetPeer(id).GetReport(), () => new PeerReport
@@ -46,7 +50,9 @@ internal sealed class GrainReportReader(IGrainFactory grains, ILogger<GrainRepor
     /// <summary>The nodes of a chain, or all of them, by name.</summary>
     public async Task<IReadOnlyList<NodeReport>> OfNodesAsync(ulong? chainId)
     {
-        string[] names = await grains.GetNodeRegistry().List();
+        outages.ThrowIfNoSiloResponds();
+        string[] names = (await _nodeNames.ReadAsync(() => grains.GetNodeRegistry().List())).Value;
+        foreach (string removed in _nodes.Keys.Except(names)) _nodes.TryRemove(removed, out _);
         NodeReport?[] all = await Task.WhenAll(names.Select(OfNodeAsync));   // null for a node that was just removed
         return [.. all.OfType<NodeReport>().Where(n => chainId is null || n.ChainId == chainId)];
     }
@@ -56,18 +62,37 @@ internal sealed class GrainReportReader(IGrainFactory grains, ILogger<GrainRepor
         QueryAsync($"states of chain {chainId}", () => grains.GetStateSync(chainId).List(), static () => [], chainId: chainId);
 
     private Task<NodeReport?> OfNodeAsync(string name) =>
-        QueryAsync($"node {name}", () => grains.GetNode(name).GetReport(), () => new NodeReport
+        QueryAsync($"node {name}", () => ReadNodeAsync(name), () => new NodeReport
         {
             Name = name,
             ChainId = 0,
             Address = "",
             Text = Problem,
-        }, node: name);
+        }, node: name, catchesTimeout: true);
+
+    /// <summary>A node whose grain does not respond keeps its last known head, but is not shown as current.</summary>
+    private async Task<NodeReport?> ReadNodeAsync(string name)
+    {
+        LastKnown<NodeReport?> known = _nodes.GetOrAdd(name, static (_, clock) => LastKnown.ForStatus<NodeReport?>(clock), time);
+        (NodeReport? report, TimeSpan? staleFor) = await known.ReadAsync(() => grains.GetNode(name).GetReport());
+        if (report is null || staleFor is not { } age) return report;
+        return report with
+        {
+            State = NodeState.Starting,
+            Text = "Status is unavailable, because the node's silo is not responding. The head is the last known one.",
+            Since = time.GetUtcNow() - age,
+            Top = null,
+            HeadAt = null,
+            LagSeconds = null,
+            LateSeconds = null,
+            BlocksPerSecond = 0,
+        };
+    }
 
     /// <summary>Runs a query. On failure, logs the error once, with the given identifiers, and returns a fallback.</summary>
     public async Task<T> QueryAsync<T>(
         string subject, Func<Task<T>> query, Func<T> fallback,
-        string? node = null, ulong? chainId = null, string? peerId = null, string? rangeId = null)
+        string? node = null, ulong? chainId = null, string? peerId = null, string? rangeId = null, bool catchesTimeout = false)
     {
         try
         {
@@ -75,7 +100,7 @@ internal sealed class GrainReportReader(IGrainFactory grains, ILogger<GrainRepor
             _logged.TryRemove(subject, out _);
             return report;
         }
-        catch (Exception e) when (e is not (TimeoutException or OperationCanceledException))
+        catch (Exception e) when (e is not OperationCanceledException && (catchesTimeout || e is not TimeoutException))
         {
             if (_logged.Count >= LoggedMax) _logged.Clear();
             if (_logged.TryAdd(subject, true)) Log.Unreadable(log, subject, node, chainId, peerId, rangeId, e);

@@ -13,17 +13,7 @@ internal sealed class HealthSummaryCache(IGrainFactory grains, GrainReportReader
     /// <summary>Returns the health status, or null if it is unavailable. The log has the cause.</summary>
     public Task<HealthSummary?> FindAsync() => Last.GetAsync(0);
 
-    private async Task<HealthSummary?> QueryAsync()
-    {
-        try
-        {
-            return await reports.QueryAsync<HealthSummary?>(
-                "health monitor", async () => await grains.GetHealthMonitor().Evaluate().WaitAsync(QueryTimeout, time),
-                static () => null);
-        }
-        catch (TimeoutException)
-        {
-            return null;
-        }
-    }
+    private Task<HealthSummary?> QueryAsync() => reports.QueryAsync<HealthSummary?>(
+        "health monitor", async () => await grains.GetHealthMonitor().Evaluate().WaitAsync(QueryTimeout, time),
+        static () => null, catchesTimeout: true);
 }

@@ -10,4 +10,7 @@ public interface IPairLink
 
     /// <summary>Sends a sync message and returns the response, or the reason for the failure.</summary>
     Task<(PairSyncMessage? Answer, string? Problem)> SendAsync(PairSyncMessage message);
+
+    /// <summary>Returns the other instance's node reports; null if they are unavailable.</summary>
+    Task<NodeReport[]?> GetNodesAsync() => Task.FromResult<NodeReport[]?>(null);
 }

@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Http.Headers;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
 using OpSync.Contracts.Nodes;
 using OpSync.Grains.Nodes;
 using OpSync.Silo.Http;
@@ -13,6 +14,7 @@ namespace OpSync.Silo.Nodes;
 internal sealed class PairLink(Func<PairSettings?> pair, HttpMessageHandler handler, TimeProvider time) : IPairLink, IDisposable
 {
     private const int ResponseBytesMax = 1 << 20;
+    private const int NodesPerPage = 200;
 
     private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(5);
 
@@ -20,24 +22,50 @@ internal sealed class PairLink(Func<PairSettings?> pair, HttpMessageHandler hand
 
     public string? Address => pair()?.Url.GetComponents(UriComponents.SchemeAndServer, UriFormat.UriEscaped);
 
-    public async Task<(PairSyncMessage? Answer, string? Problem)> SendAsync(PairSyncMessage message)
+    public Task<(PairSyncMessage? Answer, string? Problem)> SendAsync(PairSyncMessage message) => CallAsync(
+        "/v1/fleet/pair", JsonSerializer.SerializeToUtf8Bytes(message, PairJson.Default.PairSyncMessage),
+        PairJson.Default.PairSyncMessage);
+
+    public async Task<NodeReport[]?> GetNodesAsync()
+    {
+        if (pair() is null) return null;
+        List<NodeReport> nodes = [];
+        string cursor = "";
+        for (int listed = 0; listed < INodeRegistryGrain.NodesMax; listed += NodesPerPage)
+        {
+            (PairNodePage? page, _) = await CallAsync(
+                $"/v1/nodes?limit={NodesPerPage}{cursor}", content: null, PairJson.Default.PairNodePage).ConfigureAwait(false);
+            if (page?.Items is not { } items) return null;
+            nodes.AddRange(items.OfType<NodeReport>());
+            if (page.Next is null) break;
+            cursor = $"&cursor={Uri.EscapeDataString(page.Next)}";
+        }
+
+        return [.. nodes];
+    }
+
+    /// <param name="content">The JSON body of a POST request; null for a GET request.</param>
+    private async Task<(T? Answer, string? Problem)> CallAsync<T>(string route, byte[]? content, JsonTypeInfo<T> responseType)
+        where T : class
     {
         using CancellationTokenSource deadline = new(ResponseTimeout, time);
         try
         {
             PairSettings settings = pair()!;
-            string path = settings.Url.AbsoluteUri.TrimEnd('/') + "/v1/fleet/pair";
-            using HttpRequestMessage request = new(HttpMethod.Post, path)
+            using HttpRequestMessage request = new(HttpMethod.Get, settings.Url.AbsoluteUri.TrimEnd('/') + route);
+            if (content is not null)
             {
-                Content = new ByteArrayContent(JsonSerializer.SerializeToUtf8Bytes(message, PairJson.Default.PairSyncMessage)),
-            };
-            request.Content.Headers.ContentType = new MediaTypeHeaderValue("application/json");
+                request.Method = HttpMethod.Post;
+                request.Content = new ByteArrayContent(content);
+                request.Content.Headers.ContentType = new MediaTypeHeaderValue("application/json");
+            }
+
             if (settings.Token is { } token) request.Headers.Authorization = new AuthenticationHeaderValue("Bearer", token);
             using HttpResponseMessage response = await _http.SendAsync(request, deadline.Token).ConfigureAwait(false);
             if (!response.IsSuccessStatusCode) return (null, ProblemOf(response.StatusCode));
             await response.Content.LoadIntoBufferAsync(ResponseBytesMax, deadline.Token).ConfigureAwait(false);
             byte[] body = await response.Content.ReadAsByteArrayAsync(deadline.Token).ConfigureAwait(false);
-            return (JsonSerializer.Deserialize(body, PairJson.Default.PairSyncMessage), null);
+            return (JsonSerializer.Deserialize(body, responseType), null);
         }
         catch (JsonException)
         {
@@ -65,7 +93,11 @@ internal sealed class PairLink(Func<PairSettings?> pair, HttpMessageHandler hand
     };
 }
 
+/// <summary>A page of the other instance's node list.</summary>
+internal sealed record PairNodePage(NodeReport?[]? Items, string? Next);
+
 /// <summary>JSON serialization for HA pair messages.</summary>
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase)]
 [JsonSerializable(typeof(PairSyncMessage))]
+[JsonSerializable(typeof(PairNodePage))]
 internal sealed partial class PairJson : JsonSerializerContext;

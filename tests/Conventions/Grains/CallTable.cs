@@ -26,6 +26,7 @@ internal static class CallTable
         ], []),
         ["FleetGrain"] = (["INodeRegistryGrain", "INodeGrain"], []),
         ["PairGrain"] = (["IFleetGrain", "INodeRegistryGrain", "INodeGrain"], []),
+        ["PairReaderGrain"] = ([], []),
         ["HistoryGrain"] = ([], []),
         ["NodeRegistryGrain"] = ([], []),
         ["ServeRateLimitGrain"] = ([], []),
