@@ -252,6 +252,21 @@ spec:
           annotations:
             summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}The block store cannot accept blocks."
             description: "Free space with 'opsync blocks prune', or enlarge the disk. OpSync resumes automatically."
+        - alert: OpSyncDatabaseUnavailable
+          expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="databaseUnavailable"}[1m]))
+          annotations:
+            summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}OpSync or one of its silos cannot reach PostgreSQL."
+            description: "Check PostgreSQL and the network path to it. Do not restart OpSync, which cannot start without the database."
+        - alert: OpSyncSiloLost
+          expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="siloLost"}[1m]))
+          annotations:
+            summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}A silo is not responding, or was declared dead and has not been replaced."
+            description: "Check the silo's machine, network and log, and start the silo again."
+        - alert: OpSyncSiloCrashLoop
+          expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="siloCrashLoop"}[1m]))
+          annotations:
+            summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}A silo was lost at least 3 times in 30 minutes."
+            description: "Check the silo's log, memory limit and CPU limit."
         - alert: OpSyncClockOff
           expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="clockOff"}[1m]))
           annotations:

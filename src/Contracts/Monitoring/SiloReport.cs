@@ -8,6 +8,9 @@ namespace OpSync.Contracts.Monitoring;
 [GenerateSerializer, Immutable, Alias("opsync.silo-report")]
 public sealed record SiloReport
 {
+    /// <summary>The number of <see cref="RecentCrashes"/> from which a silo is in a crash loop.</summary>
+    public const int CrashLoopMin = 3;
+
     /// <summary>The silo's <c>cluster.siloName</c>.</summary>
     [Id(0)] public required string Name { get; init; }
 

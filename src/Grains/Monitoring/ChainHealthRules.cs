@@ -52,7 +52,7 @@ internal static class ChainHealthRules
             heads.Dispute is { } dispute
                 ? new HealthFinding(Conditions.SourcesDiffer, dispute) { Advice = null, GracePeriod = TimeSpan.Zero } : null,
             .. CheckSources(heads, isReported: tip?.Condition == Conditions.ChainSilent && heads.Signer is null),
-            tip,
+            UnlessCausedByStore(tip, snapshot.Store),
             peers,
             CheckStalledRanges(userRanges, isExplained: peers is not null),
             .. userRanges.Select(r => CheckFailedRange(r, now)),
@@ -130,6 +130,10 @@ internal static class ChainHealthRules
             return since is null ? found : found with { Since = since, GracePeriod = SourceOutageGracePeriod };
         });
     }
+
+    /// <summary>A store that rejects writes has its own incident, and makes the chain appear halted or behind.</summary>
+    private static HealthFinding? UnlessCausedByStore(HealthFinding? tip, StoreReport? store) =>
+        tip is not null && store?.Problem is not null ? tip with { GracePeriod = HealthFinding.KeepOpenOnly } : tip;
 
     private static string AdviseOnSilentSource(HeadsReport heads)
     {

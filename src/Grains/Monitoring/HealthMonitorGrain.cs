@@ -11,11 +11,12 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Grains.Monitoring;
 
-/// <summary>Polls every chain and node and evaluates the health rules.</summary>
+/// <summary>Polls every chain and node and evaluates the health rules. Once active, it works without the store.</summary>
 [GrainType("watch")]
 internal sealed class HealthMonitorGrain(
     [PersistentState("watch", GrainStorageNames.OpSync)] IPersistentState<StateBlob> state,
-    IBlockStores stores, IIncidentNotifier notifier, TimeProvider time, ILogger<HealthMonitorGrain> log)
+    IBlockStores stores, IIncidentNotifier notifier, TimeProvider time, ILogger<HealthMonitorGrain> log,
+    IClusterStatus? clusterStatus = null)
     : GrainWithDocument<HealthMonitorDocument>(state, new FencingEpoch(time)), IHealthMonitorGrain
 {
     /// <summary>Number of most recently ended ranges that are checked for failure.</summary>
@@ -26,6 +27,12 @@ internal sealed class HealthMonitorGrain(
 
     /// <summary>Timeout for each grain call.</summary>
     private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(3);
+
+    /// <summary>Timeout while the database or a silo is known to be down, so that the status reports that promptly.</summary>
+    private static readonly TimeSpan ImpairedResponseTimeout = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>Orleans logs each failed write, so an unchanged document is not retried on every evaluation.</summary>
+    private static readonly TimeSpan WriteRetryInterval = TimeSpan.FromSeconds(30);
 
     private readonly Dictionary<(ulong Chain, string Range), RangeReport> _ended = [];
     private readonly Dictionary<ulong, (BlockId Stored, long At)> _stored = [];
@@ -40,6 +47,12 @@ internal sealed class HealthMonitorGrain(
     private RollingRestartReport? _rollingRestart;            // identifies nodes that are restarted deliberately
     private HealthSummary _health = new();
     private long? _evaluatedAt;
+    private ClusterSnapshot _cluster = new();
+    private Task _writing = Task.CompletedTask;
+    private long _writeStartedAt;
+    private bool _hasUnwrittenChanges;
+
+    private TimeSpan CallTimeout => _cluster.IsImpaired ? ImpairedResponseTimeout : ResponseTimeout;
 
     public override async Task OnActivateAsync(CancellationToken cancellationToken)
     {
@@ -52,17 +65,24 @@ internal sealed class HealthMonitorGrain(
     public async Task<HealthSummary> Evaluate()
     {
         if (_evaluatedAt is { } at && time.GetElapsedTime(at) < AgeMax) return _health;
-        _rollingRestart = await TryCallAsync(GrainFactory.GetFleet().GetReport());
+        _cluster = clusterStatus?.GetSnapshot() ?? _cluster;
+
+        // Call concurrently, so that timeouts do not add up.
         string[] alertedKeys = notifier.HasReceivers ? _deduplicator.GetAlertedKeys(Document.Incidents) : [];
-        PairReport? other = await TryCallAsync(GrainFactory.GetPair().ExchangeStatus(_health.DisplayText, alertedKeys));
+        Task<RollingRestartReport?> restart = TryCallAsync(GrainFactory.GetFleet().GetReport());
+        Task<PairReport?> pair = TryCallAsync(GrainFactory.GetPair().ExchangeStatus(_health.DisplayText, alertedKeys));
+        Task<ChainSnapshot[]> snapshots = Task.WhenAll(stores.ChainIds.Select(GetSnapshotAsync));
         (string Name, NodeReport? Report)[]? fleet = await GetNodeReportsAsync();
         NodeReport[] nodes = [.. (fleet ?? []).Select(static n => n.Report).OfType<NodeReport>()];
-        ChainSnapshot[] chains = await Task.WhenAll(
-            stores.ChainIds.Select(id => GetSnapshotAsync(id, [.. nodes.Where(n => n.ChainId == id)])));
+        ChainSnapshot[] chains =
+            [.. (await snapshots).Select(c => c with { Nodes = [.. nodes.Where(n => n.ChainId == c.Spec.ChainId)] })];
+        _rollingRestart = await restart;
+        PairReport? other = await pair;
         DateTimeOffset now = time.GetUtcNow();
         HashSet<long> wereOpen = [.. Document.Incidents.Where(static i => i.Ended is null).Select(static i => i.Id)];
         List<Incident> update = _tracker.Update(
             [
+                .. ClusterHealthRules.Evaluate(_cluster),
                 .. chains.SelectMany(c => EvaluateChain(c, now, isPaired: other is not null)),
                 .. fleet is null ? [NodeHealthRules.AllStatusUnavailable] : EvaluateOrphanedNodes(fleet),
                 .. _certificates.Evaluate(now, time.GetElapsedTime(0)),
@@ -70,8 +90,12 @@ internal sealed class HealthMonitorGrain(
             ],
             now, time.GetElapsedTime(0),
             new MissingInputs(chains, fleet, _rollingRestart, time.GetElapsedTime(_activatedAt)).Affect);
-        _health = _tracker.Summary with { Delay = CatchUpEstimator.Describe(chains, _tracker.Pending), Pair = other };
-        _evaluatedAt = time.GetTimestamp();
+        _health = _tracker.Summary with
+        {
+            Delay = CatchUpEstimator.Describe(chains, _tracker.Pending),
+            Pair = other,
+            Silos = _cluster.Silos,
+        };
         await NotifyAsync(update, wereOpen, other);
         if (!Epoch.IsLost)
         {
@@ -81,6 +105,7 @@ internal sealed class HealthMonitorGrain(
 
         if (fleet is not null) _events.LogNodeChanges(nodes, fleet.Select(static n => n.Name));
         await Task.WhenAll(chains.Select(RecordHistoryAsync));
+        _evaluatedAt = time.GetTimestamp();
         return _health;
     }
 
@@ -102,7 +127,8 @@ internal sealed class HealthMonitorGrain(
     {
         bool isLate = chain.Heads is not { State: FollowState.Live or FollowState.Off };
         NodeReport[] inService = [.. chain.Nodes.Where(n => _rollingRestart?.Restarts(n.Name) != true)];
-        return ChainHealthRules.Evaluate(chain, now).Concat(_headAges.Evaluate(chain, time.GetElapsedTime(0)))
+        IEnumerable<HealthFinding> ofChain = _cluster.IsDatabaseDown ? [] : ChainHealthRules.Evaluate(chain, now);
+        return ofChain.Concat(_headAges.Evaluate(chain, time.GetElapsedTime(0)))
             .Select(f => f with { ChainId = chain.Spec.ChainId })
             .Concat(chain.Nodes.Select(n => _rollingRestart?.Restarts(n.Name) == true
                 ? NodeHealthRules.InRollingRestart(n)
@@ -134,12 +160,12 @@ internal sealed class HealthMonitorGrain(
         ILookup<bool, Incident> isNewSeverity = changed.ToLookup(i => i.Ended is null && wereOpen.Contains(i.Id));
         List<Incident> due = _deduplicator.Filter([.. isNewSeverity[false]], other, time.GetElapsedTime(0));
         long[] held = _deduplicator.Suppressed;
-        bool hasChanged = changed.Count > 0 || !held.SequenceEqual(Document.Held);
+        _hasUnwrittenChanges |= changed.Count > 0 || !held.SequenceEqual(Document.Held);
         Document.Held = held;
         Document.Undelivered = [.. Document.Undelivered, .. due.Where(static i => i.Ended is not null).Select(static i => i.Id)];
-        if (hasChanged) await TryAsync(WriteAsync());
+        await PersistAsync();
 
-        // Notify even if the write failed, since the store may be the problem, but never from a replaced activation.
+        // Notify even if the write fails or hangs, since the store may be the problem, but never from a replaced activation.
         if (Epoch.IsLost) return;
         foreach (Incident incident in due) _events.LogIncident(incident);
         foreach (Incident incident in isNewSeverity[true].Where(i => !held.Contains(i.Id))) _events.LogSeverityChange(incident);
@@ -150,9 +176,22 @@ internal sealed class HealthMonitorGrain(
             _health, Document.Accepted);
         if (Document.Undelivered.All(pending.Contains) && CountAccepted() == accepted) return;
         Document.Undelivered = [.. Document.Undelivered.Where(pending.Contains)];
-        await TryAsync(WriteAsync());
+        _hasUnwrittenChanges = true;
+        await PersistAsync();
 
         int CountAccepted() => Document.Accepted.Sum(static a => 1 + a.Value.Length);
+    }
+
+    /// <summary>Writes changes with a bounded wait. A later evaluation writes those that could not be written.</summary>
+    private async Task PersistAsync()
+    {
+        if (_cluster.IsDatabaseDown || !_writing.IsCompleted) return;
+        bool isRetryDue = HasFailedWrite && time.GetElapsedTime(_writeStartedAt) >= WriteRetryInterval;
+        if (!_hasUnwrittenChanges && !isRetryDue) return;
+        _hasUnwrittenChanges = false;
+        _writeStartedAt = time.GetTimestamp();
+        _writing = TryAsync(WriteAsync());
+        await TryAsync(_writing.WaitAsync(CallTimeout, time));
     }
 
     /// <summary>Returns all nodes with their reports; null if the node registry is unavailable.</summary>
@@ -163,8 +202,10 @@ internal sealed class HealthMonitorGrain(
         return [.. names.Zip(nodes)];
     }
 
-    private async Task<ChainSnapshot> GetSnapshotAsync(ulong id, NodeReport[] nodes)
+    private async Task<ChainSnapshot> GetSnapshotAsync(ulong id)
     {
+        // Without the database, a chain's grains hang or report only consequences of the outage.
+        if (_cluster.IsDatabaseDown) return new ChainSnapshot(stores.SpecOf(id)!) { IsComplete = false };
         Task<HeadsReport?> heads = TryCallAsync(GrainFactory.GetHeads(id).GetReport());
         Task<StoreReport?> store = TryCallAsync(GrainFactory.GetPruner(id).Reconcile());
         Task<StateReport[]?> states = TryCallAsync(GrainFactory.GetStateSync(id).List());
@@ -177,7 +218,6 @@ internal sealed class HealthMonitorGrain(
             Heads = await heads,
             Store = await store,
             States = await states ?? [],
-            Nodes = nodes,
             IsComplete = chain is not null && await heads is not null && await store is not null && await states is not null
                 && open.All(static r => r is not null),
             Ranges = [.. open.OfType<RangeReport>(), .. await GetEndedRangesAsync(id, chain?.EndedRangeIds ?? [])],
@@ -238,7 +278,7 @@ internal sealed class HealthMonitorGrain(
     {
         try
         {
-            return await call.WaitAsync(ResponseTimeout, time);
+            return await call.WaitAsync(CallTimeout, time);
         }
         catch (Exception e) when (TransientErrors.IsTransient(e))
         {

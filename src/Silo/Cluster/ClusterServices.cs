@@ -1,7 +1,9 @@
 using Microsoft.Extensions.DependencyInjection;
+using OpSync.Grains.Monitoring;
 using OpSync.Grains.Nodes;
 using OpSync.Silo.Hosting;
 using OpSync.Silo.Http;
+using OpSync.Silo.Monitoring;
 
 namespace OpSync.Silo.Cluster;
 
@@ -17,6 +19,12 @@ internal static class ClusterServices
         services.AddSingleton<SiloProbeClient>();
         services.AddSingleton<ClusterMonitor>();
         services.AddHostedService(static s => s.GetRequiredService<ClusterMonitor>());
+        if (settings.Database is not null)
+        {
+            services.AddSingleton<ClusterStatusService>();
+            services.AddSingleton<IClusterStatus>(static s => s.GetRequiredService<ClusterStatusService>());
+            services.AddHostedService(static s => s.GetRequiredService<ClusterStatusService>());
+        }
 
         services.AddSingleton<PlacementStrategy, HealthySiloPlacement>();
         services.AddPlacementDirector<HealthySiloPlacement, HealthySiloDirector>();

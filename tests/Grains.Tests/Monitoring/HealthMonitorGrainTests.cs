@@ -310,8 +310,39 @@ public sealed class HealthMonitorGrainTests
         static Head At(ulong number) => new(new L2BlockRef(new(number, default), default, 0, null, 0), default, default);
     }
 
+    [Fact]
+    public async Task Database_outage_is_the_only_incident_is_published_without_a_write_and_is_stored_afterward()
+    {
+        await using TestMonitor monitor = await TestMonitor.StartAsync();
+        await monitor.EvaluateAsync();
+        monitor.Cluster = new ClusterSnapshot(IsDatabaseDown: true);
+        monitor.FrozenWrites = new TaskCompletionSource();
+        monitor.Replace = static (grain, result) => grain == typeof(IChainGrain) ? throw new TimeoutException() : result;
+        await monitor.UntilAsync("databaseUnavailable open");
+        for (int i = 0; i < 9; i++) await monitor.EvaluateAsync();
+        Assert.Equal(["databaseUnavailable open"], monitor.Published);
+
+        monitor.Replace = null;
+        monitor.FrozenWrites = null;
+        monitor.Cluster = new ClusterSnapshot();
+        await World.UntilAsync(async () => (await monitor.EvaluateAsync()).Ok, "The incident did not clear.");
+        await monitor.World.KillAsync();
+        await monitor.World.StartSiloAsync();
+        Assert.Equal("databaseUnavailable", Assert.Single(await monitor.World.Grains.GetHealthMonitor().GetIncidents()).Code);
+    }
+
+    [Fact]
+    public async Task Incident_is_published_while_its_write_hangs()
+    {
+        await using TestMonitor monitor = await TestMonitor.StartAsync();
+        monitor.FrozenWrites = new TaskCompletionSource();
+        monitor.World.Store.Full = "The disk is full.";
+        await monitor.UntilAsync("storeFull open");
+        monitor.FrozenWrites.SetResult();
+    }
+
     /// <summary>A health monitor whose receiver never accepts a notification, so that resolutions stay visible.</summary>
-    private sealed class TestMonitor : IOutgoingGrainCallFilter, IAsyncDisposable
+    private sealed class TestMonitor : IOutgoingGrainCallFilter, IClusterStatus, IAsyncDisposable
     {
         private readonly ShiftedTime _time = new();
 
@@ -322,6 +353,11 @@ public sealed class HealthMonitorGrainTests
         /// <summary>Replaces the responses to the monitor's calls, by grain interface.</summary>
         public Func<Type?, object?, object?>? Replace { get; set; }
 
+        public ClusterSnapshot Cluster { get; set; } = new();
+
+        /// <summary>If set, the monitor's writes hang until it completes, and store nothing.</summary>
+        public TaskCompletionSource? FrozenWrites { get; set; }
+
         public string[] Published =>
             [.. Notifier.Published.Select(static i => $"{i.Code} {(i.Ended is null ? "open" : "resolved")}")];
 
@@ -331,8 +367,7 @@ public sealed class HealthMonitorGrainTests
             monitor.World = await World.StartAsync(new WorldOptions
             {
                 Time = monitor._time,
-                Services =
-                    s => s.AddSingleton<IIncidentNotifier>(monitor.Notifier).AddSingleton<IOutgoingGrainCallFilter>(monitor),
+                Services = monitor.AddTo,
             });
             return monitor;
         }
@@ -359,7 +394,22 @@ public sealed class HealthMonitorGrainTests
                 context.Result = replace(context.InterfaceMethod.DeclaringType, context.Result);
         }
 
+        public ClusterSnapshot GetSnapshot() => Cluster;
+
         public ValueTask DisposeAsync() => World.DisposeAsync();
+
+        private void AddTo(IServiceCollection services)
+        {
+            services.AddSingleton<IIncidentNotifier>(Notifier);
+            services.AddSingleton<IOutgoingGrainCallFilter>(this);
+            services.AddSingleton<IClusterStatus>(this);
+            ServiceDescriptor storage = services.Last(
+                static d => d.ServiceType == typeof(IGrainStorage) && GrainStorageNames.OpSync.Equals(d.ServiceKey));
+            services.AddKeyedSingleton(GrainStorageNames.OpSync, StubProxy.Over(
+                (IGrainStorage)storage.KeyedImplementationInstance!,
+                (method, args) =>
+                    method.Name == nameof(IGrainStorage.WriteStateAsync) && args[0] is "watch" ? FrozenWrites?.Task : null));
+        }
     }
 
     private sealed class Notifier : IIncidentNotifier

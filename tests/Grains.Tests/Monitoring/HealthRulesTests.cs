@@ -40,6 +40,16 @@ public sealed class HealthRulesTests
     [Fact]
     public void Healthy_chain_has_no_problems() => Assert.Empty(ChainHealthRules.Evaluate(Well, Now));
 
+    [Fact]
+    public void Full_store_opens_no_second_incident_about_a_halted_chain()
+    {
+        ChainSnapshot full =
+            Well with { Heads = Live with { State = FollowState.CaughtUp }, Store = new() { Problem = "The disk is full." } };
+        HealthFinding opening =
+            Assert.Single(ChainHealthRules.Evaluate(full, Now), static f => f.GracePeriod != HealthFinding.KeepOpenOnly);
+        Assert.Equal("storeFull", opening.Code);
+    }
+
     [Theory]
     [InlineData(1, null)]
     [InlineData(9, "New blocks arrive 9 s late. The nodes are not the cause.")]

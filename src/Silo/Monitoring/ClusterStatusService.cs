@@ -1,0 +1,50 @@
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using OpSync.Contracts.Monitoring;
+using OpSync.Grains.Monitoring;
+using OpSync.Silo.Cluster;
+using OpSync.Silo.Hosting;
+
+namespace OpSync.Silo.Monitoring;
+
+/// <summary>
+/// Combines the probes of <see cref="ClusterMonitor"/> with a copy of the membership table. Unlike Orleans' membership snapshot,
+/// the table records when and how a silo ended.
+/// </summary>
+internal sealed class ClusterStatusService(
+    ClusterMonitor monitor, IClusterMembershipService membership, IMembershipTable table, ILocalSiloDetails self,
+    SiloSettings settings, TimeProvider time, ILogger<ClusterStatusService> log) : BackgroundService, IClusterStatus
+{
+    private volatile MembershipEntry[]? _entries;
+    private MembershipVersion? _version;
+
+    public ClusterSnapshot GetSnapshot()
+    {
+        ClusterHealth health = monitor.Current;
+        bool isDatabaseDown = !health.HasStore && !health.Others.Any(static s => s is { Responds: true, HasStore: true });
+        return new ClusterSnapshot(
+            isDatabaseDown, _entries is { } entries ? SiloListBuilder.Build(entries, StateOf, time.GetUtcNow()) : null);
+
+        SiloState StateOf(SiloAddress silo) => health.Find(silo) switch
+        {
+            { Responds: false } => SiloState.Unreachable,
+            { HasStore: false } => SiloState.NoDatabase,
+            _ when silo.Equals(self.SiloAddress) && !health.HasStore => SiloState.NoDatabase,
+            _ => SiloState.Active,
+        };
+    }
+
+    protected override Task ExecuteAsync(CancellationToken stoppingToken) => settings.Cluster is null
+        ? Task.CompletedTask
+        : Loop.RunPeriodicAsync(
+            ClusterMonitor.Period, time, RefreshAsync, e => Log.Failed(log, nameof(ClusterStatusService), e), stoppingToken);
+
+    private async Task RefreshAsync(CancellationToken stop)
+    {
+        MembershipVersion version = membership.CurrentSnapshot.Version;
+        if (version == _version || !monitor.Current.HasStore) return;
+        MembershipTableData rows = await table.ReadAllAsync(stop).WaitAsync(stop).ConfigureAwait(false);
+        _entries = [.. rows.Members.Select(static row => row.Item1)];
+        _version = version;
+    }
+}
