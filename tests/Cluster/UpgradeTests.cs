@@ -19,7 +19,7 @@ public sealed class UpgradeTests(ClusterFixture fixture)
     [InlineData(new[] { 0, 1, Gateway })]
     public async Task Silos_of_the_last_release_and_the_current_build_interoperate(int[] order)
     {
-        ReleasedProgram program = await ReleasedProgram.GetAsync("3a1ee15b");
+        ReleasedProgram program = await ReleasedProgram.GetAsync(ReleasedProgram.LastRelease);
         SampleBlocks blocks = new(Step * order.Length);
         await using Deployment deployment = await Deployment.StartAsync(fixture.Postgres, blocks, peers: 3, Silos, program);
         await deployment.AddNodeAsync("client");

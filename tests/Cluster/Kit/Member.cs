@@ -27,6 +27,16 @@ internal sealed class Member(string[] arguments, params string[] launcher) : IAs
     /// <summary>The most recent stderr lines.</summary>
     public string Said => string.Join('\n', _said);
 
+    /// <summary>The highest resident memory of the running process, in bytes.</summary>
+    public long PeakMemory
+    {
+        get
+        {
+            Running.Refresh();
+            return Running.PeakWorkingSet64;
+        }
+    }
+
     /// <summary>TCP ports that it listens on.</summary>
     public IReadOnlyList<int> Ports
     {

@@ -35,6 +35,12 @@ internal sealed class SiloNetworks : IAsyncDisposable
     /// <summary>The host's address as seen from the silos.</summary>
     public string HostAddress => Address(-1);
 
+    /// <summary>A second address of the host, so that a silo can lose only the database.</summary>
+    public string DatabaseAddress => $"{_prefix}.200";
+
+    /// <summary>A third address of the host, so that a silo can lose only the execution clients.</summary>
+    public string ClientAddress => $"{_prefix}.201";
+
     /// <summary>Creates the namespaces, or skips the test if that is not possible.</summary>
     public static async Task<SiloNetworks> StartAsync(int silos)
     {
@@ -49,7 +55,11 @@ internal sealed class SiloNetworks : IAsyncDisposable
             await networks.InAsync(Hub, "link", "set", "bridge", "up");
             string uplink = $"ops{Environment.ProcessId}";
             await RequireAsync("link", "add", uplink, "type", "veth", "peer", "name", "host", "netns", networks.Namespace(Hub));
-            await RequireAsync("addr", "add", networks.HostAddress + "/24", "dev", uplink);
+            foreach (string address in (string[])[networks.HostAddress, networks.DatabaseAddress, networks.ClientAddress])
+            {
+                await RequireAsync("addr", "add", address + "/24", "dev", uplink);
+            }
+
             await RequireAsync("link", "set", uplink, "up");
             await networks.PlugAsync("host");
             for (int i = 0; i < silos; i++)
@@ -81,6 +91,14 @@ internal sealed class SiloNetworks : IAsyncDisposable
 
     /// <summary>Takes a silo's link down, so that packets in both directions are dropped silently.</summary>
     public Task SilenceAsync(int silo) => InAsync(Hub, "link", "set", Port(silo), "down");
+
+    /// <summary>Silently drops a silo's packets to some addresses, by resolving them to an unused MAC address.</summary>
+    public Task DropAsync(int silo, string[] addresses) => Task.WhenAll(addresses.Select(
+        a => InAsync($"{silo}", "neigh", "replace", a, "lladdr", "02:00:00:00:00:01", "dev", "eth0", "nud", "permanent")));
+
+    /// <summary>Reverts <see cref="DropAsync"/>.</summary>
+    public Task RestoreAsync(int silo, string[] addresses) =>
+        Task.WhenAll(addresses.Select(a => InAsync($"{silo}", "neigh", "del", a, "dev", "eth0")));
 
     public async ValueTask DisposeAsync()
     {

@@ -1,0 +1,32 @@
+namespace OpSync.Cluster.Availability;
+
+/// <summary>A fault that <see cref="FaultInjector"/> can cause. Network faults drop packets silently.</summary>
+internal enum Fault
+{
+    /// <summary>No fault, as a baseline.</summary>
+    None,
+
+    DatabaseStopped,
+
+    DatabaseFrozen,
+
+    /// <summary>Each silo in sequence gets SIGTERM and starts again.</summary>
+    RollingRestart,
+
+    SiloKilled,
+
+    SiloFrozen,
+
+    /// <summary>The silo has no network at all.</summary>
+    SiloPartitioned,
+
+    /// <summary>The silo loses the database and the other silos, but keeps its clients and gossip peers.</summary>
+    SiloIsolated,
+
+    SiloLosesDatabase,
+
+    SiloLosesClients,
+
+    /// <summary>The disk of a single instance has no free space, not even the store's reserve.</summary>
+    DiskFull,
+}

@@ -1,0 +1,59 @@
+using OpSync.Cluster.Kit;
+
+namespace OpSync.Cluster.Availability;
+
+/// <summary>Causes and repairs faults in a <see cref="FleetDeployment"/>.</summary>
+internal static class FaultInjector
+{
+    public static bool NeedsNetworks(Fault fault) =>
+        fault is Fault.SiloPartitioned or Fault.SiloIsolated or Fault.SiloLosesDatabase or Fault.SiloLosesClients;
+
+    public static bool AffectsOneSilo(Fault fault) => fault is Fault.SiloKilled or Fault.SiloFrozen || NeedsNetworks(fault);
+
+    /// <summary>Causes a fault, and returns the function that repairs it.</summary>
+    /// <param name="silo">Index of the affected silo, for a fault that affects one.</param>
+    public static async Task<Func<Task>> InjectAsync(FleetDeployment fleet, Fault fault, int silo)
+    {
+        Member member = fleet.Silos[silo];
+        switch (fault)
+        {
+            case Fault.None:
+                return static () => Task.CompletedTask;
+            case Fault.DatabaseStopped:
+                await fleet.Postgres!.StopAsync();
+                return fleet.Postgres.StartAgainAsync;
+            case Fault.DatabaseFrozen:
+                await fleet.Postgres!.FreezeAsync(on: true);
+                return () => fleet.Postgres.FreezeAsync(on: false);
+            case Fault.RollingRestart:
+                for (int i = 0; i < fleet.Silos.Count; i++) await fleet.RestartAsync(i);
+                return static () => Task.CompletedTask;
+            case Fault.SiloKilled:
+                await member.KillAsync();
+                return () => member.StartAsync(tries: 3);
+            case Fault.SiloFrozen:
+                await member.FreezeAsync();
+                return member.ThawAsync;
+            case Fault.DiskFull:
+                return fleet.FillDisk();
+            default:
+                string[] lost = FindLostAddresses(fleet, fault, silo);
+                await fleet.Networks!.DropAsync(silo, lost);
+                return () => fleet.Networks.RestoreAsync(silo, lost);
+        }
+    }
+
+    private static string[] FindLostAddresses(FleetDeployment fleet, Fault fault, int silo)
+    {
+        SiloNetworks networks = fleet.Networks!;
+        string[] others = [.. Enumerable.Range(0, fleet.Silos.Count).Where(i => i != silo).Select(networks.Address)];
+        return fault switch
+        {
+            Fault.SiloLosesDatabase => [networks.DatabaseAddress],
+            Fault.SiloLosesClients => [networks.ClientAddress],
+            Fault.SiloIsolated => [networks.DatabaseAddress, .. others],
+            Fault.SiloPartitioned => [networks.DatabaseAddress, networks.ClientAddress, networks.HostAddress, .. others],
+            _ => throw new ArgumentOutOfRangeException(nameof(fault)),
+        };
+    }
+}

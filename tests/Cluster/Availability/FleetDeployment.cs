@@ -1,0 +1,270 @@
+using System.Collections.Concurrent;
+using System.Net;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Npgsql;
+using OpSync.Cluster.Kit;
+using OpSync.Codec.OpStack;
+using OpSync.SimulationKit.Nodes;
+using OpSync.TestKit;
+using Xunit;
+
+namespace OpSync.Cluster.Availability;
+
+/// <summary>OpSync processes with their own PostgreSQL server, as the only driver of scripted clients on a live chain.</summary>
+internal sealed class FleetDeployment : IAsyncDisposable
+{
+    private const int DiskMegabytes = 128;
+
+    private readonly TempDirectory _temp = new();
+    private readonly HttpClient _http = new() { BaseAddress = new Uri($"http://127.0.0.1:{FreePort.Find()}") };
+    private readonly ConcurrentQueue<string> _alerts = new();
+    private readonly CancellationTokenSource _stopFilling = new();
+    private readonly Stack<IAsyncDisposable> _owned = new();
+
+    /// <summary>The silos and then the gateway, or only the single instance.</summary>
+    private readonly List<Member> _members = [];
+    private readonly List<ScriptedEngine> _clients = [];
+    private readonly FleetOptions _options;
+    private SmallDisk? _disk;
+    private string? _connection;
+
+    private FleetDeployment(FleetOptions options) => _options = options;
+
+    public GossipedChain Chain { get; private set; } = null!;
+
+    public PostgresServer? Postgres { get; private set; }
+
+    public SiloNetworks? Networks { get; private set; }
+
+    /// <summary>The silos, or the single instance.</summary>
+    public IReadOnlyList<Member> Silos => _members[..Math.Max(1, _options.Silos)];
+
+    public IReadOnlyList<ScriptedEngine> Clients => _clients;
+
+    /// <summary>Codes of the incidents that the webhook has received.</summary>
+    public IReadOnlyCollection<string> Alerts => _alerts;
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    /// <summary>Starts the deployment, and waits until its clients are at the tip.</summary>
+    public static async Task<FleetDeployment> StartAsync(FleetOptions options)
+    {
+        FleetDeployment fleet = new(options);
+        try
+        {
+            await fleet.StartStoreAsync();
+            await fleet.StartChainAndClientsAsync();
+            await fleet.StartMembersAsync();
+            await fleet.UntilRecoveredAsync();
+            return fleet;
+        }
+        catch
+        {
+            await fleet.DisposeAsync();
+            throw;
+        }
+    }
+
+    public static string SiloName(int index) => $"silo-{index}";
+
+    public static string NodeName(int index) => $"node-{index}";
+
+    public async Task<(bool IsSuccess, string Body)> GetAsync(string path)
+    {
+        using HttpResponseMessage response = await _http.GetAsync(path, Token);
+        return (response.IsSuccessStatusCode, await response.Content.ReadAsStringAsync(Token));
+    }
+
+    /// <summary>Returns the silo with the most clients, and their indexes. Releases up to 0.2.0 do not report them.</summary>
+    public async Task<(int Silo, int[] Clients)> FindBusiestSiloAsync()
+    {
+        JsonNode status = await UntilStatusAsync("all nodes", s => s["nodes"]!.AsArray().Count == _clients.Count);
+        Dictionary<string, string?> silos =
+            status["nodes"]!.AsArray().ToDictionary(static n => (string)n!["name"]!, static n => (string?)n!["silo"]);
+        int busiest = Enumerable.Range(0, Silos.Count).MaxBy(silo => ClientsOf(silo).Length);
+        return (busiest, ClientsOf(busiest));
+
+        int[] ClientsOf(int silo) => [.. Enumerable.Range(0, _clients.Count).Where(i => silos[NodeName(i)] == SiloName(silo))];
+    }
+
+    /// <summary>Stops a member gracefully, and starts it with the current build.</summary>
+    /// <param name="member">Index of a silo; the index after the last silo selects the gateway.</param>
+    public async Task RestartAsync(int member)
+    {
+        await _members[member].StopAsync();
+        _options.Release?.Leave(_temp[$"upgraded-{member}"]);
+        await _members[member].StartAsync(tries: 3);
+        await UntilClientsAdvanceAsync(2);
+    }
+
+    /// <summary>Keeps the disk full, even if the store releases space, and returns the function that frees it.</summary>
+    public Func<Task> FillDisk()
+    {
+        Task filling = _disk!.FillAsync(_stopFilling.Token);
+        return () => Task.WhenAll(_stopFilling.CancelAsync(), filling);
+    }
+
+    /// <summary>Waits until every client has the block that is this far above the current tip.</summary>
+    public Task UntilClientsAdvanceAsync(ulong blocks)
+    {
+        ulong target = Chain.Tip + blocks;
+        return UntilAsync($"all clients at block {target}", () => Task.FromResult(_clients.All(c => c.Head >= target)));
+    }
+
+    /// <summary>
+    /// Restarts evicted silos as a supervisor would, and waits until the store has no gap and the clients are at the tip.
+    /// </summary>
+    public async Task UntilRecoveredAsync()
+    {
+        await UntilAsync("all silos in the cluster", async () =>
+        {
+            foreach (Member silo in Silos) await silo.ReviveAsync();
+            return await CountActiveSilosAsync() == _options.Silos;
+        });
+        ulong tip = Chain.Tip;
+        await UntilStatusAsync($"a store without gaps up to block {tip}", status =>
+        {
+            JsonNode chain = status["chains"]![0]!;
+            ulong? stored = (ulong?)chain["stored"]?["number"];
+            return stored >= tip && (ulong?)chain["blocks"] >= stored && status["verdict"] is not null;
+        });
+        await UntilClientsAdvanceAsync(1);
+        foreach (ScriptedEngine client in _clients)
+        {
+            client.Do(model => Assert.True(Chain.Contains(model.Head)));
+        }
+    }
+
+    /// <summary>Waits until <c>/v1/status</c> succeeds and meets a condition, and returns it.</summary>
+    public async Task<JsonNode> UntilStatusAsync(string expected, Func<JsonNode, bool> condition)
+    {
+        JsonNode? status = null;
+        await UntilAsync(expected, async () =>
+        {
+            (bool isSuccess, string body) = await GetAsync("/v1/status");
+            status = JsonNode.Parse(body)!;
+            return isSuccess && condition(status);
+        });
+        return status!;
+    }
+
+    /// <summary>Waits for a condition. A timeout reports the heads, the status and the logs.</summary>
+    public async Task UntilAsync(string expected, Func<Task<bool>> condition)
+    {
+        try
+        {
+            await TestTime.UntilAsync(condition, static isMet => isMet);
+        }
+        catch (Xunit.Sdk.FailException e)
+        {
+            Assert.Fail($"Expected {expected}: {e.Message}\n{await DescribeAsync()}");
+        }
+    }
+
+    public async Task<string> DescribeAsync() =>
+        $"tip {Chain.Tip}, clients {string.Join(' ', _clients.Select(static c => c.Head))}\n"
+        + $"{(await GetAsync("/v1/status")).Body}\n"
+        + string.Join('\n', _members.Select(static (m, i) => $"-- member {i}\n{m.Said}"));
+
+    public async ValueTask DisposeAsync()
+    {
+        await _stopFilling.CancelAsync();
+        while (_owned.TryPop(out IAsyncDisposable? part)) await part.DisposeAsync();
+        _stopFilling.Dispose();
+        _http.Dispose();
+        _temp.Dispose();
+    }
+
+    private T Own<T>(T part)
+        where T : IAsyncDisposable
+    {
+        _owned.Push(part);
+        return part;
+    }
+
+    private async Task StartStoreAsync()
+    {
+        if (_options.Silos == 0)
+        {
+            _disk = Own(await SmallDisk.MountAsync(_temp["disk"], DiskMegabytes));
+            return;
+        }
+
+        Skip.Unless(PostgresServer.Obstacle is null, PostgresServer.Obstacle ?? "");
+        if (_options.HasNetworks) Networks = Own(await SiloNetworks.StartAsync(_options.Silos));
+        Postgres = Own(await PostgresServer.StartAsync(address: Networks?.DatabaseAddress));
+        _connection = (await Postgres.CreateDatabaseAsync())
+            .Replace(Postgres.Directory, Networks?.DatabaseAddress ?? Postgres.Directory, StringComparison.Ordinal);
+    }
+
+    private async Task StartChainAndClientsAsync()
+    {
+        IPAddress host = IPAddress.Parse(Networks?.HostAddress ?? "127.0.0.1");
+        IPAddress clientHost = IPAddress.Parse(Networks?.ClientAddress ?? "127.0.0.1");
+        Chain = Own(await GossipedChain.StartAsync(_options, host));
+        for (int i = 0; i < _options.Clients; i++)
+        {
+            IPEndPoint endPoint = new(clientHost, FreePort.Find());
+            _clients.Add(Own(new ScriptedEngine(Chain.Spec, kind: ClientKind.Reth, endPoint: endPoint)));
+        }
+
+        RpcEndpoint webhook = Own(new RpcEndpoint(0, static _ => null, host)
+        {
+            OnRequest = body => _alerts.Enqueue(body.GetProperty("incident").GetProperty("code").GetString()!),
+            Refusal = static _ => (200, "ok", null),
+        });
+        var config = new
+        {
+            chains = new[] { Chain.ToConfig(_temp["rollup.json"]) },
+            nodes = _clients.Select(
+                (client, i) => new { name = NodeName(i), engine = client.Url, jwtSecret = _temp["jwt.hex"], driver = "opsync" }),
+            alerts = new { webhook = new[] { webhook.Url } },
+        };
+        await File.WriteAllBytesAsync(_temp["rollup.json"], RollupConfig.Write(Chain.Spec), Token);
+        await File.WriteAllTextAsync(_temp["jwt.hex"], Convert.ToHexStringLower(_clients[0].JwtSecret), Token);
+        await File.WriteAllTextAsync(_temp["opsync.json"], JsonSerializer.Serialize(config), Token);
+    }
+
+    private async Task StartMembersAsync()
+    {
+        string[] http = ["--http-listen", _http.BaseAddress!.Authority];
+        if (_connection is null)
+        {
+            await StartMemberAsync(["up", .. http, "--data-dir", Path.Combine(_disk!.Path, "data"), "--p2p-listen", "none"], []);
+            return;
+        }
+
+        for (int i = 0; i < _options.Silos; i++)
+        {
+            string address = Networks?.Address(i) ?? "127.0.0.1";
+            await StartMemberAsync(
+                [
+                    "silo", "--postgres", _connection, "--data-dir", _temp[SiloName(i)],
+                    "--cluster-silo-name", SiloName(i), "--cluster-address", address,
+                    "--cluster-silo-port", $"{FreePort.Find()}", "--cluster-gateway-port", $"{FreePort.Find()}",
+                    "--health-listen", $"{address}:{FreePort.Find()}", "--p2p-listen", $"/ip4/{address}/tcp/{FreePort.Find()}",
+                ],
+                Networks?.Launcher(i) ?? []);
+        }
+
+        await StartMemberAsync(["gateway", "--postgres", _connection, .. http], []);
+    }
+
+    private Task StartMemberAsync(string[] arguments, string[] launcher)
+    {
+        string[] version = _options.Release?.Launcher(_temp[$"upgraded-{_members.Count}"]) ?? [];
+        Member member = Own(new Member([.. arguments, "--config", _temp["opsync.json"]], [.. launcher, .. version]));
+        _members.Add(member);
+        return member.StartAsync(tries: 3);
+    }
+
+    private async Task<long> CountActiveSilosAsync()
+    {
+        if (_connection is null) return 0;
+        await using NpgsqlConnection connection = new($"{_connection};Pooling=false;GSS Encryption Mode=Disable");
+        await connection.OpenAsync(Token);
+        await using NpgsqlCommand count = new("SELECT count(*) FROM orleansmembershiptable WHERE status = 3", connection);
+        return (long)(await count.ExecuteScalarAsync(Token))!;
+    }
+}
