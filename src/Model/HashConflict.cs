@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using OpSync.Codec.Primitives;
 
 namespace OpSync.Model;
@@ -6,4 +7,8 @@ namespace OpSync.Model;
 /// <param name="Expected">The hash that is linked to this range's anchor.</param>
 /// <param name="Found">The conflicting hash.</param>
 /// <param name="Source">Origin of the conflicting hash: "store", or a peer.</param>
-public readonly record struct HashConflict(ulong Number, Hash32 Expected, Hash32 Found, string Source);
+public readonly record struct HashConflict(ulong Number, Hash32 Expected, Hash32 Found, string Source)
+{
+    /// <summary>True if the conflicting hash is that of a stored block.</summary>
+    [JsonIgnore] public bool IsWithStore => Source == "store";
+}

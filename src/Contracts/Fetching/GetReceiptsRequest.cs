@@ -38,7 +38,8 @@ public sealed record GetReceiptsRequest([property: Id(0)] ReceiptsBlockRef[] Blo
         {
             if (ReceiptList.TryRead(received[i], out Receipt[]? receipts) && receipts.Length == 0) continue;
             if (isAligned) next = i;
-            int index = receipts is null ? -1 : Find(receipts, next, isAligned ? 1 : Blocks.Length - next);
+            int candidates = isAligned ? 1 : Blocks.Length - next;
+            int index = receipts is null ? -1 : Find(receipts, next, candidates);
             if (index < 0)
             {
                 fault = BulkFault.BadBlock;

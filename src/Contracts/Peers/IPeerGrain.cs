@@ -221,4 +221,13 @@ public sealed record LinkState(
     [property: Id(6)] ulong[]? HeaderChains = null,
     [property: Id(7)] string? Site = null,
     [property: Id(8)] PeerPreference Order = PeerPreference.Usual,
-    [property: Id(9)] double? Limit = null);
+    [property: Id(9)] double? Limit = null)
+{
+    private const string BannedProblem = "banned";
+
+    /// <summary>True if the connection was closed because the peer is banned or blocked.</summary>
+    public bool IsBanned => Problem == BannedProblem;
+
+    /// <summary>Returns the state of this link while the peer is banned or blocked.</summary>
+    public LinkState AsBanned() => this with { Connected = false, Problem = BannedProblem };
+}

@@ -44,9 +44,19 @@ public sealed record PeerReport
     [JsonRequired]
     public string State
     {
-        get => Blocked ? "blocked" : BannedUntil is not null ? "banned"
-            : Problem.Length > 0 ? Problem : RestingUntil is not null ? "resting" : "ok";
-        init => (Blocked, Problem) = (value == "blocked", value is "ok" or "resting" or "banned" or "blocked" ? "" : value);
+        get
+        {
+            if (Blocked) return "blocked";
+            if (BannedUntil is not null) return "banned";
+            if (Problem.Length > 0) return Problem;
+            return RestingUntil is not null ? "resting" : "ok";
+        }
+
+        init
+        {
+            Blocked = value == "blocked";
+            Problem = value is "ok" or "resting" or "banned" or "blocked" ? "" : value;
+        }
     }
 
     /// <summary>User agent.</summary>

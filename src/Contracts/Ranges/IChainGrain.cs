@@ -188,7 +188,11 @@ public sealed record ChainReport(
 /// <param name="IsOperators">True if the operator configured or protects the peer.</param>
 [GenerateSerializer, Immutable, Alias("opsync.peer-trouble")]
 public readonly record struct PeerProblem(
-    [property: Id(0)] string PeerId, [property: Id(1)] string Problem, [property: Id(2)] bool IsOperators);
+    [property: Id(0)] string PeerId, [property: Id(1)] string Problem, [property: Id(2)] bool IsOperators)
+{
+    /// <summary>True if the peer is connected but does not have this chain.</summary>
+    public bool IsOtherChain => Problem == PeerAvailabilityUpdate.OtherChain;
+}
 
 /// <summary>A state change of a range.</summary>
 /// <param name="Sequence">Increases with each message of a generation.</param>

@@ -20,11 +20,14 @@ internal sealed class ClusterGrain(
     /// <summary>Maximum number of tracked silos; the one that polled least recently is evicted first.</summary>
     private const int SilosMax = 256;
 
-    /// <summary>
-    /// Maximum lengths of a peer id and an IP address, and maximum number of addresses per peer. Anything over these limits is
-    /// dropped.
-    /// </summary>
-    private const int PeerIdLengthMax = 128, AddressLengthMax = 64, AddressesMax = 16;
+    /// <summary>Maximum length of a peer id. Anything over this or the next two limits is dropped.</summary>
+    private const int PeerIdLengthMax = 128;
+
+    /// <summary>Maximum length of an IP address.</summary>
+    private const int AddressLengthMax = 64;
+
+    /// <summary>Maximum number of addresses per peer.</summary>
+    private const int AddressesMax = 16;
 
     /// <summary>Maximum number of updates waiting for the next write. One more triggers the write immediately.</summary>
     private const int PendingUpdatesMax = 1_024;

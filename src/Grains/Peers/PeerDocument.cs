@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using OpSync.Grains.Documents;
 using OpSync.Sync.Peers;
 
@@ -18,7 +19,8 @@ internal sealed class PeerDocument : IDocument
     public bool Found { get; set; }
 
     /// <summary>IP addresses that are blocked together with the peer while it is banned or blocked.</summary>
-    public List<string> KeptOutFrom { get; set; } = [];
+    [JsonPropertyName("KeptOutFrom")]
+    public List<string> BlockedAddresses { get; set; } = [];
 
     /// <summary>Epoch of the latest activation that controlled a silo's link.</summary>
     public long Epoch { get; set; }

@@ -13,7 +13,9 @@ internal sealed partial class PeerGrain
     /// Interval for checking the store for finalized blocks that resolve pending penalties. While there are none, the interval
     /// doubles up to the maximum: with wrong chain rules, such blocks never arrive.
     /// </summary>
-    private static readonly TimeSpan ResolveInterval = TimeSpan.FromSeconds(2), ResolveIntervalMax = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan ResolveInterval = TimeSpan.FromSeconds(2);
+
+    private static readonly TimeSpan ResolveIntervalMax = TimeSpan.FromMinutes(1);
 
     private TimeSpan _resolveAt;
     private TimeSpan _resolveInterval = ResolveInterval;
@@ -60,8 +62,8 @@ internal sealed partial class PeerGrain
         PeerSnapshot now = _policy.Snapshot(Now, time.GetUtcNow());
         if (now.Pardons == pardons) return;
         Log.RulesChanged(log, Key.Value);
-        if (now.BannedUntil is not null || Document.KeptOutFrom.Count == 0) return;
-        Document.KeptOutFrom = [];
+        if (now.BannedUntil is not null || Document.BlockedAddresses.Count == 0) return;
+        Document.BlockedAddresses = [];
         links.Unblock(Key);
     }
 

@@ -37,9 +37,6 @@ internal sealed partial class PeerGrain(
     private const int AddressesMax = 8;
     private const int ChainsMax = 64;
 
-    /// <summary>The <see cref="LinkState.Problem"/> of a banned or blocked peer.</summary>
-    private const string BannedProblem = "banned";
-
     /// <summary>Default retry delay for a rejected request.</summary>
     private static readonly TimeSpan RetrySoon = TimeSpan.FromMilliseconds(500);
 
@@ -91,9 +88,15 @@ internal sealed partial class PeerGrain(
 
     private TimeSpan Now => time.GetElapsedTime(_start);
 
-    private PeerPolicyOptions CurrentOptions => EndpointKey.Is(Key.Value)
-        ? endpointOptions.CurrentValue.Over(peerOptions.CurrentValue)
-        : ExecutionKey.Is(Key.Value) ? peerOptions.CurrentValue.ForExecutionClients() : peerOptions.CurrentValue;
+    private PeerPolicyOptions CurrentOptions
+    {
+        get
+        {
+            PeerPolicyOptions peers = peerOptions.CurrentValue;
+            if (EndpointKey.Is(Key.Value)) return endpointOptions.CurrentValue.Over(peers);
+            return ExecutionKey.Is(Key.Value) ? peers.ForExecutionClients() : peers;
+        }
+    }
 
     public override Task OnActivateAsync(CancellationToken cancellationToken)
     {
@@ -197,12 +200,9 @@ internal sealed partial class PeerGrain(
         TimeSpan now = Now;
         DateTimeOffset wall = time.GetUtcNow();
         PeerSanction worst = PeerSanction.None;
-        foreach (CompletedRequest end in batch.Items)
+        foreach (CompletedRequest request in batch.Items)
         {
-            PeerSanction sanction = _policy.Report(
-                end.Outcome, end.Bytes, end.Elapsed, now, wall, end.FirstByteAfter,
-                end.Late, end.ChainId, end.Number, end.RulesMismatch,
-                end.AwaitsVerification);
+            PeerSanction sanction = _policy.Report(ToResult(request), now, wall);
             if (sanction > worst) worst = sanction;
         }
 
@@ -242,7 +242,7 @@ internal sealed partial class PeerGrain(
         if (epoch != Epoch.Value) return Task.FromResult(Epoch.Value);
         bool sameHeaders = (_link.HeaderChains ?? []).AsSpan().SequenceEqual(link.HeaderChains ?? []);
         bool sameProblem = link.Problem == _link.Problem && link.Limit == _link.Limit;
-        _link = _isBanned ? Banned(link) : link;
+        _link = _isBanned ? link.AsBanned() : link;
         _policy.SetMayGrantMore(link.MayGrantMore);
         _policy.SetLimit(link.Limit, Now);
         NotifyChains(force: !sameHeaders || !sameProblem);
@@ -259,7 +259,7 @@ internal sealed partial class PeerGrain(
     {
         _policy.Unblock(time.GetUtcNow());
         _unbanUpdatesLeft = UnbanUpdateCount;   // the cluster may have missed earlier updates
-        if (_link.Problem == BannedProblem)
+        if (_link.IsBanned)
             _link = _link with { Problem = Document.Addresses.Count == 0 ? "no address is known" : "" };
         return ApplyOperatorActionAsync(LedgerAction.Unblocked);
     }
@@ -356,13 +356,14 @@ internal sealed partial class PeerGrain(
         _isBanned = until is not null;
         if (until is { } end)
         {
-            _link = Banned(_link);
+            _link = _link.AsBanned();
             _isDialed = false;
             if (!wasBanned || end != _bannedUntil)
             {
-                IReadOnlyList<string> from = links.Block(Key, end == DateTimeOffset.MaxValue ? null : end, Document.KeptOutFrom);
-                _dirty |= !from.SequenceEqual(Document.KeptOutFrom);
-                Document.KeptOutFrom = [.. from];
+                IReadOnlyList<string> from =
+                    links.Block(Key, end == DateTimeOffset.MaxValue ? null : end, Document.BlockedAddresses);
+                _dirty |= !from.SequenceEqual(Document.BlockedAddresses);
+                Document.BlockedAddresses = [.. from];
             }
 
             // A banned peer gets no requests, so nothing would reactivate its grain when the ban expires.
@@ -374,7 +375,7 @@ internal sealed partial class PeerGrain(
             if (wasBanned)
             {
                 links.Unblock(Key);
-                Document.KeptOutFrom = [];
+                Document.BlockedAddresses = [];
                 _dirty = true;
             }
 
@@ -402,7 +403,15 @@ internal sealed partial class PeerGrain(
 
     private static FetchBatchResult Refuse(RefusalReason reason, TimeSpan retryAfter) => new(0, retryAfter, reason);
 
-    private static LinkState Banned(LinkState link) => link with { Connected = false, Problem = BannedProblem };
+    private static RequestResult ToResult(in CompletedRequest request) => new(request.Outcome, request.Bytes, request.Elapsed)
+    {
+        FirstByteAfter = request.FirstByteAfter,
+        IsLate = request.Late,
+        ChainId = request.ChainId,
+        Number = request.Number,
+        RulesMismatch = request.RulesMismatch,
+        AwaitsVerification = request.AwaitsVerification,
+    };
 
     private async Task FlushAsync()
     {
@@ -440,9 +449,17 @@ internal sealed partial class PeerGrain(
         {
             _ = GrainFactory.GetChain(chain).PeerChanged(
                 new PeerAvailabilityUpdate(
-                    Key.Value, usableFor.Contains(chain), _options.InFlightMax, snapshot.BannedUntil, ServesHeaders(chain),
-                    new PeerStatus(_link, snapshot).DescribeProblem(chain), _updateSequence,
-                    _link.Site, Document.Configured || snapshot.Protected, snapshot.Pardons, _link.Order));
+                    PeerId: Key.Value,
+                    Usable: usableFor.Contains(chain),
+                    InFlightMax: _options.InFlightMax,
+                    BannedUntil: snapshot.BannedUntil,
+                    Headers: ServesHeaders(chain),
+                    Problem: new PeerStatus(_link, snapshot).DescribeProblem(chain),
+                    Sequence: _updateSequence,
+                    Site: _link.Site,
+                    IsOperators: Document.Configured || snapshot.Protected,
+                    Pardons: snapshot.Pardons,
+                    Order: _link.Order));
         }
     }
 
@@ -458,7 +475,7 @@ internal sealed partial class PeerGrain(
         else _unbanUpdatesLeft--;
         DateTimeOffset? until = snapshot.BannedUntil == DateTimeOffset.MaxValue ? null : snapshot.BannedUntil;
         _ = GrainFactory.GetCluster().ReportPeerBan(
-            new PeerBanUpdate(Key.Value, isBanned, until, [.. Document.KeptOutFrom], snapshot.Blocked, _updateSequence));
+            new PeerBanUpdate(Key.Value, isBanned, until, [.. Document.BlockedAddresses], snapshot.Blocked, _updateSequence));
     }
 
     private PeerReport BuildReport() => new PeerStatus(_link, _policy.Snapshot(Now, time.GetUtcNow()))

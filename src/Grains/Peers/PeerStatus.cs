@@ -23,22 +23,8 @@ internal sealed class PeerStatus(LinkState link, PeerSnapshot snapshot)
     /// </summary>
     public string DescribeProblem(ulong chain)
     {
-        string text = snapshot.BannedUntil == DateTimeOffset.MaxValue ? "is blocked until an operator unblocks it"
-            : snapshot.BannedUntil is { } end
-                ? $"is {(snapshot.Blocked ? "blocked" : "banned")} until {FormatTime(end)}{FormatReason(snapshot)}"
-            : snapshot.CooldownUntil is { } cooldownEnd
-                ? $"is in cooldown until {FormatTime(cooldownEnd)}{FormatReason(snapshot)}"
-            : !link.Connected ? $"{(link.Problem.Length > 0 ? link.Problem : "is not connected")}, reconnecting"
-            : !Serves(link, chain) ? PeerAvailabilityUpdate.OtherChain
-            : Limits.Length > 0 ? $"is {Limits}"
-            : "";
+        string text = DescribeSanction() ?? DescribeLink(chain);
         return text.Length <= ProblemLengthMax ? text : text[..ProblemLengthMax];
-
-        static string FormatReason(PeerSnapshot snapshot) =>
-            snapshot.Blocked ? "" : snapshot.Offense.Length > 0 ? $": it {snapshot.Offense}" : ": it timed out";
-
-        static string FormatTime(DateTimeOffset time) =>
-            time.UtcDateTime.ToString("yyyy-MM-dd HH:mm:ss'Z'", CultureInfo.InvariantCulture);
     }
 
     public PeerReport ToReport(PeerKey key, PeerDocument document, int inFlight, PeerWork[] ranges)
@@ -51,8 +37,7 @@ internal sealed class PeerStatus(LinkState link, PeerSnapshot snapshot)
             Configured = document.Configured,
             Found = document.Found,
             Connected = link.Connected,
-            Problem = link.Problem.Length > 0 || !link.Identified ? link.Problem
-                : document.Chains.Exists(chain => Serves(link, chain)) ? Limits : "does not serve the chain",
+            Problem = DescribeState(document.Chains),
             Agent = link.Agent,
             Score = snapshot.Score,
             BannedUntil = snapshot.BannedUntil,
@@ -75,4 +60,32 @@ internal sealed class PeerStatus(LinkState link, PeerSnapshot snapshot)
             Ranges = ranges,
         };
     }
+
+    private string DescribeState(List<ulong> chains)
+    {
+        if (link.Problem.Length > 0 || !link.Identified) return link.Problem;
+        return chains.Exists(chain => Serves(link, chain)) ? Limits : "does not serve the chain";
+    }
+
+    private string DescribeLink(ulong chain)
+    {
+        if (!link.Connected) return $"{(link.Problem.Length > 0 ? link.Problem : "is not connected")}, reconnecting";
+        if (!Serves(link, chain)) return PeerAvailabilityUpdate.OtherChain;
+        return Limits.Length > 0 ? $"is {Limits}" : "";
+    }
+
+    private string? DescribeSanction()
+    {
+        if (snapshot.BannedUntil == DateTimeOffset.MaxValue) return "is blocked until an operator unblocks it";
+        string offense = snapshot.Offense.Length > 0 ? snapshot.Offense : "timed out";
+        if (snapshot.BannedUntil is { } end)
+        {
+            return snapshot.Blocked ? $"is blocked until {FormatTime(end)}" : $"is banned until {FormatTime(end)}: it {offense}";
+        }
+
+        return snapshot.CooldownUntil is { } until ? $"is in cooldown until {FormatTime(until)}: it {offense}" : null;
+    }
+
+    private static string FormatTime(DateTimeOffset time) =>
+        time.UtcDateTime.ToString("yyyy-MM-dd HH:mm:ss'Z'", CultureInfo.InvariantCulture);
 }

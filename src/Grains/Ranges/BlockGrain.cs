@@ -111,13 +111,7 @@ internal sealed class BlockGrain(IByteBudget budget, IStoreQueue writer, IBlockS
             return new BlockPostResult(BlockPostOutcome.Contradicted, new BlockId(number - 1, below.Hash));
         }
 
-        if (BudgetLease.TryTake(budget, block.Wire.Length, urgent: false) is not { } lease)
-            return new BlockPostResult(BlockPostOutcome.NoRoom, null);
-        StoredBlock stored = new(number, block.Hash, block.ParentHash, block.Timestamp, block.Wire);
-        if (writer.TryEnqueue(new StoreJob(chainId, new AppendItem(stored, rank), null, lease)))
-            return new BlockPostResult(BlockPostOutcome.Queued, null);
-        lease.Dispose();
-        return new BlockPostResult(BlockPostOutcome.NoRoom, null);
+        return Enqueue(chainId, number, block, rank);
     }
 
     public override Task OnDeactivateAsync(DeactivationReason reason, CancellationToken cancellationToken)
@@ -165,5 +159,16 @@ internal sealed class BlockGrain(IByteBudget budget, IStoreQueue writer, IBlockS
     private void DropAll()
     {
         while (_candidates.Count > 0) DropAt(_candidates.Count - 1);
+    }
+
+    private BlockPostResult Enqueue(ulong chainId, ulong number, PostedBlock block, TrustRank rank)
+    {
+        if (BudgetLease.TryTake(budget, block.Wire.Length, urgent: false) is not { } lease)
+            return new BlockPostResult(BlockPostOutcome.NoRoom, null);
+        StoredBlock stored = new(number, block.Hash, block.ParentHash, block.Timestamp, block.Wire);
+        if (writer.TryEnqueue(new StoreJob(chainId, new AppendItem(stored, rank), null, lease)))
+            return new BlockPostResult(BlockPostOutcome.Queued, null);
+        lease.Dispose();
+        return new BlockPostResult(BlockPostOutcome.NoRoom, null);
     }
 }

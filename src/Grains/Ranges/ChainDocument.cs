@@ -58,7 +58,8 @@ internal sealed class ChainDocument : IDocument
 
         /// <summary>Purpose of an internal range; null if a user or an older version requested it.</summary>
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
-        public string? Wish { get; set; }
+        [JsonPropertyName("Wish")]
+        public string? Purpose { get; set; }
 
         public RangeDocument Target { get; set; } = new();
     }

@@ -1,8 +1,8 @@
 using Microsoft.Extensions.Logging;
+using OpSync.Contracts.Peers;
 using OpSync.Contracts.Ranges;
 using OpSync.Contracts.Storing;
 using OpSync.Grains.Documents;
-using OpSync.Grains.Heads;
 using OpSync.Sync.Ranges;
 using OpSync.Sync.Storing;
 
@@ -12,8 +12,12 @@ namespace OpSync.Grains.Ranges;
 /// Manages the anchors, open ranges and peers of one chain. Assigns heights to ranges and ensures that every unfinished range is
 /// running.
 /// </summary>
+/// <remarks>
+/// The grain persists the document and calls other grains. <see cref="ChainAnchors"/>, <see cref="ChainPeers"/>,
+/// <see cref="ChainRangeOrder"/>, <see cref="RangeTargetResolver"/> and <see cref="RangeAnchorTracker"/> make the decisions.
+/// </remarks>
 [GrainType("chain")]
-internal sealed partial class ChainGrain(
+internal sealed class ChainGrain(
     [PersistentState("chain", GrainStorageNames.OpSync)] IPersistentState<StateBlob> state,
     IBlockStores stores,
     NextRangeId nextId,
@@ -38,8 +42,10 @@ internal sealed partial class ChainGrain(
     private const int SequenceBits = 32;
 
     private readonly Dictionary<string, (long Generation, long Sequence)> _lastStateChange = [];
-    private readonly HashSet<string> _tryAnchor = [];   // ranges that fetch their anchor even if another range has that height
     private ChainAnchors _anchors = null!;   // set on activation, once the state is loaded
+    private ChainPeers _peers = null!;
+    private ChainRangeOrder _order = null!;
+    private RangeAnchorTracker _rangeAnchors = null!;
     private long _sequence;
 
     private ulong ChainId => ChainGrainKey.Parse(this);
@@ -49,10 +55,9 @@ internal sealed partial class ChainGrain(
     public override Task OnActivateAsync(CancellationToken cancellationToken)
     {
         _anchors = new ChainAnchors(Document, stores.Find(ChainId));
-
-        // The grain of a previously known peer may be inactive, and only a request activates it. Ranges may therefore use such a
-        // peer until its first update shows whether it is usable.
-        _unconfirmed.UnionWith(Document.Peers);
+        _peers = new ChainPeers(Document, time);
+        _order = new ChainRangeOrder(Document);
+        _rangeAnchors = new RangeAnchorTracker(_anchors);
         this.RegisterGrainTimer(
             ReviewAsync, new GrainTimerCreationOptions { DueTime = ReviewPeriod, Period = ReviewPeriod, KeepAlive = true });
         return Task.CompletedTask;
@@ -60,50 +65,16 @@ internal sealed partial class ChainGrain(
 
     public async Task<RangePostResult> PostRange(RangePost post)
     {
-        if (stores.Find(ChainId) is null) return Refuse($"Chain {ChainId} is not followed here; add it to the configuration.");
-        if (post.Last == RangePost.ToHead)
-        {
-            if (await _anchors.FindHeadAsync() is not { } head)
-                return Refuse("No block of this chain is trusted yet: specify the last height and an anchor.");
-            post = post with { Last = post.Anchor?.Number ?? head.Number };
-        }
-
-        if (RangePostRules.Check(post) is { } refusal) return Refuse(refusal);
-        if (await _anchors.ChooseAsync(post) is not { } anchor)
-        {
-            return Refuse(
-                "The chain has no anchor at the last height or up to 8,192 blocks above it. Specify an anchor with the range.");
-        }
-
-        if (_anchors.At(anchor.Number) is { } own && own.Hash != anchor.Hash && own.Rank >= anchor.Rank)
-        {
-            return Refuse(
-                $"The chain's own anchor at height {anchor.Number} is {own.Hash}, of equal or higher rank than the one given.");
-        }
-
-        if (RangePostRules.CheckTarget(post, anchor) is { } problem) return Refuse(problem);
-        if (await ReorgExecutor.FindAboveAsync(stores.Find(ChainId)!, anchor) is { } above)
-        {
-            return Refuse($"A different block is stored at height {anchor.Number}, and block {above}, which is trusted as much "
-                + $"as the anchor given, descends from it. "
-                + $"If that block is also wrong, specify an anchor at height {above.Number} or above.");
-        }
-
-        // Internal ranges skip this check: their anchors were signed or reported by the trusted source.
-        if (post.Purpose is null && stores.SpecOf(ChainId) is { } spec && RangePostRules.CheckTime(
-            anchor.Number, spec, (await _anchors.FindHeadAsync())?.Number, time.GetUtcNow()) is { } early)
-        {
-            return Refuse(early);
-        }
-
-        RangeTarget target = new(new BlockRange(post.First, post.Last), anchor, post.LowerLink);
-        if (Document.Ranges.Find(r => r.Wish == post.Purpose && IsSame(r.Target, target, post.Deadline)) is { } same)
+        RangeTargetResolver resolver = new(ChainId, _anchors, stores, time);
+        (RangeTarget? resolved, string? refusal) = await resolver.ResolveAsync(post);
+        if (resolved is not { } target) return Refuse(refusal!);
+        if (Document.Ranges.Find(r => r.Purpose == post.Purpose && IsSame(r.Target, target, post.Deadline)) is { } same)
         {
             await AdjustAsync(same, post);
             return new RangePostResult(same.Id, true, null);
         }
 
-        if (post.Purpose is { } purpose && Document.Ranges.Find(r => r.Wish == purpose) is { } previous)
+        if (post.Purpose is { } purpose && Document.Ranges.Find(r => r.Purpose == purpose) is { } previous)
             await CancelRange(previous.Id);
         if (RangePostRules.CheckCapacity(post, Document.Ranges) is { } full) return Refuse(full);
 
@@ -111,7 +82,7 @@ internal sealed partial class ChainGrain(
         {
             Id = nextId(),
             Priority = post.Priority,
-            Wish = post.Purpose,
+            Purpose = post.Purpose,
             Target = RangeDocument.From(
                 ToStartRequest(target, post.PreferredPeer, post.Deadline, Context([], post.Priority, null))),
         };
@@ -190,6 +161,32 @@ internal sealed partial class ChainGrain(
         return new SiloList([.. Document.Silos]);
     }
 
+    public async Task<PeerReport> AddPeer(string peerId, string[] addresses, bool configured)
+    {
+        PeerReport report = await GrainFactory.GetPeer(peerId).Configure(new PeerSetup(ChainId, addresses, configured));
+
+        // Persist the peer here: its own update may be lost in a crash, and then its grain would never be activated.
+        _peers.Touch(peerId);
+        await WriteAsync();
+        return report;
+    }
+
+    public async Task<bool> ForgetPeer(string peerId)
+    {
+        if (!Document.Peers.Contains(peerId)) return false;
+        bool changed = _peers.Remove(peerId);
+        await WriteAsync();
+        if (changed) await NotifyRangesAsync();
+        return true;
+    }
+
+    public async Task PeerChanged(PeerAvailabilityUpdate update)
+    {
+        (bool isDocumentChanged, bool isContextChanged) = _peers.Apply(update);
+        if (isDocumentChanged) await WriteAsync();
+        if (isContextChanged) await NotifyRangesAsync();
+    }
+
     public Task Poke() => ReviewAsync();
 
     public async Task ReceiveReminder(string reminderName, TickStatus status)
@@ -200,17 +197,16 @@ internal sealed partial class ChainGrain(
 
     public Task<ChainReport> GetReport() => Task.FromResult(new ChainReport(
         ChainId,
-        _anchors.HighestFirst,
-        [.. Document.Ranges.Where(static r => r.Wish is null).Select(static r => r.Id)],
-        [.. Document.Peers],
-        [.. _usable.Keys.Order(StringComparer.Ordinal)],
-        [.. Document.BannedPeers],
-        [.. Document.Ended],
-        [.. Document.Silos],
-        AvailablePeers,
-        [.. _problems.Values.OrderByDescending(static t => t.IsOperators).ThenBy(t => _usable.ContainsKey(t.PeerId))
-            .Take(ProblemsListedMax)],
-        [.. Document.Ranges.Where(static r => r.Wish is not null).Select(static r => r.Id)]));
+        Anchors: _anchors.HighestFirst,
+        RangeIds: [.. Document.Ranges.Where(static r => r.Purpose is null).Select(static r => r.Id)],
+        PeerIds: [.. Document.Peers],
+        UsablePeerIds: [.. _peers.Usable],
+        BannedPeerIds: [.. Document.BannedPeers],
+        EndedRangeIds: [.. Document.Ended],
+        SiloPeerIds: [.. Document.Silos],
+        AvailablePeers: _peers.Available,
+        PeerProblems: [.. _peers.Problems],
+        InternalRangeIds: [.. Document.Ranges.Where(static r => r.Purpose is not null).Select(static r => r.Id)]));
 
     public async Task RangeStateChanged(RangeStateChange change)
     {
@@ -246,25 +242,52 @@ internal sealed partial class ChainGrain(
             }
         }
 
-        if (ReorderStuckRanges(reports)) await NotifyRangesAsync();
-        if (Document.Ranges.Count > 0) await WakePeersAsync();
+        if (_order.ReorderStuck(reports)) await NotifyRangesAsync();
+        if (Document.Ranges.Count > 0) await Task.WhenAll(_peers.TakeSilent().Select(WakePeerAsync));
         await RaiseAsync();
         if (HasFailedWrite) await TryAsync(WriteAsync());   // otherwise a newly known peer would never be persisted
     }
 
     private async Task<RangeReport> ReviewAsync(ChainDocument.OpenRange range)
     {
-        RangeReport report = await StartAsync(range, await FollowAnchorAsync(range));
+        (Anchor? replacement, string? endReason) = await _rangeAnchors.CheckAsync(range);
+        if (replacement is { } anchor) await ReplaceAnchorAsync(range, anchor);
+        RangeReport report = await StartAsync(range, endReason);
         bool isPaused = report.State == RangeState.Paused;
         if (report.State.HasEnded()) await CloseAsync(range.Id);
         else if (isPaused != range.Paused) await PersistPauseAsync(range, isPaused);   // a command never reached the range
-        else if (Overlaps.Before(range.Id).Any()) await GrainFactory.GetRange(ChainId, range.Id).OthersStored(ended: false);
+        else if (_order.Overlaps.Before(range.Id).Any())
+            await GrainFactory.GetRange(ChainId, range.Id).OthersStored(ended: false);
         return report;
+    }
+
+    private async Task ReplaceAnchorAsync(ChainDocument.OpenRange range, Anchor anchor)
+    {
+        Anchor previous = range.Target.ToTarget().Anchor;
+        Log.AnchorReplaced(log, range.Id, previous.Block, anchor.Block);
+        range.Target.AnchorNumber = anchor.Number;
+        range.Target.AnchorHash = anchor.Hash;
+        range.Target.AnchorRank = anchor.Rank;
+        await WriteAsync();
+        await NotifyRangesAsync();
+    }
+
+    /// <summary>Activates a peer's grain, which then sends an update.</summary>
+    private async Task WakePeerAsync(string peerId)
+    {
+        try
+        {
+            await GrainFactory.GetPeer(peerId).GetReport();
+        }
+        catch (Exception e) when (TransientErrors.IsTransient(e))
+        {
+            Log.CallFailed(log, "peer", e);
+        }
     }
 
     private Task PersistPauseAsync(ChainDocument.OpenRange range, bool on)
     {
-        if (range.Paused && !on) PutLast(range);   // ranges that took over its heights keep them
+        if (range.Paused && !on) _order.PutLast(range);   // ranges that took over its heights keep them
         range.Paused = on;
         return WriteAsync();
     }
@@ -307,19 +330,19 @@ internal sealed partial class ChainGrain(
         GrainFactory.GetRange(ChainId, range.Id).Start(
             ToStartRequest(range.Target.ToTarget(), range.Target.PreferredPeer, range.Target.Deadline, ContextOf(range))
                 with
-            { IsInternal = range.Wish is not null, AnchorReorgReason = anchorReorgReason });
+            { IsInternal = range.Purpose is not null, AnchorReorgReason = anchorReorgReason });
 
     private async Task CloseAsync(string rangeId)
     {
         // Notify the ranges that were waiting for its blocks, so that they check the store.
-        foreach (RangeDemand waiting in Overlaps.Behind(rangeId))
+        foreach (RangeDemand waiting in _order.Overlaps.Behind(rangeId))
             await GrainFactory.GetRange(ChainId, waiting.Id).OthersStored(ended: true);
-        _tryAnchor.Remove(rangeId);
-        _onChain.Remove(rangeId);
+        _order.OnClosed(rangeId);
+        _rangeAnchors.OnClosed(rangeId);
         _lastStateChange.Remove(rangeId);
         if (Document.Ranges.Find(r => r.Id == rangeId) is not { } range) return;
         Document.Ranges.Remove(range);
-        if (range.Wish is null) Document.Ended.Add(rangeId);
+        if (range.Purpose is null) Document.Ended.Add(rangeId);
         if (Document.Ended.Count > EndedMax) Document.Ended.RemoveAt(0);
 
         _anchors.OnStored(new BlockRange(range.Target.First, range.Target.AnchorNumber));
@@ -347,38 +370,20 @@ internal sealed partial class ChainGrain(
         }
     }
 
-    /// <summary>The open ranges, earliest first. Their order determines which range fetches overlapping heights.</summary>
-    private RangeOverlapAssignment Overlaps => new(Document.Ranges.Select(DemandOf));
-
-    private static RangeDemand DemandOf(ChainDocument.OpenRange range) =>
-        new(range.Id, range.Target.ToTarget(), range.Priority, range.Paused);
-
-    /// <summary>Puts a range behind all others, as if it had been opened last.</summary>
-    private void PutLast(ChainDocument.OpenRange range)
-    {
-        Document.Ranges.Remove(range);
-        Document.Ranges.Add(range);
-    }
-
     private RangeContext ContextOf(ChainDocument.OpenRange range)
     {
-        RangeOverlapAssignment overlaps = Overlaps;
-        RangeDemand demand = DemandOf(range);
-        IEnumerable<BlockRange> withheld = overlaps.WithheldFrom(demand);
-        if (_tryAnchor.Contains(range.Id)) withheld = withheld.SelectMany(s => s.Last == demand.Heights.Last ? CutTop(s) : [s]);
-        return Context([.. withheld], overlaps.PriorityOf(demand), range.Target.PreferredPeer);
-
-        static BlockRange[] CutTop(BlockRange span) => span.Count == 1 ? [] : [new BlockRange(span.First, span.Last - 1)];
+        (BlockRange[] withheld, int priority) = _order.AssignmentOf(range);
+        return Context(withheld, priority, range.Target.PreferredPeer);
     }
 
     /// <remarks>The epoch keeps sequence numbers above those of previous activations, whose messages may still arrive.</remarks>
     private RangeContext Context(IReadOnlyList<BlockRange> withheld, int priority, string? preferredPeer) => new(
         (Epoch.Value << SequenceBits) + ++_sequence,
-        AvailablePeers,
+        _peers.Available,
         [.. withheld],
         priority,
-        DescribePeerProblems(),
-        [.. UnavailablePeers],
+        _peers.DescribeProblems(ChainId, stores.SpecOf(ChainId)?.Network),
+        [.. _peers.Unavailable],
         preferredPeer);
 
     private static StartRangeRequest ToStartRequest(

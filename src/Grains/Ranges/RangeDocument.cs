@@ -35,7 +35,8 @@ internal sealed class RangeDocument : IDocument
 
     /// <summary>True for an internal range.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
-    public bool IsOwn { get; set; }
+    [JsonPropertyName("IsOwn")]
+    public bool IsInternal { get; set; }
 
     /// <summary>When the range was requested. Documents of older versions have neither this nor <see cref="Ended"/>.</summary>
     public DateTimeOffset? Began { get; set; }
@@ -87,7 +88,7 @@ internal sealed class RangeDocument : IDocument
         LowerHash = request.LowerLink?.Hash,
         PreferredPeer = request.PreferredPeer,
         Deadline = request.Deadline,
-        IsOwn = request.IsInternal,
+        IsInternal = request.IsInternal,
         State = RangeState.Running,
     };
 

@@ -73,7 +73,7 @@ internal static class RangePostRules
     public static string? CheckCapacity(RangePost post, IEnumerable<ChainDocument.OpenRange> open)
     {
         int max = post.Purpose is null ? UserRangesMax : InternalRangesMax;
-        return open.Count(r => r.Wish is null == post.Purpose is null) < max
+        return open.Count(r => r.Purpose is null == post.Purpose is null) < max
             ? null : $"{max} ranges of this chain are already open; cancel one or wait.";
     }
 }

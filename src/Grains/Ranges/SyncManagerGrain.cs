@@ -45,9 +45,12 @@ internal sealed class SyncManagerGrain(
     private const ulong NearMax = 32;
 
     /// <summary>
-    /// Maximum number and total size of held blocks. If they have not attached by then, the fork is deep and a range takes over.
+    /// Maximum number of held blocks. If they have not attached by then, the fork is deep and a range takes over.
     /// </summary>
-    private const int HeldMax = 256, HeldBytesMax = 16 << 20;
+    private const int HeldMax = 256;
+
+    /// <summary>Maximum total size of held blocks.</summary>
+    private const int HeldBytesMax = 16 << 20;
 
     private static readonly SourceRetryOptions RetryOptions =
         new(TimeSpan.FromSeconds(1)) { DoublingsMax = 4, RetryRoundsMax = 6 };
@@ -196,6 +199,12 @@ internal sealed class SyncManagerGrain(
 
         if (!await TryStoreAsync(held, target.Rank, lease)) return false;
         if (held.Count > 0) await ReportReachedAsync(store, target.Hash);
+        return await CompleteAsync(store, target);
+    }
+
+    /// <summary>Ends a target whose block was stored, unless a gap below it must be backfilled first.</summary>
+    private async Task<bool> CompleteAsync(IBlockStore store, TargetsDocument.TargetEntry target)
+    {
         if (await TargetStoreLookup.FindOnChainAsync(store, target.Hash) is not { } top)
             return await EndAsync(target, TargetState.Contradicted);
 

@@ -56,7 +56,7 @@ internal sealed partial class SyncRangeGrain(
     /// <summary>
     /// Log level for range events. Internal ranges start and end every few seconds, so they are logged at debug level.
     /// </summary>
-    private LogLevel RangeLogLevel => Document.IsOwn ? LogLevel.Debug : LogLevel.Information;
+    private LogLevel RangeLogLevel => Document.IsInternal ? LogLevel.Debug : LogLevel.Information;
 
     /// <summary>True from the start of the range until it ends.</summary>
     private bool IsOpen => Document.State != RangeState.Unknown && !Document.State.HasEnded();
@@ -79,7 +79,7 @@ internal sealed partial class SyncRangeGrain(
         shares.Release(_key);
 
         // Internal ranges are created continuously and are not needed after they end, so delete their state.
-        return Document.IsOwn && WrittenState.HasEnded() ? TryAsync(ClearAsync()) : Task.CompletedTask;
+        return Document.IsInternal && WrittenState.HasEnded() ? TryAsync(ClearAsync()) : Task.CompletedTask;
     }
 
     public async Task<RangeReport> Start(StartRangeRequest request)
@@ -305,50 +305,65 @@ internal sealed partial class SyncRangeGrain(
     private void RecordConflict(HashConflict found)
     {
         // Another branch in the store is a single conflict, however many heights it affects.
-        if (found.Source == "store" && _conflicts.Exists(static c => c.Source == "store")) return;
+        if (found.IsWithStore && _conflicts.Exists(static c => c.IsWithStore)) return;
         // While the trusted source diverges, every new internal range finds the same conflict. The chain's status reports it
         // once.
-        if (!Document.IsOwn) Log.HashConflictFound(log, _key.RangeId, found.Number, found.Expected, found.Source, found.Found);
+        if (!Document.IsInternal)
+            Log.HashConflictFound(log, _key.RangeId, found.Number, found.Expected, found.Source, found.Found);
         if (_conflicts.Count == ConflictsMax) _conflicts.RemoveAt(0);
         _conflicts.Add(found);
     }
 
     private RangeReport BuildReport()
     {
+        RangeReport persisted = BuildPersistedReport();
+        if (_runner is not { Status: { } status } runner) return persisted;
+        return persisted with
+        {
+            Stored = status.Stored,
+            Bytes = _bytes,
+            Cursor = status.Cursor,
+            InFlight = status.InFlight,
+            Quarantined = status.Quarantined,
+            Stall = status.Stall,
+            StallText = persisted.State.HasEnded() ? persisted.StallText : status.StallText,
+            Missing = [.. status.Missing],
+            Contradictions = [.. _conflicts],
+            BlocksPerSecond = status.BlocksPerSecond,
+            BytesPerSecond = status.BytesPerSecond,
+            TimeLeftLow = status.TimeLeft.Low,
+            TimeLeftHigh = status.TimeLeft.High,
+            TimeLeftUnknown = status.TimeLeft.Unknown ?? "",
+            Shares = [.. status.Shares],
+            Requests = status.Requests,
+            Copies = status.Hedges,
+            Priority = runner.Priority,
+            HeadersLinked = _headers?.Linked ?? 0,
+        };
+    }
+
+    /// <summary>Returns the report of a range that this activation has not run.</summary>
+    private RangeReport BuildPersistedReport()
+    {
         (ulong chainId, string rangeId) = RangeGrainKey.Parse(this);
-        RangeStatus? status = _runner?.Status;
-        RangeState persistedState = WrittenState;
-        bool done = persistedState == RangeState.Complete;
+        RangeState written = WrittenState;
         return new RangeReport
         {
             ChainId = chainId,
             RangeId = rangeId,
             First = Document.First,
             Last = Document.Last,
-            State = persistedState,
-            Stored = status?.Stored ?? (done ? Document.Last - Document.First + 1 : Document.Stored),
-            Bytes = status is null ? Document.Bytes : _bytes,
-            Cursor = status?.Cursor,
-            InFlight = status?.InFlight ?? 0,
-            Quarantined = status?.Quarantined ?? 0,
-            Stall = status?.Stall
-                ?? (persistedState == RangeState.DeadlinePassed ? StallReason.DeadlinePassed : StallReason.None),
-            StallText = persistedState.HasEnded() ? Document.EndText : status?.StallText ?? "",
-            Missing = status is null ? [] : [.. status.Missing],
-            Contradictions = status is null ? [.. Document.Contradictions] : [.. _conflicts],
-            BlocksPerSecond = status?.BlocksPerSecond ?? 0,
-            BytesPerSecond = status?.BytesPerSecond ?? 0,
-            TimeLeftLow = status?.TimeLeft.Low,
-            TimeLeftHigh = status?.TimeLeft.High,
-            TimeLeftUnknown = status?.TimeLeft.Unknown ?? "",
-            Shares = status is null ? [.. Document.Shares.Select(static s => s.ToShare())] : [.. status.Shares],
-            Requests = status?.Requests ?? 0,
-            Copies = status?.Hedges ?? 0,
+            State = written,
+            Stored = written == RangeState.Complete ? Document.Last - Document.First + 1 : Document.Stored,
+            Bytes = Document.Bytes,
+            Stall = written == RangeState.DeadlinePassed ? StallReason.DeadlinePassed : StallReason.None,
+            StallText = written.HasEnded() ? Document.EndText : "",
+            Contradictions = [.. Document.Contradictions],
+            Shares = [.. Document.Shares.Select(static s => s.ToShare())],
             Deadline = Document.Deadline,
             Began = Document.Began,
             Ended = Document.Ended,
-            Priority = _runner?.Priority ?? Document.Priority,
-            HeadersLinked = _headers?.Linked ?? 0,
+            Priority = Document.Priority,
         };
     }
 }

@@ -42,7 +42,8 @@ internal sealed class EndpointLink : SourceLink
         _spec = spec;
         _client = client;
         _readers = readers;
-        (client.LimitChanged, readers.ProofCompleted) = (NotifyChanged, OnProofResult);
+        client.LimitChanged = NotifyChanged;
+        readers.ProofCompleted = OnProofResult;
     }
 
     public override bool RespondsInOneBatch => true;

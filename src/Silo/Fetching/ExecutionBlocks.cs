@@ -88,7 +88,8 @@ internal sealed class ExecutionBlocks(EthPeer peer, HeadersQuery query, ReadRese
 
         long missing = _ready.Sum(static r => (long)r.Block.Buffer.Memory.Length) - reservation.Lease.Count;
         if (missing > 0) await reservation.ExtendAsync((int)missing, cancellationToken).ConfigureAwait(false);
-        return _ready.Count > 0 ? FetchOutcome.Good : isForeign ? FetchOutcome.Malformed : FetchOutcome.NotFound;
+        if (_ready.Count > 0) return FetchOutcome.Good;
+        return isForeign ? FetchOutcome.Malformed : FetchOutcome.NotFound;
     }
 
     /// <summary>

@@ -88,7 +88,11 @@ internal sealed class RpcSyncClient(
     public ReceiptFetchMethod ReceiptMethod
     {
         get => time.GetElapsedTime(_downgradedAt) < DowngradeDuration ? field : ReceiptFetchMethod.ByHash;
-        set => (field, _downgradedAt) = (value, time.GetTimestamp());
+        set
+        {
+            field = value;
+            _downgradedAt = time.GetTimestamp();
+        }
     }
 
     /// <summary>Called when <see cref="Limit"/> changes significantly.</summary>
@@ -271,15 +275,20 @@ internal sealed class RpcSyncClient(
     /// Explains the error if the client is not configured to serve historical proofs (reth rpc-eth-api/src/helpers/state.rs) or
     /// does not retain old state.
     /// </summary>
-    private static CallProblem ExplainProofError(CallProblem problem) => problem with
+    private static CallProblem ExplainProofError(CallProblem problem)
     {
-        Text = problem.Mentions("proof window")
-                ? "the endpoint serves proofs only for its latest block: start op-reth with --rpc.eth-proof-window=N, or with "
-                    + "--proofs-history and --proofs-history.window=N"
-            : problem.Mentions("missing trie node") || problem.Mentions("historical state")
-                ? "the endpoint does not retain the state of this block"
-            : problem.Text,
-    };
+        if (problem.Mentions("proof window"))
+        {
+            return problem with
+            {
+                Text = "the endpoint serves proofs only for its latest block: start op-reth with --rpc.eth-proof-window=N, "
+                    + "or with --proofs-history and --proofs-history.window=N",
+            };
+        }
+
+        bool isPruned = problem.Mentions("missing trie node") || problem.Mentions("historical state");
+        return isPruned ? problem with { Text = "the endpoint does not retain the state of this block" } : problem;
+    }
 
     /// <summary>True if the client reports that a key is not in its database.</summary>
     private static bool IsKeyMissing(CallProblem problem) => problem.Fault == CallFault.NotFound

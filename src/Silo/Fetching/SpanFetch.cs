@@ -123,9 +123,8 @@ internal sealed class SpanFetch
 
                 if (part.Wire is null)
                 {
-                    end = reservation.GaveUp ? SpanPart.EndAll(FetchOutcome.OurFault)
-                        : _isOutOfTime ? SpanPart.EndAll(FetchOutcome.Timeout)
-                        : part;
+                    if (reservation.GaveUp) end = SpanPart.EndAll(FetchOutcome.OurFault);
+                    else end = _isOutOfTime ? SpanPart.EndAll(FetchOutcome.Timeout) : part;
                     Log.NoBlock(_log, _source.Key.Value, _items[next].Number, end.Next?.ToString() ?? "requested individually");
                     break;
                 }

@@ -104,17 +104,7 @@ internal sealed class Verifier(
         PayloadFault fault = reader.Read(bytes, fetched.Item.Number, out BlockInfo facts, isPlain);
         if (fault != PayloadFault.None)
         {
-            FetchOutcome verdict = FetchOutcomes.From(fault);
-            ChainRulesMismatch? gap = null;
-            if (verdict == FetchOutcome.Malformed)
-            {
-                // FindGap would decompress the response again, which has already failed.
-                gap = fault is PayloadFault.BadSnappy or PayloadFault.TooLarge
-                    ? null : reader.FindRulesMismatch(bytes, fetched.Item.Number, isPlain);
-                Log.Malformed(log, fetched.Peer.Value, fetched.Item.Number, gap?.Kind.ToString() ?? fault.ToString());
-            }
-
-            End(fetched, verdict, bytes.Length, gap);
+            Reject(fetched, reader, bytes, fault);
             return;
         }
 
@@ -147,6 +137,21 @@ internal sealed class Verifier(
         block = block with { Wire = own ?? (isPlain ? null : response.Exact) ?? wire.ToArray() };
         response.Dispose();
         _ = HoldAsync(fetched, facts, block);
+    }
+
+    private void Reject(in FetchedResponse fetched, PayloadResponseReader reader, ReadOnlySpan<byte> bytes, PayloadFault fault)
+    {
+        FetchOutcome verdict = FetchOutcomes.From(fault);
+        ChainRulesMismatch? gap = null;
+        if (verdict == FetchOutcome.Malformed)
+        {
+            // FindRulesMismatch would decompress the response again, which has already failed.
+            gap = fault is PayloadFault.BadSnappy or PayloadFault.TooLarge
+                ? null : reader.FindRulesMismatch(bytes, fetched.Item.Number, isPlain: fetched.PlainSize > 0);
+            Log.Malformed(log, fetched.Peer.Value, fetched.Item.Number, gap?.Kind.ToString() ?? fault.ToString());
+        }
+
+        End(fetched, verdict, bytes.Length, gap);
     }
 
     /// <summary>Quarantines a block before notifying its range, so that a promotion always finds the payload.</summary>

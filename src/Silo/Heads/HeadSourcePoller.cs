@@ -126,10 +126,13 @@ internal sealed class HeadSourcePoller(
         await Task.WhenAll(sources.Values.Select(static s => s.Pending).Append(signer)).ConfigureAwait(false);
     }
 
-    private bool IsSignerDue(long last, PolledChain polled) =>
-        last == long.MinValue
-            || time.GetElapsedTime(last) >= (polled.SignerProblem is not null ? options.SignerRetry
-                : polled.IsSignerInDoubt ? options.SignerDoubtPeriod : options.SignerPeriod);
+    private bool IsSignerDue(long last, PolledChain polled)
+    {
+        if (last == long.MinValue) return true;
+        TimeSpan elapsed = time.GetElapsedTime(last);
+        if (polled.SignerProblem is not null) return elapsed >= options.SignerRetry;
+        return elapsed >= (polled.IsSignerInDoubt ? options.SignerDoubtPeriod : options.SignerPeriod);
+    }
 
     private async Task PollSourceAsync(ulong chainId, Asked source, ulong? height)
     {

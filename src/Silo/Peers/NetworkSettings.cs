@@ -32,5 +32,10 @@ public sealed record NetworkSettings
 public sealed record DiscoveryNetwork(bool IsOfBase, IReadOnlyList<Bootnode> Bootnodes, int? Port = null)
 {
     /// <summary>The UDP port for a TCP port; 0 for any.</summary>
-    internal int PortBeside(int? tcp) => Port ?? (tcp is not { } port ? 0 : !IsOfBase ? port : (port + 1) % (1 << 16));
+    internal int PortBeside(int? tcp)
+    {
+        if (Port is { } configured) return configured;
+        if (tcp is not { } port) return 0;
+        return IsOfBase ? (port + 1) % (1 << 16) : port;
+    }
 }

@@ -22,8 +22,11 @@ internal sealed class PeerLinks(
     FetchReporter reports, IOptions<PeerLinkOptions> options, TimeProvider time,
     ILogger<PeerLinks> log) : IPeerLinks, IPeerRequestSender, ISwarmObserver
 {
-    /// <summary>Prefixes of the protocols and the agent version that identify an OpSync peer.</summary>
-    private const string OwnProtocols = "/opsync/", OwnAgent = "opsync/";
+    /// <summary>Prefix of the protocols that identify an OpSync peer.</summary>
+    private const string OwnProtocols = "/opsync/";
+
+    /// <summary>Prefix of an OpSync peer's agent version.</summary>
+    private const string OwnAgent = "opsync/";
 
     /// <summary>Maximum number of identify messages cached for connected peers that have no link yet.</summary>
     internal const int IdentifyCacheMax = 4_096;

@@ -79,7 +79,7 @@ internal sealed class HedgingPolicy(double share, TimeSpan minDelay, TimeSpan ma
         if (!IsKnown) return maxDelay;
         double medians = isUrgent && Allows(SpareMin, isIdle: false) ? UrgentMedians : MediansMax;
         TimeSpan time = weight * Monotonic.Min(_p95, medians * Median);
-        return time < minDelay ? minDelay : time > maxDelay ? maxDelay : time;
+        return time < minDelay ? minDelay : Monotonic.Min(time, maxDelay);
     }
 
     /// <summary>Returns true if the budget allows this many more hedged requests.</summary>

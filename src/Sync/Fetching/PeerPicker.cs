@@ -143,9 +143,8 @@ internal sealed class PeerPicker(HeightOrder order, RequestWindow window, PeerTa
         bool isWorthWaiting = urgency == RequestUrgency.Far
             ? Best(peers.Available, _eligible, urgency, within, yieldMin) >= 0
             : AnySoon(within);
-        return isWorthWaiting
-            ? -1
-            : BestFree(_eligible, urgency == RequestUrgency.Far ? RequestUrgency.Soon : urgency, TimeSpan.MaxValue, yieldMin);
+        if (isWorthWaiting) return -1;
+        return BestFree(_eligible, urgency == RequestUrgency.Far ? RequestUrgency.Soon : urgency, TimeSpan.MaxValue, yieldMin);
     }
 
     /// <summary>Returns the best free peer. Non-urgent heights go in runs to peers with many free slots.</summary>

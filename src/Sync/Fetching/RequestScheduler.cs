@@ -370,8 +370,7 @@ internal sealed class RequestScheduler
             }
 
             TimeSpan needed = NeededIn(offset);
-            RequestUrgency urgency = offset - Window.Cursor < NearBlocks ? RequestUrgency.Near
-                : needed < NearMedians * _tracker.Hedging.Median ? RequestUrgency.Soon : RequestUrgency.Far;
+            RequestUrgency urgency = UrgencyOf(offset, needed);
             if (urgency != RequestUrgency.Near && !Peers.AnyBatchReady) return;
             while (Window.Wanted[offset])
             {
@@ -391,6 +390,12 @@ internal sealed class RequestScheduler
         if (!_tracker.Hedging.IsKnown) return TimeSpan.MaxValue;
         TimeSpan few = NearMedians * _tracker.Hedging.Median * Peers.Weight(Bytes.SizeExpected);
         return needed < TimeSpan.MaxValue && needed > few ? needed : few;
+    }
+
+    private RequestUrgency UrgencyOf(long offset, TimeSpan neededIn)
+    {
+        if (offset - Window.Cursor < NearBlocks) return RequestUrgency.Near;
+        return neededIn < NearMedians * _tracker.Hedging.Median ? RequestUrgency.Soon : RequestUrgency.Far;
     }
 
     /// <summary>Returns the time until the cursor reaches an offset at the current rate.</summary>

@@ -67,6 +67,6 @@ public sealed class SourceRetryPolicy(SourceRetryOptions rules)
     private TimeSpan? Within(TimeSpan time, TimeSpan now)
     {
         TimeSpan left = rules.TimeMax - now;
-        return left <= TimeSpan.Zero ? null : time < left ? time : left;
+        return left <= TimeSpan.Zero ? null : Monotonic.Min(time, left);
     }
 }

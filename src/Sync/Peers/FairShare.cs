@@ -69,16 +69,7 @@ internal sealed class FairShare
         int available = Math.Min(tokens, freeSlots);
         Claimant self = Find(requester, now);
         self.RequestedAt = now;
-        _competitors.Clear();
-        bool isOutranked = false;
-        foreach (Claimant other in _claimants.Values)
-        {
-            if (ReferenceEquals(other, self) || !other.IsActive(now)) continue;
-            isOutranked |= other.Rank < self.Rank;
-            if (!other.IsWaiting(now) || other.Rank != self.Rank) continue;
-            _competitors.Add(other);
-            other.Simulated = (other.Pass, other.Shortfall);
-        }
+        bool isOutranked = CollectCompetitors(self, now);
 
         // Reserving a token for a new claimant would delay the others, so it borrows one in advance.
         bool isPossible = wanted > 0 && (self.Rank == Rank.New ? freeSlots : available) > 0;
@@ -196,10 +187,28 @@ internal sealed class FairShare
         int priority = requester.IsUnproductive
             ? requester.Priority - PeerRequester.LowestPriority + PriorityMax
             : requester.Priority;
-        claimant.Rank = !requester.IsUnproductive || (claimant.IsNew && priority > 0) ? Rank.Served
-            : claimant.IsNew ? Rank.New : Rank.InVain;
+        if (!requester.IsUnproductive || (claimant.IsNew && priority > 0)) claimant.Rank = Rank.Served;
+        else claimant.Rank = claimant.IsNew ? Rank.New : Rank.InVain;
         claimant.Stride = Math.Pow(4, -Math.Clamp(priority, -PriorityMax, PriorityMax));
         return claimant;
+    }
+
+    /// <summary>Collects the waiting claimants of the same rank.</summary>
+    /// <returns>True if an active claimant has a better rank.</returns>
+    private bool CollectCompetitors(Claimant self, TimeSpan now)
+    {
+        _competitors.Clear();
+        bool isOutranked = false;
+        foreach (Claimant other in _claimants.Values)
+        {
+            if (ReferenceEquals(other, self) || !other.IsActive(now)) continue;
+            isOutranked |= other.Rank < self.Rank;
+            if (!other.IsWaiting(now) || other.Rank != self.Rank) continue;
+            _competitors.Add(other);
+            other.Simulated = (other.Pass, other.Shortfall);
+        }
+
+        return isOutranked;
     }
 
     private sealed class Claimant

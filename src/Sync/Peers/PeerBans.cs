@@ -46,8 +46,15 @@ internal sealed class PeerBans(PeerPolicyOptions options)
     }
 
     /// <summary>End of the ban or of the block, whichever is later; null if there is none.</summary>
-    public DateTimeOffset? ExcludedUntil =>
-        !IsExcluded ? null : _blockedUntil > _wall + _banLeft ? _blockedUntil : _wall + _banLeft;
+    public DateTimeOffset? ExcludedUntil
+    {
+        get
+        {
+            if (!IsExcluded) return null;
+            DateTimeOffset bannedUntil = _wall + _banLeft;
+            return _blockedUntil > bannedUntil ? _blockedUntil : bannedUntil;
+        }
+    }
 
     /// <summary>Applies the sanction for proven misbehavior.</summary>
     /// <param name="misbehavior">The offense; null if unknown.</param>

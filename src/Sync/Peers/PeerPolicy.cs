@@ -1,4 +1,3 @@
-using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 
 namespace OpSync.Sync.Peers;
@@ -135,11 +134,16 @@ public sealed class PeerPolicy
             for (int i = 0; i < granted; i++) _inFlight.Enqueue(now);
         }
 
-        RequestGrant grant = granted == wanted ? new RequestGrant(granted, TimeSpan.Zero, null)
-            : freeSlots <= tokens ? new RequestGrant(granted, _rateController.RoundTrip, RefusalReason.InFlightFull)
-            : new RequestGrant(
-                granted, Longer(_rateController.WaitForNext(now), _rateController.RoundTrip, tokens > granted),
-                RefusalReason.RateLimited);
+        RequestGrant grant = new(granted, TimeSpan.Zero, null);
+        if (granted != wanted)
+        {
+            TimeSpan roundTrip = _rateController.RoundTrip;
+            grant = freeSlots <= tokens
+                ? new RequestGrant(granted, roundTrip, RefusalReason.InFlightFull)
+                : new RequestGrant(
+                    granted, Longer(_rateController.WaitForNext(now), roundTrip, tokens > granted), RefusalReason.RateLimited);
+        }
+
         // The available capacity is reserved for others.
         bool isReserved = requester.IsUnproductive && Math.Min(freeSlots, tokens) > 0;
         TimeSpan retryDelay = isReserved
@@ -176,27 +180,11 @@ public sealed class PeerPolicy
     }
 
     /// <summary>Reports the outcome of a request.</summary>
-    /// <param name="elapsed">
-    /// The response time, which feeds a moving average for good responses. Zero if not measured, which leaves the speed estimates
-    /// unchanged.
-    /// </param>
-    /// <param name="firstByte">Time to the first byte; zero if unknown.</param>
-    /// <param name="late">True if this is the final outcome of a request that was already reported as timed out.</param>
-    /// <param name="chainId">Chain of the requested block; 0 if unspecified.</param>
-    /// <param name="gap">
-    /// For a malformed response: a mismatch that suggests wrong local rules rather than misbehavior. The penalty is then
-    /// deferred.
-    /// </param>
-    /// <param name="awaitsProof">
-    /// For a good response: true if the block is not verified yet. It is credited by <see cref="CreditVerified"/>.
-    /// </param>
     /// <returns>The resulting sanction.</returns>
-    public PeerSanction Report(
-        FetchOutcome outcome, int bytes, TimeSpan elapsed, TimeSpan now,
-        DateTimeOffset wall, TimeSpan firstByte = default, bool late = false,
-        ulong chainId = 0, ulong number = 0, ChainRulesMismatch? gap = null, bool awaitsProof = false)
+    public PeerSanction Report(in RequestResult result, TimeSpan now, DateTimeOffset wall)
     {
-        if (!late) _inFlight.TryDequeue(out _);
+        FetchOutcome outcome = result.Outcome;
+        if (!result.IsLate) _inFlight.TryDequeue(out _);
         if (outcome == FetchOutcome.NotAsked)
         {
             _requests--;
@@ -204,42 +192,22 @@ public sealed class PeerPolicy
             return PeerSanction.None;
         }
 
-        _bytes += Math.Max(0, bytes);
-        bool responded = outcome is FetchOutcome.Good or FetchOutcome.NotFound or FetchOutcome.Malformed;
-        if (responded && elapsed > TimeSpan.Zero)
-            _rateController.OnResponse(firstByte > TimeSpan.Zero ? firstByte : elapsed, elapsed, bytes, now);
-        if (responded) _failures = Math.Max(0, _failures - FailureDecay);
-        bool isTooFast = outcome == FetchOutcome.RateLimited && !_options.SaysLimits;
-        if (!late && (isTooFast || (outcome == FetchOutcome.Failed && ++_failures >= FailuresMin)))
+        _bytes += Math.Max(0, result.Bytes);
+        if (result.HasResponse) OnResponse(result, now);
+        else if (!result.IsLate) SlowDownIfRefused(outcome, now);
+        if (result.IsLate && !SyncPeerScorer.IsRejected(outcome)) return PeerSanction.None;
+
+        if (outcome == FetchOutcome.Malformed && result.RulesMismatch is { } mismatch)
         {
-            _failures = 0;
-            _rateController.OnRefused(now);
-        }
-
-        if (outcome == FetchOutcome.Good) _replyTime = _replyTime is { } known ? known + (elapsed - known) / 8 : elapsed;
-        if (outcome is FetchOutcome.Good or FetchOutcome.NotFound) _timeoutsInRow = 0;
-
-        // The peer is alive, so end its timeout cooldown. A late request was already penalized when it timed out. If its response
-        // still arrives, refund the extra token; otherwise a peer that is only occasionally slow would be underused.
-        if (responded)
-        {
-            _cooldownUntil = TimeSpan.MinValue;
-            _respondedAt = now;
-        }
-
-        if (late && responded) _rateController.Refund(now);
-        if (late && !SyncPeerScorer.IsRejected(outcome)) return PeerSanction.None;
-
-        if (outcome == FetchOutcome.Malformed && gap is { } mismatch)
-        {
-            Defer(PendingPenalty.Of(chainId, in mismatch));
+            Defer(PendingPenalty.Of(result.ChainId, in mismatch));
             return PeerSanction.None;
         }
 
-        if (outcome == FetchOutcome.Good && awaitsProof) return PeerSanction.None;
-        PeerSanction sanction = Record(outcome, now, wall, chainId == 0 ? null : new ProvenMisbehavior(chainId, number, outcome));
+        if (outcome == FetchOutcome.Good && result.AwaitsVerification) return PeerSanction.None;
+        ProvenMisbehavior? offense = result.ChainId == 0 ? null : new ProvenMisbehavior(result.ChainId, result.Number, outcome);
+        PeerSanction sanction = Record(outcome, now, wall, offense);
         if (outcome != FetchOutcome.Timeout) return sanction;
-        bool respondsToOthers = _respondedAt > now - elapsed;
+        bool respondsToOthers = _respondedAt > now - result.Elapsed;
         _rateController.OnTimeout(now, respondsToOthers);
 
         // A peer that responded to other requests is busy, not gone. Lower concurrency helps it; a cooldown does not.
@@ -449,4 +417,29 @@ public sealed class PeerPolicy
     private static TimeSpan Min(TimeSpan a, TimeSpan b) => a < b ? a : b;
 
     private static PeerSanction Worse(PeerSanction a, PeerSanction b) => a > b ? a : b;
+
+    private void OnResponse(in RequestResult result, TimeSpan now)
+    {
+        TimeSpan elapsed = result.Elapsed;
+        TimeSpan firstByte = result.FirstByteAfter > TimeSpan.Zero ? result.FirstByteAfter : elapsed;
+        if (elapsed > TimeSpan.Zero) _rateController.OnResponse(firstByte, elapsed, result.Bytes, now);
+        _failures = Math.Max(0, _failures - FailureDecay);
+        if (result.Outcome == FetchOutcome.Good) _replyTime = _replyTime is { } known ? known + (elapsed - known) / 8 : elapsed;
+        if (result.Outcome is FetchOutcome.Good or FetchOutcome.NotFound) _timeoutsInRow = 0;
+
+        // The peer is alive, so end its timeout cooldown. A late request was already penalized when it timed out. If its response
+        // still arrives, refund the extra token; otherwise a peer that is only occasionally slow would be underused.
+        _cooldownUntil = TimeSpan.MinValue;
+        _respondedAt = now;
+        if (result.IsLate) _rateController.Refund(now);
+    }
+
+    private void SlowDownIfRefused(FetchOutcome outcome, TimeSpan now)
+    {
+        if (outcome == FetchOutcome.Failed) _failures++;
+        bool isTooFast = outcome == FetchOutcome.RateLimited && !_options.SaysLimits;
+        if (!isTooFast && _failures < FailuresMin) return;
+        _failures = 0;
+        _rateController.OnRefused(now);
+    }
 }

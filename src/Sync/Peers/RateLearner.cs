@@ -175,7 +175,8 @@ internal sealed class RateLearner
         {
             // If demand was below the rate, the delivered rate does not reflect the server's limit, so the cut is bounded.
             double delivered = _roundResponses / taken.TotalSeconds;
-            double least = tokens <= SureTokens ? Rate * ShallowCut : _roundLimited ? 0 : Rate / 2;
+            double deepCut = _roundLimited ? 0 : Rate / 2;
+            double least = tokens <= SureTokens ? Rate * ShallowCut : deepCut;
             Cut(Math.Max(least, Math.Min(Rate, delivered)) * SettleAt);
             owed = (int)Math.Ceiling(Math.Min(tokens, RoundResponsesMin));
         }

@@ -47,7 +47,7 @@ public sealed class RangePostRulesTests
     public void Operator_and_internal_ranges_have_separate_limits(int ordered, int own, string? purpose, string? refusal)
     {
         IEnumerable<ChainDocument.OpenRange> open = Enumerable.Repeat(new ChainDocument.OpenRange(), ordered)
-            .Concat(Enumerable.Repeat(new ChainDocument.OpenRange { Wish = "node" }, own));
+            .Concat(Enumerable.Repeat(new ChainDocument.OpenRange { Purpose = "node" }, own));
 
         Assert.Equal(refusal, RangePostRules.CheckCapacity(Post(1, 9, 9) with { Purpose = purpose }, open));
     }

@@ -105,9 +105,10 @@ public sealed class PeerPolicyRulesTests
     private static PeerPolicy New(PeerState? state = null) => new(new PeerPolicyOptions(), state, Wall, default);
 
     private static PeerSanction Break(PeerPolicy policy, ulong number, ulong fork) => policy.Report(
-        FetchOutcome.Malformed, 100, default, default, Wall, chainId: Chain, number: number,
-        gap: new ChainRulesMismatch(
-            ChainRulesMismatchKind.NewerFork, number, TestChain.Hash(number, fork), Fork.Isthmus, false, 1_000, 1_000, 0));
+        new(FetchOutcome.Malformed, 100, default, ChainId: Chain, Number: number,
+        RulesMismatch: new ChainRulesMismatch(
+            ChainRulesMismatchKind.NewerFork, number, TestChain.Hash(number, fork), Fork.Isthmus, false, 1_000, 1_000, 0)),
+            default, Wall);
 
     private static PeerSanction Accept(PeerPolicy policy, ulong number) =>
         policy.ResolvePending(Chain, new BlockId(number, TestChain.Hash(number)), default, Wall);

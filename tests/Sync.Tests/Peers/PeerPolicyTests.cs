@@ -101,7 +101,7 @@ public sealed class PeerPolicyTests
         Report(policy, FetchOutcome.Timeout);
         Assert.Equal(0, policy.Persist().Tokens);
 
-        policy.Report(FetchOutcome.Good, 100, TimeSpan.FromSeconds(3), _now, _wall, late: true);
+        policy.Report(new(FetchOutcome.Good, 100, TimeSpan.FromSeconds(3), IsLate: true), _now, _wall);
 
         Assert.Equal(1, policy.Persist().Tokens);
         Assert.Equal(-1, Snapshot(policy).Score);
@@ -122,7 +122,7 @@ public sealed class PeerPolicyTests
     public void Served_block_raises_the_peer_score_only_once_it_is_verified()
     {
         PeerPolicy policy = Policy();
-        policy.Report(FetchOutcome.Good, 100, TimeSpan.FromMilliseconds(5), _now, _wall, awaitsProof: true);
+        policy.Report(new(FetchOutcome.Good, 100, TimeSpan.FromMilliseconds(5), AwaitsVerification: true), _now, _wall);
         Assert.Equal((0.0, 0L), (Snapshot(policy).Score, Snapshot(policy).Count(FetchOutcome.Good)));
         policy.CreditVerified(3, _wall);
         Assert.Equal((1.5, 3L), (Snapshot(policy).Score, Snapshot(policy).Count(FetchOutcome.Good)));
@@ -133,9 +133,9 @@ public sealed class PeerPolicyTests
     {
         PeerPolicy policy = Policy();
         Assert.Null(Snapshot(policy).ReplyTime);
-        policy.Report(FetchOutcome.Good, 1, TimeSpan.FromMilliseconds(800), _now, _wall);
-        policy.Report(FetchOutcome.Good, 1, TimeSpan.FromMilliseconds(1_600), _now, _wall);
-        policy.Report(FetchOutcome.Failed, 0, TimeSpan.FromSeconds(10), _now, _wall);
+        policy.Report(new(FetchOutcome.Good, 1, TimeSpan.FromMilliseconds(800)), _now, _wall);
+        policy.Report(new(FetchOutcome.Good, 1, TimeSpan.FromMilliseconds(1_600)), _now, _wall);
+        policy.Report(new(FetchOutcome.Failed, 0, TimeSpan.FromSeconds(10)), _now, _wall);
         Assert.Equal(TimeSpan.FromMilliseconds(900), Snapshot(policy).ReplyTime);
     }
 
@@ -387,7 +387,7 @@ public sealed class PeerPolicyTests
         Report(policy, FetchOutcome.Timeout);
         Assert.Equal(RefusalReason.Resting, Admit(policy, 1).Reason);
 
-        policy.Report(FetchOutcome.Good, 100, TimeSpan.FromSeconds(3), _now, _wall, TimeSpan.FromSeconds(3), late: true);
+        policy.Report(new(FetchOutcome.Good, 100, TimeSpan.FromSeconds(3), TimeSpan.FromSeconds(3), IsLate: true), _now, _wall);
 
         Assert.Equal(1, Admit(policy, 1).Granted);
         PeerSnapshot snapshot = Snapshot(policy);
@@ -403,7 +403,8 @@ public sealed class PeerPolicyTests
         PeerPolicy policy = Policy();
         Report(policy, FetchOutcome.Timeout);
         Assert.Equal(
-            PeerSanction.CooledDown, policy.Report(FetchOutcome.Malformed, 0, TimeSpan.FromSeconds(3), _now, _wall, late: true));
+            PeerSanction.CooledDown,
+            policy.Report(new(FetchOutcome.Malformed, 0, TimeSpan.FromSeconds(3), IsLate: true), _now, _wall));
         Assert.Equal(-21, Snapshot(policy).Score);   // and a timeout
     }
 
@@ -582,13 +583,13 @@ public sealed class PeerPolicyTests
         Report(policy, FetchOutcome.Good);
         ReplyTimeout before = policy.Timeout;
 
-        Assert.Equal(PeerSanction.CooledDown, policy.Report(FetchOutcome.Malformed, 0, TimeSpan.Zero, _now, _wall));
+        Assert.Equal(PeerSanction.CooledDown, policy.Report(new(FetchOutcome.Malformed, 0, TimeSpan.Zero), _now, _wall));
 
         Assert.Equal(before, Snapshot(policy).Timeout);
     }
 
     private PeerSanction Report(PeerPolicy policy, FetchOutcome outcome, int bytes = 0) =>
-        policy.Report(outcome, bytes, TimeSpan.FromMilliseconds(50), _now, _wall);
+        policy.Report(new(outcome, bytes, TimeSpan.FromMilliseconds(50)), _now, _wall);
 
     private void Lie(PeerPolicy policy, int times)
     {

@@ -127,7 +127,7 @@ public sealed class PermittedRateTests(ITestOutputHelper output)
             now += TimeSpan.FromMilliseconds(100);
             TimeSpan took = TimeSpan.FromMilliseconds(i);
             policy.Report(
-                i % 50 == 0 ? FetchOutcome.Failed : FetchOutcome.Good, 1, took, now, DateTimeOffset.UnixEpoch + now, took);
+                new(i % 50 == 0 ? FetchOutcome.Failed : FetchOutcome.Good, 1, took, took), now, DateTimeOffset.UnixEpoch + now);
         }
 
         Assert.Equal(100, policy.Snapshot(now, DateTimeOffset.UnixEpoch + now).Rate);

@@ -112,6 +112,6 @@ internal sealed class VirtualAsker
             case FetchOutcome.Malformed: Lies++; break;
         }
 
-        Policy.Report(outcome, 30_000, _net.Now - sent, _net.Now, Wall, _net.Now - sent, late);
+        Policy.Report(new(outcome, 30_000, _net.Now - sent, _net.Now - sent, late), _net.Now, Wall);
     }
 }

@@ -1,0 +1,145 @@
+using OpSync.Contracts.Ranges;
+
+namespace OpSync.Grains.Ranges;
+
+/// <summary>Tracks which of a chain's peers are available to its ranges. The caller persists the document.</summary>
+internal sealed class ChainPeers(ChainDocument document, TimeProvider time)
+{
+    /// <summary>Maximum number of peers per chain; the least recently updated one is evicted first.</summary>
+    private const int PeersMax = 1_024;
+
+    /// <summary>Maximum number of unusable peers listed by name in a range's context.</summary>
+    private const int ProblemsListedMax = 8;
+
+    /// <summary>
+    /// An update whose sequence number is behind the last one by less than this many milliseconds arrived out of order. If it is
+    /// further behind, the clock of the peer's silo was set back.
+    /// </summary>
+    private const long ReorderWindowMs = 30_000;
+
+    /// <summary>
+    /// A peer grain sends an update every 10 seconds. After this long without one, its silo may have died. An unavailable peer
+    /// gets no requests, so nothing else would reactivate its grain.
+    /// </summary>
+    private static readonly TimeSpan UpdateTimeout = TimeSpan.FromSeconds(30);
+
+    /// <summary>Maximum number of peer grains activated per review, least recently updated first.</summary>
+    private const int WokenMax = 16;
+
+    private readonly Dictionary<string, AvailablePeer> _usable = [];
+    private readonly SortedDictionary<string, PeerProblem> _problems = new(StringComparer.Ordinal);   // by peer id
+    private readonly Dictionary<string, long> _lastSequence = [];
+    private readonly Dictionary<string, long> _receivedAt = [];   // by peer id: time of the last update or activation
+    private readonly long _since = time.GetTimestamp();
+
+    /// <summary>
+    /// Peers with no update since the chain grain was activated. Their grains may be inactive, and only a request activates them,
+    /// so ranges may use such a peer until its first update.
+    /// </summary>
+    private readonly HashSet<string> _unconfirmed = [.. document.Peers];
+
+    /// <summary>The peers that have reported that they are usable.</summary>
+    public IEnumerable<string> Usable => _usable.Keys.Order(StringComparer.Ordinal);
+
+    /// <summary>The peers that ranges may use.</summary>
+    public AvailablePeer[] Available =>
+    [
+        .. _usable.Values.Concat(_unconfirmed.Select(static id => new AvailablePeer(new PeerKey(id), 1)))
+            .OrderBy(static o => o.Peer)
+    ];
+
+    /// <summary>Known peers that are temporarily unavailable.</summary>
+    public IEnumerable<string> Unavailable =>
+        document.Peers.Where(id => !_usable.ContainsKey(id) && !_unconfirmed.Contains(id) && !document.BannedPeers.Contains(id));
+
+    /// <summary>The most important problems, starting with the operator's unusable peers.</summary>
+    public IEnumerable<PeerProblem> Problems => _problems.Values
+        .OrderByDescending(static t => t.IsOperators).ThenBy(t => _usable.ContainsKey(t.PeerId)).Take(ProblemsListedMax);
+
+    /// <summary>Applies a peer's update, unless it arrived out of order.</summary>
+    public (bool IsDocumentChanged, bool IsContextChanged) Apply(PeerAvailabilityUpdate update)
+    {
+        long last = _lastSequence.GetValueOrDefault(update.PeerId);
+        if (update.Sequence != 0 && update.Sequence < last && last - update.Sequence < ReorderWindowMs) return default;
+        _lastSequence[update.PeerId] = update.Sequence;
+
+        bool wasKnown = Touch(update.PeerId);
+        bool wasBanned = document.BannedPeers.Remove(update.PeerId);
+        bool isBanned = update.BannedUntil is not null;
+        if (isBanned) document.BannedPeers.Add(update.PeerId);
+
+        bool isContextChanged = _unconfirmed.Remove(update.PeerId);
+        isContextChanged |= SetUsable(update);
+        isContextChanged |= SetProblem(update);
+        return (!wasKnown || wasBanned != isBanned, isContextChanged);
+    }
+
+    /// <summary>Adds a peer if it is new, and marks it as the most recently updated one.</summary>
+    /// <returns>True if it was already known.</returns>
+    public bool Touch(string peerId)
+    {
+        _receivedAt[peerId] = time.GetTimestamp();
+        bool wasKnown = document.Peers.Remove(peerId);
+        if (document.Peers.Count >= PeersMax) Remove(document.Peers[0]);
+        document.Peers.Add(peerId);
+        return wasKnown;
+    }
+
+    /// <returns>True if the peer was part of the ranges' context.</returns>
+    public bool Remove(string peerId)
+    {
+        document.Peers.Remove(peerId);
+        document.BannedPeers.Remove(peerId);
+        _lastSequence.Remove(peerId);
+        _receivedAt.Remove(peerId);
+        return _usable.Remove(peerId) | _unconfirmed.Remove(peerId) | _problems.Remove(peerId);
+    }
+
+    /// <summary>Returns unavailable peers that have sent no update for a long time, and restarts their timeouts.</summary>
+    public string[] TakeSilent()
+    {
+        long now = time.GetTimestamp();
+        string[] silent =
+        [
+            .. Unavailable.Where(id => time.GetElapsedTime(ReceivedAt(id), now) >= UpdateTimeout)
+                .OrderBy(ReceivedAt).Take(WokenMax),
+        ];
+        foreach (string id in silent) _receivedAt[id] = now;
+        return silent;
+
+        long ReceivedAt(string id) => _receivedAt.GetValueOrDefault(id, _since);
+    }
+
+    /// <summary>Describes the problems for the status of a stalled range.</summary>
+    /// <param name="network">Name of the chain if it is a known network; otherwise null.</param>
+    public string DescribeProblems(ulong chainId, string? network)
+    {
+        string named = string.Join("; ", _problems.Values.Take(ProblemsListedMax).Select(static t => $"{t.PeerId} {t.Problem}"));
+        if (_problems.Count > ProblemsListedMax) named += $"; and {_problems.Count - ProblemsListedMax} more";
+        bool isOtherChain = _usable.Count + _unconfirmed.Count == 0 && _problems.Count > 0
+            && _problems.Values.All(static t => t.IsOtherChain);
+        if (!isOtherChain) return named;
+        return network is not null
+            ? $"{named}; check that they serve {network}"
+            : $"{named}; check that rollup.json is for the right chain: its `l2_chain_id` is {chainId}";
+    }
+
+    private bool SetUsable(PeerAvailabilityUpdate update)
+    {
+        if (!update.Usable) return _usable.Remove(update.PeerId);
+        AvailablePeer available = new(
+            new PeerKey(update.PeerId), update.InFlightMax, new PeerOrigin(update.Site, update.IsOperators), update.Pardons,
+            update.Headers, update.Order);
+        bool isChanged = !_usable.TryGetValue(update.PeerId, out AvailablePeer before) || before != available;
+        _usable[update.PeerId] = available;
+        return isChanged;
+    }
+
+    private bool SetProblem(PeerAvailabilityUpdate update)
+    {
+        if (update.Problem.Length == 0) return _problems.Remove(update.PeerId);
+        bool isChanged = _problems.GetValueOrDefault(update.PeerId).Problem != update.Problem;
+        _problems[update.PeerId] = new PeerProblem(update.PeerId, update.Problem, update.IsOperators);
+        return isChanged;
+    }
+}

@@ -1,0 +1,78 @@
+using OpSync.Contracts.Ranges;
+using OpSync.Sync.Ranges;
+
+namespace OpSync.Grains.Ranges;
+
+/// <summary>Orders a chain's open ranges. Of several ranges that need a height, the earliest one fetches it.</summary>
+internal sealed class ChainRangeOrder(ChainDocument document)
+{
+    private readonly HashSet<string> _tryAnchor = [];   // ranges that fetch their anchor even if another range has that height
+
+    /// <summary>The current assignment of heights to ranges.</summary>
+    public RangeOverlapAssignment Overlaps => new(document.Ranges.Select(DemandOf));
+
+    /// <summary>Returns the heights that other ranges fetch for a range, and its effective priority.</summary>
+    public (BlockRange[] Withheld, int Priority) AssignmentOf(ChainDocument.OpenRange range)
+    {
+        RangeOverlapAssignment overlaps = Overlaps;
+        RangeDemand demand = DemandOf(range);
+        IEnumerable<BlockRange> withheld = overlaps.WithheldFrom(demand);
+        if (_tryAnchor.Contains(range.Id)) withheld = withheld.SelectMany(s => s.Last == demand.Heights.Last ? CutTop(s) : [s]);
+        return ([.. withheld], overlaps.PriorityOf(demand));
+
+        static BlockRange[] CutTop(BlockRange span) => span.Count == 1 ? [] : [new BlockRange(span.First, span.Last - 1)];
+    }
+
+    /// <summary>Puts a range behind all others, as if it had been opened last.</summary>
+    public void PutLast(ChainDocument.OpenRange range)
+    {
+        document.Ranges.Remove(range);
+        document.Ranges.Add(range);
+    }
+
+    public void OnClosed(string rangeId) => _tryAnchor.Remove(rangeId);
+
+    /// <summary>
+    /// If range A waits for range B, and B is stuck above the height that A needs, moves B behind A so that A can proceed.
+    /// </summary>
+    /// <remarks>
+    /// Several ranges over the same heights may each have an anchor that no peer knows. All ranges that waited for B therefore
+    /// try their anchors immediately. Otherwise the next one would block the others for as long as B did.
+    /// </remarks>
+    public bool ReorderStuck(Dictionary<string, RangeReport> reports)
+    {
+        RangeReport[] waiting =
+            [.. reports.Values.Where(r => r.Stall == StallReason.WaitingForOtherRange && FindStuck(r).Length > 0)];
+        bool changed = false;
+        foreach (RangeReport range in waiting) changed |= _tryAnchor.Add(range.RangeId);
+        foreach (RangeReport range in waiting)
+        {
+            foreach (string stuck in FindStuck(range))
+            {
+                PutLast(document.Ranges.Find(r => r.Id == stuck)!);
+                changed |= Overlaps.Before(stuck).Any(r => r.Id == range.RangeId);
+            }
+        }
+
+        return changed;
+
+        string[] FindStuck(RangeReport range) => range.Cursor is not { } cursor ? []
+            : [.. Overlaps.Before(range.RangeId).Select(static r => r.Id).Where(
+                id => reports.GetValueOrDefault(id) is { } other && IsStuckAbove(other, cursor, IsInternal(range.RangeId)))];
+
+        // With a wrong anchor, B is also stuck at a height whose block A may be able to fetch. If B has no peers left, they may
+        // all be in cooldown for B only, so internal ranges do not wait for it.
+        bool IsStuckAbove(RangeReport other, ulong cursor, bool isInternal) => other.Stall switch
+        {
+            StallReason.HashMismatch => other.Cursor >= cursor,
+            StallReason.NobodyHasHeight or StallReason.RulesMismatch => other.Cursor > cursor,
+            StallReason.NoPeers => isInternal && !IsInternal(other.RangeId) && other.Cursor >= cursor,
+            _ => false,
+        };
+
+        bool IsInternal(string id) => document.Ranges.Find(r => r.Id == id)?.Purpose is not null;
+    }
+
+    private static RangeDemand DemandOf(ChainDocument.OpenRange range) =>
+        new(range.Id, range.Target.ToTarget(), range.Priority, range.Paused);
+}
