@@ -32,4 +32,17 @@ public sealed class NodeRetentionHoldTests
     [Fact]
     public void Unreachable_node_ahead_of_the_store_is_not_treated_as_too_far_behind() =>
         Assert.True(NodeRetentionHold.Holds(Chain, new BlockRange(1, Last), Last + 5, NodeState.Unreachable));
+
+    [Theory]
+    [InlineData(3, true)]
+    [InlineData(14, true)]
+    [InlineData(15, false)]
+    public void Node_of_a_200_ms_chain_is_backfilled_for_up_to_14_days(ulong days, bool isBackfilled)
+    {
+        ChainSpec fast = new(
+            Chain.ChainId, Chain.Genesis, Chain.GenesisTime, Chain.L1Genesis, Chain.Forks, new BlockTime(0, 200));
+        ulong head = Last - (days * 10 * Day);
+        Assert.Equal(isBackfilled, NodeRetentionHold.CanBackfill(fast, head + 1, Last));
+        Assert.Equal(isBackfilled, NodeRetentionHold.Holds(fast, new BlockRange(Last, Last), head, NodeState.Waiting));
+    }
 }
