@@ -107,6 +107,7 @@ internal sealed class HeadGrain(
     {
         if (!_isServed || !_signers.IsFollowed) return Task.FromResult(new SignerSet(null));
         _silos.Apply(gossip);
+        if (gossip.Blocks.Length > 0) poller.OnGossip(ChainId);
         if (gossip.Blocks.Length > 0) _source.OnChainAdvanced();
         foreach (GossipedBlock block in gossip.Blocks)
         {

@@ -6,6 +6,7 @@ using OpSync.Codec.Primitives;
 using OpSync.Contracts.Heads;
 using OpSync.Silo.Chains;
 using OpSync.Silo.Http;
+using OpSync.Sync.Fetching;
 using OpSync.Sync.Heads;
 
 namespace OpSync.Silo.Heads;
@@ -23,12 +24,16 @@ internal sealed class HeadSourcePoller(
     /// <summary>Polling stops if the grain has not renewed its request for this long.</summary>
     private static readonly TimeSpan LeaseDuration = TimeSpan.FromSeconds(15);
 
+    /// <summary>Gossip counts as interrupted once its next block is this late.</summary>
+    private static readonly TimeSpan GossipDelayMax = TimeSpan.FromSeconds(1);
+
     private readonly ConcurrentDictionary<ulong, PolledChain> _polled = new();
     private readonly CancellationTokenSource _stopping = new();
 
     private sealed class PolledChain
     {
         public long RenewedAt;
+        public long GossipAt = long.MinValue;
         public IReadOnlyList<SourceEndpoint> Offered = [];
         public bool IsSignerInDoubt;
         public ulong? Height;
@@ -37,8 +42,9 @@ internal sealed class HeadSourcePoller(
     }
 
     /// <summary>A polled source and its last result.</summary>
-    private sealed record Asked(TrustedSourceClient Poll)
+    private sealed record PolledSource(TrustedSourceClient Poll, SourcePollSchedule Schedule)
     {
+        /// <summary>Completes when the next poll is due.</summary>
         public Task Pending { get; set; } = Task.CompletedTask;
 
         public string? Problem { get; set; } = "";   // empty until the first result is logged
@@ -68,6 +74,11 @@ internal sealed class HeadSourcePoller(
         }
     }
 
+    public void OnGossip(ulong chainId)
+    {
+        if (_polled.TryGetValue(chainId, out PolledChain? polled)) polled.GossipAt = time.GetTimestamp();
+    }
+
     public Task<BlockId?> FindSignedAsync(ulong chainId, ulong number, CancellationToken cancellationToken) =>
         Find(chainId) is { } chain ? signed.FindAsync(chain.Spec, number, cancellationToken) : Task.FromResult<BlockId?>(null);
 
@@ -85,7 +96,7 @@ internal sealed class HeadSourcePoller(
     private async Task PollLoopAsync(ServedChain chain, PolledChain polled)
     {
         ulong chainId = chain.Spec.ChainId;
-        Dictionary<string, Asked> sources = [];
+        Dictionary<string, PolledSource> sources = [];
         long signerAt = long.MinValue;
         Task signer = Task.CompletedTask;
         while (!_stopping.IsCancellationRequested && time.GetElapsedTime(polled.RenewedAt) < LeaseDuration)
@@ -106,21 +117,25 @@ internal sealed class HeadSourcePoller(
                 ulong? height = polled.Height;
                 foreach (SourceEndpoint endpoint in endpoints)
                 {
-                    if (!sources.TryGetValue(endpoint.Key, out Asked? source) || !source.Poll.HasSettings(endpoint, following.L1))
+                    if (!sources.TryGetValue(endpoint.Key, out PolledSource? source)
+                        || !source.Poll.HasSettings(endpoint, following.L1))
                     {
-                        sources[endpoint.Key] = source = new Asked(
-                            new TrustedSourceClient(client, endpoint, chain.LiveSpec, time, following.L1));
+                        sources[endpoint.Key] = source = new PolledSource(
+                            new TrustedSourceClient(client, endpoint, chain.LiveSpec, time, following.L1),
+                            new SourcePollSchedule(options.SourcePeriod));
                     }
 
-                    if (source.Pending.IsCompleted) source.Pending = PollSourceAsync(chainId, source, height);
+                    if (source.Pending.IsCompleted) source.Pending = PollSourceAsync(chain.Spec, polled, source, height);
                 }
             }
             catch (Exception e) when (!_stopping.IsCancellationRequested)
             {
                 Log.DeliveryFailed(log, nameof(IHeadGrain), 1, e);
+                await DelayAsync(options.SourcePeriod).ConfigureAwait(false);
             }
 
-            await Task.Delay(options.SourcePeriod, time, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            Task period = DelayAsync(options.SourcePeriod);
+            await Task.WhenAny(sources.Values.Select(static s => s.Pending).Append(period)).ConfigureAwait(false);
         }
 
         await Task.WhenAll(sources.Values.Select(static s => s.Pending).Append(signer)).ConfigureAwait(false);
@@ -134,8 +149,12 @@ internal sealed class HeadSourcePoller(
         return elapsed >= (polled.IsSignerInDoubt ? options.SignerDoubtPeriod : options.SignerPeriod);
     }
 
-    private async Task PollSourceAsync(ulong chainId, Asked source, ulong? height)
+    /// <summary>Polls a source, reports its heads, and waits until its next poll is due.</summary>
+    private async Task PollSourceAsync(ChainSpec chain, PolledChain polled, PolledSource source, ulong? height)
     {
+        ulong chainId = chain.ChainId;
+        long startedAt = time.GetTimestamp();
+        TimeSpan interval = options.SourcePeriod;
         try
         {
             (SourceUpdate update, CallProblem? problem) = await source.Poll.PollAsync(height, _stopping.Token)
@@ -153,12 +172,30 @@ internal sealed class HeadSourcePoller(
             }
 
             source.Problem = problem?.Text;
+            if (problem?.Fault == CallFault.Limited) interval = source.Schedule.OnRateLimited(problem.RetryAfter);
+            else if (update.Unsafe is { } head) interval = IntervalAfter(head.Id.Number, chain, polled, source.Schedule);
             await grains.GetHeads(chainId).ReportSourceHeads(update).ConfigureAwait(false);
         }
         catch (Exception e)
         {
             if (!_stopping.IsCancellationRequested) Log.DeliveryFailed(log, nameof(IHeadGrain), 1, e);
         }
+
+        await DelayAsync(interval - time.GetElapsedTime(startedAt)).ConfigureAwait(false);
+    }
+
+    private TimeSpan IntervalAfter(ulong head, ChainSpec chain, PolledChain polled, SourcePollSchedule schedule)
+    {
+        TimeSpan blockTime = chain.TimeOf(head + 1) - chain.TimeOf(head);
+        bool hasGossip = polled.GossipAt != long.MinValue && time.GetElapsedTime(polled.GossipAt) < blockTime + GossipDelayMax;
+        return hasGossip || blockTime <= TimeSpan.Zero ? options.SourcePeriod : schedule.OnHead(head, blockTime);
+    }
+
+    /// <summary>Waits for a time, which may be negative, or until the silo stops.</summary>
+    private async Task DelayAsync(TimeSpan delay)
+    {
+        if (delay <= TimeSpan.Zero) return;
+        await Task.Delay(delay, time, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     private async Task PollSignerAsync(ulong chainId, Uri l1, Address contract, PolledChain polled)
@@ -166,7 +203,7 @@ internal sealed class HeadSourcePoller(
         try
         {
             (SignerUpdate update, CallProblem? problem) = await L1SignerReader.ReadAsync(
-                client, l1, contract, _stopping.Token).ConfigureAwait(false);
+                client, l1, contract, time, _stopping.Token).ConfigureAwait(false);
             if (problem is not null && polled.SignerProblem is null)
                 Log.SignerNotRead(log, NameOf(l1), chainId, problem.ForLog());
             polled.SignerProblem = problem?.Text;

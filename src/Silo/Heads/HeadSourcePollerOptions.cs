@@ -3,7 +3,7 @@ namespace OpSync.Silo.Heads;
 /// <summary>Polling intervals for trusted sources and L1.</summary>
 public sealed record HeadSourcePollerOptions
 {
-    /// <summary>Interval for polling the heads.</summary>
+    /// <summary>Interval for polling the heads while gossip delivers the new blocks.</summary>
     public TimeSpan SourcePeriod { get; init; } = TimeSpan.FromSeconds(4);
 
     /// <summary>Interval for polling the signer, as in op-node.</summary>

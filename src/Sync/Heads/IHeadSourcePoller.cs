@@ -17,6 +17,11 @@ public interface IHeadSourcePoller
     /// <param name="height">The sources are asked for their block of this height, too.</param>
     void KeepPolling(ulong chainId, IReadOnlyList<SourceEndpoint> offered, bool isSignerInDoubt = false, ulong? height = null);
 
+    /// <summary>Reports that a block arrived by gossip. While none does, the sources are polled for each new block.</summary>
+    void OnGossip(ulong chainId)
+    {
+    }
+
     /// <summary>Requests from other OpSync peers the block that the chain's signer signed at a height.</summary>
     /// <returns>The block, or null if no peer has it with its signature.</returns>
     Task<BlockId?> FindSignedAsync(ulong chainId, ulong number, CancellationToken cancellationToken);

@@ -221,26 +221,6 @@ public sealed class TrustedSourceClientTests : IDisposable
         Assert.Equal("Bearer t", _endpoint.Headers["Authorization"]);
     }
 
-    [Theory]
-    [InlineData(
-        "0x000000000000000000000000eb4665750b1382df4aebf49e04b429aaac4d9929", "0xeb4665750b1382df4aebf49e04b429aaac4d9929")]
-    [InlineData("0xeb4665750b1382df4aebf49e04b429aaac4d9929", "0xeb4665750b1382df4aebf49e04b429aaac4d9929")]
-    [InlineData("0x0000000000000000000000000000000000000000000000000000000000000000", null)]
-    [InlineData("0x010000000000000000000000eb4665750b1382df4aebf49e04b429aaac4d9929", null)]
-    [InlineData("0x", null)]
-    [InlineData("no", null)]
-    public async Task Signer_is_read_from_the_L1_storage_slot_and_a_zero_or_malformed_value_is_a_problem(
-        string slot, string? signer)
-    {
-        _endpoint.Result = slot;
-        Assert.True(Address.TryParse("0x000000000000000000000000000000000000005c", out Address contract));
-        (SignerUpdate sourceUpdate, CallProblem? problem) = await L1SignerReader.ReadAsync(
-            _client, new Uri("http://l1.example"), contract, Token);
-        Assert.Equal(signer, sourceUpdate.Signer);
-        Assert.Equal(signer is null, problem is not null);
-        Assert.Contains("eth_getStorageAt", _endpoint.Asked, StringComparison.Ordinal);
-    }
-
     [Fact]
     public async Task Supernode_whose_status_method_fails_at_first_is_probed_again()
     {

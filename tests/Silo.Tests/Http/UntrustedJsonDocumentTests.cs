@@ -67,7 +67,8 @@ public sealed class UntrustedJsonDocumentTests : HttpMessageHandler, IReadBudget
         Uri url = new("http://source.example");
         await TryAsync(Whole(status), () => Poll(SourceKind.OpNode).PollAsync(5, Token));
         await TryAsync(Whole(block), () => Poll(SourceKind.Execution).PollAsync(5, Token));
-        await TryAsync(Whole(hash), () => L1SignerReader.ReadAsync(rpc, url, default, Token));
+        await TryAsync(Whole(hash), () => L1SignerReader.ReadAsync(rpc, url, default, TimeProvider.System, Token));
+        await TryAsync(Whole(block), () => L1SignerReader.ReadAsync(rpc, url, default, TimeProvider.System, Token));
         await TryAsync(
             """{"jsonrpc":"2.0","id":1,"error":{"code":-32005,"message":"slow down","data":{"see":"url"}}}""",
             () => Poll(SourceKind.OpNode).PollAsync(5, Token));
