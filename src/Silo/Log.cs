@@ -83,6 +83,9 @@ internal static partial class Log
     [LoggerMessage(5022, LogLevel.Warning, "Failed to decode block {Number} from an RPC endpoint: {Reason}")]
     public static partial void BlockNotRead(ILogger logger, ulong number, string reason);
 
+    [LoggerMessage(5023, LogLevel.Debug, "Failed to refresh the nodes that serve blocks: {Reason}")]
+    public static partial void NodeSourcesNotRefreshed(ILogger logger, string reason);
+
     [LoggerMessage(5040, LogLevel.Information, "RPC endpoint {Endpoint} returned no account proof: {Reason}")]
     public static partial void EndpointProofFailed(ILogger logger, string endpoint, string reason);
 

@@ -66,7 +66,7 @@ internal static class PeersCommand
         TextTable.Print(
             peers,
             new("peer", p => shorten(p.PeerId)),
-            new("state", static p => p.State) { IsText = true, Tone = ToneOf },
+            new("state", DescribeState) { IsText = true, Tone = ToneOf },
             new("score", static p => p.Score.ToString("F1", CultureInfo.InvariantCulture), 1),
             new("open", static p => $"{p.InFlight}", 4),
             new("requests", static p => $"{p.Requests}", 3),
@@ -79,6 +79,8 @@ internal static class PeersCommand
             new("rejected", static p => $"{p.Rejected}", 5),
             new("agent", static p => p.Agent, 8));
     }
+
+    private static string DescribeState(PeerReport peer) => peer.GossipOnly ? $"{peer.State}, gossip only" : peer.State;
 
     private static Tone ToneOf(PeerReport peer) => peer.State switch
     {

@@ -126,6 +126,9 @@ public sealed record PeerReport
 
     /// <summary>True if the peer is known only through discovery.</summary>
     [Id(26), JsonIgnore] public bool Found { get; init; }
+
+    /// <summary>True if the peer gossips new blocks but serves no old ones, like op-node from v1.20.</summary>
+    [Id(27), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)] public bool GossipOnly { get; init; }
 }
 
 /// <summary>One score change.</summary>

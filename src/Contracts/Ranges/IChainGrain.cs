@@ -150,7 +150,7 @@ public sealed record SiloList([property: Id(0)] string[] PeerIds);
 
 /// <summary>A snapshot of a chain.</summary>
 /// <param name="RangeIds">Open user-requested ranges.</param>
-/// <param name="PeerIds">Every peer known for the chain.</param>
+/// <param name="PeerIds">Every peer known for the chain, except the fleet's own nodes.</param>
 /// <param name="UsablePeerIds">Peers that can currently take requests.</param>
 /// <param name="BannedPeerIds">Peers last reported as banned or blocked.</param>
 /// <param name="EndedRangeIds">Recently ended user-requested ranges, oldest first, at most 256.</param>
@@ -179,6 +179,18 @@ public sealed record ChainReport(
     [property: Id(9)] PeerProblem[]? PeerProblems = null,
     [property: Id(10)] string[]? InternalRangeIds = null)
 {
+    /// <summary>Healthy peers that gossip new blocks but serve no old ones; null from an older silo.</summary>
+    [Id(11)] public string[]? GossipOnlyPeerIds { get; init; }
+
+    /// <summary>The fleet's nodes that are data sources; null from an older silo, which lists them as peers.</summary>
+    [Id(12)] public string[]? NodeSourceIds { get; init; }
+
+    /// <summary>All data sources: peers, endpoints and nodes.</summary>
+    public IEnumerable<string> SourceIds => PeerIds.Concat(NodeSourceIds ?? []);
+
+    /// <summary>The nodes that can currently take requests.</summary>
+    public IEnumerable<string> UsableNodeIds => (AvailablePeers ?? []).Select(static p => p.Peer.Value).Where(NodeSourceKey.Is);
+
     /// <summary>All ranges that have not ended.</summary>
     public IEnumerable<string> OpenRangeIds => RangeIds.Concat(InternalRangeIds ?? []);
 }
@@ -233,4 +245,7 @@ public sealed record PeerAvailabilityUpdate(
 {
     /// <summary>The <see cref="Problem"/> of a peer that is connected but does not have this chain.</summary>
     public const string OtherChain = "does not serve this chain";
+
+    /// <summary>True for a healthy peer that is unusable only because it serves no old blocks.</summary>
+    [Id(11)] public bool IsGossipOnly { get; init; }
 }

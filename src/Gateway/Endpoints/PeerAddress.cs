@@ -47,7 +47,8 @@ internal static class PeerAddress
     };
 
     /// <summary>True for the name of a peer, of an RPC endpoint or of an execution client.</summary>
-    public static bool IsName(string text) => IsPeerId(text) || EndpointKey.Is(text) || ExecutionKey.Is(text);
+    public static bool IsName(string text) =>
+        IsPeerId(text) || EndpointKey.Is(text) || ExecutionKey.Is(text) || NodeSourceKey.Is(text);
 
     /// <summary>True for base58 text of the length of a peer id: a multihash of an Ed25519, secp256k1 or RSA key.</summary>
     public static bool IsPeerId(string text) => text.Length is >= 44 and <= 60 && !text.AsSpan().ContainsAnyExcept(Base58);

@@ -49,7 +49,7 @@ internal static class PeerEndpoints
         if (chain is not null && chains.Find(chain) is null) return ChainEndpoints.NoChain(chain);
         HashSet<string> ids = [];
         foreach (GatewayChain one in chain is null ? chains.All : [chains.Find(chain)!])
-            ids.UnionWith((await grains.GetChain(one.ChainId).GetReport()).PeerIds);
+            ids.UnionWith((await grains.GetChain(one.ChainId).GetReport()).SourceIds);
         return await Paging.PageAsync(
             ids, id => id, PeerAddress.IsName, cursor, limit, async id => await reports.OfPeerAsync(id));
     }
@@ -128,7 +128,7 @@ internal static class PeerEndpoints
         if (!PeerAddress.IsName(peer)) return false;
         foreach (ulong chain in chains)
         {
-            if ((await grains.GetChain(chain).GetReport()).PeerIds.Contains(peer)) return true;
+            if ((await grains.GetChain(chain).GetReport()).SourceIds.Contains(peer)) return true;
         }
 
         return (await grains.GetCluster().List()).Entries.Any(e => e.IsPeer && e.Subject == peer);

@@ -59,7 +59,8 @@ internal sealed class OnDemandBlocks(IGrainFactory grains, TimeProvider time)
         BlockRunList stored = await grains.GetReader(chain.ChainId).GetRuns(new BlockRange(block.Number, block.Number));
         if (stored.Runs.Length > 0) return;
         IChainGrain owner = grains.GetChain(chain.ChainId);
-        if ((await owner.GetReport()).UsablePeerIds.Length == 0)
+        ChainReport report = await owner.GetReport();
+        if (report.UsablePeerIds.Length == 0 && !report.UsableNodeIds.Any())
         {
             lock (_lock) _searches.Remove((chain.ChainId, name));   // peers may connect soon
             return;

@@ -35,7 +35,7 @@ internal static class ChainHealthRules
         // Clock skew makes new blocks appear late, and an unresponsive trusted source hides them.
         bool hasClockSkew = heads.ClockProblem is not null;
         HealthFinding? tip = hasClockSkew ? null : CheckTip(snapshot, chain, heads);
-        bool needsPeers = snapshot.Ranges.Any(static r => r.State == RangeState.Running);
+        bool needsPeers = snapshot.Ranges.Any(r => NeedsPeers(r, chain));
         HealthFinding? peers = needsPeers && chain.UsablePeerIds.Length == 0 && tip?.Condition != Conditions.ChainSilent
             ? new HealthFinding(
                 Conditions.NoPeers, $"Blocks are needed, but no peer is usable. {ExplainNoPeers(chain)}")
@@ -88,7 +88,7 @@ internal static class ChainHealthRules
                         $"Catching up: {heads.Missing:N0} blocks left, {filling.BlocksPerSecond:N0} per second."))
                     { Advice = null };
             case FollowState.Behind or FollowState.CaughtUp:
-                string cause = chain.UsablePeerIds.Length == 0 ? " " + ExplainNoPeers(chain) : "";
+                string cause = chain is { UsablePeerIds: [], GossipOnlyPeerIds: null or [] } ? " " + ExplainNoPeers(chain) : "";
                 return new HealthFinding(Conditions.ChainSilent, heads.Text + cause) { Advice = null };
             case FollowState.Live when heads.Unsafe is { } newest
                 && newest.Since - snapshot.Spec.TimeOf(newest.Id.Number) is var late && late > PropagationDelayMax:
@@ -234,10 +234,20 @@ internal static class ChainHealthRules
                 Advice = $"Run 'opsync peers show {t.PeerId}' for details.",
             });
 
+    /// <summary>True for a running range, unless the fleet's own nodes are serving it.</summary>
+    private static bool NeedsPeers(RangeReport range, ChainReport chain) => range.State == RangeState.Running
+        && (!chain.UsableNodeIds.Any() || range.Stall is StallReason.NoPeers or StallReason.NobodyHasHeight);
+
     private static string ExplainNoPeers(ChainReport chain)
     {
         if (chain.PeerIds.Length == 0) return "No peer is known. Add one with 'opsync peers add ADDRESS'.";
         string named = string.Join("; ", (chain.PeerProblems ?? []).Select(static t => $"{t.PeerId} {t.Problem}"));
+        if (chain.GossipOnlyPeerIds is [_, ..])
+        {
+            return "The connected peers only gossip new blocks, and no node serves the missing ones. "
+                + (named.Length > 0 ? $"Unusable: {named}." : "Add the trusted source's execution RPC to chains[].endpoints.");
+        }
+
         return chain.PeerIds.Length == 1 ? $"The only peer is unusable: {named}."
             : $"None of the {chain.PeerIds.Length} peers is usable: {named}.";
     }

@@ -81,6 +81,7 @@ internal sealed partial class PeerGrain(
     private int _unbanUpdatesLeft = UnbanUpdateCount;
     private DateTimeOffset? _bannedUntil;
     private ulong[]? _usableLastSent;
+    private ulong[] _gossipOnlyLastSent = [];
     private TimeSpan _sentAt;
     private TimeSpan _flushedAt;
 
@@ -88,11 +89,18 @@ internal sealed partial class PeerGrain(
 
     private TimeSpan Now => time.GetElapsedTime(_start);
 
+    /// <summary>True for a configured data source or a node of the fleet. Neither is banned or removed by a command.</summary>
+    private bool IsStatic => Document.Configured || NodeSourceKey.Is(Key.Value);
+
+    private ulong[] GossipOnlyChains =>
+        [.. Document.Chains.Where(chain => _link.Connected && !Serves(chain) && links.IsGossipOnly(Key, chain))];
+
     private PeerPolicyOptions CurrentOptions
     {
         get
         {
             PeerPolicyOptions peers = peerOptions.CurrentValue;
+            if (NodeSourceKey.Is(Key.Value)) return RpcEndpointLimits.OfNodes.Over(peers);
             if (EndpointKey.Is(Key.Value)) return endpointOptions.CurrentValue.Over(peers);
             return ExecutionKey.Is(Key.Value) ? peers.ForExecutionClients() : peers;
         }
@@ -101,7 +109,7 @@ internal sealed partial class PeerGrain(
     public override Task OnActivateAsync(CancellationToken cancellationToken)
     {
         _options = CurrentOptions;
-        _policy = new PeerPolicy(_options with { Configured = Document.Configured }, Document.Policy, time.GetUtcNow(), Now);
+        _policy = new PeerPolicy(_options with { Configured = IsStatic }, Document.Policy, time.GetUtcNow(), Now);
         SyncChainRules();
         StartTimer();
         return ConnectAsync();
@@ -274,7 +282,7 @@ internal sealed partial class PeerGrain(
 
     public async Task<bool> Forget()
     {
-        if (Document.Configured && !links.IsGone(Key)) return false;
+        if (IsStatic && !links.IsGone(Key)) return false;
         Document.Configured = false;
         Document.Addresses.Clear();
         Document.Chains.Clear();
@@ -288,6 +296,7 @@ internal sealed partial class PeerGrain(
         }
 
         await FlushAsync();
+        if (NodeSourceKey.Is(Key.Value)) DeactivateOnIdle();   // its timer would keep it active
         return true;
     }
 
@@ -306,7 +315,7 @@ internal sealed partial class PeerGrain(
     private void RenewPolicy()
     {
         _options = CurrentOptions;
-        _policy = new PeerPolicy(_options with { Configured = Document.Configured }, _policy.Persist(), time.GetUtcNow(), Now);
+        _policy = new PeerPolicy(_options with { Configured = IsStatic }, _policy.Persist(), time.GetUtcNow(), Now);
         _policy.SetMayGrantMore(_link.MayGrantMore);
         _policy.SetLimit(_link.Limit, Now);
     }
@@ -320,7 +329,7 @@ internal sealed partial class PeerGrain(
             {
                 DueTime = TimeSpan.FromSeconds(1),
                 Period = TimeSpan.FromSeconds(1),
-                KeepAlive = Document.Configured
+                KeepAlive = IsStatic
             });
     }
 
@@ -440,7 +449,10 @@ internal sealed partial class PeerGrain(
         ulong[] chains = _isBanned && Document.Chains.Count == 0 ? [.. stores.ChainIds] : [.. Document.Chains];
         bool usable = _link.Connected && snapshot.BannedUntil is null && snapshot.CooldownUntil is null;
         ulong[] usableFor = usable ? [.. Document.Chains.Where(Serves)] : [];
-        if (!force && _usableLastSent is not null && usableFor.AsSpan().SequenceEqual(_usableLastSent)) return;
+        ulong[] gossipOnly = GossipOnlyChains;
+        bool isSame = _usableLastSent?.SequenceEqual(usableFor) == true && gossipOnly.SequenceEqual(_gossipOnlyLastSent);
+        if (isSame && !force) return;
+        _gossipOnlyLastSent = gossipOnly;
         _usableLastSent = usableFor;
         _sentAt = Now;
         _updateSequence++;
@@ -454,12 +466,15 @@ internal sealed partial class PeerGrain(
                     InFlightMax: _options.InFlightMax,
                     BannedUntil: snapshot.BannedUntil,
                     Headers: ServesHeaders(chain),
-                    Problem: new PeerStatus(_link, snapshot).DescribeProblem(chain),
+                    Problem: new PeerStatus(_link, snapshot, gossipOnly).DescribeProblem(chain),
                     Sequence: _updateSequence,
                     Site: _link.Site,
                     IsOperators: Document.Configured || snapshot.Protected,
                     Pardons: snapshot.Pardons,
-                    Order: _link.Order));
+                    Order: _link.Order)
+                {
+                    IsGossipOnly = gossipOnly.Contains(chain),
+                });
         }
     }
 
@@ -478,6 +493,6 @@ internal sealed partial class PeerGrain(
             new PeerBanUpdate(Key.Value, isBanned, until, [.. Document.BlockedAddresses], snapshot.Blocked, _updateSequence));
     }
 
-    private PeerReport BuildReport() => new PeerStatus(_link, _policy.Snapshot(Now, time.GetUtcNow()))
+    private PeerReport BuildReport() => new PeerStatus(_link, _policy.Snapshot(Now, time.GetUtcNow()), GossipOnlyChains)
         .ToReport(Key, Document, links.CountOpen(Key), _work.GetRecent(Now));
 }

@@ -6,7 +6,8 @@ using OpSync.Sync.Peers;
 namespace OpSync.Grains.Peers;
 
 /// <summary>Describes a peer's connection and score for reports and chain grains.</summary>
-internal sealed class PeerStatus(LinkState link, PeerSnapshot snapshot)
+/// <param name="gossipOnly">Chains for which the peer gossips new blocks but serves no old ones.</param>
+internal sealed class PeerStatus(LinkState link, PeerSnapshot snapshot, ulong[] gossipOnly)
 {
     /// <summary>Maximum length of a problem description sent to chain grains.</summary>
     private const int ProblemLengthMax = 160;
@@ -36,6 +37,7 @@ internal sealed class PeerStatus(LinkState link, PeerSnapshot snapshot)
             Chains = [.. document.Chains],
             Configured = document.Configured,
             Found = document.Found,
+            GossipOnly = gossipOnly.Length > 0,
             Connected = link.Connected,
             Problem = DescribeState(document.Chains),
             Agent = link.Agent,
@@ -63,13 +65,14 @@ internal sealed class PeerStatus(LinkState link, PeerSnapshot snapshot)
 
     private string DescribeState(List<ulong> chains)
     {
-        if (link.Problem.Length > 0 || !link.Identified) return link.Problem;
+        if (link.Problem.Length > 0 || !link.Identified || gossipOnly.Length > 0) return link.Problem;
         return chains.Exists(chain => Serves(link, chain)) ? Limits : "does not serve the chain";
     }
 
     private string DescribeLink(ulong chain)
     {
         if (!link.Connected) return $"{(link.Problem.Length > 0 ? link.Problem : "is not connected")}, reconnecting";
+        if (gossipOnly.Contains(chain)) return "";
         if (!Serves(link, chain)) return PeerAvailabilityUpdate.OtherChain;
         return Limits.Length > 0 ? $"is {Limits}" : "";
     }

@@ -199,14 +199,18 @@ internal sealed class ChainGrain(
         ChainId,
         Anchors: _anchors.HighestFirst,
         RangeIds: [.. Document.Ranges.Where(static r => r.Purpose is null).Select(static r => r.Id)],
-        PeerIds: [.. Document.Peers],
-        UsablePeerIds: [.. _peers.Usable],
+        PeerIds: [.. Document.Peers.Where(static id => !NodeSourceKey.Is(id))],
+        UsablePeerIds: [.. _peers.Usable.Where(static id => !NodeSourceKey.Is(id))],
         BannedPeerIds: [.. Document.BannedPeers],
         EndedRangeIds: [.. Document.Ended],
         SiloPeerIds: [.. Document.Silos],
         AvailablePeers: _peers.Available,
         PeerProblems: [.. _peers.Problems],
-        InternalRangeIds: [.. Document.Ranges.Where(static r => r.Purpose is not null).Select(static r => r.Id)]));
+        InternalRangeIds: [.. Document.Ranges.Where(static r => r.Purpose is not null).Select(static r => r.Id)])
+    {
+        GossipOnlyPeerIds = [.. _peers.GossipOnly],
+        NodeSourceIds = [.. Document.Peers.Where(NodeSourceKey.Is)],
+    });
 
     public async Task RangeStateChanged(RangeStateChange change)
     {
@@ -383,7 +387,7 @@ internal sealed class ChainGrain(
         [.. withheld],
         priority,
         _peers.DescribeProblems(ChainId, stores.SpecOf(ChainId)?.Network),
-        [.. _peers.Unavailable],
+        [.. _peers.Unavailable.Except(_peers.GossipOnly)],
         preferredPeer);
 
     private static StartRangeRequest ToStartRequest(

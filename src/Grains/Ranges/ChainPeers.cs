@@ -28,6 +28,7 @@ internal sealed class ChainPeers(ChainDocument document, TimeProvider time)
 
     private readonly Dictionary<string, AvailablePeer> _usable = [];
     private readonly SortedDictionary<string, PeerProblem> _problems = new(StringComparer.Ordinal);   // by peer id
+    private readonly SortedSet<string> _gossipOnly = new(StringComparer.Ordinal);
     private readonly Dictionary<string, long> _lastSequence = [];
     private readonly Dictionary<string, long> _receivedAt = [];   // by peer id: time of the last update or activation
     private readonly long _since = time.GetTimestamp();
@@ -41,6 +42,9 @@ internal sealed class ChainPeers(ChainDocument document, TimeProvider time)
     /// <summary>The peers that have reported that they are usable.</summary>
     public IEnumerable<string> Usable => _usable.Keys.Order(StringComparer.Ordinal);
 
+    /// <summary>Healthy peers that serve no old blocks.</summary>
+    public IEnumerable<string> GossipOnly => _gossipOnly;
+
     /// <summary>The peers that ranges may use.</summary>
     public AvailablePeer[] Available =>
     [
@@ -48,12 +52,12 @@ internal sealed class ChainPeers(ChainDocument document, TimeProvider time)
             .OrderBy(static o => o.Peer)
     ];
 
-    /// <summary>Known peers that are temporarily unavailable.</summary>
+    /// <summary>Known peers that are not banned, but cannot take requests.</summary>
     public IEnumerable<string> Unavailable =>
         document.Peers.Where(id => !_usable.ContainsKey(id) && !_unconfirmed.Contains(id) && !document.BannedPeers.Contains(id));
 
-    /// <summary>The most important problems, starting with the operator's unusable peers.</summary>
-    public IEnumerable<PeerProblem> Problems => _problems.Values
+    /// <summary>The most important problems, starting with the operator's unusable peers. Nodes have their own status.</summary>
+    public IEnumerable<PeerProblem> Problems => _problems.Values.Where(static t => !NodeSourceKey.Is(t.PeerId))
         .OrderByDescending(static t => t.IsOperators).ThenBy(t => _usable.ContainsKey(t.PeerId)).Take(ProblemsListedMax);
 
     /// <summary>Applies a peer's update, unless it arrived out of order.</summary>
@@ -71,6 +75,7 @@ internal sealed class ChainPeers(ChainDocument document, TimeProvider time)
         bool isContextChanged = _unconfirmed.Remove(update.PeerId);
         isContextChanged |= SetUsable(update);
         isContextChanged |= SetProblem(update);
+        isContextChanged |= update.IsGossipOnly ? _gossipOnly.Add(update.PeerId) : _gossipOnly.Remove(update.PeerId);
         return (!wasKnown || wasBanned != isBanned, isContextChanged);
     }
 
@@ -92,7 +97,7 @@ internal sealed class ChainPeers(ChainDocument document, TimeProvider time)
         document.BannedPeers.Remove(peerId);
         _lastSequence.Remove(peerId);
         _receivedAt.Remove(peerId);
-        return _usable.Remove(peerId) | _unconfirmed.Remove(peerId) | _problems.Remove(peerId);
+        return _usable.Remove(peerId) | _unconfirmed.Remove(peerId) | _problems.Remove(peerId) | _gossipOnly.Remove(peerId);
     }
 
     /// <summary>Returns unavailable peers that have sent no update for a long time, and restarts their timeouts.</summary>
@@ -116,9 +121,14 @@ internal sealed class ChainPeers(ChainDocument document, TimeProvider time)
     {
         string named = string.Join("; ", _problems.Values.Take(ProblemsListedMax).Select(static t => $"{t.PeerId} {t.Problem}"));
         if (_problems.Count > ProblemsListedMax) named += $"; and {_problems.Count - ProblemsListedMax} more";
-        bool isOtherChain = _usable.Count + _unconfirmed.Count == 0 && _problems.Count > 0
-            && _problems.Values.All(static t => t.IsOtherChain);
-        if (!isOtherChain) return named;
+        if (_usable.Count + _unconfirmed.Count > 0) return named;
+        if (_gossipOnly.Count > 0)
+        {
+            const string Advice = "the connected peers only gossip new blocks, so add an execution RPC to chains[].endpoints";
+            return named.Length > 0 ? $"{named}; {Advice}" : Advice;
+        }
+
+        if (_problems.Count == 0 || !_problems.Values.All(static t => t.IsOtherChain)) return named;
         return network is not null
             ? $"{named}; check that they serve {network}"
             : $"{named}; check that rollup.json is for the right chain: its `l2_chain_id` is {chainId}";

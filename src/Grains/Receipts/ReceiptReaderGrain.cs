@@ -25,6 +25,9 @@ internal sealed class ReceiptReaderGrain(
 {
     private const int HeadersMax = 1_024;
 
+    /// <summary>Maximum number of nodes tried per round for a new block, which none of them may have executed yet.</summary>
+    private const int NewBlockNodesMax = 2;
+
     /// <summary>
     /// Maximum number of blocks returned per call. A filter with only common addresses matches nearly every block.
     /// </summary>
@@ -130,7 +133,7 @@ internal sealed class ReceiptReaderGrain(
         ReceiptDownloader downloader = new(
             blocks, isNew, ReceiptProvider.PageBytes,
             (client, request) => failoverClient.SendAsync(ChainId, client, request), time);
-        ReceiptsPage page = await downloader.RunAsync(FindClientsAsync);
+        ReceiptsPage page = await downloader.RunAsync(() => FindReceiptSourcesAsync(isNew));
         _latest = downloader.Latest ?? _latest;
         return page;
     }
@@ -153,5 +156,12 @@ internal sealed class ReceiptReaderGrain(
     {
         _clients ??= new ExecutionSourceCache(GrainFactory, ChainId, time);
         return (await _clients.FindAsync()).OrderByDescending(c => c == _latest);
+    }
+
+    /// <summary>Returns the fleet's own nodes last, and in random order to spread the load.</summary>
+    private async Task<IEnumerable<PeerKey>> FindReceiptSourcesAsync(bool isNew)
+    {
+        ILookup<bool, PeerKey> isNode = (await FindClientsAsync()).ToLookup(static c => NodeSourceKey.Is(c.Value));
+        return isNode[false].Concat(isNode[true].Shuffle().Take(isNew ? NewBlockNodesMax : int.MaxValue));
     }
 }

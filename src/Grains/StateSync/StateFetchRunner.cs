@@ -227,7 +227,8 @@ internal sealed class StateFetchRunner
             ChainReport chain = await _grains.GetChain(_chainId).GetReport().WaitAsync(_stopping.Token);
             peers =
             [
-                .. (chain.AvailablePeers ?? []).Select(static o => o with { InFlightMax = Math.Min(o.InFlightMax, InFlightMax) })
+                .. (chain.AvailablePeers ?? []).Where(static o => !NodeSourceKey.Is(o.Peer.Value))
+                    .Select(static o => o with { InFlightMax = Math.Min(o.InFlightMax, InFlightMax) })
             ];
         }
         catch (Exception e) when (e is not OperationCanceledException)

@@ -1,4 +1,5 @@
 using OpSync.Gateway.Rpc;
+using OpSync.Silo.Fetching;
 using OpSync.Sync.Peers;
 
 namespace OpSync.Hosting.Configuration;
@@ -27,6 +28,10 @@ internal sealed class RpcEndpointConfigParser(SettingValues values)
     }
 
     public RpcEndpointLimits Limits() => new() { Rate = values.Get(Settings.FetchEndpointRate) };
+
+    public NodeSourceOptions NodeSources() => new(
+        values.Get(Settings.FetchFromNodes),
+        values.Get(Settings.FetchPrefer) == "fastest" ? PeerPreference.Usual : PeerPreference.Last);
 
     /// <summary>Parses an endpoint URL. The error omits the URL because it may contain an API key.</summary>
     public static Uri Url(string text) =>

@@ -106,6 +106,7 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role)
             Network = new NetworkConfigParser(values).Parse(chains, listen),
             Peers = RateSettings.PeerOptions(values.Get(Settings.P2pPeerRate)),
             Endpoints = _endpoints.Limits(),
+            NodeSources = _endpoints.NodeSources(),
             Keys = new HeaderFile(values).ReadServers(Settings.FetchHeaders),
             Webhooks = new WebhookConfigParser(values).Parse(chains, cluster?.ServiceId),
             Pair = new PairConfigParser(values).Parse(),

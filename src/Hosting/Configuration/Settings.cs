@@ -190,6 +190,9 @@ internal static class Settings
         "fetch.prefer", "trusted",
         "Data sources to use first: trusted (endpoints on a trusted source's host), p2p (endpoints last), or fastest") with
     { IsLive = true };
+    public static readonly Setting<bool> FetchFromNodes = Switch(
+        "fetch.fromNodes", true, "Fetch missing blocks and receipts from the nodes' own execution clients") with
+    { IsLive = true };
     public static readonly Setting<double?> FetchEndpointRate = Number(
         "fetch.endpointRate", "Calls per second to one endpoint; a block is one call") with
     {

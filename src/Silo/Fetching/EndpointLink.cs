@@ -1,13 +1,9 @@
-using System.Globalization;
 using System.Runtime.CompilerServices;
-using System.Text.Json;
 using Microsoft.Extensions.Options;
-using OpSync.Codec.Json;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Fetching;
 using OpSync.Contracts.Peers;
-using OpSync.Libp2p.Protocols.RequestResponse;
 using OpSync.Silo.Http;
 using OpSync.Sync.Peers;
 
@@ -67,35 +63,8 @@ internal sealed class EndpointLink : SourceLink
     {
         using RpcBlocks blocks =
             await _client.GetAsync(first, count, isFull: true, reservation, cancellationToken).ConfigureAwait(false);
-        if (blocks.Problem is { } problem)
-        {
-            OnCallFailed(problem);
-
-            // After a rejected batch, each block is requested individually.
-            bool isForAll = count > 1 && problem.Fault is CallFault.TooMany or CallFault.Failed or CallFault.Unsupported;
-            yield return SpanPart.EndAll(isForAll ? null : FetchOutcomes.From(problem.Fault));
-            yield break;
-        }
-
-        ChainSpec chain = _spec.CurrentValue;
-        for (int i = 0; i < count; i++)
-        {
-            if (blocks.Read(i, out JsonElement block) is { } fault)
-            {
-                yield return SpanPart.Gap(FetchOutcomes.From(fault.Fault));
-            }
-            else if (PayloadJson.ReadUnchecked(block, chain, out byte[]? wire) is { } unreadable)
-            {
-                // A missing or differently formatted field is not misbehavior. The format may be specific to this endpoint, so
-                // another source is tried.
-                Log.BlockNotRead(Logger, first + (ulong)i, unreadable);
-                yield return SpanPart.Gap(FetchOutcome.Failed);
-            }
-            else
-            {
-                yield return new SpanPart(new PooledResponse(wire!), blocks.Elapsed, blocks.Elapsed);
-            }
-        }
+        if (blocks.Problem is { } problem) OnCallFailed(problem);
+        foreach (SpanPart part in RpcSpanReader.Read(blocks, first, count, _spec.CurrentValue, Logger)) yield return part;
     }
 
     public override Task<PeerResponse> QueryAsync(
@@ -155,18 +124,9 @@ internal sealed class EndpointLink : SourceLink
 
     private async Task<CallProblem?> FindProblemAsync()
     {
-        (string? text, CallProblem? problem) = await _client.CallAsync("eth_chainId", Stopped).ConfigureAwait(false);
+        CallProblem? problem = await _client.CheckChainAsync(Stopped).ConfigureAwait(false);
         if (problem is { Fault: CallFault.Limited }) return null;   // rate-limited, but reachable
         if (problem is not null) return problem;
-        string digits = text!.StartsWith("0x", StringComparison.Ordinal) ? text[2..] : text;
-        if (!ulong.TryParse(digits, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out ulong chainId))
-            return new CallProblem("the endpoint returned an invalid chain ID", text);
-        if (chainId != ChainId)
-        {
-            return new CallProblem(
-                $"the endpoint serves chain {chainId}, expected {ChainId}: check that it is listed under the right chain");
-        }
-
         (string? agent, _) = await _client.CallAsync("web3_clientVersion", Stopped).ConfigureAwait(false);
         _agent = PlainText.ToPrintableAscii(agent, AgentLengthMax);
         return null;

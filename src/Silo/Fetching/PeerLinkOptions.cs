@@ -11,6 +11,9 @@ public sealed record PeerLinkOptions
     /// <summary>Maximum backoff. The backoff doubles up to this value, with up to 25% jitter.</summary>
     public TimeSpan RedialMax { get; init; } = TimeSpan.FromSeconds(60);
 
+    /// <summary>Maximum backoff for the operator's own peers and nodes, which may be the only sources of new blocks.</summary>
+    public TimeSpan StaticRedialMax { get; init; } = TimeSpan.FromSeconds(2);
+
     /// <summary>Time to open and negotiate a stream (op-node: 5 s).</summary>
     public TimeSpan OpenTimeout { get; init; } = TimeSpan.FromSeconds(5);
 

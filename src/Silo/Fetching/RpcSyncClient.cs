@@ -49,7 +49,6 @@ internal sealed class RpcSyncClient(
     /// <summary>Time after which the best receipt method is tried again, since a URL may lead to several backends.</summary>
     private static readonly TimeSpan DowngradeDuration = TimeSpan.FromMinutes(1);
 
-    private readonly SourceEndpoint _endpoint = new(endpoint.Url, SourceKind.Execution, endpoint.Headers);
     private readonly EndpointRateController _rate = new(limits, TimeSpan.Zero);   // locked on itself
     private readonly long _start = time.GetTimestamp();
     private double? _reportedLimit;
@@ -105,8 +104,26 @@ internal sealed class RpcSyncClient(
     public async Task<(string? Result, CallProblem? Problem)> CallAsync(string method, CancellationToken cancellationToken)
     {
         (JsonElement result, CallProblem? problem) = await rpc.CallAsync(
-            _endpoint, method, "[]", JsonValueKind.String, cancellationToken).ConfigureAwait(false);
+            Authorize(), method, "[]", JsonValueKind.String, cancellationToken).ConfigureAwait(false);
         return (problem is null ? result.GetString() : null, problem);
+    }
+
+    /// <summary>Checks that the endpoint responds and serves the expected chain.</summary>
+    /// <returns>The problem, or null.</returns>
+    public async Task<CallProblem?> CheckChainAsync(CancellationToken cancellationToken)
+    {
+        (string? text, CallProblem? problem) = await CallAsync("eth_chainId", cancellationToken).ConfigureAwait(false);
+        if (problem is not null) return problem;
+        string digits = text!.StartsWith("0x", StringComparison.Ordinal) ? text[2..] : text;
+        if (!ulong.TryParse(digits, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out ulong chainId))
+        {
+            return new CallProblem("the endpoint returned an invalid chain ID", text);
+        }
+
+        ulong expected = spec.CurrentValue.ChainId;
+        if (chainId == expected) return null;
+        return new CallProblem(
+            $"the endpoint serves chain {chainId}, expected {expected}: check that it is listed under the right chain");
     }
 
     /// <summary>Requests consecutive blocks.</summary>
@@ -362,7 +379,7 @@ internal sealed class RpcSyncClient(
         try
         {
             (UntrustedJsonDocument? response, CallProblem? problem) = await rpc.SendAsync(
-                _endpoint, body, ResponseBytesMax, budget, cancellationToken).ConfigureAwait(false);
+                Authorize(), body, ResponseBytesMax, budget, cancellationToken).ConfigureAwait(false);
             RpcBlocks blocks = response is null ? new RpcBlocks(problem!, count) : new RpcBlocks(response, count, Now - sentAt);
             UpdateRate(blocks, count, sentAt);
             return blocks;
@@ -400,5 +417,14 @@ internal sealed class RpcSyncClient(
         }
 
         if (hasChanged) LimitChanged?.Invoke();
+    }
+
+    /// <summary>Returns the endpoint with the headers for one request. An Engine API token is valid only for a minute.</summary>
+    private SourceEndpoint Authorize()
+    {
+        if (endpoint.JwtSecret is not { } secret) return new SourceEndpoint(endpoint.Url, SourceKind.Execution, endpoint.Headers);
+        string token = JsonWebToken.Create(secret, time.GetUtcNow());
+        return new SourceEndpoint(
+            endpoint.Url, SourceKind.Execution, [.. endpoint.Headers, ("Authorization", $"Bearer {token}")]);
     }
 }

@@ -53,6 +53,7 @@ public static class SiloHosting
         current.AddTo(services);
         current.Select(static s => s.Peers).AddTo(services);
         current.Select(static s => s.Endpoints).AddTo(services);
+        current.Select(static s => s.NodeSources).AddTo(services);
         ReloadableOptions<ServeOptions> serve = current.Select(static s => s.Serve);
         ReloadableOptions<ServerHeaders> headers = current.Select(static s => s.Keys);
         services.AddSingleton(Options.Create(settings.Ranges));
@@ -113,6 +114,8 @@ public static class SiloHosting
             s.GetRequiredService<TimeProvider>(), headers,
             new DateHeaderHandler(s.GetRequiredService<ClockSkewMonitor>(), s.GetRequiredService<OutboundHttpHandler>())));
         services.AddSingleton<ITransport, RpcEndpointTransport>();
+        services.AddSingleton(s => new NodeSourceTransport(s.GetRequiredService<TimeProvider>(), headers));
+        services.AddSingleton<ITransport>(s => s.GetRequiredService<NodeSourceTransport>());
         services.AddSingleton<ITransport>(s => s.GetRequiredService<ExecutionNetwork>());
         services.AddSingleton<PeerLinks>();
         services.AddSingleton<IPeerLinks>(s => s.GetRequiredService<PeerLinks>());
@@ -151,6 +154,7 @@ public static class SiloHosting
         services.AddHostedService<SiloEvacuator>();
         services.AddSingleton<StoreMonitor>();
         services.AddHostedService(s => s.GetRequiredService<StoreMonitor>());
+        services.AddHostedService<NodeSourceRegistrar>();
         services.AddHostedService<HealthMonitorService>();
         services.AddHostedService<SiloMetrics>();
         return builder;

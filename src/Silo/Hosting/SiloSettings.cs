@@ -112,6 +112,9 @@ public sealed record SiloSettings
     /// <summary>The other instance of the HA pair, or null.</summary>
     public PairSettings? Pair { get; init; }
 
+    /// <summary>Use of the fleet's execution clients as data sources. The configuration turns it on by default.</summary>
+    public NodeSourceOptions NodeSources { get; init; } = new(IsOn: false);
+
     /// <summary>Limits of links.</summary>
     public PeerLinkOptions Links { get; init; } = new();
 
@@ -120,6 +123,7 @@ public sealed record SiloSettings
     {
         Peers = updated.Peers,
         Endpoints = updated.Endpoints,
+        NodeSources = updated.NodeSources,
         Keys = updated.Keys,
         Serve = updated.Serve,
         Webhooks = updated.Webhooks,

@@ -135,6 +135,9 @@ internal sealed class PeerLink : SourceLink
 
     protected override bool BacksOffAfterDisconnect => true;
 
+    protected override TimeSpan RetryMax =>
+        _chainsServed.Chains.Any(c => c.Options.Peers.Contains(Key.Value)) ? Options.StaticRedialMax : Options.RedialMax;
+
     protected override LinkState State
     {
         get

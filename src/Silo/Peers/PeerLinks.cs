@@ -3,6 +3,7 @@ using System.Net;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using OpSync.Codec.Bulk;
+using OpSync.Codec.OpStack;
 using OpSync.Contracts.Fetching;
 using OpSync.Grains.Peers;
 using OpSync.Libp2p.Identity;
@@ -20,13 +21,18 @@ internal sealed class PeerLinks(
     SwarmHolder swarm, ChainRegistry chains, IEnumerable<ITransport> transports, IGrainFactory grains, SwarmBlocklist blocklist,
     PeerEpochs epochs, ClusterPeerIds own, PeerRequestSender sender,
     FetchReporter reports, IOptions<PeerLinkOptions> options, TimeProvider time,
-    ILogger<PeerLinks> log) : IPeerLinks, IPeerRequestSender, ISwarmObserver
+    ILogger<PeerLinks> log, SwarmEventDispatcher? events = null) : IPeerLinks, IPeerRequestSender, ISwarmObserver
 {
     /// <summary>Prefix of the protocols that identify an OpSync peer.</summary>
     private const string OwnProtocols = "/opsync/";
 
     /// <summary>Prefix of an OpSync peer's agent version.</summary>
     private const string OwnAgent = "opsync/";
+
+    private const string GossipProtocols = "/meshsub/";
+
+    /// <summary>Prefix of payload_by_number, for any chain.</summary>
+    private const string RequestProtocols = "/opstack/req/";
 
     /// <summary>Maximum number of identify messages cached for connected peers that have no link yet.</summary>
     internal const int IdentifyCacheMax = 4_096;
@@ -49,6 +55,17 @@ internal sealed class PeerLinks(
 
     public bool IsGone(PeerKey peer) =>
         !transports.Any(t => t.Has(peer)) && !chains.Chains.Any(c => c.Options.Peers.Contains(peer.Value));
+
+    public bool IsGossipOnly(PeerKey peer, ulong chainId)
+    {
+        if (_links.GetValueOrDefault(peer) is not PeerLink { Identify: { } info } link) return false;
+        if (!Offers(GossipProtocols) || Offers(RequestProtocols)) return false;
+
+        // Only the topics show the peer's chain. They are unknown while this silo does not subscribe to them itself.
+        return BlockTopic.Versions.Any(v => events?.Gossip?.IsSubscriber(link.Id, BlockTopic.Name(chainId, v)) ?? true);
+
+        bool Offers(string prefix) => info.Protocols.Any(p => p.StartsWith(prefix, StringComparison.Ordinal));
+    }
 
     public IReadOnlyList<string> Block(PeerKey peer, DateTimeOffset? until, IReadOnlyList<string> knownFrom)
     {

@@ -1,4 +1,5 @@
 using OpSync.Libp2p.Identity;
+using OpSync.Libp2p.Protocols.Gossipsub;
 using OpSync.Libp2p.Protocols.Identify;
 using OpSync.Libp2p.Swarms;
 
@@ -9,6 +10,9 @@ internal sealed class SwarmEventDispatcher : ISwarmObserver
 {
     private readonly Lock _lock = new();
     private volatile ISwarmObserver[] _observers = [];
+
+    /// <summary>The gossip router among the observers; null while no chain is followed.</summary>
+    public Gossipsub? Gossip => _observers.OfType<Gossipsub>().FirstOrDefault();
 
     public void Add(ISwarmObserver observer)
     {

@@ -36,6 +36,9 @@ public interface IPeerLinks
     /// <summary>Returns true for a data source that is not in this silo's configuration.</summary>
     bool IsGone(PeerKey peer);
 
+    /// <summary>Returns true for a connected peer that gossips a chain's new blocks but serves no old ones.</summary>
+    bool IsGossipOnly(PeerKey peer, ulong chainId) => false;
+
     /// <summary>Ends <see cref="Block"/>. The peer is not dialled before <see cref="Connect"/>.</summary>
     void Unblock(PeerKey peer);
 

@@ -42,7 +42,7 @@ internal sealed class StallExplainer(HeightOrder order, RequestWindow window, Pe
             }
 
             return (StallReason.NobodyHasHeight,
-                $"No peer served block {height}. Tried: {DescribeTried(offset)}. Retrying in {wait:0.#} s.");
+                $"No peer served block {height}. Tried: {DescribeTried(offset)}. Retrying in {wait:0.#} s.{AdviseEndpoint()}");
         }
 
         return peers.AnyAvailable || !window.Wanted[offset] ? (StallReason.None, "") : ExplainCooldowns(height, now);
@@ -85,5 +85,16 @@ internal sealed class StallExplainer(HeightOrder order, RequestWindow window, Pe
             : $"All {peers.Count} peers that could serve block {height} are at their limits.") + until + Known());
 
         string Known() => PeerProblems.Length > 0 ? $" {PeerProblems}." : "";
+    }
+
+    /// <summary>Clients that only OpSync drives cannot have a block that OpSync has missed.</summary>
+    private string AdviseEndpoint()
+    {
+        foreach (ref readonly PeerEntry peer in peers.Known)
+        {
+            if (peer.IsPresent && !NodeSourceKey.Is(peer.Key.Value)) return "";
+        }
+
+        return " Add an execution RPC that has the block to chains[].endpoints.";
     }
 }

@@ -1,3 +1,5 @@
+using OpSync.Codec.Json;
+
 namespace OpSync.Sync.Peers;
 
 /// <summary>
@@ -13,4 +15,7 @@ public sealed record BlockEndpoint(Uri Url, PeerPreference Order, IReadOnlyList<
 
     /// <summary>The address for display. The path and user info are omitted, because they often contain secrets.</summary>
     public string Address { get; } = Url.GetComponents(UriComponents.SchemeAndServer, UriFormat.UriEscaped);
+
+    /// <summary>The secret that signs a token for each request to an Engine API port; otherwise null.</summary>
+    public JwtSecret? JwtSecret { get; init; }
 }

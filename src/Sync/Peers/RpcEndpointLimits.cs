@@ -3,6 +3,9 @@ namespace OpSync.Sync.Peers;
 /// <summary>Limits for one RPC endpoint. All other settings are the same as for a peer.</summary>
 public sealed record RpcEndpointLimits
 {
+    /// <summary>Limits for one of the fleet's execution clients. They are low, because it serves production traffic.</summary>
+    public static RpcEndpointLimits OfNodes { get; } = new() { Rate = 200, InFlightMax = 16 };
+
     /// <summary>Calls per second, above 0; null to detect the endpoint's limit.</summary>
     public double? Rate { get; init; }
 

@@ -97,6 +97,10 @@ public sealed class Gossipsub : ISwarmObserver, IAsyncDisposable, ILimitSource
         ? new TopicStatus([.. known.Subscribers.Select(static p => p.Id)], [.. known.Mesh.Select(static p => p.Id)])
         : new TopicStatus([], []));
 
+    /// <summary>Returns whether a peer subscribes to a topic; null if that is unknown, because this node does not.</summary>
+    public bool? IsSubscriber(PeerId peer, string topic) => _core.Query<bool?>((router, _) =>
+        router.Find(topic) is { IsSubscribed: true } known ? known.Subscribers.Any(p => p.Id == peer) : null);
+
     /// <summary>Does nothing: <see cref="Identified"/> determines whether the peer supports gossipsub.</summary>
     public void Connected(ConnectionInfo connection)
     {

@@ -1,0 +1,124 @@
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
+using OpSync.Contracts.Nodes;
+using OpSync.Contracts.Peers;
+using OpSync.Contracts.Ranges;
+using OpSync.Silo.Chains;
+
+namespace OpSync.Silo.Fetching;
+
+/// <summary>Makes each of the fleet's execution clients a data source of its chain, for as long as the node exists.</summary>
+/// <remarks>
+/// <code>
+/// NodeGrain, FleetGrain ──► snapshot, in memory ──► NodeSourceLink ◄── PeerGrain "node:NAME" ◄── ranges, receipts
+/// </code>
+/// Every silo takes its own snapshots, because a peer grain may be on any of them and must not store the node's secret.
+/// </remarks>
+internal sealed class NodeSourceRegistrar(
+    NodeSourceTransport transport, ChainRegistry chains, IGrainFactory grains, IOptionsMonitor<NodeSourceOptions> options,
+    TimeProvider time, ILogger<NodeSourceRegistrar> log) : BackgroundService
+{
+    private static readonly TimeSpan RefreshInterval = TimeSpan.FromSeconds(2);
+
+    /// <summary>Timeout for the calls about one node, so that a grain on a dead silo does not delay the others.</summary>
+    private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(5);
+
+    /// <summary>True once the setting is off and no chain lists a node, which leaves nothing to refresh.</summary>
+    private bool _isIdle;
+
+    protected override Task ExecuteAsync(CancellationToken stoppingToken) =>
+        Loop.RunPeriodicAsync(RefreshInterval, time, stop => RefreshAsync().WaitAsync(stop), LogFailure, stoppingToken);
+
+    private async Task RefreshAsync()
+    {
+        bool isOn = options.CurrentValue.IsOn;
+        if (!isOn && _isIdle) return;
+        _isIdle = false;
+        string[] names = isOn ? await grains.GetNodeRegistry().List().ConfigureAwait(false) : [];
+        foreach (PeerKey removed in transport.Keys.Except(names.Select(NodeSourceKey.Of))) transport.Remove(removed);
+        HashSet<PeerKey> failed = await ReadNodesAsync(names).ConfigureAwait(false);
+
+        bool isAnyListed = false;
+        foreach (ulong chainId in chains.ChainIds)
+        {
+            ChainReport chain = await grains.GetChain(chainId).GetReport().ConfigureAwait(false);
+            PeerKey[] listed = [.. chain.SourceIds.Where(NodeSourceKey.Is).Select(static id => new PeerKey(id))];
+            isAnyListed |= listed.Length > 0;
+            IEnumerable<PeerKey> keys = listed.Union(transport.Keys).Except(failed);
+            await Task.WhenAll(keys.Select(key => TryAsync(RegisterAsync(chain, key, listed.Contains(key)))))
+                .ConfigureAwait(false);
+        }
+
+        _isIdle = !isOn && !isAnyListed;
+    }
+
+    /// <returns>The nodes whose status is unavailable. They keep their previous snapshot and registration.</returns>
+    private async Task<HashSet<PeerKey>> ReadNodesAsync(string[] names)
+    {
+        if (names.Length == 0) return [];
+        RollingRestartReport restart = await grains.GetFleet().GetReport().ConfigureAwait(false);
+        bool[] isRead = await Task.WhenAll(names.Select(name => TryAsync(ReadNodeAsync(name, restart)))).ConfigureAwait(false);
+        return [.. names.Where((_, index) => !isRead[index]).Select(NodeSourceKey.Of)];
+    }
+
+    private async Task ReadNodeAsync(string name, RollingRestartReport restart)
+    {
+        PeerKey key = NodeSourceKey.Of(name);
+        INodeGrain node = grains.GetNode(name);
+        NodeReport? report = await node.GetReport().ConfigureAwait(false);
+        NodeOverrides? settings = report?.Kind == NodeKind.Engine ? await node.GetOverrides().ConfigureAwait(false) : null;
+        if (settings?.Setup is not { } setup || chains.Find(setup.ChainId) is null)
+        {
+            transport.Remove(key);
+            return;
+        }
+
+        // A node that has moved to another chain is removed first, and added again by the next refresh.
+        if (transport.Find(key) is { } previous && previous.Setup.ChainId != setup.ChainId)
+        {
+            transport.Remove(key);
+            return;
+        }
+
+        ServedChain chain = chains.Get(setup.ChainId);
+        transport.Set(key, new NodeSource(setup, report!, restart.Restarts(name), chain.LiveSpec, options.CurrentValue.Order));
+    }
+
+    /// <summary>Adds a node to a chain's data sources, or removes it if it no longer belongs to that chain.</summary>
+    private async Task RegisterAsync(ChainReport chain, PeerKey key, bool isListed)
+    {
+        IChainGrain owner = grains.GetChain(chain.ChainId);
+        IPeerGrain peer = grains.GetPeer(key.Value);
+        if (transport.Find(key) is not { } node || node.Setup.ChainId != chain.ChainId)
+        {
+            // A blocked peer stays listed, so that the operator can unblock it.
+            if (!isListed || chain.BannedPeerIds.Contains(key.Value)) return;
+            if (await peer.Forget().ConfigureAwait(false)) await owner.ForgetPeer(key.Value).ConfigureAwait(false);
+            return;
+        }
+
+        // This call also reactivates a grain whose silo has died.
+        PeerReport known = await peer.GetReport().ConfigureAwait(false);
+        if (isListed && known.Addresses.Contains(node.Report.Address)) return;
+
+        // Not stored as configured: an older silo cannot connect to a node, and would report it as an unreachable static peer.
+        await owner.AddPeer(key.Value, [node.Report.Address], configured: false).ConfigureAwait(false);
+    }
+
+    private async Task<bool> TryAsync(Task calls)
+    {
+        try
+        {
+            await calls.WaitAsync(CallTimeout, time).ConfigureAwait(false);
+            return true;
+        }
+        catch (Exception e)
+        {
+            LogFailure(e);
+            return false;
+        }
+    }
+
+    private void LogFailure(Exception e) => Log.NodeSourcesNotRefreshed(log, e.Message);
+}
