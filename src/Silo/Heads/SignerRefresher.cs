@@ -41,7 +41,7 @@ internal sealed class SignerRefresher(
             if (readAt is { } last && time.GetElapsedTime(last) < period) return;
 
             readAt = time.GetTimestamp();
-            (SignerUpdate update, _) = await L1SignerReader.ReadAsync(client, l1, contract, stop).ConfigureAwait(false);
+            (SignerUpdate update, _) = await L1SignerReader.ReadAsync(client, l1, contract, time, stop).ConfigureAwait(false);
 
             // After a failure the known signers stay valid. The head grain reports L1 failures.
             if (Address.TryParse(update.Signer, out Address signer)) signers.SetFromL1(chainId, signer, time.GetUtcNow());
