@@ -22,9 +22,13 @@ internal static class IdentityFile
     {
         if (Path.Exists(path)) return Load(path);
         PeerIdentity identity = PeerIdentity.Create(KeyType.Secp256k1);
-        identity.Save(path);
+        Save(path, identity);
         return identity;
     }
+
+    /// <summary>Writes a key durably to a new file that only its owner may read. The key decrypts the stored secrets.</summary>
+    /// <exception cref="IOException">The file exists, or could not be written.</exception>
+    public static void Save(string path, PeerIdentity identity) => AtomicFile.CreatePrivate(path, identity.ExportKeyFile());
 
     /// <summary>
     /// Derives the keys that encrypt stored secrets. Silos of a cluster derive the same keys if they share a key directory or a

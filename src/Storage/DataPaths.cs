@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text;
 
 namespace OpSync.Storage;
 
@@ -118,8 +119,7 @@ public sealed class DataPaths
         if (text == (File.Exists(file) ? File.ReadAllText(file) : "")) return;
         try
         {
-            File.WriteAllText(file + ".new", text);
-            File.Move(file + ".new", file, overwrite: true);
+            AtomicFile.Replace(file, Encoding.UTF8.GetBytes(text));
         }
         catch (IOException e) when (DiskFull.Is(e, Root))
         {

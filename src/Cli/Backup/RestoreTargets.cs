@@ -151,7 +151,7 @@ internal sealed class RestoreTargets : IDisposable
                 if (!Path.Exists(key))
                 {
                     Directory.CreateDirectory(Path.GetDirectoryName(key)!);
-                    identity.Save(key);
+                    IdentityFile.Save(key, identity);
                 }
 
                 using PeerIdentity existing = IdentityFile.Load(key);

@@ -50,30 +50,9 @@ internal static class NewFile
         // Preserve a symlink, which may point to a larger disk.
         string file = new FileInfo(target).LinkTarget is null
             ? target : File.ResolveLinkTarget(target, returnFinalTarget: true)!.FullName;
-        string partial = file + ".by-opsync.partial";   // FILE.partial may be another program's download
-        File.Delete(partial);   // a killed process's leftover may have other permissions
-        FileStreamOptions options = new()
-        {
-            Mode = FileMode.CreateNew,
-            Access = FileAccess.Write,
-            BufferSize = BufferSize,
-        };
-        if (isPrivate && !OperatingSystem.IsWindows()) options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-        try
-        {
-            await using (FileStream stream = new(partial, options))
-            {
-                await PackAsync(stream);
-                DiskSync.Flush(stream);
-            }
-
-            File.Move(partial, file, overwrite: true);
-        }
-        catch
-        {
-            File.Delete(partial);
-            throw;
-        }
+        using AtomicFile replacement = AtomicFile.BeginReplace(file, isPrivate, BufferSize);
+        await PackAsync(replacement.Stream);
+        replacement.Commit();
 
         async Task PackAsync(Stream stream)
         {

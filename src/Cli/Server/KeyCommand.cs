@@ -26,7 +26,7 @@ internal static class KeyCommand
             if (Path.Exists(path)) throw new UsageException($"'{path}' exists already; a key is never overwritten.");
             using PeerIdentity identity = PeerIdentity.Create(
                 parsed.GetValue(type) == "ed25519" ? KeyType.Ed25519 : KeyType.Secp256k1);
-            identity.Save(path);
+            IdentityFile.Save(path, identity);
             Console.Out.WriteLine(identity.Id.ToString());
             return ExitCode.Done;
         });

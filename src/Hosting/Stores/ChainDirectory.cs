@@ -114,7 +114,6 @@ internal static class ChainDirectory
     private static void WriteIfChanged(string file, ReadOnlySpan<byte> text)
     {
         if (TextFile.TryRead(file, out ReadOnlyMemory<byte> kept, out _) && kept.Span.SequenceEqual(text)) return;
-        File.WriteAllBytes(file + ".partial", text);
-        File.Move(file + ".partial", file, overwrite: true);
+        AtomicFile.Replace(file, text);
     }
 }

@@ -89,12 +89,8 @@ public abstract class PeerIdentity : IDisposable
         return identity is not null;
     }
 
-    /// <summary>
-    /// Writes the key to a new file that only its owner may read (mode 0600), in a form <see cref="TryLoad"/> reads.
-    /// </summary>
-    /// <remarks>The file appears complete or not at all, and an existing one is never replaced.</remarks>
-    /// <exception cref="IOException">The file exists, or could not be written.</exception>
-    public void Save(string path) => PeerKeyFile.Write(path, ToText());
+    /// <summary>Returns the content of a key file that <see cref="TryLoad"/> reads. It contains the private key.</summary>
+    public byte[] ExportKeyFile() => System.Text.Encoding.ASCII.GetBytes(ToText() + "\n");
 
     /// <summary>Signs a message in the form the key's kind has in libp2p: 64 bytes for Ed25519, low-S DER over SHA-256 for
     /// secp256k1.</summary>

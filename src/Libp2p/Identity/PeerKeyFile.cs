@@ -4,7 +4,7 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Libp2p.Identity;
 
-/// <summary>Reads and writes the file that holds an identity's private key.</summary>
+/// <summary>Reads the file that holds an identity's private key.</summary>
 internal static class PeerKeyFile
 {
     /// <summary>
@@ -47,30 +47,5 @@ internal static class PeerKeyFile
         return Convert.TryFromBase64String(text, message, out int written)
             ? PeerIdentity.TryRead(message.AsSpan(0, written), out identity)
             : KeyFileFault.Malformed;
-    }
-
-    public static void Write(string path, string text)
-    {
-        // Write to a temporary file and rename it, so that a crash cannot leave a partial key.
-        string full = Path.GetFullPath(path);
-        string draft = $"{full}.{Guid.NewGuid():n}.tmp";
-        FileStreamOptions options = new() { Mode = FileMode.CreateNew, Access = FileAccess.Write };
-        if (!OperatingSystem.IsWindows()) options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-        try
-        {
-            using (FileStream file = new(draft, options))
-            {
-                file.Write(Encoding.ASCII.GetBytes(text + "\n"));
-#pragma warning disable RS0030 // The flush may swallow a disk error; the next line then fails.
-                file.Flush(flushToDisk: true);
-#pragma warning restore RS0030
-            }
-
-            File.Move(draft, full, overwrite: false);
-        }
-        finally
-        {
-            File.Delete(draft);
-        }
     }
 }

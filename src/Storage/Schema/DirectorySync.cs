@@ -6,6 +6,11 @@ namespace OpSync.Storage.Schema;
 public static class DirectorySync
 {
     private const int ReadOnlyFlag = 0;   // O_RDONLY: the same value on every POSIX system
+    private const int BadDescriptor = 9;   // EBADF
+    private const int AccessDenied = 13;   // EACCES
+    private const int InvalidArgument = 22;   // EINVAL
+
+    private static int NotSupported => OperatingSystem.IsLinux() ? 95 : 45;   // ENOTSUP
 
     /// <summary>Returns once the directory's entries are durable.</summary>
     /// <exception cref="IOException">The flush failed.</exception>
@@ -24,8 +29,27 @@ public static class DirectorySync
         }
     }
 
-    private static IOException Failure(string directory) =>
-        new($"{directory}: {Marshal.GetLastPInvokeErrorMessage()} (while syncing the directory).");
+    /// <summary>
+    /// Syncs a directory that the user chose, if that is possible. A directory without read permission cannot be opened, and some
+    /// network file systems do not implement the call.
+    /// </summary>
+    /// <exception cref="IOException">The flush failed for another reason.</exception>
+    public static void FlushIfSupported(string directory)
+    {
+        try
+        {
+            Flush(directory);
+        }
+        catch (IOException e) when (e.HResult is AccessDenied or InvalidArgument or BadDescriptor || e.HResult == NotSupported)
+        {
+        }
+    }
+
+    private static IOException Failure(string directory)
+    {
+        int error = Marshal.GetLastPInvokeError();
+        return new IOException($"{directory}: {Marshal.GetPInvokeErrorMessage(error)} (while syncing the directory).", error);
+    }
 
     [DllImport("libc", EntryPoint = "open", SetLastError = true)]
     private static extern int Open([MarshalAs(UnmanagedType.LPUTF8Str)] string path, int flags);

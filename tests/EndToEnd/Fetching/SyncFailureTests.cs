@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using OpSync.EndToEnd.Kit;
+using OpSync.Hosting;
 using OpSync.Libp2p.Identity;
 using OpSync.ProcessKit;
 using OpSync.TestKit;
@@ -247,7 +248,7 @@ public sealed class SyncFailureTests(SharedChains chains) : IAsyncLifetime
     {
         using PeerIdentity identity = PeerIdentity.Create(type);
         string file = _temp[$"{identity.Id}.key"];
-        identity.Save(file);
+        IdentityFile.Save(file, identity);
         return (file, identity.Id.ToString());
     }
 

@@ -43,37 +43,6 @@ public sealed class PeerIdentityTests : IDisposable
     }
 
     [Theory]
-    [InlineData(KeyType.Ed25519)]
-    [InlineData(KeyType.Secp256k1)]
-    public void Saved_identity_reloads_and_has_owner_only_permissions(KeyType type)
-    {
-        string path = Path.Combine(_folder, "key");
-        using PeerIdentity identity = PeerIdentity.Create(type);
-        identity.Save(path);
-
-        Assert.True(PeerIdentity.TryLoad(path, out PeerIdentity? loaded, out _));
-        using (loaded)
-        {
-            Assert.Equal(identity.Id, loaded.Id);
-            Assert.True(identity.PublicKey.Verify("text"u8, loaded.Sign("text"u8)));
-        }
-
-        Assert.Equal([path], Directory.GetFiles(_folder));
-        if (!OperatingSystem.IsWindows())
-            Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(path));
-    }
-
-    [Fact]
-    public void Save_to_an_existing_file_throws_and_leaves_the_file_unchanged()
-    {
-        string path = Write("something of value");
-        using PeerIdentity identity = PeerIdentity.Create(KeyType.Ed25519);
-        Assert.Throws<IOException>(() => identity.Save(path));
-        Assert.Equal("something of value", File.ReadAllText(path));
-        Assert.Equal([path], Directory.GetFiles(_folder));
-    }
-
-    [Theory]
     [InlineData("", KeyFileFault.Malformed)]
     [InlineData("not a key", KeyFileFault.Malformed)]
     [InlineData("53dadf1d5a164d6b4acdb15e24aa4c5b1d3461bdbd42abedb0a4404d56ced8", KeyFileFault.Malformed)]
