@@ -11,8 +11,7 @@ public class SizedLruCache<T>(long bytesMax, Func<T, int> sizeOf)
     private const int EntryBytes = 200;
 
     private readonly Lock _lock = new();
-    private readonly Dictionary<Hash32, LinkedListNode<(Hash32 Block, T Thing)>> _entries = [];
-    private readonly LinkedList<(Hash32 Block, T Thing)> _byUse = [];   // the latest first
+    private readonly LruTable<Hash32, T> _entries = new(int.MaxValue);
     private long _bytes;
 
     /// <summary>Returns the cached value for a block, or null.</summary>
@@ -20,10 +19,7 @@ public class SizedLruCache<T>(long bytesMax, Func<T, int> sizeOf)
     {
         lock (_lock)
         {
-            if (!_entries.TryGetValue(block, out LinkedListNode<(Hash32, T Thing)>? entry)) return null;
-            _byUse.Remove(entry);
-            _byUse.AddFirst(entry);
-            return entry.Value.Thing;
+            return _entries.TryGet(block, out T? value) ? value : null;
         }
     }
 
@@ -33,15 +29,9 @@ public class SizedLruCache<T>(long bytesMax, Func<T, int> sizeOf)
         lock (_lock)
         {
             if (_entries.ContainsKey(block)) return;
-            _entries[block] = _byUse.AddFirst((block, value));
+            _entries.Set(block, value);
             _bytes += sizeOf(value) + EntryBytes;
-            while (_bytes > bytesMax)
-            {
-                (Hash32 oldest, T evicted) = _byUse.Last!.Value;
-                _byUse.RemoveLast();
-                _entries.Remove(oldest);
-                _bytes -= sizeOf(evicted) + EntryBytes;
-            }
+            while (_bytes > bytesMax) _bytes -= sizeOf(_entries.RemoveOldest()) + EntryBytes;
         }
     }
 }

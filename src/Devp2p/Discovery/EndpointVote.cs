@@ -1,3 +1,4 @@
+using OpSync.Codec.Primitives;
 using OpSync.Devp2p.Discovery.Wire;
 
 namespace OpSync.Devp2p.Discovery;
@@ -10,7 +11,7 @@ internal sealed class EndpointVote
 
     private const int AgreedMin = 3;
 
-    private readonly LruMap<(UInt128 Voter, ushort Port), (UdpAddress Seen, TimeSpan Until)> _votes = new(VotesMax);
+    private readonly LruTable<(UInt128 Voter, ushort Port), (UdpAddress Seen, TimeSpan Until)> _votes = new(VotesMax);
 
     /// <summary>The address that more than half agree on, if there is one.</summary>
     public UdpAddress? Count(UdpAddress voter, UdpAddress seen, TimeSpan now, TimeSpan lifetime)

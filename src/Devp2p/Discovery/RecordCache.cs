@@ -15,7 +15,7 @@ internal sealed class RecordCache
     /// <summary>Skips the list and signature headers (4 or 5 bytes). The following bytes are unique per record.</summary>
     private const int KeyOffset = 4;
 
-    private readonly LruMap<Hash32, NodeRecord> _byStart = new(CountMax);
+    private readonly LruTable<Hash32, NodeRecord> _byStart = new(CountMax);
 
     public bool TryRead(ReadOnlySpan<byte> rlp, [NotNullWhen(true)] out NodeRecord? record)
     {

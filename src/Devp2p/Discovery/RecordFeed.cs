@@ -13,7 +13,7 @@ internal sealed class RecordFeed(DiscoveryOptions options, Func<NodeRecord, bool
     private const int SeenMax = 8_192;
 
     private readonly Lock _gate = new();
-    private readonly LruMap<Hash32, (ulong Seq, TimeSpan Until)> _seen = new(SeenMax);
+    private readonly LruTable<Hash32, (ulong Seq, TimeSpan Until)> _seen = new(SeenMax);
     private readonly Channel<NodeRecord> _channel = Channel.CreateBounded<NodeRecord>(options.FoundMax);
 
     public ChannelReader<NodeRecord> Reader => _channel.Reader;

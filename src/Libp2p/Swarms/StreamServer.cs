@@ -1,9 +1,9 @@
 using System.Buffers;
 using System.Collections.Frozen;
 using Microsoft.Extensions.Logging;
+using OpSync.Codec.Primitives;
 using OpSync.Libp2p.Multistream;
 using OpSync.Libp2p.Streams;
-using OpSync.Libp2p.Transport;
 
 namespace OpSync.Libp2p.Swarms;
 

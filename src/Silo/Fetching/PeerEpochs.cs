@@ -1,4 +1,4 @@
-using OpSync.Sync.Peers;
+using OpSync.Codec.Primitives;
 
 namespace OpSync.Silo.Fetching;
 

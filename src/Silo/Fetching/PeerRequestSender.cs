@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
+using OpSync.Codec.Primitives;
 using OpSync.Contracts.Fetching;
-using OpSync.Libp2p.Transport;
 using OpSync.Silo.Chains;
 using OpSync.Sync.Fetching;
 using OpSync.Sync.Peers;

@@ -1,5 +1,5 @@
+using OpSync.Codec.Primitives;
 using OpSync.Libp2p.Protocols.RequestResponse;
-using OpSync.Libp2p.Transport;
 using OpSync.Sync.Fetching;
 
 namespace OpSync.Silo.Fetching;

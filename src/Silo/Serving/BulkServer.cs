@@ -1,9 +1,9 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.Options;
 using OpSync.Codec.Bulk;
+using OpSync.Codec.Primitives;
 using OpSync.Libp2p.Streams;
 using OpSync.Libp2p.Swarms;
-using OpSync.Libp2p.Transport;
 using OpSync.Silo.Chains;
 using OpSync.Sync.Fetching;
 

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using OpSync.Codec.Primitives;
 using OpSync.Contracts;
 using OpSync.Contracts.Serving;
 using OpSync.Libp2p.Identity;

@@ -1,8 +1,8 @@
 using OpSync.Codec.OpStack;
+using OpSync.Codec.Primitives;
 using OpSync.Contracts;
 using OpSync.Libp2p.Streams;
 using OpSync.Libp2p.Swarms;
-using OpSync.Libp2p.Transport;
 using OpSync.Silo.Chains;
 using OpSync.Sync.Fetching;
 using OpSync.Sync.Storing;

@@ -1,3 +1,5 @@
+using OpSync.Codec.Primitives;
+
 namespace OpSync.Sync.Peers;
 
 /// <summary>Token buckets by key, with LRU eviction. Not thread-safe.</summary>

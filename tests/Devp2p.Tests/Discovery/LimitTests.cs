@@ -1,4 +1,5 @@
 using System.Net;
+using OpSync.Codec.Primitives;
 using OpSync.Codec.Secp256k1;
 using OpSync.Devp2p.Discovery;
 using OpSync.Devp2p.Discovery.Wire;
@@ -29,9 +30,9 @@ public class LimitTests
     }
 
     [Fact]
-    public void LruMap_evicts_the_least_recently_used_entry()
+    public void LruTable_evicts_the_least_recently_used_entry()
     {
-        LruMap<int, string> map = new(3);
+        LruTable<int, string> map = new(3);
         Assert.Null(map.Set(1, "a"));
         Assert.Null(map.Set(2, "b"));
         Assert.Null(map.Set(3, "c"));

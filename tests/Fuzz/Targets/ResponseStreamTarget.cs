@@ -1,7 +1,7 @@
+using OpSync.Codec.Primitives;
 using OpSync.Fuzz.Kit;
 using OpSync.Libp2p.Protocols.RequestResponse;
 using OpSync.Libp2p.Streams;
-using OpSync.Libp2p.Transport;
 using OpSync.TestKit;
 
 namespace OpSync.Fuzz.Targets;

@@ -40,8 +40,8 @@ internal sealed class SessionLayer(
     private readonly Hash32 _self = key.PublicKey.Id;
     private readonly AesCtr _mask = Packet.CreateMask(key.PublicKey.Id);
     private readonly byte[] _protocolId = Encoding.ASCII.GetBytes(options.ProtocolId);
-    private readonly LruMap<SessionKey, Session> _sessions = new(options.SessionsMax);
-    private readonly LruMap<SessionKey, Challenge> _challenges = new(options.ChallengesMax);
+    private readonly LruTable<SessionKey, Session> _sessions = new(options.SessionsMax);
+    private readonly LruTable<SessionKey, Challenge> _challenges = new(options.ChallengesMax);
     private readonly PacketRateLimiter _handshakesOfHosts =
         new(options.HandshakeRatePerHost, HandshakeBurst * options.HandshakeRatePerHost);
 

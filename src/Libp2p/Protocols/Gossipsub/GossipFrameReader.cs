@@ -1,9 +1,9 @@
 using System.Buffers;
 using System.Net;
+using OpSync.Codec.Primitives;
 using OpSync.Codec.Varint;
 using OpSync.Libp2p.Streams;
 using OpSync.Libp2p.Swarms;
-using OpSync.Libp2p.Transport;
 
 namespace OpSync.Libp2p.Protocols.Gossipsub;
 

@@ -4,7 +4,6 @@ using OpSync.Libp2p.Identity;
 using OpSync.Libp2p.Multistream;
 using OpSync.Libp2p.Streams;
 using OpSync.Libp2p.Swarms;
-using OpSync.Libp2p.Transport;
 using OpSync.Libp2p.Yamux;
 
 namespace OpSync.Libp2p.Protocols.Gossipsub;

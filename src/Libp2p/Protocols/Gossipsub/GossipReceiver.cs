@@ -1,8 +1,8 @@
 using Microsoft.Extensions.Logging;
+using OpSync.Codec.Primitives;
 using OpSync.Libp2p.Identity;
 using OpSync.Libp2p.Streams;
 using OpSync.Libp2p.Swarms;
-using OpSync.Libp2p.Transport;
 using OpSync.Libp2p.Yamux;
 
 namespace OpSync.Libp2p.Protocols.Gossipsub;

@@ -1,8 +1,8 @@
 using System.Buffers;
+using OpSync.Codec.Primitives;
 using OpSync.Libp2p.Identity;
 using OpSync.Libp2p.Streams;
 using OpSync.Libp2p.Swarms;
-using OpSync.Libp2p.Transport;
 
 namespace OpSync.Libp2p.Protocols.Identify;
 

@@ -1,6 +1,6 @@
+using OpSync.Codec.Primitives;
 using OpSync.Libp2p.Identity;
 using OpSync.Libp2p.Swarms;
-using OpSync.Libp2p.Transport;
 using OpSync.Libp2p.Yamux;
 
 namespace OpSync.Libp2p.Protocols.Ping;

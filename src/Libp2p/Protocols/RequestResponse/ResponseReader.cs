@@ -1,5 +1,5 @@
+using OpSync.Codec.Primitives;
 using OpSync.Libp2p.Streams;
-using OpSync.Libp2p.Transport;
 
 namespace OpSync.Libp2p.Protocols.RequestResponse;
 

@@ -1,4 +1,4 @@
-namespace OpSync.Libp2p.Transport;
+namespace OpSync.Codec.Primitives;
 
 /// <summary>A token that is cancelled at a time limit or with an outer token, whichever comes first.</summary>
 public sealed class Deadline : IDisposable
@@ -17,6 +17,7 @@ public sealed class Deadline : IDisposable
         _outer = outer.UnsafeRegister(static source => ((CancellationTokenSource)source!).Cancel(), _source);
     }
 
+    /// <summary>The token to pass to the limited operation.</summary>
     public CancellationToken Token => _source.Token;
 
     /// <summary>The time limit passed, and the outer token was not cancelled.</summary>
