@@ -1,4 +1,5 @@
 using System.Collections.Frozen;
+using OpSync.Codec.Primitives;
 using OpSync.Libp2p.Protocols.Identify;
 using OpSync.Libp2p.Yamux;
 
@@ -14,8 +15,8 @@ internal sealed class Connection(ConnectionInfo info, YamuxSession session, Time
     private string? _closeReason;
     private long _usedAt = time.GetTimestamp();
     private int _uses;
-    private TokenMeter _pushes = new(burst: 8, perSecond: 1, time);
-    private TokenMeter _identifyRequests = new(burst: 8, perSecond: 1, time);
+    private GcraLimiter _pushes = new(burst: 8, perSecond: 1);
+    private GcraLimiter _identifyRequests = new(burst: 8, perSecond: 1);
 
     public ConnectionInfo Info => info;
 
@@ -98,14 +99,14 @@ internal sealed class Connection(ConnectionInfo info, YamuxSession session, Time
     public bool MayPush()
     {
         lock (_gate)
-            return _pushes.TryTake(1);
+            return _pushes.TryTake(time);
     }
 
     /// <summary>Whether another identify request may be served, at the same rate as pushes. Honest peers send only one.</summary>
     public bool MayRequestIdentify()
     {
         lock (_gate)
-            return _identifyRequests.TryTake(1);
+            return _identifyRequests.TryTake(time);
     }
 
     /// <summary>Starts to close; the first reason counts.</summary>

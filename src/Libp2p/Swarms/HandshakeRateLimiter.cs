@@ -1,5 +1,5 @@
 using System.Net;
-using OpSync.Libp2p.Yamux;
+using OpSync.Codec.Primitives;
 
 namespace OpSync.Libp2p.Swarms;
 
@@ -13,12 +13,12 @@ internal sealed class HandshakeRateLimiter(SwarmOptions options, TimeProvider ti
 
     private sealed class Rate(SwarmOptions options, TimeProvider time)
     {
-        private TokenMeter _meter = new(options.HandshakeBurstPerSubnet, options.HandshakeRatePerSubnet, time);
+        private GcraLimiter _meter = new(options.HandshakeBurstPerSubnet, options.HandshakeRatePerSubnet);
 
-        public bool TryTake() => _meter.TryTake(1);
+        public bool TryTake() => _meter.TryTake(time);
     }
 
-    private TokenMeter _all = new(options.HandshakeBurst, options.HandshakeRate, time);
+    private GcraLimiter _all = new(options.HandshakeBurst, options.HandshakeRate);
     private Dictionary<IPAddress, Rate> _young = [];
     private Dictionary<IPAddress, Rate> _old = [];
 
@@ -39,6 +39,6 @@ internal sealed class HandshakeRateLimiter(SwarmOptions options, TimeProvider ti
         }
         if (!rate.TryTake())
             return nameof(options.HandshakeRatePerSubnet);
-        return _all.TryTake(1) ? null : nameof(options.HandshakeRate);
+        return _all.TryTake(time) ? null : nameof(options.HandshakeRate);
     }
 }

@@ -1,4 +1,5 @@
 using System.Threading.Channels;
+using OpSync.Codec.Primitives;
 using OpSync.Libp2p.Streams;
 using OpSync.Libp2p.Transport;
 
@@ -27,8 +28,8 @@ public sealed class YamuxSession : IAsyncDisposable
     private readonly Channel<YamuxStream> _accepted;
     private readonly ITimer _ticker;
     private readonly uint _remoteParity;
-    private TokenMeter _pings;
-    private TokenMeter _nuisance;
+    private GcraLimiter _pings;
+    private GcraLimiter _nuisance;
     private uint _nextId;
     private int _outboundCount;
     private int _longLivedCount;
@@ -56,8 +57,8 @@ public sealed class YamuxSession : IAsyncDisposable
             new BoundedChannelOptions(options.AcceptBacklogMax) { SingleWriter = true });
         _nextId = isDialer ? 1u : 2u;
         _remoteParity = isDialer ? 0u : 1u;
-        _pings = new TokenMeter(options.PingBurst, options.PingsPerSecond, time);
-        _nuisance = new TokenMeter(options.NuisanceBurst, options.NuisancePerSecond, time);
+        _pings = new GcraLimiter(options.PingBurst, options.PingsPerSecond);
+        _nuisance = new GcraLimiter(options.NuisanceBurst, options.NuisancePerSecond);
         _receivedAt = _pingedAt = time.GetTimestamp();
         _ticker = time.CreateTimer(static self => ((YamuxSession)self!).Tick(), this, TickInterval, TickInterval);
         Completion = RunAsync();
@@ -294,7 +295,7 @@ public sealed class YamuxSession : IAsyncDisposable
             Volatile.Write(ref _roundTripTicks, Math.Max(1, _time.GetElapsedTime(Volatile.Read(ref _pingedAt)).Ticks));
             return YamuxEnd.None;
         }
-        if (!_pings.TryTake(1))
+        if (!_pings.TryTake(_time))
             return Nuisance(1);
         _output.Control(new YamuxHeader(YamuxType.Ping, YamuxFlags.Ack, 0, header.Length));
         return YamuxEnd.None;
@@ -302,7 +303,7 @@ public sealed class YamuxSession : IAsyncDisposable
 
     private YamuxEnd Nuisance(int points)
     {
-        if (_nuisance.TryTake(points))
+        if (_nuisance.TryTake(_time, points))
             return YamuxEnd.None;
         LimitMetrics.Refused(nameof(_options.NuisanceBurst));
         return YamuxEnd.FrameFlood;

@@ -45,7 +45,7 @@ internal sealed class SessionLayer(
     private readonly PacketRateLimiter _handshakesOfHosts =
         new(options.HandshakeRatePerHost, HandshakeBurst * options.HandshakeRatePerHost);
 
-    private GcraLimiter _handshakes;
+    private GcraLimiter _handshakes = new(burst: options.HandshakeRate, perSecond: options.HandshakeRate);
 
     public int Count => _sessions.Count;
 
@@ -146,7 +146,7 @@ internal sealed class SessionLayer(
         // Remove the challenge regardless of the outcome: each one allows a single signature check.
         if (_challenges.Remove(sender) is not { } challenge || challenge.Deadline <= now) return null;
         bool isHostLimited = !_handshakesOfHosts.TryTake(sender.Address, now);
-        if (isHostLimited || !_handshakes.TryTake(now, options.HandshakeRate, options.HandshakeRate))
+        if (isHostLimited || !_handshakes.TryTake(now))
         {
             Metrics.Refused(isHostLimited ? nameof(options.HandshakeRatePerHost) : nameof(options.HandshakeRate));
             return null;

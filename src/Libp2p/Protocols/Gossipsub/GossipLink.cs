@@ -4,7 +4,6 @@ using OpSync.Libp2p.Identity;
 using OpSync.Libp2p.Multistream;
 using OpSync.Libp2p.Streams;
 using OpSync.Libp2p.Swarms;
-using OpSync.Libp2p.Yamux;
 
 namespace OpSync.Libp2p.Protocols.Gossipsub;
 
@@ -18,7 +17,7 @@ internal sealed class GossipLink(
 
     private readonly CancellationTokenSource _stop = new();
     private readonly GossipRpcWriter[] _writers = [new(), new(), new()];   // one per lane; guarded by the core's lock
-    private TokenMeter _restarts = new(burst: 8, perSecond: 1, time);
+    private GcraLimiter _restarts = new(burst: 8, perSecond: 1);
     private Libp2pStream? _outbound;
 
     public PeerId Peer => peer;
@@ -31,7 +30,7 @@ internal sealed class GossipLink(
     /// <summary>
     /// Rate-limits new inbound streams, because each makes us resend all subscriptions. Call under the core's lock.
     /// </summary>
-    public bool MayRestart() => _restarts.TryTake(1);
+    public bool MayRestart() => _restarts.TryTake(time);
 
     /// <summary>Stops the link permanently.</summary>
     public void Stop() => _stop.Cancel();

@@ -3,7 +3,6 @@ using OpSync.Codec.Primitives;
 using OpSync.Libp2p.Identity;
 using OpSync.Libp2p.Streams;
 using OpSync.Libp2p.Swarms;
-using OpSync.Libp2p.Yamux;
 
 namespace OpSync.Libp2p.Protocols.Gossipsub;
 
@@ -36,11 +35,11 @@ internal sealed class GossipReceiver(
             return;
         }
         using GossipFrameReader reader = new(request.Stream, request.RemoteIp, _frameQuota, options, time);
-        TokenMeter frames = new(options.FramesPerSecond, options.FramesPerSecond, time);
+        GcraLimiter frames = new(options.FramesPerSecond, options.FramesPerSecond);
         GossipRead read;
         while ((read = await reader.NextAsync(cancellationToken)) == GossipRead.Frame)
         {
-            if (!frames.TryTake(1))
+            if (!frames.TryTake(time))
             {
                 LimitMetrics.Refused(nameof(options.FramesPerSecond));
                 await Task.Delay(ThrottleDelay, time, cancellationToken);

@@ -1,7 +1,6 @@
 using OpSync.Codec.Primitives;
 using OpSync.Libp2p.Identity;
 using OpSync.Libp2p.Swarms;
-using OpSync.Libp2p.Yamux;
 
 namespace OpSync.Libp2p.Protocols.Ping;
 
@@ -53,10 +52,10 @@ public sealed class PingProtocol
         {
             using Deadline idle = new(IdleTimeout, _time, cancellationToken);
             byte[] buffer = new byte[Size];
-            TokenMeter pings = new(Burst, PerSecond, _time);
+            GcraLimiter pings = new(Burst, PerSecond);
             while (await request.Stream.ReadAtLeastAsync(buffer, Size, throwOnEndOfStream: false, idle.Token) == Size)
             {
-                if (!pings.TryTake(1))
+                if (!pings.TryTake(_time))
                 {
                     request.Stream.Reset();
                     return;
