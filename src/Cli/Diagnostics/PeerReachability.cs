@@ -1,9 +1,9 @@
 using System.Net;
 using System.Net.Sockets;
+using OpSync.Codec.Primitives;
 using OpSync.Devp2p.Records;
 using OpSync.Libp2p.Multiaddrs;
 using OpSync.Silo.Http;
-using OpSync.Silo.Peers;
 
 namespace OpSync.Cli.Diagnostics;
 

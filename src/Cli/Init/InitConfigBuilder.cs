@@ -4,10 +4,10 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using OpSync.Cli.Diagnostics;
 using OpSync.Codec.OpStack;
+using OpSync.Codec.Primitives;
 using OpSync.Contracts.Nodes;
 using OpSync.Hosting.Configuration;
 using OpSync.Libp2p.Multiaddrs;
-using OpSync.Silo.Peers;
 
 namespace OpSync.Cli.Init;
 

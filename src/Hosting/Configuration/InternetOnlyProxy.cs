@@ -1,5 +1,5 @@
 using System.Net;
-using OpSync.Silo.Peers;
+using OpSync.Codec.Primitives;
 
 namespace OpSync.Hosting.Configuration;
 

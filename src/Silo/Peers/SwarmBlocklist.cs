@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using OpSync.Codec.Primitives;
 using OpSync.Contracts.Peers;
 using OpSync.Libp2p.Identity;
 using OpSync.Libp2p.Swarms;

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Net;
 using System.Net.Sockets;
+using OpSync.Codec.Primitives;
 
 namespace OpSync.Devp2p.Discovery.Wire;
 
@@ -23,7 +24,7 @@ internal readonly record struct UdpAddress(UInt128 Ip, ushort Port)
     /// <summary>The subnet: an IPv4 /24 or an IPv6 /48.</summary>
     public UInt128 Subnet => IsIp4 ? Ip >> 8 << 8 : Ip >> 80 << 80;
 
-    public AddressReach Reach => IsIp4 ? ReachOf((uint)Ip) : ReachOf(Ip);
+    public AddressReach Reach => PublicAddress.ReachOf(Ip);
 
     /// <summary>Converts a socket's sender address.</summary>
     public static UdpAddress Read(SocketAddress source)
@@ -59,25 +60,4 @@ internal readonly record struct UdpAddress(UInt128 Ip, ushort Port)
     }
 
     public override string ToString() => ToEndPoint().ToString();
-
-    private static AddressReach ReachOf(uint ip) => (ip >> 24) switch
-    {
-        0 or >= 224 => AddressReach.None,
-        127 => AddressReach.Loopback,
-        10 => AddressReach.Private,
-        100 when ip >> 22 == 0x6440_0000 >> 22 => AddressReach.Private,   // 100.64.0.0/10, carrier-grade NAT
-        169 when ip >> 16 == 0xa9fe => AddressReach.Private,              // 169.254.0.0/16, link-local
-        172 when ip >> 20 == 0xac1 => AddressReach.Private,               // 172.16.0.0/12
-        192 when ip >> 16 == 0xc0a8 => AddressReach.Private,              // 192.168.0.0/16
-        _ => AddressReach.Public,
-    };
-
-    private static AddressReach ReachOf(UInt128 ip) => (uint)(ip >> 120) switch
-    {
-        0 when ip == UInt128.One => AddressReach.Loopback,
-        0xfc or 0xfd => AddressReach.Private,                             // fc00::/7, unique local
-        0xfe when (uint)(ip >> 118) == 0x3fa => AddressReach.Private,     // fe80::/10, link-local
-        >= 0x20 and < 0x40 => AddressReach.Public,                        // 2000::/3, all that was given out so far
-        _ => AddressReach.None,
-    };
 }

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using OpSync.Codec.Primitives;
 using OpSync.Devp2p.Discovery.Wire;
 using Xunit;
 

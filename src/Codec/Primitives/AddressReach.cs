@@ -1,9 +1,9 @@
-namespace OpSync.Devp2p.Discovery.Wire;
+namespace OpSync.Codec.Primitives;
 
 /// <summary>
 /// Scope of an address, narrowest first (RFC 6890). A node is sent only addresses whose scope is at least as wide as its own.
 /// </summary>
-internal enum AddressReach : byte
+public enum AddressReach : byte
 {
     /// <summary>Not a unicast host address.</summary>
     None = 0,
