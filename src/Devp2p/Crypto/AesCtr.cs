@@ -15,9 +15,9 @@ internal sealed class AesCtr : IDisposable
     private UInt128 _counter;
 
     /// <param name="counter">The initial counter block (IV); empty means zeros.</param>
-    public AesCtr(ReadOnlySpan<byte> key, ReadOnlySpan<byte> counter = default, bool disableIntrinsics = false)
+    public AesCtr(ReadOnlySpan<byte> key, ReadOnlySpan<byte> counter = default)
     {
-        _blocks = new AesBlocks(key, disableIntrinsics);
+        _blocks = new AesBlocks(key);
         if (!counter.IsEmpty) Restart(counter);
     }
 
