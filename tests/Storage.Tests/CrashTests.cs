@@ -66,7 +66,7 @@ public sealed class CrashTests : IDisposable
     {
         const int groups = 40, checks = 3;
         Random random = new(11);
-        string live = _temp.File("live"), torn = _temp.File("torn");
+        string live = _temp["live"], torn = _temp["torn"];
         int logTorn = 0, copiesTorn = 0, groupsTorn = 0;
         await using DataDirectory directory = DataDirectory.OpenWriter(
             live, TestChain.Identity,
@@ -127,7 +127,7 @@ public sealed class CrashTests : IDisposable
     {
         const ulong first = Top - 1_499;   // a few steps
         StorageOptions options = new() { MovesPayloads = false };
-        string live = _temp.File("live"), torn = _temp.File("torn");
+        string live = _temp["live"], torn = _temp["torn"];
         OldStore.Make(live, 2, _chain.Items(first, Top), []);
         await using DataDirectory directory = DataDirectory.OpenWriter(live, TestChain.Identity, options);
         Image before = Image.Take(live);

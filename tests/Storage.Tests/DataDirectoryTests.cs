@@ -22,7 +22,7 @@ public sealed class DataDirectoryTests : IDisposable
     [Fact]
     public async Task Writer_creates_missing_directories_and_reopens_with_the_stored_chain_if_none_is_given()
     {
-        string path = _temp.File("a/b/c");
+        string path = _temp["a/b/c"];
         await using (DataDirectory made = DataDirectory.OpenWriter(path, TestChain.Identity))
         {
             Assert.Equal((path, TestChain.Identity, false), (made.Path, made.Chain, made.IsReadOnly));
@@ -78,7 +78,7 @@ public sealed class DataDirectoryTests : IDisposable
     public async Task Directory_whose_blocks_db_is_empty_or_not_a_database_is_rejected_and_unchanged(string content)
     {
         await MakeAsync();
-        File.WriteAllText(_temp.File("blocks.db"), content);
+        File.WriteAllText(_temp["blocks.db"], content);
         Refused(() => DataDirectory.OpenWriter(_temp.Path, TestChain.Identity), DataDirectoryReason.Damaged);
         Refused(() => DataDirectory.OpenReader(_temp.Path), DataDirectoryReason.Damaged);
     }
@@ -87,7 +87,7 @@ public sealed class DataDirectoryTests : IDisposable
     public async Task Corrupt_trie_file_fails_the_writer_with_the_file_name_and_blocks_stay_readable()
     {
         await MakeAsync();
-        File.WriteAllText(_temp.File("trie.db"), new string('x', 200));
+        File.WriteAllText(_temp["trie.db"], new string('x', 200));
         DataDirectoryException e = Refused(
             () => DataDirectory.OpenWriter(_temp.Path, TestChain.Identity), DataDirectoryReason.Damaged);
         Assert.Contains("trie.db", e.Message, StringComparison.Ordinal);
@@ -101,10 +101,10 @@ public sealed class DataDirectoryTests : IDisposable
     [InlineData("trie.db")]
     public async Task Directory_with_a_file_of_another_chain_is_rejected_and_unchanged(string file)
     {
-        string other = _temp.File("other");
+        string other = _temp["other"];
         await using (DataDirectory made = DataDirectory.OpenWriter(other, OtherId)) made.OpenTrie(TestTrie.Below);
         await MakeAsync();
-        File.Copy(Path.Combine(other, file), _temp.File(file), overwrite: true);
+        File.Copy(Path.Combine(other, file), _temp[file], overwrite: true);
         Refused(() => DataDirectory.OpenWriter(_temp.Path, TestChain.Identity), DataDirectoryReason.OtherChain);
     }
 
@@ -113,7 +113,7 @@ public sealed class DataDirectoryTests : IDisposable
     {
         Refused(() => DataDirectory.OpenReader(_temp.Path), DataDirectoryReason.NotFound);
         Refused(() => DataDirectory.OpenWriter(_temp.Path, chain: null), DataDirectoryReason.NotFound);
-        string absent = _temp.File("absent");
+        string absent = _temp["absent"];
         Refused(() => DataDirectory.OpenReader(absent, TestChain.Identity), DataDirectoryReason.NotFound);
         Refused(() => DataDirectory.OpenWriter(absent, chain: null), DataDirectoryReason.NotFound);
     }
@@ -121,7 +121,7 @@ public sealed class DataDirectoryTests : IDisposable
     [Fact]
     public void Path_that_is_a_file_is_rejected_and_unchanged()
     {
-        string file = _temp.File("file");
+        string file = _temp["file"];
         File.WriteAllText(file, "content");
         Refused(() => DataDirectory.OpenWriter(file, TestChain.Identity), DataDirectoryReason.AccessDenied);
         Refused(() => DataDirectory.OpenReader(file), DataDirectoryReason.NotFound);
@@ -229,11 +229,11 @@ public sealed class DataDirectoryTests : IDisposable
     [Fact]
     public async Task Writer_discards_leftovers_of_an_interrupted_creation_and_creates_an_empty_store()
     {
-        File.WriteAllText(_temp.File("blocks.db.new"), "half");
-        File.WriteAllText(_temp.File("blocks.db.new-journal"), "half");
+        File.WriteAllText(_temp["blocks.db.new"], "half");
+        File.WriteAllText(_temp["blocks.db.new-journal"], "half");
         await using DataDirectory directory = DataDirectory.OpenWriter(_temp.Path, TestChain.Identity);
         Assert.Equal(0, await directory.Blocks.CountAsync(Token));
-        Assert.False(File.Exists(_temp.File("blocks.db.new")));
+        Assert.False(File.Exists(_temp["blocks.db.new"]));
     }
 
     /// <summary>
@@ -251,7 +251,7 @@ public sealed class DataDirectoryTests : IDisposable
             foreach (string file in Directory.GetFiles(made, "*", SearchOption.AllDirectories)
                 .Where(f => !f.EndsWith("-shm", StringComparison.Ordinal)))
             {
-                string copy = _temp.File(Path.GetRelativePath(made, file));
+                string copy = _temp[Path.GetRelativePath(made, file)];
                 Directory.CreateDirectory(Path.GetDirectoryName(copy)!);
                 if (Path.GetFileName(file) == "opsync.lock") File.WriteAllBytes(copy, []);
                 else File.Copy(file, copy);
@@ -262,7 +262,7 @@ public sealed class DataDirectoryTests : IDisposable
 
     private void Alter(string file, string sql)
     {
-        using Database database = Database.OpenWriter(_temp.File(file), TimeSpan.Zero);
+        using Database database = Database.OpenWriter(_temp[file], TimeSpan.Zero);
         database.Execute(sql);
     }
 

@@ -3,6 +3,7 @@ using System.Diagnostics;
 using OpSync.Storage.Sqlite;
 using OpSync.StorageCrashHost;
 using OpSync.Sync.Storing;
+using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.Storage.Tests;
@@ -33,7 +34,7 @@ public sealed class DiskFullTests : IDisposable
     [Fact]
     public async Task Append_on_a_full_disk_stores_nothing_of_its_group_and_works_after_freeing()
     {
-        string mount = _temp.File("disk");
+        string mount = _temp["disk"];
         Directory.CreateDirectory(mount);
         bool mounted = await CommandAsync("mount", "-t", "tmpfs", "-o", "size=12m", "tmpfs", mount);
         Assert.SkipUnless(mounted, "a small tmpfs cannot be mounted here");

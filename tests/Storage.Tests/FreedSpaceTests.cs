@@ -22,7 +22,7 @@ public sealed class FreedSpaceTests : IDisposable
     public async Task Directory_whose_newest_payload_file_is_missing_is_rejected_and_unchanged()
     {
         await FillAsync(0, 60);
-        string newest = Directory.GetFiles(_temp.File("payloads")).Max(StringComparer.Ordinal)!, away = _temp.File("away");
+        string newest = Directory.GetFiles(_temp["payloads"]).Max(StringComparer.Ordinal)!, away = _temp["away"];
         File.Move(newest, away);
         long[] before = Lengths();
         DataDirectoryException refused = Assert.Throws<DataDirectoryException>(() => Open(Small));
@@ -34,7 +34,7 @@ public sealed class FreedSpaceTests : IDisposable
         await again.Blocks.AppendAsync(Large(60, 69), Token);
         await AssertHoldsAsync(again.Blocks, 0, 69);
 
-        long[] Lengths() => [.. Directory.GetFiles(_temp.File("payloads")).Order().Select(static f => new FileInfo(f).Length)];
+        long[] Lengths() => [.. Directory.GetFiles(_temp["payloads"]).Order().Select(static f => new FileInfo(f).Length)];
     }
 
     /// <summary>
@@ -61,7 +61,7 @@ public sealed class FreedSpaceTests : IDisposable
         await using DataDirectory directory = Open(new StorageOptions());
         await directory.Blocks.AppendAsync(Large(0, 9), Token);
         long before = Payloads();
-        using (Database beside = Database.OpenWriter(_temp.File("blocks.db"), TimeSpan.FromSeconds(5)))
+        using (Database beside = Database.OpenWriter(_temp["blocks.db"], TimeSpan.FromSeconds(5)))
         {
             beside.Execute("CREATE TRIGGER no BEFORE UPDATE ON files BEGIN SELECT RAISE(ABORT, 'no'); END");
             for (int i = 0; i < 5; i++)
@@ -107,7 +107,7 @@ public sealed class FreedSpaceTests : IDisposable
         await FillAsync(0, 200);
         await using (DataDirectory cut = Open(Small with { MovesPayloads = false }))
             await cut.Blocks.PruneBelowAsync(195, Token);
-        using (Database former = Database.OpenWriter(_temp.File("blocks.db"), TimeSpan.Zero))
+        using (Database former = Database.OpenWriter(_temp["blocks.db"], TimeSpan.Zero))
             former.Execute("ALTER TABLE files DROP COLUMN total; PRAGMA user_version = 4");
         Assert.Contains(new StoredFile("blocks.db", 4, 5, 0), StoredFile.List(new DataPaths(_temp.Path, [])));
 
@@ -180,7 +180,7 @@ public sealed class FreedSpaceTests : IDisposable
     [Fact]
     public async Task Writer_does_not_wait_at_every_commit_for_a_long_running_reader()
     {
-        using Database writer = Database.OpenWriter(_temp.File("t.db"), TimeSpan.FromMilliseconds(1));
+        using Database writer = Database.OpenWriter(_temp["t.db"], TimeSpan.FromMilliseconds(1));
         writer.Execute("PRAGMA journal_mode = WAL; PRAGMA wal_autocheckpoint = 0; CREATE TABLE t (x)");
         using Database reader = Database.OpenReader(writer.File, TimeSpan.Zero);
         reader.Execute("BEGIN");
@@ -225,7 +225,7 @@ public sealed class FreedSpaceTests : IDisposable
         Assert.All(read, b => Assert.True(TestChain.Same(Large(b.Number, b.Number)[0].Block, b)));
     }
 
-    private long Payloads() => new DirectoryInfo(_temp.File("payloads")).EnumerateFiles().Sum(static f => f.Length);
+    private long Payloads() => new DirectoryInfo(_temp["payloads"]).EnumerateFiles().Sum(static f => f.Length);
 
     private AppendItem[] Large(ulong first, ulong last) =>
         [.. _chain.Items(first, last).Select(static i => i with { Block = i.Block with { Wire = Bytes((int)i.Block.Number) } })];

@@ -31,7 +31,7 @@ public sealed class SqliteBlockStoreTests : BlockStoreContract
     {
         await Store.AppendAsync(Chain.Items(100, 119), Token);
         await _directory.DisposeAsync();
-        Assert.False(File.Exists(_temp.File("blocks.db-wal")));
+        Assert.False(File.Exists(_temp["blocks.db-wal"]));
 
         await using DataDirectory again =
             DataDirectory.OpenWriter(_temp.Path, TestChain.Identity, new StorageOptions { HashLevelLength = 7 });
@@ -51,7 +51,7 @@ public sealed class SqliteBlockStoreTests : BlockStoreContract
         AppendItem[] items = Large(1, 60);
         items[20] = Fork.Item(21, TrustRank.Signed);
         items[30] = items[30] with { Rank = TrustRank.Caller };
-        string path = _temp.File("old");
+        string path = _temp["old"];
         OldStore.Make(path, version, items, besides: [Fork.Item(9)]);
         BlockRun[] islands = [Linked(1, 20), Forked(21), Linked(22, 60)];
 
@@ -97,14 +97,14 @@ public sealed class SqliteBlockStoreTests : BlockStoreContract
     [Fact]
     public async Task Migrating_payloads_of_an_older_schema_needs_only_bounded_extra_disk_space()
     {
-        string path = _temp.File("old");
+        string path = _temp["old"];
         OldStore.Make(path, 2, Large(1, 2_500), []);
-        long before = TempDirectory.DiskUse(path);
+        long before = DiskUsage.Of(path);
         long most = 0;
         await using (DataDirectory writer = DataDirectory.OpenWriter(
             path, TestChain.Identity, new StorageOptions { MovesPayloads = false }))
         {
-            while (await writer.Blocks.CompactOnceAsync(Token)) most = Math.Max(most, TempDirectory.DiskUse(path));
+            while (await writer.Blocks.CompactOnceAsync(Token)) most = Math.Max(most, DiskUsage.Of(path));
             Assert.Null(await writer.Blocks.CheckIntegrityAsync(Token));
             Assert.Equal(2_500, await writer.Blocks.CountAsync(Token));
         }
@@ -112,14 +112,14 @@ public sealed class SqliteBlockStoreTests : BlockStoreContract
         if (OperatingSystem.IsLinux())
         {
             Assert.InRange(most, 0, before + (80 << 20));
-            Assert.InRange(TempDirectory.DiskUse(path), 0, before + (40 << 20));
+            Assert.InRange(DiskUsage.Of(path), 0, before + (40 << 20));
         }
     }
 
     [Fact]
     public async Task Prune_returns_before_the_payloads_of_an_older_schema_are_migrated()
     {
-        string path = _temp.File("old");
+        string path = _temp["old"];
         OldStore.Make(path, 2, Large(1, 1_500), []);
         await using (DataDirectory writer = DataDirectory.OpenWriter(path, TestChain.Identity))
             Assert.Equal(9, await writer.Blocks.PruneBelowAsync(10, Token));
@@ -131,20 +131,20 @@ public sealed class SqliteBlockStoreTests : BlockStoreContract
     public async Task Prune_frees_an_older_stores_pages_when_there_is_no_space_to_move_payloads()
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "elsewhere the pages wait until they are used again");
-        string path = _temp.File("old");
+        string path = _temp["old"];
         OldStore.Make(path, 2, Large(1, 1_500), []);
-        long before = TempDirectory.DiskUse(path);
+        long before = DiskUsage.Of(path);
         await using DataDirectory writer = DataDirectory.OpenWriter(
             path, TestChain.Identity, new StorageOptions { MovesPayloads = false, PayloadBytesMax = 1 });
         await writer.Blocks.PruneBelowAsync(1_490, Token);
         await Assert.ThrowsAsync<StoreFullException>(async () => await writer.Blocks.CompactOnceAsync(Token));
-        Assert.InRange(TempDirectory.DiskUse(path), 0, before / 4);
+        Assert.InRange(DiskUsage.Of(path), 0, before / 4);
     }
 
     [Fact]
     public async Task Range_read_returns_blocks_in_order_when_they_are_scattered_across_payload_files()
     {
-        string path = _temp.File("parts");
+        string path = _temp["parts"];
         AppendItem[] items = Large(1, 60);
         await using DataDirectory directory = DataDirectory.OpenWriter(
             path, TestChain.Identity, new StorageOptions { PayloadFileBytes = 300_000 });
@@ -175,7 +175,7 @@ public sealed class SqliteBlockStoreTests : BlockStoreContract
     [Fact]
     public async Task Payloads_of_a_deleted_index_are_not_adopted_by_a_new_one()
     {
-        string path = _temp.File("reused");
+        string path = _temp["reused"];
         await using (DataDirectory first = DataDirectory.OpenWriter(path, TestChain.Identity))
             await first.Blocks.AppendAsync(Chain.Items(1, 5), Token);
         foreach (string database in Directory.GetFiles(path, "*.db")) File.Delete(database);
@@ -190,7 +190,7 @@ public sealed class SqliteBlockStoreTests : BlockStoreContract
     public async Task Prune_frees_disk_space()
     {
         StorageOptions options = new() { PayloadFileBytes = 300_000, MovesPayloads = false };
-        await using DataDirectory directory = DataDirectory.OpenWriter(_temp.File("pruned"), TestChain.Identity, options);
+        await using DataDirectory directory = DataDirectory.OpenWriter(_temp["pruned"], TestChain.Identity, options);
         SqliteBlockStore store = directory.Blocks;
         for (ulong n = 0; n < 200; n += 10) await store.AppendAsync(Large(n, n + 9), Token);
         long full = Payloads();
@@ -205,7 +205,7 @@ public sealed class SqliteBlockStoreTests : BlockStoreContract
         foreach (StoredBlock block in await store.ReadAsync(new BlockRange(98, 199), TrustRank.None, 999, long.MaxValue, Token))
             Assert.True(TestChain.Same(Large(block.Number, block.Number)[0].Block, block));
 
-        long Payloads() => new DirectoryInfo(_temp.File("pruned/payloads")).EnumerateFiles().Sum(static f => f.Length);
+        long Payloads() => new DirectoryInfo(_temp["pruned/payloads"]).EnumerateFiles().Sum(static f => f.Length);
     }
 
     [Fact]
@@ -224,7 +224,7 @@ public sealed class SqliteBlockStoreTests : BlockStoreContract
     [Fact]
     public async Task Size_based_prune_height_is_zero_until_the_payloads_of_an_older_schema_are_migrated()
     {
-        string path = _temp.File("old");
+        string path = _temp["old"];
         OldStore.Make(path, 2, Large(1, 60), []);
         await using DataDirectory writer = DataDirectory.OpenWriter(
             path, TestChain.Identity, new StorageOptions { MovesPayloads = false });
@@ -300,7 +300,7 @@ public sealed class SqliteBlockStoreTests : BlockStoreContract
         for (ulong n = 0; n < 600; n += group)
         {
             await store.AppendAsync(Large(n, n + group - 1), Token);
-            Assert.InRange(new FileInfo(_temp.File("blocks.db-wal")).Length, 0, (3 << 20) + (1 << 20));
+            Assert.InRange(new FileInfo(_temp["blocks.db-wal"]).Length, 0, (3 << 20) + (1 << 20));
         }
         await stop.CancelAsync();
         await Task.WhenAll(readers);
@@ -323,7 +323,7 @@ public sealed class SqliteBlockStoreTests : BlockStoreContract
         long CommitCount()
         {
             const int header = 32, frameHeader = 24, page = 8_192, sizeOffset = 4;
-            using FileStream log = new(_temp.File("blocks.db-wal"), FileMode.Open, FileAccess.Read, FileShare.ReadWrite);
+            using FileStream log = new(_temp["blocks.db-wal"], FileMode.Open, FileAccess.Read, FileShare.ReadWrite);
             byte[] bytes = new byte[log.Length];
             log.ReadExactly(bytes);
             return Enumerable.Range(0, (bytes.Length - header) / (frameHeader + page))

@@ -1,5 +1,6 @@
 using OpSync.StorageCrashHost;
 using OpSync.Sync.Storing;
+using OpSync.TestKit;
 
 namespace OpSync.Storage.Tests;
 

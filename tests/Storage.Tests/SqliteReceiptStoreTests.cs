@@ -1,6 +1,7 @@
 using OpSync.Storage.Sqlite;
 using OpSync.StorageCrashHost;
 using OpSync.Sync.Storing;
+using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.Storage.Tests;
@@ -27,7 +28,7 @@ public sealed class SqliteReceiptStoreTests : ReceiptStoreContract
     [Fact]
     public async Task Receipt_file_is_created_on_first_write_and_can_be_deleted()
     {
-        string file = _temp.File("receipts.db");
+        string file = _temp["receipts.db"];
         await using DataDirectory reader = DataDirectory.OpenReader(_temp.Path);
         StoredReceipts item = Make(new TestChain(1), 5);
         Assert.False(File.Exists(file));
@@ -47,7 +48,7 @@ public sealed class SqliteReceiptStoreTests : ReceiptStoreContract
     [Fact]
     public async Task Corrupt_file_is_moved_aside_and_replaced()
     {
-        string file = _temp.File("receipts.db");
+        string file = _temp["receipts.db"];
         StoredReceipts item = Make(new TestChain(1), 5);
         await Blocks.Receipts!.AppendAsync([item], 5, Token);
         byte[] log = await File.ReadAllBytesAsync(file + "-wal", Token);
@@ -72,7 +73,7 @@ public sealed class SqliteReceiptStoreTests : ReceiptStoreContract
         StoredReceipts[] items = [Make(new TestChain(1), 5), Make(new TestChain(1), 6)];
         await Blocks.Receipts!.AppendAsync(items, 6, Token);
         await _directory.DisposeAsync();
-        using (Database database = Database.OpenWriter(_temp.File("receipts.db"), TimeSpan.Zero))
+        using (Database database = Database.OpenWriter(_temp["receipts.db"], TimeSpan.Zero))
             database.Execute("UPDATE receipts SET list = x'00ff' WHERE number = 5");
         Assert.Equal(
             [null, items[1].List.ToArray()],

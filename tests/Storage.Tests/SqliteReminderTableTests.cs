@@ -1,5 +1,6 @@
 using OpSync.Storage.GrainStorage;
 using OpSync.StorageCrashHost;
+using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.Storage.Tests;

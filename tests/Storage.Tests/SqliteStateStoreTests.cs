@@ -1,4 +1,5 @@
 using OpSync.StorageCrashHost;
+using OpSync.TestKit;
 
 namespace OpSync.Storage.Tests;
 

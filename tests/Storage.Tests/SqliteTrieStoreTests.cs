@@ -2,6 +2,7 @@ using OpSync.Storage.Sqlite;
 using OpSync.StorageCrashHost;
 using OpSync.Sync.StateSync;
 using OpSync.Sync.Storing;
+using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.Storage.Tests;
@@ -45,7 +46,7 @@ public sealed class SqliteTrieStoreTests : TrieStoreContract
     [Fact]
     public async Task Directory_without_tries_opens_intact_and_creates_them_on_demand()
     {
-        string path = _temp.File("older");
+        string path = _temp["older"];
         TestChain chain = new(1);
         await using (DataDirectory made = DataDirectory.OpenWriter(path, TestChain.Identity))
         {
@@ -77,9 +78,9 @@ public sealed class SqliteTrieStoreTests : TrieStoreContract
             await Store.AppendAsync([.. codes.Select(static c => TestTrie.Item(TrieItemKind.Code, c))], Token);
         }
 
-        Assert.InRange(TempDirectory.DiskUse(_temp.Path), 60 << 20, long.MaxValue);
+        Assert.InRange(DiskUsage.Of(_temp.Path), 60 << 20, long.MaxValue);
         await Store.PruneAsync([root.Hash], Token);
-        Assert.InRange(TempDirectory.DiskUse(_temp.Path), 0, 30 << 20);
+        Assert.InRange(DiskUsage.Of(_temp.Path), 0, 30 << 20);
     }
 
     [Fact]

@@ -1,6 +1,7 @@
 using System.ComponentModel;
 using System.Diagnostics;
 using System.Text.RegularExpressions;
+using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.Storage.Tests;
@@ -20,14 +21,14 @@ public sealed partial class SyncTraceTests : IDisposable
     public async Task Every_append_is_acknowledged_only_after_fsync_of_the_payload_file_completes()
     {
         CancellationToken token = TestContext.Current.CancellationToken;
-        string trace = _temp.File("trace");
+        string trace = _temp["trace"];
         Process process;
         try
         {
             process = WriterProcess.Start("strace",
             [
                 "-f", "-y", "-s", "64", "-e", "trace=fsync,fdatasync,write,pwrite64,pwritev", "-o", trace,
-                WriterProcess.Dotnet, WriterProcess.Assembly, _temp.File("data"), "1", "1", "1000000", $"{Groups}",
+                WriterProcess.Dotnet, WriterProcess.Assembly, _temp["data"], "1", "1", "1000000", $"{Groups}",
             ]);
         }
         catch (Win32Exception)

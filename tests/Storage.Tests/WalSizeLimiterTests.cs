@@ -1,4 +1,5 @@
 using OpSync.Storage.Sqlite;
+using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.Storage.Tests;
@@ -31,7 +32,7 @@ public sealed class WalSizeLimiterTests : IDisposable
     [Fact]
     public void Failed_background_checkpoint_does_not_throw()
     {
-        using WalCheckpointer mover = new(_temp.File("no-such-directory/t.db"), TimeSpan.Zero);
+        using WalCheckpointer mover = new(_temp["no-such-directory/t.db"], TimeSpan.Zero);
         Assert.Null(Record.Exception(mover.Checkpoint));
     }
 
@@ -41,7 +42,7 @@ public sealed class WalSizeLimiterTests : IDisposable
 
     private Database OpenWriter()
     {
-        Database writer = Database.OpenWriter(_temp.File("t.db"), TimeSpan.Zero);
+        Database writer = Database.OpenWriter(_temp["t.db"], TimeSpan.Zero);
         writer.Execute("PRAGMA journal_mode = WAL; PRAGMA wal_autocheckpoint = 0");
         return writer;
     }

@@ -3,6 +3,7 @@ using System.Text;
 using OpSync.Codec.Keccak;
 using OpSync.Codec.Primitives;
 using OpSync.TestKit;
+using OpSync.TestKit.Reference;
 using Xunit;
 
 namespace OpSync.Codec.Tests.Keccak;
@@ -28,7 +29,7 @@ public class Keccak256Tests
         for (int length = 0; length < 300; length++)
         {
             byte[] message = Seeds.Create(length).NextBytes(length);
-            Assert.Equal(SHA3_256.HashData(message), KeccakReference.Hash(message, padding: 0x06));
+            Assert.Equal(SHA3_256.HashData(message), SlowKeccak.Hash(message, padding: 0x06));
         }
     }
 
@@ -37,7 +38,7 @@ public class Keccak256Tests
     {
         byte[] source = Seeds.Create(1).NextBytes(1_500);
         for (int length = 0; length <= source.Length; length++)
-            Assert.Equal(KeccakReference.Hash(source.AsSpan(0, length)), Keccak256.Hash(source.AsSpan(0, length)).ToArray());
+            Assert.Equal(SlowKeccak.Hash(source.AsSpan(0, length)), Keccak256.Hash(source.AsSpan(0, length)).ToArray());
     }
 
     [Theory]
@@ -53,7 +54,7 @@ public class Keccak256Tests
         for (int i = 0; i < messages.Length; i++)
         {
             ReadOnlySpan<byte> message = source.AsSpan(messages[i].BodyOffset, messages[i].BodyLength);
-            Assert.Equal(KeccakReference.Hash(message), hashes[i].ToArray());
+            Assert.Equal(SlowKeccak.Hash(message), hashes[i].ToArray());
             Assert.Equal(Keccak256.Hash(message), hashes[i]);
         }
     }

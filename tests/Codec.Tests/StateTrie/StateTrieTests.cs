@@ -1,8 +1,8 @@
 using OpSync.Codec.Keccak;
 using OpSync.Codec.Primitives;
 using OpSync.Codec.StateTrie;
-using OpSync.Codec.Tests.Trie;
 using OpSync.TestKit;
+using OpSync.TestKit.Reference;
 using Xunit;
 
 namespace OpSync.Codec.Tests.StateTrie;

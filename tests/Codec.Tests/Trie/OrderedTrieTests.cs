@@ -1,6 +1,7 @@
 using OpSync.Codec.Keccak;
 using OpSync.Codec.Trie;
 using OpSync.TestKit;
+using OpSync.TestKit.Reference;
 using Xunit;
 
 namespace OpSync.Codec.Tests.Trie;

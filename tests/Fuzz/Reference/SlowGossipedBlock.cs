@@ -2,6 +2,7 @@ using System.Numerics;
 using System.Security.Cryptography;
 using System.Text;
 using OpSync.Codec.OpStack;
+using OpSync.TestKit.Reference;
 
 namespace OpSync.Fuzz.Reference;
 

@@ -1,5 +1,6 @@
 using System.Numerics;
 using System.Security.Cryptography;
+using OpSync.TestKit.Reference;
 
 namespace OpSync.Fuzz.Reference;
 
@@ -70,7 +71,7 @@ internal sealed class SlowPayload
             Field(0), SlowKeccak.Hash([0xc0]), Field(1), Field(2), SlowTrie.Root(Transactions), Field(3), Field(4),
             Array.Empty<byte>(), Integer(6), Integer(7), Integer(8), Integer(9), ExtraData, Field(5), new byte[8], Integer(11),
         ];
-        if (Version >= 2) header.Add(Version >= 4 ? Field(afterOffsets + 2) : SlowTrie.Root([]));
+        if (Version >= 2) header.Add(Version >= 4 ? Field(afterOffsets + 2) : SlowTrie.Root(values: []));
         if (Version >= 3) header.AddRange([Integer(afterOffsets), Integer(afterOffsets + 1), Root]);
         if (Version >= 4) header.Add(SHA256.HashData([]));
         return SlowRlp.Encode(header);

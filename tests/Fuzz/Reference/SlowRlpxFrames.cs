@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using OpSync.TestKit.Reference;
 
 namespace OpSync.Fuzz.Reference;
 

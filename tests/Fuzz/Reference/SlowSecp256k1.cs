@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Numerics;
+using OpSync.TestKit.Reference;
 
 namespace OpSync.Fuzz.Reference;
 

@@ -1,4 +1,5 @@
 using System.Numerics;
+using OpSync.TestKit.Reference;
 
 namespace OpSync.Fuzz.Reference;
 

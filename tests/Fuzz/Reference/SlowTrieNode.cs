@@ -1,3 +1,5 @@
+using OpSync.TestKit.Reference;
+
 namespace OpSync.Fuzz.Reference;
 
 /// <summary>A node of a trie whose keys have 64 nibbles, by the yellow paper's appendices C and D.</summary>

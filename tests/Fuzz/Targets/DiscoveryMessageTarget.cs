@@ -2,8 +2,8 @@ using System.Net;
 using OpSync.Codec.Rlp;
 using OpSync.Devp2p.Discovery.Wire;
 using OpSync.Fuzz.Kit;
-using OpSync.Fuzz.Reference;
 using OpSync.TestKit;
+using OpSync.TestKit.Reference;
 
 namespace OpSync.Fuzz.Targets;
 

@@ -2,8 +2,8 @@ using System.Security.Cryptography;
 using OpSync.Codec.OpStack;
 using OpSync.Devp2p.Eth;
 using OpSync.Fuzz.Kit;
-using OpSync.Fuzz.Reference;
 using OpSync.TestKit;
+using OpSync.TestKit.Reference;
 
 namespace OpSync.Fuzz.Targets;
 

@@ -2,8 +2,8 @@ using OpSync.Codec.Primitives;
 using OpSync.Devp2p.Eth;
 using OpSync.Devp2p.Rlpx;
 using OpSync.Fuzz.Kit;
-using OpSync.Fuzz.Reference;
 using OpSync.TestKit;
+using OpSync.TestKit.Reference;
 
 namespace OpSync.Fuzz.Targets;
 

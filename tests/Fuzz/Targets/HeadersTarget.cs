@@ -3,8 +3,8 @@ using System.Numerics;
 using OpSync.Codec.Bulk;
 using OpSync.Codec.Primitives;
 using OpSync.Fuzz.Kit;
-using OpSync.Fuzz.Reference;
 using OpSync.TestKit;
+using OpSync.TestKit.Reference;
 
 namespace OpSync.Fuzz.Targets;
 

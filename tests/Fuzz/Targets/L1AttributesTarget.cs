@@ -3,7 +3,7 @@ using System.Numerics;
 using OpSync.Codec.OpStack;
 using OpSync.Demo.Samples;
 using OpSync.Fuzz.Kit;
-using OpSync.Fuzz.Reference;
+using OpSync.TestKit.Reference;
 
 namespace OpSync.Fuzz.Targets;
 

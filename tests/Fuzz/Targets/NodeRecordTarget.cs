@@ -5,8 +5,8 @@ using OpSync.Codec.Keccak;
 using OpSync.Codec.Secp256k1;
 using OpSync.Devp2p.Records;
 using OpSync.Fuzz.Kit;
-using OpSync.Fuzz.Reference;
 using OpSync.TestKit;
+using OpSync.TestKit.Reference;
 
 namespace OpSync.Fuzz.Targets;
 

@@ -5,6 +5,7 @@ using OpSync.Devp2p.Rlpx;
 using OpSync.Fuzz.Kit;
 using OpSync.Fuzz.Reference;
 using OpSync.TestKit;
+using OpSync.TestKit.Reference;
 
 namespace OpSync.Fuzz.Targets;
 

@@ -1,8 +1,8 @@
 using System.Text;
 using OpSync.Devp2p.Rlpx;
 using OpSync.Fuzz.Kit;
-using OpSync.Fuzz.Reference;
 using OpSync.TestKit;
+using OpSync.TestKit.Reference;
 
 namespace OpSync.Fuzz.Targets;
 

@@ -1,6 +1,7 @@
 using OpSync.Codec.OpStack;
 using OpSync.Fuzz.Kit;
 using OpSync.Fuzz.Reference;
+using OpSync.TestKit.Reference;
 
 namespace OpSync.Fuzz.Targets;
 

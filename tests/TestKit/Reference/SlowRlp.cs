@@ -1,6 +1,6 @@
 using System.Numerics;
 
-namespace OpSync.Fuzz.Reference;
+namespace OpSync.TestKit.Reference;
 
 /// <summary>RLP by the yellow paper's appendix B, as a tree: a byte array or a list of trees.</summary>
 internal static class SlowRlp

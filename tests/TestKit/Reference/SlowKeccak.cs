@@ -1,17 +1,18 @@
 using System.Numerics;
 
-namespace OpSync.Fuzz.Reference;
+namespace OpSync.TestKit.Reference;
 
 /// <summary>Keccak-256, step by step as specified in FIPS 202, with the padding of the original submission.</summary>
 internal static class SlowKeccak
 {
     private const int Rate = 136;
 
-    public static byte[] Hash(ReadOnlySpan<byte> message)
+    /// <param name="padding">First padding byte. 0x06 gives SHA3-256.</param>
+    public static byte[] Hash(ReadOnlySpan<byte> message, byte padding = 0x01)
     {
         byte[] padded = new byte[(message.Length / Rate + 1) * Rate];
         message.CopyTo(padded);
-        padded[message.Length] |= 0x01;
+        padded[message.Length] |= padding;
         padded[^1] |= 0x80;
 
         ulong[,] lanes = new ulong[5, 5];

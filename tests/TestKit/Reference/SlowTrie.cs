@@ -1,11 +1,14 @@
-namespace OpSync.Fuzz.Reference;
+namespace OpSync.TestKit.Reference;
 
-/// <summary>The Merkle-Patricia root of a list by the yellow paper's appendix D: recursive, over lists of nibbles.</summary>
+/// <summary>The Merkle-Patricia root by the yellow paper's appendix D: recursive, over lists of nibbles.</summary>
 internal static class SlowTrie
 {
-    public static byte[] Root(IReadOnlyList<byte[]> values)
+    public static byte[] Root(IReadOnlyList<byte[]> values) =>
+        Root(values.Select((value, i) => (SlowRlp.Encode(SlowRlp.Number(i)), value)));
+
+    public static byte[] Root(IEnumerable<(byte[] Key, byte[] Value)> entries)
     {
-        var pairs = values.Select((value, i) => (Key: Nibbles(SlowRlp.Encode(SlowRlp.Number(i))), Value: value)).ToArray();
+        var pairs = entries.Select(entry => (Key: Nibbles(entry.Key), entry.Value)).ToArray();
         return SlowKeccak.Hash(SlowRlp.Encode(pairs.Length == 0 ? Array.Empty<byte>() : Node(pairs, 0)));
     }
 
