@@ -6,6 +6,7 @@ using OpSync.Contracts.Heads;
 using OpSync.Contracts.Ranges;
 using OpSync.Gateway.Rpc.Tests.Kit;
 using OpSync.SiloKit;
+using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.Gateway.Rpc.Tests;
@@ -156,8 +157,8 @@ public sealed class SourceTests
             new(new Uri("http://ops:p%40ss@node.example:9545/key"), kind) { Headers = [("X-Api-Key", "k1")] };
         FakeHeads heads = new(Chain);
         await using RpcHost host = await RpcHost.StartAsync(Samples.Settings(source: source), over: heads.Over);
-        GatewaySourceConfig? offer;
-        while (!heads.Offers.TryDequeue(out offer)) await Task.Delay(5, Token);
+        await TestTime.UntilAsync(() => Task.FromResult(heads.Offers.Count), static count => count > 0);
+        Assert.True(heads.Offers.TryDequeue(out GatewaySourceConfig? offer));
 
         Assert.Equal(("http://ops:p%40ss@node.example:9545/key", kind), (offer.Url, offer.Kind));
         Assert.Equal(["X-Api-Key", "k1"], offer.Headers);

@@ -97,14 +97,7 @@ public sealed class GossipsubTests
         Assert.False(member.Received.Reader.TryRead(out _));
     }
 
-    private static async Task UntilAsync(Func<bool> condition)
-    {
-        while (!condition())
-        {
-            Token.ThrowIfCancellationRequested();
-            await Task.Yield();
-        }
-    }
+    private static Task UntilAsync(Func<bool> condition) => TestTime.SpinUntilAsync(condition);
 
     /// <summary>Our side: a swarm with gossipsub that accepts everything.</summary>
     private sealed class Member : IGossipHandler, ISwarmObserver, IAsyncDisposable

@@ -145,12 +145,7 @@ public sealed class SequencerTests : IDisposable
 
     private static async Task UntilAsync(Service service, Func<JsonNode, bool> condition)
     {
-        for (int tries = 0; ; tries++)
-        {
-            JsonNode chain = (await service.Http.GetFromJsonAsync<JsonNode>("/v1/chains", Token))!["items"]![0]!;
-            if (condition(chain)) return;
-            Assert.True(tries < 4_800, chain.ToJsonString());
-            await Task.Delay(50, Token);
-        }
+        await TestTime.UntilAsync(
+            async () => (await service.Http.GetFromJsonAsync<JsonNode>("/v1/chains", Token))!["items"]![0]!, condition);
     }
 }

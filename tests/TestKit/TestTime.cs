@@ -1,6 +1,8 @@
+using System.Runtime.CompilerServices;
+
 namespace OpSync.TestKit;
 
-/// <summary>Test timeouts and polling. Compiled into each test project.</summary>
+/// <summary>Test timeouts and polling.</summary>
 internal static class TestTime
 {
     /// <summary>
@@ -13,6 +15,22 @@ internal static class TestTime
     /// builds, so they use <see cref="Max"/>.
     /// </summary>
     public static TimeSpan Deadline(int seconds) => Rounds.AreMany ? TimeSpan.FromSeconds(seconds) : Max;
+
+    /// <summary>Polls an in-memory condition without delays, for events that take only a few continuations.</summary>
+    /// <param name="step">Runs after each failed check, for example to advance a fake clock.</param>
+    /// <param name="description">Text for the timeout message.</param>
+    public static async Task SpinUntilAsync(
+        Func<bool> condition, Action? step = null, [CallerArgumentExpression(nameof(condition))] string description = "")
+    {
+        long started = TimeProvider.System.GetTimestamp();
+        while (!condition())
+        {
+            Xunit.TestContext.Current.CancellationToken.ThrowIfCancellationRequested();
+            if (TimeProvider.System.GetElapsedTime(started) >= Max) Xunit.Assert.Fail($"Timed out waiting for {description}");
+            step?.Invoke();
+            await Task.Yield();
+        }
+    }
 
     /// <summary>Polls until the result is as expected, and returns that result.</summary>
     /// <param name="ask">Polls once.</param>

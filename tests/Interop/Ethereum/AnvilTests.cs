@@ -74,14 +74,10 @@ public sealed class AnvilTests
     /// <summary>Waits until the status of the service's chain meets a condition.</summary>
     internal static async Task<JsonNode> UntilAsync(Service service, Func<JsonNode, bool> condition)
     {
-        for (int tries = 0; ; tries++)
-        {
-            JsonNode? chains = await service.Http.GetFromJsonAsync<JsonNode>("/v1/chains", TestContext.Current.CancellationToken);
-            JsonNode chain = chains!["items"]![0]!;
-            if (condition(chain)) return chain;
-            Assert.True(tries < 2_400, chain.ToJsonString());
-            await Task.Delay(100, TestContext.Current.CancellationToken);
-        }
+        return await TestTime.UntilAsync(GetChainAsync, condition);
+
+        async Task<JsonNode> GetChainAsync() =>
+            (await service.Http.GetFromJsonAsync<JsonNode>("/v1/chains", TestContext.Current.CancellationToken))!["items"]![0]!;
     }
 
     private static void AssertSame(JsonObject expected, JsonObject ours)

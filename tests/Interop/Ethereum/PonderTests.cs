@@ -49,12 +49,8 @@ public sealed class PonderTests
         foreach (JsonNode? log in (await anvil.CallAsync("eth_getLogs", new { fromBlock = "0x1" })).AsArray())
             transfers.Add((string)log!["transactionHash"]!);
         JsonObject expected = new() { ["blocks"] = blocks, ["transfers"] = transfers };
-        for (int tries = 0; ; tries++)
-        {
-            JsonNode? rows = await ponder.FindRowsAsync();
-            if (JsonNode.DeepEquals(expected, rows)) return;
-            Assert.True(tries < 1_200, $"{rows}\nis not\n{expected}\n{ponder.Log}");
-            await Task.Delay(200, Token);
-        }
+        await TestTime.UntilAsync(
+            ponder.FindRowsAsync, rows => JsonNode.DeepEquals(expected, rows),
+            rows => $"{rows}\nis not\n{expected}\n{ponder.Log}");
     }
 }

@@ -104,14 +104,7 @@ internal sealed class GossipNode : IGossipHandler, ISwarmObserver, IAsyncDisposa
     public async ValueTask<string> NextTextAsync() => Encoding.ASCII.GetString((await NextAsync()).Data);
 
     /// <summary>Polls a condition, because work on other threads is not driven by the test's clock.</summary>
-    public static async Task UntilAsync(Func<bool> condition)
-    {
-        while (!condition())
-        {
-            Ct.ThrowIfCancellationRequested();
-            await Task.Yield();
-        }
-    }
+    public static Task UntilAsync(Func<bool> condition) => TestTime.SpinUntilAsync(condition);
 
     public GossipId IdOf(string topic, ReadOnlySpan<byte> data) => new(SHA256.HashData(data).AsSpan(0, GossipId.SizeMax));
 

@@ -195,10 +195,9 @@ public sealed class SwarmDialTests
         Assert.Null(await LetInAsync());
 
         sockets[0].Dispose();
-        Socket? again;
-        while ((again = await LetInAsync()) is null)   // the slot is free once the swarm has seen the close
-            await Task.Yield();
-        sockets.Add(again);
+        // The slot is free once the swarm has seen the close.
+        Socket? again = await TestTime.UntilAsync(LetInAsync, static socket => socket is not null);
+        sockets.Add(again!);
         sockets.ForEach(static s => s.Dispose());
 
         // Null when the swarm closes the connection instead of greeting with the multistream header.

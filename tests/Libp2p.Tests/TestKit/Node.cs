@@ -77,10 +77,9 @@ internal sealed class Node : ISwarmObserver, IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         Task disposed = Swarm.DisposeAsync().AsTask();
-        while (Swarm.Time is FakeTime time && !disposed.IsCompleted)   // nothing else advances its clock
+        if (Swarm.Time is FakeTime time)   // nothing else advances its clock
         {
-            time.Advance(TimeSpan.FromSeconds(1));
-            await Task.Yield();
+            await TestTime.SpinUntilAsync(() => disposed.IsCompleted, () => time.Advance(TimeSpan.FromSeconds(1)));
         }
         await disposed;
         _identity.Dispose();

@@ -39,11 +39,8 @@ internal sealed class YamuxHarness : IAsyncDisposable
         foreach (YamuxSession session in _sessions)
         {
             session.Close();
-            while (!session.Completion.IsCompleted)   // a peer that does not read: up to the close deadline
-            {
-                Time.Advance(TimeSpan.FromSeconds(1));
-                await Task.Yield();
-            }
+            // A peer that does not read: up to the close deadline.
+            await TestTime.SpinUntilAsync(() => session.Completion.IsCompleted, () => Time.Advance(TimeSpan.FromSeconds(1)));
             await session.DisposeAsync();
             Assert.Equal(0, session.BufferedBytes);
         }

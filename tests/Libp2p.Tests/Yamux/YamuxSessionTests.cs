@@ -5,6 +5,7 @@ using OpSync.Libp2p.Streams;
 using OpSync.Libp2p.Swarms;
 using OpSync.Libp2p.Tests.TestKit;
 using OpSync.Libp2p.Yamux;
+using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.Libp2p.Tests.Yamux;
@@ -407,11 +408,8 @@ public sealed class YamuxSessionTests
         await peer.WindowAsync(1, 10_000_000);
         await peer.SyncAsync();
         Task write = stream.WriteAsync(new byte[10_000_000], Ct).AsTask();
-        while (!session.Completion.IsCompleted)   // first the write timeout, then the close deadline
-        {
-            harness.Time.Advance(TimeSpan.FromSeconds(5));
-            await Task.Yield();
-        }
+        // First the write timeout, then the close deadline.
+        await TestTime.SpinUntilAsync(() => session.Completion.IsCompleted, () => harness.Time.Advance(TimeSpan.FromSeconds(5)));
         await Assert.ThrowsAsync<StreamResetException>(() => write);
         Assert.Equal(YamuxEnd.WriteStalled, await session.Completion);
     }
@@ -430,13 +428,9 @@ public sealed class YamuxSessionTests
                     await peer.SendAsync(pings);
             },
             Ct);
-        while (!session.IsClosing)
-            await Task.Yield();
-        while (!session.Completion.IsCompleted)   // the close deadline
-        {
-            harness.Time.Advance(TimeSpan.FromSeconds(1));
-            await Task.Yield();
-        }
+        await TestTime.SpinUntilAsync(() => session.IsClosing);
+        // The close deadline.
+        await TestTime.SpinUntilAsync(() => session.Completion.IsCompleted, () => harness.Time.Advance(TimeSpan.FromSeconds(1)));
         Assert.Equal(YamuxEnd.ControlBacklog, await session.Completion);
         await Assert.ThrowsAsync<IOException>(() => flood);
     }

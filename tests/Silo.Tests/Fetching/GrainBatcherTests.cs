@@ -73,10 +73,6 @@ public sealed class GrainBatcherTests : ILogger
     private async Task DrainAsync(GrainBatcher<string, int> batcher)
     {
         Task drained = batcher.DrainAsync();
-        while (!drained.IsCompleted)
-        {
-            _time.Advance(TimeSpan.FromMilliseconds(50));
-            await Task.Yield();
-        }
+        await TestTime.SpinUntilAsync(() => drained.IsCompleted, () => _time.Advance(TimeSpan.FromMilliseconds(50)));
     }
 }

@@ -64,7 +64,7 @@ public sealed class PostgresFaultTests : IAsyncLifetime
         for (int restart = 0; restart < 2; restart++)
         {
             ulong before = await HeadAsync();
-            while (await HeadAsync() < before + (2 * Group) && !appending.IsCompleted) await Task.Yield();
+            await TestTime.UntilAsync(HeadAsync, head => head >= before + (2 * Group) || appending.IsCompleted);
             await _server!.StopAsync(crash);
             await _server.StartAgainAsync();
         }
@@ -211,11 +211,7 @@ public sealed class PostgresFaultTests : IAsyncLifetime
         await _server.StartAgainAsync();
         await using (PostgresSchemaLock thief = await PostgresSchemaLock.TakeAsync(other, null, Token))
         {
-            while (!use.Lost.IsCompleted)
-            {
-                time.Advance(TimeSpan.FromSeconds(2));
-                await Task.Yield();
-            }
+            await TestTime.SpinUntilAsync(() => use.Lost.IsCompleted, () => time.Advance(TimeSpan.FromSeconds(2)));
         }
     }
 

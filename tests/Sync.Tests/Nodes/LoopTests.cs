@@ -22,7 +22,7 @@ public sealed class LoopTests
             reported.Add, stop.Token);
         for (int i = 1; i < 4; i++)
         {
-            while (Volatile.Read(ref count) < i) await Task.Yield();
+            await TestTime.SpinUntilAsync(() => Volatile.Read(ref count) >= i);
             time.Advance(Pause - TimeSpan.FromTicks(1));
             Assert.Equal((i, false), (Volatile.Read(ref count), loop.IsCompleted));
             time.Advance(TimeSpan.FromTicks(1));
