@@ -24,6 +24,7 @@ internal sealed record ReleasedFiles(string Commit, string Anchor)
         new("ae2fa5ad", "64:0x4977dd19b596ba8f7209affcca05d18e0eeac3b8f43919e9abbca6e74f947d6d"),
         new("b6754b9c", "64:0x4977dd19b596ba8f7209affcca05d18e0eeac3b8f43919e9abbca6e74f947d6d"),
         new("3a1ee15b", "64:0x4977dd19b596ba8f7209affcca05d18e0eeac3b8f43919e9abbca6e74f947d6d"),
+        new("69b92daa", "64:0x4977dd19b596ba8f7209affcca05d18e0eeac3b8f43919e9abbca6e74f947d6d"),
     ];
 
     /// <summary>Command-line arguments that select the chain.</summary>

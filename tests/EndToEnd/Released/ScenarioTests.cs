@@ -15,6 +15,7 @@ public sealed class ScenarioTests
     [InlineData("ae2fa5ad")]
     [InlineData("b6754b9c")]
     [InlineData("3a1ee15b")]
+    [InlineData("69b92daa")]
     public async Task Script_written_for_a_release_still_works(string release)
     {
         Skip.UnlessLinux();

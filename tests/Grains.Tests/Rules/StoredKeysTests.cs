@@ -55,10 +55,12 @@ public sealed class StoredKeysTests
         Assert.Equal(documents.ToHashSet(), Roots.Keys.ToHashSet());
     }
 
-    [Fact]
-    public void Documents_of_a_release_keep_every_value_when_read_and_written_again()
+    [Theory]
+    [InlineData("3a1ee15b")]
+    [InlineData("69b92daa")]
+    public void Documents_of_a_release_keep_every_value_when_read_and_written_again(string release)
     {
-        string file = RepositoryRoot.Combine("tests", "Vectors", "released", "3a1ee15b", "documents.txt");
+        string file = RepositoryRoot.Combine("tests", "Vectors", "released", release, "documents.txt");
         Assert.True(PeerIdentity.TryLoad(Path.ChangeExtension(file, "key"), out PeerIdentity? loaded, out _));
         using PeerIdentity identity = loaded;
         SecretBox box = new([identity.DeriveKey("opsync stored secrets")]);
