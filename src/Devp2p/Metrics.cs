@@ -12,10 +12,10 @@ internal static class Metrics
     private static readonly Counter<long> Refusals = Meter.CreateCounter<long>(
         "opsync.devp2p.discovery.refusals", "{refusal}", "Packets and records dropped at a limit, by limit.");
 
-    private static readonly Counter<long> s_found = Meter.CreateCounter<long>(
+    private static readonly Counter<long> FoundRecords = Meter.CreateCounter<long>(
         "opsync.devp2p.discovery.found", "{record}", "Discovered node records that passed the filter.");
 
-    private static readonly Gauge<long> s_nodes = Meter.CreateGauge<long>(
+    private static readonly Gauge<long> TableNodes = Meter.CreateGauge<long>(
         "opsync.devp2p.discovery.nodes", "{node}", "Responsive nodes in the discovery table.");
 
     private static readonly Counter<long> Ends = Meter.CreateCounter<long>(
@@ -26,9 +26,9 @@ internal static class Metrics
 
     public static void Refused(string limit) => Refusals.Add(1, new KeyValuePair<string, object?>("limit", limit));
 
-    public static void Found() => s_found.Add(1);
+    public static void Found() => FoundRecords.Add(1);
 
-    public static void Nodes(int verified) => s_nodes.Record(verified);
+    public static void Nodes(int verified) => TableNodes.Record(verified);
 
     public static void Ended(ConnectionEnd end) =>
         Ends.Add(1, new KeyValuePair<string, object?>("cause", end.Cause.ToString()));

@@ -61,8 +61,8 @@ internal sealed class DirectoryLock : IDisposable
         const int sharingViolation = unchecked((int)0x8007_0020);
         const int linuxWouldBlock = 11;
         const int bsdWouldBlock = 35;
-        int held = OperatingSystem.IsWindows() ? sharingViolation : OperatingSystem.IsLinux() ? linuxWouldBlock : bsdWouldBlock;
-        return e.HResult == held;
+        if (OperatingSystem.IsWindows()) return e.HResult == sharingViolation;
+        return e.HResult == (OperatingSystem.IsLinux() ? linuxWouldBlock : bsdWouldBlock);
     }
 
     private static string Holder(string directory)

@@ -19,8 +19,10 @@ public sealed class DirectorySnapshot : IDisposable
 
     /// <summary>Files that belong only to the running process, or to the backup that it was restored from.</summary>
     private static readonly string[] Excluded =
-            [DirectoryLock.LockFile, "opsync.pid", DiskBallast.FileName, DataPaths.FileName, SumsFile, StagingMarkers.Running],
-        ExcludedSuffixes = ["-wal", "-shm", "-journal", StagingMarkers.Partial, ".new", DataPaths.DiskMarkerSuffix];
+        [DirectoryLock.LockFile, "opsync.pid", DiskBallast.FileName, DataPaths.FileName, SumsFile, StagingMarkers.Running];
+
+    private static readonly string[] ExcludedSuffixes =
+        ["-wal", "-shm", "-journal", StagingMarkers.Partial, ".new", DataPaths.DiskMarkerSuffix];
 
     private readonly string _scratch;
     private readonly List<SnapshotFile> _files = [];

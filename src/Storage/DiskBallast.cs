@@ -8,8 +8,11 @@ public sealed class DiskBallast : IAsyncDisposable
 {
     public const string FileName = "ballast";
 
-    /// <summary>About one hour of 30 kB blocks at a 2 s block time. Smaller on a small disk.</summary>
-    private const long SizeMax = 64L << 20, DiskShare = 20;
+    /// <summary>About one hour of 30 kB blocks at a 2 s block time.</summary>
+    private const long SizeMax = 64L << 20;
+
+    /// <summary>Divisor that limits the ballast on a small disk.</summary>
+    private const long DiskShare = 20;
 
     private static readonly TimeSpan Period = TimeSpan.FromSeconds(3);
 

@@ -14,9 +14,13 @@ public readonly record struct HeaderInfo(ulong Number, Hash32 Hash, Hash32 Paren
     private const int LogsBloomSize = 256;
     private const int FieldSizeMax = 32;
 
-    /// <summary>Fields of a header up to the base fee (EIP-1559), and with all that forks have added since, up to
-    /// <c>blockAccessListHash</c> and <c>slotNumber</c> of Amsterdam (EIP-7928, EIP-7843).</summary>
-    private const int FieldsMin = 16, FieldsMax = 23;
+    /// <summary>Number of header fields up to the base fee (EIP-1559).</summary>
+    private const int FieldsMin = 16;
+
+    /// <summary>
+    /// Number of header fields up to <c>blockAccessListHash</c> and <c>slotNumber</c> of Amsterdam (EIP-7928, EIP-7843).
+    /// </summary>
+    private const int FieldsMax = 23;
 
     /// <summary>Number of fields in the latest header that a payload can represent.</summary>
     private const int PayloadFieldCount = 21;

@@ -15,8 +15,12 @@ internal sealed class HexFields(JsonElement json, string path = "")
     private const int UInt256Digits = 64;
 
     /// <summary>The first error, including the field name; null if there is none.</summary>
-    public string? Error { get; private set; } =
-        json.ValueKind == JsonValueKind.Object ? null : $"{path}{(path.Length == 0 ? "it " : "")}is not an object";
+    public string? Error { get; private set; } = json.ValueKind switch
+    {
+        JsonValueKind.Object => null,
+        _ when path.Length == 0 => "it is not an object",
+        _ => $"{path}is not an object",
+    };
 
     /// <summary>Whether the field is there and not null.</summary>
     public bool Has(string name) =>

@@ -22,9 +22,10 @@ public static class JsonValues
     public static ulong? Number(this JsonElement json) => json.ValueKind switch
     {
         JsonValueKind.Number => json.TryGetUInt64(out ulong number) ? number : null,
-        JsonValueKind.String => json.GetString() is ['0', 'x' or 'X', .. var digits]
-            ? ulong.TryParse(digits, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out ulong hex) ? hex : null
-            : ulong.TryParse(json.GetString(), NumberStyles.None, CultureInfo.InvariantCulture, out ulong text) ? text : null,
+        JsonValueKind.String when json.GetString() is ['0', 'x' or 'X', .. var digits] =>
+            ulong.TryParse(digits, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out ulong hex) ? hex : null,
+        JsonValueKind.String =>
+            ulong.TryParse(json.GetString(), NumberStyles.None, CultureInfo.InvariantCulture, out ulong text) ? text : null,
         _ => null,
     };
 

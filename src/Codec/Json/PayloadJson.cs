@@ -139,10 +139,12 @@ public static class PayloadJson
 
     /// <summary>Infers the payload version from a block's fields.</summary>
     /// <param name="expected">The version for its timestamp, needed because some responses omit the newest field.</param>
-    internal static PayloadVersion LayoutOf(HexFields fields, PayloadVersion expected) =>
-        fields.Has("requestsHash") ? PayloadVersion.V4
-            : fields.Has("parentBeaconBlockRoot") ? (expected == PayloadVersion.V4 ? PayloadVersion.V4 : PayloadVersion.V3)
-            : fields.Has("withdrawals") ? PayloadVersion.V2 : PayloadVersion.V1;
+    internal static PayloadVersion LayoutOf(HexFields fields, PayloadVersion expected)
+    {
+        if (fields.Has("requestsHash")) return PayloadVersion.V4;
+        if (fields.Has("parentBeaconBlockRoot")) return expected == PayloadVersion.V4 ? PayloadVersion.V4 : PayloadVersion.V3;
+        return fields.Has("withdrawals") ? PayloadVersion.V2 : PayloadVersion.V1;
+    }
 
     private static string? ReadRest(HexFields fields, ExecutionPayload payload, PayloadVersion version)
     {

@@ -22,8 +22,14 @@ public enum KeccakBackend : byte
 public static class KeccakBackends
 {
     /// <summary>The backend that <see cref="KeccakBackend.Auto"/> stands for here.</summary>
-    public static KeccakBackend Best =>
-        Avx512F.IsSupported ? KeccakBackend.Avx512 : Avx2.IsSupported ? KeccakBackend.Avx2 : KeccakBackend.Scalar;
+    public static KeccakBackend Best
+    {
+        get
+        {
+            if (Avx512F.IsSupported) return KeccakBackend.Avx512;
+            return Avx2.IsSupported ? KeccakBackend.Avx2 : KeccakBackend.Scalar;
+        }
+    }
 
     /// <summary>True when the backend can be used on this processor.</summary>
     public static bool IsSupported(KeccakBackend backend) => backend switch

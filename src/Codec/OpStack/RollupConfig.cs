@@ -124,6 +124,37 @@ public static class RollupConfig
         };
     }
 
+    /// <summary>Adds the block time at genesis and each later change to <paramref name="blockTimes"/>.</summary>
+    /// <returns>An error message, or null.</returns>
+    private static string? ReadBlockTimes(RollupConfigFile file, BlockTime initial, ulong genesisTime, List<BlockTime> blockTimes)
+    {
+        RollupConfigBlockTime?[] changes = file.OpsyncBlockTimes ?? [];
+        if (changes.Length > BlockTimeChangesMax) return $"opsync_block_times: more than {BlockTimeChangesMax}";
+        foreach (RollupConfigBlockTime? change in changes)
+        {
+            if (change is null) return "opsync_block_times: an entry is null";
+            blockTimes.Add(new(change.FromNumber, change.Milliseconds));
+        }
+
+        // An entry at genesis overrides block_time, which cannot express fractions of a second.
+        if (blockTimes.Count == 0 || blockTimes[0].FromNumber != initial.FromNumber) blockTimes.Insert(0, initial);
+
+        // An explicit list of changes overrides those derived from hardfork times.
+        if (changes.Length == 0 && RollupVariants.AddBlockTimes(file, genesisTime, blockTimes) is { } late) return late;
+        string? error = ChainSpec.FindBlockTimeError(initial.FromNumber, blockTimes.ToArray());
+        return error is null ? null : $"opsync_block_times: {error}";
+    }
+
+    /// <summary>Reads the chain ID. If the file gives a name instead, the genesis block identifies the chain.</summary>
+    /// <returns>An error message, or null.</returns>
+    private static string? ReadChainId(RollupConfigFile file, BlockId genesis, out ulong chainId)
+    {
+        chainId = 0;
+        if (file.L2ChainId is not { } given || given is { Number: 0, Name: null }) return "l2_chain_id: missing or 0";
+        chainId = given.Name is null ? given.Number : SuperchainRegistry.FindId(genesis) ?? 0;
+        return chainId == 0 ? $"l2_chain_id: '{given.Name}' is not a known chain name; use the numeric chain ID" : null;
+    }
+
     private static ChainSpec? Build(RollupConfigFile? file, string? network, out string? error)
     {
         if (file is null) return Fail("the file holds null instead of an object", out error);
@@ -138,10 +169,8 @@ public static class RollupConfig
                 out error);
         }
 
-        if (file.L2ChainId is not { } id || id is { Number: 0, Name: null }) return Fail("l2_chain_id: missing or 0", out error);
-        ulong chainId = id.Name is null ? id.Number : SuperchainRegistry.FindId(l2) ?? 0;
-        if (chainId == 0)
-            return Fail($"l2_chain_id: '{id.Name}' is not a known chain name; use the numeric chain ID", out error);
+        error = ReadChainId(file, l2, out ulong chainId);
+        if (error is not null) return null;
         if (file.BlockTime is not (> 0 and <= uint.MaxValue and { } blockTime))
             return Fail("block_time: missing, 0 or too large; it is a number of seconds", out error);
 
@@ -154,24 +183,9 @@ public static class RollupConfig
             return null;
         }
 
-        RollupConfigBlockTime?[] changes = file.OpsyncBlockTimes ?? [];
-        if (changes.Length > BlockTimeChangesMax) return Fail($"opsync_block_times: more than {BlockTimeChangesMax}", out error);
         List<BlockTime> blockTimes = [];
-        foreach (RollupConfigBlockTime? change in changes)
-        {
-            if (change is null) return Fail("opsync_block_times: an entry is null", out error);
-            blockTimes.Add(new(change.FromNumber, change.Milliseconds));
-        }
-
-        // An entry at genesis overrides block_time, which cannot express fractions of a second.
-        if (blockTimes.Count == 0 || blockTimes[0].FromNumber != l2.Number)
-            blockTimes.Insert(0, new(l2.Number, 1_000 * blockTime));
-
-        // An explicit list of changes overrides those derived from hardfork times.
-        if (changes.Length == 0 && RollupVariants.AddBlockTimes(file, genesisTime, blockTimes) is { } late)
-            return Fail(late, out error);
-        if (ChainSpec.FindBlockTimeError(l2.Number, blockTimes.ToArray()) is { } wrong)
-            return Fail($"opsync_block_times: {wrong}", out error);
+        error = ReadBlockTimes(file, new BlockTime(l2.Number, 1_000 * blockTime), genesisTime, blockTimes);
+        if (error is not null) return null;
         return new ChainSpec(chainId, l2, genesisTime, l1, forks, blockTimes.ToArray())
         {
             SequencingWindow = Math.Max(file.SeqWindowSize ?? ChainSpec.SequencingWindowDefault, file.AltDa ?? 0),

@@ -48,10 +48,8 @@ public static class FileText
         int fault = letters.AsSpan(0, read).IndexOf('\0');
         bool isText = status == OperationStatus.Done && fault < 0 && bytes.Length % sizeof(char) == 0;
         text = isText ? target.AsMemory(0, written) : default;
-        error = isText
-            ? null
-            : $"neither UTF-8 nor UTF-16, "
-                + $"line {LineAt(MemoryMarshal.Cast<char, ushort>(letters.AsSpan(0, fault < 0 ? read : fault)), '\r', '\n')}";
+        ReadOnlySpan<ushort> valid = MemoryMarshal.Cast<char, ushort>(letters.AsSpan(0, fault < 0 ? read : fault));
+        error = isText ? null : $"neither UTF-8 nor UTF-16, line {LineAt(valid, '\r', '\n')}";
         return isText;
     }
 

@@ -39,30 +39,37 @@ public static class ReceiptList
         while (!list.IsEnd)
         {
             if (found.Count == CountMax) return false;
-            if (!TryBegin(ref list, out ulong type, out bool isOld, out RlpReader fields)) return false;
-            int end = rlp.Length - list.Rest.Length;   // offset of this receipt's end; the outer list ends the input
-            if (!fields.TryReadUInt64(out ulong status) || status > 1 || !fields.TryReadUInt64(out ulong gas)
-                || (isOld && !fields.TryReadString(out _)) || !fields.TryReadList(out RlpReader logs)
-                || !LogReader.IsWellFormed(logs.Rest))
-            {
-                return false;
-            }
-
-            int logsEnd = end - fields.Rest.Length;
-            ulong nonce = 0;
-            ulong version = 0;
-            UInt256 baseFee = default;
-            bool hasFee = type == (ulong)TransactionType.FeeCurrency && !fields.IsEnd && fields.TryReadUInt256(out baseFee);
-            bool hasNonce = !fields.IsEnd && fields.TryReadUInt64(out nonce);
-            bool hasVersion = !fields.IsEnd && fields.TryReadUInt64(out version);
-            if (!fields.IsEnd) return false;
-            found.Add(new Receipt(
-                (byte)type, status == 1, gas, rlp[(logsEnd - logs.Rest.Length)..logsEnd], hasNonce ? nonce : null,
-                hasVersion ? version : null, hasFee ? baseFee : null));
+            if (ReadNext(rlp, ref list) is not { } receipt) return false;
+            found.Add(receipt);
         }
 
         receipts = [.. found];
         return true;
+    }
+
+    /// <summary>Reads the next receipt of the list that <paramref name="rlp"/> encodes. Returns null if it is invalid.</summary>
+    private static Receipt? ReadNext(ReadOnlyMemory<byte> rlp, ref RlpReader list)
+    {
+        if (!TryBegin(ref list, out ulong type, out bool isOld, out RlpReader fields)) return null;
+        int end = rlp.Length - list.Rest.Length;   // offset of this receipt's end; the outer list ends the input
+        if (!fields.TryReadUInt64(out ulong status) || status > 1 || !fields.TryReadUInt64(out ulong gas)
+            || (isOld && !fields.TryReadString(out _)) || !fields.TryReadList(out RlpReader logs)
+            || !LogReader.IsWellFormed(logs.Rest))
+        {
+            return null;
+        }
+
+        int logsEnd = end - fields.Rest.Length;
+        ulong nonce = 0;
+        ulong version = 0;
+        UInt256 baseFee = default;
+        bool hasFee = type == (ulong)TransactionType.FeeCurrency && !fields.IsEnd && fields.TryReadUInt256(out baseFee);
+        bool hasNonce = !fields.IsEnd && fields.TryReadUInt64(out nonce);
+        bool hasVersion = !fields.IsEnd && fields.TryReadUInt64(out version);
+        if (!fields.IsEnd) return null;
+        return new Receipt(
+            (byte)type, status == 1, gas, rlp[(logsEnd - logs.Rest.Length)..logsEnd], hasNonce ? nonce : null,
+            hasVersion ? version : null, hasFee ? baseFee : null);
     }
 
     /// <summary>Reads a receipt's type and detects its encoding.</summary>

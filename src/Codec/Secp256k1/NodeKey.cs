@@ -18,7 +18,7 @@ public sealed class NodeKey : IDisposable
     /// <summary>A sequence of two numbers of 33 bytes.</summary>
     private const int DerSizeMax = 72;
 
-    private static readonly EcdhHashFunction s_keepPoint = KeepPoint;
+    private static readonly EcdhHashFunction KeepPointCallback = KeepPoint;
 
     // Pinned, so that the garbage collector leaves no copy of it behind.
     private readonly byte[] _secret = GC.AllocateArray<byte>(SecretSize, pinned: true);
@@ -91,7 +91,7 @@ public sealed class NodeKey : IDisposable
     {
         byte sign = 0;
         bool agreed = Secp256k1Ecdsa.Library.Ecdh(
-            compressed.Slice(1, NodePublicKey.CompressedSize - 1), other.NativeForm, _secret, s_keepPoint, (nint)(&sign));
+            compressed.Slice(1, NodePublicKey.CompressedSize - 1), other.NativeForm, _secret, KeepPointCallback, (nint)(&sign));
         if (!agreed) throw Disposed();
         compressed[0] = sign;
     }

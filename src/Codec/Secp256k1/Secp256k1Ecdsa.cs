@@ -22,8 +22,11 @@ public static class Secp256k1Ecdsa
     /// <summary>Bytes of an uncompressed public key: 04, x and y. SEC 1, section 2.3.3.</summary>
     public const int PublicKeySize = 65;
 
-    /// <summary>Bytes of a point and of a recoverable signature in the library's own form.</summary>
-    internal const int NativePointSize = 64, NativeSignatureSize = 65;
+    /// <summary>Bytes of a point in the library's own form.</summary>
+    internal const int NativePointSize = 64;
+
+    /// <summary>Bytes of a recoverable signature in the library's own form.</summary>
+    internal const int NativeSignatureSize = 65;
 
     /// <summary>Recovers the public key from a signature. SEC 1, section 4.1.6.</summary>
     /// <param name="hash">The signed 32-byte hash.</param>

@@ -64,9 +64,17 @@ internal sealed class StateDumpParser
     public bool IsSnapshot { get; set; }
 
     /// <summary>Human-readable description of the current account; empty if not yet known.</summary>
-    public string Position => _draft.Address is { } address ? $", account {address}"
-        : _draft.Key is { } key ? $", account with the key {key}"
-        : "";
+    public string Position => _draft switch
+    {
+        { Address: { } address } => $", account {address}",
+        { Key: { } key } => $", account with the key {key}",
+        _ => "",
+    };
+
+    /// <summary>True if the current object may hold the fields of an account.</summary>
+    private bool IsInAccount => _state is ParserState.Line or ParserState.Account;
+
+    private bool IsInUnknownField => IsInAccount && _field == Field.Unknown;
 
     /// <summary>Processes one token.</summary>
     /// <returns>An error message, or null.</returns>
@@ -94,17 +102,15 @@ internal sealed class StateDumpParser
                 return null;
             case JsonTokenType.StartArray or JsonTokenType.EndArray when _state == ParserState.Outside:
                 return null;   // jq makes one list of all lines
-            case JsonTokenType.StartArray when _state is ParserState.Line or ParserState.Account && _field == Field.Unknown:
+            case JsonTokenType.StartArray when IsInUnknownField:
                 _skipTo = token.CurrentDepth;
                 return null;
-            case JsonTokenType.Null when _state is ParserState.Line or ParserState.Account
-                || (_state == ParserState.Slot && !_isSlotValue):
+            case JsonTokenType.Null when IsInAccount || (_state == ParserState.Slot && !_isSlotValue):
                 return null;
             case JsonTokenType.String or JsonTokenType.Number:
                 return TakeValue(token.ValueSpan, items) ? null : $"The dump has an invalid {Name}{Position}.";
             default:
-                bool isIgnored = _field == Field.Unknown && _state is ParserState.Line or ParserState.Account;
-                return isIgnored ? null : $"The dump has an invalid {Name}{Position}.";
+                return IsInUnknownField ? null : $"The dump has an invalid {Name}{Position}.";
         }
     }
 
@@ -135,17 +141,7 @@ internal sealed class StateDumpParser
             return null;
         }
 
-        _field = token.ValueTextEquals("balance"u8) ? Field.Balance
-            : token.ValueTextEquals("nonce"u8) ? Field.Nonce
-            : token.ValueTextEquals("root"u8) ? Field.Root
-            : token.ValueTextEquals("codeHash"u8) ? Field.CodeHash
-            : token.ValueTextEquals("code"u8) ? Field.Code
-            : token.ValueTextEquals("storage"u8) ? Field.Storage
-            : token.ValueTextEquals("hashedStorage"u8) ? Field.HashedStorage
-            : token.ValueTextEquals("address"u8) ? Field.Address
-            : token.ValueTextEquals("key"u8) ? Field.Key
-            : token.ValueTextEquals("accounts"u8) && _state == ParserState.Line ? Field.Accounts
-            : Field.Unknown;
+        _field = FieldOf(ref token);
         return null;
     }
 
@@ -242,29 +238,57 @@ internal sealed class StateDumpParser
         return isKey;
     }
 
-    private bool TakeValue(ReadOnlySpan<byte> text, ICollection<StateDumpItem> items)
+    private Field FieldOf(ref Utf8JsonReader name)
+    {
+        if (name.ValueTextEquals("balance"u8)) return Field.Balance;
+        if (name.ValueTextEquals("nonce"u8)) return Field.Nonce;
+        if (name.ValueTextEquals("root"u8)) return Field.Root;
+        if (name.ValueTextEquals("codeHash"u8)) return Field.CodeHash;
+        if (name.ValueTextEquals("code"u8)) return Field.Code;
+        if (name.ValueTextEquals("storage"u8)) return Field.Storage;
+        if (name.ValueTextEquals("hashedStorage"u8)) return Field.HashedStorage;
+        if (name.ValueTextEquals("address"u8)) return Field.Address;
+        if (name.ValueTextEquals("key"u8)) return Field.Key;
+        if (name.ValueTextEquals("accounts"u8) && _state == ParserState.Line) return Field.Accounts;
+        return Field.Unknown;
+    }
+
+    private bool TakeValue(ReadOnlySpan<byte> text, ICollection<StateDumpItem> items) => _state switch
+    {
+        ParserState.Storage => TakeStorageValue(text, items),
+        ParserState.Slot => TakeSlotField(text),
+        _ => IsInAccount && TakeAccountField(text),
+    };
+
+    private bool TakeStorageValue(ReadOnlySpan<byte> text, ICollection<StateDumpItem> items)
     {
         UInt256 number = default;
-        Hash32 hash = default;
-        if (_state == ParserState.Storage)
+        bool isNumber = IsSnapshotSlot
+            ? DumpText.TryReadBytes(text, out byte[]? leaf) && StorageValue.TryRead(leaf, out number)
+            : DumpText.TryReadHex(text, out number);
+        if (!isNumber) return false;
+        items.Add(new StateDumpItem.Slot(_slot, number, _slotPreimage));
+        return true;
+    }
+
+    private bool TakeSlotField(ReadOnlySpan<byte> text)
+    {
+        if (_isSlotValue)
         {
-            bool isNumber = IsSnapshotSlot
-                ? DumpText.TryReadBytes(text, out byte[]? leaf) && StorageValue.TryRead(leaf, out number)
-                : DumpText.TryReadHex(text, out number);
-            if (!isNumber) return false;
-            items.Add(new StateDumpItem.Slot(_slot, number, _slotPreimage));
-            return true;
+            bool isNumber = DumpText.TryReadHex(text, out UInt256 number);
+            _slotValue = number;
+            return isNumber;
         }
 
-        if (_state == ParserState.Slot)
-        {
-            bool isRead = _isSlotValue ? DumpText.TryReadHex(text, out number) : TryReadKey(text, out hash);
-            if (_isSlotValue) _slotValue = number;
-            else _slotPreimage = hash;
-            return isRead;
-        }
+        bool isKey = TryReadKey(text, out Hash32 key);
+        _slotPreimage = key;
+        return isKey;
+    }
 
-        if (_state is not (ParserState.Line or ParserState.Account)) return false;
+    private bool TakeAccountField(ReadOnlySpan<byte> text)
+    {
+        UInt256 number;
+        Hash32 hash;
         switch (_field)
         {
             case Field.Balance:

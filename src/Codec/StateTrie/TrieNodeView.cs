@@ -49,7 +49,14 @@ public readonly ref struct TrieNodeView
     public TrieNodeKind Kind { get; }
 
     /// <summary>Nibbles of the path in an extension or a leaf.</summary>
-    public int PathLength => _path.IsEmpty ? 0 : (2 * (_path.Length - 1)) + (IsOdd(_path) ? 1 : 0);
+    public int PathLength
+    {
+        get
+        {
+            if (_path.IsEmpty) return 0;
+            return (2 * (_path.Length - 1)) + (IsOdd(_path) ? 1 : 0);
+        }
+    }
 
     /// <summary>The value of a leaf.</summary>
     public ReadOnlySpan<byte> Value => Kind == TrieNodeKind.Leaf ? _value : default;

@@ -39,7 +39,8 @@ internal readonly struct IndexKey
     public static int IndexAt(int position, int count)
     {
         int zeroAt = Math.Min(count, 0x80) - 1;
-        return position < zeroAt ? position + 1 : position == zeroAt ? 0 : position;
+        if (position == zeroAt) return 0;
+        return position < zeroAt ? position + 1 : position;
     }
 
     /// <summary>The nibble at a depth below <see cref="NibbleCount"/>.</summary>

@@ -150,8 +150,14 @@ public sealed record RangeReport
     /// An ended range has no stall reason, so its code is its final state, or "contradicted" for a complete range with hash
     /// conflicts.
     /// </summary>
-    private string ObstacleCode => JsonNamingPolicy.CamelCase.ConvertName(
-        StallCode != nameof(StallReason.None) ? StallCode : State == RangeState.Complete ? "Contradicted" : State.ToString());
+    private string ObstacleCode
+    {
+        get
+        {
+            string stateCode = State == RangeState.Complete ? "Contradicted" : State.ToString();
+            return JsonNamingPolicy.CamelCase.ConvertName(StallCode == nameof(StallReason.None) ? stateCode : StallCode);
+        }
+    }
 }
 
 /// <summary>Reason for a stall.</summary>

@@ -9,8 +9,11 @@ namespace OpSync.Devp2p.Discovery;
 /// <summary>Resolves bootnode addresses, and periodically re-resolves host names while the service runs.</summary>
 internal sealed class BootnodeResolver(DiscoveryOptions options, TimeProvider time, ILogger logger)
 {
-    /// <summary>Interval between DNS lookups, and retry delay after a failure.</summary>
-    private static readonly TimeSpan Interval = TimeSpan.FromMinutes(30), Retry = TimeSpan.FromMinutes(1);
+    /// <summary>Interval between DNS lookups.</summary>
+    private static readonly TimeSpan Interval = TimeSpan.FromMinutes(30);
+
+    /// <summary>Retry delay after a failed lookup.</summary>
+    private static readonly TimeSpan Retry = TimeSpan.FromMinutes(1);
 
     /// <summary>Reports each resolved bootnode, and reports it again if its address changes.</summary>
     public async Task RunAsync(Action<NodeContact> add, CancellationToken cancellationToken)

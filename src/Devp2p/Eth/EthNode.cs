@@ -29,7 +29,7 @@ public sealed class EthNode(
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
     private static readonly Capability Eth = new(EthProtocol.Name, EthProtocol.Version);
-    private static readonly Dictionary<Capability, int> s_capabilities = new() { [Eth] = EthProtocol.Length };
+    private static readonly Dictionary<Capability, int> MessageCounts = new() { [Eth] = EthProtocol.Length };
 
     private readonly CancellationTokenSource _stopping = new();
     private readonly PendingInboundLimiter _pendingInbound = new(options.HandshakesMax);
@@ -201,10 +201,16 @@ public sealed class EthNode(
         return new ConnectResult(null, end);
     }
 
-    private void Refuse(RlpxConnection connection, EndCause refusal) => connection.Close(
-        refusal,
-        refusal != EndCause.Duplicate ? DisconnectReason.TooManyPeers
-        : connection.Remote.Id == key.PublicKey.Id ? DisconnectReason.SelfConnection : DisconnectReason.AlreadyConnected);
+    private void Refuse(RlpxConnection connection, EndCause refusal)
+    {
+        DisconnectReason reason = refusal switch
+        {
+            EndCause.Duplicate when connection.Remote.Id == key.PublicKey.Id => DisconnectReason.SelfConnection,
+            EndCause.Duplicate => DisconnectReason.AlreadyConnected,
+            _ => DisconnectReason.TooManyPeers,
+        };
+        connection.Close(refusal, reason);
+    }
 
     /// <summary>Exchanges Hello and Status, and hands the connection to the node for the remote's chain.</summary>
     /// <returns>The new peer, or null if the connection has ended.</returns>
@@ -217,7 +223,7 @@ public sealed class EthNode(
         using (Deadline deadline = new(options.Rlpx.HandshakeTimeout, time, cancellationToken))
             hello = await connection.ExchangeHelloAsync(ours, deadline.Token);
         if (hello is null) return null;
-        if (Capabilities.FirstIdOf(Eth, s_capabilities, hello.Capabilities) is not { } firstId)
+        if (Capabilities.FirstIdOf(Eth, MessageCounts, hello.Capabilities) is not { } firstId)
         {
             connection.Close(EndCause.NoCommonProtocol, DisconnectReason.UselessPeer);
             return null;

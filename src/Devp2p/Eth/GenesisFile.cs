@@ -52,9 +52,9 @@ public sealed record GenesisFile(EthChain Chain, ReadOnlyMemory<byte> Header, ul
         List<ulong> times = [];
         foreach (string name in config.Names)
         {
-            List<ulong>? forks = name.EndsWith("Block", StringComparison.Ordinal) ? blocks
-                : name.EndsWith("Time", StringComparison.Ordinal) ? times : null;
-            if (forks is not null && config.Has(name)) forks.Add(config.UInt64(name));
+            if (!config.Has(name)) continue;
+            if (name.EndsWith("Block", StringComparison.Ordinal)) blocks.Add(config.UInt64(name));
+            if (name.EndsWith("Time", StringComparison.Ordinal)) times.Add(config.UInt64(name));
         }
 
         return (blocks, times);

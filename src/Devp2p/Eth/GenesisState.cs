@@ -10,7 +10,8 @@ internal static class GenesisState
     private const long MemoryMax = 1L << 30;
 
     /// <summary>The contract whose storage root is in the header from Isthmus on (OP Stack specs, "isthmus").</summary>
-    private static readonly byte[] s_messagePasser = GenesisFields.Pad("4200000000000000000000000000000000000016", Address.Size)!;
+    private static readonly byte[] MessagePasserAddress =
+        GenesisFields.Pad("4200000000000000000000000000000000000016", Address.Size)!;
 
     /// <summary>Computes the root of the state, and that of the message passer's storage.</summary>
     public static (Hash32 State, Hash32 MessagePasser) ComputeRoots(GenesisFields genesis)
@@ -29,7 +30,7 @@ internal static class GenesisState
             byte[] address = GenesisFields.Pad(name, Address.Size)
                 ?? throw new InvalidDataException($"alloc: {name} is not an address");
             Hash32 storageRoot = fields.Has("storage") ? StorageRoot(fields.Object("storage")) : StateAccount.EmptyRoot;
-            if (address.AsSpan().SequenceEqual(s_messagePasser)) messagePasser = storageRoot;
+            if (address.AsSpan().SequenceEqual(MessagePasserAddress)) messagePasser = storageRoot;
             Hash32 codeHash = Keccak256.Hash(fields.Bytes("code"));
             StateAccount account = new(fields.UInt64("nonce"), fields.UInt256("balance"), storageRoot, codeHash);
             Add(accounts, address, value[..account.Write(value)]);

@@ -71,6 +71,9 @@ internal readonly record struct LiveSubject(ulong? ChainId, string? RangeId)
 {
     public static LiveSubject Service => default;
 
-    public override string ToString() =>
-        RangeId is not null ? $"range {ChainId}-{RangeId}" : ChainId is { } chain ? $"chain {chain}" : "the service";
+    public override string ToString()
+    {
+        if (RangeId is not null) return $"range {ChainId}-{RangeId}";
+        return ChainId is { } chain ? $"chain {chain}" : "the service";
+    }
 }

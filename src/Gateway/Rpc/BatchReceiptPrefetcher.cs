@@ -82,9 +82,9 @@ internal sealed class BatchReceiptPrefetcher(RecentTransactions transactions, Bl
             return call.Method == "eth_getTransactionReceipt" ? found.Block : null;
         }
 
-        BlockSelector? name = isHash ? BlockSelector.Of(hash)
-            : call.TryGetQuantity(0, out ulong number) ? new BlockSelector(number) : null;
-        if (name is not { } block) return null;   // a tag refers to a single block; nothing to batch
+        ulong number = 0;
+        if (!isHash && !call.TryGetQuantity(0, out number)) return null;   // a tag refers to a single block; nothing to batch
+        BlockSelector block = isHash ? BlockSelector.Of(hash) : new BlockSelector(number);
         (bool isFound, ReceiptsBlockRef blockRef) = await blocks.InspectAsync(call, block, BlockLogs.RefOf);
         return isFound ? blockRef : null;
     }

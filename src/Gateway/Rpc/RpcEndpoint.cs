@@ -28,7 +28,8 @@ internal sealed class RpcEndpoint(
     /// <param name="name">Chain ID or name; null for the only chain.</param>
     public async Task HandleAsync(HttpContext context, string? name)
     {
-        GatewayChain? chain = name is not null ? chains.Find(name) : chains.All is [var only] ? only : null;
+        GatewayChain? onlyChain = chains.All is [var only] ? only : null;
+        GatewayChain? chain = name is null ? onlyChain : chains.Find(name);
         if (chain is null)
         {
             string[] names = [.. chains.All.Take(NamesMax).Select(static c => $"/rpc/{c.Name}")];
@@ -104,9 +105,10 @@ internal sealed class RpcEndpoint(
         // Kestrel also counts chunk framing, up to 5 bytes per byte, so raise its limit and enforce the exact one here.
         if (context.Features.Get<IHttpMaxRequestBodySizeFeature>() is { IsReadOnly: false } feature)
             feature.MaxRequestBodySize = 8L * bytesMax;
+        TimeSpan timeout = isLong ? limits.PostBodyTimeout : limits.BodyTimeout;
         RequestBody.Outcome outcome = context.Request.ContentLength > bytesMax
             ? RequestBody.Outcome.TooLong
-            : await body.ReadAsync(context.Request.BodyReader, isLong ? limits.PostBodyTimeout : limits.BodyTimeout, time);
+            : await body.ReadAsync(context.Request.BodyReader, timeout, time);
         if (outcome == RequestBody.Outcome.Read) return true;
         (int status, string text) = RequestBody.Refuse(context, outcome, bytesMax, metrics, isLong);
         await RefuseAsync(context, status, text);

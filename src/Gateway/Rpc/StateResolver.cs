@@ -78,8 +78,11 @@ internal sealed class StateResolver(IGrainFactory grains, BlockResolver blocks)
         ulong[] heights = [.. states.Select(static s => s.Block.Number).Distinct()];
         if (heights.Length == 0) return "no state of this chain is stored";
         string highest = string.Join(", ", heights.TakeLast(ListedMax));
-        return heights.Length > ListedMax
-            ? $"state is stored for {heights.Length} blocks, of which the highest are {highest}"
-            : $"state is stored for {(heights.Length == 1 ? "block" : "blocks")} {highest}";
+        return heights.Length switch
+        {
+            1 => $"state is stored for block {highest}",
+            <= ListedMax => $"state is stored for blocks {highest}",
+            _ => $"state is stored for {heights.Length} blocks, of which the highest are {highest}",
+        };
     }
 }

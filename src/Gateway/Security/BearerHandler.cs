@@ -60,13 +60,15 @@ internal sealed class BearerHandler(
         }
 
         Response.Headers.WWWAuthenticate = wrong ? "Bearer error=\"invalid_token\"" : "Bearer";
-        return Problem.WriteAsync(
-            Context, StatusCodes.Status401Unauthorized, "unauthorized",
-            wrong
-                ? IsBearer(Request.Headers.Authorization)
-                    ? "The token is not known here, or has expired."
-                    : "The Authorization header must be 'Bearer TOKEN'."
-                : LocalGuard.Refusal(Context, settings) ?? "This needs a token: send 'Authorization: Bearer TOKEN'.");
+        return Problem.WriteAsync(Context, StatusCodes.Status401Unauthorized, "unauthorized", Explain());
+
+        string Explain()
+        {
+            if (!wrong) return LocalGuard.Refusal(Context, settings) ?? "This needs a token: send 'Authorization: Bearer TOKEN'.";
+            return IsBearer(Request.Headers.Authorization)
+                ? "The token is not known here, or has expired."
+                : "The Authorization header must be 'Bearer TOKEN'.";
+        }
     }
 
     protected override Task HandleForbiddenAsync(AuthenticationProperties properties)
@@ -86,8 +88,9 @@ internal sealed class BearerHandler(
 
     private AuthenticateResult Anonymous()
     {
-        GatewayScopes scopes = settings.HasCredentials || LocalGuard.Refusal(Context, settings) is not null ? GatewayScopes.None
-            : LocalGuard.IsForeignPage(Request) ? GatewayScopes.Read : GatewayScopes.All;
+        GatewayScopes scopes = GatewayScopes.None;
+        bool hasLocalAccess = !settings.HasCredentials && LocalGuard.Refusal(Context, settings) is null;
+        if (hasLocalAccess) scopes = LocalGuard.IsForeignPage(Request) ? GatewayScopes.Read : GatewayScopes.All;
         if (settings.OpenRead) scopes |= GatewayScopes.Read;
         return scopes == GatewayScopes.None ? AuthenticateResult.NoResult() : Success(null, scopes);
     }

@@ -40,9 +40,13 @@ internal static class ExportedMeters
 
     private static MetricStreamConfiguration StreamOf(Instrument instrument) => new()
     {
-        CardinalityLimit = instrument.Name == "http.server.request.duration" ? RequestSeriesMax
-            : instrument.Name == FleetMetrics.IncidentsName ? NodeSeriesMax
-            : instrument.Name.StartsWith(FleetMetrics.NodePrefix, StringComparison.Ordinal) ? NodeSeriesMax : SeriesMax,
+        CardinalityLimit = instrument.Name switch
+        {
+            "http.server.request.duration" => RequestSeriesMax,
+            FleetMetrics.IncidentsName => NodeSeriesMax,
+            string name when name.StartsWith(FleetMetrics.NodePrefix, StringComparison.Ordinal) => NodeSeriesMax,
+            _ => SeriesMax,
+        },
         ExcludedTagKeys = instrument.Meter.Name == Orleans ? SiloLabels : null,
     };
 }

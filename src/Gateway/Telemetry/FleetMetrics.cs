@@ -48,7 +48,12 @@ internal sealed class FleetMetrics : IDisposable
             "{failover}", "Times that OpSync took over from the client's other driver.");
         _meter.CreateObservableCounter(
             NodePrefix + "failbacks",
-            () => _nodes.Select(n => Of(n, n.Failover is { } f ? f.Count - (f.FailbackAt is null ? 1 : 0) : 0)),
+            () => _nodes.Select(n => Of(n, n.Failover switch
+            {
+                null => 0,
+                { FailbackAt: null } ongoing => ongoing.Count - 1,
+                { } ended => ended.Count,
+            })),
             "{failback}", "Times that OpSync returned to standby because the client's other driver was back.");
         _meter.CreateObservableCounter(
             NodePrefix + "calls.failed", () => _nodes.Select(n => Of(n, n.FailedCalls)),
@@ -60,7 +65,7 @@ internal sealed class FleetMetrics : IDisposable
             "{node}", "Number of nodes, by state.");
         _meter.CreateObservableGauge(
             "opsync.ok",
-            () => _health is { } health ? [new Measurement<int>(health.Ok ? 1 : 0)] : Array.Empty<Measurement<int>>(),
+            () => _health is { } health ? [new Measurement<int>(Convert.ToInt32(health.Ok))] : Array.Empty<Measurement<int>>(),
             null, "1 if no warning or critical incident is open, otherwise 0.");
         _meter.CreateObservableGauge(
             "opsync.verdict",

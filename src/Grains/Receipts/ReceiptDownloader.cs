@@ -69,7 +69,7 @@ internal sealed class ReceiptDownloader(
             if (IsDone) return new ReceiptsPage(_lists);
             if (clients.Length == 0) break;   // no client is available to execute the blocks
             bool isExecuted = !isNew || time.GetElapsedTime(_started) + execution > ExecutionMax;
-            TimeSpan? delay = isExecuted ? _rateLimitDelay : _rateLimitDelay < execution ? _rateLimitDelay : execution;
+            TimeSpan? delay = isExecuted || _rateLimitDelay < execution ? _rateLimitDelay : execution;
             if (delay is not { } wait || wait > TimeLeft) break;
             await Task.Delay(wait, time);
         }

@@ -109,7 +109,8 @@ internal sealed class StateFetchRunner
     /// <summary>Switches to a newer root, which must be marked as wanted in the store.</summary>
     public void MoveTo(Hash32 root)
     {
-        (_root, _receivedAt) = (root, Now);
+        _root = root;
+        _receivedAt = Now;
         Step(new StateFetchEvent.RootMoved(root));
     }
 
@@ -237,7 +238,8 @@ internal sealed class StateFetchRunner
         }
         finally
         {
-            (_isListing, _sourcesDue) = (false, Now + SourcesPeriod);
+            _isListing = false;
+            _sourcesDue = Now + SourcesPeriod;
         }
 
         if (!peers.AsSpan().SequenceEqual(_sources)) Step(new StateFetchEvent.SourcesChanged(_sources = peers));

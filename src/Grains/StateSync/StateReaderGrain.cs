@@ -42,10 +42,16 @@ internal sealed class StateReaderGrain(
     public async Task<StoredState?> Locate(ulong? number, Hash32? hash)
     {
         if (blocks.Find(ChainId) is not { } store || (await FindEndpointsAsync()).Length == 0) return null;
-        BlockId? block = hash is { } wanted
-            ? (await store.GetAsync(wanted, CancellationToken.None))?.Id
-            : number is { } height && await store.GetCanonicalAsync(height, CancellationToken.None) is { } entry
-                ? new BlockId(height, entry.Hash) : null;
+        BlockId? block = null;
+        if (hash is { } wanted)
+        {
+            block = (await store.GetAsync(wanted, CancellationToken.None))?.Id;
+        }
+        else if (number is { } height && await store.GetCanonicalAsync(height, CancellationToken.None) is { } entry)
+        {
+            block = new BlockId(height, entry.Hash);
+        }
+
         if (block is not { } found || await GrainFactory.GetReader(ChainId).GetRank(found) is null) return null;
         Hash32? root = await stores.FindRootAsync(ChainId, found, CancellationToken.None);
         return root is null ? null : new StoredState(found, root.Value);

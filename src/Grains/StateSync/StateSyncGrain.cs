@@ -124,7 +124,8 @@ internal sealed class StateSyncGrain(
         if ((await store.GetRootsAsync(CancellationToken.None)).Any(r => r.Root == root) && !_queue.IsPendingRemoval(root))
         {
             await store.AddRootAsync(new StateRoot(block.Value, root), CancellationToken.None);
-            (entry.State, entry.Ended) = (StateSyncState.Complete, entry.Began);
+            entry.State = StateSyncState.Complete;
+            entry.Ended = entry.Began;
             _queue.Keep(entry.Hash);
             await WriteAsync();   // even if unchanged: the write for an identical earlier request may still fail
             return new StateSyncPostResult(ReportOf(entry));

@@ -76,6 +76,7 @@ internal sealed class PrunerGrain(
 
         if (_pruningReceipts.IsCompleted && !usage.IsReadOnly) _pruningReceipts = PruneReceiptsAsync(store, chain);
 
+        string pending = $"{(policy == _policy ? _pendingBlocks : null)} {_pendingReceipts}".Trim();
         return new StoreReport
         {
             Blocks = usage.Blocks,
@@ -85,8 +86,7 @@ internal sealed class PrunerGrain(
             DaysLeft = DaysLeft(chain, usage, policy),
             Keep = policy?.ToString(),
             Pruning = _end,
-            PendingPruning = $"{(policy == _policy ? _pendingBlocks : null)} {_pendingReceipts}".Trim() is [_, ..] pending
-                ? pending : null,
+            PendingPruning = pending.Length > 0 ? pending : null,
             Problem = ProblemOf(chain, usage) is { } problem ? $"{problem} {_holdReason}".TrimEnd() : null,
         };
     }
@@ -111,8 +111,13 @@ internal sealed class PrunerGrain(
         if (usage is not { Problem: not null, Reserve: { } reserve, Disk: { } disk, Blocks: > 0 }) return usage.Problem;
         double blocks = reserve * (double)usage.Blocks / Math.Max(1, usage.Bytes);
         double hours = blocks * chain.BlockTimes[^1].Milliseconds / 3_600_000;
-        string length = hours < 1 ? "less than an hour" : hours < 2 ? "about an hour" : hours < 48
-            ? string.Create(CultureInfo.InvariantCulture, $"about {hours:F0} hours") : "several days";
+        string length = hours switch
+        {
+            < 1 => "less than an hour",
+            < 2 => "about an hour",
+            < 48 => string.Create(CultureInfo.InvariantCulture, $"about {hours:F0} hours"),
+            _ => "several days",
+        };
         return $"The disk of {disk} is full. Reserved space holds new blocks for {length}; other writes wait. Free space there, "
             + "or delete old blocks with 'opsync blocks prune --below N'.";
     }

@@ -65,7 +65,10 @@ internal class DeferredStoreProxy : DispatchProxy
         lock (_lock)
         {
             if (_opening.IsCompleted && TimeProvider.System.GetElapsedTime(_triedAt) >= RetryAfter)
-                (_triedAt, _opening) = (TimeProvider.System.GetTimestamp(), AwaitOpenAsync(Task.Run(_open)));
+            {
+                _triedAt = TimeProvider.System.GetTimestamp();
+                _opening = AwaitOpenAsync(Task.Run(_open));
+            }
         }
 
         return _store;

@@ -13,8 +13,11 @@ public sealed class PublicKey : IEquatable<PublicKey>
     /// <summary>Longest message accepted, in bytes: room for an RSA key of 8,192 bits and its DER wrapping.</summary>
     public const int SizeMax = 1_200;
 
-    /// <summary>Smallest and largest RSA modulus in bits. The largest bounds the work of one verification.</summary>
-    private const int RsaBitsMin = 2_048, RsaBitsMax = 8_192;
+    /// <summary>Smallest RSA modulus in bits.</summary>
+    private const int RsaBitsMin = 2_048;
+
+    /// <summary>Largest RSA modulus in bits, which bounds the work of one verification.</summary>
+    private const int RsaBitsMax = 8_192;
 
     // SubjectPublicKeyInfo of RFC 5480 up to the coordinates: algorithm, named curve, uncompressed point.
     private static ReadOnlySpan<byte> P256Header =>
@@ -176,11 +179,11 @@ public sealed class PublicKey : IEquatable<PublicKey>
     /// compared and nothing of the peer's choosing is parsed: no other curve, no curve parameters.</summary>
     private static ECDsa? OpenEcdsa(ReadOnlySpan<byte> data)
     {
-        (ECCurve Curve, int HeaderSize, int Size) form =
-            data.StartsWith(P256Header) ? (ECCurve.NamedCurves.nistP256, P256Header.Length, 32)
-            : data.StartsWith(P384Header) ? (ECCurve.NamedCurves.nistP384, P384Header.Length, 48)
-            : data.StartsWith(P521Header) ? (ECCurve.NamedCurves.nistP521, P521Header.Length, 66)
-            : default;
+        (ECCurve Curve, int HeaderSize, int Size) form = default;
+        if (data.StartsWith(P256Header)) form = (ECCurve.NamedCurves.nistP256, P256Header.Length, 32);
+        else if (data.StartsWith(P384Header)) form = (ECCurve.NamedCurves.nistP384, P384Header.Length, 48);
+        else if (data.StartsWith(P521Header)) form = (ECCurve.NamedCurves.nistP521, P521Header.Length, 66);
+
         if (form.Size == 0 || data.Length != form.HeaderSize + (2 * form.Size)) return null;
         ReadOnlySpan<byte> point = data[form.HeaderSize..];
         try

@@ -58,9 +58,8 @@ public sealed class SecureChannel : ISecureChannel
         if (_readFault is not null) return ValueTask.FromException<ReadOnlyMemory<byte>>(_readFault);
         if (_ended) return default;
         // Frames that came with an earlier read are served without a task or a system call.
-        return TryOpenFrame(out ReadOnlyMemory<byte> plaintext)
-            ? new(plaintext)
-            : _readFault is not null ? ValueTask.FromException<ReadOnlyMemory<byte>>(_readFault) : FillAsync(cancellationToken);
+        if (TryOpenFrame(out ReadOnlyMemory<byte> plaintext)) return new(plaintext);
+        return _readFault is not null ? ValueTask.FromException<ReadOnlyMemory<byte>>(_readFault) : FillAsync(cancellationToken);
     }
 
     public async ValueTask WriteAsync(ReadOnlyMemory<byte> head, ReadOnlyMemory<byte> body, CancellationToken cancellationToken)
@@ -166,9 +165,9 @@ public sealed class SecureChannel : ISecureChannel
             {
                 if (_closed || !_receive.TryDecrypt(frame, frame))
                 {
-                    BreakRead(new SecureChannelException(_closed ? ChannelFault.Closed
-                        : _receive.Counter == CipherState.CounterEnd ? ChannelFault.CounterExhausted
-                        : ChannelFault.BadTag));
+                    bool isExhausted = _receive.Counter == CipherState.CounterEnd;
+                    ChannelFault cipherFault = isExhausted ? ChannelFault.CounterExhausted : ChannelFault.BadTag;
+                    BreakRead(new SecureChannelException(_closed ? ChannelFault.Closed : cipherFault));
                     return false;
                 }
             }

@@ -7,10 +7,10 @@ internal static class SwarmMetrics
 {
     private static readonly Meter Meter = new("OpSync.Libp2p");
 
-    private static readonly Counter<long> s_opened =
+    private static readonly Counter<long> OpenedConnections =
         Meter.CreateCounter<long>("opsync.libp2p.connections.opened", "{connection}", "Established connections.");
 
-    private static readonly Counter<long> s_closed =
+    private static readonly Counter<long> ClosedConnections =
         Meter.CreateCounter<long>("opsync.libp2p.connections.closed", "{connection}", "Closed connections, by reason.");
 
     private static readonly Counter<long> HandshakesFailed =
@@ -20,17 +20,17 @@ internal static class SwarmMetrics
     private static readonly Counter<long> Dials =
         Meter.CreateCounter<long>("opsync.libp2p.dials", "{dial}", "Dials, by outcome.");
 
-    private static readonly Counter<long> s_inbound =
+    private static readonly Counter<long> InboundStreams =
         Meter.CreateCounter<long>("opsync.libp2p.streams.inbound", "{stream}", "Streams opened by peers, by outcome.");
 
     public static void Opened(bool isInbound) =>
-        s_opened.Add(1, new KeyValuePair<string, object?>("direction", isInbound ? "inbound" : "outbound"));
+        OpenedConnections.Add(1, new KeyValuePair<string, object?>("direction", isInbound ? "inbound" : "outbound"));
 
-    public static void Closed(Yamux.YamuxEnd end) => s_closed.Add(1, new KeyValuePair<string, object?>("reason", end));
+    public static void Closed(Yamux.YamuxEnd end) => ClosedConnections.Add(1, new KeyValuePair<string, object?>("reason", end));
 
     public static void HandshakeFailed() => HandshakesFailed.Add(1);
 
     public static void Dialed(DialOutcome outcome) => Dials.Add(1, new KeyValuePair<string, object?>("outcome", outcome));
 
-    public static void Inbound(string outcome) => s_inbound.Add(1, new KeyValuePair<string, object?>("outcome", outcome));
+    public static void Inbound(string outcome) => InboundStreams.Add(1, new KeyValuePair<string, object?>("outcome", outcome));
 }

@@ -123,7 +123,11 @@ public sealed class TcpRace(IReadOnlyList<Task<IReadOnlyList<IPEndPoint>>> looku
     {
         private readonly CancellationTokenSource _stop = new();
 
-        public Attempt(Candidate of) => (Of, Socket) = (of, OpenAsync(of.Address));
+        public Attempt(Candidate of)
+        {
+            Of = of;
+            Socket = OpenAsync(of.Address);
+        }
 
         public Candidate Of { get; }
 

@@ -276,7 +276,8 @@ internal sealed class StoreWriter(
 
         // Notify in order, or a range could receive a stale "store is full" last. Changes in the meantime are sent next time.
         if (!lane.Notifying.IsCompleted && lane.IsNotifyingFailure == problem is not null) return;
-        (lane.IsNotifyingFailure, lane.Notifying) = (problem is not null, NotifyRangesAsync(lane, lane.Notifying, problem));
+        lane.IsNotifyingFailure = problem is not null;
+        lane.Notifying = NotifyRangesAsync(lane, lane.Notifying, problem);
     }
 
     private async Task NotifyRangesAsync(Lane lane, Task before, string? problem)

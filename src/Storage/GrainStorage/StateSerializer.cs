@@ -59,10 +59,15 @@ public sealed class StateSerializer : IGrainStorageSerializer
         public static readonly Func<T, byte[]?> GetJson = Accessor<Func<T, byte[]?>>("Json", typeof(byte[]), write: false);
         public static readonly Action<T, byte[]> SetJson = Accessor<Action<T, byte[]>>("Json", typeof(byte[]), write: true);
 
-        private static TDelegate Accessor<TDelegate>(string name, Type type, bool write) where TDelegate : Delegate =>
-            typeof(T).GetProperty(name, type) is { CanRead: true, CanWrite: true } property
-                ? (write ? property.SetMethod! : property.GetMethod!).CreateDelegate<TDelegate>()
-                : throw new NotSupportedException(
+        private static TDelegate Accessor<TDelegate>(string name, Type type, bool write) where TDelegate : Delegate
+        {
+            if (typeof(T).GetProperty(name, type) is not { CanRead: true, CanWrite: true } property)
+            {
+                throw new NotSupportedException(
                     $"State {typeof(T)} has no property '{name}' of type {type} that can be read and written.");
+            }
+
+            return (write ? property.SetMethod! : property.GetMethod!).CreateDelegate<TDelegate>();
+        }
     }
 }

@@ -21,10 +21,11 @@ internal static class PayloadRecord
     /// <summary>Bytes before the signature.</summary>
     public const int HeadSize = 104;
 
-    /// <summary>
-    /// Maximum header size and wire size. Both are far above real sizes, and only limit the effect of a corrupt length.
-    /// </summary>
-    public const int HeaderMax = 1 << 16, WireMax = 1 << 30;
+    /// <summary>Maximum header size. It is far above real sizes, and only limits the effect of a corrupt length.</summary>
+    public const int HeaderMax = 1 << 16;
+
+    /// <summary>Maximum wire size, for the same purpose.</summary>
+    public const int WireMax = 1 << 30;
 
     private const uint Magic = 0x3142_504f;
 

@@ -29,10 +29,13 @@ internal sealed class PayloadWriter(PayloadFiles files, StorageOptions options, 
     private const int TipBlocksMax = 4;
 
     /// <summary>
-    /// Divisors for the part of the reserve that tip blocks and compaction must leave free. Tip blocks leave enough to compact a
-    /// half-live file, so a prune can free space on a full disk.
+    /// Divisor for the part of the reserve that tip blocks must leave free. That is enough to compact a half-live file, so a
+    /// prune can free space on a full disk.
     /// </summary>
-    public const int TipShare = 3, MoveShare = 16;
+    public const int TipShare = 3;
+
+    /// <summary>Divisor for the part of the reserve that compaction must leave free.</summary>
+    public const int MoveShare = 16;
 
     /// <summary>Bytes of recent writes that stay in the page cache, because nodes and peers request them soon.</summary>
     private const long CachedBytes = 64 << 20;
@@ -83,7 +86,8 @@ internal sealed class PayloadWriter(PayloadFiles files, StorageOptions options, 
         byte[] prefixes = ArrayPool<byte>.Shared.Rent(_group.Sum(static g => PayloadRecord.PrefixSize(g.Block)));
         try
         {
-            int part = isMove ? MoveShare : _group.Count <= TipBlocksMax ? TipShare : 1;
+            int appendShare = _group.Count <= TipBlocksMax ? TipShare : 1;
+            int part = isMove ? MoveShare : appendShare;
             if (AvailableBytes(part) < _pending)
                 throw DiskFull.At(files.PathOf(File), "the disk is full except for the space reserved for the service");
             _handle ??= Open();

@@ -71,7 +71,10 @@ internal static class PostgresFaults
         && (p.SqlState == PostgresErrorCodes.DiskFull
             || (p.SqlState == PostgresErrorCodes.IoError && p.MessageText.Contains("No space left", StringComparison.Ordinal)));
 
-    private static string Text(NpgsqlException e) => e is PostgresException p
-        ? $"{p.MessageText} ({p.SqlState})"
-        : (e.InnerException is { } inner ? $"{e.Message.TrimEnd('.')} ({inner.Message.TrimEnd('.')})" : e.Message.TrimEnd('.'));
+    private static string Text(NpgsqlException e) => e switch
+    {
+        PostgresException p => $"{p.MessageText} ({p.SqlState})",
+        { InnerException: { } inner } => $"{e.Message.TrimEnd('.')} ({inner.Message.TrimEnd('.')})",
+        _ => e.Message.TrimEnd('.'),
+    };
 }

@@ -10,8 +10,11 @@ namespace OpSync.Storage.Postgres;
 /// <remarks>Partitions that predate that table are searched directly, and each search indexes one of them.</remarks>
 internal sealed class PostgresHashes(long chain, PostgresPartitions partitions)
 {
-    /// <summary>Partitions per part, and hash prefix length in bytes, in <c>opsync_hashes</c>.</summary>
-    private const int PartLength = 4, PrefixLength = 7;
+    /// <summary>Partitions per part in <c>opsync_hashes</c>.</summary>
+    private const int PartLength = 4;
+
+    /// <summary>Length of a hash prefix in bytes.</summary>
+    private const int PrefixLength = 7;
 
     /// <summary>Partitions searched per statement.</summary>
     private const int PagesMax = 32;

@@ -80,6 +80,10 @@ public static class PostgresMembers
     private sealed record Member(string Name, int Contract, int Age, string[] Settings)
     {
         /// <summary>Returns null for a silo that did not record the setting.</summary>
-        public bool? Has(string what, string orElse) => Settings.Contains(what) ? true : Settings.Contains(orElse) ? false : null;
+        public bool? Has(string what, string orElse)
+        {
+            if (Settings.Contains(what)) return true;
+            return Settings.Contains(orElse) ? false : null;
+        }
     }
 }

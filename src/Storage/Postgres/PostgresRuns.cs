@@ -12,8 +12,11 @@ namespace OpSync.Storage.Postgres;
 /// </remarks>
 internal sealed class PostgresRuns(long chain, PostgresPartitions partitions)
 {
-    /// <summary>Maximum changed heights and change records that a query rescans inline. That takes less than 1 ms.</summary>
-    private const int InlineHeightsMax = 256, InlineChangesMax = 512;
+    /// <summary>Maximum number of changed heights that a query rescans inline. That takes less than 1 ms.</summary>
+    private const int InlineHeightsMax = 256;
+
+    /// <summary>Maximum number of change records that a query processes inline.</summary>
+    private const int InlineChangesMax = 512;
 
     /// <summary>Maximum heights updated per transaction. That takes a fraction of a second.</summary>
     private const int BatchHeightsMax = 65_536;

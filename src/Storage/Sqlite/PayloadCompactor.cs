@@ -16,11 +16,11 @@ internal sealed class PayloadCompactor : IDisposable
     /// <summary>Bytes copied per step, so that appends can run in between.</summary>
     private const long StepBytes = 1 << 20;
 
-    /// <summary>
-    /// A file is compacted if its live percentage is below the first value, or below the second on a full disk, where every file
-    /// counts.
-    /// </summary>
-    private const int SparsePercent = 60, SparsePercentIfFull = 90;
+    /// <summary>A file is compacted if its live percentage is below this value.</summary>
+    private const int SparsePercent = 60;
+
+    /// <summary>The threshold on a full disk, where every file counts.</summary>
+    private const int SparsePercentIfFull = 90;
 
     private readonly Database _database;
     private readonly FileTable _table;

@@ -33,7 +33,8 @@ internal sealed class AnchorMismatchResolver(RangeSyncContext range, FaultAttrib
             if (!IsOpen || range.Cursor > 0) return TimeSpan.MaxValue;
             TimeSpan gracePeriod = After(_votes.Since, range.Options.AnchorMismatchGracePeriod);
             TimeSpan silence = After(_votes.Since, RangeSyncOptions.AnchorSilenceGracePeriod);
-            return gracePeriod > range.Now ? gracePeriod : silence > range.Now ? silence : TimeSpan.MaxValue;
+            if (gracePeriod > range.Now) return gracePeriod;
+            return silence > range.Now ? silence : TimeSpan.MaxValue;
         }
     }
 

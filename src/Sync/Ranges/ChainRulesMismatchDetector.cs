@@ -69,9 +69,12 @@ internal sealed class ChainRulesMismatchDetector(string? network)
 
         ulong from = _last.Values.Where(l => l.Gap.Kind == mismatch.Kind).Select(l => l.Lowest).Append(mismatch.Number).Min();
         bool one = senders.Count == 1 && present.Count == 1;
-        string who = one ? $"the only peer, {senders[0].Peer}, sends"
-            : senders.Count == present.Count && senders.Count > 0 ? $"all {senders.Count} peers send"
-            : $"{Math.Max(1, senders.Count)} of {Math.Max(1, present.Count)} peers send";
+        string who = senders.Count switch
+        {
+            1 when one => $"the only peer, {senders[0].Peer}, sends",
+            > 0 when senders.Count == present.Count => $"all {senders.Count} peers send",
+            _ => $"{Math.Max(1, senders.Count)} of {Math.Max(1, present.Count)} peers send",
+        };
         string text = $"From block {from} on, {who} {Describe(in mismatch)}. {Advise(in mismatch)}";
         if (IsProven) return one ? $"{text} The peer is not at fault: its block has the expected hash." : text;
         if (senders.Exists(s => s.Origin.IsOperatorConfigured) || PeerOrigin.CountParties(senders) > 1) return text;

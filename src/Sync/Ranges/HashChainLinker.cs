@@ -150,7 +150,12 @@ internal sealed class HashChainLinker(RangeSyncContext range, BlockWindow blocks
             if (slot.Others[i].Hash == trusted) match = i + 1;
         }
 
-        Candidate kept = match < 0 ? default : match == 0 ? slot.First : slot.Others![match - 1];
+        Candidate kept = match switch
+        {
+            < 0 => default,
+            0 => slot.First,
+            _ => slot.Others![match - 1],
+        };
         if (match != 0) RejectCandidate(depth, in slot.First, trusted);
         for (int i = 0; i < slot.Others?.Count; i++)
         {

@@ -128,9 +128,9 @@ internal sealed class RangeStatusBuilder(
         double fast = rate.Blocks + rate.BlocksSpread;
         if (slow > rate.Blocks / TimeLeftSpreadMax && TimeSpan.MaxValue.TotalSeconds / 2 > left / slow)
             return new TimeLeft(TimeSpan.FromSeconds(left / fast), TimeSpan.FromSeconds(left / slow), "");
-        return new TimeLeft(null, null, stall.Length > 0 ? stall : rate.Blocks < 1.0 / TimeLeftSpreadMax
-            ? "No block was stored recently."
-            : "The rate varies too much to estimate.");
+        if (stall.Length > 0) return new TimeLeft(null, null, stall);
+        bool isIdle = rate.Blocks < 1.0 / TimeLeftSpreadMax;
+        return new TimeLeft(null, null, isIdle ? "No block was stored recently." : "The rate varies too much to estimate.");
     }
 
     private List<ulong> Missing()

@@ -138,9 +138,7 @@ public sealed class RangeSync
             case RangeEvent.Tick:
                 break;
             case RangeEvent.PeersChanged changed:
-                _requests.SetPeers(changed.Peers);
-                _requests.Stalls.PeerProblems = changed.PeerProblems;
-                _faults.Anchor.Awaited = changed.Awaited ?? [];
+                OnPeersChanged(changed);
                 break;
             case RangeEvent.Refused refused:
                 _requests.OnRefused(refused.Peer, refused.RequestIds, refused.RetryAfter, refused.Reason, _range.Now);
@@ -149,12 +147,7 @@ public sealed class RangeSync
                 foreach (FetchReply reply in replied.Items) OnReply(in reply);
                 break;
             case RangeEvent.PromoteAnswered completed:
-                foreach (PromoteReply reply in completed.Items)
-                {
-                    if (reply.Outcome == PromoteOutcome.Stored) _received.OnAck(new StoreAck(reply.Block, null));
-                    else _promotions.OnReply(in reply);
-                }
-
+                OnPromoteAnswered(completed);
                 break;
             case RangeEvent.Acknowledged acknowledged:
                 foreach (StoreAck ack in acknowledged.Items) _received.OnAck(in ack);
@@ -186,17 +179,35 @@ public sealed class RangeSync
             case RangeEvent.AnchorReorged left:
                 Finish(RangeResult.AnchorMismatch, left.Reason);
                 break;
-            case RangeEvent.Cancel { Result: RangeResult.Cancelled }:
-                Finish(RangeResult.Cancelled, _linker.Detached);
-                break;
-            case RangeEvent.Cancel { Result: RangeResult.DeadlinePassed }:
-                MissDeadline();
-                break;
             case RangeEvent.Cancel cancel:
-                throw new ArgumentException($"An owner cannot end a range as {cancel.Result}.", nameof(e));
+                OnCancel(cancel);
+                break;
             default:
                 throw new UnreachableException();
         }
+    }
+
+    private void OnPeersChanged(RangeEvent.PeersChanged changed)
+    {
+        _requests.SetPeers(changed.Peers);
+        _requests.Stalls.PeerProblems = changed.PeerProblems;
+        _faults.Anchor.Awaited = changed.Awaited ?? [];
+    }
+
+    private void OnPromoteAnswered(RangeEvent.PromoteAnswered completed)
+    {
+        foreach (PromoteReply reply in completed.Items)
+        {
+            if (reply.Outcome == PromoteOutcome.Stored) _received.OnAck(new StoreAck(reply.Block, null));
+            else _promotions.OnReply(in reply);
+        }
+    }
+
+    private void OnCancel(RangeEvent.Cancel cancel)
+    {
+        if (cancel.Result == RangeResult.Cancelled) Finish(RangeResult.Cancelled, _linker.Detached);
+        else if (cancel.Result == RangeResult.DeadlinePassed) MissDeadline();
+        else throw new ArgumentException($"An owner cannot end a range as {cancel.Result}.", nameof(cancel));
     }
 
     private void OnReply(in FetchReply reply)

@@ -66,9 +66,12 @@ public sealed class StateFetcher
                 FetchedBytes = _progress.FetchedBytes,
                 ItemsPerSecond = items,
                 BytesPerSecond = bytes,
-                TimeLeft = _result == StateFetchResult.Complete ? new TimeLeft(TimeSpan.Zero, TimeSpan.Zero, "")
-                    : _result != StateFetchResult.None ? new TimeLeft(null, null, text)
-                    : _progress.EstimateTimeLeft(text, _now),
+                TimeLeft = _result switch
+                {
+                    StateFetchResult.None => _progress.EstimateTimeLeft(text, _now),
+                    StateFetchResult.Complete => new TimeLeft(TimeSpan.Zero, TimeSpan.Zero, ""),
+                    _ => new TimeLeft(null, null, text),
+                },
                 Converges = _result == StateFetchResult.Complete ? true : _progress.Converges,
                 Sources = _requests.Sources.Peers.Count,
                 InFlight = _requests.Count,

@@ -45,7 +45,10 @@ internal sealed class StateProgress
         {
             if (_finalShares.Count < RootsMin) return null;
             (double growth, double spread) = Growth();
-            return growth > spread ? true : (growth + spread) * RootsLeftMax < 1 - _finalShares[^1] ? false : null;
+            if (growth > spread) return true;
+            double remaining = 1 - _finalShares[^1];
+            double bestCaseGain = (growth + spread) * RootsLeftMax;
+            return bestCaseGain < remaining ? false : null;
         }
     }
 

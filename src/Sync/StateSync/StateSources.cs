@@ -102,9 +102,8 @@ internal sealed class StateSources
         TimeSpan usual = Peers.EstimateResponseTime(number, Size(items));
         if (usual == TimeSpan.Zero) return StateFetchOptions.TimeLimitMax / 2;
         TimeSpan limit = TimeoutFactor * usual;
-        return limit < _options.TimeLimitMin ? _options.TimeLimitMin
-            : limit > StateFetchOptions.TimeLimitMax ? StateFetchOptions.TimeLimitMax
-            : limit;
+        if (limit < _options.TimeLimitMin) return _options.TimeLimitMin;
+        return limit > StateFetchOptions.TimeLimitMax ? StateFetchOptions.TimeLimitMax : limit;
     }
 
     /// <summary>Returns the expected size in bytes of the given number of items.</summary>

@@ -174,9 +174,8 @@ public sealed class TrieSync
         // The same bytes may be both a trie node and a contract's code.
         TrieDeliveryResult node = Process(new StateItemKey(hash, IsCode: false), bytes);
         TrieDeliveryResult code = Process(new StateItemKey(hash, IsCode: true), bytes);
-        return node == TrieDeliveryResult.Malformed || code == TrieDeliveryResult.NotRequested ? node
-            : node == TrieDeliveryResult.NotRequested || code == TrieDeliveryResult.Processed ? code
-            : node;
+        if (node == TrieDeliveryResult.Malformed || code == TrieDeliveryResult.NotRequested) return node;
+        return node == TrieDeliveryResult.NotRequested || code == TrieDeliveryResult.Processed ? code : node;
     }
 
     /// <summary>Takes the items to store, children before their parents. The order must be preserved across calls.</summary>

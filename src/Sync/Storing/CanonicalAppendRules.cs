@@ -47,8 +47,8 @@ public static class CanonicalAppendRules
 
         // The block was rejected earlier.
         if (row.Rank == TrustRank.None) return new Placement(false, TrustRank.None, hash, null);
-        return rank > row.Rank
-            ? new Placement(true, rank, conflict, null) : new Placement(false, row.Rank, row.IsVisible ? null : conflict, null);
+        if (rank > row.Rank) return new Placement(true, rank, conflict, null);
+        return new Placement(false, row.Rank, row.IsVisible ? null : conflict, null);
     }
 
     /// <summary>Returns true if a block is consistent with its neighbors and may become visible to readers.</summary>

@@ -51,8 +51,15 @@ public sealed class CanonicalSwitch(IReadOnlyList<(BlockId Block, Hash32 Parent)
     public (BlockRange Heights, TrustRank Rank)? Above { get; private set; }
 
     /// <summary>The reorg to publish; null if no visible block is removed.</summary>
-    public StoredReorg? Change => _first is not { } first ? null
-        : new StoredReorg(0, first.Number, first.Parent, _oldHead, Above?.Rank == TrustRank.Signed ? _last : blocks[^1].Block);
+    public StoredReorg? Change
+    {
+        get
+        {
+            if (_first is not { } first) return null;
+            BlockId newHead = Above?.Rank == TrustRank.Signed ? _last : blocks[^1].Block;
+            return new StoredReorg(0, first.Number, first.Parent, _oldHead, newHead);
+        }
+    }
 
     /// <summary>Visits the next higher row.</summary>
     /// <returns>True if the row above it is needed too.</returns>

@@ -23,8 +23,11 @@ internal sealed class NodeTable(Hash32 self, TimeSpan recheckTime)
     private const int BucketCount = 17;
     private const int ReplacementsMax = 10;
 
-    /// <summary>Maximum number of nodes from one IPv4 /24 or IPv6 /48, per bucket and per table.</summary>
-    private const int SubnetInBucketMax = 2, SubnetInTableMax = 10;
+    /// <summary>Maximum number of nodes from one IPv4 /24 or IPv6 /48 in a bucket.</summary>
+    private const int SubnetInBucketMax = 2;
+
+    /// <summary>Maximum number of nodes from one such subnet in the table.</summary>
+    private const int SubnetInTableMax = 10;
 
     /// <summary>Consecutive timeouts after which a verified node is dropped. Allows for packet loss.</summary>
     private const int FailuresMax = 2;

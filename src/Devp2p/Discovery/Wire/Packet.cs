@@ -20,8 +20,11 @@ internal readonly ref struct Packet(ReadOnlySpan<byte> bytes, int headSize)
     public const int SizeMin = 63;
     public const int SizeMax = 1280;
 
-    /// <summary>Bytes of the nonce, and of the tag behind each message.</summary>
-    public const int NonceSize = 12, TagSize = 16;
+    /// <summary>Bytes of the nonce.</summary>
+    public const int NonceSize = 12;
+
+    /// <summary>Bytes of the tag that follows each message.</summary>
+    public const int TagSize = 16;
 
     /// <summary>Bytes in front of authdata.</summary>
     public const int FixedSize = IvSize + HeaderSize;

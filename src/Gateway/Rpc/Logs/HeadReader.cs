@@ -50,8 +50,10 @@ internal sealed class HeadReader(HeadFeed feed, LogTail? logs, Func<LiveEvent, b
             if ((_open = next) is null) return null;
         }
 
-        SubscriptionChunk chunk = logs is not null ? await logs.TakeAsync(_open)
-            : new SubscriptionChunk(_open.Type == HeadFeed.Head ? [write(_open)] : []);
+        SubscriptionChunk chunk;
+        if (logs is not null) chunk = await logs.TakeAsync(_open);
+        else chunk = new SubscriptionChunk(_open.Type == HeadFeed.Head ? [write(_open)] : []);
+
         if (chunk is { Items: not null, IsComplete: true })
         {
             _cursor = _open.Sequence;

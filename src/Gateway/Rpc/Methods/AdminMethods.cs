@@ -73,10 +73,17 @@ internal sealed class AdminMethods(
         for (TimeSpan delay = PollFirst; ; delay = new Backoff(PollFirst, PollMax).Next(delay))
         {
             // Once the block is queued, poll only its rank, which is cheap. If the writer's queue was full, post again.
-            BlockPostResult result = last != BlockPostOutcome.Queued
-                ? await grains.GetBlock(call.Chain.ChainId, id.Number).Post(block)
-                : new BlockPostResult(
-                    await reader.GetRank(id) is not null ? BlockPostOutcome.Stored : BlockPostOutcome.Queued, null);
+            BlockPostResult result;
+            if (last == BlockPostOutcome.Queued)
+            {
+                bool isStored = await reader.GetRank(id) is not null;
+                result = new BlockPostResult(isStored ? BlockPostOutcome.Stored : BlockPostOutcome.Queued, null);
+            }
+            else
+            {
+                result = await grains.GetBlock(call.Chain.ChainId, id.Number).Post(block);
+            }
+
             last = result.Outcome;
             switch (result.Outcome)
             {

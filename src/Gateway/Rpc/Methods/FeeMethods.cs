@@ -77,8 +77,15 @@ internal sealed class FeeMethods(BlockResolver blocks, LatestBlocks latest, Bloc
             found.Add(fees);
         }
 
+        List<UInt128[]> rewards = percentiles.Length == 0 ? [] : await ReadRewardsAsync(call, found, percentiles);
+
+        Write(call.Result, found, rewards);
+    }
+
+    private async Task<List<UInt128[]>> ReadRewardsAsync(RpcCall call, List<BlockFees> found, double[] percentiles)
+    {
         List<UInt128[]> rewards = [];
-        while (percentiles.Length > 0 && rewards.Count < found.Count)
+        while (rewards.Count < found.Count)
         {
             using IDisposable reading = await logs.EnterAsync(call) ?? throw LogSearch.Busy();
             BlockFees[] some = [.. found.Skip(rewards.Count).Take(BatchSize)];
@@ -91,7 +98,7 @@ internal sealed class FeeMethods(BlockResolver blocks, LatestBlocks latest, Bloc
                 throw LogSearch.NoReceipts(some[read].BlockRef.Block.Number, problem);
         }
 
-        Write(call.Result, found, rewards);
+        return rewards;
     }
 
     private static void Write(Utf8JsonWriter result, List<BlockFees> found, List<UInt128[]> rewards)

@@ -97,7 +97,8 @@ internal sealed class GossipFrameReader(
         if (_start == _end || _start + size > SmallSize)
         {
             _small.AsSpan(_start, _end - _start).CopyTo(_small);
-            (_start, _end) = (0, _end - _start);
+            _end -= _start;
+            _start = 0;
         }
         int read = await stream.ReadAsync(_small.AsMemory(_end), cancellationToken);
         _end += read;

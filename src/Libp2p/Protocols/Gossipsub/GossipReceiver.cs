@@ -147,10 +147,11 @@ internal sealed class GossipReceiver(
         lock (_validatedBy)
         {
             int own = _validatedBy.GetValueOrDefault(from);
-            string? limit = own >= options.ValidationsPerPeerMax ? nameof(options.ValidationsPerPeerMax)
-                : _validated >= options.ValidationsMax ? nameof(options.ValidationsMax)
-                : !_validatedBytes.TryTake(size) ? nameof(options.ValidationBytesMax)
-                : null;
+            string? limit = null;
+            if (own >= options.ValidationsPerPeerMax) limit = nameof(options.ValidationsPerPeerMax);
+            else if (_validated >= options.ValidationsMax) limit = nameof(options.ValidationsMax);
+            else if (!_validatedBytes.TryTake(size)) limit = nameof(options.ValidationBytesMax);
+
             if (limit is not null)
             {
                 LimitMetrics.Refused(limit);

@@ -13,7 +13,7 @@ internal sealed class IdentifyService(
     public const string ProtocolId = "/ipfs/id/1.0.0";
     public const string PushProtocolId = "/ipfs/id/push/1.0.0";
 
-    private static readonly string[] s_protocols = [ProtocolId];
+    private static readonly string[] RequestProtocols = [ProtocolId];
 
     /// <summary>Sends our identify message. Resets the stream if the peer exceeds the rate limit.</summary>
     public async ValueTask ServeAsync(InboundStream request, CancellationToken cancellationToken)
@@ -53,7 +53,7 @@ internal sealed class IdentifyService(
     {
         try
         {
-            OpenResult open = await swarm.OpenStreamAsync(connection, s_protocols, optimistic: false, connection.Ended);
+            OpenResult open = await swarm.OpenStreamAsync(connection, RequestProtocols, optimistic: false, connection.Ended);
             if (!open.IsOpened)
                 return;
             await using (open.Stream)
