@@ -1,0 +1,61 @@
+using OpSync.Contracts.Nodes;
+using OpSync.Gateway;
+using OpSync.Hosting.Cluster;
+using OpSync.Hosting.Configuration;
+using OpSync.Silo.Hosting;
+using OpSync.Silo.Nodes;
+
+namespace OpSync.Hosting.Reload;
+
+/// <summary>One step in applying a reloaded configuration.</summary>
+internal abstract record ConfigChange
+{
+    /// <summary>Identifies what the step changes. A later step replaces a pending one with the same subject.</summary>
+    public virtual string Subject => GetType().Name;
+
+    /// <summary>
+    /// True if only the clients' JWT secret changed. Clients read it at startup, so they expect the previous secret until they
+    /// restart.
+    /// </summary>
+    public bool AppliesAfterClientRestart { get; init; }
+
+    /// <summary>Combines this step with an earlier one that is still pending.</summary>
+    public virtual ConfigChange After(ConfigChange earlier) =>
+        this with { AppliesAfterClientRestart = AppliesAfterClientRestart && earlier.AppliesAfterClientRestart };
+
+    /// <summary>A node was added or changed, or was removed, in which case the setup is null.</summary>
+    public sealed record Node(string Name, NodeSetup? Setup) : ConfigChange
+    {
+        public override string Subject => $"node {Name}";
+    }
+
+    /// <summary>A DNS-discovered node group was added, changed or removed.</summary>
+    public sealed record Group(NodeGroup? Previous, NodeGroup? Current) : ConfigChange
+    {
+        public override string Subject => $"group {(Previous ?? Current)!.Name}";
+
+        public override ConfigChange After(ConfigChange earlier) =>
+            (Group)base.After(earlier) with { Previous = ((Group)earlier).Previous ?? Previous };
+    }
+
+    /// <summary>A chain's follow settings, retention or data sources changed.</summary>
+    public sealed record Chain(ChainConfig Previous, ChainConfig Current) : ConfigChange
+    {
+        /// <summary>True if the RPC endpoint rate limit changed. A connection keeps the rate that it was created with.</summary>
+        public bool HasOtherRate { get; init; }
+
+        public override string Subject => $"chain {Current.Name}";
+
+        public override ConfigChange After(ConfigChange earlier) =>
+            this with { Previous = ((Chain)earlier).Previous, HasOtherRate = HasOtherRate || ((Chain)earlier).HasOtherRate };
+    }
+
+    /// <summary>The gateway's credentials or limits changed.</summary>
+    public sealed record Access(GatewaySettings Current) : ConfigChange;
+
+    /// <summary>The rates, upstream headers, alert receivers or HA pair settings changed.</summary>
+    public sealed record Silo(SiloSettings Current) : ConfigChange;
+
+    /// <summary>The cluster's TLS certificate or CA changed.</summary>
+    public sealed record Certificate(ClusterTls Current) : ConfigChange;
+}
