@@ -1,4 +1,6 @@
-using System.Text.RegularExpressions;
+using Microsoft.CodeAnalysis;
+using Microsoft.CodeAnalysis.CSharp;
+using Microsoft.CodeAnalysis.CSharp.Syntax;
 using OpSync.Conventions.Sources;
 
 namespace OpSync.Conventions.Grains;
@@ -12,7 +14,7 @@ namespace OpSync.Conventions.Grains;
 /// </code>
 /// It reads code as this repository writes it and is no proof: a reference that travels through an untyped variable escapes it.
 /// </remarks>
-internal sealed partial class CallReader
+internal sealed class CallReader
 {
     private readonly Dictionary<string, string> _getters;
     private readonly HashSet<string> _oneWay;
@@ -23,13 +25,19 @@ internal sealed partial class CallReader
     /// <param name="contracts">The sources of src/Contracts: how grains are found, and which methods are one-way.</param>
     public CallReader(IEnumerable<SourceFile> grains, IEnumerable<SourceFile> contracts)
     {
-        SourceFile[] interfaces = [.. contracts];
-        _getters = interfaces.SelectMany(static f => Getter().Matches(f.Code))
-            .DistinctBy(static m => m.Groups[2].Value).ToDictionary(static m => m.Groups[2].Value, static m => m.Groups[1].Value);
-        _oneWay = [.. interfaces.SelectMany(OneWayMethods)];
+        MethodDeclarationSyntax[] methods = [.. contracts.SelectMany(static f => f.Nodes<MethodDeclarationSyntax>())];
+        _getters = methods.Where(IsGetter).DistinctBy(static m => m.Identifier.Text)
+            .ToDictionary(static m => m.Identifier.Text, static m => $"{m.ReturnType}");
+        _oneWay =
+        [
+            .. from method in methods
+               where method.AttributeLists.SelectMany(static l => l.Attributes).Any(static a => $"{a.Name}" == "OneWay")
+               select $"{((TypeDeclarationSyntax)method.Parent!).Identifier}.{method.Identifier}",
+        ];
         _files = [.. grains];
-        _grains = _files.SelectMany(static f => GrainClass().Matches(f.Code).Select(m => (f.Path, Name: m.Groups[1].Value)))
-            .ToLookup(static f => f.Path, static f => f.Name);
+        _grains = _files.SelectMany(static f => TypeNames(f).Select(name => (f.Path, Name: name)))
+            .Where(static type => type.Name.EndsWith("Grain", StringComparison.Ordinal))
+            .ToLookup(static type => type.Path, static type => type.Name);
     }
 
     /// <summary>The grain classes.</summary>
@@ -43,14 +51,11 @@ internal sealed partial class CallReader
 
     private IEnumerable<GrainCall> CallsOf(SourceFile file)
     {
-        (int Offset, string Target, string Method)[] calls = [.. References(file.Code)];
-        if (calls.Length == 0) yield break;
-        foreach (string owner in OwnersOf(file))
+        foreach ((SyntaxNode reference, string target) in References(file))
         {
-            foreach ((int offset, string target, string method) in calls)
+            foreach (string owner in OwnersOf(file))
             {
-                string where = $"{file.Path}:{file.LineOf(offset)}";
-                yield return new GrainCall(where, owner, target, method, IsAwaited(file.Code, offset));
+                yield return new GrainCall(file.At(reference), owner, target, MethodCalledOn(reference), IsAwaited(reference));
             }
         }
     }
@@ -71,9 +76,8 @@ internal sealed partial class CallReader
                 continue;
             }
 
-            string names = string.Join('|', TypeName().Matches(next.Code).Select(static m => m.Groups[1].Value));
-            if (names.Length == 0) continue;
-            foreach (SourceFile user in _files.Where(f => Regex.IsMatch(f.Code, $@"\b(?:{names})\b")))
+            HashSet<string> names = [.. TypeNames(next)];
+            foreach (SourceFile user in _files.Where(f => names.Overlaps(UsedNames(f))))
             {
                 if (seen.Add(user)) open.Enqueue(user);
             }
@@ -83,75 +87,69 @@ internal sealed partial class CallReader
     }
 
     /// <summary>Finds where a file obtains grain references, and the calls on variables and members that hold one.</summary>
-    private IEnumerable<(int Offset, string Target, string Method)> References(string code)
+    private IEnumerable<(SyntaxNode Reference, string Target)> References(SourceFile file)
     {
-        foreach (Match match in Get().Matches(code))
+        ILookup<string, string> holders = file.Nodes<SyntaxNode>().Select(DeclarationOf).Where(static d => IsGrain(d.Type))
+            .ToLookup(static d => d.Name, static d => $"{d.Type}".TrimEnd('?'));
+        foreach (SimpleNameSyntax name in file.Nodes<SimpleNameSyntax>())
         {
-            string name = match.Groups[1].Value;
-            string? target = name == "GetGrain" ? match.Groups[2].Value : _getters.GetValueOrDefault(name);
-            if (target is not null) yield return (match.Index, target, MethodAt(code, match.Index + match.Length - 1));
-        }
-
-        foreach (Match kept in Declared().Matches(code))
-        {
-            foreach (Match use in Regex.Matches(code, $@"(?<![\w<.]){kept.Groups[2].Value}(?!\w)"))
+            if (name.Identifier.GetPreviousToken().IsKind(SyntaxKind.DotToken))
             {
-                string method = use.Index == kept.Groups[2].Index ? "" : MethodAt(code, use.Index + use.Length);
-                if (method.Length > 0) yield return (use.Index, kept.Groups[1].Value, method);
+                if (name.Parent?.Parent is InvocationExpressionSyntax call && TargetOfGetter(name) is { } obtained)
+                {
+                    yield return (call, obtained);
+                }
+
+                continue;
+            }
+
+            SyntaxNode reference = name.Parent is InvocationExpressionSyntax ? name.Parent : name;
+            foreach (string target in holders[name.Identifier.Text].Distinct())
+            {
+                if (MethodCalledOn(reference).Length > 0) yield return (reference, target);
             }
         }
     }
 
-    /// <summary>The member called after a name, or after the bracket that opens there.</summary>
-    private static string MethodAt(string code, int at)
+    /// <summary>Returns the interface that a factory method returns: empty if unknown, and null for other methods.</summary>
+    private string? TargetOfGetter(SimpleNameSyntax method) => method.Identifier.Text == "GetGrain"
+        ? $"{(method as GenericNameSyntax)?.TypeArgumentList.Arguments[0]}"
+        : _getters.GetValueOrDefault(method.Identifier.Text);
+
+    private static (TypeSyntax? Type, string Name) DeclarationOf(SyntaxNode node) => node switch
     {
-        if (at < code.Length && code[at] == '(') at = CodeText.Closing(code, at) + 1;
-        return MemberCall().Match(code, Math.Min(at, code.Length)).Groups[1].Value;
+        VariableDeclaratorSyntax { Parent: VariableDeclarationSyntax parent } n => (parent.Type, n.Identifier.Text),
+        DeclarationExpressionSyntax n => (n.Type, $"{n.Designation}"),
+        DeclarationPatternSyntax n => (n.Type, $"{n.Designation}"),
+        ForEachStatementSyntax n => (n.Type, n.Identifier.Text),
+        ParameterSyntax n => (n.Type, n.Identifier.Text),
+        PropertyDeclarationSyntax n => (n.Type, n.Identifier.Text),
+        MethodDeclarationSyntax n => (n.ReturnType, n.Identifier.Text),
+        LocalFunctionStatementSyntax n => (n.ReturnType, n.Identifier.Text),
+        _ => (null, ""),
+    };
+
+    /// <summary>Returns the method that is called on an expression; empty if there is none.</summary>
+    private static string MethodCalledOn(SyntaxNode reference)
+    {
+        SyntaxToken next = reference.GetLastToken().GetNextToken();
+        if (next.Text is "?" or "!") next = next.GetNextToken();
+        return next is { Text: ".", Parent.Parent: InvocationExpressionSyntax } ? next.GetNextToken().Text : "";
     }
 
-    /// <summary>Returns whether there is an await between the start of the statement and the call.</summary>
-    private static bool IsAwaited(string code, int offset)
-    {
-        int start = code.AsSpan(0, offset).LastIndexOfAny(";{}") + 1;
-        return Await().IsMatch(code.AsSpan(start, offset - start));
-    }
+    /// <summary>Returns whether a call is part of an await expression in the same statement.</summary>
+    private static bool IsAwaited(SyntaxNode reference) =>
+        reference.Ancestors().TakeWhile(static n => n is not StatementSyntax).Any(static n => n is AwaitExpressionSyntax);
 
-    /// <summary>Interface.Method for each method that carries the attribute.</summary>
-    private static IEnumerable<string> OneWayMethods(SourceFile file)
-    {
-        foreach (Match type in GrainInterface().Matches(file.Code))
-        {
-            int open = file.Code.IndexOf('{', type.Index);
-            if (open < 0) continue;
-            string name = type.Groups[1].Value, body = file.Code[open..CodeText.Closing(file.Code, open)];
-            foreach (Match method in OneWayMethod().Matches(body)) yield return $"{name}.{method.Groups[1].Value}";
-        }
-    }
+    private static bool IsGetter(MethodDeclarationSyntax method) =>
+        IsGrain(method.ReturnType) && $"{method.ParameterList.Parameters.FirstOrDefault()?.Type}" == "IGrainFactory";
 
-    [GeneratedRegex(@"\bclass\s+(\w+Grain)\b")]
-    private static partial Regex GrainClass();
+    private static bool IsGrain(TypeSyntax? type) =>
+        type?.ToString().TrimEnd('?') is ['I', _, .. var rest] && rest.EndsWith("Grain", StringComparison.Ordinal);
 
-    [GeneratedRegex(@"\b(?:class|struct|record)\s+(?:struct\s+|class\s+)?(\w+)")]
-    private static partial Regex TypeName();
+    private static IEnumerable<string> TypeNames(SourceFile file) => file.Nodes<TypeDeclarationSyntax>()
+        .Where(static type => type is not InterfaceDeclarationSyntax).Select(static type => type.Identifier.Text);
 
-    [GeneratedRegex(@"\b(I\w+Grain)\s+(\w+)\s*\(\s*this\s+IGrainFactory\b")]
-    private static partial Regex Getter();
-
-    [GeneratedRegex(@"\.\s*(Get\w+)\s*(?:<\s*([\w.]+)\s*>)?\s*\(")]
-    private static partial Regex Get();
-
-    [GeneratedRegex(@"\b(I\w+Grain)\??\s+(\w+)\b")]
-    private static partial Regex Declared();
-
-    [GeneratedRegex(@"\binterface\s+(I\w+Grain)\b")]
-    private static partial Regex GrainInterface();
-
-    [GeneratedRegex(@"\[[^\]]*\bOneWay\b[^\]]*\]\s*(?:\[[^\]]*\]\s*)*(?:Task|ValueTask)\s+(\w+)\s*\(")]
-    private static partial Regex OneWayMethod();
-
-    [GeneratedRegex(@"\G\s*[?!]?\s*\.\s*(\w+)\s*\(")]
-    private static partial Regex MemberCall();
-
-    [GeneratedRegex(@"\bawait\b")]
-    private static partial Regex Await();
+    private static IEnumerable<string> UsedNames(SourceFile file) =>
+        file.Nodes<SimpleNameSyntax>().Select(static name => name.Identifier.Text).Concat(TypeNames(file));
 }

@@ -22,7 +22,9 @@ public class CallTableTests
             public interface IChainGrain { [Alias("x"), OneWay] Task Report(int x); Task Ask(); }
             public static class Key { public static IChainGrain GetChain(this IGrainFactory grains, ulong id) => x; }
             """),
-        new("src/Contracts/Peers/IPeerGrain.cs", "static IPeerGrain GetPeer(this IGrainFactory grains, string id) => x;"),
+        new("src/Contracts/Peers/IPeerGrain.cs", """
+            public static class Key { public static IPeerGrain GetPeer(this IGrainFactory grains, string id) => x; }
+            """),
     ];
 
     [Fact]
@@ -81,6 +83,10 @@ public class CallTableTests
 
     private static bool IsUnused(string fault) => fault.Contains("no call was found", StringComparison.Ordinal);
 
-    private static SourceFile Grain(string name, string body) =>
-        new($"src/Grains/X/{name}.cs", $"internal sealed class {name} : Grain\n{{\n{body}\n}}\n");
+    /// <param name="body">Members if it starts with <c>private</c>, otherwise statements.</param>
+    private static SourceFile Grain(string name, string body)
+    {
+        string members = body.StartsWith("private", StringComparison.Ordinal) ? body : $"async Task Run()\n{{\n{body}\n}}";
+        return new($"src/Grains/X/{name}.cs", $"internal sealed class {name} : Grain\n{{\n{members}\n}}\n");
+    }
 }

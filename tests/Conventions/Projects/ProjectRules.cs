@@ -1,5 +1,6 @@
 using System.Text.RegularExpressions;
 using System.Xml.Linq;
+using Microsoft.CodeAnalysis.CSharp.Syntax;
 using OpSync.Conventions.Sources;
 
 namespace OpSync.Conventions.Projects;
@@ -74,7 +75,7 @@ internal static partial class ProjectRules
         IEnumerable<string> everywhere = document.Descendants("Using").Select(u => u.Attribute("Include")?.Value ?? "");
         string[] used =
         [
-            .. code.Select(f => f.Code).Concat(everywhere).SelectMany(c => ProjectName().Matches(c))
+            .. code.SelectMany(QualifiedProjectNames).Concat(everywhere).SelectMany(c => ProjectName().Matches(c))
                 .Select(m => m.Groups[1].Value).Distinct().Where(u => u != name),
         ];
         string[] named = [.. Targets(document, project).Where(t => t != Orleans)];
@@ -88,8 +89,8 @@ internal static partial class ProjectRules
         ILookup<string, string> imports = (
             from file in code
             let folder = "OpSync." + string.Join('.', file.Parts[1..^1])
-            from import in Import().Matches(file.Code)
-            select (folder, Target: import.Groups[1].Value)).Distinct().ToLookup(i => i.folder, i => i.Target);
+            from import in file.Nodes<UsingDirectiveSyntax>()
+            select (folder, Target: $"{import.Name}")).Distinct().ToLookup(i => i.folder, i => i.Target);
         foreach (string start in imports.Select(i => i.Key))
         {
             HashSet<string> reached = [];
@@ -127,8 +128,8 @@ internal static partial class ProjectRules
 
     private static string List(string[] names) => names.Length == 0 ? "nothing" : string.Join(", ", names);
 
-    [GeneratedRegex(@"^using (OpSync[\w.]+);", RegexOptions.Multiline)]
-    private static partial Regex Import();
+    private static IEnumerable<string> QualifiedProjectNames(SourceFile file) =>
+        file.Nodes<IdentifierNameSyntax>().Where(n => n.Identifier.Text == "OpSync").Select(n => $"{n.Parent}");
 
     [GeneratedRegex(@"\bOpSync\.(\w+)")]
     private static partial Regex ProjectName();

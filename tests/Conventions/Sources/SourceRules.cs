@@ -1,4 +1,7 @@
 using System.Text.RegularExpressions;
+using Microsoft.CodeAnalysis;
+using Microsoft.CodeAnalysis.CSharp;
+using Microsoft.CodeAnalysis.CSharp.Syntax;
 
 namespace OpSync.Conventions.Sources;
 
@@ -22,8 +25,10 @@ internal static partial class SourceRules
 
     public static IEnumerable<string> Conditions(SourceFile file)
     {
-        foreach (Match match in Conditional().Matches(file.Code))
-            yield return $"{At(file, match)} has {match.Value.Trim()}: there is one build.";
+        for (DirectiveTriviaSyntax? next = file.Root.GetFirstDirective(); next is not null; next = next.GetNextDirective())
+        {
+            if (next.DirectiveNameToken.Text is "if" or "elif") yield return $"{file.At(next)} has {next}: there is one build.";
+        }
     }
 
     public static IEnumerable<string> PublicTypes(SourceFile file)
@@ -48,7 +53,7 @@ internal static partial class SourceRules
         from file in files
         from type in TopLevelTypes(file)
         where type.IsPublic
-        group Namespace().Match(file.Code).Groups[1].Value by type.Name into places
+        group file.Nodes<BaseNamespaceDeclarationSyntax>().FirstOrDefault()?.Name.ToString() by type.Name into places
         where places.Distinct().Skip(1).Any()
         select $"There is a public {places.Key} in {string.Join(" and ", places.Distinct())}.";
 
@@ -81,8 +86,27 @@ internal static partial class SourceRules
     public static IEnumerable<string> Impurities(SourceFile file)
     {
         if (AdaptersInSync.Contains(file.Path) || IsPort(file.Parts[^1])) yield break;
-        foreach (Match match in Impure().Matches(file.Code)) yield return $"{At(file, match)} uses {match.Value}: Sync is pure.";
+        foreach (SyntaxToken token in file.Root.DescendantTokens().Where(IsImpure))
+        {
+            yield return $"{file.At(token)} uses {token.Text}: Sync is pure.";
+        }
     }
+
+    private static bool IsImpure(SyntaxToken token) => token.Text switch
+    {
+        _ when token.IsKind(SyntaxKind.InterpolatedStringTextToken) => false,
+        "DateTime" or "TimeProvider" or "Stopwatch" or "Timer" or "PeriodicTimer" => true,
+        "Task" or "ValueTask" or "async" or "await" or "Thread" or "ThreadPool" => true,
+        "Socket" or "File" or "FileStream" or "Directory" or "Environment" or "Console" => true,
+        "Now" or "UtcNow" => QualifierOf(token) == "DateTimeOffset",
+        "Net" => QualifierOf(token) == "System",
+        "Shared" => QualifierOf(token) == "Random",
+        "NewGuid" => QualifierOf(token) == "Guid",
+        string name => name.StartsWith("ILogger", StringComparison.Ordinal),
+    };
+
+    private static string? QualifierOf(SyntaxToken member) =>
+        member.GetPreviousToken() is { Text: "." } dot ? dot.GetPreviousToken().Text : null;
 
     /// <summary>Returns whether a file is named like an interface.</summary>
     private static bool IsPort(string name) => name is ['I', >= 'A' and <= 'Z', ..];
@@ -102,48 +126,28 @@ internal static partial class SourceRules
     /// <summary>Returns the top-level types of a file with their line counts.</summary>
     private static IEnumerable<(string Name, bool IsPublic, int Lines)> TopLevelTypes(SourceFile file)
     {
-        string code = file.Code;
-        int depth = 0, at = 0;
-        foreach (Match match in Declaration().Matches(code))
+        foreach (MemberDeclarationSyntax member in file.Nodes<MemberDeclarationSyntax>())
         {
-            for (; at < match.Index; at++) depth += code[at] switch { '{' => 1, '}' => -1, _ => 0 };
-            if (depth > 0) continue;
-
-            // A body in braces, or none: a positional record may have parentheses before its semicolon.
-            int end = code.AsSpan(match.Index).IndexOfAny('{', ';') + match.Index;
-            if (end >= match.Index && code[end] == '{') end = CodeText.Closing(code, end);
-            bool isPublic = match.Groups["modifiers"]
-                .Value.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries).Contains("public");
-            yield return (
-                match.Groups["name"].Value, isPublic, code.AsSpan(match.Index, Math.Max(0, end - match.Index)).Count('\n') + 1);
+            SyntaxToken? identifier = member switch
+            {
+                { Parent: TypeDeclarationSyntax } => null,
+                BaseTypeDeclarationSyntax type => type.Identifier,
+                DelegateDeclarationSyntax type => type.Identifier,
+                _ => null,
+            };
+            if (identifier is not { } name) continue;
+            int lines = file.LineOf(member.Span.End) - file.LineOf(name.SpanStart) + 1;
+            yield return (name.Text, member.Modifiers.Any(SyntaxKind.PublicKeyword), lines);
         }
     }
 
     private static string At(SourceFile file, Match match) => $"{file.Path}:{file.LineOf(match.Index)}";
-
-    [GeneratedRegex(@"^[ \t]*#[ \t]*(if|elif)\b.*$", RegexOptions.Multiline)]
-    private static partial Regex Conditional();
-
-    [GeneratedRegex(@"^namespace\s+([\w.]+)\s*;", RegexOptions.Multiline)]
-    private static partial Regex Namespace();
-
-    [GeneratedRegex(
-        @"^[ \t]*(?<modifiers>((public|internal|file|private|sealed|abstract|static|readonly|ref|partial|unsafe)\s+)*)" +
-        @"(record\s+struct|record\s+class|record|class|struct|interface|enum|delegate\s+[\w<>\[\],.?]+)\s+(?<name>\w+)",
-        RegexOptions.Multiline | RegexOptions.ExplicitCapture)]
-    private static partial Regex Declaration();
 
     [GeneratedRegex("\"{3,}")]
     private static partial Regex RawDelimiter();
 
     [GeneratedRegex(@"\b(TODO|FIXME|HACK|XXX|NotImplementedException)\b")]
     private static partial Regex LeftOver();
-
-    [GeneratedRegex(
-        @"\b(DateTime|DateTimeOffset\.(Utc)?Now|TimeProvider|Stopwatch|Timer|PeriodicTimer|Task|ValueTask|" +
-        @"async|await|Thread|ThreadPool|ILogger\w*|" +
-        @"System\.Net|Socket|File|FileStream|Directory|Environment|Console|Random\.Shared|Guid\.NewGuid)\b")]
-    private static partial Regex Impure();
 
     [GeneratedRegex(@"(?<![\w.:/~}])/(home|root|work|Users)/[\w.]|\b[A-Z]:\\\\?Users\b")]
     private static partial Regex LocalPath();

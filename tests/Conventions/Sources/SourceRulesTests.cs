@@ -96,6 +96,8 @@ public class SourceRulesTests
 
     [Theory]
     [InlineData("DateTime now;", true)]
+    [InlineData("x = $\"{DateTimeOffset.UtcNow}\";", true)]
+    [InlineData("x = \"Task\" + $\"File{range.Now}\";", false)]
     [InlineData("await Task.Delay(1);", true)]
     [InlineData("new Thread(x)", true)]
     [InlineData("private readonly ILogger<A> _log;", true)]
@@ -120,26 +122,6 @@ public class SourceRulesTests
     [InlineData("C:\\Users\\jane", true)]
     [InlineData("https://example.org/home/x and src/work/x and $HOME/work/x", false)]
     public void Local_path_is_detected(string text, bool found) => Finds(SourceRules.LocalPaths, "a.md", text, found);
-
-    [Theory]
-    [InlineData("a // b\nc", "a     \nc")]
-    [InlineData("a /* b\n */ c", "a     \n    c")]
-    [InlineData("x = \"a // \\\" b\"; y", "x = \"         \"; y")]
-    [InlineData("x = @\"a\"\"b\\\"; y", "x = @\"     \"; y")]
-    [InlineData("x = '\"'; y = '\\''; z", "x = ' '; y = '  '; z")]
-    [InlineData("x = $\"{a}\"; y", "x = $\"   \"; y")]
-    [InlineData("a / b /* open", "a / b        ")]
-    public void Comments_and_literals_are_blanked(string text, string code) => Assert.Equal(code, CodeText.Strip(text));
-
-    [Fact]
-    public void Raw_literals_are_blanked()
-    {
-        string quotes = new('"', 3);
-        string code = CodeText.Strip($"x = {quotes}\n a \"quoted\" // b\n{quotes}; y // z");
-        Assert.DoesNotContain("quoted", code, StringComparison.Ordinal);
-        Assert.Contains("; y ", code, StringComparison.Ordinal);
-        Assert.DoesNotContain("z", code, StringComparison.Ordinal);
-    }
 
     private static void Holds(Func<SourceFile, IEnumerable<string>> rule, IEnumerable<SourceFile> files)
     {
