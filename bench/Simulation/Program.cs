@@ -13,7 +13,7 @@ switch (args)
     case ["clients", ..]:
         return RunSeeds(int.Parse(args[1]), args.Length > 2 ? int.Parse(args[2]) : 0, NodeRun.Fault);
     case ["turns", ..]:
-        return RunSeeds(int.Parse(args[1]), args.Length > 2 ? int.Parse(args[2]) : 0, TurnWorld.Fault);
+        return RunSeeds(int.Parse(args[1]), args.Length > 2 ? int.Parse(args[2]) : 0, RollingRestartWorld.Fault);
     case ["follower", ..]:
         Console.WriteLine(FollowRun.Fault(FollowPlan.FromSeed(int.Parse(args[1])), int.Parse(args[2])) ?? "holds");
         return 0;

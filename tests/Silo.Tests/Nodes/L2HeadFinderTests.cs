@@ -46,7 +46,7 @@ public sealed class L2HeadFinderTests
     [Fact]
     public async Task Chain_consistent_with_L1_keeps_its_head()
     {
-        World world = new(300);
+        ScriptedChains world = new(300);
         NodeHeads found = Heads(await world.FindAsync(300, 280, 3));
         Assert.Equal(300UL, found.Unsafe.Number);
 
@@ -57,7 +57,7 @@ public sealed class L2HeadFinderTests
     [Fact]
     public async Task Blocks_with_reorged_L1_origins_are_dropped()
     {
-        World world = new(300);
+        ScriptedChains world = new(300);
         world.ReorganiseL1(95);
         NodeHeads found = Heads(await world.FindAsync(300, 280, 3));
         Assert.Equal((95 * PerOrigin) - 1, found.Unsafe.Number);
@@ -66,7 +66,7 @@ public sealed class L2HeadFinderTests
     [Fact]
     public async Task Lagging_L1_endpoint_does_not_cause_blocks_to_be_dropped()
     {
-        World world = new(300);
+        ScriptedChains world = new(300);
         world.CutL1(90);
         Assert.Equal(300UL, Heads(await world.FindAsync(300, 280, 3)).Unsafe.Number);
     }
@@ -78,7 +78,7 @@ public sealed class L2HeadFinderTests
     public async Task Latest_block_of_a_client_that_used_EL_sync_becomes_its_unsafe_safe_and_finalized_head(
         ulong newest, ulong safe, ulong finalized, ulong expected)
     {
-        World world = new(500);
+        ScriptedChains world = new(500);
         NodeHeads found = Heads(await world.FindAsync(newest, safe, finalized, window: 5));
         Assert.Equal(expected, found.Unsafe.Number);
         Assert.Equal((found.Unsafe, found.Unsafe), (found.Safe, found.Finalized));
@@ -96,7 +96,7 @@ public sealed class L2HeadFinderTests
     [InlineData("no origin")]
     public async Task Inconsistent_chain_fails_with_ChainMismatch_and_a_message(string fault)
     {
-        World world = new(300);
+        ScriptedChains world = new(300);
         NodeStepResult found = await (fault switch
         {
             "genesis" => world.Edit(0, static b => b with { Id = new BlockId(0, TestChain(7)) }).FindAsync(20, 0, 0),
@@ -119,7 +119,7 @@ public sealed class L2HeadFinderTests
     [Fact]
     public async Task Skipping_checks_jumps_directly_to_the_safe_head()
     {
-        World world = new(30_000);
+        ScriptedChains world = new(30_000);
         await world.FindAsync(30_000, 3_000, 3, skips: true);
         Assert.True(world.Asked < 100, $"{world.Asked} blocks were looked at.");
         await world.FindAsync(30_000, 3_000, 3);
@@ -159,12 +159,12 @@ public sealed class L2HeadFinderTests
     private static Hash32 HashOf(JsonElement block, string name) => Hash32.Parse(block.GetProperty(name).GetString()!);
 
     /// <summary>A synthetic chain with three L2 blocks per L1 block.</summary>
-    private sealed class World
+    private sealed class ScriptedChains
     {
         private readonly Dictionary<ulong, L2BlockRef> _l2 = [];
         private readonly List<L1BlockRef> _l1 = [];
 
-        public World(ulong top)
+        public ScriptedChains(ulong top)
         {
             for (ulong n = 0; n <= top / PerOrigin; n++) _l1.Add(new L1BlockRef(new BlockId(n, Name(1, n)), Name(1, n - 1), n));
             for (ulong n = 0; n <= top; n++)
@@ -176,7 +176,7 @@ public sealed class L2HeadFinderTests
 
         public BlockId L1(ulong number) => _l1[(int)number].Id;
 
-        public World ReorganiseL1(ulong first)
+        public ScriptedChains ReorganiseL1(ulong first)
         {
             for (ulong n = first; n < (ulong)_l1.Count; n++)
                 _l1[(int)n] = new L1BlockRef(new BlockId(n, Name(3, n)), n == first ? Name(1, n - 1) : Name(3, n - 1), n);
@@ -187,7 +187,7 @@ public sealed class L2HeadFinderTests
 
         public L2BlockRef Edited(ulong number, Func<L2BlockRef, L2BlockRef> edit) => edit(_l2[number]);
 
-        public World Edit(ulong number, Func<L2BlockRef, L2BlockRef> edit)
+        public ScriptedChains Edit(ulong number, Func<L2BlockRef, L2BlockRef> edit)
         {
             _l2[number] = edit(_l2[number]);
             return this;

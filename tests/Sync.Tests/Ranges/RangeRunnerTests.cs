@@ -12,7 +12,7 @@ public sealed class RangeRunnerTests
     [Fact]
     public void Response_to_a_previous_activation_completes_no_current_request()
     {
-        World world = new(count: 1);
+        FakeRunnerHost world = new(count: 1);
         (PeerKey peer, BlockRequest asked) = Assert.Single(world.Asked);
         world.Runner.OnReplies([new FetchReply(asked.RequestId, peer, 1, FetchOutcome.NotFound, null)], isCurrent: false);
         Assert.Single(world.Asked);
@@ -24,16 +24,16 @@ public sealed class RangeRunnerTests
     [Fact]
     public void All_200_blocks_verified_in_one_step_are_promoted()
     {
-        World world = new(count: 200);
+        FakeRunnerHost world = new(count: 200);
         FetchReply[] replies = [.. world.Asked.Select(static a => new FetchReply(
             a.Item.RequestId, a.Peer, a.Item.Number, FetchOutcome.Good, TestChain.Block(a.Item.Number)))];
         world.Runner.OnReplies(replies, isCurrent: true);
         Assert.Equal(Enumerable.Range(1, 200), world.Promoted.Select(static b => (int)b.Number).Order());
     }
 
-    private sealed class World : IRangeRunnerHost
+    private sealed class FakeRunnerHost : IRangeRunnerHost
     {
-        public World(int count)
+        public FakeRunnerHost(int count)
         {
             RangeSync core = new(Script.Target(1, (ulong)count), new RangeSyncOptions { HedgeShareMax = 0 }, [], seed: 1);
             Runner = new RangeRunner(core, this);

@@ -14,7 +14,7 @@ using Xunit;
 namespace OpSync.Gateway.Rpc.Tests;
 
 /// <summary>A call needs one of a few slots to decode a block, and each caller has a limited share of them.</summary>
-public sealed class BlockTurnTests
+public sealed class BlockDecodeLimitTests
 {
     private readonly SampleBlock _sample =
         new SampleChain(new SampleChainOptions { Profile = SampleProfile.Small }).Blocks(1).Single();
@@ -24,7 +24,7 @@ public sealed class BlockTurnTests
     [Fact]
     public async Task Block_is_read_and_decoded_within_one_slot_acquisition()
     {
-        using World world = new(places: 1);
+        using DecodeHarness world = new(places: 1);
 
         // Another caller queues for the slot while the block is being read.
         Task<IDisposable>? other = null;
@@ -43,7 +43,7 @@ public sealed class BlockTurnTests
     [Fact]
     public async Task Block_searched_by_concurrent_calls_is_read_once()
     {
-        using World world = new(places: 1);
+        using DecodeHarness world = new(places: 1);
         BlockTransactionsCache known = new(1, 1);
         int reads = 0;
         world.Reader.Read = () =>
@@ -61,7 +61,7 @@ public sealed class BlockTurnTests
     public async Task Blocks_held_in_memory_by_concurrent_calls_never_outnumber_the_decode_slots()
     {
         const int places = 2;
-        using World world = new(places);
+        using DecodeHarness world = new(places);
         Lock counting = new();
         int held = 0, most = 0;
         world.Reader.Read = () =>
@@ -82,7 +82,7 @@ public sealed class BlockTurnTests
     [Fact]
     public async Task With_all_decode_slots_taken_a_block_read_fails_as_busy_and_a_head_read_returns_null()
     {
-        using World world = new(places: 1, timeout: TimeSpan.FromMilliseconds(1));
+        using DecodeHarness world = new(places: 1, timeout: TimeSpan.FromMilliseconds(1));
         world.Reader.Read = Page;
         using IDisposable taken = await world.Blocks.EnterAsync(world.CallOf(2));
 
@@ -96,12 +96,12 @@ public sealed class BlockTurnTests
         new([new StoredPayload(Id, _sample.Facts.ParentHash, _sample.Facts.Timestamp, _sample.ToWire(), null)]);
 
     /// <summary>Block access over a fake store.</summary>
-    private sealed class World : IDisposable
+    private sealed class DecodeHarness : IDisposable
     {
         private readonly GatewaySettings _settings;
         private readonly CallerMetrics _metrics = new();
 
-        public World(int places, TimeSpan? timeout = null)
+        public DecodeHarness(int places, TimeSpan? timeout = null)
         {
             _settings = Samples.Settings(limits: new RpcLimits
             {

@@ -5,7 +5,7 @@ using OpSync.TestKit;
 namespace OpSync.Sync.Tests.Nodes;
 
 /// <summary>Failures observed in real clients. Each client must recover automatically.</summary>
-public sealed class BadDayTests
+public sealed class ClientRecoveryTests
 {
     private static readonly Instant Start = (Instant)DateTimeOffset.UnixEpoch;
 

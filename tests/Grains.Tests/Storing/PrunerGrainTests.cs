@@ -11,7 +11,7 @@ using Xunit;
 namespace OpSync.Grains.Tests.Storing;
 
 /// <summary>Automatic and manual pruning of a chain's store.</summary>
-public sealed class StoreKeeperTests
+public sealed class PrunerGrainTests
 {
     private const ulong Last = 6_000;
 

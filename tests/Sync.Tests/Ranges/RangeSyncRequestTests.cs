@@ -2,7 +2,7 @@ using OpSync.Sync.Ranges;
 
 namespace OpSync.Sync.Tests.Ranges;
 
-public sealed class RangeSyncAskingTests
+public sealed class RangeSyncRequestTests
 {
     private static readonly RangeSyncOptions Defaults = new();
 

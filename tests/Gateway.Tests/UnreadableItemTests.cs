@@ -11,7 +11,7 @@ using Xunit;
 namespace OpSync.Gateway.Tests;
 
 /// <summary>A peer, range or chain with unreadable state is listed with that problem and does not hide the others.</summary>
-public sealed class SpoiltItemTests
+public sealed class UnreadableItemTests
 {
     private const string Spoilt = "spoilt";
 

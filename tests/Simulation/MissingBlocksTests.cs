@@ -5,7 +5,7 @@ namespace OpSync.Simulation;
 /// <summary>
 /// Checks that blocks which peers do not have cost little, both for the range that requests them and for other ranges.
 /// </summary>
-public sealed class LackingTests
+public sealed class MissingBlocksTests
 {
     private const ulong Lacking = 15_000;
 

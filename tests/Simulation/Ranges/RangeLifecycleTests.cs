@@ -5,7 +5,7 @@ using static OpSync.Simulation.Service;
 namespace OpSync.Simulation.Ranges;
 
 /// <summary>Tests the lifecycle of a range across deactivations and process restarts.</summary>
-public sealed class LifeTests
+public sealed class RangeLifecycleTests
 {
     [Theory]
     [InlineData(RangeState.Running)]

@@ -8,7 +8,7 @@ using Xunit;
 namespace OpSync.Gateway.Tests;
 
 /// <summary>Caller errors get specific responses.</summary>
-public sealed class MistakeTests
+public sealed class CallerErrorTests
 {
     private const string PeerId = "16Uiu2HAmBKi9hSYuxivxXuH5uevR33a273SPSwKqf1Wkcz3wPv4a";
 

@@ -10,7 +10,7 @@ namespace OpSync.Simulation.Peers;
 /// Tests which requests the peer grain accepts and what it reports to the chain. Rate and share calculations are tested with
 /// <c>PeerPolicy</c>.
 /// </summary>
-public sealed class AskingTests
+public sealed class RequestAdmissionTests
 {
     [Theory]
     [InlineData("", 3, RefusalReason.None, "", true)]

@@ -3,7 +3,7 @@ using OpSync.Sync.Ranges;
 
 namespace OpSync.Sync.Tests.Ranges;
 
-public sealed class RangeSyncRoomTests
+public sealed class RangeSyncWindowTests
 {
     private const long MiB = 1 << 20;
     private static readonly RangeSyncOptions Options =

@@ -11,7 +11,7 @@ using Xunit;
 namespace OpSync.Cli.Tests;
 
 /// <summary>Commands that edit the local service's configuration file.</summary>
-public sealed class OwnFileTests : IDisposable
+public sealed class LocalConfigEditTests : IDisposable
 {
     private const string Written = """
         { "chains": [ { "network": "op-mainnet" } ],   // ours
@@ -20,7 +20,7 @@ public sealed class OwnFileTests : IDisposable
 
     private readonly TempDirectory _temp = new();
 
-    public OwnFileTests() => File.WriteAllText(Config, Written);
+    public LocalConfigEditTests() => File.WriteAllText(Config, Written);
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 

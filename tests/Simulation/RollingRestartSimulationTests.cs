@@ -4,7 +4,7 @@ using OpSync.SimulationKit.Nodes;
 namespace OpSync.Simulation;
 
 /// <summary>Rolling restart simulations.</summary>
-public sealed class TurnsTests
+public sealed class RollingRestartSimulationTests
 {
     /// <summary>The rolling restart terminates and never causes too few clients to be at the tip.</summary>
     [Fact]
@@ -13,8 +13,8 @@ public sealed class TurnsTests
         int restarts = 0;
         string faults = SeedRun.Play(usual: 20, seed =>
         {
-            TurnWorld world = new(seed);
-            string? fault = TurnWorld.Fault(seed, world);
+            RollingRestartWorld world = new(seed);
+            string? fault = RollingRestartWorld.Fault(seed, world);
             Interlocked.Add(ref restarts, world.Restarts);
             return fault;
         });
@@ -27,7 +27,8 @@ public sealed class TurnsTests
     public void Invariant_check_detects_a_rolling_restart_that_ignores_node_health()
     {
         string faults = SeedRun.Faults(
-            0, 20, static seed => TurnWorld.Fault(seed, new TurnWorld(seed, TimeSpan.FromHours(1)) { IsCareless = true }));
+            0, 20, static seed =>
+                RollingRestartWorld.Fault(seed, new RollingRestartWorld(seed, TimeSpan.FromHours(1)) { IsCareless = true }));
         Assert.Contains("others are at the tip", faults, StringComparison.Ordinal);
     }
 }

@@ -7,7 +7,7 @@ namespace OpSync.SimulationKit.Nodes;
 /// restarts, and responses are lost. An operator periodically repairs broken clients and reruns the command. The seed determines
 /// the whole run.
 /// </summary>
-public sealed class TurnWorld
+public sealed class RollingRestartWorld
 {
     private static readonly TimeSpan Length = TimeSpan.FromDays(3), s_step = TimeSpan.FromSeconds(2);
 
@@ -29,7 +29,7 @@ public sealed class TurnWorld
     private DateTimeOffset _restartedAt;
 
     /// <param name="lives">Mean time between client failures; null to derive it from the seed.</param>
-    public TurnWorld(int seed, TimeSpan? lives = null)
+    public RollingRestartWorld(int seed, TimeSpan? lives = null)
     {
         _random = new Random(seed);
         int count = _random.Next(3) == 0 ? _random.Next(1, 12) : 100;
@@ -54,10 +54,10 @@ public sealed class TurnWorld
 
     /// <summary>Runs one simulation.</summary>
     /// <returns>The failure and how to reproduce it, or null on success.</returns>
-    public static string? Fault(int seed) => Fault(seed, new TurnWorld(seed));
+    public static string? Fault(int seed) => Fault(seed, new RollingRestartWorld(seed));
 
     /// <inheritdoc cref="Fault(int)"/>
-    public static string? Fault(int seed, TurnWorld world)
+    public static string? Fault(int seed, RollingRestartWorld world)
     {
         try
         {
@@ -66,7 +66,7 @@ public sealed class TurnWorld
         }
         catch (Exception e)
         {
-            return SeedRun.Describe(seed, "TurnsTests", e, world.Trace);
+            return SeedRun.Describe(seed, "RollingRestartSimulationTests", e, world.Trace);
         }
     }
 
