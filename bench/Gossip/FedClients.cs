@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using OpSync.Codec.Primitives;
 using OpSync.Demo.Samples;
-using OpSync.TestKit;
 
 namespace OpSync.Bench.Gossip;
 

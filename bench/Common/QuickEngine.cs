@@ -4,7 +4,7 @@ using System.Net.Sockets;
 using System.Text;
 using OpSync.Codec.Primitives;
 
-namespace OpSync.TestKit;
+namespace OpSync.Bench;
 
 /// <summary>A low-overhead Engine API stub that returns VALID for every request as soon as its last byte arrives.</summary>
 internal sealed class QuickEngine : IDisposable
