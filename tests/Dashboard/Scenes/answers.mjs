@@ -80,7 +80,7 @@ export function peer(now, given) {
 let lastId = 0;
 
 /** Resets the incident counter: each request rebuilds its scene, and an incident must keep its id. */
-export const countAnew = () => { lastId = 0; };
+export const resetIncidentIds = () => { lastId = 0; };
 
 /** began and ended are in seconds before now; ended is null while it is open. */
 export function incident(now, given) {

@@ -3,7 +3,7 @@
 import { readFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import { fileURLToPath } from 'node:url';
-import { countAnew } from './answers.mjs';
+import { resetIncidentIds } from './answers.mjs';
 import { scenes } from './scenes.mjs';
 
 const source = new URL('../../../src/Gateway/Dashboard/', import.meta.url);
@@ -61,7 +61,7 @@ const server = createServer(async (request, response) => {
     if (!scenes[name]) return json(response, 404, { scenes: Object.keys(scenes) });
     if (path === '') return await file(response, 'index.html');
     if (rest[0] === 'page') return await file(response, rest[1]);
-    countAnew();
+    resetIncidentIds();
     const scene = scenes[name](Date.now());
     if (scene.locked) return json(response, 401, { code: 'unauthorized', detail: 'This needs a token.' });
     if (path === 'v1/events') {

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { curve, hoursKnown, lagHeight, place, steadyLag, summary } from '../../../src/Gateway/Dashboard/Assets/curve.js';
-import { gapsOf, lacks, pieces, stretches } from '../../../src/Gateway/Dashboard/Assets/scale.js';
+import { gapsOf, countMissing, pieces, stretches } from '../../../src/Gateway/Dashboard/Assets/scale.js';
 import { chain, range } from '../Scenes/answers.mjs';
 
 const now = Date.parse('2026-12-01T09:00:00Z');
@@ -26,7 +26,7 @@ test('A gap too short to be seen is a break, and many of them become one', () =>
 test('A thousand runs are drawn as a few pieces that lose nothing', () => {
   const all = cover(Array.from({ length: 1_000 }, (_, i) => [i * 100, i * 100 + 50 + i % 40])), drawn = pieces(all);
   assert.ok(drawn.length <= 48, String(drawn.length));
-  assert.equal(drawn.reduce((sum, p) => sum + p.lacking, 0), lacks(all).blocks);
+  assert.equal(drawn.reduce((sum, p) => sum + p.lacking, 0), countMissing(all).blocks);
   assert.ok(Math.abs(drawn.reduce((sum, p) => sum + p.share, 0) - 1) < 1e-9);
 });
 
@@ -36,14 +36,14 @@ test('Missing blocks of a range are labeled by its status', () => {
     last: 1_199, stall }, { first: 1, last: 5, state: 'complete' }]);
   assert.deepEqual(all, [{ first: 100, last: 999, kind: 'running' }, { first: 1_000, last: 1_099, kind: 'stored' },
     { first: 1_100, last: 1_199, kind: 'stalled' }]);
-  assert.deepEqual(lacks(all), { blocks: 1_000, total: 1_100, running: 900, stalled: 100, paused: 0, missing: 0 });
+  assert.deepEqual(countMissing(all), { blocks: 1_000, total: 1_100, running: 900, stalled: 100, paused: 0, missing: 0 });
 });
 
 test('598 of 20,000 blocks are not “nothing is missing”, and the block of this moment is no gap', () => {
   const wanted = cover([[19_403, 20_000]], [{ first: 1, last: 20_000 }]);
-  assert.equal(lacks(wanted).blocks, 19_402);
-  assert.equal(lacks(cover([[1, 100]], [], { newest: 101 })).blocks, 0);
-  assert.equal(lacks(cover([[1, 100]], [], { newest: 150, state: 'behind' })).blocks, 50);
+  assert.equal(countMissing(wanted).blocks, 19_402);
+  assert.equal(countMissing(cover([[1, 100]], [], { newest: 101 })).blocks, 0);
+  assert.equal(countMissing(cover([[1, 100]], [], { newest: 150, state: 'behind' })).blocks, 50);
   assert.deepEqual(cover([]), []);
 });
 

@@ -3,11 +3,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Model } from '../../../src/Gateway/Dashboard/Assets/model.js';
-import { calm } from '../../../src/Gateway/Dashboard/Assets/format.js';
-import { happenings, latestOf, namesOf, remedyOf, standingsOf, subjectOf, together,
-  whenWas } from '../../../src/Gateway/Dashboard/Assets/incidents.js';
-import { Pace } from '../../../src/Gateway/Dashboard/Assets/rate.js';
-import { chainState, headline, knownOf, nodeState, peerState, rangeState, describeSources,
+import { abbreviateIds } from '../../../src/Gateway/Dashboard/Assets/format.js';
+import { buildTimeline, latestOf, namesOf, remedyOf, withStatuses, subjectOf, groupByCause,
+  formatIncidentTime } from '../../../src/Gateway/Dashboard/Assets/incidents.js';
+import { RateMeter } from '../../../src/Gateway/Dashboard/Assets/rate.js';
+import { chainState, headline, describeFacts, nodeState, peerState, rangeState, describeSources,
   withReasons } from '../../../src/Gateway/Dashboard/Assets/labels.js';
 import { ago, chain, incident, node, peer, range, verdict } from '../Scenes/answers.mjs';
 import { scenes } from '../Scenes/scenes.mjs';
@@ -48,11 +48,11 @@ test('The status of the other HA instance is shown unless it is unreachable', ()
 test('Reported head, executed head, invalid block and unavailable facts are listed separately', () => {
   const at = number => ({ block: { number }, since: '2026-12-01T09:00:00Z', note: null });
   const refused = { ...at(400), note: 'wrong root' };
-  const known = knownOf({ facts: { named: at(400), executed: at(399), refused, untold: null } });
+  const known = describeFacts({ facts: { named: at(400), executed: at(399), refused, untold: null } });
   assert.deepEqual(known.slice(0, 2), [['Reported head', 'block 400'], ['Executed head', 'block 399']]);
   assert.match(known[2][1], /^block 400, wrong root, since /);
   assert.equal(known[3][1], null);
-  assert.ok(knownOf({}).every(([, text]) => !text));   // an older service reports none
+  assert.ok(describeFacts({}).every(([, text]) => !text));   // an older service reports none
 });
 
 test('Catching up is neither healthy nor unhealthy', () => {
@@ -62,12 +62,12 @@ test('Catching up is neither healthy nor unhealthy', () => {
 
 test('Problems with one cause are one incident, regardless of their text', () => {
   const one = (cause, text, given) => incident(now, { cause, text, began: 100, ...given });
-  const groups = together(standingsOf([one(1, 'a'), one(1, 'b'), one(2, 'a'), one(1, 'a', { ended: 50 })], null));
+  const groups = groupByCause(withStatuses([one(1, 'a'), one(1, 'b'), one(2, 'a'), one(1, 'a', { ended: 50 })], null));
   assert.deepEqual(groups.map(g => g.length), [2, 1, 1]);
 });
 
 test('The speed of a chain is that of the last seconds', () => {
-  const pace = new Pace();
+  const pace = new RateMeter();
   pace.note(100, 0);
   assert.equal(pace.at(1_000), null);
   for (let s = 2; s <= 60; s += 2) pace.note(100 + s / 2, s * 1_000);
@@ -141,7 +141,7 @@ test('Recent events are listed newest first, both ended and open', () => {
   const ranges = [range(now, { first: 1, last: 2, state: 'complete', ended: 70 }), range(now, { first: 3, last: 4 })];
   const lie = { when: ago(now, 20), reason: 'HashMismatch', amount: -20 };
   const peers = [peer(now, { ledger: [lie, { ...lie, reason: 'Good', amount: 1 }] })];
-  const summary = happenings({ incidents: standingsOf([late, down], null), details, ranges, peers });
+  const summary = buildTimeline({ incidents: withStatuses([late, down], null), details, ranges, peers });
   assert.deepEqual(summary.map(t => [t.who?.slice(0, 6) ?? null, t.text, t.length]), [
     ['Peer 1', 'sent a wrong block.', ''],
     ['n', 'Down.', 'ongoing'],
@@ -152,17 +152,17 @@ test('Recent events are listed newest first, both ended and open', () => {
 });
 
 test('A catch-up is listed as an event only after it ends; until then the header shows it', () => {
-  const happened = given => happenings({ details: [], ranges: [], peers: [],
-    incidents: standingsOf([incident(now, { code: 'nodeCatchingUp', node: 'n', began: 100, ...given })], null) });
+  const happened = given => buildTimeline({ details: [], ranges: [], peers: [],
+    incidents: withStatuses([incident(now, { code: 'nodeCatchingUp', node: 'n', began: 100, ...given })], null) });
   assert.equal(happened({}).length, 0);
   assert.equal(happened({ ended: 40 })[0].length, 'for 60 s');
-  const catching = standingsOf([incident(now, { code: 'nodeCatchingUp', node: 'n', began: 100 })], null);
+  const catching = withStatuses([incident(now, { code: 'nodeCatchingUp', node: 'n', began: 100 })], null);
   assert.equal(latestOf(catching, 'n'), null);
 });
 
 test('An open incident takes precedence over a later one that ended', () => {
   const both = [incident(now, { node: 'n', began: 100, ended: 50 }), incident(now, { node: 'n', began: 500 })];
-  const [over, open] = standingsOf(both, verdict([both[1]]));
+  const [over, open] = withStatuses(both, verdict([both[1]]));
   assert.equal(latestOf([over, open], 'n'), open);
   assert.equal(latestOf([over], 'n'), over);
   assert.equal(latestOf([over], 'other'), null);
@@ -173,22 +173,22 @@ test('An open incident takes precedence over a later one that ended', () => {
 });
 
 test('An incident missing from the health status is shown as ended, though the service has not ended it yet', () => {
-  const calm = incident(now, { node: 'n', began: 100 }), [seen] = standingsOf([calm], verdict([]));
-  assert.equal(whenWas(seen, now), 'just resolved');
-  assert.equal(whenWas(standingsOf([calm], verdict([calm]))[0], now), 'for 2 min now');
-  assert.equal(whenWas(standingsOf([{ ...calm, ended: ago(now, 40) }], verdict([]))[0], now), '40 s ago, for 60 s');
+  const calm = incident(now, { node: 'n', began: 100 }), [seen] = withStatuses([calm], verdict([]));
+  assert.equal(formatIncidentTime(seen, now), 'just resolved');
+  assert.equal(formatIncidentTime(withStatuses([calm], verdict([calm]))[0], now), 'for 2 min now');
+  assert.equal(formatIncidentTime(withStatuses([{ ...calm, ended: ago(now, 40) }], verdict([]))[0], now), '40 s ago, for 60 s');
   const model = new Model();
   model.verdict = verdict([calm]);
   model.incidents = [calm];
   model.verdict = verdict([]);
-  assert.equal(model.incidents[0].standing, 'over');
+  assert.equal(model.incidents[0].status, 'over');
 });
 
 test('An outage of several nodes has one length, from the first start to the last end', () => {
   const lost = (name, given) => incident(now, { node: name, text: 'No route.', cause: 1, began: 100, ...given });
   const model = { details: [], ranges: [], peers: [] };
-  const [one] = happenings({ ...model,
-    incidents: standingsOf([lost('a', { began: 100, ended: 70 }), lost('b', { began: 90, ended: 40 })], null) });
+  const [one] = buildTimeline({ ...model,
+    incidents: withStatuses([lost('a', { began: 100, ended: 70 }), lost('b', { began: 90, ended: 40 })], null) });
   assert.deepEqual([one.who, one.length], ['a and b', 'for 60 s']);
   assert.deepEqual(namesOf([...'abcd'].map(n => lost(n)), []), { names: ['a', 'b', 'c', 'd'], others: 0 });
   assert.deepEqual(namesOf([...'abcde'].map(n => lost(n)), []), { names: ['a', 'b', 'c'], others: 2 });
@@ -220,6 +220,6 @@ test('Events that overtake a response are kept', async () => {
 
 test('Hashes and peer ids in a sentence are cut short', () => {
   const id = `16Uiu2HAm${'b'.repeat(44)}`, hash = `0x${'a'.repeat(64)}`;
-  assert.equal(calm(`${id} sent ${hash}.`), '16Ui…bbbbbbbb sent 0xaaaaaaaa…aaaaaa.');
-  assert.equal(calm('Block 12 at 10.0.0.7:9545.'), 'Block 12 at 10.0.0.7:9545.');
+  assert.equal(abbreviateIds(`${id} sent ${hash}.`), '16Ui…bbbbbbbb sent 0xaaaaaaaa…aaaaaa.');
+  assert.equal(abbreviateIds('Block 12 at 10.0.0.7:9545.'), 'Block 12 at 10.0.0.7:9545.');
 });

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Seats } from '../../../src/Gateway/Dashboard/Assets/tab-connections.js';
+import { ConnectionSlots } from '../../../src/Gateway/Dashboard/Assets/tab-connections.js';
 
 /** Tabs of one browser that receive each other's messages immediately. */
 function open(count) {
@@ -13,7 +13,7 @@ function open(count) {
       for (const other of channels.filter(c => c !== channel)) other.dispatchEvent(Object.assign(new Event('message'), { data }));
     };
     channels.push(channel);
-    return new Seats(channel);
+    return new ConnectionSlots(channel);
   });
   return tabs;
 }
@@ -52,14 +52,14 @@ test('Tabs that open simultaneously release excess slots, and a crashed tab is n
   const alive = tabs.filter((_, i) => i !== first[0]);
   for (let second = 0; second < 20; second += 5) {
     t.mock.timers.tick(5_000);
-    for (const tab of alive) tab.tell();
+    for (const tab of alive) tab.sendHeartbeat();
   }
 
   assert.equal(seated(alive).length, 3);
 });
 
 test('Without a broadcast channel every tab gets a connection', () => {
-  const tab = new Seats(null);
+  const tab = new ConnectionSlots(null);
   tab.show(true);
   assert.ok(tab.hasOne);
 });

@@ -7,7 +7,7 @@ import { peerName, rangeName } from './labels.js';
 
 /** model() and draw() belong to the page; open(form, values) shows a form. */
 export function actions({ model, draw, open, reload }) {
-  async function carryOut(action) {
+  async function runAction(action) {
     try {
       await action();
     } catch (error) {
@@ -20,7 +20,7 @@ export function actions({ model, draw, open, reload }) {
   const take = (request, set) => model().answer(request, thing => model()[set](thing));
 
   return {
-    node: (verb, node) => carryOut(async () => {
+    node: (verb, node) => runAction(async () => {
       if (verb === 'pause') return open('pause', { node: node.name });
       const path = `v1/nodes/${encodeURIComponent(node.name)}`;
       if (verb !== 'remove') return take(call('POST', `${path}/${verb}`), 'setNode');
@@ -30,12 +30,13 @@ export function actions({ model, draw, open, reload }) {
           'OpSync stops sending it blocks and deletes its address and secret. Its data is not affected.',
           'Remove',
         ))
-      )
+      ) {
         return undefined;
+      }
       await call('DELETE', path);
       return model().remove('node', node.name);
     }),
-    range: (verb, range) => carryOut(async () => {
+    range: (verb, range) => runAction(async () => {
       if (verb !== 'cancel') return take(call('POST', `v1/ranges/${range.id}/${verb}`), 'setRange');
       if (
         !(await ask(
@@ -43,11 +44,12 @@ export function actions({ model, draw, open, reload }) {
           `Stops fetching ${rangeName(range)}. Stored blocks are kept.`,
           'Cancel the range',
         ))
-      )
+      ) {
         return undefined;
+      }
       return take(call('DELETE', `v1/ranges/${range.id}`), 'setRange');
     }),
-    peer: (verb, peer) => carryOut(async () => {
+    peer: (verb, peer) => runAction(async () => {
       const path = `v1/peers/${encodeURIComponent(peer.peerId)}`;
       if (verb !== 'remove') return take(call('POST', `${path}/${verb}`), 'setPeer');
       if (
@@ -56,13 +58,15 @@ export function actions({ model, draw, open, reload }) {
           'Its score and addresses are deleted. An existing ban remains.',
           'Remove',
         ))
-      )
+      ) {
         return undefined;
+      }
       await call('DELETE', path);
       return model().remove('peer', peer.peerId);
     }),
-    state: ({ chainId, job }) => carryOut(async () => {
-      const running = job.state === 'running', name = job.number === null ? short(job.hash) : count(job.number);
+    state: ({ chainId, job }) => runAction(async () => {
+      const running = job.state === 'running';
+      const name = job.number === null ? short(job.hash) : count(job.number);
       const what = running
         ? 'Fetched data is deleted, unless another state needs it.'
         : 'Its accounts, storage and code are deleted, except what other states share.';
@@ -72,12 +76,13 @@ export function actions({ model, draw, open, reload }) {
           what,
           running ? 'Cancel the fetch' : 'Remove',
         ))
-      )
+      ) {
         return;
+      }
       await call('DELETE', `v1/chains/${chainId}/states/${job.hash}`);
       await reload();
     }),
-    unblock: network => carryOut(async () => {
+    unblock: network => runAction(async () => {
       await call('DELETE', `v1/blocked?network=${encodeURIComponent(network)}`);
       await reload();
     }),
@@ -86,7 +91,7 @@ export function actions({ model, draw, open, reload }) {
      * The block above a gap contains the hash of the gap's highest block, so no other anchor is needed. For the lowest
      * gap, the user chooses the first block.
      */
-    chain: (verb, chain, gap) => carryOut(async () => {
+    chain: (verb, chain, gap) => runAction(async () => {
       if (verb !== 'fetch') return open(verb, { chain: chain.name });
       const above = await get(`v1/chains/${chain.chainId}/blocks/${gap.last + 1}?format=header`);
       if (gap.isLowest) return open('range', { chain: chain.name, last: count(gap.last), hash: above.parentHash });

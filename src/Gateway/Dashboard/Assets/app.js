@@ -6,14 +6,15 @@ import { clock, span } from './format.js';
 import { forms } from './forms.js';
 import { Live, token } from './gateway.js';
 import { lists } from './lists.js';
-import { Refresher, loadHistories, loadPicture, loadRest } from './loading.js';
+import { Refresher, loadHistories, loadSnapshot, loadRest } from './loading.js';
 import { Model } from './model.js';
-import { Seats } from './tab-connections.js';
-import { verdictView } from './health.js';
+import { ConnectionSlots } from './tab-connections.js';
+import { healthView } from './health.js';
 
-const restPeriod = 15, historyPeriod = 60;   // seconds; the first hour of a service is drawn more often
-const seatPeriod = 5;
-const seats = new Seats(globalThis.BroadcastChannel ? new BroadcastChannel('opsync') : null);
+const restPeriod = 15;
+const historyPeriod = 60;   // seconds; the first hour of a service is drawn more often
+const heartbeatPeriod = 5;
+const slots = new ConnectionSlots(globalThis.BroadcastChannel ? new BroadcastChannel('opsync') : null);
 
 let model = new Model();
 let live = null;
@@ -48,8 +49,9 @@ const open = forms({
 });
 const act = actions({ model: () => model, draw, open, reload });
 const showLists = lists(act, () => model, draw);
-const showVerdict = verdictView((remedy, incident) => {
-  const node = model.nodes.find(n => n.name === incident.node), chain = model.details.get(incident.chainId)?.chain;
+const showHealth = healthView((remedy, incident) => {
+  const node = model.nodes.find(n => n.name === incident.node);
+  const chain = model.details.get(incident.chainId)?.chain;
   if (remedy === 'resume') act.node('resume', node);
   else open(remedy, chain ? { chain: chain.name } : {});
 }, draw);
@@ -75,7 +77,7 @@ function showHead() {
   byId('verdict').hidden = state === 'locked';
   text(byId('version'), model.status?.version ?? '');
   if (link === 'lost' || state === 'ready') {
-    showVerdict(model, { state: link, since: lostAt && clock(new Date(lostAt)), wait: Math.ceil((retryAt - Date.now()) / 1000) });
+    showHealth(model, { state: link, since: lostAt && clock(new Date(lostAt)), wait: Math.ceil((retryAt - Date.now()) / 1000) });
   }
 
   const uptime = link === 'live' ? model.status.uptimeSeconds + (model.now() - Date.parse(model.status.now)) / 1000 : null;
@@ -119,7 +121,7 @@ function start() {
   draw();
   const mine = live = new Live({
     async begin() {
-      own.load(await loadPicture());
+      own.load(await loadSnapshot());
       await Promise.all([loadRest(own), loadHistories(own)]);
       if (live !== mine) return;
       setState('ready');
@@ -150,23 +152,23 @@ function start() {
       draw();
       byId('locked-token').focus();
     },
-  }, seats);
+  }, slots);
   mine.rest(document.hidden);
   mine.run();
 }
 
-byId('retry').addEventListener('click', () => live.hurry());
-addEventListener('online', () => live.hurry());
+byId('retry').addEventListener('click', () => live.retryNow());
+addEventListener('online', () => live.retryNow());
 document.addEventListener('visibilitychange', () => {
-  seats.show(!document.hidden);
+  slots.show(!document.hidden);
   live.rest(document.hidden);
-  if (!document.hidden && link === 'lost') live.hurry();
+  if (!document.hidden && link === 'lost') live.retryNow();
 });
-addEventListener('pagehide', () => seats.show(false));
-addEventListener('pageshow', () => seats.show(!document.hidden));
+addEventListener('pagehide', () => slots.show(false));
+addEventListener('pageshow', () => slots.show(!document.hidden));
 setInterval(() => {
   seconds++;
-  if (seconds % seatPeriod === 0) seats.tell();
+  if (seconds % heartbeatPeriod === 0) slots.sendHeartbeat();
   if (link === 'live' && !document.hidden) {
     if (seconds % restPeriod === 0) reload();
     if (seconds % (model.hours === 1 ? restPeriod : historyPeriod) === 0) loadHistories(model).then(draw);
@@ -174,5 +176,5 @@ setInterval(() => {
 
   if (link === 'live' || link === 'lost') draw();
 }, 1_000);
-seats.show(!document.hidden);
+slots.show(!document.hidden);
 start();

@@ -3,16 +3,16 @@
 import { summary } from './curve.js';
 import { attribute, make, text } from './dom.js';
 import { about, bytes, count, plural, rate } from './format.js';
-import { lagPicture, speedPicture } from './charts.js';
+import { lagChart, rateChart } from './charts.js';
 import { chip, showFacts, unfold } from './row.js';
-import { gapsOf, lacks, pieces, stretches } from './scale.js';
+import { gapsOf, countMissing, pieces, stretches } from './scale.js';
 import { chainState, isEnded, describeSources } from './labels.js';
 
 const gapsListed = 20;
 const onlyMissing = /^(\S+ )?blocks? (is|are) missing up to block [0-9]+\.$/i;   // from FollowStatus.cs; the strip shows it
 const kinds = { stored: 'stored', missing: 'missing', running: 'being fetched', stalled: 'stalled', paused: 'paused' };
 
-const fates = {
+const gapLabels = {
   running: 'being fetched',
   stalled: 'in a stalled range',
   paused: 'in a paused range',
@@ -20,16 +20,14 @@ const fates = {
 };
 
 /** Returns the tone and a one-sentence summary of the block strip. */
-function wholeness(lack) {
+function describeCoverage(lack) {
   if (lack.total === 0) return [null, 'Nothing is stored yet.'];
   if (lack.blocks === 0) return [null, `${plural(lack.total, 'block')} without a gap.`];
-  const parts = Object.keys(fates).filter(kind => lack[kind] > 0), [only] = parts;
-  const how =
-    parts.length > 1
-      ? `: ${parts.map(kind => `${count(lack[kind])} ${fates[kind]}`).join(', ')}`
-      : only === 'missing'
-        ? ''
-        : `, ${fates[only]}`;
+  const parts = Object.keys(gapLabels).filter(kind => lack[kind] > 0);
+  const [only] = parts;
+  let how = '';
+  if (parts.length > 1) how = `: ${parts.map(kind => `${count(lack[kind])} ${gapLabels[kind]}`).join(', ')}`;
+  else if (only !== 'missing') how = `, ${gapLabels[only]}`;
   return [
     lack.stalled > 0 ? 'warn' : null,
     `${count(lack.blocks)} of ${plural(lack.total, 'block')} ${lack.blocks === 1 ? 'is' : 'are'} missing${how}.`,
@@ -37,22 +35,32 @@ function wholeness(lack) {
 }
 
 /** Formats the current value (the last recorded one if unknown), and the period's peak if that is much higher. */
-function nowAndMost(present, values, words) {
-  const { last, most } = summary(values) ?? { last: null, most: 0 }, now = present ?? last;
+function formatCurrentAndPeak(present, values, words) {
+  const { last, most } = summary(values) ?? { last: null, most: 0 };
+  const now = present ?? last;
   return now === null ? 'not known yet' : `${words(now)} now${most > now * 2 + 1 ? `, ${words(most)} at most` : ''}`;
+}
+
+function describeSigner({ address, from }) {
+  if (!from) return address;
+  return from === 'L1' ? `${address} from L1` : `${address} from the ${from}`;
 }
 
 /** Shows the safe and finalized heads, to scale, below the latest block. */
 function headsView() {
   const names = [['finalized', 'Finalized'], ['safe', 'Safe'], ['unsafe', 'Newest']];
-  const marks = names.map(([key]) => make(`i.${key}`)), line = make('div.ruler', { 'aria-hidden': 'true' }, ...marks);
-  const values = names.map(() => make('span')), list = make('dl.heads', {}, ...names.slice(0, 2).map(([key, name], i) =>
+  const marks = names.map(([key]) => make(`i.${key}`));
+  const line = make('div.ruler', { 'aria-hidden': 'true' }, ...marks);
+  const values = names.map(() => make('span'));
+  const list = make('dl.heads', {}, ...names.slice(0, 2).map(([key, name], i) =>
     make(`div.${key}`, {}, make('dt', {}, name), make('dd', {}, values[i]))));
-  const who = make('p.hint'), none = make('p.hint');
+  const who = make('p.hint');
+  const none = make('p.hint');
   return {
     root: make('div', {}, line, list, who, none),
     update({ chain, sources }) {
-      const heads = names.map(([key]) => chain[key]), top = chain.unsafe?.number ?? chain.stored?.number ?? 0;
+      const heads = names.map(([key]) => chain[key]);
+      const top = chain.unsafe?.number ?? chain.stored?.number ?? 0;
       const foot = Math.min(top, ...heads.filter(Boolean).map(h => h.number));
       line.hidden = list.hidden = !heads[0] && !heads[1];
       heads.forEach((head, i) => {
@@ -84,23 +92,39 @@ function headsView() {
 
 /** act(verb, chain, gap) carries out fetch, prune and anchor. */
 export function chainView(act, model) {
-  let detail = null, drawn = null;
-  const word = chip(), name = make('h3'), tip = make('b.tip'), age = make('span.quiet'), note = make('p.why');
-  const heads = headsView(), speed = speedPicture(), lag = lagPicture();
-  const begin = make('span'), speedNow = make('span.quiet'), lagNow = make('span.quiet');
-  const strip = make('div.strip', { role: 'img' }), low = make('span'), high = make('span'), legend = make('p.legend');
-  const whole = make('p.whole'), gaps = make('ol.gaps'), facts = make('dl.facts');
-  const prune = make('button.small', { type: 'button' }, 'Delete old blocks'),
-    anchor = make('button.small', { type: 'button' }, 'Trust a block');
+  let detail = null;
+  let drawn = null;
+  const word = chip();
+  const name = make('h3');
+  const tip = make('b.tip');
+  const age = make('span.quiet');
+  const note = make('p.why');
+  const heads = headsView();
+  const speed = rateChart();
+  const lag = lagChart();
+  const begin = make('span');
+  const speedNow = make('span.quiet');
+  const lagNow = make('span.quiet');
+  const strip = make('div.strip', { role: 'img' });
+  const low = make('span');
+  const high = make('span');
+  const legend = make('p.legend');
+  const whole = make('p.whole');
+  const gaps = make('ol.gaps');
+  const facts = make('dl.facts');
+  const prune = make('button.small', { type: 'button' }, 'Delete old blocks');
+  const anchor = make('button.small', { type: 'button' }, 'Trust a block');
   const box = make('div.fold', {}, gaps, facts, make('p.buttons', {}, anchor, prune));
-  const more = unfold(box, () => { drawn = null; }, 'Gaps and store');
+  const more = unfold(box, () => {
+    drawn = null;
+  }, 'Gaps and store');
   prune.addEventListener('click', () => act('prune', detail.chain));
   anchor.addEventListener('click', () => act('anchor', detail.chain));
 
   function showGaps(all) {
     gaps.replaceChildren(...all.slice(0, gapsListed).map(gap => {
-      const place = gap.first === gap.last ? count(gap.first) : `${count(gap.first)} – ${count(gap.last)}`,
-        size = plural(gap.last - gap.first + 1, 'block');
+      const place = gap.first === gap.last ? count(gap.first) : `${count(gap.first)} – ${count(gap.last)}`;
+      const size = plural(gap.last - gap.first + 1, 'block');
       const item = make(
         'li',
         {},
@@ -122,10 +146,13 @@ export function chainView(act, model) {
 
   function showStrip(ranges) {
     const open = ranges.filter(r => r.chainId === detail.chain.chainId && !isEnded(r));
-    const all = stretches(detail, open), state = JSON.stringify([all, detail.chain.state, box.hidden]);
+    const all = stretches(detail, open);
+    const state = JSON.stringify([all, detail.chain.state, box.hidden]);
     if (state === drawn) return;
     drawn = state;
-    const parts = pieces(all), lack = lacks(all), [tone, sentence] = wholeness(lack);
+    const parts = pieces(all);
+    const lack = countMissing(all);
+    const [tone, sentence] = describeCoverage(lack);
     strip.replaceChildren(...parts.map(part => {
       const what =
         part.isMixed || (part.isBreak && part.lacking > 0)
@@ -158,10 +185,7 @@ export function chainView(act, model) {
       ['Disk space', store?.problem ?? [free, lasts].filter(Boolean).join(', ')],
       ['Pruning', store?.pruning ? `blocks below ${count(store.pruning)}` : null],
       ['Peers', `${count(usablePeers)} of ${count(peers)} usable`],
-      [
-        'Signer',
-        signer && `${signer.address}${signer.from === 'L1' ? ' from L1' : signer.from ? ` from the ${signer.from}` : ''}`,
-      ],
+      ['Signer', signer && describeSigner(signer)],
     ]);
   }
 
@@ -169,35 +193,39 @@ export function chainView(act, model) {
   const stock = make('div.stock', {}, whole, strip, make('p.axis', {}, low, high), legend);
   const days = make('div.days', {}, titled('Blocks per second', speedNow), speed.svg, titled('Lag', lagNow), lag.svg,
     make('p.axis', {}, begin, make('span', {}, 'now')));
-  const newest = make('p.newest', {}, tip, age), parts = make('div.parts', {}, make('div', {}, heads.root, stock), days);
+  const newest = make('p.newest', {}, tip, age);
+  const parts = make('div.parts', {}, make('div', {}, heads.root, stock), days);
   const root = make('article.panel.chain', {}, make('header', {}, name, word, make('span.grow'), newest), note, parts, more, box);
 
   return {
     root,
     update(next) {
       detail = next;
-      const known = model(), now = known.now(), { chain } = detail;
-      const [tone, label] = chainState(chain, known.troubleOf(chain, false));
+      const known = model();
+      const now = known.now();
+      const { chain } = detail;
+      const [tone, label] = chainState(chain, known.problemOf(chain, false));
       attribute(root, 'id', `chain-${chain.chainId}`);
       attribute(root, 'data-chain', chain.name);
       text(name, chain.name);
       word.show(tone, label);
       text(tip, chain.unsafe || chain.stored ? count(known.tipOf(chain)) : 'no block yet');
-      text(age, chain.unsafe ? `${about(now / 1000 - chain.unsafe.timestamp)} old` : chain.stored ? 'the highest stored' : '');
+      if (chain.unsafe) text(age, `${about(now / 1000 - chain.unsafe.timestamp)} old`);
+      else text(age, chain.stored ? 'the highest stored' : '');
       age.hidden = !age.textContent;
       text(note, chain.problem ?? chain.note ?? '');
       note.hidden = !note.textContent || onlyMissing.test(note.textContent) || known.isShown(note.textContent);
       newest.hidden = parts.hidden = more.hidden = Boolean(chain.problem);
       if (chain.problem) return;
       heads.update(detail);
-      const history = known.histories.get(chain.chainId),
-        own = known.incidents.filter(i => i.chainId === chain.chainId && !i.node);
+      const history = known.histories.get(chain.chainId);
+      const own = known.incidents.filter(i => i.chainId === chain.chainId && !i.node);
       if (history) speed.show(history, chain.name);
       lag.show(history, history?.lag, own, chain.name);
       text(begin, known.hours === 1 ? 'an hour ago' : `${known.hours} hours ago`);
-      text(speedNow, nowAndMost(known.speedOf(chain), history?.blocksPerSecond ?? [], rate));
-      text(lagNow, nowAndMost(chain.storedAt ? Math.max(0, now - Date.parse(chain.storedAt)) / 1000 : null, history?.lag ?? [],
-        about));
+      text(speedNow, formatCurrentAndPeak(known.speedOf(chain), history?.blocksPerSecond ?? [], rate));
+      const storedAge = chain.storedAt ? Math.max(0, now - Date.parse(chain.storedAt)) / 1000 : null;
+      text(lagNow, formatCurrentAndPeak(storedAge, history?.lag ?? [], about));
       showStrip(known.ranges);
       showStore(chain);
     },

@@ -4,12 +4,14 @@ import { curve, lagHeight, periodOf, place, stepAt, summary } from './curve.js';
 import { attribute, makeSvg } from './dom.js';
 import { about, hour, rate } from './format.js';
 import { readout } from './hover.js';
-import { isTrouble, levelTone } from './labels.js';
+import { isProblem, levelTone } from './labels.js';
 
-const width = 288, height = 28;
+const width = 288;
+const height = 28;
 
 function canvas() {
-  const area = makeSvg('path', { class: 'area' }), line = makeSvg('path', { class: 'line' });
+  const area = makeSvg('path', { class: 'area' });
+  const line = makeSvg('path', { class: 'line' });
   const svg = makeSvg('svg', { class: 'day', viewBox: `0 0 ${width} ${height}`, preserveAspectRatio: 'none', role: 'img' });
   svg.append(area, line);
   return {
@@ -23,8 +25,9 @@ function canvas() {
 }
 
 /** Chart of the lag over the last day, with incidents as background bands. */
-export function lagPicture() {
-  const { svg, drawLine } = canvas(), bands = makeSvg('g');
+export function lagChart() {
+  const { svg, drawLine } = canvas();
+  const bands = makeSvg('g');
   svg.prepend(bands);
   let drawn = null;
   readout(svg, share => {
@@ -38,9 +41,11 @@ export function lagPicture() {
       const state = [history, values, incidents.map(i => i.id + (i.ended ?? '')).join()];
       if (drawn?.every((part, i) => part === state[i])) return;
       drawn = state;
-      const period = history ? periodOf(history) : { from: 0, to: 1 }, at = place(period.from, period.to);
-      bands.replaceChildren(...incidents.filter(i => isTrouble(i) && !(Date.parse(i.ended) < period.from)).map(one => {
-        const from = at(Date.parse(one.began)) * width, to = one.ended ? at(Date.parse(one.ended)) * width : width;
+      const period = history ? periodOf(history) : { from: 0, to: 1 };
+      const at = place(period.from, period.to);
+      bands.replaceChildren(...incidents.filter(i => isProblem(i) && !(Date.parse(i.ended) < period.from)).map(one => {
+        const from = at(Date.parse(one.began)) * width;
+        const to = one.ended ? at(Date.parse(one.ended)) * width : width;
         const box = { x: from.toFixed(1), y: 0, width: Math.max(2, to - from).toFixed(1), height };
         return makeSvg('rect', { class: levelTone[one.level], ...box });
       }));
@@ -53,7 +58,7 @@ export function lagPicture() {
 }
 
 /** Chart of blocks per second over the last day. */
-export function speedPicture() {
+export function rateChart() {
   const { svg, drawLine } = canvas();
   let drawn = null;
   readout(svg, share => {

@@ -1,10 +1,11 @@
 // Computes the SVG paths and scales of the history charts.
 
 const holdMax = 10;               // seconds
-const calm = 3, worst = 86_400;   // seconds of lag at the bottom and the top of a chart
+const lagMin = 3;                 // seconds, at the bottom of a chart
+const lagMax = 86_400;            // seconds, at its top
 
 /** One logarithmic scale for all lag charts, so that they are comparable: 12 s is 1/8 of the height, 10 min is half. */
-export const lagHeight = seconds => Math.min(1, Math.log(Math.max(seconds, calm) / calm) / Math.log(worst / calm));
+export const lagHeight = seconds => Math.min(1, Math.log(Math.max(seconds, lagMin) / lagMin) / Math.log(lagMax / lagMin));
 
 /** Returns the position of a time between two others, from 0 to 1. */
 export const place = (from, to) => moment => Math.min(1, Math.max(0, (moment - from) / (to - from)));
@@ -28,8 +29,10 @@ export function hoursKnown({ lag, blocksPerSecond, nodes, stepSeconds }) {
  * the given size. The y axis points down.
  */
 export function curve(values, heightOf, width, height) {
-  const x = i => (i / values.length * width).toFixed(1), y = value => (height - heightOf(value) * height).toFixed(1);
-  let line = '', area = '';
+  const x = i => (i / values.length * width).toFixed(1);
+  const y = value => (height - heightOf(value) * height).toFixed(1);
+  let line = '';
+  let area = '';
   for (let i = 0; i < values.length;) {
     if (values[i] === null) {
       i++;
@@ -63,10 +66,15 @@ export function summary(values) {
  * value may come from a stale response, so it is not held.
  */
 export function steadyLag() {
-  let value = null, until = 0;
+  let value = null;
+  let until = 0;
   return (next, now) => {
     const holds = next !== null && value !== null && next < value && value <= holdMax && now <= until;
-    if (!holds) [value, until] = [next, value === null ? now : now + holdMax * 1000];
+    if (!holds) {
+      until = value === null ? now : now + holdMax * 1000;
+      value = next;
+    }
+
     return value;
   };
 }

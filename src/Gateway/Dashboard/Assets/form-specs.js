@@ -80,10 +80,12 @@ export const formSpecs = {
       },
     ],
     read(v) {
-      if (!/^[A-Za-z0-9][A-Za-z0-9._-]*$/.test(v.name.trim()))
+      if (!/^[A-Za-z0-9][A-Za-z0-9._-]*$/.test(v.name.trim())) {
         throw new Error('A name may contain letters, digits, dots, dashes and underscores, but no spaces.');
-      if (!/^(https?|wss?):\/\/./i.test(v.url.trim()))
+      }
+      if (!/^(https?|wss?):\/\/./i.test(v.url.trim())) {
         throw new Error('The address has no URL scheme. Example: http://10.0.0.21:8551.');
+      }
       const body = { name: v.name.trim(), chain: v.chain, [v.kind]: v.url.trim() };
       if (v.kind === 'engine') {
         if (isGiven(v.jwtSecret)) body.jwtSecret = v.jwtSecret.trim();
@@ -138,11 +140,11 @@ export const formSpecs = {
       { name: 'peer', label: 'Preferred peer', mono: true, placeholder: 'its id', isExtra: true },
     ],
     read(v) {
-      const first = readNumber(v.first, 'The first block'),
-        last = isGiven(v.last) ? readNumber(v.last, 'The last block') : null;
+      const first = readNumber(v.first, 'The first block');
+      const last = isGiven(v.last) ? readNumber(v.last, 'The last block') : null;
       if (last !== null && first > last) throw new Error('The first block is above the last one.');
-      const body = { chain: v.chain, first, last },
-        anchor = readBlock(v.number, v.hash, last);
+      const body = { chain: v.chain, first, last };
+      const anchor = readBlock(v.number, v.hash, last);
       if (anchor) body.anchor = anchor;
       if (isGiven(v.priority)) {
         body.priority = Number(v.priority.replace('−', '-'));

@@ -13,8 +13,11 @@ export const rate = n => n < 100 ? n.toFixed(1) : whole.format(n);
 export function bytes(n) {
   const units = ['B', 'kB', 'MB', 'GB', 'TB', 'PB'];
   let i = 0;
-  while (n >= 999.5 && i < units.length - 1) { n /= 1000; i++; }
-  return `${i === 0 ? whole.format(n) : n < 99.95 ? n.toFixed(1) : whole.format(n)} ${units[i]}`;
+  while (n >= 999.5 && i < units.length - 1) {
+    n /= 1000;
+    i++;
+  }
+  return `${i > 0 && n < 99.95 ? n.toFixed(1) : whole.format(n)} ${units[i]}`;
 }
 
 /** Formats a duration in its two most significant units. */
@@ -35,22 +38,30 @@ export function about(seconds) {
   return `${whole.format(Math.round(s / 86_400))} days`;
 }
 
+const timeUnits = [
+  { below: 100, size: 1, unit: 's' },
+  { below: 6_000, size: 60, unit: 'min' },
+  { below: 172_800, size: 3_600, unit: 'h' },
+  { below: Infinity, size: 86_400, unit: 'days' },
+];
+
 /** Time left in one unit, such as "2 to 4 min"; null where the service gives no bounds. */
 export function left({ lowSeconds: low, highSeconds: high }) {
   if (low === null || high === null) return null;
-  const [size, unit] = high < 100 ? [1, 's'] : high < 6_000 ? [60, 'min'] : high < 172_800 ? [3_600, 'h'] : [86_400, 'days'];
-  const from = Math.round(low / size), to = Math.ceil(high / size);
-  return from === 0 && to > 0
-    ? `up to ${count(to)} ${unit}`
-    : from === to
-      ? `${count(to)} ${unit}`
-      : `${count(from)} to ${count(to)} ${unit}`;
+  const { size, unit } = timeUnits.find(({ below }) => high < below);
+  const from = Math.round(low / size);
+  const to = Math.ceil(high / size);
+  if (from === 0 && to > 0) return `up to ${count(to)} ${unit}`;
+  return from === to ? `${count(to)} ${unit}` : `${count(from)} to ${count(to)} ${unit}`;
 }
 
 /** With a minus sign as wide as a digit. */
 export const signed = n => n.toFixed(1).replace('-', '−');
 
-export const percent = (part, all) => all > 0 ? (part === all ? 100 : Math.min(99.9, Math.floor(part / all * 1000) / 10)) : 0;
+export function percent(part, all) {
+  if (all <= 0) return 0;
+  return part === all ? 100 : Math.min(99.9, Math.floor(part / all * 1000) / 10);
+}
 
 const shortTime = new Intl.DateTimeFormat('en-GB', { hour: '2-digit', minute: '2-digit' });
 const dayName = new Intl.DateTimeFormat('en-GB', { weekday: 'long', day: 'numeric', month: 'long' });
@@ -68,7 +79,7 @@ export const short = (text, head = 6, tail = 6) =>
   text.length <= head + tail + 1 ? text : `${text.slice(0, head)}…${text.slice(-tail)}`;
 
 /** Abbreviates the hashes and peer ids in a sentence. The full values are shown with the item itself. */
-export const calm = text => text.replace(/0x[0-9a-f]{64}/gi, hash => short(hash, 10, 6))
+export const abbreviateIds = text => text.replace(/0x[0-9a-f]{64}/gi, hash => short(hash, 10, 6))
   .replace(/\b(16Uiu2|12D3Koo)[0-9A-Za-z]{40,}/g, id => short(id, 4, 8));
 
 /** Splits a code such as nobodyHasHeight or NotFound into lowercase words. */
@@ -106,8 +117,9 @@ export function readNumber(text, what) {
 export function readHash(text) {
   const digits = text.trim().replace(/^0x/i, '');
   if (/…|\.\.\./.test(digits)) throw new Error('This hash is cut short. Copy all of it.');
-  if (!/^[0-9a-f]*$/i.test(digits))
+  if (!/^[0-9a-f]*$/i.test(digits)) {
     throw new Error(`A hash has only the digits 0 to 9 and a to f, not '${digits.match(/[^0-9a-f]/i)[0]}'.`);
+  }
   if (digits.length !== 64) throw new Error(`A hash has 64 digits; this one has ${digits.length}.`);
   return `0x${digits.toLowerCase()}`;
 }

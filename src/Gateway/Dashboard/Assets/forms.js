@@ -8,7 +8,8 @@ for (const box of document.querySelectorAll('dialog')) box.querySelector('.cance
 
 /** Submits a form. The dialog stays open if send() returns false or throws; an error is shown in it. */
 function onSubmit(form, send) {
-  const fault = form.querySelector('.fault'), button = form.querySelector('button.primary');
+  const fault = form.querySelector('.fault');
+  const button = form.querySelector('button.primary');
   form.addEventListener('submit', async event => {
     event.preventDefault();
     button.disabled = true;
@@ -37,16 +38,17 @@ export function ask(title, what, yes) {
 }
 
 function field(given, chains, change) {
-  const id = `w-${given.name}`, hint = make('p.hint', { id: `${id}-hint` });
+  const id = `w-${given.name}`;
+  const hint = make('p.hint', { id: `${id}-hint` });
   const options = given.kind === 'chain' ? chains.map(name => [name, name]) : given.options;
   const input = options
     ? make('select', {}, ...options.map(([value, label]) => make('option', { value }, label)))
     : make('input', {
-        type: given.kind === 'check' ? 'checkbox' : given.kind === 'secret' ? 'password' : 'text',
-        maxLength: given.maxLength ?? 256,
-        autocomplete: 'off',
-        spellcheck: false,
-      });
+      type: { check: 'checkbox', secret: 'password' }[given.kind] ?? 'text',
+      maxLength: given.maxLength ?? 256,
+      autocomplete: 'off',
+      spellcheck: false,
+    });
   Object.assign(input, { id, name: given.name });
   if (given.placeholder) input.placeholder = given.placeholder;
   if (given.kind === 'number') input.inputMode = 'numeric';
@@ -55,15 +57,22 @@ function field(given, chains, change) {
   if (given.hint) attribute(input, 'aria-describedby', hint.id);
   input.classList.toggle('mono', Boolean(given.mono));
   input.addEventListener('input', change);
-  const label = make('label', { htmlFor: id }, given.label),
-    root = given.kind === 'check' ? make('div.check', {}, input, label) : make('div', {}, label, input, hint);
+  const label = make('label', { htmlFor: id }, given.label);
+  const root = given.kind === 'check' ? make('div.check', {}, input, label) : make('div', {}, label, input, hint);
   return { given, input, root, hint };
 }
 
 /** The shared form, rebuilt for each spec. done(name, answer) receives the response promise; chains() lists the chains. */
 function actionForm({ chains, done }) {
-  const form = byId('action-form'), place = byId('action-fields'), box = byId('action-dialog');
-  let spec = null, name = null, fields = [], extra = null, key = '', sent = '';
+  const form = byId('action-form');
+  const place = byId('action-fields');
+  const box = byId('action-dialog');
+  let spec = null;
+  let name = null;
+  let fields = [];
+  let extra = null;
+  let key = '';
+  let sent = '';
 
   const values = () =>
     Object.fromEntries(fields.map(f => [f.given.name, f.given.kind === 'check' ? f.input.checked : f.input.value]));
@@ -85,7 +94,8 @@ function actionForm({ chains, done }) {
     }
 
     // The idempotency key changes only with the content, so a retry after a lost response has no second effect.
-    const { path, body } = spec.read(values()), content = path + JSON.stringify(body);
+    const { path, body } = spec.read(values());
+    const content = path + JSON.stringify(body);
     if (spec.question && !await ask(`${spec.title}?`, spec.question(body), spec.verb)) return false;
     if (content !== sent) [key, sent] = [newKey(), content];
     await done(name, call('POST', path, body, { key }), values());
@@ -120,7 +130,8 @@ async function adopt(form, changed) {
 }
 
 function accessForm(status, changed) {
-  const forget = byId('forget'), form = byId('token-form');
+  const forget = byId('forget');
+  const form = byId('token-form');
   onSubmit(form, () => adopt(form, changed));
   forget.addEventListener('click', () => {
     token.forget();
@@ -149,7 +160,8 @@ function accessForm(status, changed) {
 
 /** Returns open(name, values), which opens a form. hooks: chains(), status(), done(name, answer, values), tokenChanged(). */
 export function forms(hooks) {
-  const open = actionForm(hooks), menu = byId('add-dialog');
+  const open = actionForm(hooks);
+  const menu = byId('add-dialog');
   byId('choices').replaceChildren(...Object.entries(formSpecs).filter(([, spec]) => spec.inMenu).map(([name, spec]) => {
     const button = make('button', { type: 'button' }, make('b', {}, spec.title), make('span.quiet', {}, spec.why));
     attribute(button, 'data-choose', name);

@@ -71,7 +71,7 @@ export function newKey() {
  */
 export class Live {
   #handlers;
-  #seats;
+  #slots;
   #lastId = null;
   #retry = 2_000;
   #failures = 0;
@@ -82,12 +82,12 @@ export class Live {
 
   /**
    * handlers: begin() before each connection, open(), event(type, data), lost(error, delay), refused(error).
-   * seats: decides whether this tab may hold a connection; if not, the tab polls every few seconds.
+   * slots: decides whether this tab may hold a connection; if not, the tab polls every few seconds.
    */
-  constructor(handlers, seats = { hasOne: true }) {
+  constructor(handlers, slots = { hasOne: true }) {
     this.#handlers = handlers;
-    this.#seats = seats;
-    seats.lost = () => this.#connection?.abort();
+    this.#slots = slots;
+    slots.lost = () => this.#connection?.abort();
   }
 
   close() {
@@ -106,21 +106,23 @@ export class Live {
   }
 
   /** Connects now instead of after the pause. */
-  hurry() {
+  retryNow() {
     this.#wake();
   }
 
   async run() {
     while (!this.#stop.signal.aborted) {
       if (this.#rests) {
-        await new Promise(resolve => { this.#wake = resolve; });
+        await new Promise(resolve => {
+          this.#wake = resolve;
+        });
         continue;
       }
 
       let error = null;
       try {
         await this.#handlers.begin();
-        if (!this.#rests && !this.#seats.hasOne) {
+        if (!this.#rests && !this.#slots.hasOne) {
           this.#failures = 0;
           this.#handlers.open();
           await this.#pause(lookPeriod);
@@ -133,7 +135,7 @@ export class Live {
       }
 
       if (this.#stop.signal.aborted) return;
-      if (this.#rests || (error?.name === 'AbortError' && !this.#seats.hasOne)) continue;
+      if (this.#rests || (error?.name === 'AbortError' && !this.#slots.hasOne)) continue;
       if (error instanceof Refused && (error.status === 401 || error.status === 403)) {
         this.#handlers.refused(error);
         return;
@@ -148,7 +150,9 @@ export class Live {
   #pause(delay) {
     return new Promise(resolve => {
       const timer = setTimeout(resolve, delay);
-      this.#wake = () => { clearTimeout(timer); resolve(); };
+      this.#wake = () => {
+        clearTimeout(timer); resolve();
+      };
     });
   }
 
@@ -190,7 +194,9 @@ export class Live {
   }
 
   #take(frame) {
-    let type = 'message', id = null, data = '';
+    let type = 'message';
+    let id = null;
+    let data = '';
     for (const line of frame.split('\n')) {
       const colon = line.indexOf(':');
       if (colon <= 0) continue;

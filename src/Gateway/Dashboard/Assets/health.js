@@ -1,8 +1,8 @@
 // The dashboard's headline: health status, active problems and suggested actions.
 
 import { attribute, byId, Keyed, make, text } from './dom.js';
-import { about, calm, count } from './format.js';
-import { isCatchingUp, namesOf, placeOf, remedyOf, together } from './incidents.js';
+import { about, abbreviateIds, count } from './format.js';
+import { isCatchingUp, namesOf, linkOf, remedyOf, groupByCause } from './incidents.js';
 import { shorten } from './row.js';
 import { headline, levelTone } from './labels.js';
 
@@ -11,8 +11,10 @@ const problemsShown = 5;          // more would hide the fleet
 const remedies = { peer: 'Add a peer', prune: 'Delete old blocks', resume: 'Resume' };
 
 /** remedy(name, incident) does what a button offers; redraw() is called when the list is opened. */
-export function verdictView(remedy, redraw) {
-  const root = byId('verdict'), title = byId('verdict-title'), more = byId('verdict-more');
+export function healthView(remedy, redraw) {
+  const root = byId('verdict');
+  const title = byId('verdict-title');
+  const more = byId('verdict-more');
   const troubles = new Keyed(byId('troubles'), () => problemView(remedy));
   const few = shorten(byId('troubles-rest'), byId('troubles-all'), problemsShown, redraw);
 
@@ -23,27 +25,35 @@ export function verdictView(remedy, redraw) {
     text(title, summary.title);
     text(more, summary.more);
     const { state, troubles: known = [] } = model.verdict ?? {};
-    const all = connection.state === 'lost' ? [] : together(known.filter(t => state !== 'catchingUp' || !isCatchingUp(t)));
-    const shown = few(all), wrong = model.verdict?.count ?? 0;
+    const all = connection.state === 'lost' ? [] : groupByCause(known.filter(t => state !== 'catchingUp' || !isCatchingUp(t)));
+    const shown = few(all);
+    const problemCount = model.verdict?.count ?? 0;
     byId('troubles-box').hidden = all.length === 0;
     troubles.show(shown.map(group => ({ group, model })), item => item.group[0].id);
     text(byId('troubles-hidden'), shown.length < all.length ? `${count(all.length - shown.length)} more` : '');
-    document.title = connection.state === 'lost' ? 'OpSync: no connection' : wrong > 0 ? `(${wrong}) OpSync` : 'OpSync';
+    if (connection.state === 'lost') document.title = 'OpSync: no connection';
+    else document.title = problemCount > 0 ? `(${problemCount}) OpSync` : 'OpSync';
   };
 }
 
 /** A row for all nodes that have the same problem. */
 function problemView(remedy) {
-  let incident = null, named = '';
-  const who = make('span.who'), what = make('span'), advice = make('p.quiet'), age = make('span.age');
-  const button = make('button.small', { type: 'button' }), said = make('p', {}, who, what);
+  let incident = null;
+  let named = '';
+  const who = make('span.who');
+  const what = make('span');
+  const advice = make('p.quiet');
+  const age = make('span.age');
+  const button = make('button.small', { type: 'button' });
+  const said = make('p', {}, who, what);
   button.addEventListener('click', () => remedy(remedyOf(incident), incident));
 
   function showNames(group, chains) {
-    const { names, others } = namesOf(group, chains), state = JSON.stringify([names, others]);
+    const { names, others } = namesOf(group, chains);
+    const state = JSON.stringify([names, others]);
     if (state === named) return;
     named = state;
-    who.replaceChildren(...names.map((name, i) => make('a', { href: placeOf(group[i]) }, name)));
+    who.replaceChildren(...names.map((name, i) => make('a', { href: linkOf(group[i]) }, name)));
     if (others > 0) who.append(make('a', { href: '#nodes-title' }, `and ${count(others)} others`));
   }
 
@@ -55,7 +65,7 @@ function problemView(remedy) {
       attribute(this.root, 'data-tone', levelTone[incident.level] ?? 'warn');
       attribute(this.root, 'data-code', incident.code);
       showNames(group, model.chains);
-      text(what, calm(incident.text));
+      text(what, abbreviateIds(incident.text));
       attribute(what, 'title', incident.text);
       text(advice, incident.advice ?? '');
       advice.hidden = !incident.advice;

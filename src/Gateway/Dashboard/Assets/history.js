@@ -1,17 +1,17 @@
 // The timeline: incidents, reorgs, ended ranges and peer misbehavior.
 
 import { attribute, byId, make } from './dom.js';
-import { calm, day, hour, moment } from './format.js';
-import { happenings } from './incidents.js';
+import { abbreviateIds, day, hour, moment } from './format.js';
+import { buildTimeline } from './incidents.js';
 
 const shownMax = 40;
 
 /** Returns update(model), which renders only if something changed. */
-export function pastView() {
+export function historyView() {
   const list = byId('past');
   let drawn = null;
   return model => {
-    const all = happenings({
+    const all = buildTimeline({
       incidents: model.incidents,
       details: [...model.details.values()],
       ranges: model.ranges,
@@ -30,7 +30,7 @@ export function pastView() {
         {},
         make('time', { dateTime: when.toISOString(), title: moment(when) }, hour(when)),
         make('span.mark', { 'aria-hidden': 'true' }),
-        make('span.text', {}, one.who ? make('b', {}, `${one.who} `) : '', calm(one.text)),
+        make('span.text', {}, one.who ? make('b', {}, `${one.who} `) : '', abbreviateIds(one.text)),
         make('span.quiet', {}, one.length),
       );
       attribute(item, 'data-tone', one.tone);

@@ -8,8 +8,8 @@ document.body.append(tip);
 /** describe(share) returns the text for a position in the chart, from 0 (left) to 1 (right), or null. */
 export function readout(picture, describe) {
   picture.addEventListener('pointermove', event => {
-    const box = picture.getBoundingClientRect(),
-      said = describe(Math.min(0.9999, Math.max(0, (event.clientX - box.left) / box.width)));
+    const box = picture.getBoundingClientRect();
+    const said = describe(Math.min(0.9999, Math.max(0, (event.clientX - box.left) / box.width)));
     tip.hidden = !said;
     if (!said) return;
     text(tip, said);
@@ -17,5 +17,7 @@ export function readout(picture, describe) {
     tip.style.insetInlineStart = `${Math.max(4, Math.min(event.clientX - tip.offsetWidth / 2, room))}px`;
     tip.style.insetBlockStart = `${box.top - tip.offsetHeight - 6}px`;
   });
-  picture.addEventListener('pointerleave', () => { tip.hidden = true; });
+  picture.addEventListener('pointerleave', () => {
+    tip.hidden = true;
+  });
 }

@@ -12,8 +12,11 @@ export const subjectOf = (incident, chains) =>
   incident.node ?? (chains.length > 1 ? (chains.find(c => c.chainId === incident.chainId)?.name ?? null) : null);
 
 /** Returns the link to an incident's subject. */
-export const placeOf = ({ node, range, peer, chainId }) =>
-  node ? `#node-${node}` : range ? `#range-${range}` : peer ? `#peer-${peer}` : `#chain-${chainId}`;
+export function linkOf({ node, range, peer, chainId }) {
+  if (node) return `#node-${node}`;
+  if (range) return `#range-${range}`;
+  return peer ? `#peer-${peer}` : `#chain-${chainId}`;
+}
 
 /** Returns the action offered for an incident: a form name or 'resume'; null if there is none. */
 export const remedyOf = ({ code }) =>
@@ -23,32 +26,37 @@ export const remedyOf = ({ code }) =>
  * Adds a status to each incident: open, over or ended. The service ends an incident only after a quiet minute;
  * until then, one that is no longer in the health status is 'over'.
  */
-export function standingsOf(incidents, verdict) {
-  const named = new Set(verdict?.troubles.map(t => t.id)), isWhole = verdict !== null && named.size < verdictMax;
-  return incidents.map(i => ({ ...i, standing: i.ended ? 'ended' : isWhole && !named.has(i.id) ? 'over' : 'open' }));
+export function withStatuses(incidents, verdict) {
+  const named = new Set(verdict?.troubles.map(t => t.id));
+  const isComplete = verdict !== null && named.size < verdictMax;
+  const statusOf = ({ id, ended }) => {
+    if (ended) return 'ended';
+    return isComplete && !named.has(id) ? 'over' : 'open';
+  };
+  return incidents.map(incident => ({ ...incident, status: statusOf(incident) }));
 }
 
 /** The latest incident of a node, open ones first; null if there is none. incidents: newest first. */
 export const latestOf = (incidents, node) => {
-  const own = incidents.filter(i => i.node === node && !isUnderWay(i));
-  return own.find(i => i.standing === 'open') ?? own[0] ?? null;
+  const own = incidents.filter(i => i.node === node && !isActiveCatchUp(i));
+  return own.find(i => i.status === 'open') ?? own[0] ?? null;
 };
 
 /** Formats an incident's duration so far. */
 const lengthOf = ({ began, ended }, now) => about(((ended ? Date.parse(ended) : now) - Date.parse(began)) / 1000);
 
 /** Formats when an incident occurred, relative to now. */
-export const whenWas = (incident, now) => ({
+export const formatIncidentTime = (incident, now) => ({
   open: () => `for ${lengthOf(incident, now)} now`,
   over: () => 'just resolved',
   ended: () => `${about((now - Date.parse(incident.ended)) / 1000)} ago, for ${lengthOf(incident, now)}`,
-})[incident.standing]();
+})[incident.status]();
 
 /** Groups incidents by the cause that the service reports. */
-export function together(incidents) {
+export function groupByCause(incidents) {
   const groups = new Map();
   for (const one of incidents) {
-    const key = `${one.standing} ${one.cause ?? `of its own: ${one.id}`}`;
+    const key = `${one.status} ${one.cause ?? `of its own: ${one.id}`}`;
     groups.set(key, [...(groups.get(key) ?? []), one]);
   }
 
@@ -56,7 +64,7 @@ export function together(incidents) {
 }
 
 /** Merges a group into one incident, from its earliest start to its latest end. */
-const wholeOf = group => ({
+const mergeGroup = group => ({
   ...group[0],
   began: group.reduce((first, { began }) => (Date.parse(began) < Date.parse(first) ? began : first), group[0].began),
   ended: group.reduce((last, { ended }) => (Date.parse(ended) > Date.parse(last) ? ended : last), group[0].ended),
@@ -71,17 +79,19 @@ export const namesOf = (group, chains) => {
 
 /** Catching up is omitted from the timeline: the headline and the node and chain rows show its progress. */
 export const isCatchingUp = ({ code }) => /CatchingUp$/.test(code);
-const isUnderWay = incident => incident.standing === 'open' && isCatchingUp(incident);
+const isActiveCatchUp = incident => incident.status === 'open' && isCatchingUp(incident);
 
 /** Returns the timeline, newest first: { when, tone, who, text, length }. */
-export function happenings({ incidents, details, ranges, peers }) {
-  const all = [], chains = details.map(d => d.chain);
+export function buildTimeline({ incidents, details, ranges, peers }) {
+  const all = [];
+  const chains = details.map(d => d.chain);
   const add = (when, tone, who, text, length = '') => {
     if (when) all.push({ when: Date.parse(when), tone, who, text, length });
   };
-  for (const group of together(incidents.filter(i => !isUnderWay(i)))) {
-    const one = wholeOf(group), { names, others } = namesOf(group, chains);
-    const length = { open: 'ongoing', over: 'just resolved', ended: `for ${lengthOf(one)}` }[one.standing];
+  for (const group of groupByCause(incidents.filter(i => !isActiveCatchUp(i)))) {
+    const one = mergeGroup(group);
+    const { names, others } = namesOf(group, chains);
+    const length = { open: 'ongoing', over: 'just resolved', ended: `for ${lengthOf(one)}` }[one.status];
     const who = listed(others > 0 ? [...names, `${count(others)} others`] : names) || null;
     add(one.began, levelTone[one.level] ?? 'warn', who, one.text, length);
   }
@@ -97,8 +107,9 @@ export function happenings({ incidents, details, ranges, peers }) {
   }
 
   for (const peer of peers) {
-    for (const entry of peer.ledger.filter(e => shownReasons.test(e.reason)))
+    for (const entry of peer.ledger.filter(e => shownReasons.test(e.reason))) {
       add(entry.when, 'warn', `Peer ${peerName(peer.peerId)}`, `${reason(entry.reason)}.`);
+    }
   }
 
   return all.sort((a, b) => b.when - a.when);

@@ -10,12 +10,12 @@ export const peerName = id => /^(rpc|eth):/.test(id) ? id : short(id, 4, 8);
 
 export const rangeName = range => `${count(range.first)} – ${count(range.last)}`;
 
-export const isTrouble = incident => incident.level !== 'notice';
+export const isProblem = incident => incident.level !== 'notice';
 
 export const levelTone = { critical: 'bad', warning: 'warn', notice: 'busy' };
 
 /** Returns a node's block facts as label and text pairs. Each fact is independent of the others. */
-export function knownOf({ facts }) {
+export function describeFacts({ facts }) {
   const describe = (fact, hasTime) => fact && [
     fact.block && `block ${count(fact.block.number)}`, fact.note, hasTime && `since ${moment(new Date(fact.since))}`,
   ].filter(Boolean).join(', ');
@@ -49,15 +49,17 @@ const chainStates = {
 };
 
 /** An active problem sets the tone, so that each row agrees with the overall health status. */
-const withProblem = ([tone, word], problem) => [problem && isTrouble(problem) ? levelTone[problem.level] : tone, word];
+const withProblem = ([tone, word], problem) => [problem && isProblem(problem) ? levelTone[problem.level] : tone, word];
 
 /** Returns the tone and label of a node's state; unknown states are shown as is. problem: its active problem, if any. */
 export const nodeState = ({ state }, trouble) => withProblem(nodeStates[state] ?? ['plain', words(state)], trouble);
 
 /** Returns the tone and label of a chain's state. */
-export const chainState = ({ state, problem }, trouble) =>
-  withProblem(problem ? ['bad', 'unavailable'] : trouble?.code === 'chainSilent' ? ['bad', 'stalled']
-    : chainStates[state] ?? ['plain', words(state ?? 'unknown')], trouble);
+export function chainState({ state, problem }, incident) {
+  if (problem) return withProblem(['bad', 'unavailable'], incident);
+  if (incident?.code === 'chainSilent') return withProblem(['bad', 'stalled'], incident);
+  return withProblem(chainStates[state] ?? ['plain', words(state ?? 'unknown')], incident);
+}
 
 /** Returns the tone, label and description of a range. */
 export function rangeState(range) {
@@ -82,7 +84,8 @@ export function rangeState(range) {
 export function withReasons(ranges) {
   const shown = new Set();
   return ranges.map(range => {
-    const reason = isStalled(range) ? `${range.chainId} ${range.stall.code}` : null, isRepeat = shown.has(reason);
+    const reason = isStalled(range) ? `${range.chainId} ${range.stall.code}` : null;
+    const isRepeat = shown.has(reason);
     if (reason) shown.add(reason);
     return { range, isRepeat };
   });
@@ -106,8 +109,7 @@ export function targetState(target) {
 export function stateState(state) {
   const tone = { running: state.converges === false ? 'warn' : 'busy', complete: 'good', failed: 'bad' }[state.state] ?? 'plain';
   const remaining = state.state === 'running' ? left(state.timeLeft) : null;
-  const name =
-    state.state === 'running' ? `${percent(state.share, 1)} %` : state.state === 'complete' ? 'stored' : words(state.state);
+  const name = { running: `${percent(state.share, 1)} %`, complete: 'stored' }[state.state] ?? words(state.state);
   return [
     tone,
     name,
@@ -116,7 +118,7 @@ export function stateState(state) {
 }
 
 /** Returns a peer's status class: 'ok', 'trouble' or 'out' (banned or blocked). */
-export function standing(peer) {
+export function peerStatus(peer) {
   if (peer.state === 'banned' || peer.state === 'blocked') return 'out';
   return peer.state === 'ok' && peer.connected ? 'ok' : 'trouble';
 }
@@ -129,15 +131,16 @@ export function peerState(peer, now) {
     const seconds = date ? (Date.parse(date) - now) / 1000 : Infinity;
     return seconds > forever ? 'until lifted' : `for ${about(seconds)}`;
   };
-  if (standing(peer) === 'out') return ['bad', peer.state, during(peer.bannedUntil)];
+  if (peerStatus(peer) === 'out') return ['bad', peer.state, during(peer.bannedUntil)];
   if (peer.restingUntil && Date.parse(peer.restingUntil) > now) return ['warn', 'cooldown', during(peer.restingUntil)];
-  if (peer.state === 'ok' || peer.state === 'resting')
+  if (peer.state === 'ok' || peer.state === 'resting') {
     return peer.connected ? ['good', 'ok', ''] : ['plain', 'not connected', ''];
+  }
   return ['warn', 'problem', peer.state];
 }
 
 /** Describes a peer's misbehavior; empty if there is none. */
-export function wrongs(peer) {
+export function describeMisbehavior(peer) {
   const did = [
     [peer.rejected, 'wrong block'],
     [peer.malformed, 'malformed response'],
@@ -164,21 +167,28 @@ export function describeSources(sources) {
 /** Returns the label of the charts' period. */
 export const periodName = hours => hours === 1 ? 'the last hour' : `${hours} hours`;
 
-const roomNotable = 400;          // days until the disk is full; longer estimates are not shown
+const diskDaysShownMax = 400;          // days until the disk is full; longer estimates are not shown
 
-const lagFew = 10;                // seconds; a node with less lag counts as at the tip, even while it is busy
+const atTipLagMax = 10;                // seconds; a node with less lag counts as at the tip, even while it is busy
 
 /** How many nodes are at the tip, in a sentence. lagOf(node) gives the age of its newest block in seconds, or null. */
 function fleetSentence(nodes, lagOf) {
   const isBusy = n => ['starting', 'syncing', 'waiting', 'standby'].includes(n.state);
-  const isThere = n => !n.keptAt && (n.state === 'atTip' || (isBusy(n) && (lagOf(n) ?? Infinity) < lagFew));
-  const atTip = nodes.filter(isThere).length, of = state => nodes.filter(n => n.state === state).length;
+  const isThere = n => !n.keptAt && (n.state === 'atTip' || (isBusy(n) && (lagOf(n) ?? Infinity) < atTipLagMax));
+  const atTip = nodes.filter(isThere).length;
+  const of = state => nodes.filter(n => n.state === state).length;
   const kept = nodes.filter(n => n.keptAt && n.state !== 'paused').length;
   const others = [['ahead', of('ahead')], ['paused', of('paused')], ['kept behind', kept]].filter(([, n]) => n > 0);
   if (nodes.length === 1) return `The node is ${atTip ? 'at the tip' : others[0]?.[0] ?? 'not at the tip'}.`;
   if (atTip === nodes.length) return `All ${count(atTip)} nodes are at the tip.`;
   const first = `${atTip === 0 ? 'None' : count(atTip)} of ${count(nodes.length)} nodes ${atTip < 2 ? 'is' : 'are'} at the tip`;
   return `${[first, ...others.map(([state, n]) => `${count(n)} ${n === 1 ? 'is' : 'are'} ${state}`)].join(', ')}.`;
+}
+
+function healthTone({ state, ok, troubles }) {
+  if (state === 'catchingUp') return 'busy';
+  if (ok) return 'good';
+  return troubles.some(t => t.level === 'critical') ? 'bad' : 'warn';
 }
 
 /** Returns the headline. connection: its state (live, connecting or lost), since when, and seconds until the retry. */
@@ -197,14 +207,13 @@ export function headline({ verdict, nodes, chains, lagOf = node => node.lag }, c
   const pair = verdict?.pair;
   if (pair?.verdict && !pair.problem) more.push(`The other instance at ${pair.address} reports: ${pair.verdict}`);
   const days = Math.min(...chains.map(c => c.store?.daysLeft ?? Infinity));
-  if (days > 0 && days < roomNotable) more.push(`The disk will be full in ${plural(Math.floor(days), 'day')}.`);
-  if (!verdict)
+  if (days > 0 && days < diskDaysShownMax) more.push(`The disk will be full in ${plural(Math.floor(days), 'day')}.`);
+  if (!verdict) {
     return {
       tone: 'plain',
       title: 'The health status is unavailable.',
       more: `The service did not report it. ${more.join(' ')}`.trim(),
     };
-  const tone = verdict.state === 'catchingUp' ? 'busy' : verdict.ok ? 'good'
-    : verdict.troubles.some(t => t.level === 'critical') ? 'bad' : 'warn';
-  return { tone, title: verdict.state === 'well' ? 'Healthy.' : verdict.text, more: more.join(' ') };
+  }
+  return { tone: healthTone(verdict), title: verdict.state === 'well' ? 'Healthy.' : verdict.text, more: more.join(' ') };
 }

@@ -4,17 +4,22 @@ import { chainView } from './chains.js';
 import { Keyed, attribute, byId, make, text } from './dom.js';
 import { count, moment, plural } from './format.js';
 import { nodeView } from './nodes.js';
-import { pastView } from './history.js';
+import { historyView } from './history.js';
 import { peerView } from './peers.js';
 import { jobView, rangeView } from './ranges.js';
 import { shorten } from './row.js';
-import { isEnded, isStalled, nodeState, periodName, standing, withReasons } from './labels.js';
+import { isEnded, isStalled, nodeState, periodName, peerStatus, withReasons } from './labels.js';
 
-const nodesShown = 12, rangesShown = 8, peersShown = 8, jobsShown = 6;
+const nodesShown = 12;
+const rangesShown = 8;
+const peersShown = 8;
+const jobsShown = 6;
 
 /** Shows one tile per collapsed node, in the color of its state. */
 function showHidden(hidden) {
-  const tiles = byId('nodes-tiles'), tones = hidden.map(n => nodeState(n)[0]), state = tones.join();
+  const tiles = byId('nodes-tiles');
+  const tones = hidden.map(n => nodeState(n)[0]);
+  const state = tones.join();
   if (tiles.drawn === state) return;
   tiles.drawn = state;
   tiles.replaceChildren(...tones.map(tone => make('i', { 'data-tone': tone })));
@@ -23,7 +28,9 @@ function showHidden(hidden) {
 }
 
 function blockedView(act) {
-  const subject = make('code'), until = make('span.quiet'), button = make('button.small', { type: 'button' }, 'Unblock');
+  const subject = make('code');
+  const until = make('span.quiet');
+  const button = make('button.small', { type: 'button' }, 'Unblock');
   button.addEventListener('click', () => act.unblock(subject.textContent));
   return {
     root: make('li', {}, subject, until, button),
@@ -40,19 +47,20 @@ function blockedView(act) {
 
 /** Returns the render function. act holds the actions for each kind of item. */
 export function lists(act, model, redraw) {
-  const nodes = new Keyed(byId('nodes'), () => nodeView(act.node, model), byId('node-head')),
-    chains = new Keyed(byId('chains'), () => chainView(act.chain, model));
-  const ranges = new Keyed(byId('ranges'), () => rangeView(act.range, model)),
-    jobs = new Keyed(byId('jobs'), () => jobView(act.state, model));
-  const peers = new Keyed(byId('peers'), () => peerView(act.peer, model), byId('peer-head')),
-    blocked = new Keyed(byId('blocked-list'), () => blockedView(act));
-  const fewNodes = shorten(byId('nodes-rest'), byId('nodes-all'), nodesShown, redraw),
-    fewRanges = shorten(byId('ranges-rest'), byId('ranges-all'), rangesShown, redraw),
-    fewPeers = shorten(byId('peers-rest'), byId('peers-all'), peersShown, redraw);
-  const showPast = pastView();
+  const nodes = new Keyed(byId('nodes'), () => nodeView(act.node, model), byId('node-head'));
+  const chains = new Keyed(byId('chains'), () => chainView(act.chain, model));
+  const ranges = new Keyed(byId('ranges'), () => rangeView(act.range, model));
+  const jobs = new Keyed(byId('jobs'), () => jobView(act.state, model));
+  const peers = new Keyed(byId('peers'), () => peerView(act.peer, model), byId('peer-head'));
+  const blocked = new Keyed(byId('blocked-list'), () => blockedView(act));
+  const fewNodes = shorten(byId('nodes-rest'), byId('nodes-all'), nodesShown, redraw);
+  const fewRanges = shorten(byId('ranges-rest'), byId('ranges-all'), rangesShown, redraw);
+  const fewPeers = shorten(byId('peers-rest'), byId('peers-all'), peersShown, redraw);
+  const showHistory = historyView();
 
   function showNodes(known) {
-    const all = known.nodes, shown = fewNodes(all, all.filter(n => known.troubleOf(n, true)).length);
+    const all = known.nodes;
+    const shown = fewNodes(all, all.filter(n => known.problemOf(n, true)).length);
     nodes.show(shown, node => node.name);
     showHidden(all.slice(shown.length));
     text(byId('nodes-period'), `Lag over ${periodName(known.hours)}`);
@@ -61,7 +69,9 @@ export function lists(act, model, redraw) {
   }
 
   function showRanges(known) {
-    const all = known.ranges, open = all.filter(r => !isEnded(r)), stalled = open.filter(isStalled).length;
+    const all = known.ranges;
+    const open = all.filter(r => !isEnded(r));
+    const stalled = open.filter(isStalled).length;
     const shown = fewRanges(all);
     ranges.show(withReasons(shown), item => item.range.id);
     text(byId('ranges-hidden'), shown.length < all.length ? `${count(all.length - shown.length)} more` : '');
@@ -82,7 +92,9 @@ export function lists(act, model, redraw) {
   }
 
   function showPeers(known) {
-    const all = known.peers, most = all.reduce((top, p) => Math.max(top, p.bytes), 0), shown = fewPeers(all);
+    const all = known.peers;
+    const most = all.reduce((top, p) => Math.max(top, p.bytes), 0);
+    const shown = fewPeers(all);
     peers.show(shown.map(peer => ({ peer, most })), item => item.peer.peerId);
     byId('peers').hidden = all.length === 0;
     byId('peers-empty').hidden = all.length > 0;
@@ -91,7 +103,7 @@ export function lists(act, model, redraw) {
       byId('peers-sum'),
       all.length === 0
         ? ''
-        : `${count(all.filter(p => standing(p) === 'ok').length)} of ${plural(all.length, 'peer')} usable`,
+        : `${count(all.filter(p => peerStatus(p) === 'ok').length)} of ${plural(all.length, 'peer')} usable`,
     );
     const networks = known.blocked.filter(b => b.kind !== 'peer' && b.byOperator);
     blocked.show(networks, entry => entry.subject);
@@ -104,6 +116,6 @@ export function lists(act, model, redraw) {
     chains.show([...known.details.values()], detail => detail.chain.chainId);
     showRanges(known);
     showPeers(known);
-    showPast(known);
+    showHistory(known);
   };
 }

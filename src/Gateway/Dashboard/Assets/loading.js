@@ -23,7 +23,7 @@ async function all(path, most) {
   return items;
 }
 
-export async function loadPicture() {
+export async function loadSnapshot() {
   const status = await get('v1/status');
   const [details, open, ended, peers, nodes] = await Promise.all([
     Promise.all(status.chains.filter(c => !c.problem).map(c => get(of(c)))), all('v1/ranges?state=open&', pageMax),
@@ -48,8 +48,12 @@ const unread = chain => ({
 export async function loadRest(model) {
   const keep = (request, take) => request.then(take, () => {});
   await Promise.all([
-    keep(get(`v1/incidents?limit=${incidentsMax}`), page => { model.incidents = page.items; }),
-    keep(get(`v1/blocked?limit=${pageMax}`), page => { model.blocked = page.items; }),
+    keep(get(`v1/incidents?limit=${incidentsMax}`), page => {
+      model.incidents = page.items;
+    }),
+    keep(get(`v1/blocked?limit=${pageMax}`), page => {
+      model.blocked = page.items;
+    }),
     ...model.chains.map(chain => keep(Promise.all([get(`${of(chain)}/targets`), get(`${of(chain)}/states`)]),
       ([targets, states]) => model.jobs.set(chain.chainId, { targets: targets.items, states: states.items }))),
   ]);
@@ -58,7 +62,8 @@ export async function loadRest(model) {
 /** Loads the rate and lag history: a day, or fewer hours if little is recorded, so that it fills the chart. */
 export async function loadHistories(model) {
   const load = hours => Promise.all(model.chains.map(chain => get(`${of(chain)}/history?hours=${hours}`).catch(() => null)));
-  let histories = (await load(24)).filter(Boolean), hours = 24;
+  let histories = (await load(24)).filter(Boolean);
+  let hours = 24;
   const known = Math.max(0, ...histories.map(hoursKnown));
   if (known < 6) {
     hours = known <= 1 ? 1 : 6;

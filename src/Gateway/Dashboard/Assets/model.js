@@ -1,8 +1,8 @@
 // The dashboard's data: the latest state of every item, as reported by the service.
 
-import { standingsOf } from './incidents.js';
-import { Pace } from './rate.js';
-import { isEnded, standing } from './labels.js';
+import { withStatuses } from './incidents.js';
+import { RateMeter } from './rate.js';
+import { isEnded, peerStatus } from './labels.js';
 
 export const endedMax = 8;        // ranges that ended, and are shown
 
@@ -20,9 +20,9 @@ export class Model {
   #ranges = new Map();
   #peers = new Map();
   #nodes = new Map();
-  #questions = new Set();         // one set per in-flight request: ids updated by events since it was sent
+  #pendingRequests = new Set();         // one set per in-flight request: ids updated by events since it was sent
   #clockOffset = 0;
-  #paces = new Map();             // by chain id: of its newest stored block
+  #rates = new Map();             // by chain id: of its newest stored block
 
   /** Time by the service's clock, in milliseconds. */
   now() {
@@ -54,7 +54,7 @@ export class Model {
   }
 
   set incidents(all) {
-    this.#incidents = standingsOf(all, this.#verdict);
+    this.#incidents = withStatuses(all, this.#verdict);
   }
 
   get chains() {
@@ -69,8 +69,8 @@ export class Model {
   setDetail(detail) {
     const { chainId, stored } = detail.chain;
     this.details.set(chainId, detail);
-    if (!this.#paces.has(chainId)) this.#paces.set(chainId, new Pace());
-    if (stored) this.#paces.get(chainId).note(stored.number, this.now());
+    if (!this.#rates.has(chainId)) this.#rates.set(chainId, new RateMeter());
+    if (stored) this.#rates.get(chainId).note(stored.number, this.now());
   }
 
   setRange(range) {
@@ -89,7 +89,7 @@ export class Model {
   speedOf({ chainId, state }) {
     const fetched = [...this.#ranges.values()].filter(r => r.chainId === chainId && r.state === 'running')
       .reduce((sum, r) => sum + r.blocksPerSecond, 0);
-    const added = state === 'live' ? this.#paces.get(chainId).at(this.now()) : 0;
+    const added = state === 'live' ? this.#rates.get(chainId).at(this.now()) : 0;
     return added === null ? null : fetched + added;
   }
 
@@ -106,25 +106,26 @@ export class Model {
   }
 
   /** Returns the most severe active problem of a node or of a chain itself; undefined if there is none. */
-  troubleOf({ name, chainId }, isNode) {
+  problemOf({ name, chainId }, isNode) {
     return this.verdict?.troubles.find(t => isNode ? t.node === name : t.chainId === chainId && t.node === null);
   }
 
   /** True if an open incident shares its cause with another, in which case the headline already shows it. */
-  isShared({ id, cause, standing }) {
-    return standing === 'open' && Boolean(cause) && this.verdict.troubles.some(t => t.cause === cause && t.id !== id);
+  isShared({ id, cause, status }) {
+    return status === 'open' && Boolean(cause) && this.verdict.troubles.some(t => t.cause === cause && t.id !== id);
   }
 
   /** True if the health status already contains this sentence, ignoring digits. */
   isShown(sentence) {
-    const bare = text => text.replace(/[0-9]/g, ''), { text = '', troubles = [] } = this.verdict ?? {};
+    const bare = text => text.replace(/[0-9]/g, '');
+    const { text = '', troubles = [] } = this.verdict ?? {};
     return [text, ...troubles.map(t => t.text)].some(shown => bare(shown).includes(bare(sentence)));
   }
 
   /** Nodes with problems first, most severe on top; then by chain and name. */
   get nodes() {
-    const affected = [...new Set((this.verdict?.troubles ?? []).map(t => t.node).filter(Boolean))],
-      place = new Map(affected.map((name, i) => [name, i]));
+    const affected = [...new Set((this.verdict?.troubles ?? []).map(t => t.node).filter(Boolean))];
+    const place = new Map(affected.map((name, i) => [name, i]));
     const rank = node => place.get(node.name) ?? affected.length;
     const chains = [...this.details.keys()];
     return [...this.#nodes.values()].sort((a, b) => rank(a) - rank(b)
@@ -143,14 +144,14 @@ export class Model {
   get peers() {
     const order = { ok: 0, trouble: 1, out: 2 };
     return [...this.#peers.values()].sort(
-      (a, b) => order[standing(a)] - order[standing(b)] || b.configured - a.configured || (a.peerId < b.peerId ? -1 : 1),
+      (a, b) => order[peerStatus(a)] - order[peerStatus(b)] || b.configured - a.configured || (a.peerId < b.peerId ? -1 : 1),
     );
   }
 
   /** Applies a live event. */
   receive(type, data) {
     const id = data.peerId ?? data.id ?? data.name;
-    for (const updated of this.#questions) updated.add(id);
+    for (const updated of this.#pendingRequests) updated.add(id);
     switch (type) {
       case 'range': this.setRange(data); break;
       case 'peer': this.setPeer(data); break;
@@ -163,12 +164,12 @@ export class Model {
   /** Applies the response to a request, unless a live event has updated the same item in the meantime. */
   async answer(request, take) {
     const updated = new Set();
-    this.#questions.add(updated);
+    this.#pendingRequests.add(updated);
     try {
       const thing = await request;
       if (!updated.has(thing.peerId ?? thing.id ?? thing.name)) take(thing);
     } finally {
-      this.#questions.delete(updated);
+      this.#pendingRequests.delete(updated);
     }
   }
 

@@ -3,10 +3,10 @@
 import { steadyLag } from './curve.js';
 import { attribute, make, text } from './dom.js';
 import { about, count, moment, rate } from './format.js';
-import { latestOf, whenWas } from './incidents.js';
-import { lagPicture } from './charts.js';
+import { latestOf, formatIncidentTime } from './incidents.js';
+import { lagChart } from './charts.js';
 import { chip, tableRow } from './row.js';
-import { knownOf, levelTone, nodeState } from './labels.js';
+import { describeFacts, levelTone, nodeState } from './labels.js';
 
 const columns = ['Node', 'State', 'Lag', 'Head', 'Lag history', 'Last incident'];
 const syncModes = {
@@ -17,10 +17,19 @@ const syncModes = {
 /** act(verb, node) carries out pause, resume and remove. model() is asked for what else is known. */
 export function nodeView(act, model) {
   let node = null;
-  const toggle = make('button.small', { type: 'button' }), remove = make('button.small', { type: 'button' }, 'Remove');
-  const row = tableRow(columns, [2, 3], [toggle, remove], describe), [, state, lag, head, day, last] = row.cells;
-  const word = chip(), stateMore = make('span.sub'), lagMain = make('b'), headMain = make('span'), headMore = make('span.sub');
-  const said = make('span.said'), when = make('span.sub'), picture = lagPicture(), hold = steadyLag();
+  const toggle = make('button.small', { type: 'button' });
+  const remove = make('button.small', { type: 'button' }, 'Remove');
+  const row = tableRow(columns, [2, 3], [toggle, remove], describe);
+  const [, state, lag, head, day, last] = row.cells;
+  const word = chip();
+  const stateMore = make('span.sub');
+  const lagMain = make('b');
+  const headMain = make('span');
+  const headMore = make('span.sub');
+  const said = make('span.said');
+  const when = make('span.sub');
+  const picture = lagChart();
+  const hold = steadyLag();
   state.append(word, stateMore);
   lag.append(lagMain);
   head.append(headMain, headMore);
@@ -42,7 +51,7 @@ export function nodeView(act, model) {
       ['Held', node.keptAt ? `at ${node.keptAt}, on purpose` : null],
       ['Status', node.note],
       [nodeState(node)[1], `since ${moment(new Date(node.since))}`],
-      ...knownOf(node),
+      ...describeFacts(node),
       ['Sync mode', node.kind === 'engine' ? syncModes[node.syncMode] : null],
       ['Added by', node.configured ? 'the configuration' : 'a command or the dashboard'],
     ]);
@@ -55,16 +64,18 @@ export function nodeView(act, model) {
     const latest = latestOf(incidents, node.name);
     text(said, !latest ? 'none this week' : model().isShared(latest) ? 'See above' : latest.text);
     attribute(said, 'title', latest?.text);
-    attribute(said, 'data-tone', !latest ? 'none' : latest.standing === 'open' ? levelTone[latest.level] : null);
-    text(when, latest ? whenWas(latest, now) : '');
+    attribute(said, 'data-tone', !latest ? 'none' : latest.status === 'open' ? levelTone[latest.level] : null);
+    text(when, latest ? formatIncidentTime(latest, now) : '');
   }
 
   return {
     root: row.root,
     update(next) {
       node = next;
-      const known = model(), now = known.now(), shown = hold(known.lagOf(node), now);
-      const [tone, label] = nodeState(node, known.troubleOf(node, true));
+      const known = model();
+      const now = known.now();
+      const shown = hold(known.lagOf(node), now);
+      const [tone, label] = nodeState(node, known.problemOf(node, true));
       attribute(row.root, 'id', `node-${node.name}`);
       attribute(row.root, 'data-node', node.name);
       attribute(row.root, 'data-state', node.state);
@@ -77,7 +88,8 @@ export function nodeView(act, model) {
       attribute(lag, 'data-tone', tone === 'bad' || tone === 'warn' ? tone : null);
       text(headMain, node.head ? count(node.head.number) : '–');
       text(headMore, node.behind > 0 && node.state !== 'atTip' ? `${count(node.behind)} behind` : '');
-      const history = known.histories.get(node.chainId), own = known.incidents.filter(i => i.node === node.name);
+      const history = known.histories.get(node.chainId);
+      const own = known.incidents.filter(i => i.node === node.name);
       picture.show(history, history?.nodes.find(n => n.name === node.name)?.lag, own, node.name);
       showLast(own, now);
       row.refresh();

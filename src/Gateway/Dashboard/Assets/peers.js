@@ -3,7 +3,7 @@
 import { attribute, make, text } from './dom.js';
 import { bytes, count, hour, moment, plural, rate, reason, signed } from './format.js';
 import { chip, tableRow } from './row.js';
-import { peerName, peerState, standing, wrongs } from './labels.js';
+import { peerName, peerState, peerStatus, describeMisbehavior } from './labels.js';
 
 const columns = ['Peer', 'State', 'Received', 'Activity'];
 
@@ -11,13 +11,21 @@ const columns = ['Peer', 'State', 'Received', 'Activity'];
 export function peerView(act, model) {
   let peer = null;
   const button = label => make('button.small', { type: 'button' }, label);
-  const forgive = button('Clear cooldown'), block = button('Block'), protect = button('Protect'), remove = button('Remove');
-  const row = tableRow(columns, [], [forgive, block, protect, remove], describe), [, state, gave, doing] = row.cells;
-  const word = chip(), stateMore = make('span.sub'), fill = make('div.fill'), given = make('span'), ledger = make('ol.ledger');
+  const forgive = button('Clear cooldown');
+  const block = button('Block');
+  const protect = button('Protect');
+  const remove = button('Remove');
+  const row = tableRow(columns, [], [forgive, block, protect, remove], describe);
+  const [, state, gave, doing] = row.cells;
+  const word = chip();
+  const stateMore = make('span.sub');
+  const fill = make('div.fill');
+  const given = make('span');
+  const ledger = make('ol.ledger');
   state.append(word, stateMore);
   gave.append(given, make('div.share', {}, fill));
-  const isOut = () => standing(peer) === 'out',
-    isResting = () => peer.restingUntil && Date.parse(peer.restingUntil) > model().now();
+  const isOut = () => peerStatus(peer) === 'out';
+  const isResting = () => peer.restingUntil && Date.parse(peer.restingUntil) > model().now();
   forgive.addEventListener('click', () => act('unblock', peer));   // also clears a cooldown
   block.addEventListener('click', () => act(isOut() ? 'unblock' : 'block', peer));
   protect.addEventListener('click', () => act(peer.protected ? 'unprotect' : 'protect', peer));
@@ -38,7 +46,7 @@ export function peerView(act, model) {
       ['Address', peer.addresses.join(', ')],
       ['Agent', peer.agent],
       ['Requests', asked],
-      ['Misbehavior', wrongs(peer)],
+      ['Misbehavior', describeMisbehavior(peer)],
       ['Score', signed(peer.score)],
       ['Rate limit', peer.rate > 0 && peer.rate < 1e5 ? `up to ${rate(peer.rate)} requests per second` : ''],
       [
@@ -73,10 +81,11 @@ export function peerView(act, model) {
     root: row.root,
     update({ peer: next, most }) {
       peer = next;
-      const known = model(), [tone, label, below] = peerState(peer, known.now());
+      const known = model();
+      const [tone, label, below] = peerState(peer, known.now());
       attribute(row.root, 'id', `peer-${peer.peerId}`);
       attribute(row.root, 'data-peer', peer.peerId);
-      attribute(row.root, 'data-standing', standing(peer));
+      attribute(row.root, 'data-standing', peerStatus(peer));
       text(row.name, peerName(peer.peerId));
       attribute(row.name, 'title', peer.peerId);
       text(row.below, peer.agent || peer.addresses[0] || '');
@@ -84,8 +93,8 @@ export function peerView(act, model) {
       text(stateMore, below);
       text(given, bytes(peer.bytes));
       fill.style.inlineSize = `${peer.bytes / Math.max(1, most) * 100}%`;
-      text(doing, wrongs(peer) || (peer.inFlight > 0 ? `${plural(peer.inFlight, 'request')} open` : ''));
-      attribute(doing, 'data-tone', wrongs(peer) ? 'bad' : null);
+      text(doing, describeMisbehavior(peer) || (peer.inFlight > 0 ? `${plural(peer.inFlight, 'request')} open` : ''));
+      attribute(doing, 'data-tone', describeMisbehavior(peer) ? 'bad' : null);
       row.refresh();
     },
   };

@@ -1,18 +1,26 @@
 // Ranges, syncs to a block and state fetches: their progress and stall reasons.
 
 import { attribute, make, text } from './dom.js';
-import { bytes, calm, count, left, moment, percent, plural, rate, short } from './format.js';
+import { bytes, abbreviateIds, count, left, moment, percent, plural, rate, short } from './format.js';
 import { chip, showFacts, unfold } from './row.js';
 import { isEnded, peerName, rangeName, rangeState, stateState, targetState } from './labels.js';
 
 /** act(verb, range) carries out pause, resume and cancel. */
 export function rangeView(act, model) {
   let range = null;
-  const word = chip(), title = make('span.name'), chain = make('span.quiet'), speed = make('span.quiet'), part = make('b');
-  const fill = make('div.fill'),
-    bar = make('div.progress', { role: 'progressbar', 'aria-valuemin': '0', 'aria-valuemax': '100' }, fill);
-  const pause = make('button.small', { type: 'button' }), cancel = make('button.small', { type: 'button' }, 'Cancel');
-  const why = make('p.why'), shares = make('ul.shares'), facts = make('dl.facts'), box = make('div.fold', {}, shares, facts);
+  const word = chip();
+  const title = make('span.name');
+  const chain = make('span.quiet');
+  const speed = make('span.quiet');
+  const part = make('b');
+  const fill = make('div.fill');
+  const bar = make('div.progress', { role: 'progressbar', 'aria-valuemin': '0', 'aria-valuemax': '100' }, fill);
+  const pause = make('button.small', { type: 'button' });
+  const cancel = make('button.small', { type: 'button' }, 'Cancel');
+  const why = make('p.why');
+  const shares = make('ul.shares');
+  const facts = make('dl.facts');
+  const box = make('div.fold', {}, shares, facts);
   pause.addEventListener('click', () => act(range.state === 'paused' ? 'resume' : 'pause', range));
   cancel.addEventListener('click', () => act('cancel', range));
   const button = unfold(box, showDetail, title);
@@ -62,11 +70,11 @@ export function rangeView(act, model) {
     ),
     update(item) {
       ({ range } = item);
-      const ended = isEnded(range),
-        done = percent(range.stored, range.total),
-        [tone, state, reason] = rangeState(range),
-        sentence = item.isRepeat ? 'Stalled for the same reason.' : calm(reason),
-        name = rangeName(range);
+      const ended = isEnded(range);
+      const done = percent(range.stored, range.total);
+      const [tone, state, reason] = rangeState(range);
+      const sentence = item.isRepeat ? 'Stalled for the same reason.' : abbreviateIds(reason);
+      const name = rangeName(range);
       attribute(this.root, 'id', `range-${range.id}`);
       attribute(this.root, 'data-range', range.id);
       attribute(this.root, 'data-tone', tone);
@@ -79,16 +87,9 @@ export function rangeView(act, model) {
         speed,
         ended || !(range.blocksPerSecond > 0) ? '' : `${rate(range.blocksPerSecond)} blocks/s, ${bytes(range.bytesPerSecond)}/s`,
       );
-      text(
-        part,
-        ended
-          ? range.stored === range.total
-            ? plural(range.total, 'block')
-            : `${count(range.stored)} of ${plural(range.total, 'block')}`
-          : remaining
-            ? `${remaining} left`
-            : `${done.toFixed(1)} %`,
-      );
+      const total = plural(range.total, 'block');
+      if (ended) text(part, range.stored === range.total ? total : `${count(range.stored)} of ${total}`);
+      else text(part, remaining ? `${remaining} left` : `${done.toFixed(1)} %`);
       text(pause, range.state === 'paused' ? 'Resume' : 'Pause');
       attribute(pause, 'aria-label', `${pause.textContent} range ${name}`);
       attribute(cancel, 'aria-label', `Cancel range ${name}`);
@@ -106,17 +107,18 @@ export function rangeView(act, model) {
 /** A sync to a block, or the state of one: { kind, chainId, job }. act(verb, item) removes a state. */
 export function jobView(act, model) {
   let item = null;
-  const word = chip(),
-    title = make('span.name'),
-    chain = make('span.quiet'),
-    why = make('span.why'),
-    remove = make('button.small', { type: 'button' });
+  const word = chip();
+  const title = make('span.name');
+  const chain = make('span.quiet');
+  const why = make('span.why');
+  const remove = make('button.small', { type: 'button' });
   remove.addEventListener('click', () => act(item));
   return {
     root: make('li', {}, title, word, chain, why, make('span.grow'), remove),
     update(next) {
       item = next;
-      const { kind, job, chainId } = item, [tone, name, more] = kind === 'state' ? stateState(job) : targetState(job);
+      const { kind, job, chainId } = item;
+      const [tone, name, more] = kind === 'state' ? stateState(job) : targetState(job);
       const block = job.number === null ? short(job.hash, 10, 6) : `block ${count(job.number)}`;
       attribute(this.root, 'data-job', kind);
       attribute(this.root, 'data-tone', tone);

@@ -30,12 +30,16 @@ export function unfold(box, update, ...children) {
  * columns: their names; actions: buttons of the second row; describe() gives the facts.
  */
 export function tableRow(columns, numeric, actions, describe) {
-  const facts = make('dl.facts'), more = make('div'), box = make('div.fold', {}, facts, more, make('p.buttons', {}, ...actions));
+  const facts = make('dl.facts');
+  const more = make('div');
+  const box = make('div.fold', {}, facts, more, make('p.buttons', {}, ...actions));
   const second = make('tr.second', { role: 'row' }, make('td', { role: 'cell', colSpan: columns.length }, box));
   const refresh = () => {
     if (!second.hidden) describe({ facts: pairs => showFacts(facts, pairs), more });
   };
-  const name = make('span.name'), below = make('span.sub'), button = unfold(second, refresh, name);
+  const name = make('span.name');
+  const below = make('span.sub');
+  const button = unfold(second, refresh, name);
   const cells = columns.map((label, i) => make(numeric.includes(i) ? 'td.num' : 'td', { role: 'cell', 'data-label': label }));
   cells[0].append(button, below);
   return {

@@ -6,7 +6,11 @@ const piecesMax = 48;
 const shareMin = 1 / 250;         // a piece below this would be hard to see
 
 /** Returns the status of a range's missing blocks. Where ranges overlap, the last status in `order` wins. */
-const kindOf = range => range.state === 'paused' ? 'paused' : isStalled(range) ? 'stalled' : 'running';
+function kindOf(range) {
+  if (range.state === 'paused') return 'paused';
+  return isStalled(range) ? 'stalled' : 'running';
+}
+
 const order = ['missing', 'paused', 'stalled', 'running'];
 
 /** Returns the heights that the strip shows, or null. Above the stored blocks, only known gaps are included. */
@@ -20,9 +24,11 @@ function extent({ chain, islands }, ranges) {
 
 /** Returns contiguous segments in ascending order: stored, missing, or in a running, stalled or paused range. */
 export function stretches(detail, allRanges) {
-  const ranges = allRanges.filter(r => r.chainId === detail.chain.chainId && !isEnded(r)), whole = extent(detail, ranges);
+  const ranges = allRanges.filter(r => r.chainId === detail.chain.chainId && !isEnded(r));
+  const whole = extent(detail, ranges);
   if (!whole) return [];
-  const all = [], add = (first, last, kind) => {
+  const all = [];
+  const add = (first, last, kind) => {
     const top = all.at(-1);
     if (top?.kind === kind) top.last = last;
     else all.push({ first, last, kind });
@@ -51,7 +57,7 @@ export function stretches(detail, allRanges) {
 const length = ({ first, last }) => last - first + 1;
 
 /** Counts the missing blocks, in total and by kind. */
-export function lacks(all) {
+export function countMissing(all) {
   const sum = { blocks: 0, total: 0, running: 0, stalled: 0, paused: 0, missing: 0 };
   for (const one of all) {
     sum.total += length(one);
@@ -78,7 +84,8 @@ export function pieces(all) {
         gaps: one.kind === 'stored' ? 0 : 1,
         lacking: one.kind === 'stored' ? 0 : length(one),
       };
-      const top = drawn.at(-1), isSmall = piece.share < least;
+      const top = drawn.at(-1);
+      const isSmall = piece.share < least;
       if (!isSmall || !top?.isSmall) {
         drawn.push({ ...piece, isSmall });
         continue;
@@ -105,11 +112,15 @@ export function pieces(all) {
  * that block's parent hash is its anchor.
  */
 export function gapsOf({ islands, islandCount, genesis }, ranges) {
-  const gaps = [], stored = new Set(islands), bottom = genesis.number + 1, isWhole = islandCount === islands.length;
+  const gaps = [];
+  const stored = new Set(islands);
+  const bottom = genesis.number + 1;
+  const isWhole = islandCount === islands.length;
   let next = isWhole ? bottom : islands[0].first;   // with very many runs, the service reports only the highest
   for (const span of [...islands, ...ranges].sort((a, b) => a.first - b.first)) {
-    if (span.first > next)
+    if (span.first > next) {
       gaps.unshift({ first: next, last: span.first - 1, isLowest: next === bottom, isBelowStored: stored.has(span) });
+    }
     next = Math.max(next, span.last + 1);
   }
 

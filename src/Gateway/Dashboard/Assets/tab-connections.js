@@ -1,7 +1,7 @@
 // Which tabs hold a connection for live events.
 
-const seatsMax = 3;               // of the six connections; the others are for requests
-const silenceMax = 15_000;        // three heartbeat periods; see tell()
+const slotsMax = 3;               // of the six connections; the others are for requests
+const silenceMax = 15_000;        // three heartbeat periods; see sendHeartbeat()
 
 /**
  * The visible tabs of one browser, in the order in which they became visible:
@@ -11,7 +11,7 @@ const silenceMax = 15_000;        // three heartbeat periods; see tell()
  *
  * Tabs exchange heartbeats. A tab that stops sending them counts as closed.
  */
-export class Seats {
+export class ConnectionSlots {
   /** Called when this tab must release its connection. */
   lost = () => {};
 
@@ -30,22 +30,22 @@ export class Seats {
     const now = Date.now();
     const isBefore = ([id, { since, seenAt }]) =>
       now - seenAt < silenceMax && (since < this.#since || (since === this.#since && id < this.#id));
-    return [...this.#others].filter(isBefore).length < seatsMax;
+    return [...this.#others].filter(isBefore).length < slotsMax;
   }
 
   /** The tab has come into view, or is no longer seen. */
   show(isSeen) {
     if (isSeen === (this.#since !== null)) return;
     this.#since = isSeen ? Date.now() : null;
-    this.#tell(isSeen);
+    this.#sendHeartbeat(isSeen);
   }
 
   /** Sends a heartbeat. Call it every few seconds. */
-  tell() {
-    if (this.#since !== null) this.#tell(false);
+  sendHeartbeat() {
+    if (this.#since !== null) this.#sendHeartbeat(false);
   }
 
-  #tell(asks) {
+  #sendHeartbeat(asks) {
     this.#channel?.postMessage({ id: this.#id, since: this.#since, asks });
   }
 
@@ -53,7 +53,7 @@ export class Seats {
     const had = this.hasOne;
     if (since === null) this.#others.delete(id);
     else this.#others.set(id, { since, seenAt: Date.now() });
-    if (asks) this.tell();
+    if (asks) this.sendHeartbeat();
     if (had && !this.hasOne) this.lost();
   }
 }
