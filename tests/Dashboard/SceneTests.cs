@@ -14,6 +14,10 @@ public sealed class SceneTests(Browser browser, Scenes scenes) : IClassFixture<S
     [Theory]
     [InlineData("healthy", "Healthy.", "[data-node=reth-2]", "connection refused")]
     [InlineData("forty", "Unhealthy: 1 problem.", "[data-node=base-12]", "for 90 min now")]
+    [InlineData("rollout", "Unhealthy: 1 problem.", "[data-node=op-07] .chip", "draining")]
+    [InlineData("large", "Unhealthy: 2 problems.", "[data-node=op-201]", "no route to host")]
+    [InlineData("reorging", "Healthy.", ".chain .whole", "63 blocks stored, but the tip needs 2 more.")]
+    [InlineData("database", "Unhealthy: 1 problem.", "#silos .chip", "no database")]
     [InlineData("cut", "Unhealthy: 1 problem.", "#troubles", "and 37 others")]
     [InlineData("down", "Unhealthy: 2 problems.", "#troubles [data-code=nodeStopped] button:visible", "Resume")]
     [InlineData("silent", "Unhealthy: 1 problem.", ".chain .chip", "stalled")]
@@ -49,6 +53,26 @@ public sealed class SceneTests(Browser browser, Scenes scenes) : IClassFixture<S
         await tab.ShootAsync($"{scene}-dark");
         Assert.Empty(await tab.Page.EvaluateAsync<string[]>(faint));
         Assert.Equal(0, await tab["#content img, #verdict img"].CountAsync());
+        Assert.Empty(tab.Complaints);
+    }
+
+    [Fact]
+    public async Task Nodes_can_be_sorted_and_filtered_and_a_link_reveals_a_filtered_node()
+    {
+        Skip.Unless(scenes.Address is not null, "'node' is not installed.");
+        await using Tab tab = await browser.OpenAsync();
+        await tab.Page.GotoAsync($"{scenes.Address}rollout/");
+        await tab.SeeAsync("#rollout", "6 of 40 nodes done. op-07 is draining.");
+        await tab.SeeAsync("#sources", "10.0.0.8:9545");
+        await tab.SeeAsync(".chain .value-axis", "0.5");
+
+        await tab.Page.ClickAsync("[data-sort=version]");
+        await tab.Page.ClickAsync("[data-sort=version]");
+        await tab.SeeAsync("#nodes tbody", "op-reth 2.10.0");
+        await tab.Page.FillAsync("#nodes-filter", "unichain");
+        await tab.SeeAsync("#nodes-sum", "8 of 40 nodes");
+        await tab.Page.ClickAsync("#troubles a");
+        await tab.SeeAsync("#node-base-12:target");
         Assert.Empty(tab.Complaints);
     }
 

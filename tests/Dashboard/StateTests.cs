@@ -65,7 +65,7 @@ public sealed class StateTests(Browser browser, DemoChain demo, StateTests.Idle 
 
         await tab.Page.FillAsync("#locked-token", token);
         await tab.Page.PressAsync("#locked-token", "Enter");
-        await tab.SeeAsync("#ranges-empty");
+        await tab.SeeAsync("#nodes-empty");
         await tab.SeeAsync("#link-text", "connected");
         Assert.Equal(token, await StoredAsync(tab, "sessionStorage"));
         Assert.Null(await StoredAsync(tab, "localStorage"));

@@ -22,7 +22,8 @@ public sealed class SyncTests(Browser browser, DemoChain demo)
         await using Tab tab = await browser.OpenAsync();
         await tab.Page.GotoAsync(service.Address);
 
-        await tab.SeeAsync("#ranges-empty", "No range was posted");
+        await tab.SeeAsync("#nodes-empty");
+        await tab.SeeNotAsync("#ranges-title");
         await tab.SeeAsync("#peers-empty", "No peer yet");
         await tab.SeeAsync("#link-text", "connected");
         await tab.ShootAsync("empty");
@@ -38,8 +39,8 @@ public sealed class SyncTests(Browser browser, DemoChain demo)
         await tab.PostRangeAsync(middle, demo.Last, demo.Last, demo.LastHash);
         await tab.SeeNotAsync("#action-dialog");
         ILocator range = tab[".range"].First;
-        await tab.WatchShiftsAsync();
         await tab.SeeAsync(".range .name", $"{middle:N0} – {demo.Last:N0}");
+        await tab.WatchShiftsAsync();
         await Assertions.Expect(range.Locator("[role=progressbar]")).Not.ToHaveAttributeAsync(
             "aria-valuenow", "0", new LocatorAssertionsToHaveAttributeOptions { Timeout = Browser.TimeoutMs });
         await tab.SeeAsync(".range header", "blocks/s");

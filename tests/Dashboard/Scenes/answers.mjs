@@ -49,7 +49,7 @@ export function node(now, given) {
     state: 'atTip', note: null, since: ago(now, 3 * day), head: number === null ? null : block(number),
       top: block(given.top ?? number ?? 0),
     behind: number === null ? null : Math.max(0, (given.top ?? number) - number), lag, blocksPerSecond: 0.5, checksHeads: false,
-    headAt: lag === null ? null : ago(now, lag), ...rest,
+    version: 'op-reth 2.3.0', headAt: lag === null ? null : ago(now, lag), ...rest,
     ...(given.top === undefined ? {} : { top: block(given.top) }),
   };
 }

@@ -6,10 +6,11 @@ const mainnet = 141_203_118, base = 39_608_024, unichain = 35_870_511;
 
 const scene = (now, given) => ({
   now, uptime: 9 * day, anonymous: 'all', chains: [], nodes: [], ranges: [], peers: [], blocked: [], histories: [], incidents: [],
+  rollout: { held: false, over: true, note: null, nodes: [] },
   states: {}, targets: {}, verdict: verdict((given.incidents ?? []).filter(i => i.ended === null)), ...given,
 });
 
-const source = { kind: 'opNode', host: '10.0.0.7:9545', problem: null };
+const source = { kind: 'opNode', host: '10.0.0.7:9545', problem: null, safe: { number: mainnet - 74, hash: hash(1) } };
 
 function healthyMainnet(now, given = {}) {
   return chain(now, {
@@ -23,7 +24,8 @@ function healthyMainnet(now, given = {}) {
 
 function healthyBase(now, given = {}) {
   return chain(now, {
-    chainId: 8453, name: 'base-mainnet', islands: [[base - 1_300_000, base]], sources: [{ ...source, host: '10.0.0.8:9545' }],
+    chainId: 8453, name: 'base-mainnet', islands: [[base - 1_300_000, base]],
+    sources: [{ ...source, host: '10.0.0.8:9545', safe: { number: base - 58, hash: hash(3) } }],
     safe: { number: base - 58, hash: hash(3) }, finalized: { number: base - 590, hash: hash(4) }, peers: 9, usablePeers: 8,
     store: { blocks: 1_300_001, bytes: 160e9, freeBytes: 460e9, daysLeft: 63, keep: null, pruning: null, problem: null },
       ...given,
@@ -68,7 +70,7 @@ function healthy(now) {
 
 /** The scene of the README screenshot. */
 function picture(now) {
-  const names = ['reth-1', 'reth-2', 'reth-3', 'geth-1'], month = 12_960_000;   // blocks of Base, which makes five a second
+  const names = ['reth-1', 'reth-2', 'reth-3', 'reth-4'], month = 12_960_000;   // blocks of Base, which makes five a second
   const quick = healthyBase(now, {
     lag: 0, islands: [[base - month, base]], safe: { number: base - 740, hash: hash(3) },
     finalized: { number: base - 6_120, hash: hash(4) },
@@ -78,9 +80,12 @@ function picture(now) {
     ...healthy(now),
     chains: [healthyMainnet(now), quick],
     nodes: [
-      ...names.map((name, i) => node(now, { name, number: mainnet, address: `http://10.0.0.${21 + i}:8551` })),
-      node(now, { name: 'base-1', chainId: 8453, number: base, lag: 0.4, address: 'http://10.0.0.31:8551' }),
-      node(now, { name: 'base-2', chainId: 8453, kind: 'opNode', number: base, lag: 0.4, address: 'http://10.0.0.32:9545' }),
+      ...names.map((name, i) => node(now, { name, number: mainnet, address: `http://10.0.0.${21 + i}:8551`,
+        state: i === 3 ? 'standby' : 'atTip' })),
+      node(now, { name: 'base-1', chainId: 8453, number: base, lag: 0.4, address: 'http://10.0.0.31:8551',
+        version: 'base-reth 1.2.0' }),
+      node(now, { name: 'base-2', chainId: 8453, number: base, lag: 0.4, address: 'http://10.0.0.32:8551',
+        version: 'base-reth 1.2.0' }),
     ],
     histories: [
       history(now, { nodes: names, bumps: [{ node: 'reth-2', from: 34_200, to: 32_400, lag: climb }] }),
@@ -126,12 +131,12 @@ function first(now) {
 }
 
 /** 40 nodes on three chains, two of them unhealthy. */
-function forty(now) {
+function forty(now, size = 40) {
   const kinds = [[10, 'op', mainnet], [8453, 'base', base], [130, 'uni', unichain]];
-  const nodes = Array.from({ length: 40 }, (_, i) => {
+  const nodes = Array.from({ length: size }, (_, i) => {
     const [chainId, name, number] = kinds[i % 5 === 4 ? 2 : i % 2];
     return node(now, { name: `${name}-${String(i + 1).padStart(2, '0')}`, chainId, number,
-      address: `http://10.0.${i % 4}.${20 + i}:8551` });
+      address: `http://10.0.${i % 4}.${20 + Math.floor(i / 4)}:8551` });
   });
   Object.assign(nodes[11], { state: 'unreachable', headAt: ago(now, 5_400),
     note: 'It does not answer: connection refused. Start it, or correct its address.' });
@@ -159,6 +164,43 @@ function forty(now) {
       history(now, { chainId: 130, speed: 1, lag: 1, nodes: names(130) }),
     ],
   });
+}
+
+/** A rolling upgrade of 40 nodes: six are done, and the seventh is draining. */
+function rollout(now) {
+  const all = forty(now);
+  const stages = [...Array(6).fill('done'), 'leaving'];
+  for (const upgraded of all.nodes.slice(0, 6)) upgraded.version = 'op-reth 2.10.0';
+  const nodes = all.nodes.map(({ name, head }, i) => ({ name, head, stage: stages[i] ?? 'waiting' }));
+  return { ...all, rollout: { held: true, over: false, note: null, nodes } };
+}
+
+/** 400 nodes in a cluster of three silos. A rack with 30 nodes is unreachable. */
+function large(now) {
+  const all = forty(now, 400);
+  all.nodes.forEach((one, i) => { one.silo = `opsync-${i % 3}`; });
+  const rack = all.nodes.slice(200, 230);
+  for (const one of rack) Object.assign(one, { state: 'unreachable', headAt: ago(now, 200) });
+  const incidents = [...all.incidents, ...rack.map(n => incident(now, { level: 'critical', chainId: n.chainId, node: n.name,
+    text: 'Node is unreachable: no route to host.', began: 190, cause: 900 }))];
+  return { ...all, incidents, verdict: verdict(incidents.filter(i => i.ended === null)) };
+}
+
+/** A cluster has lost its database, so most routes fail. */
+function database(now) {
+  const problem = 'The database is unreachable: connection refused.';
+  const silos = [0, 1].map(i => ({ name: `opsync-${i}`, address: `10.0.1.${i + 2}:11111`, state: 'noDatabase', problem }));
+  const down = incident(now, { level: 'critical', code: 'databaseUnavailable', chainId: null, text: problem, began: 60 });
+  const nodes = fleet(now).map((one, i) => ({ ...one, silo: silos[i % 2].name }));
+  return { ...healthy(now), nodes, verdict: { ...verdict([down]), silos }, unavailable: /^v1\/(?!status|nodes)/ };
+}
+
+/** Every height is stored, but two blocks belong to a branch that was reorged out. */
+function reorging(now) {
+  const note = `2 blocks are missing up to block ${mainnet}. No peer has them.`;
+  const finalityWait = 'Finality waits for a second trusted source.';
+  const islands = [[mainnet - 62, mainnet]];
+  return scene(now, { chains: [healthyMainnet(now, { islands, state: 'behind', missing: 2, note, finalityWait })] });
 }
 
 /** The whole fleet is unreachable because of a network outage. */
@@ -259,7 +301,7 @@ function gaps(now) {
       islands: [[from, from + 518], [mainnet - 518, mainnet]], state: 'behind', missing: 2_000, from,
         note: '2,000 blocks are missing.', peers: 5, usablePeers: 4,
       safe: { number: mainnet - 74, hash: hash(1) },
-      sources: [source, { ...source, host: '10.0.0.8:9545', problem: 'it has other blocks than most sources' }],
+      sources: [source, { ...source, host: '10.0.0.8:9545', safe: null, problem: 'it has other blocks than most sources' }],
       stateSync: { number: mainnet - 80, hash: hash(8), state: 'running', share: 0.432, itemsPerSecond: 1_234.5, converges: null,
         timeLeft: { lowSeconds: 130, highSeconds: 200, unknown: null }, note: null },
     }), chain(now, {
@@ -331,7 +373,7 @@ function odd(now) {
 }
 
 export const scenes = {
-  healthy, picture, empty, first, forty, cut, down, silent, full, alone, gaps, unread, odd,
+  healthy, picture, empty, first, forty, rollout, large, database, reorging, cut, down, silent, full, alone, gaps, unread, odd,
   lost: now => ({ ...healthy(now), lost: true }),
   locked: now => ({ ...scene(now, {}), locked: true }),
   old: now => ({ ...healthy(now), verdict: null, incidents: [] }),

@@ -35,11 +35,12 @@ function answer(scene, path, query) {
   const detail = kind === 'chains' ? scene.chains.find(isNamed) : null;
   switch (kind) {
     case 'status': return {
-      version: '0.2.0', now: new Date(scene.now).toISOString(), uptimeSeconds: scene.uptime, anonymous: scene.anonymous,
+      version: '0.3.0', now: new Date(scene.now).toISOString(), uptimeSeconds: scene.uptime, anonymous: scene.anonymous,
       chains: scene.chains.map(c => c.chain), verdict: scene.verdict,
     };
     case 'incidents': return list(scene.incidents);
     case 'nodes': return list(scene.nodes);
+    case 'fleet': return scene.rollout;
     case 'peers': return list(scene.peers);
     case 'blocked': return list(scene.blocked);
     case 'ranges': return list(scene.ranges.filter(r => (query.get('state') === 'open') === ['running',
@@ -71,6 +72,7 @@ const server = createServer(async (request, response) => {
       return;
     }
 
+    if (scene.unavailable?.test(path)) return json(response, 503, { code: 'unavailable', detail: 'The database is down.' });
     if (request.method !== 'GET') return json(response, 409, { code: 'scene', detail: 'Nothing can be changed in a scene.' });
     const found = answer(scene, path.slice('v1/'.length), url.searchParams);
     return found === undefined ? json(response, 404, { code: 'not-found',

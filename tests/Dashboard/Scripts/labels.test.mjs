@@ -7,7 +7,7 @@ import { abbreviateIds } from '../../../src/Gateway/Dashboard/Assets/format.js';
 import { buildTimeline, latestOf, namesOf, remedyOf, withStatuses, subjectOf, groupByCause,
   formatIncidentTime } from '../../../src/Gateway/Dashboard/Assets/incidents.js';
 import { RateMeter } from '../../../src/Gateway/Dashboard/Assets/rate.js';
-import { chainState, headline, describeFacts, nodeState, peerState, rangeState, describeSources,
+import { chainState, headline, describeFacts, nodeState, peerState, rangeState, describeHeads,
   withReasons } from '../../../src/Gateway/Dashboard/Assets/labels.js';
 import { ago, chain, incident, node, peer, range, verdict } from '../Scenes/answers.mjs';
 import { scenes } from '../Scenes/scenes.mjs';
@@ -100,15 +100,12 @@ test('An item is highlighted only if the health status reports it', () => {
     'stalled']);
 });
 
-test('Every trusted source is listed, whether or not it is counted', () => {
-  const [one, other, dead] = ['a:1', 'b:2', 'c:3'].map(host => ({ kind: 'opNode', host, problem: null }));
-  dead.problem = 'it does not answer';
-  const why = 'Source c:3 is ignored: it does not answer';
-  assert.deepEqual(describeSources([one, dead, other]), ['2 of 3 trusted sources count: a:1, b:2.', why]);
-  assert.deepEqual(describeSources([one]), ['The trusted source is a:1.', '']);
-  assert.deepEqual(describeSources([dead]), ['', why]);
-  assert.deepEqual(describeSources([dead, dead])[0], '0 of 2 trusted sources count.');
-  assert.deepEqual(describeSources([]), ['', '']);
+test('A chain explains unknown and delayed heads', () => {
+  const used = { problem: null };
+  assert.equal(describeHeads({}, [used]), '');
+  assert.equal(describeHeads({}, [used, { problem: 'timed out' }, used]), '1 of 3 trusted sources ignored.');
+  assert.equal(describeHeads({ finalityWait: 'Finality waits.' }, [used]), 'Finality waits.');
+  assert.match(describeHeads({ state: 'live' }, []), /^No trusted source is configured/);
 });
 
 test('A stalled range shows the reason, and an ended range its result', () => {

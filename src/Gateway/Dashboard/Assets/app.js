@@ -6,13 +6,14 @@ import { clock, span } from './format.js';
 import { forms } from './forms.js';
 import { Live, token } from './gateway.js';
 import { lists } from './lists.js';
-import { Refresher, loadHistories, loadSnapshot, loadRest } from './loading.js';
+import { Refresher, loadHistories, loadSnapshot, loadRest, loadRollout } from './loading.js';
 import { Model } from './model.js';
 import { ConnectionSlots } from './tab-connections.js';
 import { healthView } from './health.js';
 
 const restPeriod = 15;
 const historyPeriod = 60;   // seconds; the first hour of a service is drawn more often
+const rolloutPeriod = 3;    // seconds; a node drains for 10 by default
 const heartbeatPeriod = 5;
 const slots = new ConnectionSlots(globalThis.BroadcastChannel ? new BroadcastChannel('opsync') : null);
 
@@ -22,10 +23,13 @@ let link = 'connecting';
 let lostAt = null;
 let retryAt = 0;
 let drawing = false;
+let isPollingRollout = false;
 let seconds = 0;
 
 const reload = async () => {
-  await loadRest(model);
+  const own = model;
+  if (own.unavailable.length > 0) await loadSnapshot().then(snapshot => own.load(snapshot), () => {});   // retried periodically
+  await loadRest(own);
   draw();
 };
 const refresher = new Refresher(detail => {
@@ -108,6 +112,15 @@ function take(type, data) {
   draw();
 }
 
+/** Allows one request at a time, so that a slow service does not use up the browser's connections. */
+async function pollRollout() {
+  if (isPollingRollout) return;
+  isPollingRollout = true;
+  await loadRollout(model);
+  isPollingRollout = false;
+  draw();
+}
+
 function start() {
   live?.close();
   refresher.stop();
@@ -122,7 +135,7 @@ function start() {
   const mine = live = new Live({
     async begin() {
       own.load(await loadSnapshot());
-      await Promise.all([loadRest(own), loadHistories(own)]);
+      await Promise.all([loadRest(own), loadHistories(own), loadRollout(own)]);
       if (live !== mine) return;
       setState('ready');
       draw();
@@ -171,6 +184,7 @@ setInterval(() => {
   if (seconds % heartbeatPeriod === 0) slots.sendHeartbeat();
   if (link === 'live' && !document.hidden) {
     if (seconds % restPeriod === 0) reload();
+    if (seconds % rolloutPeriod === 0) pollRollout();
     if (seconds % (model.hours === 1 ? restPeriod : historyPeriod) === 0) loadHistories(model).then(draw);
   }
 

@@ -6,7 +6,7 @@ import { about, bytes, count, plural, rate } from './format.js';
 import { lagChart, rateChart } from './charts.js';
 import { chip, showFacts, unfold } from './row.js';
 import { gapsOf, countMissing, pieces, stretches } from './scale.js';
-import { chainState, isEnded, describeSources } from './labels.js';
+import { chainState, isEnded, describeHeads } from './labels.js';
 
 const gapsListed = 20;
 const onlyMissing = /^(\S+ )?blocks? (is|are) missing up to block [0-9]+\.$/i;   // from FollowStatus.cs; the strip shows it
@@ -20,8 +20,13 @@ const gapLabels = {
 };
 
 /** Returns the tone and a one-sentence summary of the block strip. */
-function describeCoverage(lack) {
+function describeCoverage(lack, chain) {
   if (lack.total === 0) return [null, 'Nothing is stored yet.'];
+  if (lack.blocks === 0 && chain.state === 'behind' && chain.missing > 0) {
+    // The strip shows heights, and a height can hold a block of another branch.
+    return ['warn', `${plural(lack.total, 'block')} stored, but the tip needs ${count(chain.missing)} more.`];
+  }
+
   if (lack.blocks === 0) return [null, `${plural(lack.total, 'block')} without a gap.`];
   const parts = Object.keys(gapLabels).filter(kind => lack[kind] > 0);
   const [only] = parts;
@@ -54,10 +59,9 @@ function headsView() {
   const values = names.map(() => make('span'));
   const list = make('dl.heads', {}, ...names.slice(0, 2).map(([key, name], i) =>
     make(`div.${key}`, {}, make('dt', {}, name), make('dd', {}, values[i]))));
-  const who = make('p.hint');
-  const none = make('p.hint');
+  const hint = make('p.hint');
   return {
-    root: make('div', {}, line, list, who, none),
+    root: make('div', {}, line, list, hint),
     update({ chain, sources }) {
       const heads = names.map(([key]) => chain[key]);
       const top = chain.unsafe?.number ?? chain.stored?.number ?? 0;
@@ -73,19 +77,8 @@ function headsView() {
           head && `${plural(Math.max(0, top - head.number), 'block')} below the newest one. ${head.hash}`,
         );
       });
-      const [counted, silent] = describeSources(sources);
-      text(who, counted);
-      const waiting = chain.safe && chain.localSafe ? chain.localSafe.number - chain.safe.number : 0;
-      text(
-        none,
-        silent
-          || (waiting > 0
-            ? `${plural(waiting, 'block')} above the safe one wait for other chains.`
-            : sources.length === 0 && line.hidden && chain.state !== 'off'
-              ? 'No trusted source is configured, so safe and finalized heads are unknown.'
-              : ''),
-      );
-      attribute(none, 'data-tone', silent ? 'warn' : null);
+      text(hint, describeHeads(chain, sources));
+      attribute(hint, 'data-tone', sources.some(source => source.problem) ? 'warn' : null);
     },
   };
 }
@@ -147,12 +140,12 @@ export function chainView(act, model) {
   function showStrip(ranges) {
     const open = ranges.filter(r => r.chainId === detail.chain.chainId && !isEnded(r));
     const all = stretches(detail, open);
-    const state = JSON.stringify([all, detail.chain.state, box.hidden]);
+    const state = JSON.stringify([all, detail.chain.state, detail.chain.missing, box.hidden]);
     if (state === drawn) return;
     drawn = state;
     const parts = pieces(all);
     const lack = countMissing(all);
-    const [tone, sentence] = describeCoverage(lack);
+    const [tone, sentence] = describeCoverage(lack, detail.chain);
     strip.replaceChildren(...parts.map(part => {
       const what =
         part.isMixed || (part.isBreak && part.lacking > 0)
@@ -191,7 +184,7 @@ export function chainView(act, model) {
 
   const titled = (name, value) => make('p', {}, make('span', {}, name), value);
   const stock = make('div.stock', {}, whole, strip, make('p.axis', {}, low, high), legend);
-  const days = make('div.days', {}, titled('Blocks per second', speedNow), speed.svg, titled('Lag', lagNow), lag.svg,
+  const days = make('div.days', {}, titled('Blocks per second', speedNow), speed.root, titled('Lag', lagNow), lag.root,
     make('p.axis', {}, begin, make('span', {}, 'now')));
   const newest = make('p.newest', {}, tip, age);
   const parts = make('div.parts', {}, make('div', {}, heads.root, stock), days);
@@ -226,6 +219,7 @@ export function chainView(act, model) {
       text(speedNow, formatCurrentAndPeak(known.speedOf(chain), history?.blocksPerSecond ?? [], rate));
       const storedAge = chain.storedAt ? Math.max(0, now - Date.parse(chain.storedAt)) / 1000 : null;
       text(lagNow, formatCurrentAndPeak(storedAge, history?.lag ?? [], about));
+      stock.hidden = Boolean(detail.isPlaceholder);
       showStrip(known.ranges);
       showStore(chain);
     },

@@ -1,7 +1,7 @@
 // History charts: lag and blocks per second.
 
 import { curve, lagHeight, periodOf, place, stepAt, summary } from './curve.js';
-import { attribute, makeSvg } from './dom.js';
+import { attribute, make, makeSvg } from './dom.js';
 import { about, hour, rate } from './format.js';
 import { readout } from './hover.js';
 import { isProblem, levelTone } from './labels.js';
@@ -9,13 +9,31 @@ import { isProblem, levelTone } from './labels.js';
 const width = 288;
 const height = 28;
 
+/** Labels for the value axis of a lag chart, as seconds and text. */
+export const lagAxisTop = [86_400, '1 d'];
+export const lagAxisBottom = [3, '3 s'];
+const lagAxis = [lagAxisTop, [600, '10 min'], lagAxisBottom];
+
 function canvas() {
   const area = makeSvg('path', { class: 'area' });
   const line = makeSvg('path', { class: 'line' });
   const svg = makeSvg('svg', { class: 'day', viewBox: `0 0 ${width} ${height}`, preserveAspectRatio: 'none', role: 'img' });
-  svg.append(area, line);
+  const grid = makeSvg('path', { class: 'grid' });
+  const axis = make('div.value-axis', { 'aria-hidden': 'true' });
+  svg.append(area, grid, line);
   return {
+    root: make('div.chart', {}, axis, svg),
     svg,
+
+    /** ticks: pairs of a value and its label. */
+    drawAxis(ticks, heightOf) {
+      axis.replaceChildren(...ticks.map(([value, label]) => {
+        const tick = make('span', {}, label);
+        tick.style.insetBlockEnd = `${heightOf(value) * 100}%`;
+        return tick;
+      }));
+      attribute(grid, 'd', ticks.map(([value]) => `M0,${((1 - heightOf(value)) * (height - 1)).toFixed(1)}H${width}`).join(''));
+    },
     drawLine(values, heightOf) {
       const path = curve(values, heightOf, width, height - 1);
       attribute(line, 'd', path.line || null);
@@ -25,10 +43,11 @@ function canvas() {
 }
 
 /** Chart of the lag over the last day, with incidents as background bands. */
-export function lagChart() {
-  const { svg, drawLine } = canvas();
+export function lagChart(ticks = lagAxis) {
+  const { root, svg, drawAxis, drawLine } = canvas();
   const bands = makeSvg('g');
   svg.prepend(bands);
+  drawAxis(ticks, lagHeight);
   let drawn = null;
   readout(svg, share => {
     if (!drawn?.[1]) return null;
@@ -36,7 +55,7 @@ export function lagChart() {
     return value === null ? `${hour(when)}: not known` : `${hour(when)}: ${about(value)}`;
   });
   return {
-    svg,
+    root,
     show(history, values, incidents, who) {
       const state = [history, values, incidents.map(i => i.id + (i.ended ?? '')).join()];
       if (drawn?.every((part, i) => part === state[i])) return;
@@ -59,19 +78,20 @@ export function lagChart() {
 
 /** Chart of blocks per second over the last day. */
 export function rateChart() {
-  const { svg, drawLine } = canvas();
+  const { root, svg, drawAxis, drawLine } = canvas();
   let drawn = null;
   readout(svg, share => {
     const { when, value } = drawn ? stepAt(drawn, drawn.blocksPerSecond, share) : { value: null };
     return value === null ? null : `${hour(when)}: ${rate(value)} blocks/s`;
   });
   return {
-    svg,
+    root,
     show(history, name) {
       if (drawn === history) return;
       drawn = history;
       const { last, most } = summary(history.blocksPerSecond) ?? { last: 0, most: 1 };
       const top = Math.max(most * 1.1, last * 2) || 1;   // puts a typical rate at half height
+      drawAxis([[top, rate(top)], [top / 2, rate(top / 2)], [0, '0']], speed => speed / top);
       drawLine(history.blocksPerSecond, speed => speed / top);
       attribute(svg, 'aria-label', `Blocks of ${name} stored per second over the last hours.`);
     },

@@ -132,6 +132,7 @@ export function peerState(peer, now) {
     return seconds > forever ? 'until lifted' : `for ${about(seconds)}`;
   };
   if (peerStatus(peer) === 'out') return ['bad', peer.state, during(peer.bannedUntil)];
+  if (peer.gossipOnly && peer.connected) return ['good', 'gossip only', 'does not serve missing blocks'];
   if (peer.restingUntil && Date.parse(peer.restingUntil) > now) return ['warn', 'cooldown', during(peer.restingUntil)];
   if (peer.state === 'ok' || peer.state === 'resting') {
     return peer.connected ? ['good', 'ok', ''] : ['plain', 'not connected', ''];
@@ -153,23 +154,27 @@ export function describeMisbehavior(peer) {
 /** Joins names with commas and a final "and". */
 export const listed = names => names.length < 2 ? names.join('') : `${names.slice(0, -1).join(', ')} and ${names.at(-1)}`;
 
-/** Describes which trusted sources are counted for safe and finalized heads, and why the others are not. */
-export function describeSources(sources) {
-  const [good, bad] = [sources.filter(s => !s.problem), sources.filter(s => s.problem)];
-  const hosts = good.map(s => s.host).join(', ');
+/** Explains why a chain's safe or finalized head is unknown or delayed; empty if there is no such reason. */
+export function describeHeads(chain, sources) {
+  if (sources.length === 0 && !chain.safe && !chain.finalized && chain.state !== 'off') {
+    return 'No trusted source is configured, so safe and finalized heads are unknown.';
+  }
+
+  const ignored = sources.filter(source => source.problem).length;
+  const waiting = chain.safe && chain.localSafe ? chain.localSafe.number - chain.safe.number : 0;
   return [
-    sources.length > 1 ? `${good.length} of ${sources.length} trusted sources count${hosts && `: ${hosts}`}.`
-      : hosts && `The trusted source is ${hosts}.`,
-    bad.map(s => `Source ${s.host} is ignored: ${s.problem}`).join('. '),
-  ];
+    ignored > 0 && `${count(ignored)} of ${plural(sources.length, 'trusted source')} ignored.`,
+    waiting > 0 && `${plural(waiting, 'block')} above the safe one wait for other chains.`,
+    chain.finalityWait,
+  ].filter(Boolean).join(' ');
 }
 
 /** Returns the label of the charts' period. */
-export const periodName = hours => hours === 1 ? 'the last hour' : `${hours} hours`;
+export const periodName = hours => hours === 1 ? 'last hour' : `last ${hours} hours`;
 
-const diskDaysShownMax = 400;          // days until the disk is full; longer estimates are not shown
+const diskDaysShownMax = 400;     // days until the disk is full; longer estimates are not shown
 
-const atTipLagMax = 10;                // seconds; a node with less lag counts as at the tip, even while it is busy
+export const atTipLagMax = 10;    // seconds; a node with less lag counts as at the tip, even while it is busy
 
 /** How many nodes are at the tip, in a sentence. lagOf(node) gives the age of its newest block in seconds, or null. */
 function fleetSentence(nodes, lagOf) {

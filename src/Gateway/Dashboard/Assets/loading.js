@@ -23,24 +23,33 @@ async function all(path, most) {
   return items;
 }
 
+/** Loads all items. During a database outage only the status may be available, so the result lists the parts that failed. */
 export async function loadSnapshot() {
   const status = await get('v1/status');
+  const unavailable = new Set();
+  const optional = (name, request, fallback) => request.catch(() => {
+    unavailable.add(name);
+    return fallback;
+  });
   const [details, open, ended, peers, nodes] = await Promise.all([
-    Promise.all(status.chains.filter(c => !c.problem).map(c => get(of(c)))), all('v1/ranges?state=open&', pageMax),
-    get(`v1/ranges?state=ended&limit=${endedMax}`), all('v1/peers?', pageMax), all('v1/nodes?', nodesMax),
+    Promise.all(status.chains.map(c => c.problem ? withoutDetails(c) : optional('stored blocks', get(of(c)), withoutDetails(c)))),
+    optional('ranges', all('v1/ranges?state=open&', pageMax), []),
+    optional('ranges', get(`v1/ranges?state=ended&limit=${endedMax}`), { items: [] }),
+    optional('peers', all('v1/peers?', pageMax), []),
+    status.nodes ?? optional('nodes', all('v1/nodes?', nodesMax), []),
   ]);
-  for (const chain of status.chains.filter(c => c.problem)) details.push(unread(chain));
-  return { status, details, ranges: [...open, ...ended.items], peers, nodes };
+  return { status, details, ranges: [...open, ...ended.items], peers, nodes, unavailable: [...unavailable].sort() };
 }
 
-/** Placeholder details for a chain whose status is unavailable. */
-const unread = chain => ({
+/** Placeholder details for a chain whose details are unavailable. */
+const withoutDetails = chain => ({
   chain,
+  isPlaceholder: true,
   genesis: { number: 0 },
   anchors: [],
   islands: [],
   islandCount: 0,
-  sources: [],
+  sources: chain.sources ?? [],
   reorganisations: [],
 });
 
@@ -57,6 +66,11 @@ export async function loadRest(model) {
     ...model.chains.map(chain => keep(Promise.all([get(`${of(chain)}/targets`), get(`${of(chain)}/states`)]),
       ([targets, states]) => model.jobs.set(chain.chainId, { targets: targets.items, states: states.items }))),
   ]);
+}
+
+/** Loads the progress of the rolling restart, which has no live event. A failed request keeps the previous data. */
+export async function loadRollout(model) {
+  model.rollout = await get('v1/fleet/turn').catch(() => model.rollout);
 }
 
 /** Loads the rate and lag history: a day, or fewer hours if little is recorded, so that it fills the chart. */

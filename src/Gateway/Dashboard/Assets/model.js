@@ -15,6 +15,8 @@ export class Model {
   hours = 24;                     // period that the histories cover
   jobs = new Map();               // by chain id: { targets, states }
   blocked = [];
+  unavailable = [];               // names of the parts that the snapshot lacks
+  rollout = null;                 // progress of the latest rolling restart
   #verdict = null;
   #incidents = [];                // newest first, each with its status
   #ranges = new Map();
@@ -30,7 +32,8 @@ export class Model {
   }
 
   /** Loads a full snapshot from the REST API. */
-  load({ status, details, ranges, peers, nodes }) {
+  load({ status, details, ranges, peers, nodes, unavailable = [] }) {
+    this.unavailable = unavailable;
     this.status = status;
     this.verdict = status.verdict ?? null;
     this.#clockOffset = Date.parse(status.now) - Date.now();
@@ -108,11 +111,6 @@ export class Model {
   /** Returns the most severe active problem of a node or of a chain itself; undefined if there is none. */
   problemOf({ name, chainId }, isNode) {
     return this.verdict?.troubles.find(t => isNode ? t.node === name : t.chainId === chainId && t.node === null);
-  }
-
-  /** True if an open incident shares its cause with another, in which case the headline already shows it. */
-  isShared({ id, cause, status }) {
-    return status === 'open' && Boolean(cause) && this.verdict.troubles.some(t => t.cause === cause && t.id !== id);
   }
 
   /** True if the health status already contains this sentence, ignoring digits. */

@@ -2,13 +2,14 @@
 
 import { steadyLag } from './curve.js';
 import { attribute, make, text } from './dom.js';
+import { driverOf } from './fleet.js';
 import { about, count, moment, rate } from './format.js';
 import { latestOf, formatIncidentTime } from './incidents.js';
-import { lagChart } from './charts.js';
+import { lagAxisBottom, lagAxisTop, lagChart } from './charts.js';
 import { chip, tableRow } from './row.js';
 import { describeFacts, levelTone, nodeState } from './labels.js';
 
-const columns = ['Node', 'State', 'Lag', 'Head', 'Lag history', 'Last incident'];
+const columns = ['Node', 'State', 'Lag', 'Head', 'Version', 'Driver', 'Lag history', 'Last incident'];
 const syncModes = {
   'consensus-layer': 'OpSync sends every block (consensus-layer)',
   'execution-layer': 'the client syncs from its own peers (execution-layer)',
@@ -20,7 +21,7 @@ export function nodeView(act, model) {
   const toggle = make('button.small', { type: 'button' });
   const remove = make('button.small', { type: 'button' }, 'Remove');
   const row = tableRow(columns, [2, 3], [toggle, remove], describe);
-  const [, state, lag, head, day, last] = row.cells;
+  const [, state, lag, head, version, driver, day, last] = row.cells;
   const word = chip();
   const stateMore = make('span.sub');
   const lagMain = make('b');
@@ -28,12 +29,17 @@ export function nodeView(act, model) {
   const headMore = make('span.sub');
   const said = make('span.said');
   const when = make('span.sub');
-  const picture = lagChart();
+  const chart = lagChart([lagAxisTop, lagAxisBottom]);
   const hold = steadyLag();
+  const versionText = make('span.clipped');
+  const driverText = make('span.clipped');
+  const silo = make('span.sub.clipped');
   state.append(word, stateMore);
   lag.append(lagMain);
   head.append(headMain, headMore);
-  day.append(picture.svg);
+  version.append(versionText);
+  driver.append(driverText, silo);
+  day.append(chart.root);
   last.append(said, when);
   const isHalted = () => node.state === 'paused' || node.state === 'stopped';
   toggle.addEventListener('click', () => act(isHalted() ? 'resume' : 'pause', node));
@@ -45,6 +51,8 @@ export function nodeView(act, model) {
       ['Kind', node.kind === 'opNode' ? 'an op-node' : 'an execution client'],
       ['Chain', model().nameOfChain(node.chainId)],
       ['Client version', node.version],
+      ['Driver', driverOf(node)],
+      ['Silo', node.silo],
       ['Block execution time', node.blockSeconds ? `${count(Math.round(node.blockSeconds * 1000))} ms` : null],
       ['Safe', node.safe ? `block ${count(node.safe.number)}` : null],
       ['Finalized', node.finalized ? `block ${count(node.finalized.number)}` : null],
@@ -60,22 +68,25 @@ export function nodeView(act, model) {
     attribute(remove, 'title', node.configured ? 'This node is defined in the configuration. Remove it there.' : null);
   }
 
-  function showLast(incidents, now) {
-    const latest = latestOf(incidents, node.name);
-    text(said, !latest ? 'none this week' : model().isShared(latest) ? 'See above' : latest.text);
+  function showLast(incidents, problem, now) {
+    // The incident list holds only the newest entries, so in a large outage it lacks some active problems.
+    const active = problem ? [{ ...problem, status: 'open' }] : [];
+    const latest = latestOf([...active, ...incidents], node.name);
+    text(said, latest?.text ?? 'none recently');
     attribute(said, 'title', latest?.text);
-    attribute(said, 'data-tone', !latest ? 'none' : latest.status === 'open' ? levelTone[latest.level] : null);
+    if (latest) attribute(said, 'data-tone', latest.status === 'open' ? levelTone[latest.level] : null);
+    else attribute(said, 'data-tone', 'none');
     text(when, latest ? formatIncidentTime(latest, now) : '');
   }
 
   return {
     root: row.root,
-    update(next) {
-      node = next;
+    update(item) {
+      node = item.node;
       const known = model();
       const now = known.now();
-      const shown = hold(known.lagOf(node), now);
-      const [tone, label] = nodeState(node, known.problemOf(node, true));
+      const shown = hold(item.lag, now);
+      const { tone, label } = item;
       attribute(row.root, 'id', `node-${node.name}`);
       attribute(row.root, 'data-node', node.name);
       attribute(row.root, 'data-state', node.state);
@@ -83,15 +94,21 @@ export function nodeView(act, model) {
       text(row.below, known.chains.length > 1 ? known.nameOfChain(node.chainId) : node.address.replace(/^https?:\/\//, ''));
       attribute(row.below, 'title', node.address);
       word.show(tone, label);
-      text(stateMore, node.state === 'syncing' && node.blocksPerSecond > 0 ? `${rate(node.blocksPerSecond)} blocks/s` : '');
+      const speed = node.state === 'syncing' && node.blocksPerSecond > 0 ? `${rate(node.blocksPerSecond)} blocks/s` : '';
+      text(stateMore, item.detail || speed);
+      text(versionText, node.version ?? '–');
+      attribute(versionText, 'title', node.version);
+      text(driverText, item.driver || '–');
+      text(silo, node.silo ? `silo ${node.silo}` : '');
+      attribute(silo, 'title', node.silo);
       text(lagMain, shown === null ? '–' : about(shown));
       attribute(lag, 'data-tone', tone === 'bad' || tone === 'warn' ? tone : null);
       text(headMain, node.head ? count(node.head.number) : '–');
       text(headMore, node.behind > 0 && node.state !== 'atTip' ? `${count(node.behind)} behind` : '');
       const history = known.histories.get(node.chainId);
       const own = known.incidents.filter(i => i.node === node.name);
-      picture.show(history, history?.nodes.find(n => n.name === node.name)?.lag, own, node.name);
-      showLast(own, now);
+      chart.show(history, history?.nodes.find(n => n.name === node.name)?.lag, own, node.name);
+      showLast(own, item.problem, now);
       row.refresh();
     },
   };

@@ -51,6 +51,15 @@ export function tableRow(columns, numeric, actions, describe) {
   };
 }
 
+/** A row of a table that does not unfold. */
+export function plainRow(columns) {
+  const name = make('span.name');
+  const below = make('span.sub');
+  const cells = columns.map(label => make('td', { role: 'cell', 'data-label': label }));
+  cells[0].append(name, below);
+  return { root: make('tbody', { role: 'rowgroup' }, make('tr', { role: 'row' }, ...cells)), cells, name, below };
+}
+
 /** Pairs of a name and a value; empty values are left out. */
 export function showFacts(list, pairs) {
   const shown = pairs.filter(([, value]) => value);

@@ -1,0 +1,102 @@
+// Computes, filters and sorts the rows of the node table. No DOM access, so that tests can call these functions.
+
+import { count, plural } from './format.js';
+import { atTipLagMax, isProblem, nodeState } from './labels.js';
+
+const collator = new Intl.Collator('en', { numeric: true });
+const tonesByUrgency = ['bad', 'warn', 'busy', 'plain', 'good'];
+const namesMax = 3;
+
+/** Labels of the rolling restart stages in which a node is out of service. */
+const outOfService = { leaving: 'draining', away: 'restarting', returning: 'rejoining' };
+const failures = { failed: 'restart script failed', absent: 'timed out after restart' };
+
+/** Returns the program that advances the node now, or an empty string if that is unknown. */
+export function driverOf(node) {
+  if (node.kind === 'opNode') return 'op-node';
+  if (node.driver === 'op-supernode') return node.driver;
+  if (node.state === 'standby') return 'another driver';
+  if (['starting', 'unreachable', 'stopped', 'paused', 'ahead'].includes(node.state)) return '';
+  return node.failover && !node.failover.failbackAt ? 'OpSync (failover)' : 'OpSync';
+}
+
+/** Returns the tone, label and detail of a node. During its restart, the stage replaces the sync state. */
+function statusOf(node, problem, stage, isRolloutActive) {
+  const [tone, label] = nodeState(node, problem);
+  if (isRolloutActive && outOfService[stage]) {
+    return { tone: problem && isProblem(problem) ? tone : 'busy', label: outOfService[stage], detail: label };
+  }
+
+  return { tone, label, detail: failures[stage] ?? '' };
+}
+
+/** Returns one row per node, the most urgent first. */
+export function fleetRows(model) {
+  const stages = new Map(model.rollout?.nodes.map(n => [n.name, n.stage]));
+  const rows = model.nodes.map(node => {
+    const problem = model.problemOf(node, true);
+    const status = statusOf(node, problem, stages.get(node.name), model.rollout?.held);
+    const lag = model.lagOf(node);
+
+    // A node at the tip is briefly busy with each block, which must not move its row.
+    const isInSync = status.tone === 'good' || (status.tone === 'busy' && lag !== null && lag < atTipLagMax);
+    const isHealthy = isInSync && !problem && !status.detail;
+    const chain = model.nameOfChain(node.chainId);
+    return { node, problem, ...status, isHealthy, chain, driver: driverOf(node), lag };
+  });
+  const urgency = row => row.isHealthy ? tonesByUrgency.length : tonesByUrgency.indexOf(row.tone);
+  return rows.sort((a, b) => urgency(a) - urgency(b));
+}
+
+/** Returns the rows that contain every word of the query. */
+export function filterRows(rows, query) {
+  const terms = query.toLowerCase().split(/\s+/);
+  return rows.filter(({ node, chain, label, detail, driver }) => {
+    const content = [node.name, node.address, node.version, node.silo, chain, label, detail, driver].join(' ').toLowerCase();
+    return terms.every(term => content.includes(term));
+  });
+}
+
+const sortValues = {
+  name: row => row.node.name,
+  lag: row => row.lag,
+  head: row => row.node.head?.number,
+  version: row => row.node.version,
+  driver: row => row.driver || null,
+  silo: row => row.node.silo,
+};
+
+/** Sorts by a column, with unknown values last. The column 'state' is the order of fleetRows. */
+export function sortRows(rows, column, isDescending) {
+  if (column === 'state') return isDescending ? [...rows].reverse() : rows;
+  const valueOf = sortValues[column];
+  const compare = (a, b) => typeof a === 'string' ? collator.compare(a, b) : Math.round(a - b);
+  const known = rows.filter(row => valueOf(row) != null);
+  known.sort((a, b) => compare(valueOf(a), valueOf(b)) * (isDescending ? -1 : 1));
+  return [...known, ...rows.filter(row => valueOf(row) == null)];
+}
+
+/** Summarizes the rows that are folded away. */
+export function describeFolded(rows) {
+  if (rows.length === 0) return '';
+  const healthy = rows.filter(row => row.isHealthy).length;
+  return `${count(rows.length)} more, ${healthy === rows.length ? 'all' : `${count(healthy)} of them`} healthy`;
+}
+
+/** Returns the progress of an unfinished rolling restart, or null if there is none. */
+export function describeRollout(rollout) {
+  const nodes = rollout?.nodes ?? [];
+  const done = nodes.filter(n => n.stage === 'done').length;
+  if (done === nodes.length) return null;
+  const progress = `${count(done)} of ${plural(nodes.length, 'node')} done.`;
+  const share = done / nodes.length;
+  if (!rollout.held) {
+    const detail = rollout.note ?? 'Its command is no longer running. Run it again to resume.';
+    return { tone: 'warn', title: `Rolling restart stopped: ${progress}`, detail, share };
+  }
+
+  const active = nodes.filter(n => outOfService[n.stage]);
+  const sentences = active.slice(0, namesMax).map(n => `${n.name} is ${outOfService[n.stage]}.`);
+  if (active.length > namesMax) sentences.push(`${count(active.length)} nodes are out of service.`);
+  return { tone: 'busy', title: `Rolling restart: ${progress}`, detail: [...sentences, rollout.note].join(' ').trim(), share };
+}

@@ -1,0 +1,86 @@
+// The node table: its filter, sort order and folded rows, and the progress of a rolling restart.
+
+import { Keyed, attribute, byId, make, text } from './dom.js';
+import { describeFolded, describeRollout, filterRows, fleetRows, sortRows } from './fleet.js';
+import { count, plural } from './format.js';
+import { periodName } from './labels.js';
+import { nodeView } from './nodes.js';
+import { shorten } from './row.js';
+
+const rowsShown = 12;
+
+/** Shows one tile per folded node, in the color of its state. */
+function showFolded(rows) {
+  text(byId('nodes-hidden'), describeFolded(rows));
+  const tiles = byId('nodes-tiles');
+  const state = rows.map(row => row.tone).join();
+  if (tiles.drawn === state) return;
+  tiles.drawn = state;
+  tiles.replaceChildren(...rows.map(row => make('i', { 'data-tone': row.tone })));
+}
+
+function showRollout(rollout) {
+  byId('rollout').hidden = !rollout;
+  if (!rollout) return;
+  attribute(byId('rollout'), 'data-tone', rollout.tone);
+  text(byId('rollout-title'), rollout.title);
+  text(byId('rollout-detail'), rollout.detail);
+  byId('rollout-fill').style.inlineSize = `${rollout.share * 100}%`;
+}
+
+/** Returns the render function. */
+export function nodeTable(act, model, redraw) {
+  const table = byId('nodes');
+  const filter = byId('nodes-filter');
+  const sort = byId('nodes-sort');
+  const headers = [...table.querySelectorAll('[data-sort]')];
+  const views = new Keyed(table, () => nodeView(act, model), byId('node-head'));
+  const fold = shorten(byId('nodes-rest'), byId('nodes-all'), rowsShown, redraw);
+  let isDescending = false;
+
+  function sortBy(column, descending = column === 'lag') {
+    sort.value = column;
+    isDescending = descending;
+    redraw();
+  }
+
+  filter.addEventListener('input', redraw);
+  sort.addEventListener('change', () => sortBy(sort.value));
+  for (const header of headers) {
+    header.addEventListener('click', () => {
+      if (header.dataset.sort === sort.value) sortBy(sort.value, !isDescending);
+      else sortBy(header.dataset.sort);
+    });
+  }
+
+  // A problem may link to a node that is folded or filtered out. Its row must exist before the browser follows the link.
+  byId('troubles').addEventListener('click', ({ target }) => {
+    const name = target.getAttribute('href')?.match(/^#node-(.+)/)?.[1];
+    if (!name || byId(`node-${name}`)) return;
+    filter.value = name;
+    render();
+  });
+
+  function render() {
+    const all = fleetRows(model());
+    const matching = sortRows(filterRows(all, filter.value), sort.value, isDescending);
+    const shown = fold(matching, matching.filter(row => !row.isHealthy).length);
+    views.show(shown, row => row.node.name);
+    showFolded(matching.slice(shown.length));
+    showRollout(describeRollout(model().rollout));
+
+    const direction = isDescending ? 'descending' : 'ascending';
+    for (const header of headers) {
+      attribute(header.parentNode, 'aria-sort', header.dataset.sort === sort.value ? direction : null);
+    }
+
+    text(byId('nodes-period'), `Lag, ${periodName(model().hours)}`);
+    text(byId('nodes-sum'), matching.length < all.length ? `${count(matching.length)} of ${plural(all.length, 'node')}` : '');
+    table.hidden = matching.length === 0;
+    byId('nodes-tools').hidden = all.length < 2 && !filter.value;
+    byId('nodes-empty').hidden = all.length > 0 || model().unavailable.includes('nodes');
+    byId('nodes-no-match').hidden = all.length === 0 || matching.length > 0;
+  }
+
+  return render;
+}

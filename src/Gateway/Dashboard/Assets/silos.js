@@ -1,0 +1,33 @@
+// The table of a cluster's silos.
+
+import { Keyed, byId, text } from './dom.js';
+import { count, words } from './format.js';
+import { chip, plainRow } from './row.js';
+
+const tones = { active: 'good', joining: 'busy', stopping: 'busy' };
+
+function siloView() {
+  const { root, name, below, cells: [, state, nodes, problem] } = plainRow(['Silo', 'State', 'Nodes', 'Problem']);
+  const label = chip();
+  state.append(label);
+  return {
+    root,
+    update({ silo, nodeCount }) {
+      text(name, silo.name);
+      text(below, silo.address);
+      label.show(silo.problem ? 'bad' : tones[silo.state] ?? 'plain', words(silo.state));
+      text(nodes, count(nodeCount));
+      text(problem, silo.problem ?? '');
+    },
+  };
+}
+
+/** Returns the render function. */
+export function siloTable() {
+  const views = new Keyed(byId('silos'), siloView, byId('silo-head'));
+  return ({ verdict, nodes }) => {
+    const rows = (verdict?.silos ?? []).map(silo => ({ silo, nodeCount: nodes.filter(n => n.silo === silo.name).length }));
+    views.show(rows, ({ silo }) => `${silo.name}/${silo.address}`);
+    byId('silos-section').hidden = rows.length === 0;
+  };
+}

@@ -1,0 +1,38 @@
+// The table of trusted sources.
+
+import { Keyed, byId, text } from './dom.js';
+import { count, plural } from './format.js';
+import { chip, plainRow } from './row.js';
+
+const kinds = { opNode: 'op-node', execution: 'execution client', supernode: 'op-supernode' };
+
+function sourceView() {
+  const { root, name, below, cells: [, state, safe, problem] } = plainRow(['Source', 'State', 'Safe head', 'Problem']);
+  const label = chip();
+  state.append(label);
+  return {
+    root,
+    update({ chain, source }) {
+      text(name, source.host);
+      text(below, `${kinds[source.kind] ?? source.kind}, ${chain.name}`);
+      if (source.problem) label.show('warn', 'ignored');
+      else label.show('good', 'in use');
+      text(safe, source.safe ? count(source.safe.number) : '');
+      text(problem, source.problem ?? '');
+    },
+  };
+}
+
+/** Returns the render function. */
+export function sourceTable() {
+  const views = new Keyed(byId('sources'), sourceView, byId('source-head'));
+  return model => {
+    // Two sources may share a host and differ only in their path, so the position identifies a source.
+    const rows = [...model.details.values()].flatMap(({ chain, sources }) =>
+      sources.map((source, i) => ({ chain, source, key: `${chain.chainId}/${i}` })));
+    const used = rows.filter(row => !row.source.problem);
+    views.show([...rows.filter(row => row.source.problem), ...used], row => row.key);
+    text(byId('sources-sum'), `${count(used.length)} of ${plural(rows.length, 'source')} in use`);
+    byId('sources-section').hidden = rows.length === 0;
+  };
+}

@@ -1,0 +1,56 @@
+// The rows of the node table.
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { describeFolded, describeRollout, driverOf, filterRows, fleetRows,
+  sortRows } from '../../../src/Gateway/Dashboard/Assets/fleet.js';
+import { Model } from '../../../src/Gateway/Dashboard/Assets/model.js';
+import { scenes } from '../Scenes/scenes.mjs';
+
+const now = Date.parse('2026-12-01T09:00:00Z');
+const names = rows => rows.map(row => row.node.name);
+
+function rowsOf({ verdict, chains, nodes, rollout }) {
+  const model = new Model();
+  model.load({ status: { now: new Date(now).toISOString(), verdict }, details: chains, ranges: [], peers: [], nodes });
+  model.rollout = rollout;
+  return fleetRows(model);
+}
+
+test('A draining node is listed before the healthy ones, but only while the rolling restart runs', () => {
+  const scene = scenes.rollout(now);
+  const { node, tone, label } = rowsOf(scene)[2];
+  assert.deepEqual([node.name, tone, label], ['op-07', 'busy', 'draining']);
+  assert.equal(describeRollout(scene.rollout).title, 'Rolling restart: 6 of 40 nodes done.');
+
+  scene.rollout.held = false;
+  assert.deepEqual(filterRows(rowsOf(scene), 'draining'), []);
+  assert.match(describeRollout(scene.rollout).title, /stopped/);
+  assert.equal(describeRollout({ nodes: [{ stage: 'done' }] }), null);
+});
+
+test('Failing nodes come first even if the health status omits them, and folded ones are not called healthy', () => {
+  const rows = rowsOf({ ...scenes.large(now), verdict: null });
+  assert.ok(rows.slice(0, 31).every(row => row.label === 'unreachable'));
+  assert.equal(describeFolded(rows.slice(24)), '376 more, 368 of them healthy');
+  assert.equal(describeFolded(rows.slice(32)), '368 more, all healthy');
+});
+
+test('The filter requires every word, in any column', () => {
+  assert.deepEqual(names(filterRows(rowsOf(scenes.rollout(now)), ' 2.10  OP-mainnet')), ['op-01', 'op-03']);
+  assert.equal(filterRows(rowsOf(scenes.large(now)), 'unreachable opsync-1').length, 10);
+});
+
+test('Versions sort numerically, with unknown ones last in both directions', () => {
+  const scene = scenes.rollout(now);
+  delete scene.nodes[0].version;
+  const versions = isDescending => [...new Set(sortRows(rowsOf(scene), 'version', isDescending).map(row => row.node.version))];
+  assert.deepEqual(versions(false), ['op-reth 2.3.0', 'op-reth 2.10.0', undefined]);
+  assert.deepEqual(versions(true), ['op-reth 2.10.0', 'op-reth 2.3.0', undefined]);
+});
+
+test('The driver follows failover and failback', () => {
+  assert.equal(driverOf({ state: 'atTip', failover: { failbackAt: null } }), 'OpSync (failover)');
+  assert.equal(driverOf({ state: 'standby', failover: { failbackAt: '2026-12-01T09:00:00Z' } }), 'another driver');
+  assert.equal(driverOf({ state: 'paused' }), '');
+});
