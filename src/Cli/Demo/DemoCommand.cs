@@ -229,7 +229,8 @@ internal static class DemoCommand
                 $"Served to another process over op-node's P2P protocol: {nextBlocks} blocks in {nextSeconds:F1} s."));
         }
 
-        return ok ? ExitCode.Done : outcome.ExitCode != ExitCode.Done ? outcome.ExitCode : ExitCode.Failed;
+        if (outcome.ExitCode != ExitCode.Done) return outcome.ExitCode;
+        return ok ? ExitCode.Done : ExitCode.Failed;
     }
 
     private static async Task<(BlockId Tip, long SszBytes)> MakeChainAsync(

@@ -56,8 +56,12 @@ internal static class NodesCommand
         };
         return Switch(
             remote, nodes, new Command("resume", "Resume a node. A block that it rejected is sent once more.") { fleetOnly },
-            parsed => !parsed.GetValue(fleetOnly) ? ""
-                : parsed.GetValue<bool>("--all") ? "?fleetOnly=true" : throw new UsageException("--fleet-only requires --all."));
+            parsed =>
+            {
+                if (!parsed.GetValue(fleetOnly)) return "";
+                if (!parsed.GetValue<bool>("--all")) throw new UsageException("--fleet-only requires --all.");
+                return "?fleetOnly=true";
+            });
     }
 
     /// <summary>Creates a command that acts on one node or on all nodes.</summary>

@@ -94,7 +94,11 @@ internal sealed class RollingRestartRunner(GatewayClient client, string[] script
     }
 
     /// <summary>Returns the script's exit code, or null while it is running.</summary>
-    private static int? ExitCodeOf(Process? script) => script is null ? NotStarted : script.HasExited ? script.ExitCode : null;
+    private static int? ExitCodeOf(Process? process)
+    {
+        if (process is null) return NotStarted;
+        return process.HasExited ? process.ExitCode : null;
+    }
 
     /// <summary>
     /// Ends the rolling restart so that load balancers use the nodes again. If the request fails, this happens after a minute.

@@ -12,10 +12,13 @@ internal static partial class DisplayFormat
     public static string Duration(double seconds)
     {
         long s = Math.Max(0, (long)Math.Round(seconds));
-        return s < 60 ? $"{s} s"
-            : s < 3_600 ? $"{s / 60} min {s % 60} s"
-            : s < 172_800 ? $"{s / 3_600} h {s % 3_600 / 60} min"
-            : $"{s / 86_400} days";
+        return s switch
+        {
+            < 60 => $"{s} s",
+            < 3_600 => $"{s / 60} min {s % 60} s",
+            < 172_800 => $"{s / 3_600} h {s % 3_600 / 60} min",
+            _ => $"{s / 86_400} days",
+        };
     }
 
     /// <summary>Bytes in decimal units.</summary>

@@ -20,10 +20,12 @@ internal static class ExitCode
     /// Returns the exit code for a range's status. A complete range still fails if the store holds conflicting blocks of equal or
     /// higher trust.
     /// </summary>
-    public static int Of(RangeReport range) =>
-        range.IsProven ? Done
-        : range.State is RangeState.Complete or RangeState.AnchorMismatch or RangeState.DoesNotAttach ? Failed
-        : Incomplete;
+    public static int Of(RangeReport range) => range switch
+    {
+        { IsProven: true } => Done,
+        { State: RangeState.Complete or RangeState.AnchorMismatch or RangeState.DoesNotAttach } => Failed,
+        _ => Incomplete,
+    };
 
     public static int Of(Exception e) => e switch
     {

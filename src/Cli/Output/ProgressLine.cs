@@ -32,8 +32,8 @@ internal sealed class ProgressLine : IDisposable
         _line.Explain(report.IsStalled ? Terminal.Clean(report.StallText) : null);
         double share = all == 0 ? 1 : (double)report.Stored / all;
         int filled = (int)(share * BarWidth);
-        string left = report.IsStalled ? "stalled"
-            : report.Stored < all && _rate > 0.01 ? Left((all - report.Stored) / _rate) : "";
+        string estimate = report.Stored < all && _rate > 0.01 ? Left((all - report.Stored) / _rate) : "";
+        string left = report.IsStalled ? "stalled" : estimate;
         _line.Show(string.Create(
             CultureInfo.InvariantCulture,
             $"[{new string('#', filled)}{new string('.', BarWidth - filled)}] {report.Stored}/{all}  "

@@ -9,8 +9,14 @@ internal static class Prompt
     public static bool CanAsk => !Console.IsInputRedirected && Screen is not null;
 
     /// <summary>The stream for prompts: stderr, or stdout if stderr is redirected.</summary>
-    private static TextWriter? Screen =>
-        !Console.IsErrorRedirected ? Console.Error : !Console.IsOutputRedirected ? Console.Out : null;
+    private static TextWriter? Screen
+    {
+        get
+        {
+            if (!Console.IsErrorRedirected) return Console.Error;
+            return Console.IsOutputRedirected ? null : Console.Out;
+        }
+    }
 
     /// <summary>Returns true if the user confirms or stdin is redirected.</summary>
     /// <exception cref="UsageException">Input is interactive, but both output streams are redirected.</exception>

@@ -27,7 +27,8 @@ internal static class ShortId
     public static string? Find(string text, IEnumerable<string> ids)
     {
         string[] found = [.. ids.Where(id => id.StartsWith(text, StringComparison.Ordinal))];
-        if (found.Length <= 1 || found.Contains(text)) return found.Length == 0 ? null : found.Length == 1 ? found[0] : text;
+        if (found.Length <= 1) return found.FirstOrDefault();
+        if (found.Contains(text)) return text;
         Func<string, string> shorten = Within(found);
         string some = string.Join(", ", found.Take(5).Select(shorten)) + (found.Length > 5 ? ", ..." : "");
         throw new UsageException($"Ambiguous prefix '{text}' matches {found.Length} ids: {some}. Specify a longer prefix.");

@@ -202,7 +202,8 @@ internal sealed class GatewayClient : IDisposable
             "not-blocked" => "'opsync peers blocked' shows the blocklist.",
             _ => null,
         };
+        if (advice is null) return detail;
         int end = detail.LastIndexOf("; ", StringComparison.Ordinal);
-        return advice is null ? detail : $"{(end < 0 ? detail.TrimEnd('.') : detail[..end])}; {advice}";
+        return $"{(end < 0 ? detail.TrimEnd('.') : detail[..end])}; {advice}";
     }
 }

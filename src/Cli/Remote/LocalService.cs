@@ -59,9 +59,11 @@ internal sealed record LocalService(Uri Address, JwtSecret? Secret, string? Iden
     }
 
     /// <summary>Maps a wildcard listen address to loopback.</summary>
-    public static IPEndPoint Reachable(IPEndPoint endpoint) =>
-        endpoint.Address.Equals(IPAddress.Any) ? new IPEndPoint(IPAddress.Loopback, endpoint.Port)
-            : endpoint.Address.Equals(IPAddress.IPv6Any) ? new IPEndPoint(IPAddress.IPv6Loopback, endpoint.Port) : endpoint;
+    public static IPEndPoint Reachable(IPEndPoint endpoint)
+    {
+        if (endpoint.Address.Equals(IPAddress.Any)) return new IPEndPoint(IPAddress.Loopback, endpoint.Port);
+        return endpoint.Address.Equals(IPAddress.IPv6Any) ? new IPEndPoint(IPAddress.IPv6Loopback, endpoint.Port) : endpoint;
+    }
 
     private static string? FindIdentity(SettingValues values)
     {

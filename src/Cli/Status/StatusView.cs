@@ -110,11 +110,12 @@ internal sealed class StatusView(int? width, bool isColored)
     }
 
     /// <summary>Returns the prefix that identifies the nodes or chain affected by a group of problems.</summary>
-    private static string NameOf(IReadOnlyList<Incident> group, StatusJson status) =>
-        Incidents.FormatNodes(group) is { } nodes ? $"{nodes}: "
-        : group[0].ChainId is { } id && status.Chains.Length > 1
-            ? $"{status.Chains.FirstOrDefault(c => c.ChainId == id)?.Name ?? $"chain {id}"}: "
-        : "";
+    private static string NameOf(IReadOnlyList<Incident> group, StatusJson status)
+    {
+        if (Incidents.FormatNodes(group) is { } nodes) return $"{nodes}: ";
+        if (group[0].ChainId is not { } id || status.Chains.Length <= 1) return "";
+        return $"{status.Chains.FirstOrDefault(c => c.ChainId == id)?.Name ?? $"chain {id}"}: ";
+    }
 
     private void Add(string text, Tone tone = Tone.Plain, int indent = 0)
     {

@@ -78,8 +78,8 @@ public sealed class SampleState
             }
 
             Hash32 root = storage.Finish();
-            Hash32 code = number >= _contracts ? StateAccount.EmptyCodeHash
-                : codes[number < _codes ? number : random.Next(1 + random.Next(_codes))];
+            Hash32 code = StateAccount.EmptyCodeHash;
+            if (number < _contracts) code = codes[number < _codes ? number : random.Next(1 + random.Next(_codes))];
             state.Add(key, value.AsSpan(0, new StateAccount(1, Unit * ((ulong)number + 1), root, code).Write(value)));
             while (built.TryDequeue(out (StateItemKey, byte[]) node)) yield return node;
         }

@@ -44,11 +44,12 @@ internal static class FleetEndpoints
     }
 
     /// <summary>Validates the parameters of a pause. Returns null if they are valid.</summary>
-    public static IResult? Check(int? seconds, string? why) =>
-        seconds is < 1 or > PauseMax ? Problem.Bad("bad-seconds", $"seconds must be from 1 to {PauseMax}.")
-            : seconds is null && why is not null ? Problem.Bad("bad-reason", "why is allowed only with seconds.")
-            : why?.Length > ReasonMax ? Problem.Bad("bad-reason", $"why must be at most {ReasonMax} characters.")
-            : null;
+    public static IResult? Check(int? seconds, string? why)
+    {
+        if (seconds is < 1 or > PauseMax) return Problem.Bad("bad-seconds", $"seconds must be from 1 to {PauseMax}.");
+        if (seconds is null && why is not null) return Problem.Bad("bad-reason", "why is allowed only with seconds.");
+        return why?.Length > ReasonMax ? Problem.Bad("bad-reason", $"why must be at most {ReasonMax} characters.") : null;
+    }
 
     private static async Task<IResult> ShowAsync(IGrainFactory grains) =>
         TypedResults.Ok(await grains.GetFleet().GetReport());
@@ -86,10 +87,13 @@ internal static class FleetEndpoints
     }
 
     /// <summary>Formats a decision for the audit log. The value for a node is only a fingerprint of its setup.</summary>
-    private static string Describe(PairEntry decision) => PlainText.Clean(
-        decision.Key.StartsWith("node/", StringComparison.Ordinal)
-            ? $"{decision.Key}={(decision.Value.Length > 0 ? "added" : "removed")}"
-            : $"{decision.Key}={(decision.Value.StartsWith("paused", StringComparison.Ordinal) ? "paused" : "resumed")}");
+    private static string Describe(PairEntry decision)
+    {
+        string action;
+        if (decision.Key.StartsWith("node/", StringComparison.Ordinal)) action = decision.Value.Length > 0 ? "added" : "removed";
+        else action = decision.Value.StartsWith("paused", StringComparison.Ordinal) ? "paused" : "resumed";
+        return PlainText.Clean($"{decision.Key}={action}");
+    }
 
     private static async Task<IResult> StepAsync(RollingRestartStepPost body, IGrainFactory grains) =>
         body is { Command: not null, Scripts: not null } ? ToResult(await grains.GetFleet().StepRollingRestart(body))

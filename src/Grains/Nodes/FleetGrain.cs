@@ -75,9 +75,7 @@ internal sealed class FleetGrain(
             Patience = Seconds(post.Patience) ?? defaults.Patience,
         })
         { IsFromStart = post.Anew };
-        string? refusal = !_isFleetComplete ? "The status of some nodes is unavailable. Try again in a moment."
-            : Remote.IsIdle() ? _controller.Begin(spec, _fleet, Now)
-            : "The other instance of the HA pair is restarting nodes. Try again when it has finished.";
+        string? refusal = Begin(spec);
         if (refusal is null) await AdvanceAsync();
         return BuildReport() with { Refusal = refusal };
     }
@@ -133,6 +131,14 @@ internal sealed class FleetGrain(
     }
 
     public Task ReceiveReminder(string reminderName, TickStatus status) => OnReminderAsync();
+
+    /// <returns>The reason for rejecting the rolling restart; null if it started.</returns>
+    private string? Begin(RollingRestartSpec spec)
+    {
+        if (!_isFleetComplete) return "The status of some nodes is unavailable. Try again in a moment.";
+        if (!Remote.IsIdle()) return "The other instance of the HA pair is restarting nodes. Try again when it has finished.";
+        return _controller.Begin(spec, _fleet, Now);
+    }
 
     private async Task OnTick()
     {
