@@ -38,6 +38,7 @@ const refresher = new Refresher(detail => {
 });
 const open = forms({
   chains: () => model.chains.map(c => c.name),
+  nodeNames: () => model.nodes.map(n => n.name),
   status: () => model.status,
   async done(form, answer, values) {
     const set = { node: 'setNode', pause: 'setNode', range: 'setRange', peer: 'setPeer' }[form];

@@ -6,7 +6,7 @@ import { about, bytes, count, plural, rate } from './format.js';
 import { lagChart, rateChart } from './charts.js';
 import { chip, showFacts, unfold } from './row.js';
 import { gapsOf, countMissing, pieces, stretches } from './scale.js';
-import { chainState, isEnded, describeHeads } from './labels.js';
+import { chainState, isEnded, describeHeads, describePeers } from './labels.js';
 
 const gapsListed = 20;
 const onlyMissing = /^(\S+ )?blocks? (is|are) missing up to block [0-9]+\.$/i;   // from FollowStatus.cs; the strip shows it
@@ -169,7 +169,7 @@ export function chainView(act, model) {
     if (!box.hidden) showGaps(detail.islands.length > 0 ? gapsOf(detail, open) : []);
   }
 
-  function showStore({ store, blocks, signer, usablePeers, peers }) {
+  function showStore({ store, blocks, signer, usablePeers, peers, gossipOnlyPeers }) {
     const free = store?.freeBytes != null && `${bytes(store.freeBytes)} free`;
     const lasts = store?.daysLeft != null && `for about ${plural(Math.floor(store.daysLeft), 'day')}`;
     showFacts(facts, [
@@ -177,7 +177,7 @@ export function chainView(act, model) {
       ['Retention', store?.keep ? `the newest ${store.keep}` : 'all'],
       ['Disk space', store?.problem ?? [free, lasts].filter(Boolean).join(', ')],
       ['Pruning', store?.pruning ? `blocks below ${count(store.pruning)}` : null],
-      ['Peers', `${count(usablePeers)} of ${count(peers)} usable`],
+      ['Peers', describePeers(usablePeers, peers, gossipOnlyPeers)],
       ['Signer', signer && describeSigner(signer)],
     ]);
   }

@@ -35,7 +35,9 @@ export function fleetRows(model) {
   const stages = new Map(model.rollout?.nodes.map(n => [n.name, n.stage]));
   const rows = model.nodes.map(node => {
     const problem = model.problemOf(node, true);
-    const status = statusOf(node, problem, stages.get(node.name), model.rollout?.held);
+    const status = model.rollout?.restartedByPair?.includes(node.name)
+      ? statusOf(node, problem, 'away', true)
+      : statusOf(node, problem, stages.get(node.name), model.rollout?.held);
     const lag = model.lagOf(node);
 
     // A node at the tip is briefly busy with each block, which must not move its row.

@@ -79,6 +79,8 @@ export const formSpecs = {
         isExtra: true,
       },
     ],
+    question: ({ name }, nodeNames) =>
+      nodeNames.includes(name) && `${name} already exists. This replaces all of its settings, including its JWT secret.`,
     read(v) {
       if (!/^[A-Za-z0-9][A-Za-z0-9._-]*$/.test(v.name.trim())) {
         throw new Error('A name may contain letters, digits, dots, dashes and underscores, but no spaces.');

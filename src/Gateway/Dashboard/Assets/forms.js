@@ -63,7 +63,7 @@ function field(given, chains, change) {
 }
 
 /** The shared form, rebuilt for each spec. done(name, answer) receives the response promise; chains() lists the chains. */
-function actionForm({ chains, done }) {
+function actionForm({ chains, nodeNames, done }) {
   const form = byId('action-form');
   const place = byId('action-fields');
   const box = byId('action-dialog');
@@ -96,15 +96,18 @@ function actionForm({ chains, done }) {
     // The idempotency key changes only with the content, so a retry after a lost response has no second effect.
     const { path, body } = spec.read(values());
     const content = path + JSON.stringify(body);
-    if (spec.question && !await ask(`${spec.title}?`, spec.question(body), spec.verb)) return false;
-    if (content !== sent) [key, sent] = [newKey(), content];
+    const question = spec.question?.(body, nodeNames());
+    if (question && !await ask(`${spec.title}?`, question, spec.verb)) return false;
+    if (content !== sent) key = newKey();
+    sent = content;
     await done(name, call('POST', path, body, { key }), values());
     sent = '';
     return true;
   });
 
   return (wanted, given = {}) => {
-    [spec, name] = [formSpecs[wanted], wanted];
+    spec = formSpecs[wanted];
+    name = wanted;
     fields = spec.fields.map(f => field(f, chains(), change));
     extra = make('details', {}, make('summary', {}, 'More'), ...fields.filter(f => f.given.isExtra).map(f => f.root));
     place.replaceChildren(...fields.filter(f => !f.given.isExtra).map(f => f.root), extra);

@@ -6,7 +6,7 @@ export const isEnded = range => range.state !== 'running' && range.state !== 'pa
 
 export const isStalled = range => range.state === 'running' && range.stall !== null;
 
-export const peerName = id => /^(rpc|eth):/.test(id) ? id : short(id, 4, 8);
+export const peerName = id => /^(rpc|eth|node):/.test(id) ? id : short(id, 4, 8);
 
 export const rangeName = range => `${count(range.first)} – ${count(range.last)}`;
 
@@ -139,6 +139,10 @@ export function peerState(peer, now) {
   }
   return ['warn', 'problem', peer.state];
 }
+
+/** Summarizes how many peers can serve missing blocks. */
+export const describePeers = (usable, total, gossipOnly) =>
+  `${count(usable)} of ${plural(total, 'peer')} usable${gossipOnly > 0 ? `, ${count(gossipOnly)} gossip only` : ''}`;
 
 /** Describes a peer's misbehavior; empty if there is none. */
 export function describeMisbehavior(peer) {

@@ -2,7 +2,7 @@
 
 import { chainView } from './chains.js';
 import { Keyed, attribute, byId, make, text } from './dom.js';
-import { count, moment, plural } from './format.js';
+import { count, moment } from './format.js';
 import { nodeTable } from './node-table.js';
 import { historyView } from './history.js';
 import { peerView } from './peers.js';
@@ -10,7 +10,7 @@ import { jobView, rangeView } from './ranges.js';
 import { shorten } from './row.js';
 import { siloTable } from './silos.js';
 import { sourceTable } from './sources.js';
-import { isEnded, isStalled, listed, peerStatus, withReasons } from './labels.js';
+import { describePeers, isEnded, isStalled, listed, peerStatus, withReasons } from './labels.js';
 
 const rangesShown = 8;
 const peersShown = 8;
@@ -79,12 +79,9 @@ export function lists(act, model, redraw) {
     byId('peers').hidden = all.length === 0;
     byId('peers-empty').hidden = all.length > 0 || known.unavailable.includes('peers');
     text(byId('peers-hidden'), shown.length < all.length ? `${count(all.length - shown.length)} more` : '');
-    text(
-      byId('peers-sum'),
-      all.length === 0
-        ? ''
-        : `${count(all.filter(p => peerStatus(p) === 'ok').length)} of ${plural(all.length, 'peer')} usable`,
-    );
+    const connected = all.filter(p => peerStatus(p) === 'ok');
+    const gossipOnly = connected.filter(p => p.gossipOnly).length;
+    text(byId('peers-sum'), all.length === 0 ? '' : describePeers(connected.length - gossipOnly, all.length, gossipOnly));
     const networks = known.blocked.filter(b => b.kind !== 'peer' && b.byOperator);
     blocked.show(networks, entry => entry.subject);
     byId('blocked').hidden = networks.length === 0;
