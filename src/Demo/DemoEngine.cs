@@ -1,6 +1,3 @@
-using System.Net;
-using System.Net.Sockets;
-using System.Text;
 using System.Text.Json;
 using OpSync.Codec.Primitives;
 
@@ -11,10 +8,9 @@ internal sealed class DemoEngine : IAsyncDisposable
 {
     private readonly ulong _chainId;
     private readonly Dictionary<string, ulong> _heights = [];
-    private readonly Dictionary<string, string> _hashes = [];   // by height in hex; the demo chain has no reorgs
-    private readonly HttpListener _listener = new();
+    private readonly Dictionary<string, string> _hashes = [];   // by tag or height in hex; the demo chain has no reorgs
+    private readonly DemoRpcServer _server;
     private readonly Lock _lock = new();
-    private readonly Task _serving;
     private readonly TaskCompletionSource _done = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly ulong _targetHeight;
     private string _head = "";
@@ -26,51 +22,41 @@ internal sealed class DemoEngine : IAsyncDisposable
         _chainId = chainId;
         _targetHeight = targetHeight;
         Import(head);
-        Url = $"http://127.0.0.1:{FindFreePort()}/";
-        _listener.Prefixes.Add(Url);
-        _listener.Start();
-        _serving = Task.Run(ServeAsync);
+        _server = new DemoRpcServer((method, parameters) =>
+        {
+            lock (_lock) return Task.FromResult(Handle(method, parameters));
+        });
     }
 
-    public string Url { get; }
+    public string Url => _server.Url;
 
     /// <summary>Completes when a forkchoice update reaches the target height.</summary>
     public Task Done => _done.Task;
 
-    /// <summary>Adds a block and makes it the head, as the client's own op-node would.</summary>
+    /// <summary>Adds a block and advances the head to it, as the client's own op-node would.</summary>
     public void Import(BlockId block)
     {
-        lock (_lock) Add(_head = block.Hash.ToString(), block.Number);
-    }
-
-    public async ValueTask DisposeAsync()
-    {
-        _listener.Close();
-        await _serving.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-    }
-
-    private async Task ServeAsync()
-    {
-        while (true)
+        lock (_lock)
         {
-            HttpListenerContext context = await _listener.GetContextAsync();
-            try
-            {
-                using JsonDocument call = await JsonDocument.ParseAsync(context.Request.InputStream);
-                string method = call.RootElement.GetProperty("method").GetString()!;
-                string? result;
-                lock (_lock) result = Handle(method, call.RootElement.GetProperty("params"));
-                string body = result is null
-                    ? "\"error\":{\"code\":-32601,\"message\":\"method not found\"}" : $"\"result\":{result}";
-                context.Response.Close(Encoding.UTF8.GetBytes($"{{\"jsonrpc\":\"2.0\",\"id\":1,{body}}}"), willBlock: false);
-            }
-            catch (Exception e) when (e is HttpListenerException or IOException or JsonException)
-            {
-                // The status table shows this URL, so a browser may open it. Keep serving OpSync.
-                context.Response.Abort();
-            }
+            string hash = block.Hash.ToString();
+            Add(hash, block.Number);
+            if (block.Number >= _heights.GetValueOrDefault(_head)) _head = hash;
         }
     }
+
+    /// <summary>Sets the safe and finalized heads, as the client's own op-node would.</summary>
+    public void SetDerived(BlockId safe, BlockId finalized)
+    {
+        lock (_lock)
+        {
+            Add(safe.Hash.ToString(), safe.Number);
+            Add(finalized.Hash.ToString(), finalized.Number);
+            SetTag("safe", safe.Hash.ToString());
+            SetTag("finalized", finalized.Hash.ToString());
+        }
+    }
+
+    public ValueTask DisposeAsync() => _server.DisposeAsync();
 
     /// <returns>The JSON result, or null for an unsupported method.</returns>
     private string? Handle(string method, JsonElement parameters)
@@ -81,7 +67,7 @@ internal sealed class DemoEngine : IAsyncDisposable
             case "eth_blockNumber": return $"\"0x{_heights[_head]:x}\"";
             case "eth_syncing": return "false";
             case "web3_clientVersion": return "\"stub/v1.0.0\"";
-            case "eth_getBlockByNumber":
+            case "eth_getBlockByNumber" when !parameters[1].GetBoolean():   // the stub keeps no transactions
                 string which = parameters[0].GetString()!;
                 string? hash = which == "latest" ? _head : _hashes.GetValueOrDefault(which);
                 return hash is null ? "null" : $"{{\"number\":\"0x{_heights[hash]:x}\",\"hash\":\"{hash}\"}}";
@@ -89,6 +75,8 @@ internal sealed class DemoEngine : IAsyncDisposable
                 string head = parameters[0].GetProperty("headBlockHash").GetString()!;
                 bool isKnown = _heights.TryGetValue(head, out ulong height);
                 if (isKnown) _head = head;
+                SetTag("safe", parameters[0].GetProperty("safeBlockHash").GetString()!);
+                SetTag("finalized", parameters[0].GetProperty("finalizedBlockHash").GetString()!);
                 if (isKnown && height >= _targetHeight) _done.TrySetResult();
                 return $"{{\"payloadStatus\":{Status(isKnown)}}}";
             case var other when other.StartsWith("engine_newPayload", StringComparison.Ordinal):
@@ -108,10 +96,8 @@ internal sealed class DemoEngine : IAsyncDisposable
 
     private static string Status(bool isValid) => $"{{\"status\":\"{(isValid ? "VALID" : "SYNCING")}\"}}";
 
-    private static int FindFreePort()
+    private void SetTag(string tag, string hash)
     {
-        using TcpListener probe = new(IPAddress.Loopback, 0);
-        probe.Start();
-        return ((IPEndPoint)probe.LocalEndpoint).Port;
+        if (_heights.ContainsKey(hash)) _hashes[tag] = hash;
     }
 }

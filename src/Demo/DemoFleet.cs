@@ -2,11 +2,10 @@ using System.Globalization;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Storage;
-using OpSync.Sync.Storing;
 
 namespace OpSync.Demo;
 
-/// <summary>A sequencer, three stub execution clients, and an <c>opsync up</c> that keeps the clients at the tip.</summary>
+/// <summary>A sequencer, stub op-nodes and execution clients, and an <c>opsync up</c> that keeps them at the tip.</summary>
 public sealed class DemoFleet : IAsyncDisposable
 {
     /// <summary>Starts at the tip and has no op-node.</summary>
@@ -15,21 +14,22 @@ public sealed class DemoFleet : IAsyncDisposable
     /// <summary>Starts at genesis and has no op-node.</summary>
     public const string LaggingNode = "replica-2";
 
-    /// <summary>Is driven by its own op-node until <see cref="StopOpNodeAsync"/>.</summary>
+    /// <summary>Is driven by its own op-node unless that is stopped.</summary>
     public const string FailoverNode = "replica-3";
 
-    public const int NodeCount = 3;
+    /// <summary>The op-node of <see cref="FailoverNode"/>.</summary>
+    public const string OpNode = "op-node-3";
+
+    public const int NodeCount = 4;
 
     /// <summary>Length of the chain at startup.</summary>
     public const int InitialBlocks = 1_000;
 
-    private static readonly TimeSpan OpNodeInterval = TimeSpan.FromMilliseconds(250);
-
     private readonly List<DemoProcess> _processes = [];
     private readonly List<DemoEngine> _clients = [];
-    private readonly CancellationTokenSource _stopOpNode = new();
     private DataDirectory? _sequencerStore;
-    private Task<ulong> _opNode = Task.FromResult(0UL);
+    private DemoOpNode? _source;
+    private DemoOpNode? _opNode;
 
     /// <summary>Starts all components.</summary>
     /// <param name="directory">An empty directory for the configuration and the data.</param>
@@ -51,19 +51,22 @@ public sealed class DemoFleet : IAsyncDisposable
         BlockId tip = await _sequencerStore.Blocks.GetHeadAsync(TrustRank.Signed, cancellationToken)
             ?? throw new IOException("The demo sequencer stored no blocks.");
         foreach (BlockId head in (BlockId[])[tip, chain.Genesis, tip]) _clients.Add(new DemoEngine(chain.ChainId, head));
-        _opNode = RunOpNodeAsync(_sequencerStore.Blocks, _clients[2], tip.Number);
+        _source = new DemoOpNode(chain, _sequencerStore.Blocks, tip.Number, client: null);
+        _opNode = new DemoOpNode(chain, _sequencerStore.Blocks, tip.Number, _clients[2]);
 
         string config = Path.Combine(directory, "opsync.json");
         await File.WriteAllTextAsync(config, $$"""
             {
               "dataDir": "data",
               "chains": [
-                { "name": "demo", "rollup": "rollup.json", "signer": "{{sequencer[1]}}", "peers": ["{{sequencer[0]}}"] }
+                { "name": "demo", "rollup": "rollup.json", "signer": "{{sequencer[1]}}", "peers": ["{{sequencer[0]}}"],
+                  "source": "{{_source.Url}}" }
               ],
               "nodes": [
                 { "name": "{{SyncedNode}}", "engine": "{{_clients[0].Url}}", "driver": "opsync" },
                 { "name": "{{LaggingNode}}", "engine": "{{_clients[1].Url}}", "driver": "opsync" },
-                { "name": "{{FailoverNode}}", "engine": "{{_clients[2].Url}}" }
+                { "name": "{{FailoverNode}}", "engine": "{{_clients[2].Url}}" },
+                { "name": "{{OpNode}}", "opNode": "{{_opNode.Url}}" }
               ],
               "p2p": { "listen": "none", "peerRate": 100000 },
               "http": { "listen": "127.0.0.1:0" },
@@ -82,32 +85,22 @@ public sealed class DemoFleet : IAsyncDisposable
 
     /// <summary>Stops the op-node of <see cref="FailoverNode"/>.</summary>
     /// <returns>The height of the last block that the op-node delivered.</returns>
-    public async Task<ulong> StopOpNodeAsync()
+    public ulong StopOpNode()
     {
-        await _stopOpNode.CancelAsync();
-        return await _opNode;
+        _opNode!.IsUp = false;
+        return _opNode.Height;
     }
+
+    /// <summary>Starts the op-node of <see cref="FailoverNode"/> again.</summary>
+    public void StartOpNode() => _opNode!.IsUp = true;
 
     public async ValueTask DisposeAsync()
     {
-        await ((Task)StopOpNodeAsync()).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (_sequencerStore is not null) await _sequencerStore.DisposeAsync();
-
         // Stop OpSync first, so that it does not log the other components as unreachable.
         foreach (DemoProcess process in Enumerable.Reverse(_processes)) process.Dispose();
+        if (_source is not null) await _source.DisposeAsync();
+        if (_opNode is not null) await _opNode.DisposeAsync();
+        if (_sequencerStore is not null) await _sequencerStore.DisposeAsync();
         foreach (DemoEngine client in _clients) await client.DisposeAsync();
-        _stopOpNode.Dispose();
-    }
-
-    /// <summary>Acts as a client's op-node: delivers the sequencer's blocks without involving OpSync.</summary>
-    private async Task<ulong> RunOpNodeAsync(IBlockStore sequencer, DemoEngine client, ulong height)
-    {
-        while (true)
-        {
-            await Task.Delay(OpNodeInterval, _stopOpNode.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            if (_stopOpNode.IsCancellationRequested) return height;
-            for (; await sequencer.GetAsync(height + 1, TrustRank.Signed, CancellationToken.None) is { } block; height++)
-                client.Import(block.Id);
-        }
     }
 }

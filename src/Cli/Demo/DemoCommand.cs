@@ -76,15 +76,7 @@ internal static class DemoCommand
                 throw new UsageException("--keep-running cannot be combined with --json or --tour, which run no replicas.");
             PeerLinkOptions links = new() { SpanBlocksMax = parsed.GetValue(spanBlocks) };
             string? kept = parsed.GetValue(dataDir);
-            if (kept is not null && Directory.Exists(kept) && Directory.EnumerateFileSystemEntries(kept).Any())
-            {
-                throw new UsageException(
-                    $"--data-dir '{kept}' is not empty. The demo generates its own chain: specify a new or empty directory.");
-            }
-
-            string directory = kept is not null
-                ? Directory.CreateDirectory(kept).FullName
-                : Directory.CreateTempSubdirectory("opsync-demo-").FullName;
+            string directory = CreateDirectory(kept);
             try
             {
                 if (parsed.GetValue(tour))
@@ -112,6 +104,19 @@ internal static class DemoCommand
             }
         });
         return command;
+    }
+
+    /// <param name="kept">The directory from the command line, or null for a temporary one.</param>
+    private static string CreateDirectory(string? kept)
+    {
+        if (kept is null) return Directory.CreateTempSubdirectory("opsync-demo-").FullName;
+        if (Directory.Exists(kept) && Directory.EnumerateFileSystemEntries(kept).Any())
+        {
+            throw new UsageException(
+                $"--data-dir '{kept}' is not empty. The demo generates its own chain: specify a new or empty directory.");
+        }
+
+        return Directory.CreateDirectory(kept).FullName;
     }
 
     private static async Task<int> RunAsync(
@@ -163,7 +168,11 @@ internal static class DemoCommand
             First = tip.Number - (ulong)count + 1,
             Last = tip.Number,
             Anchor = tip,
+            AnchorRank = TrustRank.Finalized,   // only a finalized block proves that a peer is malicious
             Addresses = addresses,
+
+            // Otherwise, the honest peers may finish before the malicious one responds. Measurements do not wait for it.
+            FirstPeer = !json && roles[^1] == DemoRole.Lying ? addresses[^1].Id : null,
             LogLevel = verbose ? LogLevel.Information : LogLevel.Error,
             Peers = new PeerPolicyOptions { Rate = 1e6, Burst = 1_000_000, LearnsRate = false, InFlightMax = 32 },
             Links = links,
@@ -209,28 +218,28 @@ internal static class DemoCommand
             NextPeerQuarantined = quarantined,
             Ok = ok,
         };
-        if (json)
-        {
-            Console.Out.WriteLine(JsonSerializer.Serialize(result, CliJson.Default.DemoJson));
-        }
-        else
-        {
-            SyncPrinter.PrintSummary(sync);
-            SyncPrinter.PrintPeers(sync.Peers, result.Roles);
-            WriteMessage(problem is null
-                ? $"Verified: {verified} stored blocks decoded, hashed and linked to the anchor."
-                : $"Verification failed: {problem}");
-            WriteMessage(string.Create(
-                CultureInfo.InvariantCulture,
-                $"Persisted at {result.StoredMegabytesPerSecond} MB/s in {outcome.Commits} commits ({result.BlocksPerCommit} "
-                    + $"blocks each). Raw synced writes on this disk: {result.RawSyncedWriteMegabytesPerSecond} MB/s."));
-            WriteMessage(string.Create(
-                CultureInfo.InvariantCulture,
-                $"Served to another process over op-node's P2P protocol: {nextBlocks} blocks in {nextSeconds:F1} s."));
-        }
-
+        if (json) Console.Out.WriteLine(JsonSerializer.Serialize(result, CliJson.Default.DemoJson));
+        else PrintResult(result, problem);
         if (outcome.ExitCode != ExitCode.Done) return outcome.ExitCode;
         return ok ? ExitCode.Done : ExitCode.Failed;
+    }
+
+    private static void PrintResult(DemoJson result, string? problem)
+    {
+        SyncPrinter.PrintSummary(result.Sync);
+        SyncPrinter.PrintPeers(result.Sync.Peers, result.Roles);
+        if (result.Sync.Peers.Any(static p => p.Rejected > 0))
+            WriteMessage("The lying peer was caught: its forged blocks do not link to the finalized anchor.");
+        WriteMessage(problem is null
+            ? $"Verified: {result.Verified} stored blocks decoded, hashed and linked to the anchor."
+            : $"Verification failed: {problem}");
+        WriteMessage(string.Create(
+            CultureInfo.InvariantCulture,
+            $"Persisted at {result.StoredMegabytesPerSecond} MB/s in {result.Commits} commits ({result.BlocksPerCommit} "
+                + $"blocks each). Raw synced writes on this disk: {result.RawSyncedWriteMegabytesPerSecond} MB/s."));
+        WriteMessage(string.Create(
+            CultureInfo.InvariantCulture,
+            $"Served to another process over P2P: {result.NextPeerBlocks} blocks in {result.NextPeerSeconds:F1} s."));
     }
 
     private static async Task<(BlockId Tip, long SszBytes)> MakeChainAsync(

@@ -8,7 +8,7 @@ using OpSync.Gateway.Json;
 
 namespace OpSync.Cli.Demo;
 
-/// <summary>The second part of <c>opsync demo</c>: a catch-up and a failover, shown as <c>opsync status</c> shows them.</summary>
+/// <summary>The second part of <c>opsync demo</c>: shows the status after a catch-up, a failover and a failback.</summary>
 internal static class FleetDemo
 {
     private static readonly TimeSpan StepTimeout = TimeSpan.FromMinutes(2);
@@ -24,22 +24,26 @@ internal static class FleetDemo
             Part 2: keep three replicas at the tip. The replicas are stubs that serve the Engine API.
               {DemoFleet.SyncedNode} has no op-node.
               {DemoFleet.LaggingNode} has no op-node and joins {DemoFleet.InitialBlocks} blocks behind.
-              {DemoFleet.FailoverNode} has its own op-node, so OpSync is on standby for it.
-            Starting a sequencer and 'opsync up' ...
+              {DemoFleet.FailoverNode} is driven by {DemoFleet.OpNode}, so OpSync is on standby for it.
+            Starting a sequencer, a trusted source and 'opsync up' ...
             """);
         await using DemoFleet fleet = new();
         Uri url = await fleet.StartAsync(Directory.CreateDirectory(directory).FullName, verbose, cancellationToken);
         using GatewayClient client = new(url, token: null);
-        if (!await ShowWhenAsync(client, HasCaughtUp, cancellationToken)) return ExitCode.Incomplete;
+        if (!await ShowWhenAsync(client, IsHealthy, cancellationToken)) return ExitCode.Incomplete;
 
-        ulong stoppedAt = await fleet.StopOpNodeAsync();
+        ulong stoppedAt = fleet.StopOpNode();
         Terminal.WriteError(
             $"\n{DemoFleet.LaggingNode} has caught up. "
             + $"Stopping the op-node of {DemoFleet.FailoverNode} at block {stoppedAt} ...");
         if (!await ShowWhenAsync(client, status => HasFailedOver(status, stoppedAt), cancellationToken))
             return ExitCode.Incomplete;
 
-        Terminal.WriteError($"\nOpSync took over {DemoFleet.FailoverNode}. All three replicas are at the tip.");
+        Terminal.WriteError($"\nOpSync took over {DemoFleet.FailoverNode}. Starting its op-node again ...");
+        fleet.StartOpNode();
+        if (!await ShowWhenAsync(client, IsHealthy, cancellationToken)) return ExitCode.Incomplete;
+
+        Terminal.WriteError($"\nOpSync is on standby for {DemoFleet.FailoverNode} again. All three replicas are at the tip.");
         onDone();
         if (!keepRunning) return ExitCode.Done;
 
@@ -49,13 +53,14 @@ internal static class FleetDemo
         return ExitCode.Done;
     }
 
-    private static bool HasCaughtUp(StatusJson status) => status.Verdict is { State: not HealthState.CatchingUp }
+    private static bool IsHealthy(StatusJson status) =>
+        status is { Verdict.State: HealthState.Well, Chains: [{ Safe: not null, Finalized: not null }] }
         && status.Nodes?.Count(static n => n.State == (n.Name == DemoFleet.FailoverNode ? NodeState.Standby : NodeState.AtTip))
             == DemoFleet.NodeCount;
 
-    /// <summary>Ignores the health status, because a stopped op-node is a problem even after a successful failover.</summary>
-    private static bool HasFailedOver(StatusJson status, ulong stoppedAt) =>
-        status.Nodes?.Count(n => n.State == NodeState.AtTip && n.Head?.Number > stoppedAt) == DemoFleet.NodeCount;
+    /// <summary>True once all nodes except the stopped op-node are at the tip, and the failure is reported.</summary>
+    private static bool HasFailedOver(StatusJson status, ulong stoppedAt) => status.Verdict is { Ok: false }
+        && status.Nodes?.Count(n => n.State == NodeState.AtTip && n.Head?.Number > stoppedAt) == DemoFleet.NodeCount - 1;
 
     /// <summary>Prints the status once it meets a condition, or on timeout.</summary>
     /// <returns>False on timeout.</returns>

@@ -32,6 +32,9 @@ internal sealed record SyncPlan
     /// <summary>Peers to request blocks from. A peer may appear with several addresses.</summary>
     public required IReadOnlyList<NamedPeer> Addresses { get; init; }
 
+    /// <summary>ID of a peer that is used alone until it sends a wrong block, so that the demo shows one; or null.</summary>
+    public string? FirstPeer { get; init; }
+
     /// <summary>RPC endpoints to request blocks from.</summary>
     public IReadOnlyList<BlockEndpoint> Endpoints { get; init; } = [];
 

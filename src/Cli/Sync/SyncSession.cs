@@ -199,13 +199,19 @@ internal sealed class SyncSession(ChainSpec chain, DataDirectory store, PeerIden
     }
 
     /// <summary>Registers the plan's peers and RPC endpoints.</summary>
+    /// <param name="only">ID of the only peer to register now; null for all.</param>
     /// <returns>The current report of each peer and of the chain.</returns>
-    private async Task<(Dictionary<string, PeerReport> Peers, ChainReport Chain)> AddPeersAsync(IGrainFactory grains)
+    private async Task<(Dictionary<string, PeerReport> Peers, ChainReport Chain)> AddPeersAsync(
+        IGrainFactory grains, string? only = null)
     {
         Dictionary<string, PeerReport> before = [];
         IChainGrain grain = grains.GetChain(chain.ChainId);
         foreach (IGrouping<string, NamedPeer> peer in plan.Addresses.GroupBy(static p => p.Id))
-            before[peer.Key] = await grain.AddPeer(peer.Key, [.. peer.Select(static p => p.Address)], configured: true);
+        {
+            before[peer.Key] = only is null || only == peer.Key
+                ? await grain.AddPeer(peer.Key, [.. peer.Select(static p => p.Address)], configured: true)
+                : await grains.GetPeer(peer.Key).GetReport();
+        }
 
         foreach (BlockEndpoint endpoint in plan.Endpoints)
             before[endpoint.Key.Value] = await grain.AddPeer(endpoint.Key.Value, [endpoint.Address], configured: true);
@@ -221,7 +227,7 @@ internal sealed class SyncSession(ChainSpec chain, DataDirectory store, PeerIden
         IGrainFactory grains, Action<RangeReport, TimeSpan> progress, CancellationToken cancellationToken)
     {
         Stopwatch watch = Stopwatch.StartNew();
-        (Dictionary<string, PeerReport> before, ChainReport known) = await AddPeersAsync(grains);
+        (Dictionary<string, PeerReport> before, ChainReport known) = await AddPeersAsync(grains, plan.FirstPeer);
         if (plan.Anchor is null)
         {
             // A block that the sequencer signed is the anchor.
@@ -245,6 +251,13 @@ internal sealed class SyncSession(ChainSpec chain, DataDirectory store, PeerIden
         ISyncRangeGrain range = grains.GetRange(chain.ChainId, posted.RangeId);
         RangeReport report = await range.GetReport();
         ulong storedBefore = report.Stored;
+        if (plan.FirstPeer is not null)
+        {
+            await WatchAsync(
+                watch, async () => ((await range.GetReport()).Stall == StallReason.HashMismatch, 0), cancellationToken);
+            await AddPeersAsync(grains);
+        }
+
         await WatchAsync(watch, async () =>
         {
             report = await range.GetReport();

@@ -12,9 +12,9 @@ namespace OpSync.EndToEnd.Fetching;
 public sealed class DemoTests
 {
     [Fact]
-    public async Task Demo_with_keep_running_shows_a_failover_and_serves_until_a_signal()
+    public async Task Demo_with_keep_running_catches_the_liar_fails_over_and_back_and_serves_until_a_signal()
     {
-        using Process demo = Opsync.Start("demo", "--keep-running", "--profile", "small", "--blocks", "20", "--peers", "1");
+        using Process demo = Opsync.Start("demo", "--keep-running", "--profile", "small", "--blocks", "20", "--peers", "3");
         try
         {
             Task<string> errors = demo.StandardError.ReadToEndAsync();
@@ -24,20 +24,28 @@ public sealed class DemoTests
                 output += line + "\n";
             if (line is null) Assert.Fail(output + await errors);
 
-            // Each table lists nodes with an incident first, and the failover incident may or may not be open yet.
+            // Each table lists nodes with an incident first.
             Assert.Equal(
-                ["1 at the tip", "2 at the tip", "3 standby", "1 at the tip", "2 at the tip", "3 at the tip"],
+                [
+                    "1 at the tip", "2 at the tip", "3 standby", "1 at the tip", "2 at the tip", "3 at the tip",
+                    "1 at the tip", "2 at the tip", "3 standby",
+                ],
                 Regex.Matches(output, @"^replica-(\d) +(at the tip|\w+)", RegexOptions.Multiline)
                     .Select(static m => $"{m.Groups[1]} {m.Groups[2]}")
                     .Chunk(3).SelectMany(static table => table.Order(StringComparer.Ordinal)));
+            Assert.EndsWith("\nHealthy.\n", output, StringComparison.Ordinal);
+
+            // The last columns of the chain's row are the unsafe, safe and finalized heads, and the chain ID.
+            MatchCollection heads = Regex.Matches(output, @"^demo .* (\d+) +(\d+) +(\d+) +\d+$", RegexOptions.Multiline);
+            Assert.All([1, 2, 3], i => Assert.True(int.Parse(heads[2].Groups[i].Value) > int.Parse(heads[0].Groups[i].Value)));
             JsonArray nodes = (await Opsync.RunAsync("status", "--gateway", line, "--json"))
                 .ExpectExit(0).Json["nodes"]!.AsArray();
-            Assert.Equal(3, nodes.Count(static n => (long)n!["head"]!["number"]! > 1_000));
+            Assert.Equal(4, nodes.Count(static n => (long)n!["head"]!["number"]! > 1_000));
 
             await Opsync.SignalAsync(demo, "-TERM");
 
             // Child processes inherit stderr, so it closes only after all of them have exited.
-            await errors.WaitAsync(TestTime.Max);
+            Assert.Contains("The lying peer was caught", await errors.WaitAsync(TestTime.Max), StringComparison.Ordinal);
             await demo.WaitForExitAsync().WaitAsync(TestTime.Max);
             Assert.Equal(0, demo.ExitCode);
         }
