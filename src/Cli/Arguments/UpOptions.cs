@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
+using OpSync.Cli.Backup;
 using OpSync.Hosting;
 using OpSync.Hosting.Configuration;
 
@@ -81,7 +82,25 @@ internal sealed class UpOptions
     /// <summary>Reads settings from the file, the environment and flags, in increasing precedence.</summary>
     public SettingValues Read(ParseResult parsed)
     {
-        SettingValues values = AmbientConfig.Read(parsed.GetValue(_config));
+        SettingValues values = Read(parsed, parsed.GetValue(_config));
+        if (values.ConfigFile is not null || values.HasUnreadFile) return values;
+        if (BackupConfig.FindRestored(values.DataDir) is not { } restored) return values;
+
+        // Flags and variables address chains and nodes by position, so they could change the wrong entries of that file.
+        if (values.Entries(Settings.Chains).Count > 0 || values.Entries(Settings.Nodes).Count > 0)
+        {
+            values.Note = $"The restored configuration is not used. To use it, add --config {restored}.";
+            return values;
+        }
+
+        values = Read(parsed, restored);
+        values.Note = $"Settings are taken from the restored file {restored}.";
+        return values;
+    }
+
+    private SettingValues Read(ParseResult parsed, string? file)
+    {
+        SettingValues values = AmbientConfig.Read(file);
         foreach ((Setting setting, Option option) in _flags.Concat(_firstChain)) Add(values, parsed, setting.Path, option);
         if (_mode.Mode(parsed) is { } mode) values.AddText(Settings.NodeSyncMode[0].Path, mode, "--sync-mode");
         if (_mode.Skips(parsed) is { } skips)

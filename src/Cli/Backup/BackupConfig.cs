@@ -40,11 +40,18 @@ internal sealed class BackupConfig
     /// <summary>A message listing what the backup omits, or null if it omits nothing.</summary>
     public string? Missing => _missing.Count == 0 ? null : "Not copied: " + string.Join(", ", _missing.Distinct()) + ".";
 
+    /// <summary>Returns the configuration file that was restored into a data directory, or null if there is none.</summary>
+    public static string? FindRestored(string dataDir)
+    {
+        string file = Path.GetFullPath(Path.Combine(dataDir, Directory, AmbientConfig.DefaultFile));
+        return File.Exists(file) ? file : null;
+    }
+
     /// <summary>Returns instructions for starting from a restored data directory.</summary>
     public static string HowToStart(string directory)
     {
-        string file = Path.GetFullPath(Path.Combine(directory, Directory, AmbientConfig.DefaultFile));
-        if (!File.Exists(file)) return "Start the service.";
+        if (FindRestored(directory) is not { } file)
+            return "The backup has no configuration file. Start the service with its original flags or file.";
         return AmbientConfig.HasFile
             ? $"Start the service. The local configuration applies; the backup's configuration is {file}."
             : $"The configuration and its files are in {Path.GetDirectoryName(file)}. Start the service: "
@@ -84,26 +91,7 @@ internal sealed class BackupConfig
 
             // The data directory is the parent of this directory, wherever it is restored.
             string own = JsonMerge.Apply(text, new JsonObject { ["dataDir"] = ".." }, static (_, _) => false);
-            own = JsonMerge.Replace(Encoding.UTF8.GetBytes(own), (path, value) =>
-            {
-                if (path == "dataDir" || value.Length == 0) return null;
-                // An unknown setting may be a misspelled secret. A list item's path is the list's path plus an index.
-                Setting? setting = SettingTable.Find(path) ?? SettingTable.Find(path[..Math.Max(0, path.LastIndexOf('['))]);
-                string? full = setting is not { Kind: SettingKind.Path } ? null : Expansion.FullPath(
-                    value, directory, (variable, isSet, _) =>
-                    {
-                        if (isSet || (!_hasSecrets && setting.Secrecy == Secrecy.File)) return;
-                        throw new UsageException(
-                            $"Cannot back up {path}: the environment variable {variable} is not set. Set it as for the service.");
-                    });
-                bool isRelocated = _hasSecrets && setting?.Path is "p2p.key" or "chains[].dataDir";
-                if (full is not null && (isRelocated || Path.Exists(full))) return Relocate(setting!.Path, full);
-
-                // A path that does not exist may be a secret that was pasted in place of its file.
-                if (full is null && (_hasSecrets || (setting is not null && !MayBeSecret(setting.Path, value)))) return null;
-                _missing.Add(full is null ? Secret.MaskKeys(path) : $"{path}, whose file does not exist");
-                return _hasSecrets ? null : "";   // an empty value is treated as unset
-            });
+            own = JsonMerge.Replace(Encoding.UTF8.GetBytes(own), (path, value) => Rewrite(path, value, directory));
             if (!_hasSecrets) own = Secret.MaskKeys(own);   // a token may also be the name of an unknown setting
             _files.Add(($"{Directory}/{AmbientConfig.DefaultFile}", Encoding.UTF8.GetBytes(own)));
         }
@@ -113,6 +101,28 @@ internal sealed class BackupConfig
             if (_hasSecrets) _files.Add(($"{Directory}/{AmbientConfig.DefaultFile}", text.ToArray()));
             else _missing.Add($"{_paths.ConfigFile}, which is invalid, so its secrets cannot be identified");
         }
+    }
+
+    /// <summary>Returns the value of a setting in the backup, or null to leave it unchanged.</summary>
+    private string? Rewrite(string path, string value, string directory)
+    {
+        if (path == "dataDir" || value.Length == 0) return null;
+        // An unknown setting may be a misspelled secret. A list item's path is the list's path plus an index.
+        Setting? setting = SettingTable.Find(path) ?? SettingTable.Find(path[..Math.Max(0, path.LastIndexOf('['))]);
+        string? full = setting is not { Kind: SettingKind.Path } ? null : Expansion.FullPath(
+            value, directory, (variable, isSet, _) =>
+            {
+                if (isSet || (!_hasSecrets && setting.Secrecy == Secrecy.File)) return;
+                throw new UsageException(
+                    $"Cannot back up {path}: the environment variable {variable} is not set. Set it as for the service.");
+            });
+        bool isRelocated = _hasSecrets && setting?.Path is "p2p.key" or "chains[].dataDir";
+        if (full is not null && (isRelocated || Path.Exists(full))) return Relocate(setting!.Path, full);
+
+        // A path that does not exist may be a secret that was pasted in place of its file.
+        if (full is null && (_hasSecrets || (setting is not null && !MayBeSecret(setting.Path, value)))) return null;
+        _missing.Add(full is null ? Secret.MaskKeys(path) : $"{path}, whose file does not exist");
+        return _hasSecrets ? null : "";   // an empty value is treated as unset
     }
 
     /// <summary>

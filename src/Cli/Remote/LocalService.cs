@@ -1,10 +1,13 @@
 using System.Net;
 using OpSync.Cli.Arguments;
+using OpSync.Cli.Backup;
 using OpSync.Codec.Json;
 using OpSync.Gateway;
 using OpSync.Hosting;
 using OpSync.Hosting.Configuration;
+using OpSync.Hosting.Stores;
 using OpSync.Libp2p.Identity;
+using OpSync.Storage;
 
 namespace OpSync.Cli.Remote;
 
@@ -29,7 +32,10 @@ internal sealed record LocalService(Uri Address, JwtSecret? Secret, string? Iden
     public static LocalService Find()
     {
         string? system = !AmbientConfig.HasFile && System.IO.File.Exists(SystemFile) ? SystemFile : null;
-        return Of(AmbientConfig.Read(system));
+        SettingValues values = AmbientConfig.Read(system);
+        if (values.ConfigFile is null && BackupConfig.FindRestored(values.DataDir) is { } restored && WasLoaded(restored, values))
+            values = AmbientConfig.Read(restored);
+        return Of(values);
     }
 
     public static LocalService Of(SettingValues values)
@@ -63,6 +69,19 @@ internal sealed record LocalService(Uri Address, JwtSecret? Secret, string? Iden
     {
         if (endpoint.Address.Equals(IPAddress.Any)) return new IPEndPoint(IPAddress.Loopback, endpoint.Port);
         return endpoint.Address.Equals(IPAddress.IPv6Any) ? new IPEndPoint(IPAddress.IPv6Loopback, endpoint.Port) : endpoint;
+    }
+
+    /// <summary>True if the service last started with this configuration file.</summary>
+    private static bool WasLoaded(string file, SettingValues values)
+    {
+        try
+        {
+            return DataPaths.Read(values.DataDir).ConfigFile == file;
+        }
+        catch (UnauthorizedAccessException)
+        {
+            return false;
+        }
     }
 
     private static string? FindIdentity(SettingValues values)
