@@ -26,71 +26,68 @@ internal sealed class ConfigFileNodeEditor(GatewayClient client, string file)
     /// <summary>Poll interval while waiting for a reload. The service checks its configuration every few seconds.</summary>
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
 
-    private static readonly string[] EngineSettings = ["engine", "jwtSecret", "rpc", "driver", "head"];
     private static readonly string[] UrlSettings = ["engine", "rpc", "opNode"];
 
     private readonly SettingValues _values = AmbientConfig.Read(file);
 
     /// <summary>Writes a node to the file, if it belongs there.</summary>
-    /// <param name="post">The node. Its chain is the value from the command line, or empty.</param>
+    /// <param name="edit">The settings from the command line.</param>
     /// <param name="secretFile">The value from the command line, or null.</param>
     /// <param name="isSaveRequested">
     /// True for <c>--save</c>. Otherwise the entry references a copy of the secret, because the given file may be temporary.
     /// </param>
-    /// <param name="store">Adds the node through the API.</param>
     /// <returns>The node's report, and false if no service is running.</returns>
     public async Task<(NodeReport Node, bool IsRunning)> AddAsync(
-        NodePostJson post, string? secretFile, bool isSaveRequested, Func<Task<NodeReport>> store,
-        CancellationToken cancellationToken)
+        string name, NodeEditJson edit, string? secretFile, bool isSaveRequested, CancellationToken cancellationToken)
     {
-        if (!NodeGrainKey.IsValidName(post.Name)) return (await store(), true);   // the service explains the error
-        JsonObject existing = ExistingConfig.NodeOf(file, post.Name) ?? [];
-        NodeReport? previous = null;
-        bool isRunning = true;
+        if (!NodeGrainKey.IsValidName(name)) return (await StoreAsync(), true);   // the service explains the error
+        JsonObject existing = ExistingConfig.NodeOf(file, name) ?? [];
+        NodeReport? previous;
         try
         {
-            previous = await GetNodeAsync(post.Name, cancellationToken);
+            previous = await GetNodeAsync(name, cancellationToken);
         }
         catch (HttpRequestException e) when (e.HttpRequestError == HttpRequestError.ConnectionError && IsStopped() && CanWrite())
         {
-            isRunning = false;
+            if (PrepareChange(name, existing, edit, secretFile, isSaveRequested) is { } offline)
+                await WriteAsync(name, offline, cancellationToken);
+            Terminal.WriteError($"No service is running. Saved node '{name}' in {file}, without checking its connection.");
+            if (existing.Count == 0)
+                Terminal.WriteError("This entry replaces any node of that name that the service has stored.");
+            return (ReportOf(name, edit), false);
         }
 
         bool isEntry = previous is { IsConfigured: true } && existing.Count > 0;
-        if (isRunning && !isSaveRequested && !(isEntry && CanWrite())) return (await store(), true);
-        bool isCopied = secretFile is not null && !isSaveRequested && !HasSecret(existing, post.JwtSecret);
-        JsonObject entry = EntryOf(
-            post, isCopied ? Path.GetFileName(SecretOf(post.Name))
-                : isSaveRequested && secretFile is not null ? Path.GetFullPath(secretFile) : null);
-        string[] changed = [.. entry.Where(s => !JsonNode.DeepEquals(s.Value, existing[s.Key])).Select(static s => s.Key)];
-        if (isCopied || changed.Length > 0)
+        if (!isSaveRequested && !(isEntry && CanWrite())) return (await StoreAsync(), true);
+        if (previous is { IsConfigured: false }) edit = await IncludeStoredAsync(previous, edit, cancellationToken);
+        if (PrepareChange(name, existing, edit, secretFile, isSaveRequested) is { } change)
         {
-            if (!isSaveRequested) CheckUnrequested(entry, changed, isRunning);
-            if (isRunning) CheckIsServiceFile(canObserveReload: previous is null || !Matches(previous, post));
-            if (isRunning && !isEntry) await store();   // validates the node before it is written
-            try
-            {
-                await WriteAsync(entry, isCopied ? post.JwtSecret : null, cancellationToken);
-            }
-            catch (Exception e) when (isRunning && !isEntry && e is UsageException or CommandFailedException or IOException)
-            {
-                if (previous is null)
-                    await client.SendAsync(HttpMethod.Delete, $"/v1/nodes/{post.Name}", null, cancellationToken);
-                else Terminal.WriteError($"The service has the new settings of node '{post.Name}', but the file does not.");
-                throw;
-            }
+            if (!isSaveRequested) CheckIsNotPaired();
+            CheckIsServiceFile(canObserveReload: !await IsLoadedAsync(previous, edit, cancellationToken));
+            if (isEntry) await WriteAsync(name, change, cancellationToken);
+            else await StoreAndWriteAsync(name, edit, change, isNew: previous is null, cancellationToken);
         }
 
-        if (!isRunning)
-        {
-            Terminal.WriteError($"No service is running. Saved node '{post.Name}' in {file}.");
-            return (ReportOf(post), false);
-        }
-
-        NodeReport? node = await UntilAsync(post.Name, n => n is not null && Matches(n, post), cancellationToken);
-        Terminal.WriteError($"Saved node '{post.Name}' in {file}.");
+        NodeReport? node = await UntilAsync(name, n => IsLoadedAsync(n, edit, cancellationToken), cancellationToken);
+        Terminal.WriteError($"Saved node '{name}' in {file}.");
         WarnIfPaired();
         return (node!, true);
+
+        Task<NodeReport> StoreAsync() => NodeAddCommand.StoreAsync(client, name, edit, cancellationToken);
+    }
+
+    /// <summary>Applies a merge patch to a node's entry, which is created if necessary.</summary>
+    public static Task PatchAsync(string file, string name, JsonObject patch, CancellationToken cancellationToken)
+    {
+        JsonObject entry = new() { ["name"] = name };
+        List<string> removed = [];
+        foreach ((string setting, JsonNode? value) in patch)
+        {
+            if (value is null) removed.Add(setting);
+            else entry[setting] = value.DeepClone();
+        }
+
+        return ExistingConfig.AddNodeAsync(file, entry, cancellationToken, [.. removed]);
     }
 
     /// <summary>Removes a node from the file.</summary>
@@ -108,33 +105,91 @@ internal sealed class ConfigFileNodeEditor(GatewayClient client, string file)
         if (hasOtherSource || !nodes.Any(n => n.Name == name)) return false;
         if (nodes.Any(n => n.Name == name && n.IsConfigured)) CheckIsServiceFile(canObserveReload: true);
         await ExistingConfig.RemoveNodeAsync(file, name, cancellationToken);
+        Terminal.WriteError($"Deleted the entry '{name}' from {file}. The previous file is {ExistingConfig.BackupOf(file)}.");
         string secret = SecretOf(name);
         string text = await File.ReadAllTextAsync(file, cancellationToken);
         if (!text.Contains(Path.GetFileName(secret), StringComparison.Ordinal)) File.Delete(secret);   // unless others use it
-        NodeReport? remaining = await UntilAsync(name, static n => n is not { IsConfigured: true }, cancellationToken);
+        NodeReport? remaining = await UntilAsync(
+            name, static n => Task.FromResult(n is not { IsConfigured: true }), cancellationToken);
         WarnIfPaired();
         return remaining is null;
     }
 
-    /// <summary>Rejects changes to the file that need <c>--save</c>.</summary>
-    private void CheckUnrequested(JsonObject entry, string[] changed, bool isRunning)
+    /// <summary>Returns the change to a node's entry, or null if the entry already has the requested settings.</summary>
+    private EntryChange? PrepareChange(
+        string name, JsonObject existing, NodeEditJson edit, string? secretFile, bool isSaveRequested)
     {
-        if (changed.Intersect(UrlSettings).FirstOrDefault(s => MayHaveSecret((string)entry[s]!)) is { } setting)
+        if (existing.Count == 0 && edit is { Engine: null, OpNode: null }) throw new UsageException(NodeAddCommand.UrlRequired);
+
+        // The file holds the path of the secret.
+        JsonObject patch = (edit with { JwtSecret = null }).ToPatch();
+        bool isCopied = secretFile is not null && !isSaveRequested && !HasSecret(existing, edit.JwtSecret);
+        if (isCopied) patch["jwtSecret"] = Path.GetFileName(SecretOf(name));
+        else if (isSaveRequested && secretFile is not null) patch["jwtSecret"] = Path.GetFullPath(secretFile);
+
+        string[] changed = [.. patch.Where(s => !JsonNode.DeepEquals(s.Value, existing[s.Key])).Select(static s => s.Key)];
+        string? setting = changed.Intersect(UrlSettings).FirstOrDefault(s => MayHaveSecret((string?)patch[s]));
+        if (!isSaveRequested && setting is not null)
         {
             throw new CommandFailedException(
                 $"Nothing was changed: the {setting} URL may contain a password or key, which {file} would hold in plain text. "
                 + "Add --save to write it anyway.");
         }
 
-        if (isRunning && _values.Has(Settings.PairUrl))
+        if (isCopied) return new EntryChange(patch, edit.JwtSecret);
+        return changed.Length > 0 ? new EntryChange(patch, Secret: null) : null;
+    }
+
+    private static bool MayHaveSecret(string? text) =>
+        Uri.TryCreate(text, UriKind.Absolute, out Uri? url) && (url.UserInfo.Length > 0 || url.PathAndQuery != "/");
+
+    /// <summary>Adds a stored node's settings to an edit, because its new entry in the file will replace them.</summary>
+    private async Task<NodeEditJson> IncludeStoredAsync(NodeReport node, NodeEditJson edit, CancellationToken cancellationToken)
+    {
+        if (edit.OpNode is not null || await GetSettingsAsync(node.Name, cancellationToken) is not { } stored) return edit;
+        List<string> missing = [];
+        if (stored.HasJwtSecret && edit.JwtSecret is null) missing.Add("--jwt-secret");
+        if (stored.HasRpc && edit.Rpc is null) missing.Add("--rpc");
+        if (missing.Count > 0)
         {
-            throw new CommandFailedException(
-                $"Nothing was changed: the node is defined in {file}, which the other instance of the HA pair does not read. "
-                + "Run the command with --save on both instances.");
+            throw new UsageException(
+                $"Nothing was changed: to move '{node.Name}' to {file}, repeat {string.Join(" and ", missing)}. "
+                + "The service never returns stored secrets or URLs.");
         }
 
-        static bool MayHaveSecret(string text) =>
-            Uri.TryCreate(text, UriKind.Absolute, out Uri? url) && (url.UserInfo.Length > 0 || url.PathAndQuery != "/");
+        return edit with
+        {
+            Driver = edit.Driver ?? stored.Driver,
+            Head = edit.Head ?? node.KeptAt,
+            SyncMode = edit.SyncMode ?? (node.SyncMode == default ? null : SyncModeText.Format(node.SyncMode)),
+            SkipSyncStartCheck = edit.SkipSyncStartCheck ?? stored.SkipSyncStartCheck,
+        };
+    }
+
+    /// <summary>Has the service validate a node before it is written to the file.</summary>
+    private async Task StoreAndWriteAsync(
+        string name, NodeEditJson edit, EntryChange change, bool isNew, CancellationToken cancellationToken)
+    {
+        NodeReport node = await NodeAddCommand.StoreAsync(client, name, edit, cancellationToken);
+        if (_values.Entries(Settings.Chains).Count > 1) change.Patch["chain"] ??= $"{node.ChainId}";
+        try
+        {
+            await WriteAsync(name, change, cancellationToken);
+        }
+        catch (Exception e) when (e is UsageException or IOException or CommandFailedException)
+        {
+            if (isNew) await client.SendAsync(HttpMethod.Delete, NodesCommand.PathOf(name), null, cancellationToken);
+            else Terminal.WriteError($"The service has the new settings of node '{name}', but the file does not.");
+            throw;
+        }
+    }
+
+    private void CheckIsNotPaired()
+    {
+        if (!_values.Has(Settings.PairUrl)) return;
+        throw new CommandFailedException(
+            $"Nothing was changed: the node is defined in {file}, which the other instance of the HA pair does not read. "
+            + "Run the command with --save on both instances.");
     }
 
     /// <summary>Rejects a copy of the service's configuration file, since editing it would have no effect.</summary>
@@ -180,17 +235,16 @@ internal sealed class ConfigFileNodeEditor(GatewayClient client, string file)
         if (_values.Has(Settings.PairUrl)) Terminal.WriteError("Make the same change on the other instance of the HA pair.");
     }
 
-    /// <param name="secret">The secret to copy next to the file, or null.</param>
-    private async Task WriteAsync(JsonObject entry, string? secret, CancellationToken cancellationToken)
+    private async Task WriteAsync(string name, EntryChange change, CancellationToken cancellationToken)
     {
         // An existing copy is replaced only after the entry is saved.
-        string copy = SecretOf((string)entry["name"]!);
+        string copy = SecretOf(name);
+        string? secret = change.Secret;
         bool isNewCopy = secret is not null && !File.Exists(copy);
         if (isNewCopy) await CopyAsync();
         try
         {
-            await ExistingConfig.AddNodeAsync(
-                file, entry, cancellationToken, entry.ContainsKey("engine") ? ["opNode"] : EngineSettings);
+            await PatchAsync(file, name, change.Patch, cancellationToken);
         }
         catch when (isNewCopy)
         {
@@ -219,21 +273,32 @@ internal sealed class ConfigFileNodeEditor(GatewayClient client, string file)
         && Convert.ToHexStringLower(present.Bytes) == secret;
 
     /// <summary>True if a node's report shows that it comes from the file and has the requested settings.</summary>
-    private static bool Matches(NodeReport node, NodePostJson post) =>
-        node.IsConfigured && Uri.TryCreate(node.Address, UriKind.Absolute, out Uri? url)
-        && Uri.TryCreate(post.Engine ?? post.OpNode, UriKind.Absolute, out Uri? wanted) && url.Authority == wanted.Authority
-        && (post.Rpc is null || node.HasRpc) && (post.SyncMode is null || post.SyncMode == SyncModeText.Format(node.SyncMode));
+    private async Task<bool> IsLoadedAsync(NodeReport? node, NodeEditJson edit, CancellationToken cancellationToken)
+    {
+        if (node is not { IsConfigured: true }) return false;
+        if ((edit.Engine ?? edit.OpNode) is { } url && AddressOf(url) != node.Address) return false;
+        if (edit.SyncMode is not null && edit.SyncMode != SyncModeText.Format(node.SyncMode)) return false;
+        if (edit.Head is not null && NodeEditJson.NormalizeHead(edit.Head) != node.KeptAt) return false;
+        if (await GetSettingsAsync(node.Name, cancellationToken) is not { } settings) return true;
+        if (edit.Driver is not null && NodeEditJson.NormalizeDriver(edit.Driver) != settings.Driver) return false;
+        if (edit.Rpc is not null && (edit.Rpc.Length > 0) != settings.HasRpc) return false;
+        return edit.SkipSyncStartCheck is null || edit.SkipSyncStartCheck == settings.SkipSyncStartCheck;
+    }
+
+    private static string AddressOf(string? text) => Uri.TryCreate(text, UriKind.Absolute, out Uri? url)
+        ? url.GetComponents(UriComponents.SchemeAndServer, UriFormat.UriEscaped)
+        : "";
 
     /// <summary>Returns the report of a saved node while no service is running.</summary>
-    private NodeReport ReportOf(NodePostJson post)
+    private NodeReport ReportOf(string name, NodeEditJson edit)
     {
-        NodeSetup? setup = ExistingConfig.ParseConfig(file)?.Nodes.GetValueOrDefault(post.Name);
+        NodeSetup? setup = ExistingConfig.ParseConfig(file)?.Nodes.GetValueOrDefault(name);
         return new NodeReport
         {
-            Name = post.Name,
+            Name = name,
             ChainId = setup?.ChainId ?? 0,
-            Kind = post.Engine is null ? NodeKind.OpNode : NodeKind.Engine,
-            Address = new Uri(post.Engine ?? post.OpNode!).GetComponents(UriComponents.SchemeAndServer, UriFormat.UriEscaped),
+            Kind = setup?.Kind ?? (edit.OpNode is null ? NodeKind.Engine : NodeKind.OpNode),
+            Address = AddressOf(edit.Engine ?? edit.OpNode ?? setup?.Url),
             SyncMode = setup?.SyncMode ?? default,
             IsConfigured = true,
             State = NodeState.Starting,
@@ -247,12 +312,12 @@ internal sealed class ConfigFileNodeEditor(GatewayClient client, string file)
     /// <summary>Polls a node until a condition holds. The report is null if there is no such node.</summary>
     /// <exception cref="CommandFailedException">The service did not load the change in time.</exception>
     private async Task<NodeReport?> UntilAsync(
-        string name, Func<NodeReport?, bool> condition, CancellationToken cancellationToken)
+        string name, Func<NodeReport?, Task<bool>> condition, CancellationToken cancellationToken)
     {
         for (int polls = 0; polls < PollsMax; polls++)
         {
             NodeReport? node = await GetNodeAsync(name, cancellationToken);
-            if (condition(node)) return node;
+            if (await condition(node)) return node;
             await Task.Delay(PollInterval, cancellationToken);
         }
 
@@ -261,17 +326,12 @@ internal sealed class ConfigFileNodeEditor(GatewayClient client, string file)
             + "'opsync status' for configuration errors.");
     }
 
-    private async Task<NodeReport?> GetNodeAsync(string name, CancellationToken cancellationToken)
-    {
-        try
-        {
-            return await client.GetAsync<NodeReport>($"/v1/nodes/{Uri.EscapeDataString(name)}", cancellationToken);
-        }
-        catch (RemoteException e) when (e.IsUnknown)
-        {
-            return null;
-        }
-    }
+    private Task<NodeReport?> GetNodeAsync(string name, CancellationToken cancellationToken) =>
+        client.FindAsync<NodeReport>(NodesCommand.PathOf(name), cancellationToken);
+
+    /// <summary>Returns null for a service before 0.3.0.</summary>
+    private Task<NodeSettingsJson?> GetSettingsAsync(string name, CancellationToken cancellationToken) =>
+        client.FindAsync<NodeSettingsJson>($"{NodesCommand.PathOf(name)}/settings", cancellationToken);
 
     private bool CanWrite()
     {
@@ -287,21 +347,6 @@ internal sealed class ConfigFileNodeEditor(GatewayClient client, string file)
         }
     }
 
-    /// <summary>Returns the settings that the command specifies.</summary>
-    private static JsonObject EntryOf(NodePostJson post, string? secret)
-    {
-        JsonObject entry = new() { ["name"] = post.Name };
-        (string, string?)[] texts =
-        [
-            ("chain", post.Chain), ("engine", post.Engine), ("jwtSecret", secret), ("rpc", post.Rpc), ("opNode", post.OpNode),
-            ("driver", post.Driver), ("syncMode", post.SyncMode),
-        ];
-        foreach ((string setting, string? text) in texts)
-        {
-            if (!string.IsNullOrEmpty(text)) entry[setting] = text;
-        }
-
-        if (post.SkipSyncStartCheck) entry["skipSyncStartCheck"] = true;
-        return entry;
-    }
+    /// <param name="Secret">The secret to copy next to the file, or null.</param>
+    private sealed record EntryChange(JsonObject Patch, string? Secret);
 }

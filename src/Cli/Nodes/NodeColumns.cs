@@ -8,10 +8,16 @@ namespace OpSync.Cli.Nodes;
 
 internal static class NodeColumns
 {
+    /// <summary>A node at the tip is briefly busy with each block. Below this lag, it still counts as in sync.</summary>
+    private const double InSyncLagSecondsMax = 10;
+
+    private static readonly TableColumn<NodeReport> Silo = new("silo", static n => n.Silo ?? "-", 4);
+
     /// <summary>Sorts nodes with problems first, by severity, and then by name.</summary>
     public static IReadOnlyList<NodeReport> Sort(IEnumerable<NodeReport> nodes, Incident[] problems) =>
     [
         .. nodes.OrderBy(n => Array.FindIndex(problems, t => t.Node == n.Name) is >= 0 and var at ? at : problems.Length)
+            .ThenBy(IsInSync)
             .ThenBy(static n => Incidents.SortKeyOf(n.Name), StringComparer.Ordinal),
     ];
 
@@ -20,17 +26,18 @@ internal static class NodeColumns
         new("note", static n => n.State == NodeState.Standby ? "" : n.Note ?? "") { IsText = true };
 
     /// <param name="problemOf">Returns a node's active problem, if any.</param>
-    public static IReadOnlyList<TableColumn<NodeReport>> Of(Func<NodeReport, Incident?> problemOf) =>
+    public static IReadOnlyList<TableColumn<NodeReport>> Of(
+        IReadOnlyList<NodeReport> nodes, Func<NodeReport, Incident?> problemOf, RollingRestartReport? rollout = null) =>
     [
         new("node", static n => n.Name),
-        new("state", static n => DisplayFormat.Humanize(EnumText<NodeState>.Of(n.State)))
+        new("state", n => RestartStageOf(n, rollout) ?? StateOf(n))
         {
-            Tone = n => AnsiColors.ToneOf(problemOf(n), ToneOf(n)),
+            Tone = n => AnsiColors.ToneOf(problemOf(n), RestartStageOf(n, rollout) is null ? ToneOf(n) : Tone.Busy),
         },
         new("lag", static n => n.LagSeconds is { } lag ? DisplayFormat.Duration(lag) : "-", 1),
         new("head", static n => n.Head is { } head ? $"{head.Number}" : "-", 2),
         new("behind", static n => n.Behind is { } blocks ? $"{blocks}" : "-", 3),
-        new("blocks/s", static n => n.BlocksPerSecond.ToString("F0", CultureInfo.InvariantCulture), 4),
+        new("blocks/s", RateOf, 4),
         new(
             "ms/block", static n => n.BlockSeconds is { } seconds
                 ? (1_000 * seconds).ToString("F0", CultureInfo.InvariantCulture) : "-", 5),
@@ -38,7 +45,42 @@ internal static class NodeColumns
         new("address", static n => n.Address, 7),
         new("version", static n => n.Version ?? "-", 8),
         new("defined by", static n => n.IsConfigured ? "file" : "command", 9),
+        new("driver", DriverOf, 6),
+        .. nodes.Any(static n => n.Silo is not null) ? [Silo] : Array.Empty<TableColumn<NodeReport>>(),
     ];
+
+    public static string StateOf(NodeReport node) => DisplayFormat.Humanize(EnumText<NodeState>.Of(node.State));
+
+    public static string RateOf(NodeReport node) =>
+        node.BlocksPerSecond.ToString(node.BlocksPerSecond < 100 ? "F1" : "F0", CultureInfo.InvariantCulture);
+
+    public static bool IsInSync(NodeReport node) =>
+        ToneOf(node) == Tone.Good || (ToneOf(node) == Tone.Busy && node.LagSeconds < InSyncLagSecondsMax);
+
+    /// <summary>Returns the program that advances the node now, or a dash if that is unknown.</summary>
+    public static string DriverOf(NodeReport node) => node switch
+    {
+        { Kind: NodeKind.OpNode } => "op-node",
+        { Driver: NodeSetup.Supernode } => NodeSetup.Supernode,
+        { State: NodeState.Standby } => "another driver",
+        { State: not (NodeState.AtTip or NodeState.Syncing or NodeState.Waiting or NodeState.Refusing) } => "-",
+        { Failover: { FailbackAt: null } } => "OpSync (failover)",
+        _ => "OpSync",
+    };
+
+    /// <summary>Returns the stage of a node that a rolling restart has taken out of service; otherwise null.</summary>
+    public static string? RestartStageOf(NodeReport node, RollingRestartReport? rollout)
+    {
+        if (rollout?.RestartedByPair?.Contains(node.Name) == true) return "restarting";
+        if (rollout is not { IsHeld: true }) return null;
+        return Array.Find(rollout.Nodes, n => n.Name == node.Name)?.Stage switch
+        {
+            RollingRestartStage.Leaving => "draining",
+            RollingRestartStage.Away => "restarting",
+            RollingRestartStage.Returning => "rejoining",
+            _ => null,
+        };
+    }
 
     private static Tone ToneOf(NodeReport node) => node.State switch
     {

@@ -3,19 +3,15 @@ using System.Globalization;
 using OpSync.Cli.Arguments;
 using OpSync.Cli.Output;
 using OpSync.Cli.Remote;
-using OpSync.Codec.Json;
 using OpSync.Contracts.Nodes;
 using OpSync.Gateway.Json;
 using OpSync.Hosting;
-using OpSync.Hosting.Configuration;
 
 namespace OpSync.Cli.Nodes;
 
 /// <summary><c>opsync nodes</c>: execution clients and op-nodes that a running service keeps at the tip.</summary>
 internal static class NodesCommand
 {
-    private static readonly TimeSpan FirstResponseTimeout = TimeSpan.FromSeconds(3);
-
     public static Command Create()
     {
         RemoteOptions remote = new();
@@ -23,11 +19,11 @@ internal static class NodesCommand
         return nodes.Group(
             "nodes", "Execution clients and op-nodes that a running service keeps at the tip.",
             nodes.List("List nodes with their heads and status."),
-            Add(remote, nodes),
+            NodeAddCommand.Create(remote),
             nodes.Remove("Stop syncing nodes. Their data is not affected.", static async (client, name, cancellationToken) =>
                 client.ConfigFile is { } file
                 && await new ConfigFileNodeEditor(client, file).RemoveAsync(name, cancellationToken)),
-            nodes.One("show", "Show a node.", HttpMethod.Get, ""),
+            Show(remote, nodes),
             Pause(remote, nodes),
             Resume(remote, nodes),
             RollingRestartCommand.Create(remote, nodes.Names()));
@@ -96,77 +92,20 @@ internal static class NodesCommand
         });
     }
 
-    private static Command Add(RemoteOptions remote, RemoteCommands<NodeReport> nodes)
+    private static Command Show(RemoteOptions remote, RemoteCommands<NodeReport> nodes)
     {
-        SyncModeOptions mode = new();
-        Option<string?> driver = Flag.Of<string?>(
-            "--driver", "opsync|op-supernode", "The client's only driver. With op-supernode, OpSync only monitors the client");
-        Argument<string> name = new("name") { Description = "Node name: letters, digits, dots, dashes and underscores" };
-        Option<string?> chain = RemoteChain.Option("the node's chain");
-        Option<string?> engine = Flag.Of<string?>(
-            "--engine", "URL", "Engine API of an execution client, for example http://10.0.0.21:8551", "--l2");
-        Option<string?> secret = Flag.Of<string?>(
-            "--jwt-secret", "FILE", "File with the JWT secret of the Engine API (64 hex digits)", "--l2.jwt-secret");
-        Option<string?> rpc = Flag.Of<string?>(
-            "--rpc", "URL", "Regular JSON-RPC URL of the client, used to check hardfork readiness");
-        Option<string?> opNode = Flag.Of<string?>(
-            "--op-node", "URL", "RPC of an op-node that runs with --rpc.enable-admin, for example http://10.0.0.22:9545");
-        Option<bool> save = new("--save")
-        {
-            Description = "Write the node to the local configuration file instead of only storing it in the service",
-        };
-        Command command = new("add", "Add a node to keep at the tip, or change its settings.")
-        {
-            name, chain, engine, secret, rpc, opNode, driver, save,
-        };
-        mode.AddTo(command);
+        Argument<string> id = nodes.Id();
+        Command command = new("show", "Show a node's heads, driver and incidents.") { id };
         return command.WithRemoteAction(remote, async (parsed, client, isJson, cancellationToken) =>
         {
-            if (parsed.GetValue(engine) is null == parsed.GetValue(opNode) is null)
-                throw new UsageException("Specify either --engine URL (an execution client) or --op-node URL.");
-            if (parsed.GetValue(save) && client.ConfigFile is null)
-            {
-                throw new UsageException(
-                    "--save needs the configuration file of the service. Run the command in its directory or set OPSYNC_CONFIG, "
-                    + "and omit --gateway.");
-            }
-
-            JwtSecret? shared = null;
-            if (parsed.GetValue(secret) is { } file && !TextFile.TryReadSecret(file, out shared, out string? error))
-                throw new UsageException($"{file} {error}.");
-            NodePostJson post = new()
-            {
-                Name = parsed.GetValue(name)!,
-                Chain = parsed.GetValue(chain) ?? "",
-                Engine = parsed.GetValue(engine),
-                Rpc = parsed.GetValue(rpc),
-                OpNode = parsed.GetValue(opNode),
-                Driver = parsed.GetValue(driver),
-                JwtSecret = shared is null ? null : Convert.ToHexStringLower(shared.Bytes),
-                SyncMode = mode.Mode(parsed),
-                SkipSyncStartCheck = mode.Skips(parsed) ?? false,
-            };
-            (NodeReport added, bool isRunning) = client.ConfigFile is not { } config ? (await StoreAsync(), true)
-                : await new ConfigFileNodeEditor(client, config).AddAsync(
-                    post, parsed.GetValue(secret), parsed.GetValue(save), StoreAsync, cancellationToken);
-
-            // Wait for the node's first response, which shows whether its URL and secret are correct.
-            for (int tries = 0; isRunning && tries < 6 && added.State == NodeState.Starting; tries++)
-            {
-                await Task.Delay(FirstResponseTimeout / 6, cancellationToken);
-                added = await client.GetAsync<NodeReport>($"/v1/nodes/{post.Name}", cancellationToken);
-            }
-
-            if (isJson) await Console.Out.WriteLineAsync(GatewayClient.ToJson(added));
-            else Print([added]);
-
-            async Task<NodeReport> StoreAsync()
-            {
-                string found = await RemoteChain.FindAsync(client, parsed.GetValue(chain), null, cancellationToken, chain.Name);
-                return await client.PostAsync<NodeReport>("/v1/nodes", post with { Chain = found }, cancellationToken);
-            }
+            NodeReport node = await client.GetAsync<NodeReport>(PathOf(parsed.GetValue(id)!), cancellationToken);
+            if (isJson) await Console.Out.WriteLineAsync(GatewayClient.ToJson(node));
+            else await NodeDetails.PrintAsync(client, node, cancellationToken);
         });
     }
+
+    /// <summary>Returns the route of a node.</summary>
+    public static string PathOf(string name) => $"/v1/nodes/{Uri.EscapeDataString(name)}";
 
     /// <summary>All nodes of a service.</summary>
     public static Task<IReadOnlyList<NodeReport>> AllAsync(GatewayClient client, CancellationToken cancellationToken) =>
@@ -175,6 +114,6 @@ internal static class NodesCommand
     private static RemoteCommands<NodeReport> Of(RemoteOptions remote) =>
         new(remote, "node", "/v1/nodes", Print, nameOf: static n => n.Name);
 
-    private static void Print(IReadOnlyList<NodeReport> nodes) =>
-        TextTable.Print(NodeColumns.Sort(nodes, []), [.. NodeColumns.Of(static _ => null), NodeColumns.Note]);
+    public static void Print(IReadOnlyList<NodeReport> nodes) =>
+        TextTable.Print(NodeColumns.Sort(nodes, []), [.. NodeColumns.Of(nodes, static _ => null), NodeColumns.Note]);
 }

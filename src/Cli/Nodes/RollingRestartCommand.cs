@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
+using System.ComponentModel.DataAnnotations;
 using OpSync.Cli.Arguments;
 using OpSync.Cli.Output;
 using OpSync.Cli.Remote;
@@ -29,22 +30,25 @@ internal static class RollingRestartCommand
         {
             Description = "Start with the first node instead of resuming an interrupted rolling restart",
         };
+        Option<bool> resume = new("--resume") { Description = "Skip finished nodes even if a different script ran on them" };
+        Option<bool> dryRun = new("--dry-run") { Description = "Check the script and print the plan, without changing anything" };
         Command command = new(
             "rolling-restart", "Restart or upgrade nodes by running a script for each in sequence. Put the script after '--'.")
         {
-            names, all, maxUnavailable, minAvailable, minReady, drain, progressTimeout, fromStart,
+            names, all, maxUnavailable, minAvailable, minReady, drain, progressTimeout, fromStart, resume, dryRun,
         };
         command.Aliases.Add("turn");
         return command.WithRemoteAction(remote, async (parsed, client, isJson, cancellationToken) =>
         {
-            string[] script = ScriptOf(parsed);
+            string[] words = ScriptOf(parsed);
             string[] given = parsed.GetValue(names) ?? [];
-            string[] nodes = given[..^script.Length];
-            if (script.Length == 0)
+            string[] nodes = given[..^words.Length];
+            if (words.Length == 0 && !parsed.GetValue(dryRun))
                 throw new UsageException("Missing script. Example: opsync nodes rolling-restart --all -- ./upgrade.sh");
             if (nodes.Length == 0 != parsed.GetValue(all)) throw new UsageException("Specify either node names or --all.");
-            if (script[0].Contains('/', StringComparison.Ordinal) && !File.Exists(script[0]))
-                throw new UsageException($"Script '{script[0]}' not found.");
+            if (parsed.GetValue(resume) && parsed.GetValue(fromStart))
+                throw new UsageException("Specify either --resume or --from-start.");
+            RestartScript? script = words.Length == 0 ? null : RestartScript.Validate(words);
             RollingRestartPost post = new()
             {
                 Command = Guid.NewGuid().ToString("N"),
@@ -55,14 +59,100 @@ internal static class RollingRestartCommand
                 Drain = parsed.GetValue(drain)?.TotalSeconds,
                 Patience = parsed.GetValue(progressTimeout)?.TotalSeconds,
                 Anew = parsed.GetValue(fromStart),
+                Script = script?.Fingerprint,
             };
-            using RollingRestartRunner run = new(client, script);
-            RollingRestartReport last = await run.RunAsync(post, cancellationToken);
-            if (isJson)
-                await Console.Out.WriteLineAsync(GatewayClient.ToJson(last));
-            return !last.IsOver ? ExitCode.Incomplete
-                : last.Nodes.All(static n => n.Stage == RollingRestartStage.Done) ? ExitCode.Done : ExitCode.Failed;
+            return parsed.GetValue(dryRun)
+                ? await DryRunAsync(client, post, isJson, cancellationToken)
+                : await RunAsync(client, post, script!, parsed.GetValue(resume), isJson, cancellationToken);
         });
+    }
+
+    private static async Task<int> DryRunAsync(
+        GatewayClient client, RollingRestartPost post, bool isJson, CancellationToken cancellationToken)
+    {
+        List<ValidationResult> errors = [];
+        if (!Validator.TryValidateObject(post, new ValidationContext(post), errors, validateAllProperties: true))
+            throw new UsageException(errors[0].ErrorMessage!);
+        RollingRestartPlan plan = await RollingRestartPlan.LoadAsync(client, post, cancellationToken);
+        if (plan.Report.Refusal is { } refusal) throw new CommandFailedException(refusal);
+        if (isJson) await Console.Out.WriteLineAsync(GatewayClient.ToJson(plan.Report));
+        else plan.Print();
+        PrintExcluded(plan, post);
+        if (plan.Report.Nodes.Any(RollingRestartPlan.IsSkipped))
+            Terminal.WriteError("This resumes an unfinished rolling restart. To run the script on every node, add --from-start.");
+        Terminal.WriteError($"Dry run: nothing was changed.{(post.Script is null ? " No script was given to check." : "")}");
+        return ExitCode.Done;
+    }
+
+    /// <param name="acceptsSkips">True if nodes on which a different script ran count as done.</param>
+    private static async Task<int> RunAsync(
+        GatewayClient client, RollingRestartPost post, RestartScript script, bool acceptsSkips, bool isJson,
+        CancellationToken cancellationToken)
+    {
+        if (await TryPlanAsync(client, post, cancellationToken) is { Report.Refusal: null } plan)
+        {
+            PrintExcluded(plan, post);
+            string[] finished = RollingRestartPlan.FindOtherScript(plan.Report, script.Fingerprint);
+            if (finished.Length > 0 && !acceptsSkips && Prompt.CanAsk)
+            {
+                post = post with { Anew = await AskFromStartAsync(finished, script, cancellationToken) };
+                acceptsSkips = true;
+            }
+        }
+
+        using RollingRestartRunner runner = new(client, script);
+        RollingRestartReport last = await runner.RunAsync(post, cancellationToken);
+        if (isJson) await Console.Out.WriteLineAsync(GatewayClient.ToJson(last));
+        if (!last.IsOver) return ExitCode.Incomplete;
+        if (last.Nodes.Any(static n => n.Stage != RollingRestartStage.Done))
+        {
+            Terminal.WriteError("To roll back, run the command with your rollback script and --from-start.");
+            return ExitCode.Failed;
+        }
+
+        string[] missed = RollingRestartPlan.FindOtherScript(last, script.Fingerprint);
+        if (acceptsSkips || missed.Length == 0) return ExitCode.Done;
+        Terminal.WriteError(
+            $"Incomplete: a different script ran on {string.Join(", ", missed)}. Repeat the command with --from-start.");
+        return ExitCode.Incomplete;
+    }
+
+    private static async Task<RollingRestartPlan?> TryPlanAsync(
+        GatewayClient client, RollingRestartPost post, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await RollingRestartPlan.LoadAsync(client, post, cancellationToken);
+        }
+        catch (RemoteException e) when (!e.NeedsToken)
+        {
+            // The rolling restart itself does not need the read scope.
+            Terminal.WriteError($"Failed to check for paused nodes and an unfinished rolling restart: {e.Message}");
+            return null;
+        }
+    }
+
+    private static async Task<bool> AskFromStartAsync(
+        string[] finished, RestartScript script, CancellationToken cancellationToken)
+    {
+        Terminal.WriteError($"An unfinished rolling restart ran a different script on {string.Join(", ", finished)}.");
+        string? answer = await Prompt.AskAsync(
+            $"Run {script.Name} on [a]ll nodes, only on the [r]emaining ones, or [c]ancel?", cancellationToken);
+        return answer?.ToLowerInvariant() switch
+        {
+            "a" or "all" => true,
+            "r" or "remaining" => false,
+            _ => throw new CommandFailedException("Canceled. Nothing was changed."),
+        };
+    }
+
+    /// <summary>Names the nodes that <c>--all</c> does not include.</summary>
+    private static void PrintExcluded(RollingRestartPlan plan, RollingRestartPost post)
+    {
+        if (post.Nodes is not null) return;
+        IEnumerable<NodeReport> excluded = plan.Fleet.ExceptBy(plan.Report.Nodes.Select(static n => n.Name), static n => n.Name);
+        foreach (IGrouping<string, string> group in excluded.GroupBy(NodeColumns.StateOf, static n => n.Name))
+            Terminal.WriteError($"Skipping {group.Key} nodes: {string.Join(", ", group)}.");
     }
 
     /// <summary>Returns the arguments after <c>--</c>, which the parser treats as additional node names.</summary>

@@ -10,9 +10,9 @@ namespace OpSync.Cli.Nodes;
 /// <summary>
 /// Runs the script for each node of a rolling restart, and continuously reports the scripts' status to the service.
 /// </summary>
-internal sealed class RollingRestartRunner(GatewayClient client, string[] script) : IDisposable
+internal sealed class RollingRestartRunner(GatewayClient client, RestartScript script) : IDisposable
 {
-    private const string Path = "/v1/fleet/turn";
+    public const string Path = "/v1/fleet/turn";
 
     /// <summary>The exit code that shells use for a program that cannot be started.</summary>
     private const int NotStarted = 127;
@@ -22,6 +22,7 @@ internal sealed class RollingRestartRunner(GatewayClient client, string[] script
 
     private readonly Dictionary<string, Process?> _scripts = [];
     private readonly Dictionary<string, RollingRestartStage> _reportedStages = [];
+    private readonly HashSet<string> _started = [];
     private readonly LiveLine _live = new();
     private string? _note;
 
@@ -29,7 +30,8 @@ internal sealed class RollingRestartRunner(GatewayClient client, string[] script
     /// <returns>The last progress report.</returns>
     public async Task<RollingRestartReport> RunAsync(RollingRestartPost post, CancellationToken cancellationToken)
     {
-        RollingRestartReport report = await client.PostAsync<RollingRestartReport>(Path, post, cancellationToken);
+        RollingRestartReport report = await BeginAsync(post, cancellationToken);
+        PrintResumed(report);
         try
         {
             while (true)
@@ -42,7 +44,12 @@ internal sealed class RollingRestartRunner(GatewayClient client, string[] script
                     else if (!_scripts.ContainsKey(node.Name)) _scripts.Add(node.Name, Start(node));
                 }
 
-                if (report.IsOver) return report;
+                if (report.IsOver)
+                {
+                    PrintSummary(report);
+                    return report;
+                }
+
                 Task ended = Task.WhenAny(_scripts.Values.OfType<Process>().Where(static p => !p.HasExited)
                     .Select(p => p.WaitForExitAsync(cancellationToken)).Append(Task.Delay(PollInterval, cancellationToken)));
                 await ended;
@@ -61,6 +68,19 @@ internal sealed class RollingRestartRunner(GatewayClient client, string[] script
     {
         _live.Dispose();
         foreach (Process? process in _scripts.Values) process?.Dispose();
+    }
+
+    private async Task<RollingRestartReport> BeginAsync(RollingRestartPost post, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await client.PostAsync<RollingRestartReport>(Path, post, cancellationToken);
+        }
+        catch (RemoteException e) when (e.IsUsage)
+        {
+            // Gateways before 0.3.0 reject the fingerprint as an unknown field.
+            return await client.PostAsync<RollingRestartReport>(Path, post with { Script = null }, cancellationToken);
+        }
     }
 
     /// <summary>Retries until the service responds. Scripts keep running while OpSync restarts.</summary>
@@ -121,41 +141,59 @@ internal sealed class RollingRestartRunner(GatewayClient client, string[] script
 
     private Process? Start(RollingRestartNodeReport node)
     {
-        ProcessStartInfo start = new(script[0], script[1..]);
+        ProcessStartInfo start = script.CreateStartInfo();
         start.Environment["OPSYNC_NODE"] = node.Name;
         start.Environment["OPSYNC_HEIGHT"] = node.Head?.Number.ToString(CultureInfo.InvariantCulture) ?? "";
         start.Environment["OPSYNC_HASH"] = node.Head?.Hash.ToString() ?? "";
         try
         {
-            return Process.Start(start);
+            Process? process = Process.Start(start);
+            _started.Add(node.Name);
+            return process;
         }
         catch (Win32Exception e)
         {
-            _live.Note($"Failed to start {script[0]}: {e.Message}");
+            _live.Note($"Failed to start {script.Name}: {e.Message}");
             return null;
         }
     }
 
+    private void PrintResumed(RollingRestartReport report)
+    {
+        RollingRestartNodeReport[] skipped = [.. report.Nodes.Where(RollingRestartPlan.IsSkipped)];
+        if (skipped.Length == 0) return;
+        RollingRestartNodeReport[] done = [.. skipped.Where(static n => n.Stage == RollingRestartStage.Done)];
+        foreach (RollingRestartNodeReport node in done) _reportedStages[node.Name] = node.Stage;
+        _live.Note($"Resuming the rolling restart: {done.Length} of {report.Nodes.Length} are done.");
+        _live.Note(
+            $"Skipping the script for {string.Join(", ", skipped.Select(static n => n.Name))}. "
+            + "To run it on every node, use --from-start.");
+    }
+
+    private void PrintSummary(RollingRestartReport report)
+    {
+        string[] others = [.. report.Nodes.Select(static n => n.Name).Except(_started)];
+        string omitted = others.Length == 0 ? "" : $", and not on {string.Join(", ", others)}";
+        _live.Note($"This command ran {script.Name} on {_started.Count} of {report.Nodes.Length} nodes{omitted}.");
+    }
+
     private void PrintProgress(RollingRestartReport report)
     {
-        int done = report.Nodes.Count(static n => n.Stage == RollingRestartStage.Done);
-        if (_reportedStages.Count == 0 && done > 0)
-        {
-            _live.Note($"Resuming the rolling restart: {done} of {report.Nodes.Length} are done.");
-            foreach (RollingRestartNodeReport old in report.Nodes.Where(static n => n.Stage == RollingRestartStage.Done))
-                _reportedStages[old.Name] = old.Stage;
-        }
-
+        int remaining = report.Nodes.Count(static n => n.Stage != RollingRestartStage.Done);
         foreach (RollingRestartNodeReport node in report.Nodes)
         {
-            if (_reportedStages.GetValueOrDefault(node.Name) == node.Stage) continue;
+            RollingRestartStage previous = _reportedStages.GetValueOrDefault(node.Name);
+            if (previous == node.Stage) continue;
             _reportedStages[node.Name] = node.Stage;
             string? update = node.Stage switch
             {
+                RollingRestartStage.Waiting => "drain canceled",
                 RollingRestartStage.Leaving => "draining",
-                RollingRestartStage.Away => $"running {script[0]}",
+                RollingRestartStage.Away => $"running {script.Name}",
+                RollingRestartStage.Returning when !_started.Contains(node.Name) => "waiting for the node to stay at the tip",
                 RollingRestartStage.Returning => "script finished; waiting for the node to stay at the tip",
-                RollingRestartStage.Done => $"recovered, {done} of {report.Nodes.Length}",
+                RollingRestartStage.Done when previous < RollingRestartStage.Away => "skipped, because it was removed",
+                RollingRestartStage.Done => $"recovered, {remaining} remaining",
                 _ => null,
             };
             if (update is not null) _live.Note($"{node.Name}: {update}");

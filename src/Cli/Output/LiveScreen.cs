@@ -9,6 +9,9 @@ internal sealed class LiveScreen
 
     private static bool IsLive => Terminal.Width is not null && Terminal.SupportsCursorControl;
 
+    /// <summary>Number of lines that fit above the cursor; null if there is no limit or it is unknown.</summary>
+    public static int? Height => IsLive && Console.WindowHeight > 1 ? Console.WindowHeight - 1 : null;
+
     public void Show(IReadOnlyList<string> lines)
     {
         if (!IsLive)
@@ -21,7 +24,7 @@ internal sealed class LiveScreen
 
         // Write in one call to avoid flicker. The last lines matter most, so drop the first ones if the terminal is too short.
         StringBuilder text = new(_shown > 0 ? $"\e[{_shown}F" : "");
-        IEnumerable<string> seen = lines.Skip(Math.Max(0, lines.Count - Math.Max(1, Console.WindowHeight - 1)));
+        IEnumerable<string> seen = lines.TakeLast(Height ?? lines.Count);
         text.Append("\e[?7l");   // disable line wrapping
         _shown = 0;
         foreach (string line in seen)

@@ -110,6 +110,20 @@ internal sealed class GatewayClient : IDisposable
         }
     }
 
+    /// <summary>Like <see cref="GetAsync"/>, but returns null if the item or its route does not exist.</summary>
+    public async Task<T?> FindAsync<T>(string path, CancellationToken cancellationToken)
+        where T : class
+    {
+        try
+        {
+            return await GetAsync<T>(path, cancellationToken);
+        }
+        catch (RemoteException e) when (e.IsUnknown)
+        {
+            return null;
+        }
+    }
+
     public Task<T> PostAsync<T>(string path, object body, CancellationToken cancellationToken) =>
         SendAsync<T>(HttpMethod.Post, path, body, cancellationToken);
 

@@ -60,22 +60,31 @@ internal sealed class RemoteCommands<T>(
         return new Command("remove", description) { ids }
             .WithRemoteAction(remote, async (parsed, client, isJson, cancellationToken) =>
             {
-                foreach (string id in parsed.GetValue(ids)!.Distinct())
+                Queue<string> pending = new(parsed.GetValue(ids)!.Distinct());
+                try
                 {
-                    if (first is not null && await first(client, id, cancellationToken))
-                    {
-                        await PrintRemovedAsync(id, "Removed", isJson);
-                        continue;
-                    }
-
-                    await FindAsync(client, id, async found =>
-                    {
-                        await DeleteAsync(
-                            client, "/" + Uri.EscapeDataString(found), found, "Removed", isJson, cancellationToken);
-                        return true;
-                    }, cancellationToken);
+                    while (pending.TryDequeue(out string? id)) await RemoveAsync(client, id, isJson, cancellationToken);
+                }
+                finally
+                {
+                    if (pending.Count > 0) Terminal.WriteError($"Skipped because of an error: {string.Join(", ", pending)}.");
                 }
             });
+
+        async Task RemoveAsync(GatewayClient client, string id, bool isJson, CancellationToken cancellationToken)
+        {
+            if (first is not null && await first(client, id, cancellationToken))
+            {
+                await PrintRemovedAsync(id, "Removed", isJson);
+                return;
+            }
+
+            await FindAsync(client, id, async found =>
+            {
+                await DeleteAsync(client, "/" + Uri.EscapeDataString(found), found, "Removed", isJson, cancellationToken);
+                return true;
+            }, cancellationToken);
+        }
     }
 
     /// <summary>Creates the argument that selects one item.</summary>

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.CommandLine.Parsing;
 using OpSync.Cli.Arguments;
 using OpSync.Cli.Output;
 using OpSync.Gateway;
@@ -100,9 +101,21 @@ internal static class RemoteQueryCommand
         remote.AddTo(command);
         command.SetAction(async (parsed, cancellationToken) =>
         {
+            RejectUnknownOptions(parsed);
             using GatewayClient client = remote.Connect(parsed);
             return await action(parsed, client, parsed.GetValue(remote.Json), cancellationToken);
         });
         return command;
+    }
+
+    /// <summary>The parser takes an unknown option for a name, so the command would act before it fails on that name.</summary>
+    private static void RejectUnknownOptions(ParseResult parsed)
+    {
+        IEnumerable<Token> arguments = parsed.CommandResult.Children.OfType<ArgumentResult>().SelectMany(static a => a.Tokens);
+        Token? unknown = parsed.Tokens.TakeWhile(static t => t.Type != TokenType.DoubleDash).Intersect(arguments)
+            .FirstOrDefault(static t => t.Value is ['-', _, ..]);
+        if (unknown is null) return;
+        string hint = NameSuggester.Hint(unknown.Value, parsed.CommandResult.Command.Options.Select(static o => o.Name));
+        throw new UsageException($"Unknown option '{unknown.Value}'.{hint}");
     }
 }

@@ -10,12 +10,15 @@ namespace OpSync.Cli.Status;
 /// <c>opsync incidents</c>: lists recent and ongoing incidents.
 internal static class IncidentsCommand
 {
-    public static Command Create() => new RemoteCommands<Incident>(
-        new RemoteOptions(), "incident", "/v1/incidents", Print)
-        .List("List the incidents of the last week, newest first.", "incidents");
+    private static RemoteCommands<Incident> Commands => new(new RemoteOptions(), "incident", "/v1/incidents", Print);
+
+    public static Command Create() => Commands.List("List the incidents of the last week, newest first.", "incidents");
+
+    public static Task<IReadOnlyList<Incident>> AllAsync(GatewayClient client, CancellationToken cancellationToken) =>
+        Commands.AllAsync(client, null, cancellationToken);
 
     /// <summary>Prints one row per group of incidents with the same cause and status.</summary>
-    private static void Print(IReadOnlyList<Incident> incidents) => TextTable.Print(
+    public static void Print(IReadOnlyList<Incident> incidents) => TextTable.Print(
         [.. incidents.GroupBy(static i => (i.Cause ?? i.Id, i.Ended is null)).Select(static g => g.ToArray())],
         new("began", static g =>
             g.Min(static i => i.Began).UtcDateTime.ToString("MM-dd HH:mm:ss'Z'", CultureInfo.InvariantCulture)),

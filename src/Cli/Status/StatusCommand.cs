@@ -12,6 +12,9 @@ internal static class StatusCommand
 {
     private static readonly TimeSpan WatchPeriod = TimeSpan.FromSeconds(2);
 
+    /// <summary>Timeout for the progress of a rolling restart, which must not hold up the status during an outage.</summary>
+    private static readonly TimeSpan RolloutTimeout = TimeSpan.FromSeconds(3);
+
     public static Command Create()
     {
         RemoteOptions remote = new();
@@ -24,47 +27,73 @@ internal static class StatusCommand
         };
         return command.WithRemoteAction(remote, async (parsed, client, isJson, cancellationToken) =>
         {
-            LiveScreen screen = new();
-            (StatusJson status, IReadOnlyList<string> lines) = await PollAsync(client, isJson, cancellationToken);
-            DateTimeOffset seen = TimeProvider.System.GetLocalNow();
-            Show(lines);
-            while (parsed.GetValue(watch))
-            {
-                try
-                {
-                    await Task.Delay(WatchPeriod, cancellationToken);
-                    (status, lines) = await PollAsync(client, isJson, cancellationToken);
-                    seen = TimeProvider.System.GetLocalNow();
-                    Show(lines);
-                }
-                catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
-                {
-                    break;
-                }
-                catch (Exception e) when (e is HttpRequestException or TimeoutException or RemoteException { IsTransient: true })
-                {
-                    // Keep showing the last known status, marked as stale.
-                    string old = $"No update since {seen:HH:mm:ss}: {e.Message}";
-                    if (!isJson) screen.Show([.. lines, "", .. Terminal.Wrap(old, Terminal.Width ?? int.MaxValue)]);
-                }
-            }
-
-            return parsed.GetValue(exitCode) && status.Verdict is not { Ok: true } ? ExitCode.Failed : ExitCode.Done;
-
-            void Show(IReadOnlyList<string> lines)
-            {
-                if (parsed.GetValue(watch) && !isJson) screen.Show(lines);
-                else foreach (string line in lines) Console.Out.WriteLine(line);
-            }
+            Snapshot snapshot = await PollAsync(client, isJson, cancellationToken);
+            if (parsed.GetValue(watch)) snapshot = await WatchAsync(client, snapshot, isJson, cancellationToken);
+            else if (isJson) Console.Out.WriteLine(GatewayClient.ToJson(snapshot.Status));
+            else Console.Out.WriteLine(string.Join('\n', Draw(snapshot, height: null)));
+            bool isHealthy = snapshot is { Error: null, Status.Verdict.Ok: true };
+            return parsed.GetValue(exitCode) && !isHealthy ? ExitCode.Failed : ExitCode.Done;
         });
     }
 
-    private static async Task<(StatusJson Status, IReadOnlyList<string> Lines)> PollAsync(
-        GatewayClient client, bool isJson, CancellationToken cancellationToken)
+    /// <summary>Refreshes the output until the user cancels, and returns the last snapshot.</summary>
+    private static async Task<Snapshot> WatchAsync(
+        GatewayClient client, Snapshot snapshot, bool isJson, CancellationToken cancellationToken)
+    {
+        LiveScreen screen = new();
+        while (true)
+        {
+            if (!isJson) screen.Show(Draw(snapshot, LiveScreen.Height));
+            else if (snapshot.Error is { } error) Terminal.WriteError(error);
+            else Console.Out.WriteLine(GatewayClient.ToJson(snapshot.Status));
+            try
+            {
+                await Task.Delay(WatchPeriod, cancellationToken);
+                snapshot = await PollAsync(client, isJson, cancellationToken);
+            }
+            catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
+            {
+                return snapshot;
+            }
+            catch (Exception e) when (e is HttpRequestException or TimeoutException or RemoteException { IsTransient: true })
+            {
+                snapshot = snapshot with { Error = $"No update since {snapshot.TakenAt:HH:mm:ss}: {e.Message}" };
+            }
+        }
+    }
+
+    private static string[] Draw(Snapshot snapshot, int? height)
+    {
+        string[] footer = snapshot.Error is { } error ? ["", .. Terminal.Wrap(error, Terminal.Width ?? int.MaxValue)] : [];
+        IReadOnlyList<string> lines = StatusView.Draw(
+            snapshot.Status, snapshot.Nodes, Terminal.Width, Terminal.HasColors, height - footer.Length, snapshot.Rollout);
+        return [.. lines, .. footer];
+    }
+
+    private static async Task<Snapshot> PollAsync(GatewayClient client, bool isJson, CancellationToken cancellationToken)
     {
         StatusJson status = await client.GetAsync<StatusJson>("/v1/status", cancellationToken);
-        if (isJson) return (status, [GatewayClient.ToJson(status)]);
+        if (isJson) return new Snapshot(status, [], Rollout: null);
         IReadOnlyList<NodeReport> nodes = status.Nodes ?? await NodesCommand.AllAsync(client, cancellationToken);
-        return (status, StatusView.Draw(status, nodes, Terminal.Width, Terminal.HasColors));
+        using CancellationTokenSource timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        timeout.CancelAfter(RolloutTimeout);
+        try
+        {
+            RollingRestartReport? rollout =
+                await client.FindAsync<RollingRestartReport>(RollingRestartRunner.Path, timeout.Token);
+            return new Snapshot(status, nodes, rollout);
+        }
+        catch (Exception e) when (e is RemoteException or OperationCanceledException)
+        {
+            return new Snapshot(status, nodes, new RollingRestartReport { Refusal = "Rolling restart status is unavailable." });
+        }
+    }
+
+    private sealed record Snapshot(StatusJson Status, IReadOnlyList<NodeReport> Nodes, RollingRestartReport? Rollout)
+    {
+        public DateTimeOffset TakenAt { get; } = TimeProvider.System.GetLocalNow();
+
+        /// <summary>Why the snapshot is stale; null if it is current.</summary>
+        public string? Error { get; init; }
     }
 }

@@ -3,6 +3,7 @@ using OpSync.Cli.Nodes;
 using OpSync.Cli.Output;
 using OpSync.Cli.States;
 using OpSync.Codec.Primitives;
+using OpSync.Contracts;
 using OpSync.Contracts.Monitoring;
 using OpSync.Contracts.Nodes;
 using OpSync.Contracts.Storing;
@@ -17,27 +18,98 @@ internal sealed class StatusView(int? width, bool isColored)
     /// <summary>Suggest a retention policy if the disk will be full in fewer days than this.</summary>
     private const int LowDiskDays = 90;
 
+    /// <summary>A table and the list of problems each start with a blank line and a heading.</summary>
+    private const int HeaderLines = 2;
+
     private readonly List<string> _lines = [];
 
-    public static IReadOnlyList<string> Draw(StatusJson status, IReadOnlyList<NodeReport> nodes, int? width, bool isColored)
+    /// <param name="height">Maximum number of lines; null for unlimited.</param>
+    /// <param name="rollout">The latest rolling restart; null if unknown.</param>
+    public static IReadOnlyList<string> Draw(
+        StatusJson status, IReadOnlyList<NodeReport> nodes, int? width, bool isColored, int? height = null,
+        RollingRestartReport? rollout = null) => new StatusView(width, isColored).Render(status, nodes, height, rollout);
+
+    private string[] Render(StatusJson status, IReadOnlyList<NodeReport> nodes, int? height, RollingRestartReport? rollout)
     {
-        StatusView view = new(width, isColored);
-        view.Add($"OpSync {status.Version}, up for {DisplayFormat.Duration(Math.Floor(status.UptimeSeconds))}", Tone.Quiet);
         Incident[] problems = status.Verdict?.Troubles ?? [];
-        if (nodes.Count > 0)
+        Add($"OpSync {status.Version}, up for {DisplayFormat.Duration(Math.Floor(status.UptimeSeconds))}", Tone.Quiet);
+        AddRollout(rollout);
+        ScreenSection title = EndSection();
+
+        NodeReport[] sorted = [.. NodeColumns.Sort(nodes, problems).OrderBy(IsHealthy)];
+        int healthy = sorted.Count(IsHealthy);
+        if (sorted.Length > 0) AddTable(sorted, NodeColumns.Of(sorted, ProblemOf, rollout));
+        ScreenSection nodeTable = EndSection(
+            folded => $"... {folded} more nodes, {(folded <= healthy ? "all" : $"{healthy} of them")} healthy");
+        AddNotes(sorted, problems);
+        ScreenSection nodeNotes = EndSection();
+
+        AddTable(status.Chains, Columns(c => Array.Find(problems, t => t.ChainId == c.ChainId && t.Node is null)));
+        ScreenSection chainTable = EndSection();
+        AddDetails(status, nodes, problems);
+        ScreenSection details = EndSection();
+
+        if (status.Verdict is { } verdict) AddProblems(verdict, status);
+        else Add("The health status is unavailable.", Tone.Warn);
+        ScreenSection health = EndSection();
+        if (status.Verdict is { Ok: true } ok) Add(ok.DisplayText, ok.State == HealthState.Well ? Tone.Good : Tone.Busy);
+
+        ScreenSection[] sections = [title, nodeTable, nodeNotes, chainTable, details, health, EndSection()];
+        if (height is { } available)
         {
-            view.AddTable(NodeColumns.Sort(nodes, problems), NodeColumns.Of(n => Array.Find(problems, t => t.Node == n.Name)));
-            view.AddNotes(nodes, problems);
+            // Fold the least important lines first. Failing nodes and problems each keep a share of the screen.
+            (ScreenSection Section, int Kept)[] steps =
+            [
+                (nodeTable, HeaderLines + sorted.Length - healthy), (nodeNotes, 0), (details, 0), (health, available / 3),
+                (nodeTable, available / 3), (chainTable, HeaderLines + 1), (health, HeaderLines), (nodeTable, HeaderLines),
+            ];
+            foreach ((ScreenSection section, int kept) in steps)
+                section.Fold(sections.Sum(static s => s.Height) - available, kept);
         }
 
-        view.AddTable(status.Chains, Columns(c => Array.Find(problems, t => t.ChainId == c.ChainId && t.Node is null)));
+        return [.. sections.SelectMany(static s => s.Lines)];
+
+        Incident? ProblemOf(NodeReport node) => Array.Find(problems, t => t.Node == node.Name);
+
+        bool IsHealthy(NodeReport node) =>
+            NodeColumns.IsInSync(node) && ProblemOf(node) is null && NodeColumns.RestartStageOf(node, rollout) is null;
+    }
+
+    /// <summary>Returns the lines that were added since the previous section.</summary>
+    private ScreenSection EndSection(Func<int, string>? summarize = null)
+    {
+        ScreenSection section = new([.. _lines], summarize ?? (static folded => $"... {folded} more lines in 'opsync status'"));
+        _lines.Clear();
+        return section;
+    }
+
+    private void AddRollout(RollingRestartReport? rollout)
+    {
+        if (rollout is null) return;
+        if (rollout.Refusal is { } refusal) Add(refusal, Tone.Quiet);
+        int done = rollout.Nodes.Count(static n => n.Stage == RollingRestartStage.Done);
+        if (done == rollout.Nodes.Length) return;
+        string progress = $"{done} of {rollout.Nodes.Length} nodes done. {rollout.Note}".TrimEnd();
+        if (rollout.IsHeld) Add($"Rolling restart: {progress}", Tone.Busy);
+        else Add($"Rolling restart stopped: {progress}", Tone.Warn);
+    }
+
+    private void AddDetails(StatusJson status, IReadOnlyList<NodeReport> nodes, Incident[] problems)
+    {
         string[] reported = [.. problems.Select(static t => t.Text), status.Verdict?.Text ?? ""];
-        foreach (ChainJson chain in status.Chains) view.AddNotes(chain, reported);
+        foreach (ChainJson chain in status.Chains) AddNotes(chain, reported);
         if (status.Verdict?.Pair is { Problem: null, Verdict: { } pairStatus } pair)
-            view.Add($"Other instance of the HA pair ({pair.Address}): {pairStatus}");
-        if (status.Verdict is { } health) view.AddHealth(health, status);
-        else view.Add("The health status is unavailable.", Tone.Warn);
-        return view._lines;
+            Add($"Other instance of the HA pair ({pair.Address}): {pairStatus}");
+        if (status.Verdict?.Silos is not [_, ..] silos) return;
+        AddTable(silos, [
+            new("silo", static s => s.Name),
+            new("state", static s => DisplayFormat.Humanize(EnumText<SiloState>.Of(s.State)))
+            {
+                Tone = static s => s.Problem is null ? Tone.Plain : Tone.Bad,
+            },
+            new("nodes", s => $"{nodes.Count(n => n.Silo == s.Name)}", 1),
+            new("address", static s => s.Address, 2),
+        ]);
     }
 
     private static IReadOnlyList<TableColumn<ChainJson>> Columns(Func<ChainJson, Incident?> problemOf) =>
@@ -75,11 +147,13 @@ internal sealed class StatusView(int? width, bool isColored)
     /// <summary>Adds chain details that are in neither the table nor the health status.</summary>
     private void AddNotes(ChainJson chain, string[] reported)
     {
-        string? note = chain.Problem ?? chain.Note;
-        bool isReported = note is not null
-            && reported.Any(
-                t => DisplayFormat.WithoutDigits(t).Contains(DisplayFormat.WithoutDigits(note), StringComparison.Ordinal));
-        if (note is not null && !isReported) Add($"{chain.Name}: {note}");
+        foreach (string note in new[] { chain.Problem ?? chain.Note, chain.FinalityWait }.OfType<string>())
+        {
+            string bare = DisplayFormat.WithoutDigits(note);
+            bool isReported = reported.Any(t => DisplayFormat.WithoutDigits(t).Contains(bare, StringComparison.Ordinal));
+            if (!isReported) Add($"{chain.Name}: {note}");
+        }
+
         if (chain.Store is { } store && (store.Bytes > 0 || store.Problem is not null)) Add($"{chain.Name}: {Describe(store)}");
         if (chain.Sources is { Length: > 1 } sources)
         {
@@ -94,7 +168,7 @@ internal sealed class StatusView(int? width, bool isColored)
     }
 
     /// <summary>Adds the problems, most severe first. If the service is healthy, notices precede the summary line.</summary>
-    private void AddHealth(HealthSummary health, StatusJson status)
+    private void AddProblems(HealthSummary health, StatusJson status)
     {
         _lines.Add("");
         if (!health.Ok) Add(health.Text, Tone.Bad);
@@ -105,8 +179,6 @@ internal sealed class StatusView(int? width, bool isColored)
             string text = $"{NameOf(group, status)}{problem.Text} {problem.Advice}".TrimEnd();
             Add($"{text} (for {since})", AnsiColors.ToneOf(problem.Level), indent: 2);
         }
-
-        if (health.Ok) Add(health.DisplayText, health.State == HealthState.Well ? Tone.Good : Tone.Busy);
     }
 
     /// <summary>Returns the prefix that identifies the nodes or chain affected by a group of problems.</summary>

@@ -1,4 +1,5 @@
 using System.ComponentModel.DataAnnotations;
+using System.Text.Json.Serialization;
 
 namespace OpSync.Contracts.Nodes;
 
@@ -40,6 +41,9 @@ public sealed record RollingRestartPost
 
     /// <summary>True to start over, regardless of the progress of an earlier rolling restart.</summary>
     [Id(7)] public bool Anew { get; init; }
+
+    /// <summary>Fingerprint of the script. It is reported for each node on which the script ran.</summary>
+    [Id(8), MaxLength(64), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] public string? Script { get; init; }
 }
 
 /// <summary>Status of the scripts that a rolling restart command runs.</summary>

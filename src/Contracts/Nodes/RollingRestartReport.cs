@@ -33,6 +33,18 @@ public sealed record RollingRestartReport
     /// <summary>The fleet-wide pause, or null.</summary>
     [Id(7), JsonIgnore] public FleetPauseReport? Pause { get; init; }
 
+    /// <summary>True if all nodes were requested, false for a list of names; null if unknown.</summary>
+    [Id(8), JsonPropertyName("all"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public bool? IsAll { get; init; }
+
+    /// <summary>Nodes that the other instance of the HA pair has taken out of service; null if there are none.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string[]? RestartedByPair
+    {
+        get => Elsewhere?.Out is [_, ..] names ? names : null;
+        init => Elsewhere = new RemoteRestarts { Out = value ?? [] };
+    }
+
     /// <summary>True while a node is being restarted deliberately, by this instance or the other one.</summary>
     public bool Restarts(string node) =>
         (IsHeld && Nodes.Any(n => n.IsOut && n.Name == node)) || Elsewhere?.Out.Contains(node) == true;
@@ -61,6 +73,9 @@ public sealed record RollingRestartNodeReport
 
     /// <summary>True if its chain has no other node.</summary>
     [Id(3), JsonIgnore] public bool IsAlone { get; init; }
+
+    /// <summary>Fingerprint of the script that ended last for this node; null if none did, or if it is unknown.</summary>
+    [Id(4), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] public string? Script { get; init; }
 
     /// <summary>True from the start of draining until the node has recovered.</summary>
     [JsonIgnore]

@@ -1,4 +1,5 @@
 using System.ComponentModel.DataAnnotations;
+using System.Globalization;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
@@ -24,7 +25,11 @@ internal static class NodeEndpoints
             .WithName("showNode").WithSummary("Returns one node.");
         group.MapPost("", AddAsync).RequireAuthorization(Policies.Admin).AddEndpointFilter<IdempotencyFilter>()
             .Produces<NodeReport>(StatusCodes.Status201Created).WithProblems(400, 404, 409)
-            .WithName("addNode").WithSummary("Adds a node, or changes its settings.");
+            .WithName("addNode").WithSummary("Adds a node, or replaces all of its settings.");
+        group.MapPatch("/{node}", EditAsync).RequireAuthorization(Policies.Admin).Produces<NodeReport>()
+            .WithProblems(400, 404, 409).WithName("editNode").WithSummary("Changes only the given settings of a node.");
+        group.MapGet("/{node}/settings", ShowSettingsAsync).RequireAuthorization(Policies.Read).Produces<NodeSettingsJson>()
+            .WithProblems(404).WithName("showNodeSettings").WithSummary("Returns a node's settings, without secrets and URLs.");
         group.MapDelete("/{node}", RemoveAsync).RequireAuthorization(Policies.Admin).Produces(StatusCodes.Status204NoContent)
             .WithProblems(404, 409).WithName("removeNode").WithSummary("Removes a node. Its data is not affected.");
         group.MapPost("/{node}/pause", PauseAsync).RequireAuthorization(Policies.Admin).Produces<NodeReport>()
@@ -46,7 +51,37 @@ internal static class NodeEndpoints
     private static async Task<IResult> ShowAsync(string node, IGrainFactory grains) =>
         ToResult(node, await FindAsync(node, grains));
 
+    private static async Task<IResult> ShowSettingsAsync(string node, IGrainFactory grains)
+    {
+        if (await FindSetupAsync(node, grains) is not { } setup) return NoNode(node);
+        return TypedResults.Ok(new NodeSettingsJson
+        {
+            Driver = DriverOf(setup),
+            SkipSyncStartCheck = setup.SkipsStartCheck,
+            HasJwtSecret = setup.JwtSecret is not null,
+            HasRpc = setup.Rpc is not null,
+        });
+    }
+
     private static async Task<IResult> AddAsync(NodePostJson body, GatewayChains chains, IGrainFactory grains)
+    {
+        if (Validate(body, chains) is { } error) return error;
+        if (await FindAsync(body.Name, grains) is { IsConfigured: true }) return Configured();
+        if (!await grains.GetNodeRegistry().Add(body.Name))
+            return Problem.Conflict("too-many", $"The limit of {INodeRegistryGrain.NodesMax} nodes is reached.");
+        return TypedResults.Created($"/v1/nodes/{body.Name}", await grains.GetNode(body.Name).Configure(ToSetup(body, chains)));
+    }
+
+    private static async Task<IResult> EditAsync(string node, NodeEditJson body, GatewayChains chains, IGrainFactory grains)
+    {
+        if (await FindSetupAsync(node, grains) is not { } previous) return NoNode(node);
+        if (previous.IsConfigured) return Configured();
+        NodePostJson merged = body.ApplyTo(ToPost(node, previous));
+        return Validate(merged, chains) ?? TypedResults.Ok(await grains.GetNode(node).Configure(ToSetup(merged, chains)));
+    }
+
+    /// <summary>Returns null if the node is valid.</summary>
+    private static IResult? Validate(NodePostJson body, GatewayChains chains)
     {
         if (!NodeGrainKey.IsValidName(body.Name))
         {
@@ -54,53 +89,77 @@ internal static class NodeEndpoints
                 "bad-name", $"name must be at most {NodeGrainKey.NameLengthMax} letters, digits, dots, dashes and underscores.");
         }
 
-        if (chains.Find(body.Chain) is not { } chain) return ChainEndpoints.NoChain(body.Chain);
+        if (chains.Find(body.Chain) is null) return ChainEndpoints.NoChain(body.Chain);
         if (body.Engine is null == body.OpNode is null)
             return Problem.Bad("bad-node", "Specify either engine (the Engine API of an execution client) or opNode.");
-        if (!NodeSetup.TryReadUrl(body.Engine ?? body.OpNode, out Uri? url))
+        if (!NodeSetup.TryReadUrl(body.Engine ?? body.OpNode, out _))
         {
             return Problem.Bad(
                 "bad-url", $"{(body.Engine is null ? "opNode" : "engine")} must be an http, https, ws or wss URL.");
         }
 
+        return ValidateClientSettings(body);
+    }
+
+    private static IResult? ValidateClientSettings(NodePostJson body)
+    {
         if (body.Rpc is not null && !NodeSetup.TryReadUrl(body.Rpc, out _))
             return Problem.Bad("bad-url", "rpc must be an http, https, ws or wss URL.");
-        string? head = body.Head == "newest" ? null : body.Head;
+        string? head = NodeEditJson.NormalizeHead(body.Head);
         if (head is not null && (body.Engine is null || !NodeFollowDistance.TryParse(head, out _)))
         {
             return Problem.Bad(
                 "bad-head", "head requires engine, and must be newest, safe, finalized, or a delay of up to 30 days such as 1h.");
         }
 
-        if (body.Driver is not (null or NodeSetup.Supernode or NodeSetup.SoleDriver)
-            || body is { Driver: not null, Engine: null })
-        {
-            return Problem.Bad("bad-driver", $"driver requires engine, and is {NodeSetup.SoleDriver} or {NodeSetup.Supernode}.");
-        }
-
-        JwtSecret? secret = null;
-        if (body.JwtSecret is not null && !JwtSecret.TryParse(body.JwtSecret, out secret))
+        string? driver = NodeEditJson.NormalizeDriver(body.Driver);
+        if (driver is not null && (body.Engine is null || driver is not (NodeSetup.Supernode or NodeSetup.SoleDriver)))
+            return Problem.Bad("bad-driver", "driver requires engine, and must be any, opsync or op-supernode.");
+        if (body.JwtSecret is not null && !JwtSecret.TryParse(body.JwtSecret, out _))
             return Problem.Bad("bad-secret", "jwtSecret must be the content of the client's JWT secret file: 64 hex digits.");
-        if (SyncModeText.Find(body.SyncMode ?? "consensus-layer") is not { } mode)
+        if (body.SyncMode is not null && SyncModeText.Find(body.SyncMode) is null)
             return Problem.Bad("bad-mode", "syncMode must be consensus-layer or execution-layer.");
-        if (await FindAsync(body.Name, grains) is { IsConfigured: true }) return Configured();
-        if (!await grains.GetNodeRegistry().Add(body.Name))
-            return Problem.Conflict("too-many", $"The limit of {INodeRegistryGrain.NodesMax} nodes is reached.");
-        NodeReport report = await grains.GetNode(body.Name).Configure(new NodeSetup
-        {
-            ChainId = chain.ChainId,
-            Kind = body.Engine is null ? NodeKind.OpNode : NodeKind.Engine,
-            Url = url.ToString(),
-            JwtSecret = secret?.Bytes.ToArray(),
-            SyncMode = mode,
-            SkipsStartCheck = body.SkipSyncStartCheck,
-            Rpc = body.Rpc,
-            Head = head,
-            HasSupernode = body.Driver == NodeSetup.Supernode,
-            IsSoleDriver = body.Driver == NodeSetup.SoleDriver,
-        });
-        return TypedResults.Created($"/v1/nodes/{body.Name}", report);
+        return null;
     }
+
+    /// <summary>Converts a validated node.</summary>
+    private static NodeSetup ToSetup(NodePostJson body, GatewayChains chains) => new()
+    {
+        ChainId = chains.Find(body.Chain)!.ChainId,
+        Kind = body.Engine is null ? NodeKind.OpNode : NodeKind.Engine,
+        Url = new Uri(body.Engine ?? body.OpNode!).ToString(),
+        JwtSecret = body.JwtSecret is { } text && JwtSecret.TryParse(text, out JwtSecret? secret) ? secret.Bytes.ToArray() : null,
+        SyncMode = SyncModeText.Find(body.SyncMode ?? "") ?? NodeSyncMode.ConsensusLayer,
+        SkipsStartCheck = body.SkipSyncStartCheck,
+        Rpc = body.Rpc,
+        Head = NodeEditJson.NormalizeHead(body.Head),
+        HasSupernode = body.Driver == NodeSetup.Supernode,
+        IsSoleDriver = body.Driver == NodeSetup.SoleDriver,
+    };
+
+    private static NodePostJson ToPost(string name, NodeSetup setup) => new()
+    {
+        Name = name,
+        Chain = setup.ChainId.ToString(CultureInfo.InvariantCulture),
+        Engine = setup.Kind == NodeKind.Engine ? setup.Url : null,
+        OpNode = setup.Kind == NodeKind.OpNode ? setup.Url : null,
+        JwtSecret = setup.JwtSecret is { } secret ? Convert.ToHexStringLower(secret) : null,
+        SyncMode = SyncModeText.Format(setup.SyncMode),
+        SkipSyncStartCheck = setup.SkipsStartCheck,
+        Rpc = setup.Rpc,
+        Head = setup.Head,
+        Driver = DriverOf(setup),
+    };
+
+    private static string? DriverOf(NodeSetup setup) => setup switch
+    {
+        { HasSupernode: true } => NodeSetup.Supernode,
+        { IsSoleDriver: true } => NodeSetup.SoleDriver,
+        _ => null,
+    };
+
+    private static async Task<NodeSetup?> FindSetupAsync(string name, IGrainFactory grains) =>
+        (await grains.GetNodeRegistry().List()).Contains(name) ? (await grains.GetNode(name).GetOverrides())?.Setup : null;
 
     private static async Task<IResult> RemoveAsync(string node, IGrainFactory grains)
     {

@@ -203,7 +203,7 @@ public static class GatewayHosting
     {
         if (origins.Contains(GatewaySettings.EveryOrigin)) policy.AllowAnyOrigin();
         else policy.WithOrigins([.. origins]);
-        policy.WithMethods(HttpMethods.Get, HttpMethods.Head, HttpMethods.Post, HttpMethods.Delete)
+        policy.WithMethods(HttpMethods.Get, HttpMethods.Head, HttpMethods.Post, HttpMethods.Delete, HttpMethods.Patch)
             .AllowAnyHeader().SetPreflightMaxAge(PreflightAge)
             .WithExposedHeaders(
                 HeaderNames.ETag, HeaderNames.Location, HeaderNames.RetryAfter,

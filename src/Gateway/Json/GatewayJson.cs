@@ -42,6 +42,8 @@ namespace OpSync.Gateway.Json;
 [JsonSerializable(typeof(PeerPostJson))]
 [JsonSerializable(typeof(PeerReport))]
 [JsonSerializable(typeof(NodePostJson))]
+[JsonSerializable(typeof(NodeEditJson))]
+[JsonSerializable(typeof(NodeSettingsJson))]
 [JsonSerializable(typeof(NodeReport))]
 [JsonSerializable(typeof(RollingRestartPost))]
 [JsonSerializable(typeof(RollingRestartStepPost))]

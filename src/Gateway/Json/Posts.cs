@@ -91,7 +91,7 @@ internal sealed record NodePostJson
     /// The client's only driver: <c>opsync</c>, or <c>op-supernode</c>, in which case OpSync only monitors the client. By
     /// default, OpSync stays on standby while another driver advances the client.
     /// </summary>
-    [AllowedValues(null, NodeSetup.Supernode, NodeSetup.SoleDriver)]
+    [AllowedValues(null, NodeSetup.Supernode, NodeSetup.SoleDriver, NodeEditJson.AnyDriver)]
     public string? Driver { get; init; }
 
     /// <summary>Whether OpSync or the execution client itself fetches blocks when the client is far behind.</summary>

@@ -74,7 +74,7 @@ internal sealed class FleetGrain(
             Drain = Seconds(post.Drain) is { } drain && (pair.Address is null || drain > defaults.Drain) ? drain : defaults.Drain,
             Patience = Seconds(post.Patience) ?? defaults.Patience,
         })
-        { IsFromStart = post.Anew };
+        { IsFromStart = post.Anew, Script = post.Script };
         string? refusal = Begin(spec);
         if (refusal is null) await AdvanceAsync();
         return BuildReport() with { Refusal = refusal };
@@ -241,6 +241,7 @@ internal sealed class FleetGrain(
         IsHeld = _controller.State is { IsHeld: true, IsOver: false },
         IsOver = _controller.State?.IsOver ?? true,
         Note = RollingRestartMessages.Describe(_controller.State, _controller.Wait),
+        IsAll = _controller.State?.IsAll,
         Elsewhere = Remote,
         Stuck = _stuck.Current(_fleet, Now),
         Pause = Document.Pause is { } pause && _pauseEnd is { } end
@@ -251,6 +252,7 @@ internal sealed class FleetGrain(
             {
                 Name = n.Name,
                 Stage = n.Stage,
+                Script = n.Script,
                 Head = _known.GetValueOrDefault(n.Name)?.Head,
                 IsAlone = n.IsOut && _known.GetValueOrDefault(n.Name) is { } node
                     && _fleet.Count(f => f.ChainId == node.ChainId) == 1,

@@ -56,12 +56,13 @@ public sealed class RollingRestartController(RollingRestartState? order, Instant
         RollingRestartState? previous =
             spec.IsFromStart || State?.Nodes.All(static n => n.Stage == RollingRestartStage.Done) == true ? null : State;
         if (previous is not null && !IsSame(previous, spec))
-            return "An earlier rolling restart is unfinished. Resume it with the same nodes, or start over.";
-        State = new RollingRestartState(spec.Holder, spec.Names is null, spec.Rules,
-            [
-                .. wanted.Select(
-                    f => Resume(previous?.Nodes.FirstOrDefault(n => n.Name == f.Name) ?? new RollingRestartNode(f.Name)))
-            ]);
+            return "An earlier rolling restart is unfinished. Resume it with the same nodes, or start over with --from-start.";
+        RollingRestartNode[] nodes =
+        [
+            .. wanted.Select(
+                f => Resume(previous?.Nodes.FirstOrDefault(n => n.Name == f.Name) ?? new RollingRestartNode(f.Name))),
+        ];
+        State = new RollingRestartState(spec.Holder, spec.Names is null, spec.Rules, nodes) { Script = spec.Script };
         _timers.Clear();
         _heartbeatAt = now;
         return null;
@@ -163,10 +164,9 @@ public sealed class RollingRestartController(RollingRestartState? order, Instant
 
     private void Set(string name, RollingRestartStage stage, Instant now, int? exitCode = null)
     {
-        State = State! with
-        {
-            Nodes = [.. State.Nodes.Select(n => n.Name == name ? new RollingRestartNode(name, stage, exitCode) : n)]
-        };
+        RollingRestartNode node = State!.Nodes.First(n => n.Name == name) with { Stage = stage, ExitCode = exitCode };
+        if (exitCode is not null) node = node with { Script = State.Script };
+        State = State with { Nodes = [.. State.Nodes.Select(n => n.Name == name ? node : n)] };
         _timers[name] = new StageTimer(now);
     }
 
@@ -181,7 +181,7 @@ public sealed class RollingRestartController(RollingRestartState? order, Instant
     private static RollingRestartNode Resume(RollingRestartNode node) => node.Stage switch
     {
         RollingRestartStage.Failed => new RollingRestartNode(node.Name),
-        RollingRestartStage.Absent => new RollingRestartNode(node.Name, RollingRestartStage.Returning, node.ExitCode),
+        RollingRestartStage.Absent => node with { Stage = RollingRestartStage.Returning },
         _ => Requeue(node),
     };
 

@@ -7,6 +7,9 @@ public sealed record RollingRestartSpec(string Holder, string[]? Names, RollingR
 {
     /// <summary>True to discard the progress of an earlier rolling restart.</summary>
     public bool IsFromStart { get; init; }
+
+    /// <summary>Fingerprint of the script; null if unknown.</summary>
+    public string? Script { get; init; }
 }
 
 /// <summary>Options of a rolling restart.</summary>
@@ -40,6 +43,9 @@ public sealed record RollingRestartOptions
 public sealed record RollingRestartNode(
     string Name, RollingRestartStage Stage = RollingRestartStage.Waiting, int? ExitCode = null)
 {
+    /// <summary>Fingerprint of the script that ended last for this node; null if none did, or if it is unknown.</summary>
+    public string? Script { get; init; }
+
     /// <summary>True from the start of draining until the node has recovered.</summary>
     public bool IsOut => Stage is RollingRestartStage.Leaving or RollingRestartStage.Away or RollingRestartStage.Returning;
 
@@ -52,6 +58,9 @@ public sealed record RollingRestartNode(
 /// <param name="IsAll">True if all nodes were requested rather than a list of names.</param>
 public sealed record RollingRestartState(string Holder, bool IsAll, RollingRestartOptions Rules, RollingRestartNode[] Nodes)
 {
+    /// <summary>Fingerprint of the holder's script; null if unknown.</summary>
+    public string? Script { get; init; }
+
     /// <summary>False if the command timed out, in which case all nodes are in service.</summary>
     public bool IsHeld { get; init; } = true;
 

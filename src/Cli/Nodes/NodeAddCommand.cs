@@ -1,0 +1,122 @@
+using System.CommandLine;
+using OpSync.Cli.Arguments;
+using OpSync.Cli.Output;
+using OpSync.Cli.Remote;
+using OpSync.Codec.Json;
+using OpSync.Contracts.Nodes;
+using OpSync.Gateway.Json;
+using OpSync.Hosting;
+using OpSync.Hosting.Configuration;
+
+namespace OpSync.Cli.Nodes;
+
+/// <summary><c>opsync nodes add</c>: adds a node, or changes the settings that the command line specifies.</summary>
+internal static class NodeAddCommand
+{
+    public const string UrlRequired = "Specify either --engine URL (an execution client) or --op-node URL.";
+
+    private const int PollsMax = 6;
+
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
+
+    public static Command Create(RemoteOptions remote)
+    {
+        SyncModeOptions mode = new();
+        Option<string?> driver = Flag.Of<string?>(
+            "--driver", "any|opsync|op-supernode",
+            "The client's only driver. With op-supernode, OpSync only monitors the client");
+        Option<string?> head = Flag.Of<string?>(
+            "--head", "HEAD", "Head that the client follows: latest, safe, finalized, or a delay such as 1h");
+        Argument<string> name = new("name") { Description = "Node name: letters, digits, dots, dashes and underscores" };
+        Option<string?> chain = RemoteChain.Option("the node's chain");
+        Option<string?> engine = Flag.Of<string?>(
+            "--engine", "URL", "Engine API of an execution client, for example http://10.0.0.21:8551", "--l2");
+        Option<string?> secret = Flag.Of<string?>(
+            "--jwt-secret", "FILE", "File with the JWT secret of the Engine API (64 hex digits)", "--l2.jwt-secret");
+        Option<string?> rpc = Flag.Of<string?>(
+            "--rpc", "URL", "Regular JSON-RPC URL of the client, used to check hardfork readiness");
+        Option<string?> opNode = Flag.Of<string?>(
+            "--op-node", "URL", "RPC of an op-node that runs with --rpc.enable-admin, for example http://10.0.0.22:9545");
+        Option<bool> save = new("--save")
+        {
+            Description = "Write the node to the local configuration file instead of only storing it in the service",
+        };
+        Command command = new("add", "Add a node to keep at the tip, or change only the given settings.")
+        {
+            name, chain, engine, secret, rpc, opNode, driver, head, save,
+        };
+        mode.AddTo(command);
+        return command.WithRemoteAction(remote, async (parsed, client, isJson, cancellationToken) =>
+        {
+            if (parsed.GetValue(engine) is not null && parsed.GetValue(opNode) is not null) throw new UsageException(UrlRequired);
+            if (parsed.GetValue(save) && client.ConfigFile is null)
+            {
+                throw new UsageException(
+                    "--save needs the configuration file of the service. Run the command in its directory or set OPSYNC_CONFIG, "
+                    + "and omit --gateway.");
+            }
+
+            JwtSecret? shared = null;
+            if (parsed.GetValue(secret) is { } file && !TextFile.TryReadSecret(file, out shared, out string? error))
+                throw new UsageException($"{file} {error}.");
+            NodeEditJson edit = new()
+            {
+                Chain = parsed.GetValue(chain),
+                Engine = parsed.GetValue(engine),
+                Rpc = parsed.GetValue(rpc),
+                OpNode = parsed.GetValue(opNode),
+                Driver = parsed.GetValue(driver),
+                Head = parsed.GetValue(head),
+                JwtSecret = shared is null ? null : Convert.ToHexStringLower(shared.Bytes),
+                SyncMode = mode.Mode(parsed),
+                SkipSyncStartCheck = mode.Skips(parsed),
+            };
+            string node = parsed.GetValue(name)!;
+            (NodeReport added, bool isRunning) = client.ConfigFile is not { } config
+                ? (await StoreAsync(client, node, edit, cancellationToken), true)
+                : await new ConfigFileNodeEditor(client, config).AddAsync(
+                    node, edit, parsed.GetValue(secret), parsed.GetValue(save), cancellationToken);
+            if (isRunning) added = await AwaitFirstResponseAsync(client, added, cancellationToken);
+            if (isJson) await Console.Out.WriteLineAsync(GatewayClient.ToJson(added));
+            else NodesCommand.Print([added]);
+        });
+    }
+
+    /// <summary>Changes or adds a node through the API.</summary>
+    public static async Task<NodeReport> StoreAsync(
+        GatewayClient client, string name, NodeEditJson edit, CancellationToken cancellationToken)
+    {
+        string path = NodesCommand.PathOf(name);
+        bool exists = NodeGrainKey.IsValidName(name) && await client.FindAsync<NodeReport>(path, cancellationToken) is not null;
+        try
+        {
+            if (exists) return await client.SendAsync<NodeReport>(HttpMethod.Patch, path, edit, cancellationToken);
+        }
+        catch (RemoteException e) when (e is { IsNotFound: true, IsUsage: false })
+        {
+            Terminal.WriteError(
+                $"The service can only replace all settings of '{name}': it is older than 0.3.0, or cannot decrypt them.");
+        }
+
+        if (edit is { Engine: null, OpNode: null })
+            throw new UsageException(exists ? UrlRequired : $"There is no node '{name}' yet. {UrlRequired}");
+        string chain = await RemoteChain.FindAsync(client, edit.Chain, null, cancellationToken, "--chain");
+        NodePostJson post = edit.ApplyTo(new NodePostJson { Name = name, Chain = chain });
+        return await client.PostAsync<NodeReport>("/v1/nodes", post, cancellationToken);
+    }
+
+    /// <summary>Waits for the node's first response, which shows whether its URL and secret are correct.</summary>
+    private static async Task<NodeReport> AwaitFirstResponseAsync(
+        GatewayClient client, NodeReport node, CancellationToken cancellationToken)
+    {
+        for (int polls = 0; polls < PollsMax && node.State == NodeState.Starting; polls++)
+        {
+            await Task.Delay(PollInterval, cancellationToken);
+            node = await client.GetAsync<NodeReport>(NodesCommand.PathOf(node.Name), cancellationToken);
+        }
+
+        if (node.State is NodeState.Starting or NodeState.Unreachable or NodeState.Refusing or NodeState.Stopped)
+            Terminal.WriteError($"The settings are saved, but the node is not syncing yet. See 'opsync nodes show {node.Name}'.");
+        return node;
+    }
+}

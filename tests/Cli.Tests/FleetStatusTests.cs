@@ -1,0 +1,76 @@
+using OpSync.Cli.Status;
+using OpSync.Contracts.Monitoring;
+using OpSync.Contracts.Nodes;
+using OpSync.Gateway.Json;
+using OpSync.Model;
+using Xunit;
+
+namespace OpSync.Cli.Tests;
+
+/// <summary><c>opsync status --watch</c> shows the problems of a large fleet on a terminal of 80 by 24.</summary>
+public sealed class FleetStatusTests
+{
+    private const int Height = 23;
+
+    [Theory]
+    [InlineData(40, 3, "all healthy")]
+    [InlineData(400, 3, "all healthy")]
+    [InlineData(400, 100, "300 of them healthy")]
+    public void Failing_nodes_and_the_health_status_stay_visible(int size, int failing, string summary)
+    {
+        IReadOnlyList<string> lines = Draw(size, failing, Height);
+
+        int shown = lines.Count(static l => l.StartsWith("node-", StringComparison.Ordinal));
+        Assert.Equal(Height, lines.Count);
+        Assert.All(lines.Skip(3).Take(3), static l => Assert.Matches("^node-.* unreachable", l));
+        Assert.Contains($"... {size - shown} more nodes, {summary}", lines);
+        Assert.Contains($"Unhealthy: {failing} problems.", lines);
+    }
+
+    [Fact]
+    public void Status_without_a_height_lists_every_node_with_its_fractional_rate() =>
+        Assert.Equal(40, Draw(40, 0, height: null).Count(static l => l.Contains(" 0.5 ", StringComparison.Ordinal)));
+
+    [Fact]
+    public void Draining_node_is_not_folded()
+    {
+        RollingRestartNodeReport draining = new() { Name = "node-39", Stage = RollingRestartStage.Leaving };
+
+        IReadOnlyList<string> lines = Draw(40, 0, Height, new RollingRestartReport { IsHeld = true, Nodes = [draining] });
+
+        Assert.Equal("Rolling restart: 0 of 1 nodes done.", lines[1]);
+        Assert.Matches("^node-39 +draining", lines[4]);
+        Assert.Equal("Healthy.", lines[^1]);
+    }
+
+    private static IReadOnlyList<string> Draw(int size, int failing, int? height, RollingRestartReport? rollout = null)
+    {
+        NodeReport[] nodes = [.. Enumerable.Range(0, size).Select(i => new NodeReport
+        {
+            Name = $"node-{i}",
+            ChainId = 10,
+            Address = "http://10.0.0.21:8551",
+            State = i < size - failing ? NodeState.AtTip : NodeState.Unreachable,
+            BlocksPerSecond = 0.5,
+        })];
+        Incident[] problems = [.. nodes.TakeLast(failing).Select(static (n, i) => new Incident
+        {
+            Id = i,
+            Code = "nodeUnreachable",
+            Level = Severity.Critical,
+            Node = n.Name,
+            Text = "Node is unreachable: connection refused.",
+            Began = default,
+        })];
+        StatusJson status = new()
+        {
+            Version = "0.3.0",
+            Now = default,
+            UptimeSeconds = 60,
+            Anonymous = "all",
+            Chains = [new ChainJson { ChainId = 10, Name = "op-mainnet" }],
+            Verdict = new HealthSummary { Count = failing, Troubles = problems },
+        };
+        return StatusView.Draw(status, nodes, 80, isColored: false, height, rollout);
+    }
+}
