@@ -58,8 +58,18 @@ internal sealed class DemoRpcServer : IAsyncDisposable
     {
         if (call.ValueKind == JsonValueKind.Array)
             return $"[{string.Join(',', await Task.WhenAll(call.EnumerateArray().Select(RespondAsync)))}]";
-        string? result = await _handle(call.GetProperty("method").GetString()!, call.GetProperty("params"));
-        string body = result is null ? "\"error\":{\"code\":-32601,\"message\":\"method not found\"}" : $"\"result\":{result}";
+        string body;
+        try
+        {
+            string? result = await _handle(call.GetProperty("method").GetString()!, call.GetProperty("params"));
+            body = result is null ? "\"error\":{\"code\":-32601,\"message\":\"method not found\"}" : $"\"result\":{result}";
+        }
+        catch (FormatException)
+        {
+            // OpSync recognizes an op-node by this response to a block tag.
+            body = "\"error\":{\"code\":-32602,\"message\":\"invalid argument\"}";
+        }
+
         return $"{{\"jsonrpc\":\"2.0\",\"id\":{call.GetProperty("id").GetRawText()},{body}}}";
     }
 
