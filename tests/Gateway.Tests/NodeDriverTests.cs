@@ -8,9 +8,39 @@ using Xunit;
 
 namespace OpSync.Gateway.Tests;
 
-/// <summary>The <c>driver</c> field of <c>POST /v1/nodes</c>.</summary>
+/// <summary>The <c>driver</c> field of the routes that add and change a node.</summary>
 public sealed class NodeDriverTests
 {
+    [Fact]
+    public async Task Patch_keeps_the_other_settings_and_post_replaces_them()
+    {
+        await using TestGateway gateway = await TestGateway.OpenAsync();
+        await using ScriptedEngine engine = new(TestChain.Right.Spec);
+        JsonObject node = new() { ["name"] = "n", ["chain"] = TestGateway.ChainName, ["engine"] = $"{engine.Url}" };
+        string bare = node.ToJsonString();
+        node["jwtSecret"] = Convert.ToHexStringLower(engine.JwtSecret);
+        node["rpc"] = $"{engine.Url}";
+        node["head"] = "1h";
+        node["skipSyncStartCheck"] = true;
+        await PatchAsync("opsync", HttpStatusCode.NotFound);
+        await gateway.PostAsync("/v1/nodes", node.ToJsonString(), HttpStatusCode.Created);
+        NodeSetup before = await ReadAsync();
+
+        await PatchAsync("opsync", HttpStatusCode.OK);
+        await PatchAsync("unknown", HttpStatusCode.BadRequest);
+        Assert.Equivalent(before with { IsSoleDriver = true }, await ReadAsync(), strict: true);
+        await PatchAsync("any", HttpStatusCode.OK);
+        Assert.Equivalent(before, await ReadAsync(), strict: true);
+
+        await gateway.PostAsync("/v1/nodes", bare, HttpStatusCode.Created);
+        Assert.True(await ReadAsync() is { JwtSecret: null, Rpc: null, Head: null });
+
+        Task PatchAsync(string driver, HttpStatusCode expected) =>
+            gateway.SendAsync(HttpMethod.Patch, "/v1/nodes/n", $$"""{"driver":"{{driver}}"}""", expected);
+
+        async Task<NodeSetup> ReadAsync() => (await gateway.World.Grains.GetNode("n").GetOverrides())!.Setup;
+    }
+
     [Fact]
     public async Task Driver_of_a_posted_node_is_stored_if_valid_and_rejected_otherwise()
     {
