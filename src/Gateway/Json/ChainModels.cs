@@ -42,6 +42,9 @@ internal sealed record ChainJson
 
     [JsonRequired] public int UsablePeers { get; init; }
 
+    /// <summary>Peers that gossip new blocks but serve no missing ones; omitted if there are none.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)] public int GossipOnlyPeers { get; init; }
+
     /// <summary>Why the chain's status is unavailable, or null if it is available.</summary>
     public string? Problem { get; init; }
 

@@ -90,6 +90,7 @@ internal sealed class ChainViewCache(
             OpenRanges = report.RangeIds.Length,
             Peers = report.PeerIds.Length,
             UsablePeers = report.UsablePeerIds.Length,
+            GossipOnlyPeers = report.GossipOnlyPeerIds?.Length ?? 0,
             Note = HeadsReportCache.Unreadable,
         };
         return tip is null ? shown : shown.WithHeads(tip, chain.Spec, time.GetUtcNow());
