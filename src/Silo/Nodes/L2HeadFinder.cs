@@ -42,56 +42,27 @@ internal sealed class L2HeadFinder(
     /// <returns><see cref="NodeStepResult.Found"/>, an error, or null if L1 is unavailable.</returns>
     public async Task<NodeStepResult?> FindAsync(L2BlockRef latest, L2BlockRef safe, L2BlockRef finalized, bool skipsChecks)
     {
-        if (HasSynced(latest, safe, finalized) || latest.Id.Number < finalized.Id.Number || latest.Id.Number < safe.Id.Number)
+        if (HasSynced(latest, safe, finalized) || latest.Id.Number < Math.Max(finalized.Id.Number, safe.Id.Number))
             return new NodeStepResult.Found(new NodeHeads(latest.Id, latest.Id, latest.Id));
         L2BlockRef at = latest;
-        L2BlockRef? top = null;
-        L2BlockRef? canonical = null;   // the unsafe head, and the highest block below which all is canonical
+        UnsafeHeadCandidate head = new();
         L1BlockRef? l1 = null;
         while (true)
         {
             if (at.L1Origin is not { } origin)
                 return Impossible($"L2 block {at.Id.Number} has no L1 origin.");
-            bool isL1Ahead = false;
-            if (l1?.Id != origin)
-            {
-                Hash32? known = l1?.ParentHash == origin.Hash ? origin.Hash : null;
-                (bool responded, L1BlockRef? found) = await findL1(origin.Number, known).ConfigureAwait(false);
-                if (!responded) return null;
-                l1 = found;
-                isL1Ahead = found is null;
-            }
-
+            (bool responded, l1) = await FindOriginAsync(origin, l1).ConfigureAwait(false);
+            if (!responded) return null;
             bool isCanonical = l1?.Id.Hash == origin.Hash;
             if (FindFault(at, l1, finalized) is { } fault) return Impossible(fault);
-            if (top is null)
+            if (head.Top is null && origin.Number + (WindowsLostMax * chain.SequencingWindow) < OriginOf(latest))
             {
-                top = at;
-                if (origin.Number + (WindowsLostMax * chain.SequencingWindow) < OriginOf(latest))
-                {
-                    return Impossible(
-                        $"The L1 reorg is deeper than {WindowsLostMax} sequencing windows. Is l1 the right network?");
-                }
+                return Impossible($"The L1 reorg is deeper than {WindowsLostMax} sequencing windows. Is l1 the right network?");
             }
 
-            if (isL1Ahead)
-            {
-                canonical = null;
-            }
-            else if (isCanonical)
-            {
-                canonical ??= at;
-            }
-            else
-            {
-                top = null;
-                canonical = null;
-            }
-
-            bool isFarBelow = canonical is { } highest && origin.Number + chain.SequencingWindow < OriginOf(highest);
-            bool isNextSafe = at.Id.Number <= safe.Id.Number && isFarBelow && at.SequenceNumber == 0;
+            head.Visit(at, isCanonical, isAboveL1: l1 is null);
             if (at.Id.Number == finalized.Id.Number) return Found(at);
-            if (skipsChecks && canonical?.Id == at.Id && at.Id.Number > safe.Id.Number)
+            if (skipsChecks && head.Canonical == at && at.Id.Number > safe.Id.Number)
             {
                 at = safe;
                 continue;
@@ -105,12 +76,26 @@ internal sealed class L2HeadFinder(
             }
 
             if (FindBreak(at, parent, isCanonical ? l1 : null) is { } wrong) return Impossible(wrong);
-            if (isNextSafe) return Found(parent);
+            if (IsParentSafe(at, head.Canonical, safe)) return Found(parent);
             at = parent;
         }
 
-        NodeStepResult.Found Found(L2BlockRef safeHead) => new(new NodeHeads((top ?? safeHead).Id, safeHead.Id, finalized.Id));
+        NodeStepResult.Found Found(L2BlockRef safeHead) =>
+            new(new NodeHeads((head.Top ?? safeHead).Id, safeHead.Id, finalized.Id));
     }
+
+    /// <summary>Returns the canonical L1 block at the height of an origin.</summary>
+    /// <param name="previous">The result for the previous L2 block, which often has the same origin or its child.</param>
+    private Task<(bool IsAnswered, L1BlockRef? Block)> FindOriginAsync(BlockId origin, L1BlockRef? previous)
+    {
+        if (previous?.Id == origin) return Task.FromResult((true, previous));
+        return findL1(origin.Number, previous?.ParentHash == origin.Hash ? origin.Hash : null);
+    }
+
+    /// <summary>True at the first block of an origin that is a sequencing window below the highest canonical one.</summary>
+    private bool IsParentSafe(in L2BlockRef at, L2BlockRef? canonical, in L2BlockRef safe) =>
+        canonical is { } highest && OriginOf(at) + chain.SequencingWindow < OriginOf(highest)
+            && at.Id.Number <= safe.Id.Number && at.SequenceNumber == 0;
 
     private static ulong OriginOf(in L2BlockRef block) => block.L1Origin?.Number ?? 0;
 
@@ -150,5 +135,21 @@ internal sealed class L2HeadFinder(
             return $"L2 block {child.Id.Number} begins an L1 block with the sequence number {child.SequenceNumber}.";
         return l1 is { } above && above.ParentHash != parent.L1Origin?.Hash
             ? $"The L1 origin of L2 block {parent.Id.Number} is not the parent of that of block {child.Id.Number}." : null;
+    }
+
+    /// <summary>Tracks the unsafe head during the walk.</summary>
+    private sealed class UnsafeHeadCandidate
+    {
+        /// <summary>The highest block at and below which no visited origin is known to be non-canonical.</summary>
+        public L2BlockRef? Top { get; private set; }
+
+        /// <summary>The highest block at and below which all visited origins are canonical.</summary>
+        public L2BlockRef? Canonical { get; private set; }
+
+        public void Visit(L2BlockRef block, bool isCanonical, bool isAboveL1)
+        {
+            Top = isCanonical || isAboveL1 ? Top ?? block : null;
+            Canonical = isCanonical ? Canonical ?? block : null;
+        }
     }
 }
