@@ -54,10 +54,13 @@ internal static class NodeHealthRules
                     CultureInfo.InvariantCulture,
                     $"The node is {node.Missing:N0} blocks behind, and its other driver is not catching up."))
                 {
-                    Advice = "Check the client's op-node, and the client's disk and CPU.",
+                    Advice = "That driver, usually the client's own op-node, is lagging, and OpSync does not compete with it. "
+                        + "Either add it with 'opsync nodes add NAME --op-node URL', so that it receives the missing blocks, or "
+                        + "stop it and set '--driver opsync' for this node. Also check the client's disk and CPU.",
                     GracePeriod = SlowDriverGracePeriod,
                     IsDelay = true,
                 },
+            NodeState.Syncing or NodeState.Standby or NodeState.Waiting when node is { Missing: 0, BlocksPerSecond: > 0 } => null,
             NodeState.Syncing or NodeState.Standby or NodeState.Waiting
                 when node.LateSeconds > LateSecondsMin && node.BlocksPerSecond > 0 => new HealthFinding(
                 Conditions.NodeCatchingUp, string.Create(
