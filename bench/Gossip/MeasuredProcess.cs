@@ -22,9 +22,10 @@ internal sealed class MeasuredProcess : IDisposable
     private readonly string _directory = Directory.CreateTempSubdirectory("opsync-bench-").FullName;
     private readonly Process _process;
 
-    public MeasuredProcess(Mode mode, Load load)
+    /// <param name="program">This benchmark's DLL from another build; null for this build.</param>
+    public MeasuredProcess(Mode mode, Load load, string? program)
     {
-        string program = Path.Combine(AppContext.BaseDirectory, "OpSync.Bench.Gossip.dll");
+        program ??= Path.Combine(AppContext.BaseDirectory, "OpSync.Bench.Gossip.dll");
         ProcessStartInfo start = new("dotnet", ["exec", program, Command, $"{mode}", _directory, .. load.ToArguments()])
         {
             RedirectStandardInput = true,

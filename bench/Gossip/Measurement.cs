@@ -20,13 +20,13 @@ internal static class Measurement
 
     private static readonly TimeSpan IdleTime = TimeSpan.FromSeconds(8);
 
-    public static async Task<RunResult> RunAsync(Mode mode, Load load)
+    public static async Task<RunResult> RunAsync(Mode mode, Load load, string? program = null)
     {
         load = load with { Genesis = (ulong)TimeProvider.System.GetUtcNow().ToUnixTimeSeconds() };
         SampleChain[] chains = [.. Enumerable.Range(0, load.Chains).Select(load.Chain)];
         string[] topics = [.. chains.SelectMany(c => BlockTopic.Versions.Select(v => BlockTopic.Name(c.Spec.ChainId, v)))];
         using FedClients clients = new() { HasOwnDriver = mode == Mode.Failover };
-        using MeasuredProcess child = new(mode, load);
+        using MeasuredProcess child = new(mode, load, program);
         using CancellationTokenSource ended = new();
         List<MeshPeer> peers = [.. Enumerable.Range(0, load.Peers).Select(_ => new MeshPeer(chains[0].Spec, topics))];
         Task sequencers = Task.CompletedTask;

@@ -4,6 +4,7 @@ using OpSync.Bench.Gossip;
 // With clients, blocks are 60 kB and the silo also drives the clients.
 const string Usage = """
     usage: compare [SECONDS [CLIENTS...]]   all modes, by default for 25 s each with 40 and 400 clients
+           median RUNS SECONDS BLOCK-MILLISECONDS CLIENTS [DLL]   medians of plain, sole and default; DLL is another build
            [MODE] CHAINS BLOCK-MILLISECONDS SECONDS PEERS [CLIENTS [WORK]], such as 1 200 60 8, or plain 1 200 60 1 40
     modes:
       default   the clients have no other driver, which the silo has to detect
@@ -19,6 +20,11 @@ switch (args)
     case ["compare", .. string[] numbers] when numbers.All(IsNumber):
         int[] values = Array.ConvertAll(numbers, int.Parse);
         await Comparison.RunAsync(values is [int seconds, ..] ? seconds : 25, values.Length > 1 ? values[1..] : [40, 400]);
+        return 0;
+    case ["median", .. { Length: 4 or 5 } rest] when rest[..4].All(static n => int.TryParse(n, out int number) && number > 0):
+        int[] counts = Array.ConvertAll(rest[..4], int.Parse);
+        Load repeated = new(Chains: 1, BlockMilliseconds: counts[2], Seconds: counts[1], Peers: 1, Clients: counts[3]);
+        await MedianComparison.RunAsync(runs: counts[0], repeated, previous: rest.ElementAtOrDefault(4));
         return 0;
     case ["default" or "sole" or "failover" or "plain", .. { Length: 5 or 6 } load] when load.All(IsNumber):
         await Measurement.RunAsync(Enum.Parse<Mode>(args[0], ignoreCase: true), Load.Parse(load));
