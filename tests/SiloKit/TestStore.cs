@@ -113,8 +113,14 @@ internal sealed class TestStore(IBlockStore inner) : IBlockStore
     public ValueTask<StoredBlock?> GetAsync(Hash32 hash, CancellationToken cancellationToken) =>
         Alive().GetAsync(hash, cancellationToken);
 
-    public ValueTask<CanonicalEntry?> GetCanonicalAsync(ulong number, CancellationToken cancellationToken) =>
-        Alive().GetCanonicalAsync(number, cancellationToken);
+    /// <summary>Canonical lookups await this task first, and fail if it fails.</summary>
+    public Task BeforeLookup { get; set; } = Task.CompletedTask;
+
+    public async ValueTask<CanonicalEntry?> GetCanonicalAsync(ulong number, CancellationToken cancellationToken)
+    {
+        await BeforeLookup;
+        return await Alive().GetCanonicalAsync(number, cancellationToken);
+    }
 
     public ValueTask<BlockId?> GetHeadAsync(TrustRank rankMin, CancellationToken cancellationToken) =>
         Alive().GetHeadAsync(rankMin, cancellationToken);

@@ -184,7 +184,7 @@ internal sealed class NodeGrain
         _handoff is not null && !_firstPoll.IsCompleted ? _handoff.Report with { Silo = _placement.SiloName } : _reports.Build();
 
     private NodeHandoff CreateHandoff() =>
-        new(GetLatestReport(), WasActive: _session.Driver is EngineDriver { IsSoleDriver: true }, _session.Progress.Refused);
+        new(GetLatestReport(), WasActive: _session.Driver is EngineDriver { IsActive: true }, _session.Progress.Refused);
 
     private Task ChangePauseAsync(NodePauseState pause) => ChangeAsync(d => d with { Pause = pause });
 

@@ -9,6 +9,9 @@ namespace OpSync.Grains.Nodes;
 /// <summary>Builds a node's status report from memory.</summary>
 internal sealed class NodeReportBuilder(NodeSession session, NodeServices silo)
 {
+    /// <summary>A node that is within this time of the tip in memory is following it. A probe takes less.</summary>
+    private static readonly TimeSpan TipLagMax = TimeSpan.FromSeconds(5);
+
     private (ulong Block, string? Name) _stoppedOpNode;
 
     private NodeDocument Settings => session.Settings;
@@ -115,7 +118,19 @@ internal sealed class NodeReportBuilder(NodeSession session, NodeServices silo)
             if (state == FollowState.Behind) state = FollowState.Live;
         }
 
-        return new ChainPosition(state, top, newest, Due: newest ?? top?.Number);
+        return WithTipInMemory(new ChainPosition(state, top, newest, Due: newest ?? top?.Number), head);
+    }
+
+    /// <summary>Applies the signed blocks that are not stored yet. During an outage, the stored position is stale.</summary>
+    private ChainPosition WithTipInMemory(ChainPosition stored, BlockId? head)
+    {
+        if (silo.Targets.NewestSigned(Settings.ChainId) is not { } tip || tip.Number <= stored.Top?.Number) return stored;
+        if (silo.Chains.Find(Settings.ChainId)?.Spec is not { } spec) return stored;
+        ulong newest = Math.Max(tip.Number, stored.Newest ?? 0);
+        bool isFollowing = head?.Number + spec.BlocksIn(TipLagMax, newest) >= newest;
+        if (!isFollowing) return new ChainPosition(FollowState.Behind, stored.Top, newest, Due: newest);
+        bool isFresh = silo.Time.GetUtcNow() - spec.TimeOf(tip.Number + 1) < TipLagMax;
+        return new ChainPosition(isFresh ? FollowState.Live : stored.State, tip, newest, Due: newest);
     }
 
     /// <summary>A gap below the node's head keeps the chain from being live, but does not affect the node.</summary>

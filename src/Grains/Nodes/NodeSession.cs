@@ -1,7 +1,7 @@
 using Microsoft.Extensions.Logging;
 using OpSync.Codec.Json;
 using OpSync.Codec.OpStack;
-using OpSync.Contracts.Heads;
+using OpSync.Grains.Documents;
 using OpSync.Sync.Heads;
 using OpSync.Sync.Nodes;
 
@@ -18,7 +18,7 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
     private NodeRunner? _runner;
     private (NodeAddress Node, ChainSpec Chain) _driven;   // the target of the current driver
     private PersistedNodeState _progress;
-    private HeadsReport? _heads;
+    private Task _chainChanged = Task.CompletedTask;
     private Task _running = Task.CompletedTask;
     private CancellationTokenSource _stop = new();
     private ulong? _opNodeTip;
@@ -101,9 +101,6 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
         ExchangeOpNodeStatus();
         _runner?.RepeatRejectionAsync().Ignore();
         _reporter.Flush();
-
-        // The chain keeps advancing while the node is busy, unresponsive or in a backoff.
-        if (_heads is not null) silo.Targets.RefreshAsync(ChainId).Ignore();
     }
 
     /// <summary>Ends the runner if the activation is discarded without a regular deactivation.</summary>
@@ -111,22 +108,16 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
 
     async Task<NodeSyncTarget?> INodeRunnerHost.FindTipAsync(CancellationToken stop)
     {
-        (_heads, NodeSyncTarget? tip) = await silo.Targets.FindAsync(ChainId).WaitAsync(stop);
+        (NodeSyncTarget? tip, _chainChanged) = await silo.Targets.FindAsync(ChainId);
         tip = tip?.For(Driver?.Head);
         Target = FollowDistance is { } distance ? await FindLaggingTargetAsync(distance, tip, stop) : tip;
         Fault = null;
         return Target;
     }
 
-    async Task INodeRunnerHost.WaitAsync(NodeStep.Wait wait, CancellationToken stop)
-    {
-        using IDisposable? early = wait.Delivered is { } taken && FollowDistance is null
-            ? silo.Links.ExpectBlock(_driven.Node, taken, stop)
-            : null;
-        await (wait.WakesOnUpdate
-            ? silo.Targets.WaitAsync(ChainId, _heads!.Sequence, wait.Timeout, stop)
-            : Task.Delay(wait.Timeout, silo.Time, stop));
-    }
+    Task INodeRunnerHost.WaitAsync(NodeStep.Wait wait, CancellationToken stop) => wait.WakesOnUpdate
+        ? _chainChanged.WaitAtMostAsync(wait.Timeout, silo.Time, stop)
+        : Task.Delay(wait.Timeout, silo.Time, stop);
 
     async Task<NodeStepResult> INodeRunnerHost.DoAsync(NodeStep step, CancellationToken stop)
     {
@@ -214,6 +205,8 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
             new EngineDriverOptions
             {
                 Mode = Settings.SyncMode,
+                Tip = FollowDistance is null ? silo.Links.GetTip(ChainId) : null,
+                WasActive = wasActive,
                 ChecksHeads = ChecksHeads,
                 Genesis = chain.Genesis.Number,
                 Refused = _progress.Refused,
@@ -234,7 +227,14 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
     {
         if (tip is { } newest && newest.HeightOf(distance, _driven.Chain) is { } height)
         {
-            return await silo.Links.FindTipAsync(ChainId, newest, height, stop).WaitAsync(stop);
+            try
+            {
+                return await silo.Links.FindTipAsync(ChainId, newest, height, stop);
+            }
+            catch (IOException)
+            {
+                // The client is still polled while the store is unavailable.
+            }
         }
 
         return Target is { } previous ? new NodeSyncTarget(previous.Top) : null;

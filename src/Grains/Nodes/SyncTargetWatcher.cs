@@ -5,87 +5,135 @@ using OpSync.Sync.Nodes;
 
 namespace OpSync.Grains.Nodes;
 
-/// <summary>Provides the sync target for a silo's nodes. They share it until the chain's heads change.</summary>
-public sealed class SyncTargetWatcher(IGrainFactory grains, INodeLinks links, TimeProvider time)
+/// <summary>Provides the sync target for a silo's nodes from memory, so that no node waits for a grain or the store.</summary>
+/// <remarks>One background loop per chain polls the head grain and checks its heads against the store.</remarks>
+public sealed class SyncTargetWatcher(IGrainFactory grains, INodeLinks links, TimeProvider time) : IDisposable
 {
-    private static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan RefreshInterval = TimeSpan.FromSeconds(1);
+    /// <summary>Duration of a long poll. Some changes, such as a failing source, do not end it.</summary>
+    private static readonly TimeSpan PollTime = TimeSpan.FromSeconds(1);
 
-    /// <summary>Maximum age of a shared target. Some changes, such as a failing source, do not wake the waiters.</summary>
-    private static readonly TimeSpan TargetAgeMax = TimeSpan.FromMilliseconds(100);
+    /// <summary>Timeout of a poll. An older target has no safe or finalized head, because they may have been withdrawn.</summary>
+    private static readonly TimeSpan TargetAgeMax = TimeSpan.FromSeconds(3);
 
-    private readonly ConcurrentDictionary<ulong, ChainWatcher> _chains = new();
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(250);
 
-    /// <summary>
-    /// Returns the head grain's current report and the sync target in the store, which is null if nothing is stored.
-    /// </summary>
-    public Task<(HeadsReport Heads, NodeSyncTarget? Tip)> FindAsync(ulong chainId) => GetWatcher(chainId).FindAsync();
+    private readonly ConcurrentDictionary<ulong, Lazy<ChainWatcher>> _chains = new();
+    private volatile bool _isDisposed;
 
-    /// <summary>Returns the latest report that any node of this silo received, so that all show their lag against it.</summary>
-    public HeadsReport? Latest(ulong chainId) => _chains.GetValueOrDefault(chainId)?.Latest;
-
-    /// <summary>Updates <see cref="Latest"/> unless it was requested within the last second.</summary>
-    public Task RefreshAsync(ulong chainId) => GetWatcher(chainId).RefreshAsync();
-
-    /// <summary>Waits until the chain's heads change or the timeout elapses.</summary>
-    /// <param name="after">Sequence number of the last known report.</param>
-    public async Task WaitAsync(ulong chainId, long after, TimeSpan timeout, CancellationToken cancellationToken)
+    /// <summary>Returns the last known target. Only the first calls for a chain wait, for at most a second.</summary>
+    /// <returns>The target, which is null if there is none, and a task that completes at the next block or target.</returns>
+    public async ValueTask<(NodeSyncTarget? Tip, Task Changed)> FindAsync(ulong chainId)
     {
-        try
-        {
-            await GetWatcher(chainId).WaitAsync(after).WaitAsync(timeout, time, cancellationToken).ConfigureAwait(false);
-        }
-        catch (TimeoutException)
-        {
-            // No update within the timeout.
-        }
+        ChainWatcher chain = (_chains.GetValueOrDefault(chainId) ?? Add(chainId)).Value;
+        await chain.Started.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return chain.Find();
     }
 
-    private ChainWatcher GetWatcher(ulong chainId) =>
-        _chains.GetOrAdd(chainId, id => new ChainWatcher(id, grains.GetHeads(id), links, time));
+    /// <summary>Returns the head grain's latest report, or null.</summary>
+    public HeadsReport? Latest(ulong chainId) => _chains.GetValueOrDefault(chainId)?.Value.Latest;
+
+    /// <summary>Returns the tip in memory, which keeps advancing while the head grain or the store is unavailable.</summary>
+    public BlockId? NewestSigned(ulong chainId) => _chains.GetValueOrDefault(chainId)?.Value.Tip.Newest;
+
+    /// <summary>Ends the loops after their current poll.</summary>
+    public void Dispose() => _isDisposed = true;
+
+    private Lazy<ChainWatcher> Add(ulong chainId) => _chains.GetOrAdd(chainId, new Lazy<ChainWatcher>(() =>
+    {
+        ChainWatcher chain = new(chainId, grains.GetHeads(chainId), links, time);
+        chain.Start(() => _isDisposed);
+        return chain;
+    }));
 
     private sealed class ChainWatcher(ulong id, IHeadGrain heads, INodeLinks links, TimeProvider time)
     {
         private readonly Lock _lock = new();
-        private (long After, Task Update) _waiting = (-1, Task.CompletedTask);
-        private Task<(HeadsReport, NodeSyncTarget?)>? _target;
-        private (Task Update, long Since) _expiry = (Task.CompletedTask, 0);
-        private long _requestedAt;
+        private readonly TaskCompletionSource _loaded = NewSignal();
+        private TaskCompletionSource _changed = NewSignal();
+        private NodeSyncTarget? _target;
+        private long _loadedAt;
         private BlockId? _aboveGap;
+
+        public TipBuffer Tip { get; } = links.GetTip(id);
 
         public HeadsReport? Latest { get; private set; }
 
-        public Task<(HeadsReport, NodeSyncTarget?)> FindAsync()
+        /// <summary>Completes when the first target is loaded or overdue.</summary>
+        public Task Started { get; private set; } = Task.CompletedTask;
+
+        public void Start(Func<bool> isStopped)
+        {
+            Tip.BlockAdded += Signal;
+            Started = _loaded.Task.WaitAsync(PollTime, time);
+
+            // The loop outlives the grain call that starts it, and must not inherit its request context.
+            using (ExecutionContext.SuppressFlow()) _ = Task.Run(() => RunAsync(isStopped));
+        }
+
+        public (NodeSyncTarget? Tip, Task Changed) Find()
         {
             lock (_lock)
             {
-                bool isExpired = _expiry.Update.IsCompleted || time.GetElapsedTime(_expiry.Since) >= TargetAgeMax;
-                return _target is null || (_target.IsCompleted && isExpired) ? _target = Task.Run(LoadAsync) : _target;
+                return _target is { } stale && time.GetElapsedTime(_loadedAt) >= TargetAgeMax
+                    ? (stale with { Safe = null, Finalized = null }, _changed.Task)
+                    : (_target, _changed.Task);
             }
         }
 
-        public Task RefreshAsync() =>
-            time.GetElapsedTime(Volatile.Read(ref _requestedAt)) < RefreshInterval ? Task.CompletedTask : GetReportAsync();
+        private static TaskCompletionSource NewSignal() => new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-        public Task WaitAsync(long after)
+        private void Signal() => Interlocked.Exchange(ref _changed, NewSignal()).SetResult();
+
+        private async Task RunAsync(Func<bool> isStopped)
         {
-            lock (_lock)
+            long? sequence = null;
+            while (!isStopped())
             {
-                if (_waiting.After != after || _waiting.Update.IsCompleted)
-                    _waiting = (after, Task.Run(() => heads.Wait(after, WaitMax)));
-                return _waiting.Update;
+                long began = time.GetTimestamp();
+                long? previous = sequence;
+                try
+                {
+                    sequence = await LoadAsync(previous).ConfigureAwait(false);
+                }
+                catch (Exception)
+                {
+                    sequence = null;   // the health monitor reports the outage, and the nodes keep the last target
+                }
+
+                bool isFruitless = sequence is null || sequence == previous;
+                if (isFruitless && time.GetElapsedTime(began) < RetryDelay)
+                {
+                    await Task.Delay(RetryDelay, time).ConfigureAwait(false);
+                }
             }
         }
 
-        private async Task<(HeadsReport, NodeSyncTarget?)> LoadAsync()
+        private async Task<long> LoadAsync(long? after)
         {
-            long began = time.GetTimestamp();
-            HeadsReport report = await GetReportAsync().ConfigureAwait(false);
+            Task<HeadsReport> call = after is { } known ? heads.Wait(known, PollTime) : heads.GetReport();
+            call.Ignore();
+            HeadsReport report = await call.WaitAsync(TargetAgeMax, time).ConfigureAwait(false);
+            long receivedAt = time.GetTimestamp();
+            Latest = report;
+
+            // Before its first pass, a restarted head grain knows less than the view that this silo has.
+            bool isStarting = report is { IsUnsure: true, Excluded: null };
+            if (report.Unsafe is { } head && !isStarting)
+            {
+                Tip.SetView(new ForkChoiceView(head.Id, head.Block.ParentHash, report.Stored, report.Excluded ?? []));
+            }
+
             NodeSyncTarget? target = report.IsUnsure ? null : await FindTargetAsync(report).ConfigureAwait(false);
-            Task update = WaitAsync(report.Sequence);
-            update.Ignore();
-            lock (_lock) _expiry = (update, began);
-            return (report, target);
+            bool hasChanged = report.Sequence != after || target != Find().Tip;
+            lock (_lock)
+            {
+                _target = target;
+                _loadedAt = receivedAt;
+            }
+
+            if (hasChanged) Signal();
+            _loaded.TrySetResult();
+            return report.Sequence;
         }
 
         private async Task<NodeSyncTarget?> FindTargetAsync(HeadsReport now)
@@ -106,12 +154,6 @@ public sealed class SyncTargetWatcher(IGrainFactory grains, INodeLinks links, Ti
                 head is { } block && block.Number > tip.Top.Number && block.Number <= now.Unsafe?.Id.Number
                     && (await links.FindTipAsync(id, tip, block.Number, default).ConfigureAwait(false))?.Top == block
                     ? head : null;
-        }
-
-        private async Task<HeadsReport> GetReportAsync()
-        {
-            Volatile.Write(ref _requestedAt, time.GetTimestamp());
-            return Latest = await heads.GetReport().ConfigureAwait(false);
         }
     }
 }

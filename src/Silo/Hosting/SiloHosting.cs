@@ -122,6 +122,7 @@ public static class SiloHosting
         services.AddSingleton<IPeerRequestSender>(s => s.GetRequiredService<PeerLinks>());
         services.AddSingleton<RecentPayloadCache>();
         services.AddSingleton<INodeLinks, NodeLinks>();
+        services.AddSingleton<LostBlockFetcher>();
         services.AddSingleton<SyncTargetWatcher>();
         services.AddSingleton<OpNodeDirectory>();
         services.AddSingleton<NodeServices>();

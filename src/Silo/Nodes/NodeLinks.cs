@@ -11,8 +11,8 @@ namespace OpSync.Silo.Nodes;
 
 /// <summary>Executes the steps that node grains decide on: polls heads, sends payloads, and sends forkchoice updates.</summary>
 internal sealed class NodeLinks(
-    JsonRpcClient client, ChainRegistry chains, RecentPayloadCache payloads, TimeProvider time, ILogger<NodeLinks> log)
-    : INodeLinks
+    JsonRpcClient client, ChainRegistry chains, RecentPayloadCache payloads, LostBlockFetcher lostBlocks, TimeProvider time,
+    ILogger<NodeLinks> log) : INodeLinks
 {
     private readonly NodeSoftwareDetector _software = new(time);
 
@@ -20,7 +20,7 @@ internal sealed class NodeLinks(
 
     private readonly CanonicalReader _canonical = new();
 
-    private readonly EarlyPayloadDelivery _early = Listen(payloads);
+    private readonly ConcurrentDictionary<ulong, StoreReadGuard> _guards = new();
 
     /// <summary>op-nodes that do not support payload envelopes.</summary>
     private readonly ConcurrentDictionary<Uri, bool> _preEnvelope = new();
@@ -30,21 +30,21 @@ internal sealed class NodeLinks(
     public async Task<NodeSyncTarget?> FindTipAsync(
         ulong chainId, BlockId? top, BlockId? safe, BlockId? finalized, CancellationToken cancellationToken)
     {
-        ServedChain chain = chains.Get(chainId);
-        top ??= await chain.Store.GetHeadAsync(TrustRank.Signed, cancellationToken).ConfigureAwait(false);
+        StoredView store = ViewOf(chains.Get(chainId), StoreAccess.Normal, cancellationToken);
+        top ??= await store.FindHighestAsync().ConfigureAwait(false);
         return top is { } found
-            ? await StepsOf(chain, cancellationToken).FindTipAsync(found, safe, finalized).ConfigureAwait(false) : null;
+            ? await new NodeStepExecutor(store).FindTipAsync(found, safe, finalized).ConfigureAwait(false) : null;
     }
 
     public Task<NodeSyncTarget?> FindTipAsync(
         ulong chainId, NodeSyncTarget tip, ulong height, CancellationToken cancellationToken) =>
-        StepsOf(chains.Get(chainId), cancellationToken).FindTipAsync(tip, height);
+        new NodeStepExecutor(ViewOf(chains.Get(chainId), StoreAccess.Normal, cancellationToken)).FindTipAsync(tip, height);
 
-    public IDisposable ExpectBlock(NodeAddress node, BlockId taken, CancellationToken cancellationToken)
+    public TipBuffer GetTip(ulong chainId)
     {
-        EngineCalls calls = new(new NodeRpc(client, node, time, cancellationToken), chains.Get(node.ChainId).Spec);
-        return _early.Expect(
-            node.Url, taken.Hash, b => calls.PushAsync(b.Block, b.WriteCall(PayloadForm.Engine)), cancellationToken);
+        ServedChain chain = chains.Get(chainId);
+        lostBlocks.Watch(chain, ViewOf(chain, StoreAccess.Brief, CancellationToken.None));
+        return payloads.GetTip(chainId);
     }
 
     public Task<NodeStepResult> DoAsync(NodeAddress node, NodeStep step, CancellationToken cancellationToken) =>
@@ -60,11 +60,12 @@ internal sealed class NodeLinks(
         {
             NodeStepResult reply = await (step is NodeStep.FindHeads find
                 ? L2HeadFinderRunner.FindAsync(client, rpc, node, chain, find.Heads, time, cancellationToken)
-                : StepsOf(chain, cancellationToken).DoAsync(
+                : new NodeStepExecutor(ViewOf(chain, step.Store, cancellationToken)).DoAsync(
                     step, new StepCalls(this, payloads, node, chain, rpc, calls, cancellationToken))).ConfigureAwait(false);
 
             // A client that now accepts a block it had rejected was probably upgraded.
-            if (reply is NodeStepResult.Failed or NodeStepResult.Resent { Response.Status: NodeStatusCode.Valid })
+            if (reply is NodeStepResult.Failed { IsStoreFault: false }
+                or NodeStepResult.Resent { Response.Status: NodeStatusCode.Valid })
             {
                 _software.Invalidate(node);
                 _servers.Invalidate(node.Url);
@@ -82,19 +83,13 @@ internal sealed class NodeLinks(
         }
     }
 
-    private NodeStepExecutor StepsOf(ServedChain chain, CancellationToken cancellationToken) =>
-        new(new StoredView(chain, _canonical, payloads, cancellationToken));
-
-    private static EarlyPayloadDelivery Listen(RecentPayloadCache payloads)
+    private StoredView ViewOf(ServedChain chain, StoreAccess access, CancellationToken cancellationToken)
     {
-        EarlyPayloadDelivery early = new();
-        payloads.Received += early.OnBlock;
-        return early;
+        StoreReadGuard guard = _guards.GetOrAdd(chain.Spec.ChainId, static (_, clock) => new StoreReadGuard(clock), time);
+        return new StoredView(chain, _canonical, payloads, guard, access, cancellationToken);
     }
 
-    /// <summary>
-    /// The calls of one step. Uses what the silo has cached: the node's software, and any payload that was sent early.
-    /// </summary>
+    /// <summary>The calls of one step. Uses what the silo has cached: the node's software and serialized payloads.</summary>
     private sealed class StepCalls(
         NodeLinks links, RecentPayloadCache payloads, NodeAddress node, ServedChain chain, NodeRpc rpc, NodeCalls calls,
         CancellationToken cancellationToken) : INodeCalls
@@ -119,7 +114,7 @@ internal sealed class NodeLinks(
         public Task<NodeRpcResponse> PushAsync(StoredBlock block, StoredBlock? following)
         {
             ReadOnlyMemory<byte> body = _following.IsEmpty ? Write(block) : _following;
-            Task<NodeRpcResponse> pending = links._early.Take(node.Url, block.Hash) ?? calls.PushAsync(block, body);
+            Task<NodeRpcResponse> pending = calls.PushAsync(block, body);
             _following = following is null ? default : Write(following);
             return pending;
         }

@@ -1,6 +1,8 @@
 using System.Buffers;
+using System.Collections.Concurrent;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
+using OpSync.Sync.Nodes;
 using OpSync.Sync.Storing;
 
 namespace OpSync.Silo.Nodes;
@@ -17,13 +19,20 @@ internal sealed class RecentPayloadCache
     private readonly Lock _lock = new();
     private readonly Dictionary<Hash32, CachedPayload> _blocks = [];
     private readonly Queue<StoredBlock> _order = new();
+    private readonly ConcurrentDictionary<ulong, TipBuffer> _tips = new();
     private int _bytes;
 
-    /// <summary>Raised for each block signed by the sequencer. The block may not be stored yet.</summary>
-    public event Action<CachedPayload>? Received;
+    /// <summary>Returns the signed blocks of a chain. Blocks that were read from the store do not evict them.</summary>
+    public TipBuffer GetTip(ulong chainId) => _tips.GetOrAdd(chainId, static _ => new TipBuffer());
 
-    /// <summary>Handles a newly received signed block.</summary>
-    public void OnSignedBlock(ChainSpec chain, StoredBlock block) => Received?.Invoke(Add(chain, block));
+    /// <summary>Passes a newly received signed block to the tip path.</summary>
+    public void OnSignedBlock(ChainSpec chain, StoredBlock block)
+    {
+        // Fork choice ignores a block that is too high for its timestamp, so it would never reorg a client away from it.
+        if (block.Number > (chain.ExpectedNumberAt(block.Timestamp) ?? chain.Genesis.Number)) return;
+        Add(chain, block);
+        GetTip(chain.ChainId).Add(block);
+    }
 
     /// <summary>Returns the serialized payload call for a block, if the block is cached.</summary>
     public ReadOnlyMemory<byte>? FindCall(Hash32 block, PayloadForm format)

@@ -43,6 +43,9 @@ internal sealed class ClientHeads
     /// <summary>Relation of the client's head to the stored chain at the last poll.</summary>
     public HeadRelation Relation { get; private set; }
 
+    /// <summary>True if the last poll found the client on a branch that was reorged out.</summary>
+    public bool IsReorgedOut => Relation is HeadRelation.Left or HeadRelation.Replaced;
+
     /// <summary>True if the client stores zero hashes and may have a tag that no poll has returned yet.</summary>
     public bool MayLoseTags =>
         Known?.Client == ClientName.Nethermind && !_wereTagsKnown && (_tags.Safe is null || _tags.Finalized is null);
@@ -103,10 +106,12 @@ internal sealed class ClientHeads
     public NodeStep.UpdateForkchoice SetPending(NodeStep.UpdateForkchoice heads)
     {
         bool sendsZeroHashes = Known?.Client is ClientName.Geth or ClientName.Reth || _tags == _rejectedTags;
-        BlockId? ownSafe = heads.Safe is null ? _tags.Safe : null;
-        BlockId? ownFinalized = heads.Finalized is null ? _tags.Finalized : null;
+        BlockId? ownSafe = heads.Safe is null ? Keep(_tags.Safe) : null;
+        BlockId? ownFinalized = heads.Finalized is null ? Keep(_tags.Finalized) : null;
         _pending = sendsZeroHashes ? heads : heads with { Own = (ownSafe, ownFinalized) };
         return _pending;
+
+        BlockId? Keep(BlockId? tag) => tag?.Number <= heads.Head.Number && tag != _deadFinalized ? tag : null;
     }
 
     /// <summary>Records the client's block at the height to confirm.</summary>
@@ -131,7 +136,7 @@ internal sealed class ClientHeads
             return HeadsComparison.AsSent;
         }
 
-        if (blocks.IsFork && expected == blocks.CommonAncestor && relation is HeadRelation.Left or HeadRelation.Replaced)
+        if (blocks.IsFork && expected == blocks.CommonAncestor && IsReorgedOut)
         {
             _acceptedHead = null;
             return HeadsComparison.Kept;

@@ -17,11 +17,14 @@ internal sealed class ClientLocator(
     /// <summary>The height at which the query for the client's block failed, or null.</summary>
     public ulong? UnavailableHeight { get; private set; }
 
+    /// <summary>True if delivery can start at a head that the tip path accepts, without any query.</summary>
+    public bool CanSkip(NodeSyncTarget target) => !IsSearching && !NeedsL1Check(target) && !recovery.IsResending;
+
     /// <summary>Returns the next query: the check against L1 if it is needed, then the comparisons with the store.</summary>
     public NodeStep Next(NodeSyncTarget target)
     {
         _hasTrustedHeads = target.Safe is not null || target.Finalized is not null;
-        if (options.ChecksHeads && !_isCheckedAgainstL1 && !_hasTrustedHeads) return new NodeStep.FindHeads(heads.Known!);
+        if (NeedsL1Check(target)) return new NodeStep.FindHeads(heads.Known!);
         _search ??= SearchFrom(recovery.ResumeHeight(heads.Known!.Unsafe.Number));
         return new NodeStep.Compare(_search.Next(target.Top.Number));
     }
@@ -72,13 +75,16 @@ internal sealed class ClientLocator(
         return new RetryStatus(NodeState.Stopped, Text, NodeDriver.BackoffMax);
     }
 
+    private bool NeedsL1Check(NodeSyncTarget target) =>
+        options.ChecksHeads && !_isCheckedAgainstL1 && target is { Safe: null, Finalized: null };
+
     private RetryStatus DescribeAhead(BlockId top, NodeStatus status)
     {
         // The chain reached the client's head a moment ago. If it has reorged since, the next poll shows that.
         _isAheadSuspected = heads.Relation != HeadRelation.Unknown && !_isAheadSuspected;
-        if (_isAheadSuspected) return new RetryStatus(status.State, status.Text, RetryStatus.ShortDelay);
+        if (_isAheadSuspected) return RetryStatus.ForChain(status.State, status.Text, RetryStatus.ShortDelay);
         string text = $"The client is at block {heads.Known!.Unsafe.Number}, ahead of OpSync at {top.Number}.";
-        return new RetryStatus(NodeState.Ahead, text, RetryStatus.UsualDelay);
+        return RetryStatus.ForChain(NodeState.Ahead, text, RetryStatus.UsualDelay);
     }
 
     /// <summary>Without a trusted source the store may be wrong, so no client is reorged below its finalized block.</summary>

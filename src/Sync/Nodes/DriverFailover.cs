@@ -51,8 +51,9 @@ internal sealed class DriverFailover(EngineDriverOptions options)
     private bool _isComparable;                                 // changes since that poll can be attributed to a driver
     private (ulong Head, ulong Safe, ulong Finalized) _known;   // as polled, or as sent since
     private Instant _movedAt;                                   // when the head last changed
-    private Instant? _newerAt;                                  // since when the client is missing stored blocks
+    private Instant? _newerAt;                                  // since when the client is missing blocks
     private Instant? _contactAt;                                // the last poll or forkchoice update
+    private bool _areTagsUncertain;                             // a recorded update may not have been sent
     private bool _mayBeReplaced;
     private bool _wasActive;                                    // before its silo may have been replaced
     private bool _hasEvidence;
@@ -132,6 +133,9 @@ internal sealed class DriverFailover(EngineDriverOptions options)
         _known.Finalized = heads.Finalized?.Number ?? _known.Finalized;
     }
 
+    /// <summary>Records that a step sent nothing, so the next safe and finalized blocks are no evidence.</summary>
+    public void OnStepAbandoned() => _areTagsUncertain = true;
+
     /// <summary>Records the polled heads of the client.</summary>
     /// <param name="isBusy">True during EL sync, when the client's heads move without any driver.</param>
     public void OnHeads(NodeHeads heads, bool isBusy, Instant now)
@@ -164,7 +168,9 @@ internal sealed class DriverFailover(EngineDriverOptions options)
         bool hasRisen = isCompared && polled.Head > _known.Head;
 
         // A lower safe head counts too: a restarted op-node resets it and derives upward again.
-        bool isUnexpected = hasRisen || (isCompared && (polled.Safe, polled.Finalized) != (_known.Safe, _known.Finalized));
+        bool haveTagsChanged = !_areTagsUncertain && (polled.Safe, polled.Finalized) != (_known.Safe, _known.Finalized);
+        bool isUnexpected = hasRisen || (isCompared && haveTagsChanged);
+        _areTagsUncertain = false;
         if (_seen != (heads.Unsafe, heads.Progress)) _movedAt = now;
         _seen = (heads.Unsafe, heads.Progress);
         _isComparable = !isBusy;
@@ -197,7 +203,7 @@ internal sealed class DriverFailover(EngineDriverOptions options)
     }
 
     /// <summary>Returns whether OpSync may send payloads and forkchoice updates now.</summary>
-    /// <param name="top">The highest stored block.</param>
+    /// <param name="top">The highest block, stored or in memory.</param>
     /// <param name="isReorgedOut">True if the client's head was reorged out, so it needs blocks whatever its height.</param>
     public bool MayDrive(BlockId top, bool isReorgedOut, Instant now)
     {

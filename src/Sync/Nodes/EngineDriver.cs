@@ -8,19 +8,21 @@ namespace OpSync.Sync.Nodes;
 ///    ┌───────────────── a failure, a reorg, or a head other than the one sent ────────────────┐
 ///    ▼                                                                                        │
 /// Polling ──► Observing ── no other driver ──► Locating ── common ancestor ──► Delivering ◄──► Idle
-///                                 │                                                ▲
-///                                 └── new or far behind ──► EL sync ───────────────┘
+///                                 │                                                ▲            ▲
+///                                 ├── new or far behind ──► EL sync ───────────────┘            │
+///                                 └── its head or a child is in memory ──────► Extending ◄──────┘
 ///
 /// State       Applies while                   Sends                                    Decided by
 /// Polling     the client's heads are unknown  GetHeads                                 HeadPollSchedule
 /// Observing   another driver may be active    GetHeads, at least every second          DriverFailover
 /// EL sync     the client uses its own peers   the tip: Push, UpdateForkchoice          ElSyncTracker
+/// Extending   a signed child is in memory     Push of 1, UpdateForkchoice; no store    TipFollower
 /// Locating    its position is unknown         FindHeads, Compare                       ClientLocator
 /// Delivering  it lacks stored blocks          Push of up to 32, UpdateForkchoice       PayloadDeliveryCursor
 ///             it lacks safe or finalized      Confirm, UpdateForkchoice                ClientHeads
 /// Idle        nothing can be sent             GetHeads, about every 10 s               HeadPollSchedule
 /// </code>
-/// The state is not stored: <see cref="Decide"/> selects the first row that applies. An INVALID response is handled by <see
+/// The state is not stored: <see cref="SelectStep"/> uses the first row that applies. An INVALID response is handled by <see
 /// cref="RejectedBlockRetry"/>, and an unexpected SYNCING by <see cref="StuckClientRecovery"/>.
 /// </remarks>
 public sealed class EngineDriver : NodeDriver
@@ -36,6 +38,7 @@ public sealed class EngineDriver : NodeDriver
     private readonly ElSyncTracker _elSync;
     private readonly StuckClientRecovery _recovery;
     private readonly ClientLocator _locator;
+    private readonly TipFollower _tip;
     private bool _isFarBehind;   // the client lacks at least a full batch of blocks
 
     public EngineDriver(EngineDriverOptions options, Instant now) : base(now)
@@ -46,6 +49,7 @@ public sealed class EngineDriver : NodeDriver
         _elSync = new ElSyncTracker(options);
         _recovery = new StuckClientRecovery(_blocks, options.Genesis);
         _locator = new ClientLocator(options, _heads, _blocks, _recovery);
+        _tip = new TipFollower(options.Tip, _heads, _blocks);
         Refused = options.Refused;
         if (Refused is not null) Reconnects++;   // it may have been upgraded while OpSync was down
     }
@@ -72,19 +76,23 @@ public sealed class EngineDriver : NodeDriver
     /// <inheritdoc cref="DriverFailover.OnOpNodeAtTip"/>
     public void OnOpNodeAtTip(Instant now) => _failover.OnOpNodeAtTip(now);
 
-    protected override NodeStep Decide(NodeSyncTarget? tip, Instant now)
+    protected override NodeStep Decide(NodeSyncTarget? tip, Instant now) => _tip.LimitStoreAccess(SelectStep(tip, now), Head);
+
+    protected override bool HasNewTipBlock(Instant now) => _tip.TryAnnounceChild(Head, Withheld(now));
+
+    private NodeStep SelectStep(NodeSyncTarget? tip, Instant now)
     {
         if (_failover.SetMayBeReplaced(MayBeReplaced, now)) _polls.Require();
         if (_heads.Known is not { } heads || _polls.IsRequired(now)) return new NodeStep.GetHeads();
         if (Refused is { } rejected && _rejection.NeedsResend(rejected, heads.Unsafe, tip, now))
         {
-            return new NodeStep.Resend(rejected);
+            return _tip.Resend(rejected);
         }
 
-        if (tip is not { } target) return Postpone("No blocks are stored for this node yet.", now);
+        if (SelectTarget(tip, heads.Unsafe) is not { } target) return Postpone("No blocks are stored for this node yet.", now);
 
-        bool isReorgedOut = _heads.Relation is HeadRelation.Left or HeadRelation.Replaced;
-        if (!_failover.MayDrive(target.Top, isReorgedOut, now)) return Observe(heads, target.Top, now);
+        BlockId newest = _tip.Newest(target.Top);
+        if (!_failover.MayDrive(newest, _heads.IsReorgedOut, now)) return Observe(heads, newest, now);
         if (_heads.MayLoseTags && target.Finalized is null)
         {
             return Postpone("Queries for the client's safe and finalized blocks fail. An update would erase them.", now);
@@ -95,22 +103,41 @@ public sealed class EngineDriver : NodeDriver
         return step;
     }
 
+    private NodeSyncTarget? SelectTarget(NodeSyncTarget? stored, BlockId head)
+    {
+        // The safe and finalized heads of a replaced silo may be older than those that its successor has sent.
+        if (stored is { } target) return MayBeReplaced ? new NodeSyncTarget(target.Top) : target;
+
+        // The tip path continues while fork choice restarts and has no target.
+        bool canExtend = _blocks.Delivered is null ? !_elSync.IsOn && _tip.MayExtend(head) : _tip.IsFollowing;
+        return canExtend ? new NodeSyncTarget(head) : null;
+    }
+
     private NodeStep Drive(NodeHeads heads, NodeSyncTarget target, Instant now)
     {
         if (_blocks.Delivered is null) _elSync.TryBegin(heads, target.Top, now);
         if (_elSync.IsOn) return ContinueElSync(target.Top, now);
-        if (_blocks.Delivered is not { } delivered) return _locator.Next(target);
+        if (_blocks.Delivered is null && _locator.CanSkip(target) && _tip.MayExtend(heads.Unsafe)) _blocks.Begin(heads.Unsafe);
+        return _blocks.Delivered is { } delivered ? Deliver(delivered, target, now) : _locator.Next(target);
+    }
 
-        bool hasChainReorged = delivered.Number >= target.Top.Number && delivered != target.Top;
+    private NodeStep Deliver(BlockId delivered, NodeSyncTarget target, Instant now)
+    {
+        bool isOnTipPath = _tip.IsFollowing;
+        bool hasChainReorged = !isOnTipPath && delivered.Number >= target.Top.Number && delivered != target.Top;
         if (hasChainReorged) Reset();
         if (hasChainReorged || _polls.IsDue(now)) return new NodeStep.GetHeads();
 
-        _isFarBehind = target.Top.Number >= delivered.Number + EngineDriverOptions.ForkchoiceInterval;
-        BlockId? withheld = now < _rejection.ResendAt ? Refused : null;
-        return _blocks.Next(target.Top, withheld?.Number)
-            ?? _heads.Next(_blocks, target, now)
-            ?? Idle(delivered, target.Top, now);
+        _isFarBehind = _tip.Newest(target.Top).Number >= delivered.Number + EngineDriverOptions.ForkchoiceInterval;
+        BlockId? withheld = Withheld(now);
+        if (isOnTipPath && _tip.Next(withheld) is { } extension) return extension;
+        if (_blocks.Next(target.Top, withheld?.Number) is { } storedBlocks) return storedBlocks;
+        NodeStep? update = isOnTipPath ? _tip.NextTagUpdate(target, now) : _heads.Next(_blocks, target, now);
+        return update ?? Idle(delivered, target.Top, now);
     }
+
+    /// <summary>Returns the block that the client rejected, until it is due to be sent again.</summary>
+    private BlockId? Withheld(Instant now) => now < _rejection.ResendAt ? Refused : null;
 
     private NodeStep Postpone(string reason, Instant now)
     {
@@ -138,10 +165,11 @@ public sealed class EngineDriver : NodeDriver
     /// <summary>Waits for a chain update, the next poll, or the retry of a rejected block.</summary>
     private NodeStep Idle(BlockId delivered, BlockId top, Instant now)
     {
-        bool rejectsNextBlock = delivered.Number < top.Number;
-        if (rejectsNextBlock)
+        bool rejectsStoredBlock = delivered.Number < top.Number;
+        bool rejectsSignedBlock = Refused?.Number == delivered.Number + 1 && delivered.Number < _tip.Newest(top).Number;
+        if (rejectsStoredBlock && _rejection.TryBeginRecheck(top, now)) return new NodeStep.Compare(delivered.Number + 1);
+        if (rejectsStoredBlock || rejectsSignedBlock)
         {
-            if (_rejection.TryBeginRecheck(top, now)) return new NodeStep.Compare(delivered.Number + 1);
             SetStatus(NodeState.Stopped, RejectedBlockRetry.Describe(Refused, RefusalText), now);
         }
         else if (_blocks.KeepsOldBranch)
@@ -157,7 +185,7 @@ public sealed class EngineDriver : NodeDriver
         TimeSpan timeout = _polls.Remaining(now);
         TimeSpan untilResend = _rejection.ResendAt - now;
         if (Refused is not null && untilResend > TimeSpan.Zero && untilResend < timeout) timeout = untilResend;
-        return new NodeStep.Wait(timeout, WakesOnUpdate: true, delivered == top && !_blocks.KeepsOldBranch ? delivered : null);
+        return new NodeStep.Wait(timeout, WakesOnUpdate: true);
     }
 
     protected override void OnReconnected() => _rejection.Expedite();
@@ -186,8 +214,9 @@ public sealed class EngineDriver : NodeDriver
             case NodeStepResult.Outdated: OnOutdated(now); break;
             case NodeStepResult.BackfillRequested backfill:
                 if (Refused is null) _elSync.OnBackfillNeeded();
-                Restart(new RetryStatus(NodeState.Waiting, backfill.Text, RetryStatus.UsualDelay), now);
+                Restart(RetryStatus.ForChain(NodeState.Waiting, backfill.Text, RetryStatus.UsualDelay), now);
                 break;
+            case NodeStepResult.Failed { IsStoreFault: true } failed: OnStoreFault(failed.Response.Text, now); break;
             case NodeStepResult.Failed failed:
                 _failover.OnUnreachable();
                 Fail(failed.Response, null, now);
@@ -198,6 +227,7 @@ public sealed class EngineDriver : NodeDriver
     private void OnHeadsReported(NodeStepResult.HeadsReported polled, Instant now)
     {
         NodeHeads heads = polled.Heads;
+        polled = polled with { Relation = _tip.Relate(heads.Unsafe, polled.Relation) };
         _polls.OnPolled(now);
         _elSync.OnHeads(heads, now);
         _failover.OnHeads(heads, isBusy: _elSync.IsOn || heads.Progress is not null, now);
@@ -263,7 +293,22 @@ public sealed class EngineDriver : NodeDriver
     {
         if (_elSync.IsOffering) _elSync.End();   // its head is not stored: backfill what it needs
         else _elSync.OnFailed();
-        Restart(new RetryStatus(Status.State, Status.Text, RetryStatus.ShortDelay), now);
+        Restart(RetryStatus.ForChain(Status.State, Status.Text, RetryStatus.ShortDelay), now);
+    }
+
+    private void OnStoreFault(string text, Instant now)
+    {
+        _failover.OnStepAbandoned();
+        _recovery.CancelResend();
+        if (Refused is not null && Withheld(now) is null) _rejection.Postpone(now);
+        if (_tip.IsFollowing && !_isFarBehind)
+        {
+            BackOff(Status.State, Status.Text, now, RetryStatus.UsualDelay, yieldsToTip: true);
+            return;
+        }
+
+        _elSync.OnFailed();
+        Restart(RetryStatus.ForChain(NodeState.Waiting, text, RetryStatus.UsualDelay), now);
     }
 
     private void OnPushed(NodeStepResult.Pushed pushed, Instant now)
@@ -423,7 +468,7 @@ public sealed class EngineDriver : NodeDriver
     private void Restart(RetryStatus? retry, Instant now)
     {
         Reset();
-        if (retry is not null) BackOff(retry.State, retry.Text, now, retry.Delay);
+        if (retry is not null) BackOff(retry.State, retry.Text, now, retry.Delay, retry.YieldsToTip && _tip.IsEnabled);
     }
 
     /// <summary>Forgets the client's heads and position, so that the next step is a poll.</summary>

@@ -8,6 +8,9 @@ public sealed record EngineDriverOptions
     /// <summary>Whether OpSync or the client itself fetches missing blocks.</summary>
     public NodeSyncMode Mode { get; init; }
 
+    /// <summary>The silo's recent signed blocks; null for a client that is held at an older block.</summary>
+    public TipBuffer? Tip { get; init; }
+
     /// <summary>True if the client's heads can be checked against L1.</summary>
     public bool ChecksHeads { get; init; }
 

@@ -24,6 +24,7 @@ public interface INodeCalls
 }
 
 /// <summary>Read access to the stored chain for <see cref="NodeStepExecutor"/>. The chain may change between two reads.</summary>
+/// <remarks>A read that fails or takes too long throws <see cref="IOException"/>.</remarks>
 public interface INodeStore
 {
     /// <summary>The genesis block. It is never stored and is always canonical.</summary>

@@ -25,13 +25,8 @@ public interface INodeLinks
     /// <returns>Null if no block of that height is stored.</returns>
     Task<NodeSyncTarget?> FindTipAsync(ulong chainId, NodeSyncTarget tip, ulong height, CancellationToken cancellationToken);
 
-    /// <summary>
-    /// Until the result is disposed, sends the next payload to a client at the tip as soon as its signature is verified. The
-    /// forkchoice update follows as usual.
-    /// </summary>
-    /// <param name="taken">The client's latest block.</param>
-    /// <param name="cancellationToken">Cancels a payload call in flight.</param>
-    IDisposable ExpectBlock(NodeAddress node, BlockId taken, CancellationToken cancellationToken);
+    /// <summary>Returns the recent signed blocks that this silo has received. From then on, it fills their gaps.</summary>
+    TipBuffer GetTip(ulong chainId);
 
     /// <summary>Executes one step for a node.</summary>
     /// <param name="step">What to do; no <see cref="NodeStep.Wait"/> and no <see cref="NodeStep.Fetch"/>.</param>

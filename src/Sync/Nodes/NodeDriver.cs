@@ -27,6 +27,7 @@ public abstract class NodeDriver(Instant now)
     private bool _isUnavailable;
     private TimeSpan _backoff;
     private Instant _backoffUntil;
+    private bool _backoffYieldsToTip;
 
     /// <summary>The node's current status.</summary>
     public NodeStatus Status { get; private set; } = new(NodeState.Starting, "", now);
@@ -83,7 +84,16 @@ public abstract class NodeDriver(Instant now)
     /// <param name="tip">The sync target; null if nothing is stored.</param>
     public NodeStep Next(NodeSyncTarget? tip, Instant now)
     {
-        if (now < _backoffUntil) return new NodeStep.Wait(_backoffUntil - now, WakesOnUpdate: false);
+        if (now < _backoffUntil)
+        {
+            if (!_backoffYieldsToTip || !HasNewTipBlock(now))
+            {
+                return new NodeStep.Wait(_backoffUntil - now, WakesOnUpdate: _backoffYieldsToTip);
+            }
+
+            _backoffUntil = now;
+        }
+
         return Decide(tip, now);
     }
 
@@ -157,6 +167,9 @@ public abstract class NodeDriver(Instant now)
     {
     }
 
+    /// <summary>Returns true once for each block that the node can be sent from memory.</summary>
+    protected virtual bool HasNewTipBlock(Instant now) => false;
+
     /// <summary>Handles a step result on behalf of <see cref="On"/>.</summary>
     protected abstract void Handle(NodeStepResult reply, Instant now);
 
@@ -169,8 +182,10 @@ public abstract class NodeDriver(Instant now)
 
     /// <summary>Sets the status and delays the next step.</summary>
     /// <param name="delay">The delay; by default an exponential backoff until <see cref="ResetBackoff"/>.</param>
-    protected void BackOff(NodeState state, string text, Instant now, TimeSpan? delay = null)
+    /// <param name="yieldsToTip">True if <see cref="HasNewTipBlock"/> ends the delay.</param>
+    protected void BackOff(NodeState state, string text, Instant now, TimeSpan? delay = null, bool yieldsToTip = false)
     {
+        _backoffYieldsToTip = yieldsToTip;
         SetStatus(state, text, now);
         if (delay is null)
             _backoff = new Backoff(InitialBackoff, BackoffMax).Next(_backoff);

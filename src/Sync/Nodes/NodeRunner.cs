@@ -47,8 +47,12 @@ public sealed class NodeRunner(string name, NodeDriver driver, PersistedNodeStat
             else driver.On(await host.DoAsync(step, stop), host.Now);
 
             // A new block must not be delayed on its way to the forkchoice update.
-            if (step is NodeStep.Wait ended ? ended.Delivered is not null : driver is EngineDriver { IsForkchoicePending: true })
+            bool mayHaveNewBlock = step is NodeStep.Wait && driver.Status.State == NodeState.AtTip;
+            if (driver is EngineDriver engine && (mayHaveNewBlock || (step is not NodeStep.Wait && engine.IsForkchoicePending)))
+            {
                 continue;
+            }
+
             await PersistAsync();
             await ReportAsync();
         }
@@ -112,6 +116,7 @@ public readonly record struct PersistedNodeState(
     BlockId? Head, BlockId? Refused, bool IsSoleDriver, int Reconnects, Failover? OpenFailover = null);
 
 /// <summary>The environment of a <see cref="NodeRunner"/>, implemented by the node grain and by simulations.</summary>
+/// <remarks>No member may wait long for the store or a grain, or fail with them: the tip path runs in the same loop.</remarks>
 public interface INodeRunnerHost
 {
     Instant Now { get; }
@@ -119,10 +124,10 @@ public interface INodeRunnerHost
     /// <summary>True while another silo may have taken over the node, because this one was frozen or is isolated.</summary>
     bool MayBeReplaced => false;
 
-    /// <summary>Returns the current sync target; null if nothing is stored.</summary>
+    /// <summary>Returns the last known sync target; null if nothing is stored.</summary>
     Task<NodeSyncTarget?> FindTipAsync(CancellationToken cancellationToken);
 
-    /// <summary>Waits. Chain updates since the last <see cref="FindTipAsync"/> can end the wait.</summary>
+    /// <summary>Waits. New blocks and targets since the last <see cref="FindTipAsync"/> can end the wait.</summary>
     Task WaitAsync(NodeStep.Wait wait, CancellationToken cancellationToken);
 
     /// <summary>Executes any other step.</summary>

@@ -1,4 +1,5 @@
 using OpSync.Codec.Primitives;
+using OpSync.Sync.Storing;
 
 namespace OpSync.Sync.Nodes;
 
@@ -8,6 +9,9 @@ public abstract record NodeStep
     private NodeStep()
     {
     }
+
+    /// <summary>How long the step may wait for the store.</summary>
+    public StoreAccess Store { get; init; }
 
     /// <summary>Poll the node's heads.</summary>
     public sealed record GetHeads : NodeStep;
@@ -24,13 +28,20 @@ public abstract record NodeStep
 
     /// <summary>Send stored blocks in ascending order until one is not accepted.</summary>
     /// <param name="Parent">The block to which the first one must attach; null if the node need not have its parent.</param>
-    public sealed record Push(ulong First, ulong Last, Hash32? Parent) : NodeStep;
+    public sealed record Push(ulong First, ulong Last, Hash32? Parent) : NodeStep
+    {
+        /// <summary>The block, if it is sent from memory.</summary>
+        public StoredBlock? Buffered { get; init; }
+    }
 
-    /// <summary>Send a forkchoice update. All three blocks must be canonical at that moment.</summary>
+    /// <summary>Send a forkchoice update. Outside the tip path, its blocks must be canonical at that moment.</summary>
     /// <param name="Safe">Its safe block; null leaves it as it is.</param>
     /// <param name="Finalized">Its finalized block; null leaves it as it is.</param>
     public sealed record UpdateForkchoice(BlockId Head, BlockId? Safe, BlockId? Finalized) : NodeStep
     {
+        /// <summary>True if the client already has this head, which then need not be stored.</summary>
+        public bool KeepsHead { get; init; }
+
         /// <summary>The client's own tags, to be sent in place of a null if a zero hash may erase them.</summary>
         public (BlockId? Safe, BlockId? Finalized) Own { get; init; }
 
@@ -40,7 +51,11 @@ public abstract record NodeStep
     }
 
     /// <summary>Send a block that the client rejected again, even though it is no longer canonical.</summary>
-    public sealed record Resend(BlockId Block) : NodeStep;
+    public sealed record Resend(BlockId Block) : NodeStep
+    {
+        /// <summary>The block, if it is sent from memory.</summary>
+        public StoredBlock? Buffered { get; init; }
+    }
 
     /// <summary>Reset an op-node's derivation pipeline, so that it finds its heads again from L1.</summary>
     public sealed record Reset : NodeStep;
@@ -51,7 +66,5 @@ public abstract record NodeStep
 
     /// <summary>Wait for a chain update or the timeout.</summary>
     /// <param name="WakesOnUpdate">False to ignore chain updates.</param>
-    /// <param name="Delivered">The node has all blocks up to this one, and may get the next one before it is stored; null if it
-    /// may not.</param>
-    public sealed record Wait(TimeSpan Timeout, bool WakesOnUpdate, BlockId? Delivered = null) : NodeStep;
+    public sealed record Wait(TimeSpan Timeout, bool WakesOnUpdate) : NodeStep;
 }

@@ -22,22 +22,49 @@ public sealed class NodeStepExecutor(INodeStore store)
     }
 
     /// <param name="step">A step that needs only the node and the store.</param>
-    public Task<NodeStepResult> DoAsync(NodeStep step, INodeCalls node) => step switch
+    public async Task<NodeStepResult> DoAsync(NodeStep step, INodeCalls node)
     {
-        NodeStep.GetHeads => GetHeadsAsync(node),
+        try
+        {
+            return await ExecuteAsync(step, node);
+        }
+        catch (IOException e)
+        {
+            NodeRpcResponse fault = new(NodeStatusCode.NotReady, $"OpSync cannot read its own store: {e.Message}");
+            return new NodeStepResult.Failed(fault) { IsStoreFault = true };
+        }
+    }
+
+    private Task<NodeStepResult> ExecuteAsync(NodeStep step, INodeCalls node) => step switch
+    {
+        NodeStep.GetHeads => GetHeadsAsync(step.Store, node),
         NodeStep.Compare compare => CompareAsync(compare.Number, node),
         NodeStep.Confirm confirm => ConfirmAsync(confirm, node),
         NodeStep.Push push => PushAsync(push, node),
-        NodeStep.Resend resend => ResendAsync(resend.Block, node),
-        NodeStep.UpdateForkchoice forkchoice => UpdateForkchoiceAsync(forkchoice, node),
+        NodeStep.Resend resend => ResendAsync(resend, node),
+        NodeStep.UpdateForkchoice { Store: not StoreAccess.None } forkchoice => UpdateForkchoiceAsync(forkchoice, node),
         _ => node.DoAsync(step),
     };
 
-    private async Task<NodeStepResult> GetHeadsAsync(INodeCalls node)
+    private async Task<NodeStepResult> GetHeadsAsync(StoreAccess access, INodeCalls node)
     {
         (NodeHeads? heads, NodeRpcResponse? error) = await node.GetHeadsAsync();
         if (error is not null) return new NodeStepResult.Failed(error);
         if (heads is null) return new NodeStepResult.HeadsUnknown();
+        try
+        {
+            if (access != StoreAccess.None) return await RelateAsync(heads);
+        }
+        catch (IOException)
+        {
+            // The node's status and the tip path need its heads, also while the store is unavailable.
+        }
+
+        return new NodeStepResult.HeadsReported(heads, HeadRelation.Unknown);
+    }
+
+    private async Task<NodeStepResult> RelateAsync(NodeHeads heads)
+    {
         (HeadRelation relation, TrustRank? rank) = await GetRelationAsync(heads.Unsafe);
         ulong? runEnd = rank == TrustRank.Safe ? await store.FindRunEndAsync(heads.Unsafe.Number) : null;
         bool isFinalizedDead = heads.Finalized is { } finalized
@@ -50,8 +77,11 @@ public sealed class NodeStepExecutor(INodeStore store)
         };
     }
 
-    private async Task<NodeStepResult> ResendAsync(BlockId block, INodeCalls node) =>
-        new NodeStepResult.Resent(block, await store.GetAsync(block) is { } stored ? await node.PushAsync(stored, null) : null);
+    private async Task<NodeStepResult> ResendAsync(NodeStep.Resend resend, INodeCalls node)
+    {
+        StoredBlock? block = resend.Buffered ?? await store.GetAsync(resend.Block);
+        return new NodeStepResult.Resent(resend.Block, block is null ? null : await node.PushAsync(block, null));
+    }
 
     private async Task<NodeStepResult> CompareAsync(ulong number, INodeCalls node)
     {
@@ -75,7 +105,8 @@ public sealed class NodeStepExecutor(INodeStore store)
     /// <summary>Sends blocks one at a time, each after the previous one was accepted.</summary>
     private async Task<NodeStepResult> PushAsync(NodeStep.Push push, INodeCalls node)
     {
-        IReadOnlyList<StoredBlock> blocks = await store.ReadAsync(new BlockRange(push.First, push.Last));
+        IReadOnlyList<StoredBlock> blocks =
+            push.Buffered is { } buffered ? [buffered] : await store.ReadAsync(new BlockRange(push.First, push.Last));
         if (blocks.Count == 0) return new NodeStepResult.Pushed(null, 0, PushStopReason.Missing);
         BlockId? last = null;
         TimeSpan executionTime = default;
@@ -104,7 +135,7 @@ public sealed class NodeStepExecutor(INodeStore store)
     /// </summary>
     private async Task<NodeStepResult> UpdateForkchoiceAsync(NodeStep.UpdateForkchoice forkchoice, INodeCalls node)
     {
-        bool isCurrent = await ConfirmRankAsync(forkchoice.Head, TrustRank.Signed) == forkchoice.Head
+        bool isCurrent = (forkchoice.KeepsHead || await ConfirmRankAsync(forkchoice.Head, TrustRank.Signed) == forkchoice.Head)
             && await ConfirmRankAsync(forkchoice.Safe, TrustRank.Safe) == forkchoice.Safe
             && await ConfirmRankAsync(forkchoice.Finalized, TrustRank.Finalized) == forkchoice.Finalized;
         if (!isCurrent) return new NodeStepResult.Outdated();

@@ -71,7 +71,11 @@ public abstract record NodeStepResult
     public sealed record WasReset : NodeStepResult;
 
     /// <summary>The step failed.</summary>
-    public sealed record Failed(NodeRpcResponse Response) : NodeStepResult;
+    public sealed record Failed(NodeRpcResponse Response) : NodeStepResult
+    {
+        /// <summary>True if the store could not be read. Nothing was sent to the node.</summary>
+        public bool IsStoreFault { get; init; }
+    }
 
     /// <summary>A backfill was requested.</summary>
     /// <param name="Text">Human-readable progress, or the reason that no backfill is running.</param>

@@ -62,11 +62,12 @@ internal sealed class PayloadDeliveryCursor(EngineDriverOptions options)
         _first = IsBlind && newest > found.Number ? (int)Math.Min(newest - found.Number + 1, int.MaxValue) : 1;
     }
 
-    /// <summary>Starts delivery at the head that the client reached by execution-layer sync.</summary>
+    /// <summary>Starts delivery at the client's head, after execution-layer sync or on the tip path.</summary>
     public void Begin(BlockId head)
     {
         Delivered = head;
         _known = head.Number;
+        _isAssumed = false;
     }
 
     /// <summary>
@@ -94,6 +95,7 @@ internal sealed class PayloadDeliveryCursor(EngineDriverOptions options)
         if (pushed.End == PushStopReason.Missing) _missing = (pushed.Last ?? Delivered)!.Value.Number + 1;
         if (pushed.Last is not { } last) return false;
         Delivered = last;
+        if (_missing <= last.Number) _missing = null;   // the tip path has supplied it
         KeepsOldBranch = false;
         Detached = 0;
         if (last.Number <= _known) return false;

@@ -9,4 +9,11 @@ internal sealed record RetryStatus(NodeState State, string Text, TimeSpan? Delay
 
     /// <summary>Retry delay for a condition that usually ends without an operator.</summary>
     public static readonly TimeSpan UsualDelay = TimeSpan.FromSeconds(2);
+
+    /// <summary>True if the obstacle is in the stored chain, not in the node, so the tip path need not wait.</summary>
+    public bool YieldsToTip { get; init; }
+
+    /// <summary>Creates the status of a node that waits for the stored chain.</summary>
+    public static RetryStatus ForChain(NodeState state, string text, TimeSpan delay) =>
+        new(state, text, delay) { YieldsToTip = true };
 }

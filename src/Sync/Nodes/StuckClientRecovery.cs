@@ -25,6 +25,9 @@ internal sealed class StuckClientRecovery(PayloadDeliveryCursor blocks, ulong ge
     /// <summary>True while the client is suspected of needing a rewind. Its VALID responses then prove nothing.</summary>
     public bool IsAwaitingRewind => _pendingRewind is not null;
 
+    /// <summary>True if delivery must resume below the client's head.</summary>
+    public bool IsResending => _resends > 0;
+
     /// <summary>How far below an assumed common ancestor delivery resumes.</summary>
     public ulong ExtraRewindDepth { get; private set; }
 
@@ -51,6 +54,9 @@ internal sealed class StuckClientRecovery(PayloadDeliveryCursor blocks, ulong ge
         ExtraRewindDepth = 0;
         return true;
     }
+
+    /// <summary>Lets delivery resume at the client's head, because older blocks cannot be read.</summary>
+    public void CancelResend() => _resends = 0;
 
     /// <summary>Records that the client has followed a forkchoice update, so it needs no rewind.</summary>
     public void CancelRewind() => _pendingRewind = null;

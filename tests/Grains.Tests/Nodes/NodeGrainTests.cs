@@ -5,6 +5,7 @@ using OpSync.Codec.Primitives;
 using OpSync.Contracts.Heads;
 using OpSync.Contracts.Nodes;
 using OpSync.Grains.Nodes;
+using OpSync.Silo.Chains;
 using OpSync.Silo.Nodes;
 using OpSync.SiloKit;
 using OpSync.SimulationKit;
@@ -12,6 +13,7 @@ using OpSync.SimulationKit.Nodes;
 using OpSync.Storage;
 using OpSync.Sync.Heads;
 using OpSync.Sync.Nodes;
+using OpSync.Sync.Peers;
 using OpSync.Sync.Storing;
 using OpSync.TestKit;
 using Xunit;
@@ -214,23 +216,39 @@ public sealed class NodeGrainTests
             () => $"{engine.Model.Head}, safe {engine.Model.Safe}, not {chain.IdAt(safe)}");
     }
 
-    /// <summary>The forkchoice update follows once the block is stored. By then the client has executed it.</summary>
-    [Fact]
-    public async Task Client_at_the_tip_gets_a_signed_block_once_and_before_it_is_stored()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Client_follows_gossip_through_a_lost_message_while_the_store_fails_or_hangs(bool isHung)
     {
         await using World world = await StartAsync(300);
         await ReportHeadsAsync(world, 300, 200, 100);
         await using ScriptedEngine engine = new(TestChain.Right.Spec);
-        await FeedAsync(world, engine, "http");
-        AppendItem[] next = TestChain.Right.ItemsOf(301, 301, TrustRank.Signed);
-        await GossipAsync(world, engine, next[0].Block);
-        (BlockId head, int payloads) = (engine.Model.Head, engine.Model.Payloads);
+        INodeGrain node = await FeedAsync(world, engine, "http", isSoleDriver: true);
+        await World.UntilAsync(() => Task.FromResult(engine.Head == 300), () => $"{engine.Model.Head}");
+        await using ScriptedEngine endpoint = new(TestChain.Right.Spec) { IsOrdinary = true };
+        PayloadResponseReader reader = new(TestChain.Right.Spec);
+        for (ulong n = 1; n <= 305; n++)
+        {
+            reader.Read(TestChain.Right.WireAt(n), n, out BlockInfo block);
+            endpoint.Import(reader.Ssz.ToArray(), block.Version);
+        }
 
-        await world.Store.AppendAsync(next, Token);
-        await ReportHeadsAsync(world, 301, 200, 100);
+        ServedChain chain = world.Service<ChainRegistry>().Get(TestChain.Id);
+        chain.Reload(chain.Spec, chain.Options with { Endpoints = [new BlockEndpoint(endpoint.Url, default, [])] });
+        world.ExpectFaults();
+        TaskCompletionSource outage = new();
+        world.Store.BeforeLookup = isHung ? outage.Task : Task.FromException(new IOException("store unavailable"));
 
-        await World.UntilAsync(() => Task.FromResult(engine.Head == 301), () => $"{engine.Model.Head}");
-        Assert.Equal((TestChain.Right.IdAt(300), payloads), (head, engine.Model.Payloads));
+        foreach (AppendItem item in TestChain.Right.ItemsOf(301, 310, TrustRank.Signed).Where(static i => i.Block.Number != 305))
+        {
+            await GossipAsync(world, engine, item.Block);
+            if (item.Block.Number == 307) engine.Do(static client => client.Restart(lost: 4));
+        }
+
+        await World.UntilAsync(async () => HasAll(await node.GetReport()) && engine.Head == 310, () => $"{engine.Model.Head}");
+        Assert.Equal(1, endpoint.BlockReads[305]);
+        outage.SetResult();
     }
 
     [Fact]
@@ -245,8 +263,7 @@ public sealed class NodeGrainTests
         await world.Store.AppendAsync(TestChain.Fork.ItemsOf(300, 300, TrustRank.Signed), Token);
         await ReportHeadsAsync(world, 300, 200, 100, TestChain.Fork);
 
-        await World.UntilAsync(() => Task.FromResult(engine.Head == 300), () => $"{engine.Model.Head}");
-        Assert.Equal(TestChain.Fork.IdAt(300), engine.Model.Head);
+        await World.UntilAsync(() => Task.FromResult(engine.Model.Head == TestChain.Fork.IdAt(300)), "No reorg.");
     }
 
     [Theory]
@@ -573,16 +590,12 @@ public sealed class NodeGrainTests
         return world;
     }
 
-    /// <summary>
-    /// Delivers a signed block to the silo repeatedly until the client has it, because the driver may not be waiting for it yet.
-    /// </summary>
-    private static Task GossipAsync(World world, ScriptedEngine engine, StoredBlock block) => World.UntilAsync(
-        () =>
-        {
-            world.Service<RecentPayloadCache>().OnSignedBlock(TestChain.Right.Spec, block);
-            return Task.FromResult(engine.Model.Find(block.Hash) is not null);
-        },
-        () => $"{engine.Model.Head}");
+    /// <summary>Delivers a signed block to the silo, and waits until it is the client's head.</summary>
+    private static Task GossipAsync(World world, ScriptedEngine engine, StoredBlock block)
+    {
+        world.Service<RecentPayloadCache>().OnSignedBlock(TestChain.Right.Spec, block);
+        return World.UntilAsync(() => Task.FromResult(engine.Model.Head == block.Id), () => $"{engine.Model.Head}");
+    }
 
     private static async Task ReportHeadsAsync(World world, ulong tip, ulong safe, ulong finalized, TestChain? chain = null)
     {

@@ -38,6 +38,11 @@ public abstract class SimFeed(IFedChain chain, IFeedWorld world, string name, Ti
 
     public Instant Now => world.Scheduler.Steady;
 
+    public virtual bool MayBeReplaced => false;
+
+    /// <summary>The runner does not continue before this time.</summary>
+    protected virtual TimeSpan FrozenUntil => default;
+
     /// <summary>The trusted source's safe head at the time the last step was chosen.</summary>
     protected BlockId? NamedSafe { get; private set; }
 
@@ -75,8 +80,14 @@ public abstract class SimFeed(IFedChain chain, IFeedWorld world, string name, Ti
     {
         Stepped();
         NamedSafe = chain.Safe;
-        return chain.Stored is { } top ? await _steps.FindTipAsync(top, chain.Safe, chain.Finalized) : null;
+        return await FindTargetAsync();
     }
+
+    protected virtual async Task<NodeSyncTarget?> FindTargetAsync() =>
+        chain.Stored is { } top ? await _steps.FindTipAsync(top, chain.Safe, chain.Finalized) : null;
+
+    /// <summary>Returns the store as a step sees it.</summary>
+    protected virtual INodeStore StoreFor(NodeStep step) => chain;
 
     Task INodeRunnerHost.WaitAsync(NodeStep.Wait wait, CancellationToken cancellationToken) => wait.Timeout >= TimeSpan.Zero
         ? PassAsync(wait.Timeout, wait.WakesOnUpdate) : throw new SimulationException($"No timer takes {wait}");
@@ -86,7 +97,8 @@ public abstract class SimFeed(IFedChain chain, IFeedWorld world, string name, Ti
         await PassAsync(world.Short());   // the chain may change before the call is sent
         if (step is NodeStep.Fetch fetch) Ordered(fetch);
         NodeStepResult reply = step is NodeStep.Fetch
-            ? new NodeStepResult.BackfillRequested("They are being fetched.") : await _steps.DoAsync(step, Calls);
+            ? new NodeStepResult.BackfillRequested("They are being fetched.")
+            : await new NodeStepExecutor(StoreFor(step)).DoAsync(step, Calls);
         world.Trace.Add(world.Scheduler.Now, name, detail: (step, reply));
         return reply;
     }
@@ -105,7 +117,7 @@ public abstract class SimFeed(IFedChain chain, IFeedWorld world, string name, Ti
 
     protected abstract NodeDriver MakeQueue();
 
-    private Task PassAsync(TimeSpan time, bool isForNews = false)
+    protected Task PassAsync(TimeSpan time, bool isForNews = false)
     {
         TaskCompletionSource over = new();
         (_awaited, _isListening) = (over, isForNews);
@@ -117,6 +129,12 @@ public abstract class SimFeed(IFedChain chain, IFeedWorld world, string name, Ti
     private void Continue(TaskCompletionSource? over)
     {
         if (over is null || over != _awaited) return;
+        if (world.Scheduler.Now < FrozenUntil)
+        {
+            world.Scheduler.AfterAnyway(FrozenUntil - world.Scheduler.Now, () => Continue(over));
+            return;
+        }
+
         over.SetResult();
         if (_running.IsCompleted) _running.GetAwaiter().GetResult();
         if (over == _awaited) throw new SimulationException($"{name} waits for the thread pool, which no seed decides.");

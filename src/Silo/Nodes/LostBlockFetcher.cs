@@ -1,0 +1,113 @@
+using System.Threading.Channels;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
+using OpSync.Codec.Primitives;
+using OpSync.Contracts.Fetching;
+using OpSync.Libp2p.Protocols.RequestResponse;
+using OpSync.Silo.Chains;
+using OpSync.Silo.Fetching;
+using OpSync.Silo.Http;
+using OpSync.Sync.Nodes;
+using OpSync.Sync.Peers;
+using OpSync.Sync.Storing;
+
+namespace OpSync.Silo.Nodes;
+
+/// <summary>Fills short gaps in a <see cref="TipBuffer"/>, such as a lost gossip message, without calling a grain.</summary>
+/// <remarks>
+/// A block is requested by the parent hash in its buffered child, so no source needs to be trusted. The store is tried first,
+/// then clients of the fleet, then RPC endpoints. One request per chain is in flight.
+/// </remarks>
+internal sealed class LostBlockFetcher(
+    JsonRpcClient rpc, RecentPayloadCache payloads, IOptionsMonitor<RpcEndpointLimits> limits,
+    TimeProvider time, ILogger<LostBlockFetcher> log) : IReadBudget, IDisposable
+{
+    /// <summary>Messages are validated concurrently, so a parent may arrive just after its child.</summary>
+    private static readonly TimeSpan ReorderDelay = TimeSpan.FromMilliseconds(100);
+
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
+
+    private readonly CancellationTokenSource _stopping = new();
+    private readonly HashSet<ulong> _watched = [];
+
+    /// <summary>Starts filling the gaps of a chain, unless that has started already.</summary>
+    /// <param name="store">A view whose reads fail quickly during an outage.</param>
+    public void Watch(ServedChain chain, INodeStore store)
+    {
+        lock (_watched)
+        {
+            if (!_watched.Add(chain.Spec.ChainId)) return;
+        }
+
+        Channel<bool> added = Channel.CreateBounded<bool>(1);
+        payloads.GetTip(chain.Spec.ChainId).BlockAdded += () => added.Writer.TryWrite(true);
+        _ = Task.Run(() => Loop.RunPeriodicAsync(
+            RetryDelay, time, _ => RunAsync(chain, store, added.Reader), e => Log.Failed(log, nameof(LostBlockFetcher), e),
+            _stopping.Token));
+    }
+
+    public void Dispose() => _stopping.Cancel();
+
+    /// <summary>During a store outage, pending writes may hold the whole memory budget, so it does not apply here.</summary>
+    ValueTask IReadBudget.ExtendAsync(int moreBytes, CancellationToken cancellationToken) => ValueTask.CompletedTask;
+
+    private static async Task<StoredBlock?> ReadStoredAsync(INodeStore store, BlockId block)
+    {
+        try
+        {
+            return await store.GetAsync(block).ConfigureAwait(false);
+        }
+        catch (Exception e) when (e is IOException or InvalidDataException)
+        {
+            return null;   // the other sources do not depend on the store
+        }
+    }
+
+    private async Task RunAsync(ServedChain chain, INodeStore store, ChannelReader<bool> added)
+    {
+        TipBuffer tip = payloads.GetTip(chain.Spec.ChainId);
+        await foreach (bool _ in added.ReadAllAsync(_stopping.Token).ConfigureAwait(false))
+        {
+            await Task.Delay(ReorderDelay, time, _stopping.Token).ConfigureAwait(false);
+            Dictionary<Uri, RpcSyncClient> clients = [];   // each keeps its endpoint's rate limit for this round
+            while (tip.FindMissing() is [var missing, ..])
+            {
+                StoredBlock? found = await ReadStoredAsync(store, missing).ConfigureAwait(false)
+                    ?? await RequestAsync(chain, missing, clients).ConfigureAwait(false);
+                if (found is not null) payloads.OnSignedBlock(chain.Spec, found);
+                if (tip.Find(missing) is not null) continue;
+                await Task.Delay(RetryDelay, time, _stopping.Token).ConfigureAwait(false);
+                break;
+            }
+        }
+    }
+
+    private async Task<StoredBlock?> RequestAsync(ServedChain chain, BlockId block, Dictionary<Uri, RpcSyncClient> clients)
+    {
+        foreach (BlockEndpoint endpoint in chain.Options.Endpoints)
+        {
+            clients.TryAdd(endpoint.Url, new RpcSyncClient(rpc, endpoint, chain.LiveSpec, limits.CurrentValue.OfReaders, time));
+            if (await RequestAsync(clients[endpoint.Url], block).ConfigureAwait(false) is { } found) return found;
+        }
+
+        return null;
+    }
+
+    private async Task<StoredBlock?> RequestAsync(RpcSyncClient client, BlockId block)
+    {
+        using CancellationTokenSource deadline = new(RequestTimeout, time);
+        try
+        {
+            PeerResponse response = await client.QueryAsync(
+                new GetAncestorsRequest(block.Hash, block.Number, Count: 1), this, deadline.Token).ConfigureAwait(false);
+            return response.Value is CheckedBlock[] and [var found] && found.Id == block
+                ? new StoredBlock(block.Number, block.Hash, found.ParentHash, found.Timestamp, found.Wire)
+                : null;
+        }
+        catch (OperationCanceledException)
+        {
+            return null;
+        }
+    }
+}

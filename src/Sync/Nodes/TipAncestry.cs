@@ -1,0 +1,87 @@
+using OpSync.Codec.Primitives;
+
+namespace OpSync.Sync.Nodes;
+
+/// <summary>Relation of a block to a <see cref="ForkChoiceView"/>.</summary>
+public enum TipRelation
+{
+    /// <summary>The block is or may be on a branch that fork choice did not select. The tip path does not use it.</summary>
+    Barred,
+
+    /// <summary>The block is above the selected head with a gap between them, and no branch is excluded.</summary>
+    Unlinked,
+
+    /// <summary>The block is on the branch of the selected head, and descends from no excluded block.</summary>
+    Linked,
+}
+
+/// <summary>Keeps the parent links of recent blocks, and relates blocks to the last view from fork choice.</summary>
+internal sealed class TipAncestry
+{
+    /// <summary>About 2 MB, for 55 minutes of 200 ms blocks. After a longer outage of fork choice, the tip is unlinked.</summary>
+    private const int LinksMax = 16_384;
+
+    private readonly Dictionary<BlockId, Hash32> _parents = [];
+    private readonly Queue<BlockId> _order = new();
+    private readonly Dictionary<BlockId, TipRelation> _relations = [];   // all clients query the same few blocks
+
+    /// <summary>The last view; null before the first.</summary>
+    public ForkChoiceView? View { get; private set; }
+
+    public void SetView(ForkChoiceView view)
+    {
+        View = view;
+        _relations.Clear();
+        if (view.HeadParent != default) Add(view.Head, view.HeadParent);
+    }
+
+    public void Add(BlockId block, Hash32 parent)
+    {
+        if (!_parents.TryAdd(block, parent)) return;
+        _order.Enqueue(block);
+        if (_order.Count > LinksMax) _parents.Remove(_order.Dequeue());
+        _relations.Clear();
+    }
+
+    public TipRelation Relate(BlockId block)
+    {
+        if (View is null) return TipRelation.Barred;
+        if (_relations.TryGetValue(block, out TipRelation known)) return known;
+        if (_relations.Count >= LinksMax) _relations.Clear();
+        return _relations[block] = Relate(block, View);
+    }
+
+    /// <summary>Returns whether one block descends from the other; null if a link between them is missing.</summary>
+    public bool? AreOnSameBranch(BlockId one, BlockId other)
+    {
+        BlockId upper = one.Number >= other.Number ? one : other;
+        BlockId lower = one.Number >= other.Number ? other : one;
+        while (upper.Number > lower.Number)
+        {
+            if (!_parents.TryGetValue(upper, out Hash32 parent)) return null;
+            upper = new BlockId(upper.Number - 1, parent);
+        }
+
+        return upper == lower;
+    }
+
+    private TipRelation Relate(BlockId block, ForkChoiceView view)
+    {
+        // The stored chain may differ from the selected head, for example where an administrator has anchored another branch.
+        if (view.Stored is { } stored && stored != view.Head && AreOnSameBranch(block, stored) == false)
+        {
+            return TipRelation.Barred;
+        }
+
+        return AreOnSameBranch(block, view.Head) switch
+        {
+            true when !view.Excluded.Any(IsAncestorAboveHead) => TipRelation.Linked,
+            null when block.Number > view.Head.Number && view.Excluded.Count == 0 => TipRelation.Unlinked,
+            _ => TipRelation.Barred,
+        };
+
+        // Fork choice has checked the ancestors of its own head.
+        bool IsAncestorAboveHead(BlockId root) =>
+            root.Number > view.Head.Number && root.Number <= block.Number && AreOnSameBranch(block, root) == true;
+    }
+}

@@ -1,0 +1,76 @@
+using OpSync.Codec.Primitives;
+
+namespace OpSync.Sync.Nodes;
+
+/// <summary>The tip path of one execution client: makes a buffered child of its head the new head.</summary>
+/// <remarks>It only extends. It never reorgs the client, and never changes its safe or finalized block.</remarks>
+/// <param name="buffer">Null if the client does not follow the newest block.</param>
+internal sealed class TipFollower(TipBuffer? buffer, ClientHeads heads, PayloadDeliveryCursor blocks)
+{
+    private BlockId? _announcedChild;
+
+    public bool IsEnabled => buffer is not null;
+
+    /// <summary>True if the blocks delivered so far end on a branch that the tip path may extend.</summary>
+    public bool IsFollowing =>
+        blocks is { Delivered: { } delivered, IsReorging: false } && delivered.Number >= heads.Known?.Unsafe.Number
+            && MayExtend(delivered);
+
+    /// <summary>True if a block of the client is signed, and neither fork choice nor the store contradicts it.</summary>
+    public bool MayExtend(BlockId block) => !heads.IsReorgedOut && Relate(block) != TipRelation.Barred;
+
+    /// <summary>Returns the higher of the stored top and the tip in memory.</summary>
+    public BlockId Newest(BlockId top) => buffer?.Newest is { } newest && newest.Number > top.Number ? newest : top;
+
+    /// <summary>Returns the next payload or its forkchoice update; null if there is no new block.</summary>
+    /// <param name="withheld">A block that the client rejected recently, or null.</param>
+    public NodeStep? Next(BlockId? withheld)
+    {
+        BlockId delivered = blocks.Delivered!.Value;
+        if (delivered != heads.Known!.Unsafe || blocks.NeedsForkchoice)
+        {
+            return heads.SetPending(new NodeStep.UpdateForkchoice(delivered, null, null) { Store = StoreAccess.None });
+        }
+
+        return buffer!.FindChild(delivered, except: withheld) is { } child
+            ? new NodeStep.Push(child.Number, child.Number, delivered.Hash) { Buffered = child, Store = StoreAccess.None }
+            : null;
+    }
+
+    /// <summary>Returns the next step toward the safe and finalized heads, for a head that may not be stored yet.</summary>
+    public NodeStep? NextTagUpdate(NodeSyncTarget target, Instant now)
+    {
+        BlockId head = blocks.Delivered!.Value;
+        bool isAboveStore = head.Number > target.Top.Number;
+        if (isAboveStore && Relate(head) != TipRelation.Linked) return null;   // its ancestry is unknown
+        NodeStep? step = heads.Next(blocks, target, now);
+        return isAboveStore && step is NodeStep.UpdateForkchoice update ? update with { KeepsHead = true } : step;
+    }
+
+    /// <summary>Returns the step that sends a rejected block again, from memory if possible.</summary>
+    public NodeStep Resend(BlockId rejected) => new NodeStep.Resend(rejected) { Buffered = buffer?.Find(rejected) };
+
+    /// <summary>Corrects the store's verdict on a polled head that it has not made canonical yet, or could not read.</summary>
+    public HeadRelation Relate(BlockId head, HeadRelation stored) =>
+        stored == HeadRelation.Replaced || Relate(head) == TipRelation.Barred ? stored : HeadRelation.Canonical;
+
+    /// <summary>Returns true once for each block that the tip path can send to a client with this head.</summary>
+    public bool TryAnnounceChild(BlockId? head, BlockId? withheld)
+    {
+        if (head is null || buffer?.FindChild(head.Value, withheld) is not { } child || child.Id == _announcedChild) return false;
+        _announcedChild = child.Id;
+        return true;
+    }
+
+    /// <summary>Limits the time for which a step of the control path can delay the tip path.</summary>
+    /// <param name="head">The client's last known head, or null.</param>
+    public NodeStep LimitStoreAccess(NodeStep step, BlockId? head)
+    {
+        if (buffer is null || step is NodeStep.Wait || step.Store == StoreAccess.None) return step;
+        if (step is NodeStep.GetHeads && blocks.SinceForkchoice > 0 && IsFollowing) return step with { Store = StoreAccess.None };
+        bool isNearTip = head is { } known ? buffer.Covers(known.Number) : buffer.Newest is not null;
+        return isNearTip && !blocks.IsReorging && !heads.IsReorgedOut ? step with { Store = StoreAccess.Brief } : step;
+    }
+
+    private TipRelation Relate(BlockId block) => buffer?.Relate(block) ?? TipRelation.Barred;
+}
