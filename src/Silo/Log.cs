@@ -21,9 +21,6 @@ internal static partial class Log
     [LoggerMessage(5009, LogLevel.Debug, "Peer {PeerId} did not return block {Number}: {Outcome}")]
     public static partial void NoBlock(ILogger logger, string peerId, ulong number, string outcome);
 
-    [LoggerMessage(5010, LogLevel.Error, "Header request to peer {PeerId} failed unexpectedly")]
-    public static partial void HeadersFailed(ILogger logger, string peerId, Exception exception);
-
     [LoggerMessage(5011, LogLevel.Warning, "Dropped {Count} {Items} messages to grains; timeouts will recover the affected work")]
     public static partial void ReportsDropped(ILogger logger, string items, long count);
 
