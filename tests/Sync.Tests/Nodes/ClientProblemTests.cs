@@ -4,7 +4,7 @@ using OpSync.Sync.Nodes;
 namespace OpSync.Sync.Tests.Nodes;
 
 /// <summary>Tests execution client problems: which ones OpSync fixes, and how it reports the rest.</summary>
-public sealed class ClientTroubleTests
+public sealed class ClientProblemTests
 {
     /// <summary>An INVALID response stops only that client, and only while the block is canonical.</summary>
     [Theory]
