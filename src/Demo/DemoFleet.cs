@@ -68,6 +68,7 @@ public sealed class DemoFleet : IAsyncDisposable
                 { "name": "{{FailoverNode}}", "engine": "{{_clients[2].Url}}" },
                 { "name": "{{OpNode}}", "opNode": "{{_opNode.Url}}" }
               ],
+              "fetch": { "fromNodes": false },   // the stubs keep no transactions
               "p2p": { "listen": "none", "peerRate": 100000 },
               "http": { "listen": "127.0.0.1:0" },
               "log": { "level": "{{(verbose ? "information" : "error")}}" }

@@ -119,7 +119,7 @@ internal sealed class StatusView(int? width, bool isColored)
         new("lag", static c => c.Lag is { } lag ? DisplayFormat.Duration(lag) : "-", 2),
         new("highest", static c => Height(c.Stored)),
         new("missing", static c => c.From is null ? "-" : $"{c.Missing}", 3),
-        new("peers", static c => $"{c.UsablePeers} of {c.Peers}", 2),
+        new("peers", PeersOf, 2),
         new("open ranges", static c => $"{c.OpenRanges}", 4),
         new("blocks", static c => $"{c.Blocks}", 5),
         new("unsafe", static c => c.Unsafe is { } head ? head.Number.ToString(CultureInfo.InvariantCulture) : "-", 6),
@@ -208,6 +208,9 @@ internal sealed class StatusView(int? width, bool isColored)
         return string.Create(
             CultureInfo.InvariantCulture, $"{stored}; the disk lasts {Math.Floor(days)} days at the current growth rate{bound}");
     }
+
+    private static string PeersOf(ChainJson chain) =>
+        $"{chain.UsablePeers} of {chain.Peers}" + (chain.GossipOnlyPeers > 0 ? $", {chain.GossipOnlyPeers} gossip only" : "");
 
     private static string StateOf(ChainJson chain, Incident? problem) =>
         problem?.Code == "chainSilent" ? "stalled"
