@@ -27,11 +27,14 @@ internal sealed record NodeSource(
         _ => null,
     };
 
+    /// <summary>Returns the age of this snapshot, which grows while the node's grain is unreachable.</summary>
+    public Func<TimeSpan> Age { get; init; } = static () => TimeSpan.Zero;
+
     /// <summary>Height of the reported head.</summary>
     public ulong Head => Report.Head?.Number ?? 0;
 
     /// <summary>The highest block that the client may have by now.</summary>
-    public ulong Highest => Head + Spec.CurrentValue.BlocksIn(HeadAgeMax, Head);
+    public ulong Highest => Head + Spec.CurrentValue.BlocksIn(HeadAgeMax + Age(), Head);
 
     /// <summary>The client's regular JSON-RPC port, or null if it is not configured.</summary>
     public BlockEndpoint? Rpc => Setup.Rpc is { } url ? new BlockEndpoint(new Uri(url), Order, []) : null;

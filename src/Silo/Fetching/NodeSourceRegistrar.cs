@@ -82,7 +82,11 @@ internal sealed class NodeSourceRegistrar(
         }
 
         ServedChain chain = chains.Get(setup.ChainId);
-        transport.Set(key, new NodeSource(setup, report!, restart.Restarts(name), chain.LiveSpec, options.CurrentValue.Order));
+        long takenAt = time.GetTimestamp();
+        transport.Set(key, new NodeSource(setup, report!, restart.Restarts(name), chain.LiveSpec, options.CurrentValue.Order)
+        {
+            Age = () => time.GetElapsedTime(takenAt),
+        });
     }
 
     /// <summary>Adds a node to a chain's data sources, or removes it if it no longer belongs to that chain.</summary>

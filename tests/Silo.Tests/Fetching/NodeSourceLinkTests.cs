@@ -67,6 +67,14 @@ public sealed class NodeSourceLinkTests : IAsyncDisposable
         Assert.Equal(Head + 1UL, Assert.Single(_engine.BlockReads.Keys));
     }
 
+    [Fact]
+    public async Task Node_whose_status_is_outdated_still_serves_new_blocks()
+    {
+        await SetAsync(_node with { Age = static () => TimeSpan.FromMinutes(1) }, problem: "");
+        _engine.ImportDevnet(Head + 30);
+        Assert.Equal(FetchOutcome.Good, await FetchAsync(Head + 30));
+    }
+
     [Theory]
     [InlineData("is being restarted")]
     [InlineData("is paused")]
