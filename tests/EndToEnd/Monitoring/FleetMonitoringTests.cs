@@ -59,7 +59,7 @@ public sealed class FleetMonitoringTests
         Skip.UnlessTool("promtool");
         using TempDirectory temp = new();
         using Alertmanager alertmanager = await Alertmanager.StartAsync(temp.Path);
-        await using Sequencer sequencer = await Sequencer.StartAsync(temp.Path, "--blocks", "30", "--block-ms", "1000");
+        await using LiveChain sequencer = await LiveChain.StartAsync(temp.Path);
         Assert.True(RollupConfig.TryRead(await File.ReadAllBytesAsync(sequencer.Rollup, Token), out ChainSpec? chain, out _));
         await using SampleSource source = new(sequencer.Rollup, 1_000);
         await using ScriptedEngine engine = new(chain), alone = new(chain);

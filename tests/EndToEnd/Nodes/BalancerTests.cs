@@ -23,7 +23,7 @@ public sealed partial class BalancerTests : IDisposable
     public async Task HAProxy_routes_to_the_other_client_during_a_rolling_restart()
     {
         Skip.UnlessTool("haproxy");
-        await using Sequencer sequencer = await Sequencer.StartAsync(_directory.Path, "--blocks", "30", "--block-ms", "1000");
+        await using LiveChain sequencer = await LiveChain.StartAsync(_directory.Path);
         Assert.True(RollupConfig.TryRead(await File.ReadAllBytesAsync(sequencer.Rollup, Token), out ChainSpec? chain, out _));
         await using ScriptedEngine a = new(chain), b = new(chain);
         await File.WriteAllTextAsync(InDirectory("jwt.hex"), Convert.ToHexStringLower(a.JwtSecret), Token);
