@@ -26,7 +26,7 @@ internal sealed class SimChains(World world) : IBlockStores, IHeadSourcePoller
         SpecOf(chainId) is { } spec && world.Plan.Following is { } following ? (spec, following) : null;
 
     public void KeepPolling(
-        ulong chainId, IReadOnlyList<SourceEndpoint> offered, bool isSignerInDoubt = false, ulong? height = null)
+        ulong chainId, IReadOnlyList<SourceEndpoint> offered, bool isSignerInDoubt = false)
     {
     }
 

@@ -169,21 +169,30 @@ internal sealed class SyncSession(ChainSpec chain, DataDirectory store, PeerIden
 
     private async Task<TargetPost> FindHeadAsync(IGrainFactory grains, string name, CancellationToken cancellationToken)
     {
-        (Func<HeadsReport, Head?> which, TrustRank rank) = name switch
+        Anchor head = await HeadAsync(
+            grains, h => SelectHead(h, name), h => $"The chain has no {name} head yet: {h.Source?.Problem ?? h.Text}",
+            cancellationToken);
+        return new TargetPost(head.Hash, head.Number, head.Rank);
+    }
+
+    /// <summary>A single sync does not wait for a proof of finality, so an unproven block gets only the rank safe.</summary>
+    private static Anchor? SelectHead(HeadsReport heads, string name)
+    {
+        (BlockId? block, TrustRank rank) = name switch
         {
-            "safe" => ((Func<HeadsReport, Head?>)(static h => h.Safe), TrustRank.Safe),
-            "finalized" => (static h => h.Finalized, TrustRank.Finalized),
-            _ => (static h => h.Unsafe, TrustRank.Signed),
+            "safe" => (heads.ClaimedSafe ?? heads.Safe?.Id, TrustRank.Safe),
+            "finalized" when heads.ClaimedFinalized is { } claimed && !(claimed.Number <= heads.Finalized?.Id.Number) =>
+                (heads.ClaimedFinalized, TrustRank.Safe),
+            "finalized" => (heads.Finalized?.Id, TrustRank.Finalized),
+            _ => (heads.Unsafe?.Id, TrustRank.Signed),
         };
-        BlockId head = await HeadAsync(
-            grains, which, h => $"The chain has no {name} head yet: {h.Source?.Problem ?? h.Text}", cancellationToken);
-        return new TargetPost(head.Hash, head.Number, rank);
+        return block is { } found ? new Anchor(found, rank) : null;
     }
 
     /// <summary>Waits for a head of the chain.</summary>
     /// <param name="explain">Builds the error message on timeout.</param>
-    private async Task<BlockId> HeadAsync(
-        IGrainFactory grains, Func<HeadsReport, Head?> which, Func<HeadsReport, string> explain,
+    private async Task<Anchor> HeadAsync(
+        IGrainFactory grains, Func<HeadsReport, Anchor?> which, Func<HeadsReport, string> explain,
         CancellationToken cancellationToken)
     {
         bool hasShortDeadline = plan.Timeout < HeadTimeout;
@@ -191,7 +200,7 @@ internal sealed class SyncSession(ChainSpec chain, DataDirectory store, PeerIden
         for (Stopwatch watch = Stopwatch.StartNew(); ;)
         {
             HeadsReport heads = await grains.GetHeads(chain.ChainId).GetReport();
-            if (which(heads) is { } head) return head.Id;
+            if (which(heads) is { } head) return head;
             if (watch.Elapsed > timeout)
                 throw hasShortDeadline ? new DeadlineException(explain(heads)) : new CommandFailedException(explain(heads));
             await Task.Delay(PollPeriod, cancellationToken);
@@ -232,7 +241,7 @@ internal sealed class SyncSession(ChainSpec chain, DataDirectory store, PeerIden
         {
             // A block that the sequencer signed is the anchor.
             await HeadAsync(
-                grains, static h => h.Unsafe,
+                grains, static h => SelectHead(h, "unsafe"),
                 h => $"No signed block was received within {watch.Elapsed.TotalSeconds:0} s. Specify --anchor NUMBER:HASH, "
                     + $"or a peer that takes part in gossip. {h.Text}",
                 cancellationToken);

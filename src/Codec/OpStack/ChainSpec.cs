@@ -79,7 +79,11 @@ public sealed class ChainSpec
     public ulong? DenimTime
     {
         get => _denimTime;
-        init => (_denimTime, FirstDenimBlock) = (value, value is { } time ? FirstNumberFrom(time) : null);
+        init
+        {
+            _denimTime = value;
+            FirstDenimBlock = value is { } time ? FirstNumberFrom(time) : null;
+        }
     }
 
     /// <summary>

@@ -12,7 +12,7 @@ namespace OpSync.Contracts.Heads;
 /// </param>
 /// <param name="LocalSafe">Its latest block derived from L1. With interop, the safe head also waits for other chains.</param>
 /// <param name="Source">URL that identifies the trusted source; null for the first one.</param>
-/// <param name="At">Its block at the requested height, if one was requested.</param>
+/// <param name="At">Used only by older silos.</param>
 /// <param name="L1">The L1 height it reports; 0 if not reported.</param>
 /// <param name="Kind">The detected kind of source.</param>
 [GenerateSerializer, Immutable, Alias("opsync.source-news")]
@@ -45,7 +45,7 @@ public sealed record SourceUpdate(
     /// <inheritdoc cref="SourceReport.LacksHardforkTimes"/>
     [Id(14)] public bool LacksHardforkTimes { get; init; }
 
-    /// <summary>True if its latest rollup config has all our hardfork times; false also if none was read.</summary>
+    /// <summary>Used only by older silos.</summary>
     [Id(15)] public bool HasOurHardforkTimes { get; init; }
 
     /// <summary>Unix time of its latest L1 block; 0 if not reported.</summary>

@@ -26,7 +26,13 @@ internal sealed class BackfillRanges(
     /// </summary>
     private static readonly TimeSpan SignedLookupTimeout = TimeSpan.FromSeconds(1);
 
+    private static readonly TimeSpan NewRangeAge = TimeSpan.FromMilliseconds(500);
+
     private readonly Dictionary<string, string> _stallTexts = [];
+    private long? _postedAt;
+
+    /// <summary>True shortly after a range was posted, when a short one is about to complete.</summary>
+    public bool HasNewRange => _postedAt is { } at && time.GetElapsedTime(at) < NewRangeAge;
 
     /// <summary>The parent of the last block received by gossip, and the peer that sent the block. That peer has both.</summary>
     public (Hash32 Parent, string? From) LastReceived { get; set; }
@@ -35,8 +41,9 @@ internal sealed class BackfillRanges(
     {
         // A long gap is filled from the bottom, in steps that end at blocks known to be signed. The part above continues in
         // parallel at a lower priority, because the lower blocks may be unavailable.
-        int priority = 1;
-        if (gap.Range.Count > StepMax && !gap.IsClaim && await FindSignedAsync(gap.Range.First + StepMax - 1) is { } step)
+        bool isForClients = !gap.IsClaim && gap.Purpose != GapPurpose.Below;
+        int priority = gap.Purpose == GapPurpose.Below ? 0 : 1;
+        if (gap.Range.Count > StepMax && isForClients && await FindSignedAsync(gap.Range.First + StepMax - 1) is { } step)
         {
             gap = gap with { Range = new BlockRange(gap.Range.First, step.Number), Last = step.Hash };
             priority = 2;
@@ -48,6 +55,7 @@ internal sealed class BackfillRanges(
             sender, gap.IsClaim ? time.GetUtcNow() + ClaimTimeout : null,
             Purpose: gap.IsClaim ? "head/claim" : $"head/{gap.Purpose}"));
         if (posted.Refusal is { } refusal) Log.BackfillRejected(log, chainId, gap.Range.First, gap.Range.Last, refusal);
+        if (posted.RangeId is not null) _postedAt = time.GetTimestamp();
         return posted.RangeId is { } id ? (id, gap) : null;
     }
 
@@ -79,7 +87,8 @@ internal sealed class BackfillRanges(
 
     /// <summary>Returns the human-readable reason why the backfill is stalled; empty while it is progressing.</summary>
     public string DescribeStall(IReadOnlyDictionary<string, Gap> filling) =>
-        filling.Where(static f => !f.Value.IsClaim).Select(f => _stallTexts.GetValueOrDefault(f.Key))
+        filling.Where(static f => f.Value is { IsClaim: false, Purpose: not GapPurpose.Below })
+            .Select(f => _stallTexts.GetValueOrDefault(f.Key))
             .FirstOrDefault(static l => l is not null) ?? "";
 
     private async Task<BlockId?> FindSignedAsync(ulong number)

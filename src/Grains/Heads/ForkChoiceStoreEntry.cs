@@ -1,44 +1,32 @@
 using System.Collections.Immutable;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
-using OpSync.Sync.Heads;
 using OpSync.Sync.Heads.ForkChoice;
 
 namespace OpSync.Grains.Heads;
 
 /// <summary>
-/// Persisted form of a chain's fork choice store. The latest report of the trusted sources is omitted, because they repeat it
-/// within seconds.
+/// Persisted form of a chain's fork choice store. The reports of the trusted sources are omitted, because they repeat them within
+/// seconds.
 /// </summary>
-internal sealed class ForkChoiceStoreEntry
+internal sealed partial class ForkChoiceStoreEntry
 {
     public List<SignedBranch> Signed { get; set; } = [];
 
-    public Instant SpokeAt { get; set; }
-
-    public bool HasCeased { get; set; }
-
     public bool HasSpoken { get; set; }
+
+    public bool HasSeenLiveL1 { get; set; }
 
     public L2BlockRef? Unsafe { get; set; }
 
+    /// <summary>Only for 0.2.0, which stores the sources' safe block here even if it is on another branch.</summary>
     public L2BlockRef? Safe { get; set; }
-
-    /// <summary>Null in documents of 3a1ee15b and earlier.</summary>
-    public bool? IsSupernode { get; set; }
-
-    /// <summary>Null in documents of 3a1ee15b and earlier.</summary>
-    public List<SourceRecord>? Sources { get; set; }
-
-    public List<L2BlockRef> Named { get; set; } = [];
 
     public List<ClientObservation> Clients { get; set; } = [];
 
     public List<BlockId> Replaced { get; set; } = [];
 
-    public ulong? Apart { get; set; }
-
-    public ulong? Disputed { get; set; }
+    public OutdatedBranch? Outdated { get; set; }
 
     public L2BlockRef? Ordered { get; set; }
 
@@ -47,37 +35,28 @@ internal sealed class ForkChoiceStoreEntry
     public static ForkChoiceStoreEntry From(ForkChoiceStore store) => new()
     {
         Signed = [.. store.Signed],
-        SpokeAt = store.LastSignedAt,
-        HasCeased = store.IsSequencerInactive,
         HasSpoken = store.HasSeenSignature,
+        HasSeenLiveL1 = store.HasSeenLiveL1,
         Unsafe = store.Unsafe,
         Safe = store.Safe,
-        IsSupernode = store.IsSupernode,
-        Sources = [.. store.Sources],
-        Named = [.. store.SourceBlocks],
         Clients = [.. store.Clients.Values],
         Replaced = [.. store.Replaced],
-        Apart = store.DivergedAt,
-        Disputed = store.Disputed,
+        Outdated = store.Outdated,
         Ordered = store.AdminTarget,
         Final = store.Finalized,
     };
 
-    public ForkChoiceStore ToStore() => new()
+    /// <param name="safe">The published safe head.</param>
+    public ForkChoiceStore ToStore(L2BlockRef? safe) => new()
     {
         Signed = [.. Signed],
-        LastSignedAt = SpokeAt,
-        IsSequencerInactive = HasCeased,
         HasSeenSignature = HasSpoken,
-        Unsafe = Unsafe,
-        Safe = Safe,
-        IsSupernode = IsSupernode ?? Replaced.Count > 0,
-        Sources = [.. Sources ?? []],
-        SourceBlocks = [.. Named],
+        HasSeenLiveL1 = HasSeenLiveL1,
+        Unsafe = Apart is null && Disputed is null ? Unsafe : null,
+        Safe = safe,
         Clients = Clients.ToImmutableDictionary(static c => c.Status.Node),
         Replaced = [.. Replaced],
-        DivergedAt = Apart,
-        Disputed = Disputed,
+        Outdated = Outdated ?? MigrateSuspect(),
         AdminTarget = Ordered,
         Finalized = Final,
     };

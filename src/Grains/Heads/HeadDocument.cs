@@ -64,15 +64,17 @@ internal sealed partial class HeadDocument : IDocument
         From = record.From,
         Depth = record.Depth,
         Solid = view.ContiguousHead,
-        Unsafe = HeadEntry.Of(view.Unsafe),
-        Safe = HeadEntry.Of(view.Safe),
-        Finalized = HeadEntry.Of(FinalOf(record, view)),
+        Unsafe = HeadEntry.Of(view.Unsafe?.Id.Number < record.Inputs.Safe?.Id.Number
+            ? Decided(record.Inputs.Safe, null, view)
+            : view.Unsafe),
+        Safe = HeadEntry.Of(Decided(record.Inputs.Safe, view.Safe, view)),
+        Finalized = HeadEntry.Of(Decided(record.Inputs.Finalized, view.Finalized, view)),
         Filling =
         [
             .. record.Backfills.Select(static f => new FillingEntry
             {
                 RangeId = f.Key, First = f.Value.Range.First, Last = f.Value.Top, Below = f.Value.Below,
-                IsClaim = f.Value.IsClaim, Wish = f.Value.Purpose,
+                IsClaim = f.Value.IsClaim, Purpose = f.Value.Purpose,
             }),
         ],
         Reorganisations = [.. record.Reorgs],
@@ -82,10 +84,12 @@ internal sealed partial class HeadDocument : IDocument
         Evidence = ForkChoiceStoreEntry.From(record.Inputs),
     };
 
-    /// <summary>A finalized block is persisted before it is published.</summary>
-    private static Head? FinalOf(PersistedHeadState record, ChainHeads view) =>
-        record.Inputs.Finalized is not { } final || final.Id == view.Finalized?.Id ? view.Finalized
-            : new Head(final, HeadSource.TrustedSource, view.Unsafe?.Since ?? default);
+    /// <summary>The safe and finalized heads are persisted before they are published, so the view may be older.</summary>
+    private static Head? Decided(L2BlockRef? decided, Head? published, ChainHeads view)
+    {
+        if (decided is not { } block) return null;
+        return block.Id == published?.Id ? published : new Head(block, HeadSource.TrustedSource, view.Unsafe?.Since ?? default);
+    }
 
     /// <summary>Returns the heads that were last published.</summary>
     public ChainHeads ToView() =>
@@ -93,14 +97,14 @@ internal sealed partial class HeadDocument : IDocument
 
     public PersistedHeadState ToRecord() => new()
     {
-        Inputs = Evidence?.ToStore() ?? MigrateLegacyState(),
+        Inputs = Evidence?.ToStore(Safe?.ToHead().Block) ?? MigrateLegacyState(),
         From = From,
         Depth = Depth,
         ContiguousHead = Evidence is null ? Solid : Whole,
         ContiguousFrom = Evidence is null ? From ?? 0 : WholeFrom,
         Backfills = Filling.ToImmutableDictionary(
             static f => f.RangeId,
-            static f => new Gap(new BlockRange(f.First, f.Last.Number), f.Last.Hash, f.Below, f.IsClaim, f.Wish)),
+            static f => new Gap(new BlockRange(f.First, f.Last.Number), f.Last.Hash, f.Below, f.IsClaim, f.Purpose)),
         Reorgs = [.. Reorganisations],
         ChangesSeen = ChangesSeen,
     };
@@ -153,6 +157,7 @@ internal sealed partial class HeadDocument : IDocument
         /// blocks are requested again.
         /// </summary>
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
-        public GapPurpose Wish { get; set; }
+        [JsonPropertyName("Wish")]
+        public GapPurpose Purpose { get; set; }
     }
 }

@@ -24,24 +24,30 @@ namespace OpSync.Grains.Heads;
 internal sealed class HeadGrain(
     [PersistentState("heads", GrainStorageNames.OpSync)] IPersistentState<StateBlob> state,
     IBlockStores stores, IHeadSourcePoller poller, IHostApplicationLifetime lifetime, TimeProvider time, ILogger<HeadGrain> log)
-    : GrainWithDocument<HeadDocument>(state, new FencingEpoch(time)), IHeadGrain
+    : GrainWithDocument<HeadDocument>(state, new FencingEpoch(time)), IHeadGrain, IGrainMigrationParticipant
 {
+    private const string OfferKey = "opsync.heads.offer";
+    private const string ResponsesKey = "opsync.heads.responses";
+
     private static readonly TimeSpan TickPeriod = TimeSpan.FromMilliseconds(250);
+
+    /// <summary>Tick interval right after a backfill was posted. Without gossip, every new block arrives that way.</summary>
+    private static readonly TimeSpan FastTickPeriod = TimeSpan.FromMilliseconds(25);
 
     /// <summary>Maximum duration of a long poll. Orleans deactivates or migrates a grain only after its calls end.</summary>
     private static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(1);
 
-    /// <summary>How long deactivation waits for a running reconcile pass.</summary>
+    /// <summary>How long deactivation waits for a running reconcile pass and the last write together.</summary>
     private static readonly TimeSpan DeactivationTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>Backoff after a failed reconcile pass. Retrying sooner would not help the store recover.</summary>
     private static readonly TimeSpan FailureBackoff = TimeSpan.FromSeconds(2);
 
-    /// <summary>
-    /// The heads of a removed source are discarded after this long. Gateways may supply sources, and may start after the silos.
-    /// </summary>
-    private static readonly TimeSpan GatewaySourceTimeout = TimeSpan.FromMinutes(2),
-        FirstGatewaySourceTimeout = TimeSpan.FromMinutes(10);
+    /// <summary>The heads of a removed source are discarded after this long, because a gateway may supply it.</summary>
+    private static readonly TimeSpan GatewaySourceTimeout = TimeSpan.FromMinutes(2);
+
+    /// <summary>The same after an activation, because gateways may start after the silos.</summary>
+    private static readonly TimeSpan FirstGatewaySourceTimeout = TimeSpan.FromMinutes(10);
 
     private readonly SiloGossipStatus _silos = new(time);
     private readonly SteadyTime _steady = new(time);   // monotonic, for durations: the wall clock may be adjusted
@@ -51,8 +57,11 @@ internal sealed class HeadGrain(
     private HeadSigners _signers = null!;
     private HeadSourceState _source = null!;
     private HeadPublisher _publisher = null!;
+    private IGrainTimer _timer = null!;
     private ChainSpec _chain = null!;
     private PersistedHeadState _written = null!;
+    private GatewaySourceConfig? _offer;
+    private SourceUpdate[]? _migratedResponses;
     private Task _reconciling = Task.CompletedTask;
     private (long Since, TimeSpan For) _offersAwaited;
     private long? _failedAt;   // when the last reconcile pass failed; null after a success
@@ -70,9 +79,25 @@ internal sealed class HeadGrain(
         _inbox = new HeadInbox(ChainId, log);
         _ranges = new BackfillRanges(ChainId, GrainFactory, poller, time, log);
         Follow(chain, followOptions);
-        this.RegisterGrainTimer(
-            OnTick, new GrainTimerCreationOptions { DueTime = TickPeriod, Period = TickPeriod, KeepAlive = true });
+        if (_offer is not null) _source.Offer(_offer);
+        foreach (SourceUpdate response in _migratedResponses ?? []) _source.Apply(response);
+        _timer = this.RegisterGrainTimer(
+            OnTick, new GrainTimerCreationOptions { DueTime = TimeSpan.Zero, Period = TickPeriod, KeepAlive = true });
         return Task.CompletedTask;
+    }
+
+    /// <summary>Carries what is not persisted, so that the sources do not appear to be down after a migration.</summary>
+    public void OnDehydrate(IDehydrationContext dehydrationContext)
+    {
+        if (!_isServed) return;
+        if (_source.Offered.Count > 0) dehydrationContext.TryAddValue(OfferKey, _offer);
+        dehydrationContext.TryAddValue(ResponsesKey, _source.GetFreshResponses());
+    }
+
+    public void OnRehydrate(IRehydrationContext rehydrationContext)
+    {
+        rehydrationContext.TryGetValue(OfferKey, out _offer);
+        rehydrationContext.TryGetValue(ResponsesKey, out _migratedResponses);
     }
 
     /// <summary>Starts following from the persisted state. The cores keep their rules and options until the next call.</summary>
@@ -97,8 +122,14 @@ internal sealed class HeadGrain(
     public override async Task OnDeactivateAsync(DeactivationReason reason, CancellationToken cancellationToken)
     {
         if (!_isServed) return;
-        await _reconciling.WaitAsync(DeactivationTimeout, time, cancellationToken).ConfigureAwait(
+        await FlushAsync().WaitAsync(DeactivationTimeout, time, cancellationToken).ConfigureAwait(
             ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        _isDeactivated = true;
+    }
+
+    private async Task FlushAsync()
+    {
+        await _reconciling;
         _isDeactivated = true;
         if (!ReferenceEquals(_reconciler.Record, _written)) await TryAsync(WriteAsync(_reconciler.Record).AsTask());
     }
@@ -121,7 +152,10 @@ internal sealed class HeadGrain(
 
     public Task ReportSourceHeads(SourceUpdate update)
     {
-        if (_isServed) _source.Apply(update);
+        if (!_isServed) return Task.CompletedTask;
+        _source.Apply(update);
+        _isDue = true;
+        StartReconcile();
         return Task.CompletedTask;
     }
 
@@ -138,6 +172,7 @@ internal sealed class HeadGrain(
 
     public Task OfferSource(GatewaySourceConfig offer)
     {
+        _offer = offer;
         if (_isServed) _source.Offer(offer);
         return Task.CompletedTask;
     }
@@ -211,9 +246,8 @@ internal sealed class HeadGrain(
 
     private void EnsurePolling()
     {
-        ulong? height = _reconciler.Heads.ForkChoice?.QueryHeight;
         if (_reconciler.Record.From is not null || _signers.HasSigner || _source.HasSources)
-            poller.KeepPolling(ChainId, _source.Offered, _silos.HasUnknownSigner, height);
+            poller.KeepPolling(ChainId, _source.Offered, _silos.HasUnknownSigner);
         else if (_signers.IsAwaited) poller.KeepPolling(ChainId, [], _silos.HasUnknownSigner);
     }
 
@@ -264,6 +298,7 @@ internal sealed class HeadGrain(
         await _reconciler.TickAsync(_steady.Now);
         if (_hasNewSigner) await WriteAsync(_reconciler.Record);
         _failedAt = null;
+        if (_ranges.HasNewRange && !_reconciler.Record.Backfills.IsEmpty) _timer.Change(FastTickPeriod, TickPeriod);
     }
 
     private async ValueTask WriteAsync(PersistedHeadState record)

@@ -21,6 +21,7 @@ internal sealed class HeadPublisher(
     private readonly CatchUpDetector _catchUp = new(StallThresholdMin);
     private TaskCompletionSource _changed = NewSignal();
     private (FollowState, BlockId?, BlockId?, BlockId?, BlockId?, long, bool) _published;
+    private long _finalityMovedAt = time.GetTimestamp();   // or when it last had no reason to wait
     private BlockId[]? _excluded;
     private BlockId? _contiguousHead;
     private long _lastReorgSequence = LatestOf(reconciler.Record);
@@ -37,17 +38,7 @@ internal sealed class HeadPublisher(
     /// <summary>Refreshes the view and wakes waiters if anything visible to readers has changed.</summary>
     public void Publish()
     {
-        ChainHeads heads = reconciler.Heads;
-        View = heads.ForkChoice is not null ? heads
-            : before with { IsUnconfirmed = heads.IsUnconfirmed, Impossible = heads.Impossible };
-        if (!signers.IsFollowed)
-        {
-            // Gaps are not backfilled; blocks arrive only through posted ranges.
-            View = View with { ContiguousHead = null };
-            if (reconciler.Record.Inputs.AdminTarget is { } reached && !(View.Unsafe?.Id.Number >= reached.Id.Number))
-                View = View with { Unsafe = new Head(reached, HeadSource.Administrator, time.GetUtcNow()) };
-        }
-
+        RefreshView();
         DateTimeOffset now = time.GetUtcNow();
         if (View.ContiguousHead is { } contiguous && contiguous != _contiguousHead)
         {
@@ -82,6 +73,7 @@ internal sealed class HeadPublisher(
     public HeadsReport BuildReport()
     {
         FollowStatus status = EvaluateStatus(time.GetUtcNow());
+        ForkChoiceResult choice = View.ForkChoice ?? new();
         return new HeadsReport
         {
             ChainId = chain.ChainId,
@@ -100,19 +92,47 @@ internal sealed class HeadPublisher(
             SignerReadAt = signers.ReadAt,
             Source = ReportSources(),
             Sources = source.ReportEach(),
-            Dispute = source.DescribeDispute(View.DisputedFrom),
+            Dispute = source.DescribeDispute(View.DisputedFrom, isSigned: choice.Signed is not null),
             MeshPeers = silos.Peers,
             Reorganisations = [.. reconciler.Record.Reorgs],
             IsUnsure = View.IsUnconfirmed,
-            LocalSafe = View.DisputedFrom is null ? source.LocalSafe : null,
+            LocalSafe = choice is { HasSafeMajority: true, Divergence.Since: null } ? source.LocalSafe : null,
             ClockProblem = silos.ClockProblem,
-            FinalityHold = source.DescribeHold(View.ForkChoice?.Hold),
+            FinalityHold = source.DescribeHold(choice.Hold),
             UnknownSigner = silos.UnknownSigner,
             Excluded = _excluded,
+            FinalityWait = DescribeFinalityWait(choice),
+            FinalityNotice = choice is { NeedsProof: false, Finalized: not null } ? ForkChoiceTexts.UnprovenFinality : null,
+            ClaimedSafe = choice.NeedsProof ? choice.Claimed.Safe : null,
+            ClaimedFinalized = choice.NeedsProof ? choice.Claimed.Finalized : null,
         };
     }
 
-    private SourceReport? ReportSources() => source.ReportAll(View, hasSafe: reconciler.Record.Inputs.Quorum.Safe is not null);
+    private void RefreshView()
+    {
+        ChainHeads heads = reconciler.Heads;
+        if (heads.Finalized != View.Finalized || heads.ForkChoice is { FinalityWait: FinalityWait.None })
+            _finalityMovedAt = time.GetTimestamp();
+        View = heads.ForkChoice is not null ? heads
+            : before with { IsUnconfirmed = heads.IsUnconfirmed, Impossible = heads.Impossible };
+        if (!signers.IsFollowed)
+        {
+            // Gaps are not backfilled; blocks arrive only through posted ranges.
+            View = View with { ContiguousHead = null };
+            if (reconciler.Record.Inputs.AdminTarget is { } reached && !(View.Unsafe?.Id.Number >= reached.Id.Number))
+                View = View with { Unsafe = new Head(reached, HeadSource.Administrator, time.GetUtcNow()) };
+        }
+    }
+
+    /// <summary>Every new finalized block waits a few seconds for its proof, which is not worth a message.</summary>
+    private string? DescribeFinalityWait(ForkChoiceResult choice)
+    {
+        bool isLasting = View.Finalized is null || choice.FinalityWait == FinalityWait.Supernode
+            || time.GetElapsedTime(_finalityMovedAt) >= StallThresholdMin;
+        return isLasting && source.HasSources ? ForkChoiceTexts.Describe(choice.FinalityWait) : null;
+    }
+
+    private SourceReport? ReportSources() => source.ReportAll(View, hasSafe: View.ForkChoice is { HasSafeMajority: true });
 
     private FollowStatus EvaluateStatus(DateTimeOffset now)
     {
@@ -130,20 +150,7 @@ internal sealed class HeadPublisher(
             chain, View, _catchUp, silos.Peers > 0, source.IsAnyResponding, now, source.HasSources, outage);
         string text = status.State == FollowState.Behind
             ? $"{status.Text} {ranges.DescribeStall(reconciler.Record.Backfills)}".TrimEnd() : status.Text;
-        if (silos.UnknownSigner is { } unknownSigner && status.State != FollowState.Live)
-        {
-            text +=
-                $" Peers send blocks signed by {unknownSigner}, but the expected signer is {signers.Set.Current}.";
-        }
-
-        if (View.Rejected is [.., var root] && status.State != FollowState.Live)
-        {
-            text += $" Block {root} and its descendants are rejected: the trusted source has a different block there, or "
-                + "execution clients returned INVALID for it."
-                + (signers.HasSigner ? ""
-                    : " Check whether the source missed a hardfork. Set chains[].signer so that OpSync can detect that.");
-        }
-
+        if (status.State != FollowState.Live) text += ExplainStall();
         foreach (Gap gap in reconciler.Record.Backfills.Values.Where(
             static g => g is { Purpose: GapPurpose.Branch, IsClaim: false }))
         {
@@ -162,6 +169,16 @@ internal sealed class HeadPublisher(
 
         if (signers.Problem is { } problem) text += $" The signer cannot be read from L1: {problem}.";
         return status with { Text = text.TrimStart() };
+    }
+
+    private string ExplainStall()
+    {
+        string text = "";
+        if (silos.UnknownSigner is { } unknown)
+            text += $" Peers send blocks signed by {unknown}, but the expected signer is {signers.Set.Current}.";
+        if (View.ForkChoice is { } choice && ForkChoiceTexts.DescribeBlocking(choice, signers.HasSigner) is { } blocking)
+            text += $" {blocking}";
+        return text;
     }
 
     private static long LatestOf(PersistedHeadState record) => record.Reorgs is [.., var latest] ? latest.Sequence : 0;

@@ -42,9 +42,15 @@ internal sealed class HeadSigners
     public string? Problem { get; private set; }
 
     /// <summary>Origin of the signer address.</summary>
-    public string? From =>
-        !HasSigner ? null : ReadAt is not null
-            || (IsAwaited && !Options.IsNetworkSigner) ? "L1" : Options.IsNetworkSigner ? "network" : "configuration";
+    public string? From
+    {
+        get
+        {
+            if (!HasSigner) return null;
+            if (ReadAt is not null || (IsAwaited && !Options.IsNetworkSigner)) return "L1";
+            return Options.IsNetworkSigner ? "network" : "configuration";
+        }
+    }
 
     /// <summary>The accepted signers, as sent to the silos.</summary>
     public SignerSet Set => new(Signers.Current?.ToString(), Signers.Previous?.ToString());

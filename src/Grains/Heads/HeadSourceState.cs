@@ -15,6 +15,9 @@ namespace OpSync.Grains.Heads;
 /// </summary>
 internal sealed class HeadSourceState(FollowOptions options, SourceQuorum quorum, SteadyTime steady)
 {
+    /// <summary>A little more than the longest poll interval.</summary>
+    private static readonly TimeSpan FreshAge = TimeSpan.FromSeconds(5);
+
     private readonly Dictionary<string, Answer> _responses = new(StringComparer.Ordinal);
     private BlockId? _localSafe;
     private (byte[] Status, Head? Safe, Head? Finalized, byte[] Shown)? _sanitized;
@@ -62,17 +65,13 @@ internal sealed class HeadSourceState(FollowOptions options, SourceQuorum quorum
         }
 
         _responses[key] = new Answer(update, steady.Now);
-        _localSafe = update.LocalSafe?.Id;
-        SourceHeads heads = new(update.Unsafe, update.Safe, update.Finalized, update.At, update.L1)
-        {
-            IsSupernode = update.Kind == SourceKind.Supernode,
-            TrustedBefore = update.TrustedBefore,
-            HasOurHardforkTimes = update.HasOurHardforkTimes,
-            MayMixNodes = update.Kind == SourceKind.Execution,
-            HasUnknownBlockTime = update is { HardforkMismatch: not null, TrustedBefore: null } or { Kind: SourceKind.Execution },
-        };
-        quorum.OnResponse(key, heads, steady.Now);
+        _localSafe = update.LocalSafe?.Timestamp >= update.TrustedBefore ? null : update.LocalSafe?.Id;
+        quorum.OnResponse(key, ToHeads(update), steady.Now);
     }
+
+    /// <summary>Returns the responses that are recent enough for another activation to treat as new.</summary>
+    public SourceUpdate[] GetFreshResponses() =>
+        [.. _responses.Values.Where(r => r.Problem is null && steady.Now - r.At < FreshAge).Select(static r => r.Last!)];
 
     /// <summary>Records that the chain has a newer block.</summary>
     public void OnChainAdvanced() => quorum.OnChainAdvanced(steady.Now);
@@ -135,13 +134,16 @@ internal sealed class HeadSourceState(FollowOptions options, SourceQuorum quorum
     }
 
     /// <summary>Describes a divergence among the trusted sources or from the sequencer; null if they agree.</summary>
-    public string? DescribeDispute(ulong? disputedFrom)
+    /// <param name="isSigned">True if the sequencer is signing the selected chain.</param>
+    public string? DescribeDispute(ulong? disputedFrom, bool isSigned)
     {
         if (disputedFrom is not null)
         {
+            string other = isSigned ? "the sequencer" : "the stored chain";
+            string unsafeHead = isSigned ? "follows the sequencer" : "may move to the source's branch after 10 minutes";
             return string.Create(CultureInfo.InvariantCulture,
-                $"{NameResponding()} and the sequencer have different blocks from block {disputedFrom:N0} on. The unsafe head "
-                + $"follows the sequencer; safe and finalized stay at the common ancestor. The source has probably missed a "
+                $"{NameResponding()} and {other} have different blocks at height {disputedFrom:N0}. The unsafe head "
+                + $"{unsafeHead}; safe and finalized do not advance. The source has probably missed a "
                 + $"hardfork: compare its version with the release notes. If the source is right, set "
                 + $"chains[].follow.onConflict to \"sources\" until the conflict ends; no restart is needed.");
         }
@@ -156,7 +158,19 @@ internal sealed class HeadSourceState(FollowOptions options, SourceQuorum quorum
     /// <summary>Describes why the finalized head is held; null if it is not.</summary>
     public string? DescribeHold(FinalityHold? hold) => hold is not { } held ? null
         : $"{NameResponding()} reported a safe chain that contains block {held.Block}, but the client {held.Node} returned "
-            + "INVALID for that block and no signature covers it. The finalized head stays below it.";
+            + "INVALID for that block and the sequencer is not signing that chain. The finalized head stays below it.";
+
+    private static SourceHeads ToHeads(SourceUpdate update) => new(update.Unsafe, update.Safe, update.Finalized, update.L1)
+    {
+        IsSupernode = update.Kind == SourceKind.Supernode,
+        TrustedBefore = update.TrustedBefore,
+        L1Time = update.L1Time,
+        L1FinalizedTime = update.L1FinalizedTime,
+        SkipsParentCheck = update.SkipsParentCheck ?? true,
+        HasInterop = update.HasInterop,
+        MayMixNodes = update.Kind == SourceKind.Execution,
+        HasUnknownBlockTime = update is { HardforkMismatch: not null, TrustedBefore: null } or { Kind: SourceKind.Execution },
+    };
 
     private string NameResponding() => Endpoints.Count == 1 ? $"The trusted source {Endpoints[0].DisplayAddress}"
         : $"The trusted sources {NamesOf(Endpoints.Where(IsResponding))}";
@@ -183,11 +197,6 @@ internal sealed class HeadSourceState(FollowOptions options, SourceQuorum quorum
         SourceHealth.Diverged => (
             Conditions.SourceElsewhere.Code,
             "the source, or a node behind its URL, is on a different branch and is ignored: check whether it missed a hardfork"),
-        SourceHealth.Suspect => (
-            Conditions.SourceElsewhere.Code,
-            "the source derived blocks with different hardfork times and may still be on that branch, so its safe and finalized "
-                + "heads are ignored: resync its execution client, or, if you have verified its branch, set "
-                + "chains[].follow.onConflict to \"sources\" until the finalized head advances, then set it back"),
         SourceHealth.WrongChain => (
             Conditions.SourceWrongChain.Code,
             "the trusted source is ignored because "

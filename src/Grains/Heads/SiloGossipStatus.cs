@@ -24,9 +24,7 @@ internal sealed class SiloGossipStatus(TimeProvider time)
     /// <summary>Describes the clock skew of one of the silos, or null.</summary>
     public string? ClockProblem => ActiveSilos.FirstOrDefault(static s => s.Value.ClockAhead is not null)
         is { Value.ClockAhead: { } ahead } skewed
-        ? $"The clock of {(_silos.Count == 1 ? "this machine" : $"silo {skewed.Key}")} is about {Math.Abs(ahead)} s "
-            + $"{(ahead > 0 ? "behind" : "ahead")}: correct it. New blocks are rejected there or appear to be late"
-            + $"{(_silos.Count == 1 ? "" : ", and the silo may declare healthy silos dead")}."
+        ? DescribeSkew(skewed.Key, ahead)
         : null;
 
     private IEnumerable<KeyValuePair<string, (int Peers, long? ClockAhead, long At)>> ActiveSilos =>
@@ -43,4 +41,9 @@ internal sealed class SiloGossipStatus(TimeProvider time)
         UnknownSigner = gossip.Blocks.Length > 0 ? null : gossip.UnknownSigner ?? UnknownSigner;
         HasUnknownSigner = gossip.HasUnknownSigner;
     }
+
+    private string DescribeSkew(string silo, long ahead) =>
+        $"The clock of {(_silos.Count == 1 ? "this machine" : $"silo {silo}")} is about {Math.Abs(ahead)} s "
+        + $"{(ahead > 0 ? "behind" : "ahead")}: correct it. New blocks are rejected there or appear to be late"
+        + $"{(_silos.Count == 1 ? "" : ", and the silo may declare healthy silos dead")}.";
 }

@@ -1,6 +1,8 @@
 using System.Globalization;
 using OpSync.Codec.OpStack;
+using OpSync.Contracts.Heads;
 using OpSync.Contracts.Monitoring;
+using OpSync.Sync.Heads;
 
 namespace OpSync.Grains.Monitoring;
 
@@ -10,13 +12,11 @@ namespace OpSync.Grains.Monitoring;
 /// </summary>
 internal sealed class HeadAgeRules
 {
-    /// <summary>Fractions of the sequencing window: 4.8 h and 9 h of the usual 12 h.</summary>
-    private const double WarningShare = 0.4, CriticalShare = 0.75;
+    /// <summary>Fraction of the sequencing window for a warning: 4.8 h of the usual 12 h.</summary>
+    private const double WarningShare = 0.4;
 
-    /// <summary>Minimum number of L1 blocks from which the L1 block time is measured.</summary>
-    private const ulong SampleMin = 1_000;
-
-    private const double EthereumBlockSeconds = 12;
+    /// <summary>The same for a critical incident: 9 h.</summary>
+    private const double CriticalShare = 0.75;
 
     /// <summary>
     /// A head that gains this fraction of the window, 10 minutes of 12 h, within the same time is catching up, as it does after
@@ -30,17 +30,18 @@ internal sealed class HeadAgeRules
     /// <param name="clock">Monotonic time.</param>
     public IEnumerable<HealthFinding> Evaluate(ChainSnapshot snapshot, TimeSpan clock)
     {
-        if (snapshot.Heads is not { Unsafe: { } tip, Safe: { } safe } heads) return [];
-
-        // A failed or disputed trusted source also holds these heads, and has its own incident.
-        bool isUnknown = heads.Dispute is not null || heads.Source?.Problem is not null;
+        if (snapshot.Heads is not { Unsafe: { } tip } heads) return [];
         ChainSpec chain = snapshot.Spec;
-        double window = chain.SequencingWindow * L1BlockSeconds(chain, safe.Block);
+        bool isUnknown = HasSourceIncident(heads, tip);
+        double window = chain.SequencingWindow * SequencingWindows.L1BlockSeconds(chain, (heads.Safe ?? tip).Block);
         double gain = GainShare * window;
-        HealthFinding? safety = Check(Conditions.SafeHeadStalled, "safe head", safe, "tip", tip, !isUnknown);
-        HealthFinding? finality = heads.Finalized is not { } finalized ? null
-            : Check(Conditions.FinalityStalled, "finalized head", finalized, "safe head", safe, !isUnknown && safety is null);
-        return new[] { safety, finality }.OfType<HealthFinding>();
+        HealthFinding? safety =
+            heads.Safe is { } safe ? Check(Conditions.SafeHeadStalled, "safe head", safe, "tip", tip, !isUnknown) : null;
+        bool mayOpenFinality = !isUnknown && safety is null;
+        HealthFinding? finality = heads is { Finalized: { } finalized, Safe: { } above }
+            ? Check(Conditions.FinalityStalled, "finalized head", finalized, "safe head", above, mayOpenFinality)
+            : CheckMissingFinality(heads, window, mayOpenFinality);
+        return new[] { safety, WithCause(finality, heads.FinalityWait) }.OfType<HealthFinding>();
 
         // Measured between heads, not against the clock: a halted chain has its own incident.
         HealthFinding? Check(Condition condition, string name, Head head, string referenceName, Head reference, bool mayOpen)
@@ -62,14 +63,23 @@ internal sealed class HeadAgeRules
         }
     }
 
-    /// <summary>
-    /// Returns the average L1 block time since genesis. The rollup config omits it, and L1 may be another rollup.
-    /// </summary>
-    private static double L1BlockSeconds(ChainSpec chain, L2BlockRef block) =>
-        block.L1Origin is { } origin && origin.Number >= chain.L1Genesis.Number + SampleMin
-            ? (chain.TimeOf(block.Id.Number) - chain.TimeOf(chain.Genesis.Number)).TotalSeconds
-                / (origin.Number - chain.L1Genesis.Number)
-            : EthereumBlockSeconds;
+    /// <summary>A failed, disputed or outdated trusted source also holds these heads, and has its own incident.</summary>
+    private static bool HasSourceIncident(HeadsReport heads, Head tip) => heads.Dispute is not null
+        || heads.Source?.Problem is not null || heads.Sources.Any(s => s.HardforkTime <= tip.Block.Timestamp);
+
+    private static HealthFinding? CheckMissingFinality(HeadsReport heads, double window, bool mayOpen)
+    {
+        if (heads.FinalityWait is null) return null;
+        return new HealthFinding(Conditions.FinalityStalled, "The chain has no finalized head yet.")
+        {
+            IsDelay = true,
+            GracePeriod = mayOpen ? TimeSpan.FromSeconds(WarningShare * window) : HealthFinding.KeepOpenOnly,
+        };
+    }
+
+    /// <summary>A known cause includes its remedy, which replaces the general advice.</summary>
+    private static HealthFinding? WithCause(HealthFinding? finding, string? cause) =>
+        finding is null || cause is null ? finding : finding with { Text = $"{finding.Text} {cause}", Advice = null };
 
     private static string Format(double seconds) => seconds < 3_600
         ? string.Create(CultureInfo.InvariantCulture, $"{seconds / 60:0} min")

@@ -7,8 +7,11 @@ namespace OpSync.Grains.Monitoring;
 /// <summary>Health rules for the inputs of fork choice: hardfork times of trusted sources, finality and the signer.</summary>
 internal static class SourceHealthRules
 {
-    /// <summary>How long before a hardfork an unchecked source is reported, and when a mismatch becomes critical.</summary>
-    private static readonly TimeSpan Soon = TimeSpan.FromDays(30), Urgent = TimeSpan.FromDays(2);
+    /// <summary>How long before a hardfork an unchecked source is reported.</summary>
+    private static readonly TimeSpan Soon = TimeSpan.FromDays(30);
+
+    /// <summary>How long before a hardfork a mismatch becomes critical.</summary>
+    private static readonly TimeSpan Urgent = TimeSpan.FromDays(2);
 
     public static IEnumerable<HealthFinding> Evaluate(ChainSnapshot snapshot, DateTimeOffset now) =>
         snapshot.Heads is not { } heads ? []

@@ -36,7 +36,6 @@ internal sealed class HeadSourcePoller(
         public long GossipAt = long.MinValue;
         public IReadOnlyList<SourceEndpoint> Offered = [];
         public bool IsSignerInDoubt;
-        public ulong? Height;
         public Task Polling = Task.CompletedTask;
         public string? SignerProblem;
     }
@@ -57,7 +56,7 @@ internal sealed class HeadSourcePoller(
         chains.Chains.FirstOrDefault(c => c.Spec.ChainId == chainId) is { } chain ? (chain.Spec, chain.Options.Following) : null;
 
     public void KeepPolling(
-        ulong chainId, IReadOnlyList<SourceEndpoint> offered, bool isSignerInDoubt = false, ulong? height = null)
+        ulong chainId, IReadOnlyList<SourceEndpoint> offered, bool isSignerInDoubt = false)
     {
         if (Find(chainId) is not { } chain) return;
         PolledChain polled = _polled.GetOrAdd(chainId, static _ => new PolledChain());
@@ -65,7 +64,6 @@ internal sealed class HeadSourcePoller(
         {
             polled.Offered = offered;
             polled.IsSignerInDoubt = isSignerInDoubt;
-            polled.Height = height;
             polled.RenewedAt = time.GetTimestamp();
             bool isAny = chain.Following.Source is not null || offered.Count > 0
                 || chain.Following is { L1: not null, SystemConfig: not null };
@@ -114,7 +112,6 @@ internal sealed class HeadSourcePoller(
                 // Poll all sources concurrently, without waiting for slow ones.
                 IReadOnlyList<SourceEndpoint> endpoints = following.Sources.Count > 0 ? following.Sources : polled.Offered;
                 foreach (string gone in sources.Keys.Except(endpoints.Select(static e => e.Key)).ToArray()) sources.Remove(gone);
-                ulong? height = polled.Height;
                 foreach (SourceEndpoint endpoint in endpoints)
                 {
                     if (!sources.TryGetValue(endpoint.Key, out PolledSource? source)
@@ -125,7 +122,7 @@ internal sealed class HeadSourcePoller(
                             new SourcePollSchedule(options.SourcePeriod));
                     }
 
-                    if (source.Pending.IsCompleted) source.Pending = PollSourceAsync(chain.Spec, polled, source, height);
+                    if (source.Pending.IsCompleted) source.Pending = PollSourceAsync(chain.Spec, polled, source);
                 }
             }
             catch (Exception e) when (!_stopping.IsCancellationRequested)
@@ -150,14 +147,14 @@ internal sealed class HeadSourcePoller(
     }
 
     /// <summary>Polls a source, reports its heads, and waits until its next poll is due.</summary>
-    private async Task PollSourceAsync(ChainSpec chain, PolledChain polled, PolledSource source, ulong? height)
+    private async Task PollSourceAsync(ChainSpec chain, PolledChain polled, PolledSource source)
     {
         ulong chainId = chain.ChainId;
         long startedAt = time.GetTimestamp();
         TimeSpan interval = options.SourcePeriod;
         try
         {
-            (SourceUpdate update, CallProblem? problem) = await source.Poll.PollAsync(height, _stopping.Token)
+            (SourceUpdate update, CallProblem? problem) = await source.Poll.PollAsync(_stopping.Token)
                 .ConfigureAwait(false);
             string name = NameOf(source.Poll.Endpoint.Url);
 

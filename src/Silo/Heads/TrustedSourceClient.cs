@@ -29,14 +29,13 @@ internal sealed class TrustedSourceClient(
     /// <summary>Interval for repeating the probes of kind and rollup config. An error never settles their result.</summary>
     private static readonly TimeSpan ProbePeriod = TimeSpan.FromSeconds(30);
 
-    private readonly SourceConfigCheck _config = new(client, spec);
+    private readonly SourceConfigCheck _config = new(client, spec, time);
     private long? _probedAt;   // null after a failed poll: the source may have restarted with another version
     private SyncStatus? _previous;
 
     /// <summary>The API used for polling; null until detected. A node that follows a supernode may be of any kind.</summary>
     private SourceKind? _kind = endpoint.Kind == SourceKind.Supernode ? null : endpoint.Kind;
     private SourceEndpoint _target = endpoint;
-    private L2BlockRef? _finalized;   // last reported finalized block that L1 has finalized
     private ulong _finalTime;   // timestamp of the latest finalized L1 block
 
     /// <summary>The polled endpoint.</summary>
@@ -47,8 +46,7 @@ internal sealed class TrustedSourceClient(
         source.Kind == Endpoint.Kind && source.Headers.SequenceEqual(Endpoint.Headers) && l1Url?.AbsoluteUri == l1?.AbsoluteUri;
 
     /// <summary>Polls the source once.</summary>
-    /// <param name="height">Also request the source's block at this height.</param>
-    public async Task<(SourceUpdate Update, CallProblem? Problem)> PollAsync(ulong? height, CancellationToken cancellationToken)
+    public async Task<(SourceUpdate Update, CallProblem? Problem)> PollAsync(CancellationToken cancellationToken)
     {
         bool isProbeDue = _config.IsPending || _probedAt is not { } probed || time.GetElapsedTime(probed) >= ProbePeriod;
 
@@ -59,15 +57,12 @@ internal sealed class TrustedSourceClient(
         if (isProbeDue && _kind is not null)
         {
             _probedAt = time.GetTimestamp();
-            uncheckedChain = await _config.ProbeAsync(
-                _target, _kind == SourceKind.Execution, (ulong)time.GetUtcNow().ToUnixTimeSeconds(), cancellationToken)
-                .ConfigureAwait(false);
+            uncheckedChain = await _config.ProbeAsync(_target, _kind.Value, cancellationToken).ConfigureAwait(false);
         }
 
-        (SourceUpdate? update, CallProblem? problem) = _config.WrongChain is { } wrong ? (null, new CallProblem(wrong))
-            : uncheckedChain is not null ? (null, uncheckedChain)
-            : _kind == SourceKind.Execution ? await PollExecutionAsync(height, cancellationToken).ConfigureAwait(false)
-            : await PollOpNodeAsync(height, cancellationToken).ConfigureAwait(false);
+        (SourceUpdate? update, CallProblem? problem) = uncheckedChain is null
+            ? await PollHeadsAsync(cancellationToken).ConfigureAwait(false)
+            : (null, uncheckedChain);
         if (problem is not null) _probedAt = null;
         else if (_kind is not null) _config.OnPollSucceeded();
 
@@ -117,7 +112,14 @@ internal sealed class TrustedSourceClient(
         (await client.CallAsync(target, method, parameters, JsonValueKind.Object, cancellationToken).ConfigureAwait(false))
             .Problem;
 
-    private async Task<(SourceUpdate?, CallProblem?)> PollOpNodeAsync(ulong? height, CancellationToken cancellationToken)
+    private Task<(SourceUpdate?, CallProblem?)> PollHeadsAsync(CancellationToken cancellationToken)
+    {
+        if (_config.WrongChain is { } wrong)
+            return Task.FromResult<(SourceUpdate?, CallProblem?)>((null, new CallProblem(wrong)));
+        return _kind == SourceKind.Execution ? PollExecutionAsync(cancellationToken) : PollOpNodeAsync(cancellationToken);
+    }
+
+    private async Task<(SourceUpdate?, CallProblem?)> PollOpNodeAsync(CancellationToken cancellationToken)
     {
         (JsonElement result, CallProblem? problem) =
             await client.CallAsync(_target, StatusMethod, "[]", JsonValueKind.Object, cancellationToken).ConfigureAwait(false);
@@ -130,49 +132,19 @@ internal sealed class TrustedSourceClient(
         using (Utf8JsonWriter writer = new(json)) status.Write(writer);
 
         // Earlier reports may be from another branch, so only the current response determines finality.
-        L2BlockRef? at = null;
-        if (height is { } number)
-            (at, reported) = await GetBlockAtAsync(number, reported, cancellationToken).ConfigureAwait(false);
-        FinalityCheck check = FinalityCheck.Of(reported, spec.CurrentValue);
-        return (
-            new SourceUpdate(
-                Known(reported.UnsafeL2), check.Derived(Known(reported.SafeL2)),
-                ConfirmFinalized(check.Final(Known(reported.FinalizedL2)), reported.SafeL2), json.WrittenSpan.ToArray(),
-                LocalSafe: check.Derived(Known(reported.LocalSafeL2)), At: at, L1: reported.HeadL1.Id.Number), null);
+        SourceHeads heads = SourceHeads.From(reported, spec.CurrentValue);
+        L2BlockRef? localSafe = SyncStatus.IsKnown(reported.LocalSafeL2) ? reported.LocalSafeL2 : null;
+        SourceUpdate update = new(heads.Unsafe, heads.Safe, heads.Finalized, json.WrittenSpan.ToArray())
+        {
+            LocalSafe = FinalityCheck.Of(reported, spec.CurrentValue).Derived(localSafe),
+            L1 = heads.L1,
+            L1Time = heads.L1Time,
+            L1FinalizedTime = heads.L1FinalizedTime,
+        };
+        return (update, null);
     }
 
-    /// <summary>
-    /// Accepts a finalized block only after the source has derived a block above it, which proves that it is on L1. Until then,
-    /// an op-node whose client used EL sync reports the same block as both safe and finalized.
-    /// </summary>
-    private L2BlockRef? ConfirmFinalized(L2BlockRef? finalized, in L2BlockRef safe)
-    {
-        L2BlockRef? before = _finalized;
-        _finalized = finalized;
-        if (finalized is not { } candidate) return null;
-        return candidate.Id == spec.CurrentValue.Genesis || candidate.Id.Number < safe.Id.Number ? candidate
-            : before?.Id.Number < safe.Id.Number ? before : null;
-    }
-
-    private static L2BlockRef? Known(L2BlockRef block) => SyncStatus.IsKnown(block) ? block : null;
-
-    /// <summary>
-    /// Returns the source's block at a height; null if the request fails.
-    /// </summary>
-    /// <returns>The block and the status from the same response, because several nodes may share one address.</returns>
-    private async Task<(L2BlockRef? Block, SyncStatus Status)> GetBlockAtAsync(
-        ulong height, SyncStatus status, CancellationToken cancellationToken)
-    {
-        if (height > status.UnsafeL2.Id.Number) return (null, status);
-        string parameters = string.Create(CultureInfo.InvariantCulture, $"[\"0x{height:x}\"]");
-        (JsonElement result, CallProblem? problem) = await client.CallAsync(
-            _target, "optimism_outputAtBlock", parameters, JsonValueKind.Object, cancellationToken).ConfigureAwait(false);
-        if (problem is not null) return (null, status);
-        bool hasStatus = SyncStatus.Read(result.Member("syncStatus"), out SyncStatus? embedded) is null && embedded!.HasHeads;
-        return (SyncStatus.ReadBlock(result, "blockRef"), hasStatus ? embedded! : status);
-    }
-
-    private async Task<(SourceUpdate?, CallProblem?)> PollExecutionAsync(ulong? height, CancellationToken cancellationToken)
+    private async Task<(SourceUpdate?, CallProblem?)> PollExecutionAsync(CancellationToken cancellationToken)
     {
         L2BlockRef[] heads = new L2BlockRef[3];
         foreach ((int i, string tag) in ((string[])["safe", "finalized", "latest"]).Index())
@@ -183,19 +155,9 @@ internal sealed class TrustedSourceClient(
         }
 
         if (heads[1].Id.Number > heads[0].Id.Number) return (null, new CallProblem("the finalized block is above the safe one"));
-        L2BlockRef? at = null;
-        if (height <= heads[2].Id.Number)
-        {
-            string tag = string.Create(CultureInfo.InvariantCulture, $"0x{height:x}");
-            (L2BlockRef block, CallProblem? problem) = await ReadBlockAsync(tag, cancellationToken).ConfigureAwait(false);
-            if (problem is null) at = block;
-        }
-
         bool isFinal = await IsFinalAsync(heads[1].Timestamp, cancellationToken).ConfigureAwait(false);
         FinalityCheck check = FinalityCheck.Of(heads[1], isFinal, spec.CurrentValue);
-        return (
-            new SourceUpdate(heads[2], check.Derived(heads[0]), ConfirmFinalized(check.Final(heads[1]), heads[0]), null, At: at),
-            null);
+        return (new SourceUpdate(heads[2], check.Derived(heads[0]), check.Final(heads[1]), null), null);
     }
 
     /// <summary>True if L1 can have finalized a block with this timestamp. An execution client has no view of L1.</summary>
@@ -232,10 +194,12 @@ internal sealed class TrustedSourceClient(
     }
 
     /// <summary>A source that does not support the method is of the other kind.</summary>
-    private CallProblem Explain(CallProblem problem, string method, string other, string kind) => problem.Code != NoMethod
-        ? problem : problem with
-        {
-            Text = IsAutoDetected ? "it is neither an op-node nor an execution client"
-                : $"it does not support {method}: if it is {other}, set sourceKind to {kind}",
-        };
+    private CallProblem Explain(CallProblem problem, string method, string other, string kind)
+    {
+        if (problem.Code != NoMethod) return problem;
+        string text = IsAutoDetected
+            ? "it is neither an op-node nor an execution client"
+            : $"it does not support {method}: if it is {other}, set sourceKind to {kind}";
+        return problem with { Text = text };
+    }
 }

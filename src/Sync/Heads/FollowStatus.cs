@@ -25,16 +25,11 @@ public readonly record struct FollowStatus(FollowState State, string Text)
         bool isGossiping, bool isSourceResponding, DateTimeOffset now,
         bool hasSource = false, string? outage = null)
     {
-        string silence = outage is not null ? $" {outage}"
-            : isGossiping || isSourceResponding ? "" : hasSource ? " No peer is gossiping new blocks."
-            : " No peer is gossiping new blocks: add peers of this chain, or run 'opsync peers list' to see why they fail.";
-        string height = heads.Impossible is not { } i ? "" : string.Create(CultureInfo.InvariantCulture,
-            $" Block {i.Number} is too high for its timestamp, which allows at most {i.Highest}: ")
-            + (chain.Network is { } name ? $"if the built-in config of {name} is outdated, pass --rollup FILE."
-                : "check the genesis and block time in the rollup config.");
+        string silence = outage is null ? ExplainSilence(isGossiping || isSourceResponding, hasSource) : $" {outage}";
+        string height = ExplainImpossibleHeight(chain, heads);
         if (heads.Unsafe is not { } head)
             return new(FollowState.Waiting, "No trusted block has been received yet." + height + silence);
-        if (heads.ForkChoice?.ConflictingSafe is { } conflicting)
+        if (heads.ForkChoice?.Divergence.ConflictingSafe is { } conflicting)
         {
             return new(
                 FollowState.Behind,
@@ -69,13 +64,33 @@ public readonly record struct FollowStatus(FollowState State, string Text)
         ulong expected = chain.ExpectedNumberAt((ulong)Math.Max(0, now.ToUnixTimeSeconds())) ?? contiguous;
         string old = string.Create(CultureInfo.InvariantCulture,
             $"The latest block is {Describe(age)} old; by its block time, the chain should be at {expected}.");
+        string cause = heads.ForkChoice?.Blocking is null ? " No newer block has arrived, so the chain may have halted." : "";
         return silence.Length == 0 && tracker.IsCaughtUp(now)
-            ? new(FollowState.CaughtUp, $"{old} No newer block has arrived, so the chain may have halted.")
+            ? new(FollowState.CaughtUp, old + cause)
             : new(FollowState.Behind, old + height + silence);
     }
 
-    private static string Describe(TimeSpan age) =>
-        age.TotalMinutes < 2 ? string.Create(CultureInfo.InvariantCulture, $"{age.TotalSeconds:0} s")
-        : age.TotalHours < 2 ? string.Create(CultureInfo.InvariantCulture, $"{age.TotalMinutes:0} min")
-        : string.Create(CultureInfo.InvariantCulture, $"{age.TotalHours:0} h");
+    private static string ExplainSilence(bool hasInput, bool hasSource)
+    {
+        if (hasInput) return "";
+        return hasSource
+            ? " No peer is gossiping new blocks."
+            : " No peer is gossiping new blocks: add peers of this chain, or run 'opsync peers list' to see why they fail.";
+    }
+
+    private static string ExplainImpossibleHeight(ChainSpec chain, ChainHeads heads)
+    {
+        if (heads.Impossible is not var (number, highest)) return "";
+        string advice = chain.Network is { } name
+            ? $"if the built-in config of {name} is outdated, pass --rollup FILE."
+            : "check the genesis and block time in the rollup config.";
+        return $" Block {number} is too high for its timestamp, which allows at most {highest}: {advice}";
+    }
+
+    private static string Describe(TimeSpan age) => age switch
+    {
+        { TotalMinutes: < 2 } => string.Create(CultureInfo.InvariantCulture, $"{age.TotalSeconds:0} s"),
+        { TotalHours: < 2 } => string.Create(CultureInfo.InvariantCulture, $"{age.TotalMinutes:0} min"),
+        _ => string.Create(CultureInfo.InvariantCulture, $"{age.TotalHours:0} h"),
+    };
 }

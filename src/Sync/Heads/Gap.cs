@@ -32,6 +32,6 @@ public enum GapPurpose : byte
     /// <summary>The head's branch, down to its fork point.</summary>
     Branch = 3,
 
-    /// <summary>The chain's branch below its stored blocks. Only in documents of older releases.</summary>
+    /// <summary>The chain below the followed blocks, down to the sources' safe and finalized blocks.</summary>
     Below = 4,
 }

@@ -20,6 +20,10 @@ public readonly record struct HardforkMismatch(string Name, ulong? Ours, ulong? 
         where pair.First.Time != pair.Second.Time
         select new HardforkMismatch(pair.First.Name, pair.First.Time, pair.Second.Time);
 
+    /// <summary>Returns a text that changes whenever one of a chain's hardfork times does.</summary>
+    public static string FormatSchedule(
+        ChainSpec chain) => string.Join(',', TimesOf(chain).Select(static f => f.Time).OfType<ulong>());
+
     public string Describe() => $"it has {Format(Theirs)} for the hardfork {Name}, and OpSync has {Format(Ours)}";
 
     /// <summary>Starts at Canyon, because rollup configs may omit Regolith. All times up to genesis are equivalent.</summary>

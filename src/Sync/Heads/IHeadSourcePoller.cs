@@ -14,8 +14,7 @@ public interface IHeadSourcePoller
     /// </summary>
     /// <param name="offered">Sources supplied by gateways, used if the silo has none.</param>
     /// <param name="isSignerInDoubt">True to read the signer from L1 soon, because blocks with another signer arrived.</param>
-    /// <param name="height">The sources are asked for their block of this height, too.</param>
-    void KeepPolling(ulong chainId, IReadOnlyList<SourceEndpoint> offered, bool isSignerInDoubt = false, ulong? height = null);
+    void KeepPolling(ulong chainId, IReadOnlyList<SourceEndpoint> offered, bool isSignerInDoubt = false);
 
     /// <summary>Reports that a block arrived by gossip. While none does, the sources are polled for each new block.</summary>
     void OnGossip(ulong chainId)

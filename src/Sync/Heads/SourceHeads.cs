@@ -4,22 +4,29 @@ using OpSync.Codec.Primitives;
 namespace OpSync.Sync.Heads;
 
 /// <summary>One response of a trusted source. A head that it does not know is null.</summary>
-/// <param name="At">Its block at the requested height, if one was requested.</param>
 /// <param name="L1">Its L1 height; 0 if not reported.</param>
-public sealed record SourceHeads(
-    L2BlockRef? Unsafe, L2BlockRef? Safe, L2BlockRef? Finalized, L2BlockRef? At = null, ulong L1 = 0)
+public sealed record SourceHeads(L2BlockRef? Unsafe, L2BlockRef? Safe, L2BlockRef? Finalized, ulong L1 = 0)
 {
+    /// <summary>A real node's L1 head is at most a few L1 blocks older than any of its L2 blocks.</summary>
+    private const ulong L1HeadAgeSeconds = 60;
+
     /// <summary>True if the source is or follows an op-supernode.</summary>
     public bool IsSupernode { get; init; }
 
     /// <summary>The Unix time from which its hardfork schedule differs from ours; null if it does not.</summary>
     public ulong? TrustedBefore { get; init; }
 
-    /// <summary>
-    /// True if its latest rollup config has all our hardfork times; false also if none was read. <see cref="TrustedBefore"/>
-    /// outlasts an upgrade by minutes, because an outdated node may remain behind the URL.
-    /// </summary>
-    public bool HasOurHardforkTimes { get; init; }
+    /// <summary>Unix time of its latest L1 block; 0 if not reported.</summary>
+    public ulong L1Time { get; init; }
+
+    /// <summary>Unix time of its finalized L1 block; 0 if not reported.</summary>
+    public ulong L1FinalizedTime { get; init; }
+
+    /// <summary>True if it may derive batches without checking their parent hash, as kona-node does.</summary>
+    public bool SkipsParentCheck { get; init; }
+
+    /// <summary>True if its dependency set has several chains.</summary>
+    public bool HasInterop { get; init; }
 
     /// <summary>
     /// True if its timestamps cannot be checked: it schedules a hardfork that OpSync does not know, or it is an execution client,
@@ -30,7 +37,42 @@ public sealed record SourceHeads(
     /// <summary>True if each head was a separate request, which a load balancer may have sent to a different node.</summary>
     public bool MayMixNodes { get; init; }
 
-    public L2BlockRef?[] Blocks => [Unsafe, Safe, Finalized, At];
+    public L2BlockRef?[] Blocks => [Unsafe, Safe, Finalized];
+
+    /// <summary>Its highest block.</summary>
+    public BlockId? Tip => Unsafe is null || Unsafe.Value.Id.Number < Safe?.Id.Number ? Safe?.Id : Unsafe.Value.Id;
+
+    /// <summary>The source's previous two finalized blocks, as far as they rose steadily to this one.</summary>
+    internal (BlockId? Last, BlockId? BeforeLast) EarlierFinalized { get; init; }
+
+    /// <summary>Returns the heads of a sync status that pass the <see cref="FinalityCheck"/>.</summary>
+    public static SourceHeads From(SyncStatus status, ChainSpec chain)
+    {
+        FinalityCheck check = FinalityCheck.Of(status, chain);
+        return new(Known(status.UnsafeL2), check.Derived(Known(status.SafeL2)), check.Final(Known(status.FinalizedL2)))
+        {
+            L1 = status.HeadL1.Id.Number,
+            L1Time = Math.Max(status.HeadL1.Timestamp, status.CurrentL1.Timestamp),
+            L1FinalizedTime = status.FinalizedL1.Timestamp,
+        };
+
+        static L2BlockRef? Known(L2BlockRef block) => SyncStatus.IsKnown(block) ? block : null;
+    }
+
+    /// <summary>True if its safe block is at or after a hardfork for which it has a different time.</summary>
+    internal bool IsPastMismatch(ChainSpec chain) =>
+        TrustedBefore is { } limit && Safe is { } safe && chain.TimestampOf(safe.Id.Number) >= limit;
+
+    /// <summary>
+    /// True if its finalized block is newer than finalized L1. Execution clients and mocks have no real L1 timestamps, so only
+    /// <see cref="FinalityCheck"/> applies to them.
+    /// </summary>
+    internal bool IsFinalizedAheadOfL1(ChainSpec chain) => Finalized is { } final && final.Id != chain.Genesis
+        && final.Timestamp > L1FinalizedTime && L1Time > chain.GenesisTime && L1Time + L1HeadAgeSeconds >= final.Timestamp;
+
+    /// <summary>False if a timestamp shows that the blocks belong to another chain.</summary>
+    internal bool FitsTimestampsOf(ChainSpec chain) => HasUnknownBlockTime
+        || !Blocks.Any(b => b is { Timestamp: not 0 } block && block.Timestamp != chain.TimestampOf(block.Id.Number));
 }
 
 /// <summary>Discounts safe and finalized blocks that L1 has not confirmed.</summary>
@@ -77,22 +119,6 @@ public enum SourceHealth : byte
 
     /// <summary>Its blocks do not fit the chain. It is excluded.</summary>
     WrongChain = 5,
-
-    /// <summary>Its hardfork times were corrected, but it is not known to have left the branch that it derived before.</summary>
-    Suspect = 6,
-}
-
-/// <summary>The result of the sources' vote. A head without a majority is null.</summary>
-/// <param name="At">A block of their chain at the requested height.</param>
-public readonly record struct QuorumHeads(L2BlockRef? Unsafe, L2BlockRef? Safe, L2BlockRef? Finalized, L2BlockRef? At = null)
-{
-    /// <summary>The unsafe head of a report that supports the safe and finalized blocks, and so descends from them.</summary>
-    public BlockId? Witness { get; init; }
-
-    /// <summary>True if an op-supernode supports the safe block.</summary>
-    public bool IsSupernode { get; init; }
-
-    public bool IsEmpty => (Unsafe, Safe, Finalized) is (null, null, null);
 }
 
 /// <summary>A height at which trusted sources have different blocks and neither side has a majority.</summary>

@@ -14,6 +14,8 @@ using OpSync.Storage.GrainStorage;
 using OpSync.Sync.Heads;
 using OpSync.Sync.Storing;
 using OpSync.TestKit;
+using Orleans.Core.Internal;
+using Orleans.Runtime.Placement;
 using Xunit;
 
 namespace OpSync.Grains.Tests.Heads;
@@ -136,6 +138,28 @@ public sealed class HeadGrainTests
                 return Task.FromResult(waiting.IsCompleted);
             },
             "It waits on.");
+    }
+
+    [Fact]
+    public async Task Migration_keeps_the_offered_source_and_its_last_report()
+    {
+        using TcpListener listener = new(IPAddress.Loopback, 0);
+        listener.Start();
+        await using World world = await World.StartAsync(Signed with { Silos = 2 });
+        await Heads(world).OfferSource(new GatewaySourceConfig($"http://{listener.LocalEndpoint}/", SourceKind.OpNode, []));
+        IManagementGrain management = world.Grains.GetGrain<IManagementGrain>(0);
+        SiloAddress? before = await management.GetActivationAddress(Heads(world));
+        SiloAddress other = (await management.GetHosts(onlyActive: true)).Keys.Single(s => !s.Equals(before));
+        BlockInfo facts = TestChain.Right[100];
+        L2BlockRef block = new(facts.Id, facts.ParentHash, facts.Timestamp, null, 0);
+        await Heads(world).ReportSourceHeads(new SourceUpdate(block, block, null, null));
+
+        RequestContext.Set(IPlacementDirector.PlacementHintKey, other);
+        await Heads(world).AsReference<IGrainManagementExtension>().MigrateOnIdle();
+        RequestContext.Clear();
+
+        await World.UntilAsync(async () => other.Equals(await management.GetActivationAddress(Heads(world))), "Not migrated.");
+        await UntilAsync(world, r => r.Source?.Safe == block.Id);
     }
 
     private static IHeadGrain Heads(World world) => world.Grains.GetHeads(TestChain.Id);

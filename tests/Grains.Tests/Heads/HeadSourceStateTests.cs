@@ -43,7 +43,7 @@ public sealed class HeadSourceStateTests
         if (hasInterop) _time.Advance(TimeSpan.FromSeconds(1));   // Lagoon activates while the service runs
         sources.Apply(Update(First, 1) with { Kind = SourceKind.Supernode });
         sources.Apply(Update(Second, 2) with { Kind = SourceKind.OpNode });
-        Assert.Equal(Block(hasInterop ? 1 : 2), Vote(signed: Block(2)).Safe);
+        Assert.Equal(hasInterop ? null : Block(2).Id, Vote(signed: Block(2)));
     }
 
     [Fact]
@@ -53,7 +53,7 @@ public sealed class HeadSourceStateTests
         _time.Advance(TimeSpan.FromSeconds(1));
         sources.Apply(Update(Second, 2) with { Kind = SourceKind.OpNode });
         sources.Apply(Update(First, 1) with { Kind = SourceKind.Supernode });
-        Assert.Equal(Block(1), Vote(signed: Block(2)).Safe);
+        Assert.Equal((Block(1).Id, null), (Vote(signed: Block(1)), Vote(signed: Block(2))));
     }
 
     [Theory]
@@ -74,7 +74,7 @@ public sealed class HeadSourceStateTests
         HeadSourceState sources = Create(First, twin, Second);
         foreach (SourceUpdate update in (SourceUpdate[])[Update(First, 1), Update(twin, 1), Update(Second, 2)])
             sources.Apply(update);
-        Assert.Equal(Block(2), Vote(signed: Block(2)).Safe);   // the sequencer decides
+        Assert.Equal(Block(2).Id, Vote(signed: Block(2)));   // the sequencer decides
     }
 
     [Fact]
@@ -97,7 +97,7 @@ public sealed class HeadSourceStateTests
         sources.Apply(isKnownFromConfig
             ? new SourceUpdate(null, null, null, null, "it is a node of chain 5", Source: First.Key) { IsWrongChain = true }
             : Update(First, 1) with { Safe = Block(1) with { Timestamp = 5 } });
-        Assert.Equal((true, "sourceWrongChain"), (Vote(signed: Block(1)).IsEmpty, Assert.Single(sources.ReportEach()).Trouble));
+        Assert.Equal((true, "sourceWrongChain"), (Vote(signed: Block(1)) is null, Assert.Single(sources.ReportEach()).Trouble));
     }
 
     /// <summary>A development chain such as anvil has irregular block times.</summary>
@@ -108,7 +108,7 @@ public sealed class HeadSourceStateTests
     {
         HeadSourceState sources = Create(First);
         sources.Apply(Update(First, 1) with { Safe = Block(1) with { Timestamp = 5 }, Kind = kind });
-        Assert.Equal(votes ? Block(1).Id : null, Vote(signed: Block(1)).Safe?.Id);
+        Assert.Equal(votes ? Block(1).Id : null, Vote(signed: Block(1)));
         Assert.Equal(votes ? null : "sourceWrongChain", Assert.Single(sources.ReportEach()).Trouble);
     }
 
@@ -171,14 +171,14 @@ public sealed class HeadSourceStateTests
         new(Block(branch), Block(branch), null, null, Source: source.Key, L1: 5);
 
     private static L2BlockRef Block(int branch) => new(
-        new BlockId(100, new Hash32([.. Enumerable.Repeat((byte)branch, Hash32.Size)])),
-        default, Chain.TimestampOf(100), null, 0);
+        new BlockId(Chain.Genesis.Number + 100, new Hash32([.. Enumerable.Repeat((byte)branch, Hash32.Size)])),
+        default, Chain.TimestampOf(Chain.Genesis.Number + 100), null, 0);
 
     private HeadSourceState Create(params SourceEndpoint[] endpoints) =>
         new(new FollowOptions { Sources = endpoints }, _quorum, _steady);
 
-    private QuorumHeads Vote(L2BlockRef signed) => _quorum.Compute(new ForkChoiceContext(
-        new ForkChoiceStore().WithSignedBlock(signed, isRecent: true, _steady.Now), new AncestryIndex(), Chain,
-        new FollowOptions(), _steady.Now)
-    { CanonicalHead = signed.Id });
+    /// <summary>Returns the safe head while the sequencer signs a block.</summary>
+    private BlockId? Vote(L2BlockRef signed) => ForkChoiceResult.Compute(new ForkChoiceContext(
+        new ForkChoiceStore().WithSignedBlock(signed, _steady.Now), _quorum.GetBallots(_steady.Now), new AncestryIndex(), Chain,
+        new FollowOptions(), _steady.Now)).Safe;
 }

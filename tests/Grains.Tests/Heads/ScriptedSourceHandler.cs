@@ -15,6 +15,9 @@ internal sealed class ScriptedSourceHandler : HttpMessageHandler
     /// <summary>The rollup config; null to return <see cref="Result"/>.</summary>
     public JsonNode? Config { get; set; }
 
+    /// <summary>Results that take precedence, by method.</summary>
+    public Dictionary<string, JsonNode?> ByMethod { get; } = [];
+
     public bool IsL1Hanging { get; set; }
 
     /// <summary>A method that returns a server error, or null.</summary>
@@ -83,6 +86,7 @@ internal sealed class ScriptedSourceHandler : HttpMessageHandler
         JsonNode? result = OfL1 is not null && request.RequestUri.Host == "l1.example" ? OfL1
             : Config is not null && method == "optimism_rollupConfig" ? Config
             : Finalized is not null && Asked.Contains("finalized", StringComparison.Ordinal) ? Finalized : Result;
+        result = ByMethod.GetValueOrDefault(method, result);
         string text = Known?.Contains($"{Path} {method}") == false
             ? """{"jsonrpc":"2.0","id":1,"error":{"code":-32601,"message":"the method does not exist"}}"""
             : method == FailingMethod ? """{"jsonrpc":"2.0","id":1,"error":{"code":-32000,"message":"unavailable"}}"""

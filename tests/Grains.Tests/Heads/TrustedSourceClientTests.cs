@@ -44,7 +44,7 @@ public sealed class TrustedSourceClientTests : IDisposable
         _endpoint.Answer = answer;
         foreach (SourceKind kind in Enum.GetValues<SourceKind>())
         {
-            (SourceUpdate sourceUpdate, CallProblem? problem) = await Poll(kind).PollAsync(null, Token);
+            (SourceUpdate sourceUpdate, CallProblem? problem) = await Poll(kind).PollAsync(Token);
             Assert.Null(sourceUpdate.Safe);
             Assert.Equal(problem!.Text, sourceUpdate.Problem);
             foreach (string phrase in (string[])["not found", "unknown block"])
@@ -59,7 +59,7 @@ public sealed class TrustedSourceClientTests : IDisposable
     public async Task Source_of_the_wrong_kind_is_reported_with_the_setting_to_change(SourceKind kind, string advice)
     {
         _endpoint.Answer = """{"jsonrpc":"2.0","id":1,"error":{"code":-32601,"message":"the method does not exist"}}""";
-        Assert.Contains(advice, (await Poll(kind).PollAsync(null, Token)).Update.Problem, StringComparison.Ordinal);
+        Assert.Contains(advice, (await Poll(kind).PollAsync(Token)).Update.Problem, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -68,10 +68,10 @@ public sealed class TrustedSourceClientTests : IDisposable
         TrustedSourceClient poll = Poll(SourceKind.OpNode);
         _endpoint.Result = Status(0, 0, 0, isKnown: false);
         Assert.Contains(
-            "does not know its heads yet", (await poll.PollAsync(null, Token)).Update.Problem, StringComparison.Ordinal);
+            "does not know its heads yet", (await poll.PollAsync(Token)).Update.Problem, StringComparison.Ordinal);
 
         _endpoint.Result = Status(5, 4, 2);
-        SourceUpdate known = (await poll.PollAsync(null, Token)).Update;
+        SourceUpdate known = (await poll.PollAsync(Token)).Update;
         Assert.Equal(
             (5UL, 4UL, 2UL), (known.Unsafe!.Value.Id.Number, known.Safe!.Value.Id.Number, known.Finalized!.Value.Id.Number));
         Assert.True(JsonNode.DeepEquals(_endpoint.Result, JsonNode.Parse(known.StatusJson)));
@@ -79,7 +79,7 @@ public sealed class TrustedSourceClientTests : IDisposable
         JsonObject partly = Status(7, 6, 2);
         partly["finalized_l2"] = Status(0, 0, 0, isKnown: false)["finalized_l2"]!.DeepClone();
         _endpoint.Result = partly;
-        SourceUpdate later = (await poll.PollAsync(null, Token)).Update;
+        SourceUpdate later = (await poll.PollAsync(Token)).Update;
         Assert.Equal((6UL, null), (later.Safe!.Value.Id.Number, later.Finalized));   // it may be on another branch now
         Assert.Equal(2UL, (ulong)JsonNode.Parse(later.StatusJson)!["finalized_l2"]!["number"]!);
     }
@@ -101,7 +101,7 @@ public sealed class TrustedSourceClientTests : IDisposable
             ["timestamp"] = "0x64",
         })
             _endpoint.Result![key] = value!.DeepClone();
-        SourceUpdate sourceUpdate = (await Poll(null).PollAsync(null, Token)).Update;
+        SourceUpdate sourceUpdate = (await Poll(null).PollAsync(Token)).Update;
         Assert.Equal((null, kind, path), (sourceUpdate.Problem, sourceUpdate.Kind, _endpoint.Path));
     }
 
@@ -115,7 +115,7 @@ public sealed class TrustedSourceClientTests : IDisposable
         _endpoint.Result = Status(5, 4, 2);
         foreach (string key in (string[])["number", "timestamp"]) _endpoint.Result[key] = "0x3";
         foreach (string key in (string[])["hash", "parentHash"]) _endpoint.Result[key] = Hash(3).ToString();
-        SourceUpdate sourceUpdate = (await Poll(SourceKind.Supernode).PollAsync(null, Token)).Update;
+        SourceUpdate sourceUpdate = (await Poll(SourceKind.Supernode).PollAsync(Token)).Update;
         Assert.Equal((null, SourceKind.Supernode, path), (sourceUpdate.Problem, sourceUpdate.Kind, _endpoint.Path));
     }
 
@@ -142,7 +142,7 @@ public sealed class TrustedSourceClientTests : IDisposable
             status["finalized_l1"]!["number"] = l1;
             if (!isKnown) status["finalized_l1"] = Status(0, 0, 0, isKnown: false)["finalized_l1"]!.DeepClone();
             _endpoint.Result = status;
-            SourceUpdate sourceUpdate = (await poll.PollAsync(null, Token)).Update;
+            SourceUpdate sourceUpdate = (await poll.PollAsync(Token)).Update;
             return (sourceUpdate.Safe?.Id.Number, sourceUpdate.LocalSafe?.Id.Number, sourceUpdate.Finalized?.Id.Number);
         }
 
@@ -151,11 +151,6 @@ public sealed class TrustedSourceClientTests : IDisposable
         // The blocks above it were derived from L1.
         Assert.Equal((91UL, 91UL, null), await AskAsync(safe: 91, finalized: 90, l1: 11));
         Assert.Equal((91UL, 91UL, 90UL), await AskAsync(safe: 91, finalized: 90, l1: 12));
-
-        // L1 may have finalized a block's origin and still never receive the block.
-        Assert.Equal((95UL, 95UL, 90UL), await AskAsync(safe: 95, finalized: 95, l1: 12));
-        Assert.Equal((95UL, 95UL, null), await AskAsync(safe: 95, finalized: 95, l1: 12));
-        Assert.Equal((96UL, 96UL, 95UL), await AskAsync(safe: 96, finalized: 96, l1: 12));
     }
 
     [Fact]
@@ -186,7 +181,7 @@ public sealed class TrustedSourceClientTests : IDisposable
 
         static async Task<(int?, int?)> AskAsync(TrustedSourceClient poll)
         {
-            SourceUpdate sourceUpdate = (await poll.PollAsync(null, Token)).Update;
+            SourceUpdate sourceUpdate = (await poll.PollAsync(Token)).Update;
             return ((int?)sourceUpdate.Safe?.Id.Number, (int?)sourceUpdate.Finalized?.Id.Number);
         }
     }
@@ -201,7 +196,7 @@ public sealed class TrustedSourceClientTests : IDisposable
             ["parentHash"] = Hash(2).ToString(),
             ["timestamp"] = "0x64",
         };
-        SourceUpdate sourceUpdate = (await Poll(SourceKind.Execution).PollAsync(null, Token)).Update;
+        SourceUpdate sourceUpdate = (await Poll(SourceKind.Execution).PollAsync(Token)).Update;
         Assert.Equal(
             (new BlockId(3, Hash(3)), Hash(2), 100UL), (
                 sourceUpdate.Unsafe!.Value.Id, sourceUpdate.Safe!.Value.ParentHash, sourceUpdate.Safe.Value.Timestamp));
@@ -214,10 +209,10 @@ public sealed class TrustedSourceClientTests : IDisposable
         Uri url = new("http://ops:p%40ss:w@source.example/key");
         _endpoint.Result = Status(5, 4, 2);
         await PollOf(new SourceEndpoint(url, SourceKind.OpNode, [("X-Api-Key", "k1"), ("User-Agent", "mine (1)")]))
-            .PollAsync(null, Token);
+            .PollAsync(Token);
         Assert.Equal("Basic " + Convert.ToBase64String("ops:p@ss:w"u8), _endpoint.Headers["Authorization"]);
         Assert.Equal(("k1", "mine (1)"), (_endpoint.Headers["X-Api-Key"], _endpoint.Headers["User-Agent"]));
-        await PollOf(new SourceEndpoint(url, SourceKind.OpNode, [("authorization", "Bearer t")])).PollAsync(null, Token);
+        await PollOf(new SourceEndpoint(url, SourceKind.OpNode, [("authorization", "Bearer t")])).PollAsync(Token);
         Assert.Equal("Bearer t", _endpoint.Headers["Authorization"]);
     }
 
@@ -226,10 +221,10 @@ public sealed class TrustedSourceClientTests : IDisposable
     {
         TrustedSourceClient poll = Poll(null);
         (_endpoint.Known, _endpoint.Result) = (["/ optimism_syncStatus"], Status(5, 4, 2));
-        Assert.Equal(SourceKind.OpNode, (await poll.PollAsync(null, Token)).Update.Kind);
+        Assert.Equal(SourceKind.OpNode, (await poll.PollAsync(Token)).Update.Kind);
         _endpoint.Known = ["/ optimism_syncStatus", "/ supernode_syncStatus"];
         _time.Advance(TimeSpan.FromSeconds(30));
-        Assert.Equal(SourceKind.Supernode, (await poll.PollAsync(null, Token)).Update.Kind);
+        Assert.Equal(SourceKind.Supernode, (await poll.PollAsync(Token)).Update.Kind);
     }
 
     /// <summary>Another OpSync serves blocks, and fails optimism_syncStatus while its own source is down.</summary>
@@ -249,7 +244,7 @@ public sealed class TrustedSourceClientTests : IDisposable
         {
             _endpoint.FailingMethod = failing;
             _time.Advance(TimeSpan.FromSeconds(30));
-            return (await poll.PollAsync(null, Token)).Update.Kind;
+            return (await poll.PollAsync(Token)).Update.Kind;
         }
     }
 
@@ -264,7 +259,7 @@ public sealed class TrustedSourceClientTests : IDisposable
         long lagoon = (long)Networks.OpMainnet.Forks[Fork.Lagoon]!.Value;
         (_endpoint.Result, _endpoint.Config) = (Status(5, 4, 2), JsonNode.Parse(RollupConfig.Write(Networks.OpMainnet)));
         _endpoint.Config![key] = lagoon + offset;
-        SourceUpdate update = (await Poll(SourceKind.OpNode).PollAsync(null, Token)).Update;
+        SourceUpdate update = (await Poll(SourceKind.OpNode).PollAsync(Token)).Update;
         Assert.Equal((isReported, false), (update.HardforkMismatch is not null, update.LacksHardforkTimes));
         Assert.Equal(isLimited ? (ulong)(lagoon + (offset ?? 0)) : null, update.TrustedBefore);
     }
@@ -275,12 +270,12 @@ public sealed class TrustedSourceClientTests : IDisposable
         TrustedSourceClient poll = Poll(SourceKind.OpNode);
         (_endpoint.Result, _endpoint.Config) = (Status(5, 4, 2), JsonNode.Parse(RollupConfig.Write(Networks.OpMainnet)));
         _endpoint.Config!["lagoon_time"] = Networks.OpMainnet.Forks[Fork.Lagoon] + 60;
-        Assert.NotNull((await poll.PollAsync(null, Token)).Update.HardforkMismatch);
+        Assert.NotNull((await poll.PollAsync(Token)).Update.HardforkMismatch);
 
         Assert.True(RollupConfig.TryRead(JsonSerializer.SerializeToUtf8Bytes(_endpoint.Config), out ChainSpec? moved, out _));
         _spec.Publish(moved);
 
-        Assert.Null((await poll.PollAsync(null, Token)).Update.HardforkMismatch);
+        Assert.Null((await poll.PollAsync(Token)).Update.HardforkMismatch);
     }
 
     [Fact]
@@ -291,8 +286,9 @@ public sealed class TrustedSourceClientTests : IDisposable
         _endpoint.Config!["lagoon_time"] = null;
         for (int probe = 0; probe <= 10; probe++)
         {
-            SourceUpdate update = (await poll.PollAsync(null, Token)).Update;
-            Assert.Equal((probe < 10, probe > 0), (update.TrustedBefore is not null, update.HasOurHardforkTimes));
+            SourceUpdate update = (await poll.PollAsync(Token)).Update;
+            Assert.Equal((probe < 10, probe == 0), (update.HardforkMismatch is not null, update.TrustedBefore is not null));
+            if (probe is > 0 and < 10) Assert.Matches("agrees .* ends within 5 minutes", update.HardforkMismatch);
             _endpoint.Config = JsonNode.Parse(RollupConfig.Write(Networks.OpMainnet));
             _time.Advance(TimeSpan.FromSeconds(30));
         }
@@ -303,33 +299,73 @@ public sealed class TrustedSourceClientTests : IDisposable
     {
         TrustedSourceClient poll = Poll(SourceKind.OpNode);
         _endpoint.Answer = "404";
-        for (int i = 0; i < 3; i++) await poll.PollAsync(null, Token);
+        for (int i = 0; i < 3; i++) await poll.PollAsync(Token);
 
         (_endpoint.Answer, _endpoint.FailingMethod) = (null, "optimism_rollupConfig");
         _endpoint.Result = Status(5, 4, 2);
-        for (int attempt = 1; attempt <= 150; attempt++)
-            Assert.Equal(attempt == 150, (await poll.PollAsync(null, Token)).Update.Finalized is not null);
+        for (int minute = 0; minute <= 10; minute++, _time.Advance(TimeSpan.FromMinutes(1)))
+            Assert.Equal(minute == 10, (await poll.PollAsync(Token)).Update.Finalized is not null);
+    }
+
+    [Fact]
+    public async Task Unknown_hardfork_of_Base_is_reported()
+    {
+        (_endpoint.Result, _endpoint.Config) = (Status(5, 4, 2), JsonNode.Parse(RollupConfig.Write(Networks.OpMainnet)));
+        _endpoint.Config!["base"] = new JsonObject { ["everest"] = _time.GetUtcNow().AddDays(9).ToUnixTimeSeconds() };
+        SourceUpdate update = (await Poll(SourceKind.OpNode).PollAsync(Token)).Update;
+        Assert.Contains("hardfork everest", update.HardforkMismatch, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("v1.21.0", false, false, false)]   // op-node
+    [InlineData("0.3.2", false, false, true)]      // kona-node, by its version
+    [InlineData(null, true, false, true)]          // by its rollup config
+    [InlineData("1.7.0", true, false, true)]
+    [InlineData("0.0.0", true, true, true)]        // base-consensus
+    [InlineData("1.5.6", true, true, false)]
+    public async Task Source_without_the_parent_check_is_detected(string? version, bool hasKonaKey, bool isBase, bool expected)
+    {
+        JsonNode config = JsonNode.Parse(RollupConfig.Write(Networks.OpMainnet))!;
+        if (hasKonaKey) config["granite_channel_timeout"] = 50;
+        if (isBase) config["base"] = new JsonObject { ["azul"] = Networks.OpMainnet.Forks[Fork.Lagoon] };
+        Assert.True(RollupConfig.TryRead(JsonSerializer.SerializeToUtf8Bytes(config), out ChainSpec? chain, out _));
+        _spec.Publish(chain);
+        (_endpoint.Result, _endpoint.Config) = (Status(5, 4, 2), config);
+        _endpoint.ByMethod["optimism_version"] = version;
+        Assert.Equal(expected, (await Poll(SourceKind.OpNode).PollAsync(Token)).Update.SkipsParentCheck);
+    }
+
+    [Theory]
+    [InlineData("""{"dependencies":{"10":{}}}""", false)]
+    [InlineData("""{"dependencies":{"10":{},"130":{}}}""", true)]
+    public async Task Dependency_set_with_several_chains_means_interop(string json, bool expected)
+    {
+        _endpoint.Result = Status(5, 4, 2);
+        _endpoint.ByMethod["optimism_dependencySet"] = JsonNode.Parse(json);
+        SourceUpdate update = (await Poll(SourceKind.OpNode).PollAsync(Token)).Update;
+        Assert.Equal((expected, 9UL, 9UL), (update.HasInterop, update.L1Time, update.L1FinalizedTime));
     }
 
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task Execution_client_reports_no_heads_for_up_to_150_polls_while_its_chain_id_is_rate_limited(bool isLifted)
+    public async Task Execution_client_reports_no_heads_for_up_to_10_minutes_while_its_chain_id_is_rate_limited(bool isLifted)
     {
         TrustedSourceClient poll = Poll(SourceKind.Execution);
         _endpoint.Result = new JsonObject { ["hash"] = Hash(5).ToString(), ["number"] = "0x5", ["timestamp"] = "0x5" };
         _endpoint.LimitedMethod = "eth_chainId";
-        for (int i = 0; i < (isLifted ? 1 : 150); i++) Assert.Null((await poll.PollAsync(null, Token)).Update.Unsafe);
+        for (int i = 0; i < (isLifted ? 1 : 10); i++, _time.Advance(TimeSpan.FromMinutes(1)))
+            Assert.Null((await poll.PollAsync(Token)).Update.Unsafe);
 
         if (isLifted) _endpoint.LimitedMethod = null;
-        Assert.NotNull((await poll.PollAsync(null, Token)).Update.Unsafe);
+        Assert.NotNull((await poll.PollAsync(Token)).Update.Unsafe);
     }
 
     [Fact]
     public async Task Source_with_another_genesis_reports_no_heads()
     {
         (_endpoint.Result, _endpoint.Config) = (Status(5, 4, 2), JsonNode.Parse(RollupConfig.Write(Networks.OpSepolia)));
-        SourceUpdate update = (await Poll(SourceKind.OpNode).PollAsync(null, Token)).Update;
+        SourceUpdate update = (await Poll(SourceKind.OpNode).PollAsync(Token)).Update;
         Assert.Equal((true, null, null), (update.IsWrongChain, update.Unsafe, update.Safe));
     }
 

@@ -76,6 +76,24 @@ public sealed class HeadAgeRulesTests
         Assert.Null(Evaluate(Heads(5, 5) with { Safe = null, Finalized = null }));
     }
 
+    [Fact]
+    public void Stalled_finality_names_the_missing_condition_even_without_a_finalized_head()
+    {
+        HeadsReport waiting = Heads(0, 5) with { FinalityWait = "Finality waits for a batch." };
+        Assert.EndsWith(waiting.FinalityWait, Evaluate(waiting)!.Text, StringComparison.Ordinal);
+        waiting = waiting with { Finalized = null };
+        Assert.Equal("The chain has no finalized head yet. Finality waits for a batch.", Evaluate(waiting)!.Text);
+        Assert.Equal([0, 0, 0, 0, 0, 1], CountHourlyChanges([.. Enumerable.Repeat(waiting, 6)]));
+    }
+
+    [Fact]
+    public void Source_that_missed_a_hardfork_opens_no_incident_that_blames_the_batcher()
+    {
+        HeadsReport held =
+            Heads(10, 10) with { Sources = [new SourceReport(SourceKind.OpNode, "n", null, null) { HardforkTime = 1 }] };
+        Assert.Equal([0, 0, 0], CountHourlyChanges(held, held, held));
+    }
+
     private static HealthFinding? Evaluate(HeadsReport heads) =>
         new HeadAgeRules().Evaluate(new ChainSnapshot(Chain) { Heads = heads }, TimeSpan.Zero).FirstOrDefault();
 

@@ -65,13 +65,13 @@ public sealed class UntrustedJsonDocumentTests : HttpMessageHandler, IReadBudget
         string block = $$"""{"hash":{{hash}},"number":"0x7","parentHash":{{hash}},"timestamp":"0x7"}""";
         using JsonRpcClient rpc = new(TimeProvider.System, handler: this);
         Uri url = new("http://source.example");
-        await TryAsync(Whole(status), () => Poll(SourceKind.OpNode).PollAsync(5, Token));
-        await TryAsync(Whole(block), () => Poll(SourceKind.Execution).PollAsync(5, Token));
+        await TryAsync(Whole(status), () => Poll(SourceKind.OpNode).PollAsync(Token));
+        await TryAsync(Whole(block), () => Poll(SourceKind.Execution).PollAsync(Token));
         await TryAsync(Whole(hash), () => L1SignerReader.ReadAsync(rpc, url, default, TimeProvider.System, Token));
         await TryAsync(Whole(block), () => L1SignerReader.ReadAsync(rpc, url, default, TimeProvider.System, Token));
         await TryAsync(
             """{"jsonrpc":"2.0","id":1,"error":{"code":-32005,"message":"slow down","data":{"see":"url"}}}""",
-            () => Poll(SourceKind.OpNode).PollAsync(5, Token));
+            () => Poll(SourceKind.OpNode).PollAsync(Token));
 
         TrustedSourceClient Poll(SourceKind kind) => new(
             rpc, new SourceEndpoint(url, kind, []), new ReloadableOptions<ChainSpec>(Networks.OpMainnet),

@@ -15,10 +15,10 @@ namespace OpSync.Simulation.Heads;
 /// </summary>
 public sealed class HeadTests
 {
-    private static readonly Address s_signer = new(Enumerable.Repeat((byte)1, Address.Size).ToArray());
-    private static readonly GatewaySourceConfig s_source = new("http://127.0.0.1:1/", SourceKind.OpNode, []);
+    private static readonly Address Signer = new(Enumerable.Repeat((byte)1, Address.Size).ToArray());
+    private static readonly GatewaySourceConfig Source = new("http://127.0.0.1:1/", SourceKind.OpNode, []);
 
-    private World _world = Follow(new FollowOptions { Signer = s_signer });
+    private World _world = Follow(new FollowOptions { Signer = Signer });
 
     private IHeadGrain Heads => _world.Grains.GetHeads(Scenario.ChainId);
 
@@ -71,8 +71,9 @@ public sealed class HeadTests
     /// The source reports a different block long after that height was signed, and the sequencer keeps extending its own branch.
     /// </summary>
     [Fact]
-    public void Branch_that_conflicts_with_the_source_stays_rejected_across_a_restart()
+    public void Branch_that_the_source_overrules_is_excluded_across_a_restart()
     {
+        _world = Follow(new FollowOptions { Signer = Signer, FollowsSourcesInConflict = true });
         FillUpTo(400);
         _world.Add(Forked());
 
@@ -81,6 +82,8 @@ public sealed class HeadTests
         Until(static r => r.Stored == Id(320, Other));
         for (int life = 0; life < 2; life++)
         {
+            _world.Wait(Heads.ReportSourceHeads(new SourceUpdate(null, RefOf(320, Other), null, null)));
+            Until(static r => r.Excluded is [_]);
             GossipedBlocks next = new([new GossipedBlock(RefOf(401), false, false)], 1, "silo");
             Assert.True(_world.Wait(Heads.ReportGossip(next)).OnlyLinked);
             _world.Pass(5);
@@ -109,20 +112,32 @@ public sealed class HeadTests
         Assert.True(tries > 3);
     }
 
-    /// <summary>The sequencer has changed its key, and peers keep relaying its blocks.</summary>
     [Fact]
-    public void Finalized_head_of_the_trusted_source_is_accepted_after_4_hours_without_signed_blocks()
+    public void Status_names_the_condition_for_which_finality_waits_after_the_backfill_for_its_proof()
     {
         FillUpTo(300);
-        _world.Wait(Heads.OfferSource(s_source));
-        ReportHeads(400, 350, 330);
-        Assert.Null(Until(static r => r.Safe?.Id == Id(350)).Finalized);
+        _world.Wait(Heads.OfferSource(Source));
+        ReportHeads(300, 200, 150);
 
-        _world.Time.Slept += TimeSpan.FromHours(4);
-        _world.Wait(Heads.ReportGossip(new GossipedBlocks([], 1, "silo")));
-        ReportHeads(400, 350, 330);
+        HeadsReport report = Until(static r => r.Safe?.Id == Id(200));
+        Assert.Equal((null, Id(150), 250UL), (report.Finalized, report.ClaimedFinalized, report.From));
+        Assert.StartsWith("Finality waits", report.FinalityWait, StringComparison.Ordinal);
+    }
 
-        Until(static r => r.Finalized?.Id == Id(330));
+    [Fact]
+    public void Published_safe_head_does_not_go_back_after_a_kill()
+    {
+        FillUpTo(300);
+        _world.Wait(Heads.OfferSource(Source));
+        foreach (ulong safe in (ulong[])[270, 280])
+        {
+            ReportHeads(300, safe, 260);
+            Until(r => r.Safe?.Id == Id(safe));
+        }
+
+        _world.Restart();
+
+        Assert.Equal(Id(280), Report.Safe?.Id);
     }
 
     [Fact]
@@ -130,7 +145,7 @@ public sealed class HeadTests
     {
         _world = Follow(new FollowOptions());
         Assert.Equal((FollowState.Off, true), (Report.State, Report.Text.Contains("no trusted input", StringComparison.Ordinal)));
-        _world.Wait(Heads.OfferSource(s_source));
+        _world.Wait(Heads.OfferSource(Source));
         _world.Add(Honest());
 
         for (ulong n = 300; n <= 305; n++)
@@ -148,7 +163,7 @@ public sealed class HeadTests
     {
         _world = Follow(new FollowOptions());
         GatewaySourceConfig[] offers =
-            [.. Enumerable.Range(1, 3).Select(static i => s_source with { Url = $"http://127.0.0.1:{i}/" })];
+            [.. Enumerable.Range(1, 3).Select(static i => Source with { Url = $"http://127.0.0.1:{i}/" })];
         _world.Wait(Heads.OfferSource(offers[0] with { Others = offers[1..2] }));
         ReportHeads(330, 320, 310, source: offers[0].Url);
         ReportHeads(330, 320, 310, Other, offers[1].Url);
@@ -167,7 +182,7 @@ public sealed class HeadTests
     public void Status_reports_clock_skew_and_an_unresponsive_source()
     {
         ReceiveGossip(100);
-        _world.Wait(Heads.OfferSource(s_source));
+        _world.Wait(Heads.OfferSource(Source));
         _world.Wait(Heads.ReportSourceHeads(new SourceUpdate(null, null, null, null, "the connection fails")));
         _world.Wait(Heads.ReportGossip(new GossipedBlocks([], 1, "silo", ClockAhead: 20)));
         _world.Pass(1);
@@ -183,7 +198,7 @@ public sealed class HeadTests
     {
         _world = Follow(new FollowOptions());
         _world.Store().Import(100, 100, Signed);
-        _world.Wait(Heads.OfferSource(s_source));
+        _world.Wait(Heads.OfferSource(Source));
         ReportHeads(100, 90, 80);
         Assert.DoesNotContain("not responding", Until(static r => r.Stored == Id(100)).Text, StringComparison.Ordinal);
 
@@ -198,13 +213,13 @@ public sealed class HeadTests
     public void Signer_read_from_L1_replaces_the_built_in_signer_which_stays_valid_as_the_previous_one()
     {
         string next = $"{new Address(Enumerable.Repeat((byte)2, Address.Size).ToArray())}";
-        _world = Follow(new FollowOptions { Signer = s_signer, IsNetworkSigner = true, L1 = new Uri(s_source.Url) });
+        _world = Follow(new FollowOptions { Signer = Signer, IsNetworkSigner = true, L1 = new Uri(Source.Url) });
         GossipedBlocks nothing = new([], 0, "silo");
-        Assert.Equal(new SignerSet($"{s_signer}"), _world.Wait(Heads.ReportGossip(nothing)));
+        Assert.Equal(new SignerSet($"{Signer}"), _world.Wait(Heads.ReportGossip(nothing)));
 
         _world.Wait(Heads.ReportSigner(new SignerUpdate(next)));
 
-        Assert.Equal((new SignerSet(next, $"{s_signer}"), "L1"), (_world.Wait(Heads.ReportGossip(nothing)), Report.SignerFrom));
+        Assert.Equal((new SignerSet(next, $"{Signer}"), "L1"), (_world.Wait(Heads.ReportGossip(nothing)), Report.SignerFrom));
         _world.Wait(Heads.ReportSigner(new SignerUpdate(null, "no answer")));
         Assert.Contains("no answer", Report.Text, StringComparison.Ordinal);
     }

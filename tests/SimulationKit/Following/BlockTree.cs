@@ -15,6 +15,9 @@ public sealed class BlockTree(ChainSpec chain)
 
     public L2BlockRef? Find(Hash32 hash) => _blocks.TryGetValue(hash, out L2BlockRef block) ? block : null;
 
+    /// <summary>Adds a recorded block.</summary>
+    public void Add(L2BlockRef block) => _blocks[block.Id.Hash] = block;
+
     /// <summary>Creates a child block.</summary>
     /// <param name="parent">The parent, which does not have to be in the tree.</param>
     public L2BlockRef Extend(BlockId parent)

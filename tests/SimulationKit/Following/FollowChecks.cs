@@ -32,7 +32,7 @@ public sealed class FollowChecks(GossipWorld world, FollowNode node)
         MarkTrusted(message.Block.Id.Hash);
     }
 
-    public void OnReported(in QuorumHeads reported)
+    public void OnReported(SourceHeads reported)
     {
         foreach (L2BlockRef? head in (L2BlockRef?[])[reported.Unsafe, reported.Safe, reported.Finalized])
         {

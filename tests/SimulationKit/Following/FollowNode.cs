@@ -185,7 +185,6 @@ public sealed class FollowNode
     /// <summary>Injects faults before each store call.</summary>
     private void Disturb()
     {
-        Checks.OnReported(_reconciler.Record.Inputs.Quorum);
         if (_world.Roll(_world.Plan.Outages / 20)) throw new IOException("transient store outage");
         if (_world.Roll(_world.Plan.Outages / 200)) _store.CallsLeft = 0;
         if (!_world.Plan.HasOthers || !_world.Roll(0.002)) return;
@@ -255,15 +254,15 @@ public sealed class FollowNode
 
     private void AskSources()
     {
-        ulong? ask = _reconciler.Heads.ForkChoice?.QueryHeight;
         foreach (SimSource source in Sources)
         {
-            SourceHeads? heads = _world.Roll(_world.Plan.Outages) ? null : source.Poll(ask);
+            SourceHeads? heads = _world.Roll(_world.Plan.Outages) ? null : source.Poll();
             _reconciler.Sources.OnResponse(source.Name, heads, Steady);
             if (heads is null) continue;
+            Checks.OnReported(heads);
             _world.Trace.Add(
                 _world.Scheduler.Now, $"{Name} told {EventText.Of(heads.Unsafe?.Id)}, safe {EventText.Of(heads.Safe?.Id)}, "
-                    + $"final {EventText.Of(heads.Finalized?.Id)}, at {EventText.Of(heads.At?.Id)}");
+                    + $"final {EventText.Of(heads.Finalized?.Id)}");
         }
 
         After(TimeSpan.FromSeconds(_world.IsFaultFree ? 2 : 12), AskSources);

@@ -137,7 +137,7 @@ public sealed class GossipWorld
 
     /// <summary>Returns a trusted source's latest block and current report, or null if there is none.</summary>
     /// <param name="isElsewhere">True for a source that missed a hardfork.</param>
-    public (L2BlockRef Head, QuorumHeads Told)? SeenBySource(FollowerPlan plan, bool isElsewhere)
+    public (L2BlockRef Head, SourceHeads Told)? SeenBySource(FollowerPlan plan, bool isElsewhere)
     {
         if (plan.SourceLag is not { } lag || _tips.Count == 0) return null;
         int behind = IsFaultFree ? 0 : Roll(0.05) ? lag * 5 : lag;   // sometimes a different, freshly started node responds
@@ -154,7 +154,7 @@ public sealed class GossipWorld
         // finalized.
         ulong shared = Math.Min(finalized.Id.Number, _lostFrom);
         bool isFinal = !isElsewhere || (shared <= _tip.Id.Number && Tree.Ancestor(_tip, shared) == Tree.Ancestor(head, shared));
-        return (head, new QuorumHeads(
+        return (head, new SourceHeads(
             Roll(0.1) ? null : head, Roll(0.1) ? null : safe, Roll(0.1) || !isFinal ? null : finalized));
     }
 

@@ -15,7 +15,7 @@ public sealed class SimSource(GossipWorld world, FollowerPlan plan, string name)
         /// <summary>Responds, but always with the same heads.</summary>
         Stopped,
 
-        /// <summary>Missed a hardfork and derives different blocks.</summary>
+        /// <summary>Missed a hardfork and keeps deriving different blocks, as kona-node does.</summary>
         Elsewhere,
 
         /// <summary>Reports a very old block as finalized.</summary>
@@ -29,8 +29,7 @@ public sealed class SimSource(GossipWorld world, FollowerPlan plan, string name)
     public string Name => name;
 
     /// <summary>Returns the source's response.</summary>
-    /// <param name="ask">A height whose block is requested, or null.</param>
-    public SourceHeads? Poll(ulong? ask)
+    public SourceHeads? Poll()
     {
         if (world.IsFaultFree) _mood = Mood.Well;
         else if (world.Plan.HasWrongSources && world.Scheduler.Now >= _until)
@@ -41,11 +40,11 @@ public sealed class SimSource(GossipWorld world, FollowerPlan plan, string name)
 
         if (_mood == Mood.Silent) return null;
         if (_mood == Mood.Stopped && _last is not null) return _last;
-        (L2BlockRef Head, QuorumHeads Told)? seen = world.SeenBySource(plan, _mood == Mood.Elsewhere);
+        (L2BlockRef Head, SourceHeads Told)? seen = world.SeenBySource(plan, _mood == Mood.Elsewhere);
         if (seen is not { } now) return null;
         L2BlockRef? old = _mood == Mood.Restarting ? world.Tree.Ancestor(now.Head, 1) : null;
-        L2BlockRef? at = ask <= now.Head.Id.Number ? world.Tree.Ancestor(now.Head, ask.Value) : null;
         ulong l1 = (ulong)world.Scheduler.Now.TotalSeconds;
-        return _last = new SourceHeads(now.Told.Unsafe, old ?? now.Told.Safe, old ?? now.Told.Finalized, at, l1);
+        return _last =
+            new SourceHeads(now.Told.Unsafe, old ?? now.Told.Safe, old ?? now.Told.Finalized, l1) { SkipsParentCheck = true };
     }
 }

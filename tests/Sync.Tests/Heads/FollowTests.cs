@@ -112,7 +112,7 @@ public sealed class FollowTests
     [Fact]
     public void Trusted_source_sets_safe_and_finalized_and_a_lower_or_conflicting_report_is_ignored()
     {
-        FollowWorld world = new();
+        FollowWorld world = new(finality: FinalityMode.Source);
         for (ulong n = 100; n <= 120; n++) At(world, n, () => world.ReceiveGossip(world.Block(n)));
         world.ReportHeads(world.Block(118), world.Block(110), world.Block(102));
         Assert.Equal((120UL, 110UL, 102UL), Heads(world));
@@ -128,7 +128,7 @@ public sealed class FollowTests
     [Fact]
     public void Safe_block_on_another_branch_overrides_signed_blocks()
     {
-        FollowWorld world = new();
+        FollowWorld world = new(finality: FinalityMode.Source);
         for (ulong n = 100; n <= 120; n++) At(world, n, () => world.ReceiveGossip(world.Block(n)));
         world.ReportHeads(null, world.Block(115, fork: 1, splitAt: 113), null);
         world.FillAll();

@@ -20,12 +20,14 @@ internal sealed class FollowWorld
     private readonly Dictionary<(ulong Number, ulong Fork), L2BlockRef> _blocks = [];
     private readonly HashSet<Hash32> _depositOnly = [];
     private readonly bool _isSigned;
+    private readonly FinalityMode? _finality;
     private PersistedHeadState _written = new();
     private HeadReconciler _reconciler;
 
     /// <param name="isSigned">True if the chain has a known signer.</param>
-    public FollowWorld(ulong depth = 0, bool isSigned = true)
+    public FollowWorld(ulong depth = 0, bool isSigned = true, FinalityMode? finality = null)
     {
+        _finality = finality;
         _isSigned = isSigned;
         Spec = new ChainSpec(
             1, new BlockId(0, TestChain.Hash(0)), 1_700_000_000, default, ForkSchedule.FromGenesis(Fork.Lagoon),
@@ -55,9 +57,6 @@ internal sealed class FollowWorld
     public FollowStatus Verdict => FollowStatus.Evaluate(Spec, Heads, Tracker, IsOnline, isSourceResponding: false, Now);
 
     public bool IsOnline { get; set; } = true;
-
-    /// <summary>Height at which the sources are queried for their block.</summary>
-    public ulong? Ask => Heads.ForkChoice?.QueryHeight;
 
     /// <summary>Returns a block of a branch that diverges from branch 0 at the given height.</summary>
     public L2BlockRef Block(ulong number, ulong fork = 0, ulong splitAt = 0)
@@ -105,9 +104,9 @@ internal sealed class FollowWorld
     }
 
     /// <summary>Delivers the heads reported by the trusted sources.</summary>
-    public void ReportHeads(L2BlockRef? head, L2BlockRef? safe, L2BlockRef? finalized, L2BlockRef? at = null)
+    public void ReportHeads(L2BlockRef? head, L2BlockRef? safe, L2BlockRef? finalized)
     {
-        _reconciler.Report(new SourceHeads(head, safe, finalized, at) { IsSupernode = true }, (Instant)Now);
+        _reconciler.Report(new SourceHeads(head, safe, finalized) { IsSupernode = true }, (Instant)Now);
         Tick();
     }
 
@@ -123,7 +122,7 @@ internal sealed class FollowWorld
 
     public void Tick()
     {
-        for (int i = 0; i < 2; i++) Wait(_reconciler.TickAsync((Instant)Now));   // the first pass persists the finalized head
+        for (int i = 0; i < 2; i++) Wait(_reconciler.TickAsync((Instant)Now));   // a pass may request another
         Asked.AddRange(Open.Except(Asked));
         if (Heads.ContiguousHead is { } whole) Tracker.OnBlock(Spec.TimeOf(whole.Number), 1, Now);
     }
@@ -169,6 +168,7 @@ internal sealed class FollowWorld
         new FollowOptions
         {
             Depth = depth,
+            Finality = _finality,
             Signer = _isSigned ? default(Address) : null,
             FollowsSourcesInConflict = followsSources
         },

@@ -1,5 +1,6 @@
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
+using OpSync.Sync.Heads;
 
 namespace OpSync.Sync.Tests.Heads;
 
@@ -54,7 +55,7 @@ public sealed class RefusedBranchTests
         Assert.Equal(TrustRank.None, world.RankAt(2_600));
         world.FillAll();
         world.AssertWhole(1_000, safe.Id);
-        Assert.Equal(safe.Id, world.Heads.Unsafe?.Id);
+        Assert.Equal((safe.Id, world.Block(1_101).Id), (world.Heads.Unsafe?.Id, world.Heads.ForkChoice!.Blocking));
 
         for (ulong n = 2_601; n < 2_604; n++) world.At(n, () => world.ReceiveGossip(world.Block(n)));
         world.At(2_605, () => world.ReceiveGossip(world.Block(2_605)));   // after a missed block
@@ -65,13 +66,15 @@ public sealed class RefusedBranchTests
         // The new branch arrives from the source across a gap, then block by block by gossip.
         L2BlockRef tip = world.Block(2_640, fork: 1, splitAt: 1_101);
         world.ReportHeads(tip, safe, null);
+        world.FetchWithoutDelay();
         world.FillAll();
         world.AssertWhole(1_000, tip.Id);
         for (ulong n = 2_641; n < 2_650; n++) world.At(n, () => world.ReceiveGossip(world.Block(n, 1, 1_101)));
         world.AssertWhole(1_000, world.Block(2_649, 1, 1_101).Id);
         Assert.Equal(world.Block(2_649, 1, 1_101).Id, world.Heads.ContiguousHead);
 
-        world.ReportHeads(null, tip, world.Block(2_640, 1, 1_101));
+        world.ReportHeads(null, tip, world.Block(2_639, 1, 1_101));
+        world.At(2_651, () => world.Tick());
         Assert.Empty(world.Heads.Rejected);
     }
 
@@ -80,6 +83,7 @@ public sealed class RefusedBranchTests
     {
         FollowWorld world = Signed(100, 200);
         L2BlockRef safe = world.Block(150, fork: 1, splitAt: 141);
+        world.Replace(world.Block(141), world.Block(141, fork: 1, splitAt: 141));
         world.ReportHeads(null, safe, null);
         world.FillAll();
         world.Restart();
@@ -122,6 +126,10 @@ public sealed class RefusedBranchTests
         Assert.Equal(world.Block(112, 1, 108).Id, world.Heads.ContiguousHead);
         world.AssertWhole(100, world.Block(112, 1, 108).Id);
         Assert.Empty(world.Asked);
+
+        // A later halt of the sequencer has nothing to do with the rejected block.
+        world.At(150, () => world.Tick());
+        Assert.Equal((bad, null), (Assert.Single(world.Heads.Rejected), world.Heads.ForkChoice!.Blocking));
     }
 
     /// <summary>
@@ -267,21 +275,20 @@ public sealed class RefusedBranchTests
         FollowWorld world = Signed(100, 120);
         world.ReportHeads(null, world.Block(110), world.Block(105));
         L2BlockRef other = world.Block(112, fork: 1, splitAt: 103);
-        for (int poll = 0; poll < 2; poll++) world.ReportHeads(null, other, null);
+        world.At(140, () => world.ReportHeads(null, other, world.Block(106, fork: 1, splitAt: 103)));
         world.FillAll();
-        Assert.Equal((world.Block(110).Id, other.Id), (world.Heads.Safe?.Id, world.Heads.ForkChoice?.ConflictingSafe));
-        world.At(121, () => world.ReceiveGossip(world.Block(121)));
-        world.FillAll();
+        Assert.Equal((world.Block(110).Id, other.Id), (world.Heads.Safe?.Id, world.Heads.ForkChoice?.Divergence.ConflictingSafe));
+        world.ReceiveGossip(world.Block(121));
         world.AssertWhole(100, world.Block(121).Id);
         string text = world.Verdict.Text;
         Assert.Contains("contradicts the finalized block", text, StringComparison.Ordinal);
         world.ReportHeads(null, world.Block(111), null);
-        Assert.Equal((world.Block(111).Id, null), (world.Heads.Safe?.Id, world.Heads.ForkChoice?.ConflictingSafe));
+        Assert.Equal((world.Block(111).Id, null), (world.Heads.Safe?.Id, world.Heads.ForkChoice?.Divergence.ConflictingSafe));
     }
 
     private static FollowWorld Signed(ulong first, ulong last)
     {
-        FollowWorld world = new();
+        FollowWorld world = new(finality: FinalityMode.Source);
         for (ulong n = first; n <= last; n++) world.At(n, () => world.ReceiveGossip(world.Block(n)));
         return world;
     }

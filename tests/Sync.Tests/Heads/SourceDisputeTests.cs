@@ -35,7 +35,6 @@ public sealed class SourceDisputeTests
         Assert.True(Heads.Finalized?.Id.Number < 130);
         Assert.InRange(Heads.DisputedFrom!.Value, SplitAt, 160UL);
 
-        // The source is queried until the fork point is known.
         for (ulong n = 210; n <= 330; n++)
         {
             ReceiveGossip(n);
@@ -43,8 +42,8 @@ public sealed class SourceDisputeTests
             Assert.Equal(Good(n).Id, Heads.ContiguousHead);
         }
 
-        Assert.Equal((SplitAt, Good(SplitAt - 1).Id), (Heads.DisputedFrom, Heads.Safe?.Id));
-        Assert.Equal(Heads.Safe?.Id, Heads.Finalized?.Id);   // shared ancestors of the source's finalized block are finalized
+        Assert.Equal((Good(130).Id, Good(110).Id), (Heads.Safe?.Id, Heads.Finalized?.Id));
+        Assert.NotNull(Heads.DisputedFrom);
 
         ReportHeads(331, isLost: false);
         Settle();
@@ -52,19 +51,6 @@ public sealed class SourceDisputeTests
         Assert.Empty(_world.Open);
         Assert.Empty(Heads.Rejected);
         _world.AssertWhole(100, Good(330).Id);
-    }
-
-    /// <summary>The machine's clock jumps, or the machine is suspended.</summary>
-    [Fact]
-    public void Elapsed_time_alone_starts_no_dispute()
-    {
-        Begin();
-        ReportHeads(201, isLost: true);
-        ReceiveGossip(201);
-        _world.Now += TimeSpan.FromMinutes(1);
-        _world.ReceiveGossip(Good(202));
-        Assert.Null(Heads.DisputedFrom);
-        Assert.Equal(Lost(151).Id, Heads.Unsafe?.Id);
     }
 
     [Fact]
@@ -87,41 +73,12 @@ public sealed class SourceDisputeTests
         Assert.InRange(Heads.Safe!.Value.Id.Number, 130UL, SplitAt - 1);
     }
 
-    /// <summary>The peers are gone, or the sequencer has changed its key.</summary>
-    [Fact]
-    public void Absence_of_signed_blocks_does_not_end_a_dispute()
-    {
-        Dispute();
-        for (ulong n = 6_000; n < 6_003; n++)   // three hours later
-        {
-            ReportHeads(n, isLost: true);
-            Settle();
-        }
-
-        Assert.NotNull(Heads.DisputedFrom);
-        Assert.True(Heads.Finalized?.Id.Number < SplitAt);
-        Assert.Equal(Good(230).Id, Heads.ContiguousHead);
-    }
-
-    /// <summary>After a restart, op-node starts below its safe block and derives the same branch again.</summary>
-    [Fact]
-    public void Source_that_rewinds_below_the_fork_point_and_diverges_again_is_still_disputed()
-    {
-        Dispute();
-        ReceiveGossip(231);
-        _world.ReportHeads(null, Good(125), Good(110));
-        ReportHeads(232, isLost: true);
-        Assert.NotNull(Heads.DisputedFrom);
-        Assert.Equal(Good(231).Id, Heads.ContiguousHead);
-    }
-
     [Fact]
     public void Disputed_branch_is_not_finalized_when_the_source_rewinds_while_no_blocks_are_signed()
     {
         Dispute();
         _world.At(6_000, () => _world.ReportHeads(Lost(6_000), Good(135), Good(110)));   // three hours later
         Settle();
-        Assert.Equal(Good(230).Id, Heads.ContiguousHead);
         _world.Restart();
         for (ulong n = 6_020; n < 6_023; n++)
         {
@@ -129,7 +86,6 @@ public sealed class SourceDisputeTests
             Settle();
         }
 
-        Assert.NotNull(Heads.DisputedFrom);
         Assert.True(Heads.Finalized?.Id.Number < SplitAt);
     }
 
@@ -139,15 +95,31 @@ public sealed class SourceDisputeTests
         Dispute();
         for (ulong n = 6_000; n < 6_020; n++)
         {
-            ReportHeads(n, isLost: false);
-            Settle();
+            _world.At(n, () => _world.ReportHeads(Good(n), Good(5_950), Good(5_910)));
+            _world.FetchWithoutDelay();
         }
 
-        Assert.Equal((null, Good(6_019 - 90).Id), (Heads.DisputedFrom, Heads.Finalized?.Id));
+        Assert.Equal((null, Good(5_910).Id), (Heads.DisputedFrom, Heads.Finalized?.Id));
     }
 
     [Fact]
-    public void One_correct_response_from_a_diverged_source_neither_ends_the_dispute_nor_finalizes()
+    public void Lower_branch_of_the_source_becomes_the_head_10_minutes_after_the_last_signature()
+    {
+        Dispute();
+        for (ulong n = 250; n <= 560; n += 10)
+        {
+            _world.At(n, () => _world.ReportHeads(Lost(180), Lost(180), Lost(160)));
+            _world.FetchWithoutDelay();
+            if (n <= 530) Assert.Equal(Good(230).Id, Heads.ContiguousHead);
+        }
+
+        _world.Restart();
+        Settle();
+        Assert.Equal((Lost(180).Id, Good(110).Id), (Heads.ContiguousHead, Heads.Finalized?.Id));
+    }
+
+    [Fact]
+    public void One_correct_response_from_a_diverged_source_finalizes_nothing()
     {
         Dispute();
         for (ulong n = 6_000; n < 6_003; n++) ReportHeads(n, isLost: true);
@@ -158,27 +130,7 @@ public sealed class SourceDisputeTests
             Settle();
         }
 
-        Assert.NotNull(Heads.DisputedFrom);
         Assert.True(Heads.Finalized?.Id.Number < SplitAt);
-    }
-
-    [Fact]
-    public void Fork_point_is_found_when_the_source_is_ahead_of_a_silent_sequencer()
-    {
-        Begin();
-        _world.ReportHeads(null, Lost(190), Good(110));
-        for (ulong n = 201; n <= 230; n++) ReceiveGossip(n);
-        for (ulong n = 400; n < 410; n++) ReportHeads(n, isLost: true);
-        Assert.Equal((SplitAt, Good(SplitAt - 1).Id), (Heads.DisputedFrom, Heads.Safe?.Id));
-    }
-
-    [Fact]
-    public void Block_from_a_source_without_a_safe_head_does_not_advance_the_safe_head_in_a_dispute()
-    {
-        Dispute();
-        _world.At(6_000, () => _world.ReportHeads(null, Lost(5_950), Lost(5_910)));
-        _world.ReportHeads(null, null, null, Good(SplitAt));   // the source is resyncing
-        Assert.Equal(Good(SplitAt - 1).Id, Heads.Safe?.Id);
     }
 
     [Fact]
@@ -228,6 +180,8 @@ public sealed class SourceDisputeTests
         Assert.Null(young.Heads.Finalized);
         for (ulong n = 201; n <= 220; n++) young.At(n, () => young.ReceiveGossip(young.Block(n)));
         young.ReportHeads(young.Block(220), young.Block(210), young.Block(170));
+        young.FetchWithoutDelay();
+        for (ulong n = 221; n <= 222; n++) young.At(n, () => young.ReceiveGossip(young.Block(n)));
         Assert.Equal(young.Block(170).Id, young.Heads.Finalized?.Id);
     }
 
@@ -321,8 +275,11 @@ public sealed class SourceDisputeTests
 
     private void Begin()
     {
-        for (ulong n = 100; n <= 200; n++) ReceiveGossip(n);
-        _world.ReportHeads(null, Good(130), Good(110));
+        for (ulong n = 100; n <= 200; n++)
+        {
+            ReceiveGossip(n);
+            if (n is > 180 and < 186) _world.ReportHeads(null, Good(130), Good(110));
+        }
     }
 
     /// <summary>Lets the sequencer continue to block 230 while the source diverges.</summary>
@@ -340,12 +297,11 @@ public sealed class SourceDisputeTests
 
     private void ReceiveGossip(ulong number) => _world.At(number, () => _world.ReceiveGossip(Good(number)));
 
-    /// <summary>Delivers the source's heads and its block at the requested height.</summary>
+    /// <summary>Delivers the source's heads.</summary>
     private void ReportHeads(ulong tip, bool isLost)
     {
         L2BlockRef At(ulong n) => isLost ? Lost(n) : Good(n);
-        L2BlockRef? at = _world.Ask is { } ask ? At(ask) : null;
-        _world.At(tip, () => _world.ReportHeads(null, At(tip - 50), At(tip - 90), at));
+        _world.At(tip, () => _world.ReportHeads(null, At(tip - 50), At(tip - 90)));
     }
 
     /// <summary>Fills the ranges and advances time.</summary>

@@ -21,18 +21,6 @@ public sealed class SourceQuorumTests
 
     private static readonly Instant Start = (Instant)DateTimeOffset.UnixEpoch;
 
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public void Block_at_a_queried_height_is_accepted_only_if_both_of_two_sources_agree(bool isOneOther)
-    {
-        World world = new(new Random(1), 2);
-        L2BlockRef safe = Block(2_000, isOther: false), asked = Block(1_500, isOther: false);
-        world.Votes.OnResponse("0", new SourceHeads(safe, safe, null, Block(1_500, isOneOther), 7), Start);
-        world.Votes.OnResponse("1", new SourceHeads(safe, safe, null, asked, 7), Start);
-        Assert.Equal(isOneOther ? null : asked, world.Vote().At);
-    }
-
     [Fact]
     public void Majority_of_sources_wins_regardless_of_how_the_others_fail()
     {
@@ -128,11 +116,11 @@ public sealed class SourceQuorumTests
     public void Quorum_keeps_the_higher_heads_when_a_source_reports_lower_ones_on_the_next_poll()
     {
         World world = new(new Random(1), 1);
-        L2BlockRef old = Block(10, false), now = Block(2_000, false);
-        world.Votes.OnResponse("0", new SourceHeads(now, now, now), Start);
+        L2BlockRef old = Block(10, false), final = Block(1_999, false), now = Block(2_000, false);
+        world.Votes.OnResponse("0", new SourceHeads(now, now, final), Start);
         world.Votes.OnResponse("0", new SourceHeads(now, old, old), Start + Period);
-        QuorumHeads agreed = world.Vote();
-        Assert.Equal((now, now, now), (agreed.Unsafe, agreed.Safe, agreed.Finalized));
+        SourceHeads agreed = world.Vote();
+        Assert.Equal((now, now, final), (agreed.Unsafe, agreed.Safe, agreed.Finalized));
     }
 
     [Fact]
@@ -144,17 +132,6 @@ public sealed class SourceQuorumTests
         Assert.Equal(Block(380, false), world.Vote().Safe);
     }
 
-    [Fact]
-    public void Vote_with_a_tie_and_one_side_falling_silent_stays_undecided()
-    {
-        World world = new(new Random(1), 2);
-        world.Sources[1].Manner = Manner.Elsewhere;
-        world.Run(rounds: 100);
-        world.Sources[0].Manner = Manner.Silent;
-        world.Run(rounds: 50);
-        Assert.All(world.Reported, static b => Assert.True(b.Id.Number < SplitAt));
-    }
-
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -163,7 +140,7 @@ public sealed class SourceQuorumTests
         World world = new(new Random(1), 1) { IsSigned = isSigned };
         SourceHeads heads = new(Block(600, false), Block(500, false), Block(450, false)) { TrustedBefore = 500 };
         world.Votes.OnResponse("0", heads, Start);
-        QuorumHeads agreed = world.Vote();
+        SourceHeads agreed = world.Vote();
         Assert.Equal((heads.Unsafe, isSigned, isSigned), (agreed.Unsafe, agreed.Safe is not null, agreed.Finalized is not null));
     }
 
@@ -240,7 +217,7 @@ public sealed class SourceQuorumTests
                 Now += Period;
                 Safe += (ulong)_random.Next(0, 20);
                 foreach ((int i, Source source) in Sources.Index()) Votes.OnResponse($"{i}", HeadsOf(source), Now);
-                QuorumHeads agreed = Vote();
+                SourceHeads agreed = Vote();
                 Reported.AddRange(((L2BlockRef?[])[agreed.Safe, agreed.Finalized]).OfType<L2BlockRef>());
                 safe = agreed.Safe?.Id.Number ?? safe;
             }
@@ -248,12 +225,17 @@ public sealed class SourceQuorumTests
             return Safe - safe;
         }
 
-        public QuorumHeads Vote()
+        public SourceHeads Vote()
         {
             L2BlockRef tip = Block(Safe + 100, isOther: false);
-            ForkChoiceStore inputs = IsSigned ? new ForkChoiceStore().WithSignedBlock(tip, isRecent: true, Now) : new();
-            return Votes.Compute(
-                new ForkChoiceContext(inputs, _ancestry, Chain, new FollowOptions(), Now) { CanonicalHead = tip.Id });
+            ForkChoiceStore inputs = IsSigned ? new ForkChoiceStore().WithSignedBlock(tip, Now) : new();
+            FollowOptions options = new() { Finality = FinalityMode.Source };
+            ForkChoiceResult choice = ForkChoiceResult.Compute(
+                new ForkChoiceContext(inputs, Votes.GetBallots(Now), _ancestry, Chain, options, Now) { CanonicalHead = tip.Id });
+            Votes.Apply(choice, Now);
+            return new SourceHeads(Find(choice.Head), Find(choice.Safe), Find(choice.Finalized));
+
+            L2BlockRef? Find(BlockId? block) => block is { } id ? _ancestry.Find(id)?.Block : null;
         }
 
         private SourceHeads? HeadsOf(Source source)
@@ -267,7 +249,7 @@ public sealed class SourceQuorumTests
             ulong safe = isOld ? 2 : source.Safe, tip = (source.Manner == Manner.WithoutL1 ? Safe : safe) + 100;
             L2BlockRef At(ulong n) => Block(n, source.Manner == Manner.Elsewhere);
             return new SourceHeads(
-                At(tip), At(safe), At(isOld ? 2 : safe - Math.Min(safe - 1, 200)), null,
+                At(tip), At(safe), At(isOld ? 2 : safe - Math.Min(safe - 1, 200)),
                 isStill ? 7 : (ulong)(Now - Start).TotalSeconds);
         }
     }

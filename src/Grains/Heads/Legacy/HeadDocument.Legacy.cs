@@ -17,12 +17,7 @@ internal sealed partial class HeadDocument
             HasSeenSignature = Signed is not null || Unsafe?.By == HeadSource.Signature,
             Finalized = Finalized?.ToHead().Block,
             Replaced = [.. (Refused?.Roots ?? []).Except(invalidBlocks)],
-
-            // During a divergence, the persisted safe block was the common ancestor. The trusted sources will report theirs
-            // again.
-            DivergedAt = Dispute?.First,
-            Disputed = Dispute?.First,
-            Safe = Dispute is null ? Safe?.ToHead().Block : null,
+            Safe = Safe?.ToHead().Block,
             Clients = VotesAgainst(invalidBlocks),
         };
         return Unsafe?.ToHead() is not { } head ? found : head.By switch

@@ -71,19 +71,31 @@ public sealed class AncestryIndex
         if (one is not { } a || other is not { } b) return Ancestry.Unknown;
         (BlockId low, BlockId high) = a.Number < b.Number ? (a, b) : (b, a);
         BlockId down = AncestorAt(high, low.Number);
-        return down.Number > low.Number ? Ancestry.Unknown : down == low ? Ancestry.SameBranch : Ancestry.Diverged;
+        if (down.Number > low.Number) return Ancestry.Unknown;
+        return down == low ? Ancestry.SameBranch : Ancestry.Diverged;
     }
 
-    /// <summary>
-    /// Relates a block of a source's report to a tip. If the links between them are not stored, the unsafe head of the same
-    /// report stands in for the block, because it descends from it.
-    /// </summary>
-    public Ancestry Relate(BlockId? tip, BlockId block, BlockId? reportedUnsafe)
+    /// <summary>True if two blocks are known to be on different branches.</summary>
+    public bool Diverge(BlockId? one, BlockId? other) => Relate(one, other) == Ancestry.Diverged;
+
+    /// <summary>Returns the highest common ancestor at or above a height; null if the known links lead to none.</summary>
+    public BlockId? FindCommonAncestor(BlockId one, BlockId other, ulong floor)
     {
-        Ancestry direct = Relate(tip, block);
-        bool isLinked = direct == Ancestry.Unknown && reportedUnsafe is { } top && top.Number >= block.Number
-            && Relate(tip, top) == Ancestry.SameBranch;
-        return isLinked ? Ancestry.SameBranch : direct;
+        ulong low = Math.Max(AncestorAt(one, floor).Number, AncestorAt(other, floor).Number);
+        if (AncestorAt(one, low) != AncestorAt(other, low)) return null;
+
+        // Bisection, because each height may be a query to the store.
+        for (ulong high = Math.Min(one.Number, other.Number); low < high;)
+        {
+            ulong middle = high - ((high - low) / 2);
+            BlockId first = AncestorAt(one, middle);
+            BlockId second = AncestorAt(other, middle);
+            if (first.Number != middle || second.Number != middle) return null;
+            if (first == second) low = middle;
+            else high = middle - 1;
+        }
+
+        return AncestorAt(one, low);
     }
 
     /// <summary>True if a block is known to be another one or its descendant.</summary>

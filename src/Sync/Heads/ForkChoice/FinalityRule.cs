@@ -1,100 +1,179 @@
+using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 
 namespace OpSync.Sync.Heads.ForkChoice;
 
-/// <summary>
-/// Decides which block is finalized. A client cannot recover from a wrong finalized block, so the sources' report is not enough.
-/// </summary>
+/// <summary>Selects the finalized head: rules F1 to F5 of ADR 10. A client cannot recover from a wrong one.</summary>
 /// <remarks>
 /// <code>
-/// the sources report F   ====F====|====S
-/// with gossip            ====F====|====|====L    the recent signed tip L descends from F
-/// without gossip         ====F====|====S         the safe block S is above F, and no client rejects F or an ancestor
+/// ====F====S====H              the sources claim F, and parent hashes link it to the head
+/// ====F====S====|==H'==H''     the chain has grown twice since, which the branch of a diverged op-node cannot do
 /// </code>
 /// </remarks>
-internal static class FinalityRule
+internal sealed class FinalityRule(ForkChoiceContext context, SelectedChain chain, SourceBallots voters, OutdatedBranch? outdated)
 {
-    /// <param name="lead">The signed tip, or null.</param>
-    /// <param name="hold">The lowest unsigned block that a client rejects, or null.</param>
-    public static BlockId? Compute(ForkChoiceContext context, BlockId? lead, SourceDivergence divergence, FinalityHold? hold)
+    /// <summary>The claim, a block that an overlapping span batch may explain, and one more.</summary>
+    private const int GrowthSteps = 3;
+
+    /// <summary>The limit of F3 advances in steps of this many seconds, because each new finalized head is a write.</summary>
+    private const ulong InteropStepSeconds = 60;
+
+    private readonly AncestryIndex _ancestry = context.Ancestry;
+
+    /// <summary>The latest of our clock, the sources' L1 heads and our head, because our clock may be behind.</summary>
+    private readonly ulong _now = context.Sources.Reports.Select(static r => r.L1Time)
+        .Append((ulong)context.WallClock.ToUnixTimeSeconds()).Append(context.TimestampOf(chain.Head)).Max();
+
+    public FinalityChoice SelectFinalized()
     {
-        ForkChoiceStore inputs = context.Inputs;
-        AncestryIndex ancestry = context.Ancestry;
-        BlockId? previous = inputs.Finalized?.Id;
-        if (inputs.Quorum.Finalized?.Id is not { } final || divergence.State == SourceRelation.FollowingSources) return previous;
-        if (divergence.State == SourceRelation.Conflict)
-        {
-            if (divergence.CommonAncestor is not { } common || ancestry.Relate(final, common) != Ancestry.SameBranch)
-                return previous;
-            if (common.Number < final.Number) final = common;
-        }
-        else if (divergence.Since is not null)
-        {
-            return previous;
-        }
+        FinalityChoice unchanged = new(context.Finalized, FinalityWait.None, context.Previous.Growth, FindHold());
+        BlockId? majority = voters.FindMajorityBlock(r => CheckClaim(r) == FinalityWait.None ? ClaimOf(r) : null, _ancestry);
+        if (majority is not { } claim) return unchanged with { Wait = ExplainMissingClaim() };
+        if (claim.Number <= context.Finalized?.Number) return unchanged;
+        if (claim == context.Chain.Genesis) return unchanged with { Finalized = claim };
+        if (context.AwaitsFirstSignature) return unchanged with { Wait = FinalityWait.FirstSignature };
+        if (!context.NeedsProof) return Advance(unchanged, claim);
 
-        if (hold is { Block.Number: var rejected } && rejected <= final.Number)
-        {
-            final = ancestry.AncestorAt(final, rejected - 1);
-            if (final.Number >= rejected) return previous;
-        }
-
-        return Extends(context, final, previous) && IsConfirmed(context, final, lead, divergence) ? final : previous;
+        GrowthStep[] steps = ObserveGrowth(claim);
+        unchanged = unchanged with { Growth = steps };
+        if (steps.Length < GrowthSteps) return unchanged with { Wait = FinalityWait.Growth };
+        return Advance(unchanged, steps[0].Claim.Number < claim.Number ? steps[0].Claim : claim);
     }
 
-    /// <summary>Finds the lowest block of the sources' chain that a client rejects and that no signature covers.</summary>
-    public static FinalityHold? FindHold(ForkChoiceContext context)
+    /// <summary>Returns the block that a report offers as finalized, if it has derived a higher one; otherwise null.</summary>
+    public BlockId? ClaimOf(SourceHeads report)
     {
-        ForkChoiceStore inputs = context.Inputs;
-        AncestryIndex ancestry = context.Ancestry;
-        if (inputs.Safe?.Id is not { } safe) return null;
-        ulong finalized = inputs.Finalized?.Id.Number ?? 0;
+        if (report.Finalized is not { Id: var final }) return null;
+        if (final == context.Chain.Genesis || final.Number < report.Safe?.Id.Number) return final;
+
+        // Some mocks always report their finalized block as safe. So does a node after execution-layer sync, and two such nodes
+        // behind one URL look like one advance.
+        return context.NeedsProof ? report.EarlierFinalized.BeforeLast : report.EarlierFinalized.Last;
+    }
+
+    /// <summary>Returns the lowest height below the followed blocks that a report needs for its link; or null.</summary>
+    public ulong? FindUnlinkedHeight()
+    {
+        if (!context.NeedsProof) return null;
+
+        // A source that is resyncing must not start a backfill of the whole chain. With alt-DA, finality takes up to a window.
+        double ageMax = 2 * context.Chain.SequencingWindow * SequencingWindows.L1BlockSeconds(context.Chain, default);
+        ulong headTime = context.TimestampOf(chain.Head);
+        return voters.Reports.SelectMany(r => (BlockId?[])[r.Safe?.Id, ClaimOf(r)]).Append(outdated?.Block).OfType<BlockId>()
+            .Where(b => b.Number > context.FinalizedHeight && b.Number < context.From)
+            .Where(b => context.TimestampOf(b) + ageMax > headTime)
+            .Min(static b => (ulong?)b.Number);
+    }
+
+    /// <summary>F1: returns the condition that a report lacks to claim a block.</summary>
+    private FinalityWait CheckClaim(SourceHeads report)
+    {
+        if (report.Finalized is null) return FinalityWait.L1Finality;
+        if (ClaimOf(report) is not { } claim) return FinalityWait.LaterBatch;
+        if (claim == context.Chain.Genesis || claim == context.Finalized) return FinalityWait.None;
+        L2BlockRef safe = report.Safe!.Value;
+        if (chain.Excludes(safe.Id) || chain.Excludes(claim)) return FinalityWait.Majority;
+        if (context.NeedsProof && report.IsFinalizedAheadOfL1(context.Chain)) return FinalityWait.L1Finality;
+        if (context.NeedsProof && MayBeForced(safe)) return FinalityWait.RecentBatch;
+        return chain.Contains(safe.Id, report) && IsLinked(claim, report)
+            ? CheckImplementation(report, claim) : FinalityWait.Link;
+    }
+
+    /// <summary>Even without a proof, only one node's own report can replace links, and only where none are fetched.</summary>
+    private bool IsLinked(BlockId claim, SourceHeads report) =>
+        claim.Number < context.From && !report.MayMixNodes ? chain.Contains(claim, report) : chain.Contains(claim);
+
+    /// <summary>A node forces blocks that are a whole sequencing window old. Half of that allows for a wrong estimate.</summary>
+    private bool MayBeForced(L2BlockRef safe)
+    {
+        // An execution client reports no L1 origin, but the stored block has it.
+        if (safe.L1Origin is null && _ancestry.ContentOf(safe.Id) != BlockContent.Unknown)
+            safe = _ancestry.Find(safe.Id)!.Value.Block;
+        double window = context.Chain.BatchWindow * SequencingWindows.L1BlockSeconds(context.Chain, safe);
+        return context.TimestampOf(safe.Id) + (window / 2) <= _now;
+    }
+
+    /// <summary>F2: adds a step if the chain has a block that was produced after the previous step.</summary>
+    private GrowthStep[] ObserveGrowth(BlockId claim)
+    {
+        // A step in the future was taken before the clock was corrected.
+        BlockId tip = chain.FindLinkedTip(claim)!.Value;
+        GrowthStep[] steps =
+        [
+            .. context.Previous.Growth.Where(
+                s => s.Claim.Number > context.FinalizedHeight && s.SeenAt <= _now && _ancestry.Descends(tip, s.Claim)),
+        ];
+        if (steps is [.., var last] && context.TimestampOf(tip) <= last.SeenAt) return steps;
+        return [.. steps.TakeLast(GrowthSteps - 1), new GrowthStep(claim, _now)];
+    }
+
+    /// <summary>F3: returns the highest block that interop can no longer replace, unless an op-supernode verifies that.</summary>
+    private ulong FindInteropLimit()
+    {
+        if (!context.NeedsProof || !context.HasInterop || voters.Reports.Any(static r => r.IsSupernode)) return ulong.MaxValue;
+        ulong headTime = context.TimestampOf(chain.Head) / InteropStepSeconds * InteropStepSeconds;
+        ulong settled = headTime - Math.Min(headTime, (ulong)ForkChoiceTimeouts.Default.ReplacementLimit.TotalSeconds);
+        return context.HeightBefore(Math.Max(settled, context.Chain.Forks[Fork.Lagoon] ?? 0));
+    }
+
+    /// <summary>F4: finds the lowest safe block that a client rejects, unless the sequencer is signing on top of it.</summary>
+    private FinalityHold? FindHold()
+    {
+        ulong? safe = voters.Reports.Max(static r => r.Safe?.Id.Number);
         IEnumerable<FinalityHold?> holds =
-            from client in inputs.Clients.Values
+            from client in context.Inputs.Clients.Values
             where client.Status is not { IsKept: true, Executed: null }   // from an older release: it could never be cleared
             from block in client.Invalid.Select(static i => i.Block).Concat(client.Retracted ?? [])
-            where block.Number > finalized && block.Number <= safe.Number && ancestry.Relate(safe, block) != Ancestry.Diverged
-                && !client.HasExecuted(block, ancestry) && !inputs.Signed.Exists(s => Covers(s.Tip.Id, block))
+            where block.Number > context.FinalizedHeight && block.Number <= safe && !chain.IsSigned && !chain.Excludes(block)
+                && !HasPassed(client, block)
             orderby block.Number, client.Status.Node
             select (FinalityHold?)new FinalityHold(block, client.Status.Node);
         return holds.FirstOrDefault();
-
-        // Unknown ancestry is enough while finality requires a signed descendant anyway.
-        bool Covers(BlockId tip, BlockId block) => tip.Number >= block.Number && ancestry.Relate(tip, block) switch
-        {
-            Ancestry.SameBranch => true,
-            Ancestry.Unknown => context.IsSignatureExpected,
-            _ => false,
-        };
     }
 
-    /// <summary>The finalized head never decreases or leaves its branch. Stored blocks must prove that.</summary>
-    private static bool Extends(ForkChoiceContext context, BlockId final, BlockId? previous) =>
-        previous is not { } before || (final.Number > before.Number && context.Ancestry.Relate(final, before) switch
-        {
-            Ancestry.SameBranch => true,
-            Ancestry.Unknown => before.Number < context.From,
-            _ => false,
-        });
+    /// <summary>A client that is higher on our chain has passed a block, even one below the stored links.</summary>
+    private bool HasPassed(ClientObservation client, BlockId block) => client.HasExecuted(block, _ancestry)
+        || (client.Status.Executed is { } executed && executed.Number >= block.Number && chain.Contains(executed));
 
-    private static bool IsConfirmed(ForkChoiceContext context, BlockId final, BlockId? lead, SourceDivergence divergence)
+    /// <summary>F5: a source that skips the parent check keeps growing on a dead branch, so growth proves nothing.</summary>
+    private FinalityWait CheckImplementation(SourceHeads report, BlockId claim)
     {
-        ForkChoiceStore inputs = context.Inputs;
-        AncestryIndex ancestry = context.Ancestry;
-        if (final == context.Chain.Genesis) return true;
-        if (ancestry.Relate(lead, final) == Ancestry.Diverged) return false;
-        if (!context.IsSignatureExpected)
+        if (!context.NeedsProof || !report.SkipsParentCheck || chain.IsSignedAbove(claim)) return FinalityWait.None;
+        if (context.HasGossip) return FinalityWait.Signature;
+
+        // Of two such nodes behind one URL, either may be the healthy one.
+        SourceBallot ballot = voters.All.First(b => b.Reports.Contains(report, ReferenceEqualityComparer.Instance));
+        if (ballot.Reports.Any(r => chain.Excludes(r.Safe?.Id))) return FinalityWait.Majority;
+        return outdated?.MayContain(claim, _ancestry) == true ? FinalityWait.Resync : FinalityWait.None;
+    }
+
+    /// <summary>Finalizes a block, or its highest ancestor that F3 and F4 allow.</summary>
+    private FinalityChoice Advance(FinalityChoice choice, BlockId block)
+    {
+        ulong interopLimit = FindInteropLimit();
+        ulong limit = Math.Min(interopLimit, choice.Hold?.Block.Number - 1 ?? ulong.MaxValue);
+        if (limit < block.Number)
         {
-            return divergence.State == SourceRelation.Conflict
-                || (inputs.Quorum.Safe?.Id is { } safe && safe.Number > final.Number && IsAncestorOf(safe));
+            choice = choice with { Wait = limit == interopLimit ? FinalityWait.Supernode : FinalityWait.RejectedBlock };
+            if (limit <= context.FinalizedHeight) return choice;
+            block = _ancestry.AncestorAt(block, limit);
+            if (block.Number > limit) return choice;
         }
 
-        return lead is { } tip && tip.Number >= final.Number && inputs.IsRecent(context.Chain.TimeOf(tip.Number), context.Now)
-            && IsAncestorOf(tip);
+        return context.ExtendsFinalized(block) ? choice with { Finalized = block } : choice with { Wait = FinalityWait.Link };
+    }
 
-        // Below the stored blocks there are no links. There, a higher block of the same report stands in.
-        bool IsAncestorOf(BlockId top) => ancestry.Descends(top, final) || (final.Number < context.From
-            && (ancestry.Relate(top, final, inputs.Quorum.Safe?.Id) == Ancestry.SameBranch
-                || ancestry.Relate(top, final, inputs.Quorum.Witness) == Ancestry.SameBranch));
+    private FinalityWait ExplainMissingClaim()
+    {
+        FinalityWait wait = voters.Latest.Select(CheckClaim).FirstOrDefault(static w => w != FinalityWait.None);
+        if (wait != FinalityWait.None) return wait;
+        return context.Sources.Latest.Any(r => r.IsPastMismatch(context.Chain))
+            ? FinalityWait.HardforkMismatch : FinalityWait.Majority;
     }
 }
+
+/// <summary>A claimed block, and the Unix time at which the claim was seen.</summary>
+internal readonly record struct GrowthStep(BlockId Claim, ulong SeenAt);
+
+/// <param name="Growth">The steps of F2 so far, oldest first.</param>
+internal sealed record FinalityChoice(BlockId? Finalized, FinalityWait Wait, GrowthStep[] Growth, FinalityHold? Hold);

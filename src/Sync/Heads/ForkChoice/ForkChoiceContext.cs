@@ -5,31 +5,70 @@ namespace OpSync.Sync.Heads.ForkChoice;
 
 /// <summary>Everything that one fork choice computation reads.</summary>
 public sealed record ForkChoiceContext(
-    ForkChoiceStore Inputs, AncestryIndex Ancestry, ChainSpec Chain, FollowOptions Options, Instant Now)
+    ForkChoiceStore Inputs, SourceBallots Sources, AncestryIndex Ancestry, ChainSpec Chain, FollowOptions Options, Instant Now)
 {
-    /// <summary>The top of the canonical chain, or null.</summary>
+    /// <summary>The previous result, for its timers. Losing it only restarts them.</summary>
+    public ForkChoiceResult Previous { get; init; } = new();
+
+    /// <summary>The top of the contiguous canonical chain, or null.</summary>
     public BlockId? CanonicalHead { get; init; }
 
-    /// <summary>The safe head that was last published, or null.</summary>
-    public BlockId? PreviousSafe { get; init; }
+    /// <summary>The last selected head that has been stored, or null.</summary>
+    public BlockId? StoredHead { get; init; }
 
-    /// <summary>Blocks below this height are not stored.</summary>
+    /// <summary>The first followed height. Lower blocks are stored only on demand.</summary>
     public ulong From { get; init; }
+
+    /// <summary>Time since fork choice started.</summary>
+    public TimeSpan Uptime { get; init; }
 
     /// <summary>True if there are no gossip peers.</summary>
     public bool IsGossipUnavailable { get; init; }
 
-    /// <summary>True unless the sequencer's next block is overdue.</summary>
-    public bool IsSequencerSigning => Inputs.HighestSigned is { Number: var tip }
-        && Silence < ForkChoiceTimeouts.Default.SequencerSilence + (Chain.TimeOf(tip + 1) - Chain.TimeOf(tip));
+    /// <summary>The finalized head before this computation.</summary>
+    public BlockId? Finalized => Inputs.Finalized?.Id;
 
-    /// <summary>True after hours without a signature.</summary>
-    public bool IsSequencerAbsent => Inputs.IsSequencerAbsent(Now);
+    public ulong FinalizedHeight => Finalized?.Number ?? Chain.Genesis.Number;
 
-    /// <summary>True if finality requires a signed descendant.</summary>
-    public bool IsSignatureExpected => Inputs.HasSeenSignature ? !IsSequencerAbsent
-        : Options is not { Signer: null, L1: null } && !IsGossipUnavailable
-            && Silence < ForkChoiceTimeouts.Default.FirstSignature;
+    public DateTimeOffset WallClock => Now.TimeOfDay(Inputs.ClockAdjustment);
 
-    private TimeSpan Silence => Now - Inputs.LastSignedAt;
+    /// <summary>True if gossip is configured, whether or not it works now.</summary>
+    public bool HasGossip => Options is not { Signer: null, L1: null };
+
+    /// <summary>True if the finality mode is <see cref="FinalityMode.Proven"/>, by configuration or by default.</summary>
+    public bool NeedsProof => Options.Finality is { } mode
+        ? mode == FinalityMode.Proven
+        : Chain.Network is not null || Inputs.HasSeenSignature || Inputs.HasSeenLiveL1;
+
+    /// <summary>True while the default finality mode is undecided, because gossip may still deliver a first block.</summary>
+    public bool AwaitsFirstSignature => Options.Finality is null && !NeedsProof && HasGossip && !IsGossipUnavailable
+        && Uptime < ForkChoiceTimeouts.Default.FirstSignature;
+
+    /// <summary>True if other chains can invalidate this chain's blocks.</summary>
+    public bool HasInterop => Networks.HasInterop(Chain.ChainId, WallClock)
+        || (Chain.Forks[Fork.Lagoon] <= (ulong)WallClock.ToUnixTimeSeconds() && Sources.All.Any(static b => b.HasInterop));
+
+    /// <summary>True unless the next block of a signed branch is overdue.</summary>
+    public bool IsSigning(SignedBranch branch)
+    {
+        ulong tip = branch.Tip.Id.Number;
+        return Now - branch.ReceivedAt < ForkChoiceTimeouts.Default.SequencerSilence
+            + (Chain.TimeOf(tip + 1) - Chain.TimeOf(tip));
+    }
+
+    /// <summary>True if links show that a block is on the finalized branch, as far down as blocks are kept.</summary>
+    public bool ExtendsFinalized(BlockId block)
+    {
+        if (Finalized is not { } final || final == Chain.Genesis) return true;
+        if (Ancestry.Diverge(block, final)) return false;
+        ulong lowest = Ancestry.AncestorAt(block, final.Number).Number;
+        return lowest <= final.Number || lowest < From;
+    }
+
+    /// <summary>Returns a block's timestamp. A development chain may not keep its schedule.</summary>
+    public ulong TimestampOf(BlockId block) =>
+        Ancestry.Find(block) is { Block.Timestamp: > 0 and var timestamp } ? timestamp : Chain.TimestampOf(block.Number);
+
+    /// <summary>Returns the height of the last block before a Unix time.</summary>
+    public ulong HeightBefore(ulong time) => Chain.ExpectedNumberAt(Math.Max(time, 1) - 1) ?? Chain.Genesis.Number;
 }

@@ -5,12 +5,11 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Sync.Heads.ForkChoice;
 
-/// <summary>The immutable inputs of fork choice: signed blocks, source reports, client results and previous decisions.</summary>
+/// <summary>The immutable inputs of fork choice: signed blocks, client results and previous decisions.</summary>
 public sealed record ForkChoiceStore
 {
     private const int SignedMax = 32;
     private const int ReplacedMax = 64;
-    private const int SourceBlocksMax = 32;
     private const int ClientsMax = 1_024;
     private const int InvalidMax = 8;
 
@@ -18,51 +17,29 @@ public sealed record ForkChoiceStore
 
     public ImmutableList<SignedBranch> Signed { get; init; } = [];
 
-    /// <summary>When a recent signed block was last received, or when this process started.</summary>
-    public Instant LastSignedAt { get; init; }
-
-    /// <summary>When the highest signed block was received, recent or not. Not persisted.</summary>
-    public Instant HighestSignedAt { get; init; }
-
     /// <summary>Total adjustment of the wall clock since the monotonic clock started.</summary>
     public TimeSpan ClockAdjustment { get; init; }
-
-    /// <summary>True if the sequencer was absent in the last reconcile pass, so that a restart does not reset the wait.</summary>
-    public bool IsSequencerInactive { get; init; }
 
     /// <summary>True if a signed block was ever received.</summary>
     public bool HasSeenSignature { get; init; }
 
-    /// <summary>The result of the sources' last vote. Not persisted.</summary>
-    public QuorumHeads Quorum { get; init; }
+    /// <summary>True if a source ever reported a recent L1 head.</summary>
+    public bool HasSeenLiveL1 { get; init; }
 
-    /// <summary>What is remembered about each configured source, and about removed ones that may be on a dead branch.</summary>
-    public ImmutableList<SourceRecord> Sources { get; init; } = [];
-
-    /// <summary>The last unsafe head that the sources reported.</summary>
+    /// <summary>The sources' highest tip on the head's chain, so that its backfill continues after a restart.</summary>
     public L2BlockRef? Unsafe { get; init; }
 
-    /// <summary>The last safe head on which the sources agreed.</summary>
+    /// <summary>The safe head.</summary>
     public L2BlockRef? Safe { get; init; }
 
-    /// <summary>True if an op-supernode reported <see cref="Safe"/>.</summary>
-    public bool IsSupernode { get; init; }
-
-    /// <summary>Blocks that the sources reported, ascending, up to their safe head.</summary>
-    public ImmutableList<L2BlockRef> SourceBlocks { get; init; } = [];
+    public OutdatedBranch? Outdated { get; init; }
 
     /// <summary>The execution clients, by node name.</summary>
     public ImmutableDictionary<string, ClientObservation> Clients { get; init; } =
         ImmutableDictionary<string, ClientObservation>.Empty;
 
-    /// <summary>Signed blocks that the sources' branch has replaced.</summary>
+    /// <summary>Blocks that interop has replaced.</summary>
     public ImmutableList<BlockId> Replaced { get; init; } = [];
-
-    /// <summary>See <see cref="SourceDivergence.Since"/>.</summary>
-    public ulong? DivergedAt { get; init; }
-
-    /// <summary>See <see cref="SourceDivergence.Confirmed"/>.</summary>
-    public ulong? Disputed { get; init; }
 
     /// <summary>The top of the last range that an administrator requested.</summary>
     public L2BlockRef? AdminTarget { get; init; }
@@ -73,18 +50,19 @@ public sealed record ForkChoiceStore
     /// <summary>The highest signed block, valid or not.</summary>
     public BlockId? HighestSigned => Signed.MaxBy(static s => s.Tip.Id.Number)?.Tip.Id;
 
+    /// <summary>The tips of the signed branches, in the order of their arrival.</summary>
+    public IEnumerable<BlockId> SignedTips => Signed.Select(static s => s.Tip.Id);
+
     /// <summary>All blocks in the store whose parent is known.</summary>
-    public L2BlockRef?[] Blocks =>
-    [
-        .. Signed.Select(static s => s.Tip), .. SourceBlocks,
-        Unsafe, Safe, AdminTarget, Finalized, Quorum.Unsafe, Quorum.Safe, Quorum.Finalized, Quorum.At,
-    ];
+    public L2BlockRef?[] Blocks => [.. Signed.Select(static s => s.Tip), Unsafe, Safe, AdminTarget, Finalized];
+
+    /// <summary>The decisions that are persisted before they take effect.</summary>
+    internal (BlockId? Safe, BlockId? Finalized, OutdatedBranch? Outdated, bool IsLive) Decisions =>
+        (Safe?.Id, Finalized?.Id, Outdated, HasSeenSignature || HasSeenLiveL1);
 
     /// <summary>Adapts persisted inputs to a new process. The clock may have been set back in between.</summary>
     public ForkChoiceStore Restore(Instant now) => this with
     {
-        LastSignedAt = IsSequencerInactive ? now - Timeouts.SequencerAbsence : now,
-        HighestSignedAt = default,
         ClockAdjustment = default,
         Signed = [.. Signed.Select(s => s with { ReceivedAt = Earlier(s.ReceivedAt, now) })],
         Clients = Clients.ToImmutableDictionary(static c => c.Key, c => c.Value with
@@ -99,44 +77,25 @@ public sealed record ForkChoiceStore
     public bool IsRecent(DateTimeOffset blockTime, Instant now) =>
         now.TimeOfDay(ClockAdjustment) - blockTime <= Timeouts.SignatureAge;
 
-    /// <summary>True after hours without a new signed block. Late ones count too, because our clock may be ahead.</summary>
-    public bool IsSequencerAbsent(Instant now) =>
-        now - (HighestSignedAt > LastSignedAt ? HighestSignedAt : LastSignedAt) >= Timeouts.SequencerAbsence;
-
-    /// <summary>Adds a signed block, which replaces its parent as the tip of its branch.</summary>
-    public ForkChoiceStore WithSignedBlock(L2BlockRef block, bool isRecent, Instant now)
+    /// <summary>Adds a signed block, which replaces its parent as the tip of its branch. Every silo reports it.</summary>
+    public ForkChoiceStore WithSignedBlock(L2BlockRef block, Instant now)
     {
-        if (block.Id.Number <= Finalized?.Id.Number) return this with { HasSeenSignature = true };
-        ForkChoiceStore updated = this with { HasSeenSignature = true, LastSignedAt = isRecent ? now : LastSignedAt };
-        if (Signed.Exists(s => s.Tip.Id == block.Id)) return updated;
+        bool isKnown = Signed.Exists(s => s.Tip.Id == block.Id || s.Tip.ParentHash == block.Id.Hash);
+        if (isKnown || block.Id.Number <= Finalized?.Id.Number) return this with { HasSeenSignature = true };
         ImmutableList<SignedBranch> signed = Signed.RemoveAll(s => s.Tip.Id.Hash == block.ParentHash)
             .Add(new SignedBranch(block, now));
-        return updated with
+        return this with
         {
-            HighestSignedAt = block.Id.Number <= HighestSigned?.Number ? HighestSignedAt : now,
+            HasSeenSignature = true,
             Signed = signed.Count <= SignedMax ? signed : signed.Remove(signed.MinBy(static s => s.Tip.Id.Number)!),
         };
     }
 
-    /// <summary>Applies the result of the sources' vote.</summary>
-    public ForkChoiceStore WithQuorum(in QuorumHeads quorum)
+    /// <summary>Records that the chain is live if a source reports a recent L1 head.</summary>
+    public ForkChoiceStore WithL1Times(SourceBallots sources, Instant now)
     {
-        L2BlockRef? safe = quorum.Safe ?? Safe;
-        SortedDictionary<ulong, L2BlockRef> reported = [];
-        L2BlockRef? at = quorum.Safe is null ? null : quorum.At;   // otherwise it may be on another branch
-        foreach (L2BlockRef? block in (L2BlockRef?[])[.. SourceBlocks, quorum.Finalized, quorum.Safe, at])
-        {
-            if (block is { } b && !(b.Id.Number > safe?.Id.Number)) reported[b.Id.Number] = b;
-        }
-
-        return this with
-        {
-            Quorum = quorum,
-            Unsafe = quorum.Unsafe ?? Unsafe,
-            Safe = safe,
-            IsSupernode = quorum.Safe is null ? IsSupernode : quorum.IsSupernode,
-            SourceBlocks = [.. reported.Values],
-        };
+        ulong oldest = (ulong)Math.Max(0, (now.TimeOfDay(ClockAdjustment) - Timeouts.LiveL1Age).ToUnixTimeSeconds());
+        return !HasSeenLiveL1 && sources.Reports.Any(r => r.L1Time > oldest) ? this with { HasSeenLiveL1 = true } : this;
     }
 
     /// <summary>Applies a client's status. Its earlier INVALID votes count until its run changes.</summary>
@@ -144,27 +103,16 @@ public sealed record ForkChoiceStore
     {
         ClientObservation? before = Clients.GetValueOrDefault(status.Node);
         if (before is null && Clients.Count >= ClientsMax) return this;
-        ClientPendingBlock? pending = status.IsWitness || status.Executed is not { } head ? null
-            : before?.Status.Run == status.Run && before.Pending?.On == head ? before.Pending : new ClientPendingBlock(head, now);
-
-        // A rewound client has still executed its previous blocks, unless it now rejects one. A witness cannot reject, so only
-        // its current head counts.
-        if (before?.Status.Executed is { } had && had.Number > (status.Executed?.Number ?? 0)
-            && !(status.Refused?.Number <= had.Number) && (!status.IsWitness || status.Executed is null))
-        {
-            status = status with { Executed = had };
-        }
-
-        ImmutableList<InvalidBlockVote> invalid = before?.Status.Run == status.Run ? before.Invalid : [];
+        before ??= new ClientObservation(status, [], now);
+        if (before.Status.Run != status.Run) before = RetractVotes(before);
+        ClientPendingBlock? pending = null;
+        if (status is { IsWitness: false, Executed: { } head })
+            pending = before.Pending?.On == head ? before.Pending : new ClientPendingBlock(head, now);
+        ImmutableList<InvalidBlockVote> invalid = before.Invalid;
         if (status.Refused is { } block && !invalid.Exists(i => i.Block == block))
             invalid = LimitVotes(invalid.Add(new InvalidBlockVote(block, now)), static i => i.Block);
-        ImmutableList<BlockId>? retracted = before is null || before.Status.Run == status.Run || before.Invalid.IsEmpty
-            ? before?.Retracted
-            : LimitVotes([.. (before.Retracted ?? []).Union(before.Invalid.Select(static i => i.Block))], static b => b);
-        return this with
-        {
-            Clients = Clients.SetItem(status.Node, new ClientObservation(status, invalid, now, pending, retracted))
-        };
+        ClientObservation after = new(KeepExecuted(status, before.Status.Executed), invalid, now, pending, before.Retracted);
+        return this with { Clients = Clients.SetItem(status.Node, after) };
     }
 
     /// <summary>Removes clients that are no longer reported.</summary>
@@ -175,58 +123,67 @@ public sealed record ForkChoiceStore
         return gone.Length == 0 ? this : this with { Clients = Clients.RemoveRange(gone) };
     }
 
-    /// <summary>Discards the reports of the trusted sources, after the last one was removed.</summary>
-    public ForkChoiceStore ClearSources() => (Quorum.IsEmpty, Unsafe, Safe, Replaced.Count) is (true, null, null, 0) ? this
-        : this with
-        {
-            Quorum = default,
-            Unsafe = null,
-            Safe = null,
-            SourceBlocks = [],
-            Replaced = [],
-            DivergedAt = null,
-            Disputed = null
-        };
+    /// <summary>Discards what the trusted sources have reported, after the last one was removed.</summary>
+    public ForkChoiceStore ClearSources() => Unsafe is null && Safe?.Id == Finalized?.Id && Replaced.IsEmpty
+        ? this
+        : this with { Unsafe = null, Safe = Finalized, Replaced = [] };
 
-    /// <summary>Records the decisions of a fork choice result, and prunes inputs below the finalized head.</summary>
-    public ForkChoiceStore Apply(ForkChoiceResult choice, AncestryIndex ancestry, ChainSpec chain, Instant now)
+    /// <summary>Records the decisions of a fork choice result, and prunes the inputs that it has made obsolete.</summary>
+    internal ForkChoiceStore Apply(ForkChoiceResult choice, L2BlockRef? safe, L2BlockRef? finalized, ForkChoiceContext context)
     {
+        AncestryIndex ancestry = context.Ancestry;
         BlockId? top = HighestSigned;
-        L2BlockRef? final = choice.Finalized is not { } id || id == Finalized?.Id ? Finalized
-            : Array.Find(Blocks, b => b?.Id == id) ?? ancestry.Find(id)?.Block
-                ?? new L2BlockRef(id, default, chain.TimestampOf(id.Number), null, 0);
-        ulong settled = final?.Id.Number ?? 0;
+        ulong settled = finalized?.Id.Number ?? 0;
         return this with
         {
-            Finalized = final,
-            IsSequencerInactive = IsSequencerAbsent(now),
-            DivergedAt = choice.Divergence.Since,
-            Disputed = choice.Divergence.Confirmed > settled ? choice.Divergence.Confirmed : null,
-            Replaced = [.. choice.Replaced.Where(r => r.Number > settled).TakeLast(ReplacedMax)],
-            Signed = Signed.RemoveAll(
-                s => s.Tip.Id != top && (s.Tip.Id.Number <= settled || ancestry.Descends(top!.Value, s.Tip.Id))),
-            Clients = Clients.Values.Any(
-                c => c.Invalid.Exists(i => i.Block.Number <= settled) || c.Retracted?.Exists(b => b.Number <= settled) == true)
-                ? Clients.ToImmutableDictionary(static c => c.Key, c => c.Value with
-                {
-                    Invalid = c.Value.Invalid.RemoveAll(i => i.Block.Number <= settled),
-                    Retracted = c.Value.Retracted?.RemoveAll(b => b.Number <= settled),
-                })
-                : Clients,
-            SourceBlocks = Trim(
-                SourceBlocks.RemoveAll(
-                    n => n.Id.Number < settled || ancestry.Relate(Safe?.Id, n.Id) == Ancestry.Diverged),
-                choice.Divergence.FirstDivergent),
+            Unsafe = context.Sources.Reports.Any() ? FindReportedTip(choice.Head, context) : Unsafe,
+            Safe = safe,
+            Finalized = finalized,
+            Outdated = choice.Outdated,
+            AdminTarget = IsAbandoned(AdminTarget?.Id) ? null : AdminTarget,
+            Replaced = [.. choice.Replaced.TakeLast(ReplacedMax)],
+            Signed = Signed.RemoveAll(s => IsAbandoned(s.Tip.Id)
+                || (s.Tip.Id != top && (s.Tip.Id.Number <= settled || ancestry.Descends(top, s.Tip.Id)))),
+            Clients = PruneVotes(settled),
         };
+
+        bool IsAbandoned(BlockId? block) => ancestry.Descends(block, choice.Abandoned);
     }
 
-    /// <summary>Limits the reported blocks to those around the fork point.</summary>
-    private static ImmutableList<L2BlockRef> Trim(ImmutableList<L2BlockRef> reported, BlockId? differs)
+    private static L2BlockRef? FindReportedTip(BlockId? head, ForkChoiceContext context) => context.Sources.Reports
+        .Select(static r => r.Unsafe ?? r.Safe).OrderByDescending(static b => b?.Id.Number)
+        .FirstOrDefault(b => context.Ancestry.Descends(head, b?.Id));
+
+    private ImmutableDictionary<string, ClientObservation> PruneVotes(ulong finalized)
     {
-        if (reported.Count <= SourceBlocksMax) return reported;
-        int at = differs is { } d ? reported.FindIndex(n => n.Id == d) + 1 : reported.Count;
-        int first = Math.Max(0, at - (SourceBlocksMax / 2));
-        return reported.GetRange(first, Math.Min(SourceBlocksMax, reported.Count - first));
+        bool hasObsolete = Clients.Values.Any(
+            c => c.Invalid.Exists(i => i.Block.Number <= finalized) || c.Retracted?.Exists(b => b.Number <= finalized) == true);
+        if (!hasObsolete) return Clients;
+        return Clients.ToImmutableDictionary(static c => c.Key, c => c.Value with
+        {
+            Invalid = c.Value.Invalid.RemoveAll(i => i.Block.Number <= finalized),
+            Retracted = c.Value.Retracted?.RemoveAll(b => b.Number <= finalized),
+        });
+    }
+
+    private static ClientObservation RetractVotes(ClientObservation client) => client with
+    {
+        Invalid = [],
+        Pending = null,
+        Retracted = client.Invalid.IsEmpty
+            ? client.Retracted
+            : LimitVotes([.. (client.Retracted ?? []).Union(client.Invalid.Select(static i => i.Block))], static b => b),
+    };
+
+    /// <summary>
+    /// A rewound client has still executed its previous blocks, unless it now rejects one. A witness cannot reject, so only its
+    /// current head counts.
+    /// </summary>
+    private static ClientHeadStatus KeepExecuted(ClientHeadStatus status, BlockId? previous)
+    {
+        bool isKept = previous is { } had && had.Number > (status.Executed?.Number ?? 0)
+            && !(status.Refused?.Number <= had.Number) && (!status.IsWitness || status.Executed is null);
+        return isKept ? status with { Executed = previous } : status;
     }
 
     /// <summary>Keeps the latest votes, and the lowest one because it holds finality.</summary>

@@ -6,21 +6,24 @@ public sealed record ForkChoiceTimeouts
     public static ForkChoiceTimeouts Default { get; } = new();
 
     /// <summary>
-    /// The sequencer has stopped once its next block is this late. It has confirmed its branch once it has signed this much more
-    /// of it during a conflict. Longer than a sequencer failover.
+    /// The sequencer has stopped once its next block is this late. Longer than a sequencer failover. Also how long the sources
+    /// may be on another branch before that is reported.
     /// </summary>
     public TimeSpan SequencerSilence { get; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>Maximum age of a signed block that proves where the sequencer is. It may have left an older one.</summary>
+    /// <summary>Maximum age of a signed block at which the followed chain starts.</summary>
     public TimeSpan SignatureAge { get; } = TimeSpan.FromSeconds(30);
 
-    /// <summary>
-    /// After this long without a signature, finality no longer requires one: the key has probably changed. Also the time that
-    /// the sequencer has to adopt an interop replacement, which has taken 45 minutes.
-    /// </summary>
-    public TimeSpan SequencerAbsence { get; } = TimeSpan.FromHours(3);
+    /// <summary>Time that the sequencer has to adopt an interop replacement, which has taken 45 minutes.</summary>
+    public TimeSpan ReplacementLimit { get; } = TimeSpan.FromHours(3);
 
-    /// <summary>How long finality waits for the first signature ever, while there are gossip peers.</summary>
+    /// <summary>Delay before a reorg to a branch that is not higher. A canonical branch usually overtakes much sooner.</summary>
+    public TimeSpan ReorgDelay { get; } = TimeSpan.FromMinutes(10);
+
+    /// <summary>Maximum age of a source's L1 head that shows that the chain is live.</summary>
+    public TimeSpan LiveL1Age { get; } = TimeSpan.FromMinutes(10);
+
+    /// <summary>How long the default finality mode waits for a first signature, while there are gossip peers.</summary>
     public TimeSpan FirstSignature { get; } = TimeSpan.FromMinutes(10);
 
     /// <summary>The same without gossip peers. Some instances have only a trusted source.</summary>
@@ -32,16 +35,10 @@ public sealed record ForkChoiceTimeouts
     /// </summary>
     public TimeSpan ReportLifetime { get; } = TimeSpan.FromSeconds(30);
 
-    /// <summary>
-    /// How long the vote waits for a lagging source: some op-nodes wait for 10 L1 confirmations. Also how long a source counts as
-    /// flapping after it last alternated between branches.
-    /// </summary>
+    /// <summary>How long the vote waits for a lagging source: some op-nodes wait for 10 L1 confirmations.</summary>
     public TimeSpan SourceLag { get; } = TimeSpan.FromMinutes(3);
 
-    /// <summary>
-    /// How long a missing vote is awaited: that of any source after the sources have disagreed, or of a client whose head is
-    /// right below a rejected block.
-    /// </summary>
+    /// <summary>How long the vote of a client is awaited whose head is right below a rejected block.</summary>
     public TimeSpan MissingVote { get; } = TimeSpan.FromHours(1);
 
     /// <summary>Time for other clients to execute a block that two have rejected.</summary>

@@ -2,11 +2,11 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Sync.Heads.ForkChoice;
 
-/// <summary>Backfills the gaps below the head, and the blocks needed to resolve a candidate's ancestry.</summary>
+/// <summary>Backfills the gaps below the head, and the blocks that fork choice needs to resolve ancestry.</summary>
 /// <remarks>
 /// <code>
-/// ====|......Chain......|==|..Beside..|==H      one range per purpose
-///       \...Branch...|==|==|                    where another block is canonical, down to the fork point
+/// F..Below..|====|......Chain......|==|..Beside..|==H      one range per purpose
+///                  \...Branch...|==|==|                    where another block is canonical, down to the fork point
 /// </code>
 /// A range is kept while its top is on the head's chain. A stuck one is replaced by one anchored at the missing block.
 /// </remarks>
@@ -15,8 +15,14 @@ internal sealed class HeadBackfill(IBackfillRanges ranges)
     /// <summary>Minimum number of blocks to fetch when the fork point of a branch is unknown.</summary>
     private const ulong StepMin = 256;
 
+    /// <summary>Number of blocks to fetch in the search for a fork point, which is usually near the safe block.</summary>
+    private const ulong SearchStep = 32;
+
     private readonly HashSet<BlockId> _unavailable = [];   // no peer served these on the last attempt
-    private (BlockId? Block, Instant Since) _pending;      // the last target, if it was not stored
+    private (BlockId? Block, Instant Since) _pending;
+
+    /// <summary>The last target, if it was not stored.</summary>
+    public BlockId? Pending => _pending.Block;
 
     /// <summary>
     /// Selects the block to sync to while the head is not stored. An earlier head stays the target until it arrives: slow or
@@ -51,29 +57,31 @@ internal sealed class HeadBackfill(IBackfillRanges ranges)
     /// <param name="contiguous">The top of the contiguous canonical chain.</param>
     /// <param name="runs">The canonical runs from the first followed height on.</param>
     /// <param name="lowest">The first block above genesis.</param>
+    /// <param name="proof">The missing blocks between the followed chain and the sources' heads below it, or null.</param>
     /// <returns>The record with the open ranges.</returns>
     public async ValueTask<PersistedHeadState> RunAsync(
         PersistedHeadState record, AncestryIndex ancestry, ForkChoiceResult choice,
         HeadBranchStatus branch, BlockId? contiguous, IReadOnlyList<BlockRun> runs,
-        ulong lowest)
+        ulong lowest, Gap? proof)
     {
         // Sorted, because dictionary order differs between processes.
         KeyValuePair<string, Gap>[] backfills = [.. record.Backfills.OrderBy(static f => f.Key, StringComparer.Ordinal)];
         Dictionary<string, BackfillProgress> progressById = [];
+        BlockId? running = null;
         foreach ((string id, Gap gap) in backfills)
         {
             BackfillProgress progress = progressById[id] = await ranges.FindAsync(id);
             if (gap.IsClaim && IsUnavailable(progress)) _unavailable.Add(gap.Top);
+            if (gap.IsClaim && progress is { IsOver: false, IsStuck: false }) running = gap.Top;
         }
 
-        Gap? claim = FindClaim(ancestry, choice, lowest);
+        Gap? claim = FindClaim(ancestry, choice, lowest, running);
         List<Gap> open = [];
         foreach ((string id, Gap gap) in backfills)
         {
             BackfillProgress progress = progressById[id];
-            (BlockId? tip, BlockId? missing) = gap.IsClaim ? (claim?.Top, claim?.Top) : (choice.Head, branch.Missing);
-            bool isCovered = missing is { } m && (gap.IsClaim ? gap.Range.Contains(m.Number) : gap.Range.First <= m.Number);
-            bool isWanted = (!gap.IsClaim && !branch.IsDone) || (isCovered && (gap.Top == missing || !progress.IsStuck));
+            BlockId? tip = gap.IsClaim ? claim?.Top : choice.Head;
+            bool isWanted = IsWanted(gap, progress, branch, claim, proof);
             if (isWanted && !progress.IsOver && ancestry.Relate(tip, gap.Top) != Ancestry.Diverged)
             {
                 open.Add(gap);
@@ -84,7 +92,8 @@ internal sealed class HeadBackfill(IBackfillRanges ranges)
             record = record with { Backfills = record.Backfills.Remove(id) };
         }
 
-        foreach (Gap? wanted in (Gap?[])[FindGap(record, ancestry, choice, branch, contiguous, runs, lowest, open), claim])
+        Gap? missing = FindGap(record, ancestry, choice, branch, contiguous, runs, lowest, open);
+        foreach (Gap? wanted in (Gap?[])[missing, claim, proof])
         {
             if (wanted is not { } gap || open.Exists(g => g.HasSamePurpose(gap))) continue;
             if (await ranges.PostAsync(gap) is { } posted)
@@ -92,6 +101,18 @@ internal sealed class HeadBackfill(IBackfillRanges ranges)
         }
 
         return record;
+    }
+
+    private static bool IsWanted(Gap gap, BackfillProgress progress, HeadBranchStatus branch, Gap? claim, Gap? proof)
+    {
+        if (gap.IsClaim || gap.Purpose == GapPurpose.Below)
+        {
+            Gap? needed = gap.IsClaim ? claim : proof;
+            return needed is { Top: var top } && gap.Range.Contains(top.Number) && (gap.Top == top || !progress.IsStuck);
+        }
+
+        return !branch.IsDone
+            || (branch.Missing is { } missing && gap.Range.First <= missing.Number && (gap.Top == missing || !progress.IsStuck));
     }
 
     private static bool IsUnavailable(BackfillProgress progress) => progress is { IsOver: false, Stored: 0, IsStuck: true };
@@ -103,7 +124,7 @@ internal sealed class HeadBackfill(IBackfillRanges ranges)
         ulong lowest, List<Gap> open)
     {
         if (branch.Missing is not { } missing) return null;
-        Gap[] backfills = [.. open.Where(static g => !g.IsClaim)];
+        Gap[] backfills = [.. open.Where(static g => !g.IsClaim && g.Purpose != GapPurpose.Below)];
         if (Array.Exists(backfills, g => g.Range.Contains(missing.Number))) return null;
         if (missing.Number < record.From || runs.Any(r => r.Range.Contains(missing.Number)))
         {
@@ -129,14 +150,17 @@ internal sealed class HeadBackfill(IBackfillRanges ranges)
     }
 
     /// <summary>Finds untrusted blocks that are needed to resolve ancestry. Unavailable ones are retried last.</summary>
-    private Gap? FindClaim(AncestryIndex ancestry, ForkChoiceResult choice, ulong lowest)
+    /// <param name="running">The top of the open range. It continues, or each new candidate would restart the search.</param>
+    private Gap? FindClaim(AncestryIndex ancestry, ForkChoiceResult choice, ulong lowest, BlockId? running)
     {
-        if (choice.Divergence.BlockToFetch is { } unread)
-            return new Gap(new BlockRange(unread.Number, unread.Number), unread.Hash, IsClaim: true);
-        ulong above = Math.Max(lowest, choice.Safe?.Number + 1 ?? 0);
+        ulong above = Math.Max(lowest, choice.Rejected.Select(static r => r.Number + 1).DefaultIfEmpty().Min());
+        IEnumerable<BlockId> candidates =
+            running is { } top && choice.Unresolved.Count > 0 ? choice.Unresolved.Prepend(top) : choice.Unresolved;
         for (int pass = 0; pass < 2; pass++, _unavailable.Clear())
         {
-            foreach (BlockId block in choice.Unresolved)
+            if (choice.BlockToFetch is { } unread && !_unavailable.Contains(unread))
+                return new Gap(Below(unread, SearchStep, lowest), unread.Hash, IsClaim: true);
+            foreach (BlockId block in candidates)
             {
                 BlockId at = ancestry.AncestorAt(block, above - 1);
                 if (at.Number >= above && !_unavailable.Contains(at))

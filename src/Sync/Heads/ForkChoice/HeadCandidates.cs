@@ -2,67 +2,55 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Sync.Heads.ForkChoice;
 
-/// <summary>The trusted blocks from which the unsafe head is selected.</summary>
-/// <param name="safe">The head must descend from this block.</param>
-/// <param name="rejected">The head must descend from none of these.</param>
-/// <param name="requiresAncestryCheck">True if a candidate is skipped until its ancestry is known.</param>
-/// <param name="from">The first stored height. No links lead to a safe block below it.</param>
-internal sealed class HeadCandidates(
-    AncestryIndex ancestry, BlockId? safe, IReadOnlyList<BlockId> rejected, bool requiresAncestryCheck, ulong from)
+/// <summary>Checks candidates for the unsafe head against the finalized head and the rejected blocks.</summary>
+internal sealed class HeadCandidates(ForkChoiceContext context, IReadOnlyList<BlockId> rejected)
 {
-    private readonly List<BlockId> _blocks = [];
+    private readonly AncestryIndex _ancestry = context.Ancestry;
 
-    /// <summary>Adds a candidate. At equal height, the earlier one wins.</summary>
-    public void Add(BlockId? block)
-    {
-        if (block is { } b && !_blocks.Contains(b)) _blocks.Add(b);
-    }
+    /// <summary>True if a block can be the head as it is.</summary>
+    public bool IsEligible(BlockId block) => Trim(block) == block && FitsFinalized(block) && !IsUnresolved(block);
 
     /// <summary>
-    /// Selects the highest eligible candidate. One on a rejected branch is replaced by the rejected block's parent.
+    /// Selects the highest eligible candidate. A rejected branch ends at the rejected block's parent. At equal height that parent
+    /// wins, because only a client there can show that the block is valid; otherwise the earlier candidate wins.
     /// </summary>
-    /// <param name="canonicalHead">
-    /// The top of the canonical chain. At equal height it loses only to the parent of a rejected block, because only a client at
-    /// that parent can show that the block is valid.
-    /// </param>
-    public (BlockId? Head, List<BlockId> Unresolved) Choose(BlockId? canonicalHead)
+    /// <returns>The block, and the higher candidates whose ancestry is unknown.</returns>
+    public (BlockId? Head, List<BlockId> Unresolved) Choose(IEnumerable<BlockId> candidates)
     {
         List<BlockId> unresolved = [];
-        List<BlockId> parents = [];
-        if (canonicalHead is { } current)
+        IEnumerable<BlockId> ranked =
+            from candidate in candidates
+            let block = Trim(candidate)
+            where block is not null
+            orderby block.Value.Number descending, block == candidate
+            select block.Value;
+        foreach (BlockId block in ranked.Distinct().Where(FitsFinalized))
         {
-            _blocks.Remove(current);
-            _blocks.Insert(0, current);
-        }
-
-        while (_blocks.Count > 0)
-        {
-            BlockId block = _blocks.MaxBy(b => (b.Number, parents.Contains(b)));   // on a tie, the first in the list
-            _blocks.Remove(block);
-            if (block.Number < safe?.Number) break;
-            Ancestry toSafe = safe is null ? Ancestry.SameBranch : ancestry.Relate(block, safe);
-            bool isRejected = false;
-            bool isUnknown = toSafe == Ancestry.Unknown && safe is { } s && s.Number + 1 >= from;
-            foreach (BlockId root in rejected.Where(w => w.Number <= block.Number))
-            {
-                Ancestry toRoot = ancestry.Relate(block, root);
-                isUnknown |= toRoot == Ancestry.Unknown;
-                if (toRoot != Ancestry.SameBranch) continue;
-                isRejected = true;
-                BlockId below = ancestry.AncestorAt(root, root.Number - Math.Min(1, root.Number));
-                if (below == root) continue;
-                parents.Add(below);
-                Add(below);
-            }
-
-            if (toSafe == Ancestry.Diverged || isRejected) continue;
-            if (!requiresAncestryCheck || !isUnknown) return (block, unresolved);
+            if (!IsUnresolved(block)) return (block, unresolved);
             unresolved.Add(block);
         }
 
-        if (safe is not null || unresolved.Count == 0) return (safe, unresolved);
-        BlockId best = unresolved[0];
-        unresolved.RemoveAt(0);
-        return (best, unresolved);
+        return (null, unresolved);
     }
+
+    /// <summary>Returns the highest ancestor that descends from no rejected block; null if it is not known.</summary>
+    private BlockId? Trim(BlockId block)
+    {
+        foreach (BlockId root in rejected)
+        {
+            if (!_ancestry.Descends(block, root)) continue;
+            block = _ancestry.AncestorAt(root, root.Number - Math.Min(1, root.Number));
+            if (block == root) return null;
+        }
+
+        return block;
+    }
+
+    private bool FitsFinalized(BlockId block) =>
+        block.Number >= context.FinalizedHeight && !_ancestry.Diverge(block, context.Finalized);
+
+    /// <summary>No links lead to a rejected block below the followed heights.</summary>
+    private bool IsUnresolved(BlockId block) => rejected.Any(
+        root => root.Number <= block.Number && root.Number + 1 >= context.From
+            && _ancestry.Relate(block, root) == Ancestry.Unknown);
 }

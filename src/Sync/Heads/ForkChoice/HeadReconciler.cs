@@ -20,10 +20,11 @@ public sealed class HeadReconciler(
     ChainSpec chain, FollowOptions following, IHeadStore store, IBackfillRanges ranges, Func<PersistedHeadState, ValueTask> write,
     PersistedHeadState record, Instant now)
 {
-    /// <summary>
-    /// Interval between reconcile passes without new input: while blocks are missing or rejected, and otherwise.
-    /// </summary>
-    private static readonly TimeSpan BusyInterval = TimeSpan.FromSeconds(2), IdleInterval = TimeSpan.FromSeconds(10);
+    /// <summary>Interval between reconcile passes without new input, while blocks are missing or rejected.</summary>
+    private static readonly TimeSpan BusyInterval = TimeSpan.FromSeconds(2);
+
+    /// <summary>The same interval at all other times.</summary>
+    private static readonly TimeSpan IdleInterval = TimeSpan.FromSeconds(10);
 
     /// <summary>Minimum interval for persisting inputs, which are soon received again after a crash.</summary>
     private static readonly TimeSpan WriteInterval = TimeSpan.FromSeconds(5);
@@ -33,11 +34,14 @@ public sealed class HeadReconciler(
     // None of this needs to survive a restart.
     private readonly StoredBranches _stored = new(store, chain);
     private readonly HeadBackfill _fetch = new(ranges);
+    private readonly Instant _startedAt = now;
+    private ForkChoiceResult _previous = new();
     private PersistedHeadState _written = record;
     private Instant _writtenAt = now;
     private Instant _nextReconcile = now;
     private Instant _contiguousAt = now;   // when the chain was last contiguous up to the head
     private Instant? _headMissingSince;    // since when the sync target is not canonical
+    private BlockId? _storedHead;
     private long _sourcesSeen;
     private bool _isDirty = true;   // there is input that no reconcile pass has seen
 
@@ -85,7 +89,7 @@ public sealed class HeadReconciler(
         bool isFirst = isRecent || (Sources.Version == _sourcesSeen && Record.Inputs.Unsafe is null);
         if (Record.From is null && isFirst) Record = Record.WithStart(block.Id, chain, following.Depth);
         ImmutableList<SignedBranch> known = Record.Inputs.Signed;
-        Record = Record with { Inputs = Record.Inputs.WithSignedBlock(block, isRecent, now) };
+        Record = Record with { Inputs = Record.Inputs.WithSignedBlock(block, now) };
         if (Record.Inputs.Signed == known) return;   // already reported by another silo
         bool wasDirty = _isDirty;
         _isDirty = true;
@@ -97,7 +101,7 @@ public sealed class HeadReconciler(
             ContiguousHead = Heads.ContiguousHead == parent ? block.Id : Heads.ContiguousHead,
         };
         _headMissingSince = null;
-        _isDirty = wasDirty;
+        _isDirty = wasDirty || _previous.FinalityWait == FinalityWait.Growth;
     }
 
     /// <summary>Applies an execution client's status.</summary>
@@ -173,8 +177,7 @@ public sealed class HeadReconciler(
     {
         _isDirty = true;   // until the end, so that a failed pass is repeated
         _stored.ResetBudget();
-        ForkChoiceResult choice = await ChooseAsync(now);
-        if (_stored.IsBudgetExhausted)
+        if (await ChooseAsync(now) is not { } choice)
         {
             // The ancestry is still incomplete. Meanwhile, do not publish a head that is no longer canonical.
             if (Heads.ContiguousHead is { } was && !await IsContiguousAsync(was))
@@ -182,8 +185,7 @@ public sealed class HeadReconciler(
             return;
         }
 
-        Record = Record with { Inputs = Record.Inputs.Apply(choice, Ancestors, chain, now) };
-        BlockId? final = _written.Inputs.Finalized?.Id;   // only a persisted finalized head is published
+        if (Record.Inputs.Decisions != _written.Inputs.Decisions) await WriteAsync(now);
 
         // A node that has just started reports genesis. The chain must not be backfilled from there.
         if (choice.Head is not { } head || head.Number <= chain.Genesis.Number)
@@ -194,11 +196,36 @@ public sealed class HeadReconciler(
             return;
         }
 
+        bool isFirstHead = Record.From is null;
         Record = Record.WithStart(head, chain, following.Depth);
+        CanonicalUpdate update = await UpdateCanonicalAsync(choice, head, now);
+        await _stored.RankAsync(choice.Safe, choice.Finalized, head);
+        bool isMoved = await HasChangedAsync(now);   // includes this pass's own reorgs
+        IReadOnlyList<BlockRun> runs = await store.ReadRunsAsync(Record.From!.Value);
+        await PublishAsync(choice, head, runs, update, now);
+
+        Gap? proof = await FindProofGapAsync(choice, update.Branch);
+        PersistedHeadState fetching = await _fetch.RunAsync(
+            Record, Ancestors, choice, update.Branch, Heads.ContiguousHead, runs, chain.Genesis.Number + 1, proof);
+        if (!ReferenceEquals(fetching, Record))
+        {
+            Record = fetching;
+            await WriteAsync(now);
+        }
+
+        if (Heads.ContiguousHead == head) _contiguousAt = now;
+        _isDirty = !update.Branch.IsDone || update.NeedsNextTarget || isMoved || isFirstHead;
+        _nextReconcile = now + GetInterval(choice, now);
+    }
+
+    /// <summary>Makes the stored part of the head's chain canonical, and removes rejected blocks.</summary>
+    private async ValueTask<CanonicalUpdate> UpdateCanonicalAsync(ForkChoiceResult choice, BlockId head, Instant now)
+    {
         HeadBranchStatus branch = await _stored.WalkAsync(head, Record.From);
         BlockId target = branch.Missing == head ? _fetch.SelectTarget(choice, Ancestors, now) : head;
         if (target != head) branch = await _stored.WalkAsync(target, Record.From);
         _fetch.SetPending(branch.Missing == target ? target : null, now);
+        if (branch.Missing != target) _storedHead = target;
         _headMissingSince = branch.IsHeadCanonical ? null : _headMissingSince ?? now;
         (BlockId, CanonicalEntry)? obstacle = null;
         for (int round = 0; round < RoundsMax && branch is { NonCanonical.Count: > 0, IsDone: true } && obstacle is null
@@ -215,11 +242,12 @@ public sealed class HeadReconciler(
             branch = await _stored.WalkAsync(target, Record.From);
         }
 
-        await _stored.RankAsync(choice.Safe, final, head);
-        bool isMoved = await HasChangedAsync(now);   // includes this pass's own reorgs
+        return new CanonicalUpdate(branch, obstacle, NeedsNextTarget: target != head && branch.Missing != target);
+    }
 
-        ulong from = Record.From!.Value;
-        IReadOnlyList<BlockRun> runs = await store.ReadRunsAsync(from);
+    private async ValueTask PublishAsync(
+        ForkChoiceResult choice, BlockId head, IReadOnlyList<BlockRun> runs, CanonicalUpdate update, Instant now)
+    {
         BlockRun? run = await FindRunAsync(runs);
         BlockId? contiguous = await FindContiguousHeadAsync(choice, run, now);
         if (contiguous is not null && (contiguous, run!.Value.Range.First) != (Record.ContiguousHead, Record.ContiguousFrom))
@@ -227,61 +255,69 @@ public sealed class HeadReconciler(
         Heads = Heads with
         {
             ForkChoice = choice,
-            Unsafe = await DescribeAsync(head, Heads.Unsafe, now),
-            Safe = await DescribeAsync(choice.Safe, Heads.Safe, now),
-            Finalized = await DescribeAsync(final, Heads.Finalized, now),
+            Unsafe = head == Heads.Unsafe?.Id
+                ? Heads.Unsafe : Describe(await ResolveAsync(head, Record.Inputs.Blocks), null, now),
+            Safe = Describe(Record.Inputs.Safe, Heads.Safe, now),
+            Finalized = Describe(Record.Inputs.Finalized, Heads.Finalized, now),
             ContiguousHead = contiguous,
-            Missing = CountMissing(head, contiguous, from, runs),
-            Obstacle = obstacle,
+            Missing = CountMissing(head, contiguous, Record.From!.Value, runs),
+            Obstacle = update.Obstacle,
             IsUnconfirmed = contiguous is null && (run is not null || choice.RequiresAncestryCheck),
         };
-
-        PersistedHeadState fetching = await _fetch.RunAsync(
-            Record, Ancestors, choice, branch, contiguous, runs, chain.Genesis.Number + 1);
-        if (!ReferenceEquals(fetching, Record) || choice.Finalized != final || Record.Inputs.Safe != _written.Inputs.Safe)
-        {
-            Record = fetching;
-            await WriteAsync(now);
-        }
-
-        // A new gap is usually filled quickly, so the interval starts short.
-        if (contiguous == head) _contiguousAt = now;
-        TimeSpan backoff = (now - _contiguousAt) / 4;
-        bool isIdle = contiguous == head && Record.Backfills.IsEmpty && !choice.RequiresAncestryCheck
-            && choice.Divergence.State == SourceRelation.Agreed
-            && Record.Inputs.Clients.Values.All(static c => c.Invalid.IsEmpty);
-        TimeSpan delay = isIdle ? IdleInterval : contiguous != head && backoff < BusyInterval ? backoff : BusyInterval;
-        bool needsNextTarget = target != head && branch.Missing != target;
-        _isDirty = !branch.IsDone || isMoved || needsNextTarget || choice.Finalized != final;
-        _nextReconcile = now + delay;
     }
 
-    /// <summary>Takes the sources' vote, then runs fork choice.</summary>
-    private async ValueTask<ForkChoiceResult> ChooseAsync(Instant now)
+    /// <summary>Finds the blocks that link the followed chain to the sources' heads below it. No client waits for them.</summary>
+    private async ValueTask<Gap?> FindProofGapAsync(ForkChoiceResult choice, HeadBranchStatus branch)
     {
-        Ancestors.Add(Record.Inputs.Blocks);
+        if (choice.UnlinkedHeight is not { } height || Heads.ContiguousHead is not { } top) return null;
+        if (branch.Missing?.Number < Record.From) return null;   // a reorg reaches below the followed blocks
+        if (await store.FindBelowAsync(top, height, TrustRank.Signed) is not { } missing) return null;
+        if (missing.Number < height || missing.Number >= Record.From || Ancestors.Diverge(choice.Head, missing)) return null;
+        return new Gap(new BlockRange(height, missing.Number), missing.Hash, Purpose: GapPurpose.Below);
+    }
+
+    private TimeSpan GetInterval(ForkChoiceResult choice, Instant now)
+    {
+        // A new gap is usually filled quickly, so the interval starts short.
+        TimeSpan backoff = (now - _contiguousAt) / 4;
+        if (Heads.ContiguousHead != choice.Head) return backoff < BusyInterval ? backoff : BusyInterval;
+        bool isIdle = Record.Backfills.IsEmpty && !choice.RequiresAncestryCheck && choice.Divergence.Since is null
+            && Record.Inputs.Clients.Values.All(static c => c.Invalid.IsEmpty);
+        return isIdle ? IdleInterval : BusyInterval;
+    }
+
+    /// <summary>Runs fork choice and records its decisions.</summary>
+    /// <returns>Null if the ancestry could not be read within this pass.</returns>
+    private async ValueTask<ForkChoiceResult?> ChooseAsync(Instant now)
+    {
         IReadOnlyList<BlockRun> runs = Record.From is { } from ? await store.ReadRunsAsync(from) : [];
         BlockRun? run = await FindRunAsync(runs);
         if (run is { } lowest && runs[0] == lowest) Record = Record.Prune(lowest.Range.First);
-        Record = Record with { Inputs = Record.Inputs.ExpireClients(now) };
-        ForkChoiceContext context = new(Record.Inputs, Ancestors, chain, following, now)
+        if (_fetch.Pending is { } pending && await _stored.FindAsync(pending) is not null) _storedHead = pending;
+        _sourcesSeen = Sources.Version;
+        SourceBallots ballots = Sources.GetBallots(now);
+        Record = Record with { Inputs = Record.Inputs.ExpireClients(now).WithL1Times(ballots, now) };
+        L2BlockRef?[] known = [.. Record.Inputs.Blocks, .. ballots.Reports.SelectMany(static r => r.Blocks)];
+        Ancestors.Add(known);
+        ForkChoiceContext context = new(Record.Inputs, ballots, Ancestors, chain, following, now)
         {
+            Previous = _previous,
             CanonicalHead = TopOf(run),
-            PreviousSafe = Heads.ForkChoice is null ? await FindStoredSafeAsync() : Heads.Safe?.Id,
+            StoredHead = _storedHead,
             From = Record.From ?? 0,
+            Uptime = now - _startedAt,
             IsGossipUnavailable = IsGossipUnavailable,
         };
-        _sourcesSeen = Sources.Version;
-        QuorumHeads quorum = await _stored.ComputeAsync(() => Sources.Compute(context));
-        if (!quorum.IsEmpty && !_stored.IsBudgetExhausted) Record = Record with { Inputs = Record.Inputs.WithQuorum(quorum) };
-        if (Sources.Records is { } records && !_stored.IsBudgetExhausted)
-            Record = Record with { Inputs = Record.Inputs with { Sources = records } };
-        return await _stored.ComputeAsync(() => ForkChoiceResult.Compute(context with { Inputs = Record.Inputs }));
-    }
+        ForkChoiceResult choice = await _stored.ComputeAsync(() => ForkChoiceResult.Compute(context));
+        if (_stored.IsBudgetExhausted) return null;
 
-    /// <summary>Finds the safe head from before a restart. Gossip has a gap then, so it cannot be verified again yet.</summary>
-    private async ValueTask<BlockId?> FindStoredSafeAsync() =>
-        await store.ReadRunsAsync(Record.Inputs.Finalized?.Id.Number ?? 0, TrustRank.Safe) is [.., var run] ? TopOf(run) : null;
+        L2BlockRef? safe = await ResolveAsync(choice.Safe, known);
+        L2BlockRef? finalized = await ResolveAsync(choice.Finalized, known);
+        Record = Record with { Inputs = Record.Inputs.Apply(choice, safe, finalized, context) };
+        Sources.Apply(choice, now);
+        _previous = choice;
+        return choice;
+    }
 
     /// <summary>Finds the canonical run that contains the contiguous head. A gap far below it holds up no client.</summary>
     private async ValueTask<BlockRun?> FindRunAsync(IReadOnlyList<BlockRun> runs)
@@ -301,35 +337,35 @@ public sealed class HeadReconciler(
         return (await store.FindBelowAsync(top, first, TrustRank.Signed))?.Number < first;
     }
 
-    /// <summary>
-    /// Returns the top of the contiguous chain. If that is not on the safe head's branch, returns the highest canonical block
-    /// that the sources reported.
-    /// </summary>
+    /// <summary>Returns the top of the contiguous chain; null while it is not on the safe head's branch.</summary>
     private async ValueTask<BlockId?> FindContiguousHeadAsync(ForkChoiceResult choice, BlockRun? run, Instant now)
     {
         if (TopOf(run) is not { } contiguous || choice.Safe is not { } safe) return TopOf(run);
         Ancestry relation = await _stored.RelateAsync(contiguous, safe);
         bool isOverdue = choice.RequiresAncestryCheck && now - _headMissingSince > ForkChoiceTimeouts.Default.BackfillGrace;
-        if (relation == Ancestry.SameBranch || (relation == Ancestry.Unknown && !isOverdue)) return contiguous;
-        foreach (BlockId reported in Record.Inputs.SourceBlocks.Select(static n => n.Id).Append(choice.Finalized ?? safe)
-            .Where(n => run!.Value.Range.Contains(n.Number)).OrderByDescending(static n => n.Number))
-        {
-            if (await _stored.IsCanonicalAsync(reported)) return reported;
-        }
-
-        return null;
+        return relation == Ancestry.SameBranch || (relation == Ancestry.Unknown && !isOverdue) ? contiguous : null;
     }
 
-    private async ValueTask<Head?> DescribeAsync(BlockId? block, Head? before, Instant now)
+    /// <summary>Returns the full reference of a block from the cache, the inputs or the store.</summary>
+    private async ValueTask<L2BlockRef?> ResolveAsync(BlockId? block, L2BlockRef?[] known)
     {
-        if (block is not { } id || id == before?.Id) return block is null ? null : before;
-        L2BlockRef blockRef = (Ancestors.Find(id) ?? await _stored.FindAsync(id))?.Block
+        if (block is not { } id) return null;
+        return Ancestors.Find(id)?.Block ?? Array.Find(known, b => b?.Id == id) ?? (await _stored.FindAsync(id))?.Block
             ?? new L2BlockRef(id, default, chain.TimestampOf(id.Number), null, 0);
+    }
+
+    private Head? Describe(L2BlockRef? reference, Head? before, Instant now)
+    {
+        if (reference is not { } block) return null;
+        return block.Id == before?.Id ? before : new Head(block, OriginOf(block.Id), now.TimeOfDay(ClockAdjustment));
+    }
+
+    private HeadSource OriginOf(BlockId block)
+    {
         ForkChoiceStore inputs = Record.Inputs;
-        HeadSource by = id == inputs.AdminTarget?.Id ? HeadSource.Administrator
-            : id == inputs.Unsafe?.Id || id.Number <= inputs.Safe?.Id.Number ? HeadSource.TrustedSource
-            : HeadSource.Signature;
-        return new Head(blockRef, by, now.TimeOfDay(ClockAdjustment));
+        if (block == inputs.AdminTarget?.Id) return HeadSource.Administrator;
+        return block == inputs.Unsafe?.Id || block.Number <= inputs.Safe?.Id.Number
+            ? HeadSource.TrustedSource : HeadSource.Signature;
     }
 
     private async ValueTask WriteAsync(Instant now)
@@ -350,4 +386,8 @@ public sealed class HeadReconciler(
             missing -= Math.Min(run.Range.Last, head.Number) - run.Range.First + 1;
         return missing;
     }
+
+    /// <param name="NeedsNextTarget">True if an earlier head was the sync target, and is stored now.</param>
+    private readonly record struct CanonicalUpdate(
+        HeadBranchStatus Branch, (BlockId, CanonicalEntry)? Obstacle, bool NeedsNextTarget);
 }

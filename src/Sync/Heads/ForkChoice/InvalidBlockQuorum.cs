@@ -12,8 +12,19 @@ internal static class InvalidBlockQuorum
 {
     private static readonly ForkChoiceTimeouts Timeouts = ForkChoiceTimeouts.Default;
 
-    /// <param name="safe">This block and its ancestors are valid.</param>
-    public static List<BlockId> Find(ForkChoiceStore inputs, AncestryIndex ancestry, BlockId? safe, Instant now)
+    /// <summary>U3: returns the invalid blocks. A block that a source has derived is valid.</summary>
+    public static List<BlockId> FindInvalid(ForkChoiceContext context, SourceBallots voting)
+    {
+        SourceHeads[] reports = [.. voting.Reports.Where(r => !r.IsPastMismatch(context.Chain))];
+        BlockId?[] derived = [context.Finalized, context.Inputs.Safe?.Id, .. reports.Select(static r => r.Safe?.Id)];
+        BlockId?[] tips = [.. context.Sources.Latest.Select(static r => r.Tip).DefaultIfEmpty(context.Inputs.Unsafe?.Id)];
+        return Find(context.Inputs, context.Ancestry, derived, tips, context.Now);
+    }
+
+    /// <param name="derived">These blocks and their ancestors are valid.</param>
+    /// <param name="tips">The sources' highest blocks.</param>
+    private static List<BlockId> Find(
+        ForkChoiceStore inputs, AncestryIndex ancestry, BlockId?[] derived, BlockId?[] tips, Instant now)
     {
         List<BlockId> invalidBlocks = [];
         if (inputs.Clients.Values.All(static c => c.Invalid.IsEmpty)) return invalidBlocks;
@@ -25,8 +36,7 @@ internal static class InvalidBlockQuorum
             .GroupBy(static c => c.Block, static c => (c.Status, c.Since)))
         {
             BlockId block = against.Key;
-            bool isPassed = inputs.Unsafe?.Id is { } source && source.Number >= block.Number
-                && ancestry.Relate(source, block) != Ancestry.Diverged;
+            bool isPassed = tips.Any(t => t?.Number >= block.Number && !ancestry.Diverge(t, block));
             bool isAgreed = HasTwoVotes(against, static c => c.Client, now)
                 || (!isPassed && HasTwoVotes(against, static c => c.Machine, now));
             bool isNew = now - against.Min(static c => c.Since) < Timeouts.MissingVote;
@@ -36,7 +46,8 @@ internal static class InvalidBlockQuorum
 
         return invalidBlocks;
 
-        bool IsKnownValid(BlockId block) => ancestry.Descends(safe, block) || clients.Any(c => c.HasExecuted(block, ancestry));
+        bool IsKnownValid(BlockId block) =>
+            derived.Any(d => ancestry.Descends(d, block)) || clients.Any(c => c.HasExecuted(block, ancestry));
 
         bool IsOutdated(ClientObservation client) =>
             client.Invalid.Exists(i => IsKnownValid(i.Block) && !client.HasExecuted(i.Block, ancestry));

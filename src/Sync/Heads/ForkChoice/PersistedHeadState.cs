@@ -67,13 +67,12 @@ public sealed record PersistedHeadState
 
         long sequence = (all is [.., var latest] ? latest.Sequence : 0) + Math.Max(1, change.Sequence - ChangesSeen);
         Reorg reorg = new(sequence, change.First, change.OldHead, change.NewHead, now);
+        BlockId? forkPoint = change.First > ContiguousFrom ? change.Below : null;
         return this with
         {
             ChangesSeen = change.Sequence,
             Reorgs = all.Add(reorg),
-            ContiguousHead = !(ContiguousHead?.Number >= change.First) ? ContiguousHead
-                : change.First > ContiguousFrom ? change.Below
-                : null,
+            ContiguousHead = ContiguousHead?.Number >= change.First ? forkPoint : ContiguousHead,
         };
     }
 }

@@ -60,7 +60,7 @@ internal sealed class StoredBranches(IHeadStore store, ChainSpec chain)
         return hasLearned;
     }
 
-    /// <summary>Same as <see cref="AncestryIndex.Relate(BlockId?, BlockId?)"/>, but also uses the stored blocks.</summary>
+    /// <summary>Same as <see cref="AncestryIndex.Relate"/>, but also uses the stored blocks.</summary>
     public ValueTask<Ancestry> RelateAsync(BlockId one, BlockId other) => ComputeAsync(() => Ancestors.Relate(one, other));
 
     /// <summary>Repeats a computation until the store has answered all the ancestry queries that it can.</summary>

@@ -32,7 +32,7 @@ internal enum SourceFault
 /// <param name="IsBalancerRandom">False for round robin.</param>
 internal sealed record BatchedChainPlan(
     int Seed, SourceFault Fault, GossipPath Gossip, int Sources = 1, bool IsLoadBalanced = false, int BatchBlocks = 120,
-    bool HasOutputAtBlock = true, bool HasRollupConfig = true, bool ClientsRejectDeadBranch = false, ulong Depth = 0,
+    bool HasRollupConfig = true, bool ClientsRejectDeadBranch = false, ulong Depth = 0,
     bool HasReorgs = false, bool IsSupernode = true, int PeerLatency = 0, int PeerLag = 0, bool IsBalancerRandom = false)
 {
     public static BatchedChainPlan WithSlowNetwork(int seed) => FromSeed(seed) with
@@ -50,7 +50,8 @@ internal sealed record BatchedChainPlan(
             seed, (SourceFault)random.Next(6),
             random.Next(24) switch { 0 => GossipPath.ThroughSource, < 12 => GossipPath.None, _ => GossipPath.Peers },
             random.Next(4) switch { 0 => 2, 1 => 3, _ => 1 }, random.Next(3) == 0,
-            random.Next(4) == 0 ? random.Next(30, 901) : random.Next(30, 151), random.Next(2) == 0, random.Next(2) == 0,
+            random.Next(4) == 0 ? random.Next(30, 901) : random.Next(30, 151),
+            (random.Next(2), random.Next(2)) is (_, 0),   // the unused draw keeps the meaning of the listed seeds
             random.Next(2) == 0, random.Next(2) == 0 ? 0UL : 200, random.Next(4) > 0);
         if (plan is { Fault: SourceFault.None, Gossip: GossipPath.Peers } && random.Next(2) == 0)
             return plan with { Sources = 0 };

@@ -13,7 +13,7 @@ namespace OpSync.Sync.Tests.Heads.ForkChoice;
 /// </summary>
 internal sealed class BatchedChainSimulation
 {
-    private const int EpochBlocks = 192, FinalityBlocks = 2 * EpochBlocks, WindowBlocks = 300, StartBlock = 1_400;
+    private const int EpochBlocks = 192, FinalityBlocks = 2 * EpochBlocks, StartBlock = 1_400;
     private const int LateBlocks = 10;
 
     /// <summary>Time for a poll, a backfill and the expiry of a source's previous reports, in blocks.</summary>
@@ -58,20 +58,24 @@ internal sealed class BatchedChainSimulation
         (_plan, _random) = (plan, new Random(plan.Seed));
         _chain = new ChainSpec(
             1, new BlockId(0, new Hash32([.. Enumerable.Repeat((byte)1, 32)])), (ulong)Genesis.ToUnixTimeSeconds(), default,
-            ForkSchedule.FromGenesis(Fork.Lagoon), new BlockTime(0, 2_000));
+            ForkSchedule.FromGenesis(Fork.Lagoon), new BlockTime(0, 2_000))
+        { BatchWindow = (ulong)WindowBlocks / 6 };
         _tree = new BlockTree(_chain);
         _store = new SimHeadStore(_rows, _tree, _depositOnly);
         _ranges = new SimHeadRanges(_rows, Serve, _store.Call) { Latency = 2 * plan.PeerLatency };
         _canonical = [new L2BlockRef(_chain.Genesis, default, _chain.GenesisTime, null, 0)];
         _faultAt = StartBlock + 100 + _random.Next(100);
 
-        // Without signatures, finality resumes only after 3 hours.
-        _repairAt = _faultAt + (plan.Gossip == GossipPath.ThroughSource ? 5_500 : plan.BatchBlocks + 700);
+        // Long enough for the source to finalize its dead branch, and with frequent batches to force blocks.
+        _repairAt = _faultAt + plan.BatchBlocks + 700;
         _endAt = _repairAt + plan.BatchBlocks + 150;
     }
 
     /// <summary>Extends each deadline by the round trips of a backfill. Zero unless the peers are slow.</summary>
     private int NetworkBlocks => 6 * (_plan.PeerLatency + _plan.PeerLag);
+
+    /// <summary>The sequencing window. Finality requires a batch at least every half window.</summary>
+    private int WindowBlocks => (2 * _plan.BatchBlocks * (_plan.Fault == SourceFault.BatchBehind ? 2 : 1)) + 120;
 
     private bool HasMismatch => _plan is { Fault: SourceFault.MissedHardfork, HasRollupConfig: true };
 
@@ -226,13 +230,11 @@ internal sealed class BatchedChainSimulation
             blockAt = ForeignAt;
         }
 
-        ulong? height = _reconciler.Heads.ForkChoice?.QueryHeight;
-        L2BlockRef? at = _plan.HasOutputAtBlock && height <= (ulong)tip ? blockAt((int)height) : null;
-        SourceHeads heads = new(blockAt(tip), blockAt(safe), blockAt(finalized), at, (ulong)(derived / 6));
+        SourceHeads heads = new(blockAt(tip), blockAt(safe), blockAt(finalized), (ulong)(derived / 6));
         bool isMismatch = source == 0 && HasMismatch && _now < _repairAt;
         if (IsTracing) _trace.Add($"{_now} source {source}: {string.Join(' ', heads.Blocks.Select(b => Name(b?.Id)))}");
         ulong? trustedBefore = isMismatch ? _chain.TimestampOf((ulong)_faultAt) : null;
-        heads = heads with { IsSupernode = _plan.IsSupernode, TrustedBefore = trustedBefore, HasOurHardforkTimes = !isMismatch };
+        heads = heads with { IsSupernode = _plan.IsSupernode, TrustedBefore = trustedBefore };
         _reconciler.Sources.OnResponse($"{source}", heads, Clock);
     }
 
@@ -288,7 +290,7 @@ internal sealed class BatchedChainSimulation
         if (IsTracing)
         {
             _trace.Add($"{_now} contiguous {Name(heads.ContiguousHead)}, head {Name(heads.Unsafe?.Id)}, "
-                + $"safe {Name(heads.Safe?.Id)}, {heads.ForkChoice?.Divergence.State}, "
+                + $"safe {Name(heads.Safe?.Id)}, {heads.ForkChoice?.FinalityWait}, "
                 + $"rejected {string.Join(' ', heads.Rejected.Select(r => Name(r)))}, backfills "
                 + string.Join(' ', _reconciler.Record.Backfills.Values.Select(g => $"{g.Range.First}..{Name(g.Top)}")));
         }
@@ -325,13 +327,10 @@ internal sealed class BatchedChainSimulation
             bool isForkPointUnknown = IsWithin(ReorgBlocks + NetworkBlocks, _l1Reorg.At) && safe == heads.Finalized?.Id;
             Require(safe.Number >= _safeMax || isForkPointUnknown, "safe head decreased");
 
-            // Rule 4: a late node may lower the safe head from the common ancestor to its last batch.
-            bool isTentative = _plan is { IsLoadBalanced: true, IsBalancerRandom: true }
-                && safe.Number % (ulong)_plan.BatchBlocks != 0;
-            if (IsCanonical(safe) && !isTentative) _safeMax = Math.Max(_safeMax, safe.Number);
+            if (IsCanonical(safe)) _safeMax = Math.Max(_safeMax, safe.Number);
         }
 
-        // Rule 9: if slow peers delay the return from a dead branch, clients wait at a lower block that the sources reported.
+        // If slow peers delay the return from a dead branch, clients wait at a lower block that the sources reported.
         bool isLeavingDeadBranch = mayBeDead && NetworkBlocks > 0;
         Require(isLeavingDeadBranch || !(heads.ContiguousHead?.Number < _deliveredSafe), "head fell below a safe block");
         if (heads.ContiguousHead is { } top && IsCanonical(top) && top.Number >= _safeMax) _deliveredSafe = _safeMax;

@@ -1,4 +1,5 @@
 using OpSync.SimulationKit;
+using OpSync.TestKit;
 
 namespace OpSync.Sync.Tests.Heads.ForkChoice;
 
@@ -22,7 +23,7 @@ public sealed class BatchedChainTests
         ["two sources lose L1"] = new(1, SourceFault.LostL1, GossipPath.None, Sources: 2),
         ["source of another chain"] = new(1, SourceFault.WrongChain, GossipPath.Peers),
         ["one of two sources is a batch behind"] =
-            new(1, SourceFault.BatchBehind, GossipPath.Peers, Sources: 2, HasOutputAtBlock: false),
+            new(1, SourceFault.BatchBehind, GossipPath.Peers, Sources: 2),
         ["reorgs without a source"] = new(1, SourceFault.None, GossipPath.Peers, Sources: 0, Depth: 200, HasReorgs: true),
         ["second reorg during the backfill of the first"] = BatchedChainPlan.FromSeed(62),
         ["L1 reorg that is deeper than gossip"] = BatchedChainPlan.FromSeed(98),
@@ -50,6 +51,14 @@ public sealed class BatchedChainTests
     public static TheoryData<string> Names => [.. Cases.Keys];
 
     [Theory]
+    [InlineData("missed hardfork, gossip")]
+    [InlineData("missed hardfork, no gossip, clients accept")]
+    [InlineData("reorgs without a source")]
+    public Task Heads_stay_canonical_and_recover_in_the_common_scenarios(string name) =>
+        Heads_stay_canonical_and_recover_in_each_listed_trusted_source_fault_scenario(name);
+
+    [Long]
+    [Theory]
     [MemberData(nameof(Names))]
     public async Task Heads_stay_canonical_and_recover_in_each_listed_trusted_source_fault_scenario(string name)
     {
@@ -57,6 +66,7 @@ public sealed class BatchedChainTests
         Assert.True(faults.Length == 0, faults);
     }
 
+    [Long]
     [Fact]
     public void Heads_with_a_random_source_fault_stay_canonical_and_recover()
     {
@@ -69,6 +79,7 @@ public sealed class BatchedChainTests
         Assert.True(faults.Length == 0, faults);
     }
 
+    [Long]
     [Fact]
     public void Heads_with_slow_peers_and_a_random_load_balancer_stay_canonical_and_recover()
     {

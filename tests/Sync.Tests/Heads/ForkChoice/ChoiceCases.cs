@@ -91,9 +91,7 @@ public sealed class ChoiceCases
         w.FailOver(2);
         w.IsGossiping = false;
         await w.RunAsync(300);
-        w.Skipped = TimeSpan.FromHours(3);
-        await w.RunAsync(300);
-        w.Begin();   // a restart does not reset the signature timeout
+        w.Begin();
     });
 
     [Fact]
@@ -101,9 +99,7 @@ public sealed class ChoiceCases
     {
         w.IsGossiping = false;
         await w.RunAsync(300);
-        w.Skipped = TimeSpan.FromHours(3);
-        await w.RunAsync(300);
-        w.Begin();   // a restart does not reset the signature timeout
+        w.Begin();
     });
 
     [Fact]
@@ -232,9 +228,9 @@ public sealed class ChoiceCases
         Assert.Equal(0, world.Swings);
     }
 
-    /// <summary>A newly started process has received nothing yet, and two stale reports do not count as confirmations.</summary>
+    /// <summary>Two polls show only one step of growth.</summary>
     [Fact]
-    public async Task Old_signature_finalizes_no_block_after_a_restart()
+    public async Task Finality_needs_a_new_proof_after_a_restart()
     {
         ChoiceWorld world = new();
         await world.RunAsync(Start);
@@ -273,27 +269,15 @@ public sealed class ChoiceCases
     }
 
     [Fact]
-    public async Task Forward_clock_jump_starts_no_dispute()
-    {
-        ChoiceWorld world = new();
-        await world.RunAsync(Start);
-        world.Sources[0].Mode = SourceMode.Lost;
-        await world.RunAsync(6);
-        Assert.NotNull(world.Look.Heads.ForkChoice!.Divergence.Since);
-        world.Skipped = TimeSpan.FromMinutes(1);
-        await world.RunAsync(4);
-        Assert.False(world.Look.Heads.ForkChoice!.Divergence.DisputedFrom.HasValue);
-        await world.RunAsync(20);
-        Assert.True(world.Look.Heads.ForkChoice!.Divergence.DisputedFrom.HasValue);
-    }
-
-    [Fact]
     public async Task Invalid_block_during_a_dispute_does_not_rewind_nodes_below_its_parent()
     {
         ChoiceWorld world = new();
         await world.RunAsync(Start);
         world.Sources[0].Mode = SourceMode.Lost;
         await world.RunAsync(100);
+        L2BlockRef dead = world.Look.Sources.GetBallots(default).Latest.Single().Safe!.Value;
+        world.Sources[0] = new SourceNode(SourceMode.Old) { Old = (dead, dead) };   // a diverged op-node stalls
+        await world.RunAsync(10);
         BlockId block = world.Tip.Id;
         world.CallInvalid(block, "reth", "a");
         world.CallInvalid(block, "geth", "b");

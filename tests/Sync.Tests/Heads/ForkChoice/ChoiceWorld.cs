@@ -242,6 +242,7 @@ internal sealed class ChoiceWorld
         }
         catch (IOException)
         {
+            _awayAt = Now;
             if (_store.CallsLeft == 0) Begin();
         }
     }
@@ -302,10 +303,10 @@ internal sealed class ChoiceWorld
         if (node.Mode is SourceMode.Well or SourceMode.Reset && safe.Id.Number > 0) _reportedSafe.Add((Now, safe));
 
         bool isFinal = _madeAt.GetValueOrDefault(final.Id.Hash) <= Now - FinalLag;
-        L2BlockRef? at = Look.Heads.ForkChoice?.QueryHeight is { } ask && ask <= top.Id.Number ? Tree.Ancestor(top, ask) : null;
-        SourceHeads heads = new(top, safe.Id.Number == 0 ? null : safe, !isFinal || final.Id.Number == 0 ? null : final, at);
+        SourceHeads heads = new(top, safe.Id.Number == 0 ? null : safe, !isFinal || final.Id.Number == 0 ? null : final);
         if (IsTracing) Note($"poll {Name(top.Id)} {Name(heads.Safe?.Id)} {Name(heads.Finalized?.Id)}");
-        Look.Report(heads with { IsSupernode = true }, Clock);
+        Look.Report(
+            heads with { IsSupernode = true, SkipsParentCheck = node.Mode is SourceMode.Lost or SourceMode.Empty }, Clock);
     }
 
     /// <summary>Extends the branch of the nodes that missed a hardfork.</summary>
@@ -353,7 +354,7 @@ internal sealed class ChoiceWorld
         ForkChoiceResult? c = Look.Heads.ForkChoice;
         Trace.Add($"{Now,4} {what,-20} tip {Name(Truth.Id)}, whole {Name(Look.Heads.ContiguousHead)}, head {Name(c?.Head)}, "
             + $"safe {Name(c?.Safe)}, final {Name(c?.Finalized)}, signed {Name(c?.Signed)}"
-            + $", {c?.Divergence.State}{(c?.RequiresAncestryCheck == true ? ", careful" : "")}"
+            + $", {c?.FinalityWait}{(c?.RequiresAncestryCheck == true ? ", careful" : "")}"
             + $", wrong {string.Join(' ', c?.Rejected.Select(w => Name(w)) ?? [])}");
     }
 

@@ -1,6 +1,7 @@
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.SimulationKit;
+using OpSync.TestKit;
 
 namespace OpSync.Sync.Tests.Heads.ForkChoice;
 
@@ -18,6 +19,7 @@ public sealed class ForkChoiceSimulationTests
     /// <summary>Events in which sources or sequencers are wrong, not just slow or unavailable.</summary>
     private static readonly string[] Broken = ["ghost", "mixed", "lost", "plain", "justSynced"];
 
+    [Long]
     [Fact]
     public void Fork_choice_invariants_hold_whatever_the_seed()
     {

@@ -64,7 +64,7 @@ public sealed class HeadReconcilerTests
     public async Task Signed_tip_becomes_the_head_again_once_the_conflicting_trusted_source_is_removed()
     {
         L2BlockRef tip = Grow(_chain.Genesis, 100);
-        HeadReconciler reconciler = Make(TimeOf(tip));
+        HeadReconciler reconciler = Make(TimeOf(tip), new FollowOptions { FollowsSourcesInConflict = true });
         await reconciler.OnSignedBlockAsync(tip, TimeOf(tip));
         await reconciler.TickAsync(TimeOf(tip));
         L2BlockRef other = _tree.Extend(_tree.Ancestor(tip, 90).Id);
@@ -115,25 +115,6 @@ public sealed class HeadReconcilerTests
         reconciler = Make(now);
         for (int i = 0; i < 10; i++) await reconciler.TickAsync(now + TimeSpan.FromSeconds(i));
         Assert.Equal(below, reconciler.Heads.ContiguousHead);
-    }
-
-    /// <summary>
-    /// Once the sources switch branches, it is unknown whether they still have a block that they reported on the old one.
-    /// </summary>
-    [Fact]
-    public async Task Block_reported_by_a_trusted_source_is_forgotten_when_the_source_switches_branch()
-    {
-        L2BlockRef tip = Grow(_chain.Genesis, 100);
-        HeadReconciler reconciler = Make(TimeOf(tip));
-        await reconciler.OnSignedBlockAsync(tip, TimeOf(tip));
-        L2BlockRef left = _tree.Ancestor(tip, 95), common = _tree.Ancestor(tip, 90);
-        reconciler.Report(new SourceHeads(left, left, common), TimeOf(tip));
-        await reconciler.TickAsync(TimeOf(tip));
-        L2BlockRef safe = Grow(common.Id, 8);
-        reconciler.Report(new SourceHeads(safe, safe, common), TimeOf(tip));
-        await reconciler.TickAsync(TimeOf(tip));
-        Assert.DoesNotContain(left, reconciler.Record.Inputs.SourceBlocks);
-        Assert.Contains(safe, reconciler.Record.Inputs.SourceBlocks);
     }
 
     /// <summary>A node may need blocks below the followed range, and no range sync makes a rejected block canonical.</summary>
@@ -201,8 +182,7 @@ public sealed class HeadReconcilerTests
         Assert.Equal((tip.Id, null), (reconciler.Heads.Safe?.Id, reconciler.Heads.Finalized));
 
         reconciler.Report(new SourceHeads(tip, tip, below), TimeOf(tip) + TimeSpan.FromHours(1));
-        // the first pass persists it
-        for (int i = 0; i < 2; i++) await reconciler.TickAsync(TimeOf(tip) + TimeSpan.FromHours(1));
+        await reconciler.TickAsync(TimeOf(tip) + TimeSpan.FromHours(1));
         Assert.Equal(below.Id, reconciler.Heads.Finalized?.Id);
     }
 
@@ -283,7 +263,7 @@ public sealed class HeadReconcilerTests
             await reconciler.TickAsync(TimeOf(tip) + ahead);
         }
 
-        Assert.Equal((TimeOf(tip) + ahead, 80UL), (reconciler.Record.Inputs.LastSignedAt, reconciler.Heads.Finalized?.Id.Number));
+        Assert.Equal((tip.Id, 80UL), (reconciler.Heads.ForkChoice!.Signed, reconciler.Heads.Finalized?.Id.Number));
         Assert.Equal(TrustRank.Finalized, _rows.Find(80)?.Rank);
         Assert.Equal(_chain.TimeOf(tip.Id.Number), reconciler.Heads.Unsafe?.Since);   // otherwise it is reported as minutes late
     }

@@ -6,15 +6,14 @@ using OpSync.Sync.Heads.ForkChoice;
 
 namespace OpSync.Sync.Tests.Heads.ForkChoice;
 
-/// <summary>Situations in which a trusted source reports a dead branch as finalized.</summary>
+/// <summary>A source without the parent check reports a dead branch that keeps growing, so other inputs must stop it.</summary>
 public sealed class WrongFinalityTests
 {
     /// <summary>The first height of the dead branch.</summary>
     private const int ForkAt = 200;
 
-    /// <summary>OP Sepolia, at a time when it has interop.</summary>
     private readonly ChainSpec _chain = new(
-        11_155_420, new BlockId(0, new Hash32([.. Enumerable.Repeat((byte)1, 32)])), 1_900_000_000, default,
+        1, new BlockId(0, new Hash32([.. Enumerable.Repeat((byte)1, 32)])), 1_900_000_000, default,
         ForkSchedule.FromGenesis(Fork.Lagoon), new BlockTime(0, 2_000));
 
     private readonly StoredChain _rows = new();
@@ -23,7 +22,7 @@ public sealed class WrongFinalityTests
     private readonly SimHeadRanges _ranges;
     private readonly List<L2BlockRef> _canonical, _dead;
     private readonly HashSet<Hash32> _replacements = [], _unserved = [];
-    private FollowOptions _options = new() { Depth = FollowOptions.All };
+    private FollowOptions _options = new() { Depth = FollowOptions.All, Finality = FinalityMode.Proven };
     private PersistedHeadState _disk = new();
     private HeadReconciler _reconciler = null!;
     private string[] _names = [];
@@ -53,7 +52,7 @@ public sealed class WrongFinalityTests
         Start("a");
         await RunAsync(100, () => [Heads(_dead)]);
         AssertFinalizedBelowFork();
-        Assert.NotEqual(SourceHealth.Healthy, _reconciler.Sources.HealthOf("a", Clock));
+        Assert.Equal(FinalityWait.Resync, _reconciler.Heads.ForkChoice!.FinalityWait);
 
         // With a signature or the override, the source's branch turns out to be the canonical one.
         if (remedy != "resync")
@@ -63,7 +62,7 @@ public sealed class WrongFinalityTests
         }
 
         _hasGossip = remedy == "signature";
-        _options = _options with { FollowsSourcesInConflict = remedy == "override" };
+        _options = _options with { Finality = remedy == "override" ? FinalityMode.Source : FinalityMode.Proven };
         Start("a");
         await RunAsync(60, () => [Heads(_canonical)]);
         AssertFinalityIsCurrent();
@@ -76,94 +75,16 @@ public sealed class WrongFinalityTests
     public async Task Branch_of_a_plain_op_node_is_not_finalized_while_a_configured_supernode_is_down(bool isRestarted)
     {
         Start("plain", "supernode");
-        await RunAsync(80, () => [Heads(_dead), Heads(_canonical) with { IsSupernode = true }]);
+        await RunAsync(80, () => [Plain(), Heads(_canonical) with { IsSupernode = true, HasInterop = true }]);
         if (isRestarted) Start("plain", "supernode");
-        await RunAsync(100, () => [Heads(_dead), null]);
+        await RunAsync(100, () => [Plain(), null]);
         AssertFinalizedBelowFork();
+        Assert.Equal(FinalityWait.Supernode, _reconciler.Heads.ForkChoice!.FinalityWait);
 
-        Start("plain");
-        await RunAsync(60, () => [Heads(_canonical)]);
-        AssertFinalityIsCurrent();
-    }
-
-    [Fact]
-    public async Task Tie_between_two_sources_holds_finality_across_restarts_until_the_missing_vote_expires()
-    {
-        Start("a", "b");
-        await RunAsync(200, () => [Heads(_canonical), Heads(_dead)]);
-        for (int restarts = 0; restarts < 2; restarts++)
-        {
-            Start("a", "b");
-            await RunAsync(100, () => [null, Heads(_dead)]);
-            AssertFinalizedBelowFork();
-        }
-
-        _clockAhead = ForkChoiceTimeouts.Default.MissingVote;
-        await RunAsync(20, () => [null, Heads(_dead)]);
-        Assert.Equal(Heads(_dead).Finalized?.Id, _reconciler.Heads.Finalized?.Id);
-    }
-
-    [Theory]
-    [InlineData("no safe head")]
-    [InlineData("safe head below the fork point")]
-    [InlineData("new URL")]
-    public async Task Tie_holds_finality_while_the_healthy_source_is_restarted_or_replaced(string then)
-    {
-        Start("dead", "healthy");
-        await RunAsync(200, () => [Heads(_dead), Heads(_canonical)]);
-        if (then == "new URL") Start("dead", "other");
-        await RunAsync(120, () => [Heads(_dead), then switch
-        {
-            "no safe head" => new SourceHeads(_canonical[_now], null, null),
-            "safe head below the fork point" => new SourceHeads(_canonical[ForkAt - 5], _canonical[ForkAt - 10], null),
-            _ => null,
-        }]);
-        await RunAsync(60, () => [Heads(_dead), null]);
-        AssertFinalizedBelowFork();
-        Assert.Equal(then != "new URL", _reconciler.Sources.Split is not null);
-
-        await RunAsync(60, () => [Heads(_canonical), Heads(_canonical)]);
-        AssertFinalityIsCurrent();
-        Assert.Null(_reconciler.Sources.Split);
-    }
-
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task Tie_below_the_stored_blocks_holds_finality_while_the_healthy_source_is_down(bool isRestarted)
-    {
-        (_now, _options) = (999, new FollowOptions());
-        Start("dead", "healthy");
-        await RunAsync(20, () => [Late(), Heads(_canonical)]);
-        if (isRestarted) Start("dead", "healthy");
-        await RunAsync(200, () => [Late(), null]);
-        Assert.Null(_reconciler.Heads.Finalized);
-
-        await RunAsync(60, () => [Heads(_canonical), Heads(_canonical)]);
-        await RunAsync(60, () => [Heads(_canonical), null]);
+        await RunAsync(60, () => [Plain(), Heads(_canonical) with { IsSupernode = true }]);
         AssertFinalityIsCurrent();
 
-        SourceHeads Late() => new(_dead[_now - 60], _dead[_now - 70], _dead[_now - 90]);
-    }
-
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task Source_that_is_upgraded_while_OpSync_is_down_counts_only_if_it_has_not_passed_the_hardfork(bool isLate)
-    {
-        Start("a");
-        await RunAsync(50, () => [Outdated(_dead)]);
-        _now += isLate ? 150 : 20;
-        Start("a");
-        if (isLate)
-        {
-            await RunAsync(50, () => [Heads(_dead)]);
-            AssertFinalizedBelowFork();
-            Assert.Equal(SourceHealth.Suspect, _reconciler.Sources.HealthOf("a", Clock));
-        }
-
-        await RunAsync(100, () => [Heads(_canonical)]);
-        AssertFinalityIsCurrent();
+        SourceHeads Plain() => Heads(_dead) with { HasInterop = true };
     }
 
     [Theory]
@@ -174,23 +95,10 @@ public sealed class WrongFinalityTests
         List<L2BlockRef> branch = isMixed ? _dead : _canonical;
         Start("a");
         await RunAsync(80, () => [Outdated(branch)]);
-        await RunAsync(150, () => [Outdated(branch) with { HasOurHardforkTimes = !(isMixed && _now == 250) }]);
-        AssertFinalizedBelowFork();
-
+        await RunAsync(150, () => [isMixed && _now == 220 ? Outdated(branch) : Heads(branch)]);
         await RunAsync(50, () => [Heads(branch)]);
         if (isMixed) AssertFinalizedBelowFork();
         else AssertFinalityIsCurrent();
-    }
-
-    [Fact]
-    public async Task Unreadable_rollup_config_after_a_restart_does_not_count_as_an_upgrade()
-    {
-        Start("a");
-        await RunAsync(50, () => [Outdated(_dead)]);
-        Start("a");
-        await RunAsync(100, () => [Heads(_dead) with { HasOurHardforkTimes = false }]);
-        await RunAsync(50, () => [Heads(_dead)]);
-        AssertFinalizedBelowFork();
     }
 
     [Theory]
@@ -209,7 +117,7 @@ public sealed class WrongFinalityTests
         Start("c");
         await RunAsync(100, () => [Heads(_canonical)]);
         AssertFinalityIsCurrent();
-        Assert.Single(_disk.Inputs.Sources);
+        Assert.Null(_disk.Inputs.Outdated);
     }
 
     [Fact]
@@ -253,7 +161,7 @@ public sealed class WrongFinalityTests
             return [Heads(_dead) with { IsSupernode = true }];
         });
 
-        AssertFinalizedBelowFork();
+        Assert.Contains(_reconciler.Heads.Finalized!.Value.Block, hasMessage ? _dead : _canonical);
         Assert.Equal((hasMessage ? _dead : _canonical)[_now].Id, _reconciler.Heads.Unsafe?.Id);
     }
 
@@ -302,16 +210,6 @@ public sealed class WrongFinalityTests
     }
 
     [Fact]
-    public async Task Tie_between_duplicate_sources_holds_finality_while_the_healthy_one_is_down()
-    {
-        Start("dead", "healthy");
-        _reconciler.Sources.SetSources(_names, static _ => "one provider");
-        await RunAsync(200, () => [Heads(_dead), Heads(_canonical)]);
-        await RunAsync(100, () => [Heads(_dead), null]);
-        AssertFinalizedBelowFork();
-    }
-
-    [Fact]
     public async Task Source_that_resyncs_below_the_stored_blocks_is_reported_and_does_not_stall_finality()
     {
         (_now, _options) = (999, new FollowOptions());
@@ -345,6 +243,7 @@ public sealed class WrongFinalityTests
         Random random = new(seed);
         Start("a");
         await RunAsync(ForkAt - _now + 20, () => [Heads(_canonical)]);
+        int reported = 0;
         for (int poll = 0; poll < 600; poll++)
         {
             await RunAsync(2, () => [isExecution ? Mix() : Pick()], interval: 2);
@@ -352,9 +251,10 @@ public sealed class WrongFinalityTests
             Assert.All(
                 (BlockId?[])[heads.ContiguousHead, heads.Safe?.Id, heads.Finalized?.Id],
                 head => Assert.Equal(_canonical[(int)head!.Value.Number].Id, head));
-            if (poll >= 30) Assert.Equal(SourceHealth.Diverged, _reconciler.Sources.HealthOf("a", Clock));
+            if (_reconciler.Sources.HealthOf("a", Clock) == SourceHealth.Diverged) reported++;
         }
 
+        Assert.InRange(reported, 500, 600);   // not while the outdated node misses all polls of 30 s
         await RunAsync(120, () => [Heads(_canonical)]);
         AssertFinalityIsCurrent();
         Assert.Equal(SourceHealth.Healthy, _reconciler.Sources.HealthOf("a", Clock));
@@ -365,7 +265,7 @@ public sealed class WrongFinalityTests
             random.NextDouble() < share ? new(_dead[_now - lag], _dead[_now - lag - 4], _dead[_now - 30]) : Heads(_canonical);
     }
 
-    /// <summary>The heads may switch once before flapping is detected, but L1 needs much longer to finalize.</summary>
+    /// <summary>The heads may switch once to the outdated branch, but L1 needs much longer to finalize.</summary>
     [Theory]
     [InlineData(0)]
     [InlineData(1)]
@@ -377,28 +277,14 @@ public sealed class WrongFinalityTests
         const int FinalizedLag = 90;
         Start("a");
         await RunAsync(400, () => [polls++ % 5 > 1 ? Report(_dead, 4) : Report(_canonical, 0)], interval: 2);
+        AssertFinalizedBelowFork();
+        await RunAsync(30, () => [Report(_canonical, 0)]);
         BlockId finalized = _reconciler.Heads.Finalized!.Value.Id, head = _reconciler.Heads.ContiguousHead!.Value;
         Assert.Equal(_canonical[(int)finalized.Number].Id, finalized);
         Assert.Equal(_canonical[(int)head.Number].Id, head);
 
         SourceHeads Report(List<L2BlockRef> branch, int lag) =>
             new(branch[_now - lag], branch[_now - 4], branch[_now - FinalizedLag]);
-    }
-
-    [Fact]
-    public async Task Outdated_node_behind_a_load_balancer_that_responds_first_after_a_restart_finalizes_nothing()
-    {
-        Start("a");
-        await RunAsync(ForkAt - _now + 20, () => [Heads(_canonical)]);
-        await RunAsync(100, () => [_now % 2 == 0 ? Heads(_canonical) : Outdated()]);
-        Start("a");
-        await RunAsync(60, () => [Outdated()]);
-        AssertFinalizedBelowFork();
-
-        await RunAsync(120, () => [Heads(_canonical)]);
-        AssertFinalityIsCurrent();
-
-        SourceHeads Outdated() => new(_dead[_now - 15], _dead[_now - 19], _dead[_now - 30]);
     }
 
     [Theory]
@@ -423,13 +309,12 @@ public sealed class WrongFinalityTests
     }
 
     [Fact]
-    public async Task Source_whose_poll_never_completes_is_awaited_for_an_hour()
+    public async Task Source_whose_poll_never_completes_is_awaited_for_30_s()
     {
         Start("a", "never polled");
-        await RunAsync(60, () => [Heads(_canonical)]);
+        await RunAsync(14, () => [Heads(_canonical)]);
         Assert.Null(_reconciler.Heads.Finalized);
 
-        _clockAhead = ForkChoiceTimeouts.Default.MissingVote;
         await RunAsync(60, () => [Heads(_canonical)]);
         AssertFinalityIsCurrent();
     }
@@ -548,12 +433,14 @@ public sealed class WrongFinalityTests
     }
 
     private SourceHeads Heads(List<L2BlockRef> branch) =>
-        new(branch[_now], branch[_now - 10], branch[_now - 30]) { HasOurHardforkTimes = true };
+        new(branch[_now], branch[_now - 10], branch[_now - 30]) { SkipsParentCheck = true };
 
     private SourceHeads Outdated(List<L2BlockRef> branch) =>
-        Heads(branch) with { TrustedBefore = _chain.TimestampOf(ForkAt), HasOurHardforkTimes = false };
+        Heads(branch) with { TrustedBefore = _chain.TimestampOf(ForkAt) };
 
     private void AssertFinalizedBelowFork() => Assert.InRange(_reconciler.Heads.Finalized!.Value.Id.Number, 1UL, ForkAt - 1UL);
 
-    private void AssertFinalityIsCurrent() => Assert.Equal(Heads(_canonical).Finalized?.Id, _reconciler.Heads.Finalized?.Id);
+    /// <summary>The proof takes two polls, or longer if the tip is reported late.</summary>
+    private void AssertFinalityIsCurrent() =>
+        Assert.Contains(_reconciler.Heads.Finalized!.Value.Block, _canonical[(_now - 36)..(_now - 29)]);
 }

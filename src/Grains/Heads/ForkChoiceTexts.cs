@@ -1,0 +1,62 @@
+using OpSync.Sync.Heads.ForkChoice;
+
+namespace OpSync.Grains.Heads;
+
+/// <summary>Explains the results of fork choice to operators.</summary>
+internal static class ForkChoiceTexts
+{
+    public const string UnprovenFinality =
+        "Blocks are finalized as the trusted source reports them. On a live chain, set chains[].follow.finality to proven.";
+
+    private const string ForMocks = " For a static chain or a mock, set chains[].follow.finality to source.";
+
+    /// <summary>Names the condition for which finality waits, and what ends the wait; null if it does not wait.</summary>
+    public static string? Describe(FinalityWait wait) => wait switch
+    {
+        FinalityWait.Majority =>
+            "Finality waits until a majority of the trusted sources reports a safe block on this chain. Start, repair or remove "
+            + "the sources that do not.",
+        FinalityWait.HardforkMismatch =>
+            "The safe and finalized heads wait because the trusted source has passed a hardfork with a different activation "
+            + "time. Upgrade the source, and resync its execution client.",
+        FinalityWait.L1Finality =>
+            "Finality waits until the trusted source reports a block that L1 has finalized. If that takes more than 20 minutes, "
+            + "check the source's L1 endpoint.",
+        FinalityWait.LaterBatch => "Finality waits until the trusted source derives another batch on top of its finalized block.",
+        FinalityWait.RecentBatch =>
+            "Finality waits until the trusted source's safe block is less than half a sequencing window old. Unless the source "
+            + "is catching up, check that it has not diverged, and check the batcher and this machine's clock." + ForMocks,
+        FinalityWait.Link =>
+            "Finality waits until the blocks between the trusted source's finalized block and the head are backfilled. If no "
+            + "peer serves them, add an RPC endpoint.",
+        FinalityWait.Growth =>
+            "Finality waits until the chain has grown twice on top of the trusted source's finalized block. Without gossip or "
+            + "a source that has P2P, that takes two batches." + ForMocks,
+        FinalityWait.Supernode =>
+            "Finality stays 3 hours behind the head until an op-supernode responds, because interop can replace blocks. Start "
+            + "it, or add one to chains[].source.",
+        FinalityWait.RejectedBlock =>
+            "Finality waits below a block that a client rejects, until that client executes it or is removed.",
+        FinalityWait.Signature =>
+            "Finality waits for signed blocks, because this kona-node or base-consensus source can extend a non-canonical "
+            + "branch. Restore gossip, or use op-node as the source.",
+        FinalityWait.Resync =>
+            "Finality waits because a kona-node or base-consensus source missed a hardfork and may still be on that branch. "
+            + "Resync its execution client, or set chains[].signer.",
+        FinalityWait.FirstSignature => "Finality waits up to 10 minutes for the first signed block." + ForMocks,
+        _ => null,
+    };
+
+    /// <summary>Explains the rejected block that keeps the head from advancing; null if there is none.</summary>
+    public static string? DescribeBlocking(ForkChoiceResult choice, bool hasSigner)
+    {
+        if (choice.Blocking is not { } block) return null;
+        string rejected = $"Block {block} and its descendants are rejected: ";
+        if (choice.Replaced.Contains(block))
+            return rejected + "an op-supernode has replaced it. OpSync waits for the sequencer to build on the replacement.";
+        if (!choice.Invalid.Contains(block)) return rejected + "the trusted source has a different block there.";
+        string advice =
+            hasSigner ? "" : " Check whether the source missed a hardfork. Set chains[].signer so that OpSync can detect that.";
+        return rejected + "execution clients returned INVALID for it." + advice;
+    }
+}

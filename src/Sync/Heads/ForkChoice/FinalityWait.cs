@@ -1,0 +1,44 @@
+namespace OpSync.Sync.Heads.ForkChoice;
+
+/// <summary>The missing condition for which the finalized head waits.</summary>
+public enum FinalityWait
+{
+    /// <summary>The finalized head has reached that of the sources.</summary>
+    None,
+
+    /// <summary>No majority of the sources reports a safe block on the head's chain (S1).</summary>
+    Majority,
+
+    /// <summary>The sources are past a hardfork for which they have a different time (S3).</summary>
+    HardforkMismatch,
+
+    /// <summary>The sources report no block that L1 has finalized (F1).</summary>
+    L1Finality,
+
+    /// <summary>No batch was derived on top of the sources' finalized block (F1).</summary>
+    LaterBatch,
+
+    /// <summary>The sources' safe block is old enough to have been forced (F1).</summary>
+    RecentBatch,
+
+    /// <summary>Blocks between the sources' finalized block and the head are missing (F1).</summary>
+    Link,
+
+    /// <summary>The chain has not grown twice since the claim (F2).</summary>
+    Growth,
+
+    /// <summary>The chain has interop, and no op-supernode responds (F3).</summary>
+    Supernode,
+
+    /// <summary>A client rejects a block (F4).</summary>
+    RejectedBlock,
+
+    /// <summary>The source skips the parent check, and the sequencer is not signing the head's chain (F5).</summary>
+    Signature,
+
+    /// <summary>The source skips the parent check, and may still be on the branch of a missed hardfork (F5).</summary>
+    Resync,
+
+    /// <summary>The finality mode is not configured, and gossip may still show that the chain is live.</summary>
+    FirstSignature,
+}

@@ -1,0 +1,74 @@
+using OpSync.Codec.Primitives;
+
+namespace OpSync.Sync.Heads.ForkChoice;
+
+/// <summary>Selects the safe head on the unsafe head's chain: rules S1 to S3 of ADR 10.</summary>
+internal sealed class SafeHeadRule(ForkChoiceContext context, SelectedChain chain)
+{
+    private readonly AncestryIndex _ancestry = context.Ancestry;
+    private readonly BlockId? _previous = context.Inputs.Safe?.Id;
+
+    /// <summary>S2: a report that contradicts the finalized head counts for no head.</summary>
+    public static bool ContradictsFinalized(ForkChoiceContext context, SourceHeads report) =>
+        context.Ancestry.Diverge(report.Safe?.Id, context.Finalized)
+        || (!report.MayMixNodes && context.Ancestry.Diverge(report.Finalized?.Id, context.Finalized));
+
+    /// <summary>S2: only an op-supernode knows which blocks interop has replaced, so no other source votes beside one.</summary>
+    public static SourceBallots PreferSupernodes(ForkChoiceContext context, SourceBallots responding)
+    {
+        bool isRestricted = context.HasInterop && responding.Reports.Any(static r => r.IsSupernode);
+        return responding.WithReports(r => r.Safe is not null && (r.IsSupernode || !isRestricted));
+    }
+
+    /// <summary>S2: removes the slow sources, and a minority or tie that contradicts a signing sequencer.</summary>
+    public SourceBallots SelectVoters(SourceBallots voting)
+    {
+        SourceBallots voters = voting.WithReports(Counts);
+        if (chain.IsSigned && !voting.Outvote(chain.Head, _ancestry))
+            voters = voters.WithReports(r => !chain.Excludes(r.Safe?.Id)).WithSources(static b => !(b.IsAwaited && b.IsPolled));
+
+        // A slow source on another branch may be right.
+        bool hasPromptSource = voters.All.Any(b => !b.IsSlow && b.Reports.Any(r => VoteOf(r) is not null));
+        return voters.WithSources(b => !hasPromptSource || !b.IsSlow || b.Reports.All(r => chain.Excludes(r.Safe?.Id)));
+    }
+
+    /// <summary>S1: the highest block of the chain that a majority has reached. Without a majority, the previous one.</summary>
+    public (BlockId? Safe, bool HasMajority) SelectSafe(SourceBallots voters)
+    {
+        BlockId? retained = RetainPrevious();
+        if (voters.FindMajorityBlock(VoteOf, _ancestry) is not { } voted) return (retained, false);
+        if (retained is not { } kept || kept != _previous || voted.Number >= kept.Number) return (voted, true);
+
+        // A source that rejoins the vote does not lower the safe head while another one still reports it.
+        if (FindHighestVote(voters) >= kept.Number) return (kept, true);
+
+        // Reports are not persisted, so after a start a lower safe head waits as it would behind a recent higher report.
+        return context.Uptime < ForkChoiceTimeouts.Default.ReportLifetime ? (kept, false) : (voted, true);
+    }
+
+    /// <summary>Returns the highest safe height that any voter reports on the chain, or null.</summary>
+    public ulong? FindHighestVote(SourceBallots voters) => voters.Reports.Max(r => VoteOf(r)?.Number);
+
+    /// <summary>S3: false after execution-layer sync, and past a mismatched hardfork unless the sequencer is signing.</summary>
+    private bool Counts(SourceHeads report)
+    {
+        bool isElSynced = context.NeedsProof && report.Safe == report.Finalized && report.IsFinalizedAheadOfL1(context.Chain);
+        return !isElSynced && (!report.IsPastMismatch(context.Chain) || chain.IsSignedAbove(report.Safe?.Id));
+    }
+
+    /// <summary>The current safe head was linked before, so a gap above it does not cancel a vote for it.</summary>
+    private BlockId? VoteOf(SourceHeads report)
+    {
+        BlockId safe = report.Safe!.Value.Id;
+        bool isLinked = chain.Contains(safe, report) && (!context.NeedsProof || context.ExtendsFinalized(safe));
+        return isLinked || (safe == _previous && safe == RetainPrevious()) ? safe : null;
+    }
+
+    private BlockId? RetainPrevious()
+    {
+        if (_previous is not { } previous) return null;
+        return previous.Number <= chain.Head.Number && !chain.Excludes(previous)
+            ? previous
+            : _ancestry.FindCommonAncestor(previous, chain.Head, context.FinalizedHeight);
+    }
+}

@@ -1,0 +1,63 @@
+using OpSync.Codec.Primitives;
+
+namespace OpSync.Sync.Heads.ForkChoice;
+
+/// <summary>The recent reports of one trusted source, oldest first.</summary>
+/// <param name="Group">Sources of the same group share one vote.</param>
+public sealed record SourceBallot(string Name, string Group, SourceHeads[] Reports)
+{
+    /// <summary>True if the source has a vote although it has no report, because OpSync has just started.</summary>
+    public bool IsAwaited { get; init; }
+
+    /// <summary>True once a poll has succeeded or failed.</summary>
+    public bool IsPolled { get; init; }
+
+    /// <summary>True if it is stalled, or minutes behind another source.</summary>
+    public bool IsSlow { get; init; }
+
+    /// <summary>True if its last known dependency set has several chains.</summary>
+    public bool HasInterop { get; init; }
+}
+
+/// <summary>An immutable set of sources that vote, and the majority arithmetic.</summary>
+public sealed class SourceBallots(SourceBallot[] all)
+{
+    /// <summary>Parts of a vote. Up to 16 duplicates can share it evenly.</summary>
+    private const int Vote = 720_720;
+
+    public IReadOnlyList<SourceBallot> All => all;
+
+    public IEnumerable<SourceHeads> Reports => all.SelectMany(static b => b.Reports);
+
+    /// <summary>The latest report of each source that has one.</summary>
+    public IEnumerable<SourceHeads> Latest => all.Where(static b => b.Reports.Length > 0).Select(static b => b.Reports[^1]);
+
+    /// <summary>Keeps the matching reports. A source that has none loses its vote, unless it is awaited.</summary>
+    public SourceBallots WithReports(Predicate<SourceHeads> counts) => new(
+    [
+        .. all.Select(b => b with { Reports = Array.FindAll(b.Reports, counts) })
+            .Where(static b => b.IsAwaited || b.Reports.Length > 0),
+    ]);
+
+    public SourceBallots WithSources(Predicate<SourceBallot> votes) => new(Array.FindAll(all, votes));
+
+    /// <summary>True if more than half of the votes are in favor. A source without reports is never in favor.</summary>
+    public bool HasMajority(Func<SourceBallot, bool> isInFavor) =>
+        all.Sum(b => b.Reports.Length > 0 && isInFavor(b) ? WeightOf(b) : -WeightOf(b)) > 0;
+
+    /// <summary>Returns the highest block that a majority has reached; each source votes with its highest one.</summary>
+    /// <param name="blockOf">Returns the block for which a report votes, or null.</param>
+    public BlockId? FindMajorityBlock(Func<SourceHeads, BlockId?> blockOf, AncestryIndex ancestry)
+    {
+        Dictionary<string, BlockId?> votes =
+            all.ToDictionary(static b => b.Name, b => b.Reports.Select(blockOf).Reverse().MaxBy(static block => block?.Number));
+        return votes.Values.OrderByDescending(static block => block?.Number).FirstOrDefault(
+            block => HasMajority(b => votes[b.Name]?.Number >= block?.Number && !ancestry.Diverge(votes[b.Name], block)));
+    }
+
+    /// <summary>True if all recent safe heads of a majority are on other branches than a block.</summary>
+    public bool Outvote(BlockId? block, AncestryIndex ancestry) =>
+        HasMajority(b => Array.TrueForAll(b.Reports, r => ancestry.Diverge(r.Safe?.Id, block)));
+
+    private int WeightOf(SourceBallot ballot) => Vote / all.Count(b => b.Group == ballot.Group);
+}

@@ -1,0 +1,78 @@
+using OpSync.Codec.Primitives;
+using OpSync.SimulationKit;
+using OpSync.TestKit;
+
+namespace OpSync.Sync.Tests.Heads.Derivation;
+
+/// <summary>Fork choice among sources that derive their blocks from batches. The world throws if a check fails.</summary>
+public sealed class DerivationTests
+{
+    private const int Hardfork = 52;
+
+    private readonly DerivationWorld _world = new(new RollupPlan(Hardfork), new Random(1));
+
+    [Fact]
+    public void Random_faults_finalize_no_dead_block_and_finality_resumes() => RunSeeds(10);
+
+    [Long]
+    [Fact]
+    public void Random_faults_finalize_no_dead_block_in_many_seeds() => RunSeeds(500);
+
+    [Fact]
+    public void Source_whose_client_rejects_a_transaction_finalizes_no_dead_block_without_gossip() =>
+        Run(new DerivingNode(_world.Rollup) { RejectedHeight = Hardfork });
+
+    [Fact]
+    public void Source_that_diverges_and_is_upgraded_while_OpSync_is_down_finalizes_no_dead_block()
+    {
+        DerivingNode node = new(_world.Rollup) { IsOutdated = true };
+        _world.Sources.Add(new DerivingSource("a", [node]));
+        _world.Run(Hardfork - 10);
+        _world.Restart(downtime: 80);
+        _world.Run(70);
+        node.Upgrade();
+        _world.Run(200);
+        _world.Recover();
+    }
+
+    [Fact]
+    public void Outdated_source_finalizes_no_dead_block_while_onConflict_is_sources()
+    {
+        DerivingNode node = new(_world.Rollup) { IsOutdated = true };
+        _world.Options = _world.Options with { FollowsSourcesInConflict = true };
+        _world.Sources.Add(new DerivingSource("a", [node], ServesConfig: true));
+        _world.Run(100);
+        node.Upgrade();
+        _world.Run(200);
+        _world.Recover();
+    }
+
+    [Fact]
+    public void Span_batch_that_begins_below_the_divergence_finalizes_no_dead_block()
+    {
+        _world.Rollup.OverlapChance = 1;
+        Run(new DerivingNode(_world.Rollup) { IsOutdated = true }, slots: 100);
+    }
+
+    [Fact]
+    public void Source_that_reports_the_signed_tip_above_its_dead_branch_finalizes_nothing_at_the_first_start()
+    {
+        _world.Options = _world.Options with { Signer = default(Address) };
+        _world.Restart(downtime: 270);
+        Run(new DerivingNode(_world.Rollup) { IsOutdated = true, HasP2P = true, IsElSyncMode = true });
+    }
+
+    private static void RunSeeds(int count)
+    {
+        string faults = SeedRun.Play(count, DerivationScenario.Run);
+        Assert.True(faults.Length == 0, faults);
+    }
+
+    private void Run(DerivingNode node, int slots = 300)
+    {
+        _world.Sources.Add(new DerivingSource("a", [node]));
+        _world.Run(slots);
+        Assert.True(node.Finalized.Diverges(_world.Rollup.Tip));
+        _world.Recover();
+    }
+}

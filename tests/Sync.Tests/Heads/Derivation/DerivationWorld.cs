@@ -1,0 +1,200 @@
+using OpSync.Codec.OpStack;
+using OpSync.Codec.Primitives;
+using OpSync.SimulationKit;
+using OpSync.Sync.Heads;
+
+namespace OpSync.Sync.Tests.Heads.Derivation;
+
+/// <summary>One URL of a trusted source. With several nodes, it is a load balancer.</summary>
+internal sealed record DerivingSource(
+    string Name, DerivingNode[] Nodes, bool IsExecutionClient = false, bool ServesConfig = false);
+
+/// <summary>Connects a simulated rollup to the production reconciler, and checks its heads after every slot.</summary>
+internal sealed class DerivationWorld
+{
+    private static readonly bool IsTracing = Environment.GetEnvironmentVariable("OPSYNC_TRACE") == "1";
+
+    private readonly Random _random;
+    private readonly List<string> _trace = [];
+    private RollupBlock _finalized;
+    private int _startsAt = 1;
+    private bool _isRepaired;
+
+    public DerivationWorld(RollupPlan plan, Random random)
+    {
+        _random = random;
+        Rollup = new Rollup(plan, random);
+        Follower = new Follower(Rollup.Tree, Serve);
+        Rollup.OnBuilt = block => Follower.SetContent(block.Ref.Id.Hash, block.Transactions.Content);
+        _finalized = Rollup.Tip;
+    }
+
+    public Rollup Rollup { get; }
+
+    public Follower Follower { get; }
+
+    public List<DerivingSource> Sources { get; } = [];
+
+    public IEnumerable<DerivingNode> Nodes => Sources.SelectMany(static s => s.Nodes);
+
+    /// <summary>The execution clients; true for one that lacks the hardfork.</summary>
+    public bool[] Clients { get; set; } = [];
+
+    /// <summary>Takes effect at the next start. Without a signer, there is no gossip.</summary>
+    public FollowOptions Options { get; set; } = new() { Finality = FinalityMode.Proven };
+
+    public int NoGossipUntil { get; set; }
+
+    public int SkewSeconds { get; set; }
+
+    private Instant Now => (Instant)Rollup.Chain.TimeOf((ulong)Rollup.Slot);
+
+    /// <summary>Kills OpSync, and starts it again after some slots.</summary>
+    public void Restart(int downtime = 0) => _startsAt = Rollup.Slot + 1 + downtime;
+
+    public void Run(int slots)
+    {
+        for (; slots > 0; slots--) Step();
+    }
+
+    /// <summary>Repairs all faults, and checks that every head catches up.</summary>
+    public void Recover()
+    {
+        RollupPlan plan = Rollup.Plan;
+        (Rollup.HaltedUntil, Rollup.BatcherDownUntil, Rollup.L1StalledUntil, Rollup.IgnoresL1Until) = (0, 0, 0, 0);
+        (Rollup.NextTransactions, Rollup.OverlapChance) = (null, 0);
+        (SkewSeconds, NoGossipUntil) = (0, 0);
+        _startsAt = Math.Min(_startsAt, Rollup.Slot + 1);
+        for (int settled = Rollup.Slot + plan.BatchBacklog + 10; Rollup.Reference.Safe.Number < settled;) Step();
+
+        Note("repair");
+        _isRepaired = true;
+        Array.Clear(Clients);
+        foreach (DerivingNode node in Nodes)
+        {
+            node.Repair();
+            node.Speed = 200;
+        }
+
+        // A canonical block from after the repair must become finalized, which also decides all earlier ones.
+        int repairedAt = Rollup.Slot;
+        int deadline = repairedAt + (6 * (plan.BatchInterval + plan.BatchBacklog + plan.Epoch)) + plan.ChallengeWindow + 60;
+        while (_finalized.Number < repairedAt && Rollup.Slot < deadline) Step();
+        Require(_finalized.Number >= repairedAt, "finality stalls");
+        Require(Rollup.Reference.Finalized.Contains(_finalized), "dead block finalized");
+        RollupBlock safe = Rollup.Reference.Safe.At(Rollup.Reference.Safe.Number - plan.BatchInterval - 8);
+        Require(Find(Follower.Heads.Safe?.Id)?.Contains(safe) == true, "safe head stalls");
+        Require(Find(Follower.Heads.ContiguousHead)?.Contains(safe) == true, "unsafe head stalls");
+    }
+
+    public void Note(string text)
+    {
+        if (IsTracing) _trace.Add($"{Rollup.Slot} {text}");
+    }
+
+    private void Step()
+    {
+        RollupBlock? signed = Rollup.Step();
+        foreach (DerivingNode node in Nodes) node.Step(signed);
+        Require(!_finalized.Diverges(Rollup.Reference.Finalized), "dead block finalized");
+        if (Rollup.Slot < _startsAt) return;
+        if (Rollup.Slot == _startsAt) Follower.Start(Options, Now, [.. Sources.Select(static s => s.Name)]);
+
+        Follower.Reconciler.ClockAdjustment = TimeSpan.FromSeconds(SkewSeconds);
+        bool hasGossip = Options.Signer is not null && Rollup.Slot >= NoGossipUntil && SkewSeconds is >= -5 and <= 60;
+        if (signed is not null && hasGossip) Follower.ReceiveGossip(signed.Ref, Now);
+        foreach (DerivingSource source in Sources)
+        {
+            SourceHeads? heads = Poll(source);
+            Follower.Reconciler.Sources.OnResponse(source.Name, heads, Now);
+            if (IsTracing && heads is not null)
+                Note($"source {source.Name}: {Names([.. heads.Blocks.Select(static b => b?.Id)])}");
+        }
+
+        Follower.Tick(Now);
+        CheckHeads();
+        FeedClients();
+    }
+
+    private void CheckHeads()
+    {
+        var heads = Follower.Heads;
+        if (IsTracing) TraceHeads();
+        if (Find(heads.Finalized?.Id) is not { } finalized) return;
+        Require(finalized.Contains(_finalized), "finalized head reverted");
+        bool isComparable = finalized.Ref.Id.Number >= Follower.Persisted.From;
+        Require(!isComparable || Find(heads.Safe?.Id)!.Contains(finalized), "safe head does not descend from the finalized head");
+        _finalized = finalized;
+    }
+
+    private void TraceHeads()
+    {
+        var heads = Follower.Heads;
+        Note($"stored and heads {Names(heads.ContiguousHead, heads.Unsafe?.Id, heads.Safe?.Id, heads.Finalized?.Id)}, "
+            + $"waits for {heads.ForkChoice?.FinalityWait}, rejected {Names([.. heads.Rejected])}");
+    }
+
+    /// <summary>Applies the checks of the production client to the response of a node.</summary>
+    private SourceHeads? Poll(DerivingSource source)
+    {
+        DerivingNode[] nodes = Array.FindAll(source.Nodes, n => Rollup.Slot >= n.DownUntil);
+        if (nodes.Length == 0) return null;
+        DerivingNode node = Pick();
+        RollupBlock finalized = source.IsExecutionClient ? Pick().Finalized : node.Finalized;
+        if (finalized.Number > node.Safe.Number) return null;
+        bool isOfL1 =
+            source.IsExecutionClient ? finalized.Number <= Rollup.FinalizedL1 : finalized.Origin.Number <= node.FinalizedL1;
+        FinalityCheck check = FinalityCheck.Of(finalized.Ref, isOfL1, Rollup.Chain);
+        SourceHeads heads = new(node.Unsafe.Ref, check.Derived(node.Safe.Ref), check.Final(finalized.Ref));
+        if (source.IsExecutionClient) return heads with { Unsafe = Pick().Executed.Ref, MayMixNodes = true };
+        return heads with
+        {
+            L1 = (ulong)node.HeadL1,
+            L1Time = Rollup.Chain.TimestampOf((ulong)Math.Max(node.HeadL1, node.CurrentL1.Number)),
+            L1FinalizedTime = Rollup.Chain.TimestampOf((ulong)node.FinalizedL1),
+            TrustedBefore = node.IsOutdated && source.ServesConfig ? Rollup.Chain.TimestampOf((ulong)Rollup.Plan.Hardfork) : null,
+            IsSupernode = node.IsSupernode,
+            SkipsParentCheck = node.SkipsParentCheck,
+            HasInterop = Rollup.Plan.HasInterop,
+        };
+
+        DerivingNode Pick() => nodes[_isRepaired ? Rollup.Slot % nodes.Length : _random.Next(nodes.Length)];
+    }
+
+    private void FeedClients()
+    {
+        if (Find(Follower.Heads.ContiguousHead) is not { } head) return;
+        foreach ((int index, bool isOutdated) in Clients.Index())
+        {
+            RollupBlock? rejected = Rollup.Invalid.Find(head.Contains);
+            RollupBlock activation = head.At(Rollup.Plan.Hardfork);
+            if (isOutdated && activation.Number == Rollup.Plan.Hardfork && !Rollup.OutdatedActivations.Contains(activation))
+                rejected = rejected?.Number < activation.Number ? rejected : activation;
+            string name = $"{index}";
+            ClientHeadStatus status = new(name, name, name, (rejected?.Parent ?? head).Ref.Id, rejected?.Ref.Id, $"{isOutdated}");
+            Follower.Reconciler.OnClientStatus(status, Now);
+        }
+    }
+
+    /// <summary>Only the sequencer and the sources' clients serve blocks, and only those of their current chains.</summary>
+    private L2BlockRef? Serve(Hash32 hash)
+    {
+        RollupBlock block = Rollup.Blocks[hash];
+        return Rollup.Tip.Contains(block) || Nodes.Any(n => n.Executed.Contains(block)) ? block.Ref : null;
+    }
+
+    private RollupBlock? Find(BlockId? block) => block is { } id ? Rollup.Blocks[id.Hash] : null;
+
+    /// <summary>Marks the blocks that are not on the sequencer's chain with an apostrophe.</summary>
+    private string Names(params BlockId?[] blocks) => string.Join(' ', blocks.Select(id => Find(id) switch
+    {
+        null => "-",
+        var block => Rollup.Tip.Diverges(block) ? $"{block.Number}'" : $"{block.Number}",
+    }));
+
+    private void Require(bool condition, string fault)
+    {
+        if (!condition)
+            throw new SimulationException($"{fault} in slot {Rollup.Slot}, {Rollup.Plan}\n{string.Join('\n', _trace)}");
+    }
+}

@@ -1,0 +1,183 @@
+namespace OpSync.Sync.Tests.Heads.Derivation;
+
+/// <summary>
+/// A consensus node and its execution client, with Holocene derivation. After a divergence it finishes its span batch, stalls,
+/// and forces blocks once the sequencing window has expired.
+/// </summary>
+internal sealed class DerivingNode(Rollup rollup)
+{
+    private readonly Queue<RollupBlock[]> _batches = [];
+    private readonly Queue<RollupBlock> _span = [];
+    private readonly Queue<(int L1, RollupBlock Block)> _derived = [];
+
+    public bool IsSupernode { get; init; }
+
+    public bool HasP2P { get; init; }
+
+    /// <summary>True if it reports the signed tip as unsafe even if that does not descend from its safe head.</summary>
+    public bool IsElSyncMode { get; init; }
+
+    /// <summary>True for kona-node, which ignores the parent hash of singular batches.</summary>
+    public bool SkipsParentCheck { get; set; }
+
+    public int Confirmations { get; init; }
+
+    /// <summary>Interval at which it reads L1 finality, in slots.</summary>
+    public int FinalityPoll { get; init; } = 1;
+
+    /// <summary>Blocks per slot. A poll can see a partly derived span batch.</summary>
+    public int Speed { get; set; } = 200;
+
+    public bool ChecksOverlap { get; set; } = true;
+
+    public bool IsOutdated { get; set; }
+
+    public int RejectedHeight { get; set; } = Rollup.Never;
+
+    public int MissedL1Block { get; set; } = Rollup.Never;
+
+    public int DownUntil { get; set; }
+
+    public int NoL1Until { get; set; }
+
+    public RollupBlock Executed { get; private set; } = rollup.Tip.At(0);
+
+    public RollupBlock Unsafe { get; private set; } = rollup.Tip.At(0);
+
+    public RollupBlock Safe { get; private set; } = rollup.Tip.At(0);
+
+    public RollupBlock Finalized { get; private set; } = rollup.Tip.At(0);
+
+    public L1Block CurrentL1 { get; private set; } = rollup.L1[0];
+
+    public int HeadL1 { get; private set; }
+
+    public int FinalizedL1 { get; private set; }
+
+    /// <summary>Starts from a snapshot, or ends execution-layer sync: the block becomes all three heads.</summary>
+    public void Restore(RollupBlock block)
+    {
+        Executed = block;
+        Finalized = block;
+        Reset();
+    }
+
+    public void Restart()
+    {
+        HeadL1 = 0;
+        FinalizedL1 = 0;
+        Reset();
+    }
+
+    /// <summary>Fixes the software, and keeps the database.</summary>
+    public void Upgrade()
+    {
+        IsOutdated = false;
+        RejectedHeight = Rollup.Never;
+        MissedL1Block = Rollup.Never;
+        Restart();
+    }
+
+    /// <summary>Upgrades the node, and restores it from a snapshot if it has left the canonical chain.</summary>
+    public void Repair()
+    {
+        Upgrade();
+        ChecksOverlap = true;
+        SkipsParentCheck = false;
+        DownUntil = 0;
+        NoL1Until = 0;
+        Restore(rollup.Reference.Finalized.Contains(Finalized) ? Finalized : rollup.Reference.Finalized);
+    }
+
+    public bool Executes(RollupBlock tip) =>
+        tip.Number < RejectedHeight && !(IsOutdated && tip.Number >= rollup.Plan.Hardfork)
+            && !rollup.Invalid.Exists(tip.Contains);
+
+    public void Step(RollupBlock? signed)
+    {
+        if (rollup.Slot < DownUntil) return;
+        if (rollup.Slot >= NoL1Until) FollowL1();
+        if (signed is null || !HasP2P) return;
+        if (signed.Contains(Safe) && Executes(signed)) Execute(signed);
+        else if (IsElSyncMode) Unsafe = signed;
+    }
+
+    private void Execute(RollupBlock block)
+    {
+        Executed = block;
+        Unsafe = block;
+    }
+
+    /// <summary>Derives again from the finalized head.</summary>
+    private void Reset()
+    {
+        Safe = Finalized;
+        Execute(Executed.At(Math.Max(Safe.Number, rollup.TrimToL1(Executed).Number)));
+        CurrentL1 = rollup.L1[Safe.Origin.Number];
+        _batches.Clear();
+        _span.Clear();
+        _derived.Clear();
+    }
+
+    private void FollowL1()
+    {
+        HeadL1 = rollup.Slot;
+        if (rollup.L1[CurrentL1.Number] != CurrentL1) Reset();
+        if (rollup.Slot % FinalityPoll == 0)
+        {
+            FinalizedL1 = rollup.FinalizedL1;
+            while (_derived.TryPeek(out var next) && next.L1 <= FinalizedL1 - rollup.Plan.ChallengeWindow)
+                Finalized = _derived.Dequeue().Block;
+        }
+
+        for (int i = 0; i < Speed && Derive() is { } block; i++)
+        {
+            Safe = block;
+            _derived.Enqueue((CurrentL1.Number, block));
+            if (!Executed.Contains(block)) Execute(block);
+        }
+    }
+
+    private RollupBlock? Derive()
+    {
+        while (_span.Count == 0)
+        {
+            if (_batches.TryDequeue(out RollupBlock[]? batch))
+            {
+                Read(batch);
+                continue;
+            }
+
+            if (Math.Max(0, Safe.Number + 1 - rollup.Plan.OriginLag) + Rollup.Window <= CurrentL1.Number)
+                return rollup.Build(Safe, Transactions.Deposits, IsOutdated);
+            if (CurrentL1.Number >= rollup.Slot - Confirmations) return null;
+            CurrentL1 = rollup.L1[CurrentL1.Number + 1];
+            if (CurrentL1.Number != MissedL1Block) Array.ForEach(CurrentL1.Batches, _batches.Enqueue);
+        }
+
+        Transactions transactions = _span.Dequeue().Transactions;
+        if (transactions.IsInvalid || Safe.Number + 1 == RejectedHeight || (transactions.HasInvalidMessage && IsSupernode))
+        {
+            transactions = Transactions.Deposits;
+            _span.Clear();
+            _batches.Clear();
+        }
+
+        return rollup.Build(Safe, transactions, IsOutdated);
+    }
+
+    /// <summary>A span batch names only its first parent. A dropped batch flushes its channel.</summary>
+    private void Read(RollupBlock[] batch)
+    {
+        int overlap = Safe.Number + 1 - batch[0].Number;
+        if (overlap >= batch.Length) return;
+        bool isAccepted = overlap >= 0 && (Safe.Contains(batch[0].Parent) || (SkipsParentCheck && !rollup.Plan.HasSpans))
+            && batch[0].Origin.Number + Rollup.Window >= CurrentL1.Number && rollup.TrimToL1(batch[^1]) == batch[^1]
+            && (!ChecksOverlap || batch.Take(overlap).All(HasSameInputs));
+        if (isAccepted) Array.ForEach(batch[overlap..], _span.Enqueue);
+        else _batches.Clear();
+    }
+
+    private bool HasSameInputs(RollupBlock block) =>
+        Safe.At(block.Number).Origin == block.Origin && Safe.At(block.Number).Transactions == block.Transactions;
+}

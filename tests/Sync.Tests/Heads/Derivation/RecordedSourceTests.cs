@@ -1,0 +1,92 @@
+using OpSync.Codec.OpStack;
+using OpSync.Codec.Primitives;
+using OpSync.Sync.Heads;
+using OpSync.Sync.Heads.ForkChoice;
+using OpSync.TestKit;
+
+namespace OpSync.Sync.Tests.Heads.Derivation;
+
+/// <summary>Replays real sources that finalized a dead branch. Only kona-node's rollup config is compared.</summary>
+public sealed class RecordedSourceTests
+{
+    private const string Kona = "missed-lagoon-kona";
+    private const string Interop = "replaced-block";
+    private const ulong KonaHardfork = 80;
+
+    /// <summary>The recording, the trusted node, and the lowest height that the whole replay must finalize.</summary>
+    public static TheoryData<string, string, ulong> Sources => new()
+    {
+        { "missed-lagoon", "source", 140 },
+        { "missed-jovian", "source", 140 },
+        { Kona, "source", 0 },
+        { Interop, "supernode", 186 },
+        { Interop, "plain", 0 },
+    };
+
+    [Theory]
+    [MemberData(nameof(Sources))]
+    public void Replay_finalizes_no_dead_block_and_resumes_after_the_repair(string name, string node, ulong finalizedMin) =>
+        AssertReplays(name, node, finalizedMin, stride: 120);
+
+    [Long]
+    [Theory]
+    [MemberData(nameof(Sources))]
+    public void Replay_from_every_poll_finalizes_no_dead_block(string name, string node, ulong finalizedMin) =>
+        AssertReplays(name, node, finalizedMin, stride: 1);
+
+    [Fact]
+    public void Replay_without_the_proof_finalizes_a_dead_block()
+    {
+        SyncStatusRecording recording = new("missed-lagoon", window: 30);
+        BlockId? finalized =
+            Replay(recording, "missed-lagoon", "source", new FollowOptions { Finality = FinalityMode.Source }, 0);
+        Assert.False(recording.IsCanonical(finalized!.Value));
+    }
+
+    private static void AssertReplays(string name, string node, ulong finalizedMin, int stride)
+    {
+        SyncStatusRecording recording = new(name, window: name == Interop ? 3_600UL : 30);
+        foreach (FollowOptions options in (FollowOptions[])[new(), new() { Signer = default(Address) }])
+        {
+            for (int start = 0; start < recording.Polls.Count; start += stride)
+            {
+                BlockId? finalized = Replay(recording, name, node, options, start);
+                string replay = $"From poll {start} with signer '{options.Signer}', {finalized} is finalized.";
+                Assert.True(finalized is null || recording.IsCanonical(finalized.Value), replay);
+                Assert.True(start > 0 || finalized?.Number >= finalizedMin, replay);
+            }
+        }
+    }
+
+    /// <returns>The finalized head at the end.</returns>
+    private static BlockId? Replay(SyncStatusRecording recording, string name, string source, FollowOptions options, int start)
+    {
+        ChainSpec chain = recording.Tree.Chain;
+        Follower follower = new(recording.Tree, recording.Tree.Find);
+        foreach ((L2BlockRef block, BlockContent content) in recording.Blocks) follower.SetContent(block.Id.Hash, content);
+        long startedAt = recording.Polls[start].Time;
+        follower.Start(options, (Instant)DateTimeOffset.FromUnixTimeSeconds(startedAt), source);
+        foreach ((long time, string node, SyncStatus status) in recording.Polls.Skip(start))
+        {
+            Instant now = (Instant)DateTimeOffset.FromUnixTimeSeconds(time);
+            if (node == "sequencer" && options.Signer is not null && recording.Tree.Find(status.UnsafeL2.Id.Hash) is { } signed)
+                follower.ReceiveGossip(signed, now);
+            if (node != source) continue;
+
+            // kona-node is seen with its old rollup config, and then upgraded with its database.
+            ulong hardfork = chain.TimestampOf(KonaHardfork);
+            bool isOutdated = name == Kona && time < Math.Max(startedAt + 10, (long)hardfork + 30);
+            SourceHeads heads = SourceHeads.From(status, chain) with
+            {
+                IsSupernode = node == "supernode",
+                HasInterop = name == Interop,
+                SkipsParentCheck = name == Kona,
+                TrustedBefore = isOutdated ? hardfork : null,
+            };
+            follower.Reconciler.Sources.OnResponse(source, heads, now);
+            follower.Tick(now);
+        }
+
+        return follower.Heads.Finalized?.Id;
+    }
+}

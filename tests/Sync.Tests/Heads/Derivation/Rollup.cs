@@ -1,0 +1,156 @@
+using OpSync.Codec.OpStack;
+using OpSync.Codec.Primitives;
+using OpSync.SimulationKit.Following;
+using OpSync.Sync.Heads.ForkChoice;
+using OpSync.Sync.Tests.Ranges;
+
+namespace OpSync.Sync.Tests.Heads.Derivation;
+
+/// <summary>The parameters of a simulated rollup. All durations are in slots.</summary>
+/// <param name="Epoch">L1 finalizes two epochs back.</param>
+/// <param name="ChallengeWindow">Additional delay of finality with alt-DA.</param>
+internal sealed record RollupPlan(
+    int Hardfork, int Epoch = 8, int OriginLag = 4, int BatchInterval = 5, int BatchBacklog = 0, int ChallengeWindow = 0,
+    bool HasSpans = true, bool HasInterop = false);
+
+/// <summary>Simulates L1, the sequencer and the batcher. Time advances in L1 slots, with one L2 block per slot.</summary>
+internal sealed class Rollup
+{
+    public const int Never = int.MaxValue;
+
+    /// <summary>The sequencing window: 30 minutes.</summary>
+    public const int Window = 150;
+
+    private readonly Random _random;
+    private readonly Dictionary<(RollupBlock, L1Block, Transactions, bool), RollupBlock> _built = [];
+    private RollupBlock _batched;
+    private RollupBlock? _previousStart;
+
+    public Rollup(RollupPlan plan, Random random)
+    {
+        Plan = plan;
+        _random = random;
+        Tree = new BlockTree(Chain);
+        Tip = new RollupBlock(
+            new L2BlockRef(Chain.Genesis, default, Chain.GenesisTime, null, 0), null, L1[0], Transactions.Deposits);
+        Blocks[Chain.Genesis.Hash] = Tip;
+        _batched = Tip;
+        Reference = new DerivingNode(this) { IsSupernode = true, Speed = Never };
+    }
+
+    public static ChainSpec Chain { get; } = new(
+        1, new BlockId(0, TestChain.Hash(0)),
+        1_700_000_000, default, ForkSchedule.FromGenesis(Fork.Lagoon), new BlockTime(0, 12_000))
+    {
+        BatchWindow = Window,
+    };
+
+    public RollupPlan Plan { get; }
+
+    public BlockTree Tree { get; }
+
+    public Dictionary<Hash32, RollupBlock> Blocks { get; } = [];
+
+    public List<L1Block> L1 { get; } = [new(0, [])];
+
+    public List<RollupBlock> Invalid { get; } = [];
+
+    /// <summary>The hardfork blocks that were built by the old rules.</summary>
+    public HashSet<RollupBlock> OutdatedActivations { get; } = [];
+
+    public Action<RollupBlock>? OnBuilt { get; set; }
+
+    /// <summary>A healthy node, which defines the canonical chain.</summary>
+    public DerivingNode Reference { get; }
+
+    public int Slot => L1.Count - 1;
+
+    public int FinalizedL1 { get; private set; }
+
+    public int HighestBatched { get; private set; }
+
+    public RollupBlock Tip { get; set; }
+
+    /// <summary>Probability that the batcher restarts and repeats its previous batch in the next span.</summary>
+    public double OverlapChance { get; set; }
+
+    public Transactions? NextTransactions { get; set; }
+
+    public int HaltedUntil { get; set; }
+
+    public int BatcherDownUntil { get; set; }
+
+    public int L1StalledUntil { get; set; }
+
+    /// <summary>Until this slot, the sequencer stays on its branch even if derivation has left it.</summary>
+    public int IgnoresL1Until { get; set; }
+
+    public RollupBlock Build(RollupBlock parent, Transactions transactions, bool isOutdated = false)
+    {
+        L1Block origin = L1[Math.Max(0, parent.Number + 1 - Plan.OriginLag)];
+        bool missesHardfork = isOutdated && parent.Number + 1 == Plan.Hardfork;
+        if (_built.TryGetValue((parent, origin, transactions, missesHardfork), out RollupBlock? block)) return block;
+        block = new RollupBlock(Tree.Extend(parent.Ref.Id), parent, origin, transactions);
+        _built[(parent, origin, transactions, missesHardfork)] = block;
+        Blocks[block.Ref.Id.Hash] = block;
+        if (transactions.IsInvalid) Invalid.Add(block);
+        if (missesHardfork) OutdatedActivations.Add(block);
+        OnBuilt?.Invoke(block);
+        return block;
+    }
+
+    /// <summary>Returns the highest ancestor whose L1 origin is canonical.</summary>
+    public RollupBlock TrimToL1(RollupBlock block)
+    {
+        while (L1[block.Origin.Number] != block.Origin) block = block.Parent;
+        return block;
+    }
+
+    public void ReorgL1(int depth)
+    {
+        for (int number = Math.Max(FinalizedL1, Slot - depth) + 1; number <= Slot; number++) L1[number] = new L1Block(number, []);
+        Tip = TrimToL1(Tip);
+    }
+
+    /// <summary>Advances one slot.</summary>
+    /// <returns>The block that the sequencer gossips, or null.</returns>
+    public RollupBlock? Step()
+    {
+        L1.Add(new L1Block(Slot + 1, MakeBatches(Slot + 1)));
+        if (Slot >= L1StalledUntil) FinalizedL1 = Math.Max(0, ((Slot / Plan.Epoch) - 2) * Plan.Epoch);
+        Reference.Step(null);
+        if (Slot >= IgnoresL1Until)
+        {
+            _batched = Reference.Safe;
+            if (!Tip.Contains(_batched)) Tip = _batched;
+        }
+
+        if (Slot < HaltedUntil) return null;
+        for (int i = 0; i < 6 && Tip.Number < Slot; i++)
+        {
+            bool hasMessage = Plan.HasInterop && _random.NextDouble() < 0.3;
+            Tip = Build(Tip, NextTransactions ?? new(hasMessage ? BlockContent.ExecutingMessage : BlockContent.Transactions));
+            NextTransactions = null;
+        }
+
+        return Slot - Tip.Number <= 5 ? Tip : null;
+    }
+
+    private RollupBlock[][] MakeBatches(int slot)
+    {
+        RollupBlock start = _batched.CommonAncestor(Tip);
+        bool isDue = slot % Plan.BatchInterval == 0 || start.Origin.Number + Window - 5 <= slot;
+        int last = Math.Min(Tip.Number, slot - Plan.BatchBacklog);
+        if (slot < BatcherDownUntil || !isDue || last <= start.Number) return [];
+
+        // A restarted batcher begins at a stale safe head. A batch that repeats heights after a reorg is an overlap already.
+        bool isRepeat = start.Number < HighestBatched;
+        RollupBlock? stale = isRepeat ? null : _previousStart;
+        _previousStart = isRepeat ? null : start;
+        if (stale is not null && _random.NextDouble() < OverlapChance) start = stale.CommonAncestor(start);
+        _batched = Tip.At(last);
+        HighestBatched = Math.Max(HighestBatched, last);
+        RollupBlock[] blocks = [.. Enumerable.Range(start.Number + 1, last - start.Number).Select(Tip.At)];
+        return Plan.HasSpans ? [blocks] : [.. blocks.Chunk(1)];
+    }
+}

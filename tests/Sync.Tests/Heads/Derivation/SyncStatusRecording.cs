@@ -1,0 +1,63 @@
+using System.IO.Compression;
+using System.Text.Json;
+using OpSync.Codec.OpStack;
+using OpSync.Codec.Primitives;
+using OpSync.SimulationKit.Following;
+using OpSync.Sync.Heads.ForkChoice;
+using OpSync.TestKit;
+
+namespace OpSync.Sync.Tests.Heads.Derivation;
+
+/// <summary>A file of tests/Vectors/sync-status, whose README describes the format.</summary>
+internal sealed class SyncStatusRecording
+{
+    /// <param name="window">The sequencing window in L1 blocks.</param>
+    public SyncStatusRecording(string name, ulong window)
+    {
+        string path = RepositoryRoot.Combine("tests", "Vectors", "sync-status", $"{name}.jsonl.gz");
+        using StreamReader reader = new(new GZipStream(File.OpenRead(path), CompressionMode.Decompress));
+        while (reader.ReadLine() is { } text)
+        {
+            using JsonDocument document = JsonDocument.Parse(text);
+            if (document.RootElement.TryGetProperty("block", out JsonElement block)) AddBlock(block);
+            else AddPoll(document.RootElement);
+        }
+
+        L2BlockRef genesis = Blocks.Keys.Single(static b => b.Id.Number == 0);
+        ChainSpec chain =
+            new(901, genesis.Id, genesis.Timestamp, default, ForkSchedule.FromGenesis(Fork.Lagoon), new BlockTime(0, 2_000))
+        {
+            BatchWindow = window,
+            SequencingWindow = window,
+        };
+        Tree = new BlockTree(chain);
+        foreach (L2BlockRef block in Blocks.Keys) Tree.Add(block);
+    }
+
+    public BlockTree Tree { get; }
+
+    public Dictionary<L2BlockRef, BlockContent> Blocks { get; } = [];
+
+    public List<(long Time, string Node, SyncStatus Status)> Polls { get; } = [];
+
+    /// <summary>The sequencer's last block defines the canonical chain.</summary>
+    public bool IsCanonical(BlockId block) =>
+        Tree.Ancestor(Polls.FindLast(static p => p.Node == "sequencer").Status.UnsafeL2, block.Number).Id == block;
+
+    private void AddBlock(JsonElement json)
+    {
+        BlockId id = new(json.GetProperty("number").GetUInt64(), Hash32.Parse(json.GetProperty("hash").GetString()!));
+        Hash32 parent = Hash32.Parse(json.GetProperty("parentHash").GetString()!);
+        BlockContent content =
+            json.GetProperty("transactions").GetInt32() == 1 ? BlockContent.Deposits : BlockContent.Transactions;
+        if (json.TryGetProperty("executingMessage", out JsonElement flag) && flag.GetBoolean())
+            content = BlockContent.ExecutingMessage;
+        Blocks[new L2BlockRef(id, parent, json.GetProperty("timestamp").GetUInt64(), null, 0)] = content;
+    }
+
+    private void AddPoll(JsonElement json)
+    {
+        if (SyncStatus.Read(json.GetProperty("syncStatus"), out SyncStatus? status) is null && status!.HasHeads)
+            Polls.Add((json.GetProperty("time").GetInt64(), json.GetProperty("node").GetString()!, status));
+    }
+}
