@@ -1,0 +1,67 @@
+using Microsoft.Extensions.DependencyInjection;
+using OpSync.Codec.OpStack;
+using OpSync.Contracts.Heads;
+using OpSync.Contracts.Nodes;
+using OpSync.Silo.Nodes;
+using OpSync.SiloKit;
+using OpSync.Sync.Heads;
+using OpSync.Sync.Storing;
+using OpSync.TestKit;
+using Xunit;
+
+namespace OpSync.Grains.Tests.Nodes;
+
+/// <summary>Starts silos and nodes for the tests of the node grain.</summary>
+internal static class NodeFixture
+{
+    public static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    public static async Task<World> StartAsync(int last, NodeReportRecorder? claims = null, WorldOptions? options = null)
+    {
+        World world = await World.StartAsync(options ?? new WorldOptions
+        {
+            Following = new FollowOptions { Depth = FollowOptions.All },
+            Services = services => services.AddSingleton<IIncomingGrainCallFilter>(claims ?? new NodeReportRecorder()),
+        });
+        await world.Store.AppendAsync(TestChain.Right.ItemsOf(1, (ulong)last, TrustRank.Signed), Token);
+        return world;
+    }
+
+    /// <summary>Delivers a signed block to the silo, and waits until it is the client's head.</summary>
+    public static Task GossipAsync(World world, ScriptedEngine engine, StoredBlock block)
+    {
+        world.Service<RecentPayloadCache>().OnSignedBlock(TestChain.Right.Spec, block);
+        return World.UntilAsync(() => Task.FromResult(engine.Model.Head == block.Id), () => $"{engine.Model.Head}");
+    }
+
+    public static async Task ReportHeadsAsync(World world, ulong tip, ulong safe, ulong finalized, TestChain? chain = null)
+    {
+        TestChain of = chain ?? TestChain.Right;
+        L2BlockRef Ref(ulong n) => new(of.IdAt(n), of[n].ParentHash, of[n].Timestamp, null, 0);
+        IHeadGrain heads = world.Grains.GetHeads(TestChain.Id);
+        await heads.OfferSource(new GatewaySourceConfig("http://127.0.0.1:1", SourceKind.OpNode, []));
+        await heads.ReportSourceHeads(new SourceUpdate(Ref(tip), Ref(safe), Ref(finalized), null));
+    }
+
+    public static async Task<INodeGrain> FeedAsync(
+        World world, ScriptedEngine engine, string scheme, string name = "replica", IEnumerable<byte>? secret = null,
+        string? head = null, bool hasSupernode = false, bool isSoleDriver = false)
+    {
+        INodeGrain node = world.Grains.GetNode(name);
+        await node.Configure(new NodeSetup
+        {
+            ChainId = TestChain.Id,
+            Kind = NodeKind.Engine,
+            Url = new UriBuilder(engine.Url) { Scheme = scheme }.Uri.ToString(),
+            JwtSecret = secret?.ToArray() ?? engine.JwtSecret,
+            Head = head,
+            HasSupernode = hasSupernode,
+            IsSoleDriver = isSoleDriver,
+        });
+        return node;
+    }
+
+    /// <summary>The test chain is old, so a fully synced node may be in the waiting state.</summary>
+    public static bool HasAll(NodeReport? node) =>
+        node is { State: NodeState.AtTip or NodeState.Waiting, Head: not null } && node.Head == node.Top;
+}
