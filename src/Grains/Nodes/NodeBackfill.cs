@@ -1,3 +1,4 @@
+using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Ranges;
 using OpSync.Grains.Documents;
@@ -18,17 +19,17 @@ internal sealed class NodeBackfill(string node, IGrainFactory grains, TimeProvid
 
     /// <summary>Returns the status text for the node.</summary>
     /// <param name="top">The stored block at which the range is anchored.</param>
-    public async Task<string> RequestAsync(ulong chainId, NodeStep.Fetch fetch, BlockId? top, CancellationToken stop)
+    public async Task<string> RequestAsync(ChainSpec chain, NodeStep.Fetch fetch, BlockId? top, CancellationToken stop)
     {
         string missing = $"The node needs blocks from {fetch.First} on, which are not stored";
-        if (fetch.Last - fetch.First >= NodeRetentionHold.FetchMax)
+        if (!NodeRetentionHold.CanBackfill(chain, fetch.First, fetch.Last))
         {
             return $"{missing}. They are too many to backfill: restore it from a newer snapshot.";
         }
 
         if (_request is null && top is { } anchor)
         {
-            _request = PostAsync(chainId, fetch.First, anchor, missing);
+            _request = PostAsync(chain.ChainId, fetch.First, anchor, missing);
             await _request.WaitAtMostAsync(RequestTimeout, time, stop);
         }
 

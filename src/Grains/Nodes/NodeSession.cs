@@ -123,7 +123,7 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
     {
         if (step is NodeStep.Fetch fetch)
         {
-            return new NodeStepResult.BackfillRequested(await _backfill.RequestAsync(ChainId, fetch, Target?.Top, stop));
+            return new NodeStepResult.BackfillRequested(await _backfill.RequestAsync(_driven.Chain, fetch, Target?.Top, stop));
         }
 
         if (!await writer.ConfirmOwnershipAsync(stop)) await _stop.CancelAsync();
