@@ -27,6 +27,9 @@ internal static class LogLevels
         // On a busy machine it logs every slow grain turn.
         Filter("Orleans.Runtime.Scheduler", LogLevel.Error);
 
+        // Its Orleans base class logs every membership change.
+        Filter("OpSync.Silo.Cluster.SiloProbeService", LogLevel.Warning);
+
         // They log each attempt. The caller logs the final failure.
         logging.AddFilter("Orleans.Storage.AdoNetGrainStorage", LogLevel.None);
         logging.AddFilter("OpSync.Storage.GrainStorage", LogLevel.None);

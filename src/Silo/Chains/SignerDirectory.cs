@@ -37,9 +37,10 @@ internal sealed class SignerDirectory
         {
             if (!_localRotations.TryGetValue(chainId, out SignerRotation? rotation))
             {
-                Address? current = Get(chainId).Current;
-                if (current == signer) return;
-                rotation = new SignerRotation(current, previous: null, now);
+                // A lagging L1 endpoint may still return the previous signer.
+                BlockSigners known = Get(chainId);
+                if (known.Contains(signer)) return;
+                rotation = new SignerRotation(known.Current, previous: null, now);
                 _localRotations[chainId] = rotation;
             }
 

@@ -142,7 +142,7 @@ internal sealed class PeerLink : SourceLink
     {
         get
         {
-            bool connected = _swarm.IsReady && _swarm.Value.IsConnected(Id);
+            bool connected = IsConnected;
             return new LinkState(
                 connected, connected ? "" : _problem, _chains is not null, _chains ?? [], _agent, _mayGrantMore, _headerChains,
                 connected ? Site : null);
@@ -157,6 +157,9 @@ internal sealed class PeerLink : SourceLink
         }
     }
 
+    /// <summary>A connection to another silo of this cluster carries only gossip, so it does not count.</summary>
+    private bool IsConnected => _swarm.IsReady && _swarm.Value.IsConnected(Id) && !_own.Contains(Key);
+
     /// <summary>The subnet that the peer is connected from.</summary>
     private string? Site =>
         _swarm.Value.Connections.FirstOrDefault(c => c.Peer == Id) is { } connection
@@ -166,7 +169,7 @@ internal sealed class PeerLink : SourceLink
     {
         while (!_swarm.IsReady) await Task.Delay(TimeSpan.FromMilliseconds(20), Time, Stopped).ConfigureAwait(false);
         Protect();
-        return _swarm.Value.IsConnected(Id) || await DialAsync().ConfigureAwait(false) ? null : TimeSpan.Zero;
+        return IsConnected || await DialAsync().ConfigureAwait(false) ? null : TimeSpan.Zero;
     }
 
     /// <summary>

@@ -66,7 +66,11 @@ public sealed class SiloGossipTests
             HttpRequestMessage request, CancellationToken cancellationToken)
         {
             JsonNode call = JsonNode.Parse(await request.Content!.ReadAsStringAsync(cancellationToken))!;
-            JsonObject reply = new() { ["jsonrpc"] = "2.0", ["id"] = call["id"]!.DeepClone(), ["result"] = Signer.ToString() };
+            long now = TimeProvider.System.GetUtcNow().ToUnixTimeSeconds();
+            JsonNode result = (string?)call["method"] == "eth_getStorageAt"
+                ? JsonValue.Create(Signer.ToString())
+                : new JsonObject { ["number"] = "0x1", ["timestamp"] = $"0x{now:x}" };
+            JsonObject reply = new() { ["jsonrpc"] = "2.0", ["id"] = call["id"]!.DeepClone(), ["result"] = result };
             return new HttpResponseMessage { Content = new StringContent(reply.ToJsonString()) };
         }
     }

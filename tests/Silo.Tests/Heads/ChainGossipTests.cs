@@ -7,10 +7,12 @@ using OpSync.Silo.Chains;
 using OpSync.Silo.Heads;
 using OpSync.Silo.Nodes;
 using OpSync.SiloKit;
+using OpSync.SimulationKit;
 using OpSync.Storage;
 using OpSync.Sync.Fetching;
 using OpSync.Sync.Heads;
 using OpSync.Sync.Storing;
+using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.Silo.Tests.Heads;
@@ -154,6 +156,61 @@ public sealed class ChainGossipTests : IDisposable
         Assert.Equal((GossipRule.None, GossipRule.None), (await JudgeAsync(12), await JudgeAsync(13)));
         Assert.Equal([TrustRank.Doubted, TrustRank.Signed, TrustRank.Signed], _store.Jobs.Select(static j => j.Item.Rank));
         Assert.Empty(_blamed);
+    }
+
+    [Fact]
+    public async Task Validation_waits_only_once_for_a_store_that_hangs()
+    {
+        int reads = 0;
+        IBlockStore store = StubProxy.Of<IBlockStore>((_, _) =>
+        {
+            reads++;
+            ValueTask<CanonicalEntry?> never = new(new TaskCompletionSource<CanonicalEntry?>().Task);
+            return never;
+        });
+        ChainGossip gossip = new(
+            new ServedChain(Chain.Spec, store) { IsOnlyLinked = true }, _signers, _budget, _store, new RecentPayloadCache(),
+            (peer, _) => _blamed.Add(peer), _time);
+
+        foreach (SampleBlock block in Blocks[8..11])
+        {
+            byte[] data = _sequencer.ToMessage(block);
+            GossipMessage message = new(Topic, data, gossip.IdOf(Topic, data), _peers[0].Id, _time.GetTimestamp());
+            Assert.Equal(GossipRule.Unlinked, await gossip.ValidateAsync(message).AsTask().WaitAsync(TestTime.Max));
+        }
+
+        Assert.Equal(1, reads);
+    }
+
+    /// <summary>30 minutes of 200 ms blocks of 60 kB, while neither the store nor the head grain takes any.</summary>
+    [Fact]
+    public async Task Long_outage_holds_bounded_memory_and_its_old_blocks_are_not_reported_as_new()
+    {
+        const ulong count = 9_000;
+        byte[] wire = new byte[60_000];
+        for (ulong n = 1; n <= count; n++)
+        {
+            _time.Skip(TimeSpan.FromMilliseconds(200));
+            L2BlockRef block = new(TestChainId(n, 0), TestChainId(n - 1, 0).Hash, n, null, 0);
+            await _gossip.ImportAsync(block, new StoredBlock(n, block.Id.Hash, block.ParentHash, n, wire), _time.GetTimestamp());
+        }
+
+        Assert.InRange((long)_store.Jobs.Count * wire.Length, 1, _budget.Capacity);
+        foreach (StoreJob job in _store.Jobs) job.Done!(new AppendResult(job.Item.Block.Id, true, null, null));
+        GossipedBlock[] reported = _gossip.DrainReceived(1, "silo").Blocks;
+        Assert.Equal((count - 63, count), (reported[0].Block.Id.Number, reported[^1].Block.Id.Number));
+    }
+
+    [Fact]
+    public void Signer_from_L1_outlasts_a_stale_report_of_the_head_grain_but_not_a_change()
+    {
+        const ulong chainId = SampleChainOptions.DefaultChainId;
+        _signers.SetFromL1(chainId, _otherSigner.Address, _time.GetUtcNow());
+        _signers.Set(chainId, new SignerSet(_sequencer.Address.ToString()));
+        Assert.Equal(GossipRule.None, Validate(_otherSigner.ToMessage(Blocks[9])));
+
+        _signers.Set(chainId, new SignerSet(_otherSigner.Address.ToString()));
+        Assert.Equal(GossipRule.WrongSigner, Validate(_sequencer.ToMessage(Blocks[10])));
     }
 
     [Fact]
