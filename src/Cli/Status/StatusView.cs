@@ -120,11 +120,11 @@ internal sealed class StatusView(int? width, bool isColored)
         new("highest", static c => Height(c.Stored)),
         new("missing", static c => c.From is null ? "-" : $"{c.Missing}", 3),
         new("peers", PeersOf, 2),
-        new("open ranges", static c => $"{c.OpenRanges}", 4),
-        new("blocks", static c => $"{c.Blocks}", 5),
+        new("open ranges", static c => $"{c.OpenRanges}", 5),
+        new("blocks", static c => $"{c.Blocks}", 6),
         new("unsafe", static c => c.Unsafe is { } head ? head.Number.ToString(CultureInfo.InvariantCulture) : "-", 6),
-        new("safe", static c => Height(c.Safe), 6),
-        new("finalized", static c => Height(c.Finalized), 6),
+        new("safe", static c => Height(c.Safe), 4),
+        new("finalized", static c => Height(c.Finalized), 4),
         new("id", static c => $"{c.ChainId}", 7),
     ];
 
