@@ -24,15 +24,14 @@ internal sealed class LiveChain : IAsyncDisposable
     private Task _producing = Task.CompletedTask;
     private ulong _head;
 
-    private LiveChain(SampleChain chain, GossipOpNode opNode, string rollup)
+    private LiveChain(ChainSpec spec, IEnumerable<SampleBlock> blocks, GossipOpNode opNode, string rollup)
     {
-        Spec = chain.Spec;
+        Spec = spec;
         OpNode = opNode;
         Rollup = rollup;
         Client = new ScriptedEngine(Spec, kind: ClientKind.Reth);
         Rpc = new ScriptedEngine(Spec, kind: ClientKind.Reth) { IsOrdinary = true };
-        _blocks[0] = chain.Genesis;
-        _upcoming = chain.Blocks(long.MaxValue).GetEnumerator();
+        _upcoming = blocks.GetEnumerator();
         _source = new RpcEndpoint(Spec.ChainId, static _ => null) { Method = Respond };
     }
 
@@ -71,8 +70,14 @@ internal sealed class LiveChain : IAsyncDisposable
             GenesisTime = now - (past * blockMilliseconds / 1_000),
             BlockMilliseconds = blockMilliseconds,
         });
-        LiveChain chain = new(sample, await GossipOpNode.StartAsync(sample.Spec), Path.Combine(directory, "rollup.json"));
-        await File.WriteAllBytesAsync(chain.Rollup, RollupConfig.Write(sample.Spec));
+        return await StartAsync(directory, sample.Spec, sample.Blocks(long.MaxValue), past);
+    }
+
+    /// <summary>Starts a chain of the given blocks, which begin at height 1 and must not end.</summary>
+    public static async Task<LiveChain> StartAsync(string directory, ChainSpec spec, IEnumerable<SampleBlock> blocks, ulong past)
+    {
+        LiveChain chain = new(spec, blocks, await GossipOpNode.StartAsync(spec), Path.Combine(directory, "rollup.json"));
+        await File.WriteAllBytesAsync(chain.Rollup, RollupConfig.Write(spec));
         while (chain.Head < past) chain.ProduceBlock();
         chain._producing = Task.Run(chain.ProduceAsync);
         return chain;
@@ -149,8 +154,9 @@ internal sealed class LiveChain : IAsyncDisposable
 
     private JsonObject L2Block(ulong number)
     {
-        BlockInfo facts = _blocks[number].Facts;
-        JsonObject block = Block(facts.Id, facts.ParentHash, facts.Timestamp);
+        JsonObject block = _blocks.GetValueOrDefault(number)?.Facts is { } facts
+            ? Block(facts.Id, facts.ParentHash, facts.Timestamp)
+            : Block(Spec.Genesis, default, Spec.GenesisTime);
         block["l1origin"] = new JsonObject { ["hash"] = $"{Spec.L1Genesis.Hash}", ["number"] = Spec.L1Genesis.Number + number };
         block["sequenceNumber"] = 0;
         return block;
