@@ -13,11 +13,13 @@ namespace OpSync.Hosting.Configuration;
 /// </summary>
 internal static class Settings
 {
-    /// <summary>Paths of the lists whose entries have settings.</summary>
-    public const string Chains = "chains", Nodes = "nodes", Tokens = "http.tokens";
+    // Paths of the lists whose entries have settings.
+    public const string Chains = "chains";
+    public const string Nodes = "nodes";
+    public const string Tokens = "http.tokens";
 
     private static readonly GatewayLimits Limits = new();
-    private static readonly RpcLimits s_rpcLimits = new();
+    private static readonly RpcLimits RpcDefaults = new();
 
     public static readonly Setting<string> DataDir = FilePath("dataDir", "opsync-data", "Directory for all stored data");
     public static readonly Setting<string?> Postgres = Text(
@@ -167,8 +169,8 @@ internal static class Settings
         "DNS discovery, as for a headless Kubernetes Service: each address of the URL's host is a node named NAME-ADDRESS") with
     { IsLive = true };
     public static readonly EntrySetting<string> NodeHead = Text(
-        "nodes[].head", "newest", "Head that the client follows: newest, safe, finalized, or a delay behind the tip, such as 1h")
-        with
+        "nodes[].head", "newest",
+        "Head that the client follows: newest (or latest), safe, finalized, or a delay behind the tip, such as 1h") with
     { IsLive = true };
     public static readonly EntrySetting<string?> NodeDriver = Text(
         "nodes[].driver", "opsync if the client has no other driver; op-supernode if one drives it and OpSync must only monitor")
@@ -368,7 +370,7 @@ internal static class Settings
         Max = 1 << 20,
     };
     public static readonly Setting<int> LimitRpcAnswersMib = Whole(
-        "http.limits.rpcAnswersMib", s_rpcLimits.AnswersBytesMax >> 20,
+        "http.limits.rpcAnswersMib", RpcDefaults.AnswersBytesMax >> 20,
         "Memory for JSON-RPC responses that callers have not read yet, in MiB") with
     {
         IsLive = true,
@@ -376,7 +378,7 @@ internal static class Settings
         Max = 1 << 20,
     };
     public static readonly Setting<int> LimitRpcBlocks = Whole(
-        "http.limits.rpcBlocks", s_rpcLimits.BlocksMax,
+        "http.limits.rpcBlocks", RpcDefaults.BlocksMax,
         "Blocks that JSON-RPC decodes concurrently, half of them per caller. Each uses one core") with
     {
         IsLive = true,
