@@ -114,7 +114,7 @@ internal sealed class BlockSourceChecks(
                 n => probe.FetchAsync(address, n, cancellationToken));
         }
 
-        //FLEET
+        if (!config.Silo.NodeSources.IsOn) yield break;
         var preferred = _clients.OrderByDescending(static c => c.Setup.HasSupernode).ThenByDescending(c => HeadOf(c.Setup));
         foreach ((string name, NodeSetup node) in preferred.Take(ClientsMax))
         {

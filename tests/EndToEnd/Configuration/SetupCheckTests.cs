@@ -57,6 +57,9 @@ public sealed class SetupCheckTests(SharedChains chains) : IDisposable
         Assert.Equal("warning", (string?)(await DoctorAsync("catch-up"))["level"]);
         Assert.DoesNotContain(
             "needs block", await InitAsync(chain.SourceUrl, replica.Url, chain.Client.Url), StringComparison.Ordinal);
+
+        Edit(static json => json["fetch"] = new JsonObject { ["fromNodes"] = false });
+        Assert.Equal("warning", (string?)(await DoctorAsync("catch-up"))["level"]);
     }
 
     [Fact]
