@@ -163,6 +163,10 @@ public static class Conditions
         "sourceWrongChain", Critical, "A trusted source belongs to another chain and is ignored.",
         "Correct chains[].source."));
 
+    public static readonly Condition SourceNotSupernode = Add(new(
+        "sourceNotSupernode", Notice, "A chain has interop, or gets it within 30 days, and no trusted source is an op-supernode.",
+        "Add an op-supernode to chains[].source. If the sources follow one, set chains[].sourceKind to 'supernode'."));
+
     public static readonly Condition SourceForkMismatch = Add(new(
         "sourceForkMismatch", Warning, "A trusted source and OpSync have different hardfork times.",
         "Upgrade the source if its time is missing or wrong; from that time on, its safe and finalized heads need the "

@@ -137,6 +137,7 @@ internal sealed class HealthMonitorGrain(
             .Concat(inService.SelectMany(n => NodeStabilityRules.Evaluate(n, chain.Nodes, now, isPaired)))
             .Concat(NodeHealthRules.FindDuplicates(chain.Nodes))
             .Concat(SourceHealthRules.Evaluate(chain, now))
+            .Concat(InteropSourceRules.Evaluate(chain, now))
             .Concat(HardforkReadinessRules.Evaluate(chain.Spec, chain.Nodes, now, Document.Incidents))
             .Concat(SlowNodeRules.Evaluate(chain.Spec, chain.Nodes));
     }
