@@ -5,6 +5,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using OpSync.Codec.Receipts;
 using OpSync.Gateway.Heads;
+using OpSync.Gateway.Problems;
 using OpSync.Gateway.Rpc.Filters;
 using OpSync.Gateway.Rpc.Logs;
 using OpSync.Gateway.Rpc.Methods;
@@ -29,6 +30,7 @@ public static class RpcHosting
         services.TryAddSingleton<CallerMetrics>();
         services.TryAddSingleton<CallerRateLimiter>();
         services.TryAddSingleton<GatewayChains>();
+        services.TryAddSingleton<Outages>();
         services.TryAddSingleton<GrainReportReader>();
         services.AddSingleton<HeadsReportCache>();
         services.AddSingleton<HeadFeeds>();

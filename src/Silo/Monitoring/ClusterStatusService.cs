@@ -34,15 +34,13 @@ internal sealed class ClusterStatusService(
         };
     }
 
-    protected override Task ExecuteAsync(CancellationToken stoppingToken) => settings.Cluster is null
-        ? Task.CompletedTask
-        : Loop.RunPeriodicAsync(
-            ClusterMonitor.Period, time, RefreshAsync, e => Log.Failed(log, nameof(ClusterStatusService), e), stoppingToken);
+    protected override Task ExecuteAsync(CancellationToken stoppingToken) => Loop.RunPeriodicAsync(
+        ClusterMonitor.Period, time, RefreshAsync, e => Log.Failed(log, nameof(ClusterStatusService), e), stoppingToken);
 
     private async Task RefreshAsync(CancellationToken stop)
     {
         MembershipVersion version = membership.CurrentSnapshot.Version;
-        if (version == _version || !monitor.Current.HasStore) return;
+        if (settings.Cluster is null || version == _version || !monitor.Current.HasStore) return;
         MembershipTableData rows = await table.ReadAllAsync(stop).WaitAsync(stop).ConfigureAwait(false);
         _entries = [.. rows.Members.Select(static row => row.Item1)];
         _version = version;
