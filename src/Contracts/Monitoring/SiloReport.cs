@@ -29,6 +29,9 @@ public sealed record SiloReport
 
     /// <summary>Why the silo is unhealthy; null if it is healthy or was stopped gracefully.</summary>
     [Id(5)] public string? Problem { get; init; }
+
+    /// <summary>IP address and port for gateways.</summary>
+    [Id(6), JsonIgnore] public string? GatewayAddress { get; init; }
 }
 
 /// <summary>Status of a silo's process.</summary>

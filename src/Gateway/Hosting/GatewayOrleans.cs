@@ -2,6 +2,8 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using OpSync.Gateway.Problems;
 using Orleans.Configuration;
+using Orleans.Messaging;
+using Orleans.Runtime.Membership;
 using Orleans.Serialization;
 
 namespace OpSync.Gateway.Hosting;
@@ -56,5 +58,7 @@ internal static class GatewayOrleans
             o.Invariant = "Npgsql";
             o.ConnectionString = cluster.ConnectionString;
         });
+        client.Services.AddSingleton<IGatewayListProvider>(static s => new PreferredSiloList(
+            ActivatorUtilities.CreateInstance<AdoNetGatewayListProvider>(s), s.GetRequiredService<Outages>()));
     });
 }

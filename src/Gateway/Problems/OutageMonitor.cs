@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using OpSync.Contracts.Monitoring;
 using OpSync.Contracts.Serving;
 
 namespace OpSync.Gateway.Problems;
@@ -28,6 +29,18 @@ internal sealed class OutageMonitor(
         if (await RespondsAsync(() => reader.Read(query))) outages.Record(UnavailableComponent.Nothing);
         else if (await RespondsAsync(reader.Ping)) outages.Record(UnavailableComponent.Database);
         else outages.Record(UnavailableComponent.Silos);
+        if (outages is { Current.What: UnavailableComponent.Database } or { SilosWithoutDatabase.Count: > 0 })
+        {
+            await RespondsAsync(FindSilosWithoutDatabaseAsync);
+        }
+    }
+
+    private async Task FindSilosWithoutDatabaseAsync()
+    {
+        SiloReport[] silos = (await grains.GetHealthMonitor().Evaluate()).Silos ?? [];
+        outages.SilosWithoutDatabase = silos.Any(static s => s.State == SiloState.Active)
+            ? [.. silos.Where(static s => s.State == SiloState.NoDatabase).Select(static s => s.GatewayAddress).OfType<string>()]
+            : [];
     }
 
     private async Task<bool> RespondsAsync(Func<Task> call)

@@ -10,6 +10,9 @@ internal sealed class Outages(TimeProvider time)
 
     public Outage? Current => _current;
 
+    /// <summary>Gateway addresses of the silos that cannot reach the database while another silo can.</summary>
+    public IReadOnlyList<string> SilosWithoutDatabase { get; set; } = [];
+
     /// <summary>Throws while no silo responds, so that a response does not consist only of last known values.</summary>
     public void ThrowIfNoSiloResponds()
     {

@@ -1,3 +1,4 @@
+using System.Net;
 using OpSync.Contracts.Monitoring;
 
 namespace OpSync.Silo.Monitoring;
@@ -23,6 +24,7 @@ internal static class SiloListBuilder
             {
                 Name = entry.SiloName,
                 Address = entry.SiloAddress.Endpoint.ToString(),
+                GatewayAddress = new IPEndPoint(entry.SiloAddress.Endpoint.Address, entry.ProxyPort).ToString(),
                 State = state,
                 StartedAt = DateTime.SpecifyKind(entry.StartTime, DateTimeKind.Utc),
                 RecentCrashes = crashes,
