@@ -1,3 +1,4 @@
+using System.Net;
 using Microsoft.Extensions.Logging.Abstractions;
 using OpSync.Codec.OpStack;
 using OpSync.Demo.Samples;
@@ -43,13 +44,13 @@ internal sealed class GossipOpNode : IGossipHandler, ISwarmObserver, IAsyncDispo
 
     private IEnumerable<string> Topics => BlockTopic.Versions.Select(version => BlockTopic.Name(_chainId, version));
 
-    /// <summary>Starts the node on a free port.</summary>
-    public static async Task<GossipOpNode> StartAsync(ChainSpec chain)
+    /// <summary>Starts the node on a free port, by default of the loopback interface.</summary>
+    public static async Task<GossipOpNode> StartAsync(ChainSpec chain, IPAddress? address = null)
     {
         GossipOpNode node = new(chain);
         node._gossip.Start();
         foreach (string topic in node.Topics) node._gossip.Subscribe(topic);
-        Assert.True(Multiaddr.TryParse("/ip4/127.0.0.1/tcp/0", out Multiaddr? listen));
+        Assert.True(Multiaddr.TryParse($"/ip4/{address ?? IPAddress.Loopback}/tcp/0", out Multiaddr? listen));
         await node._swarm.ListenAsync(listen, CancellationToken.None);
         return node;
     }

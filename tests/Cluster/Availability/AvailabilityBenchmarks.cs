@@ -100,6 +100,7 @@ public sealed class AvailabilityBenchmarks(ITestOutputHelper output)
         Func<Task> repair = await FaultInjector.InjectAsync(fleet, fault, silo);
         while (duration.Elapsed < (IsStalled() ? FaultMax : FaultMin)) await Task.Delay(100, Token);
         string note = IsStalled() ? ", until the fault ended" : "";
+        if (fault == Fault.RollingRestart && fleet.UncleanStops > 0) note += $", {fleet.UncleanStops} unclean stops";
         if (Environment.GetEnvironmentVariable("BENCH_VERBOSE") == "1") output.WriteLine(await fleet.DescribeAsync());
         await repair();
         await fleet.UntilRecoveredAsync();

@@ -42,7 +42,12 @@ internal sealed class FleetDeployment : IAsyncDisposable
 
     public IReadOnlyList<ScriptedEngine> Clients => _clients;
 
-    /// <summary>Codes of the incidents that the webhook has received.</summary>
+    /// <summary>Number of restarts in which a member did not complete its shutdown.</summary>
+    public int UncleanStops { get; private set; }
+
+    public Uri Gateway => _http.BaseAddress!;
+
+    /// <summary>Codes of the open incidents that the webhook has received.</summary>
     public IReadOnlyCollection<string> Alerts => _alerts;
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
@@ -92,7 +97,7 @@ internal sealed class FleetDeployment : IAsyncDisposable
     /// <param name="member">Index of a silo; the index after the last silo selects the gateway.</param>
     public async Task RestartAsync(int member)
     {
-        await _members[member].StopAsync();
+        if (await _members[member].TerminateAsync() != 0) UncleanStops++;
         _options.Release?.Leave(_temp[$"upgraded-{member}"]);
         await _members[member].StartAsync(tries: 3);
         await UntilClientsAdvanceAsync(2);
@@ -211,7 +216,7 @@ internal sealed class FleetDeployment : IAsyncDisposable
 
         RpcEndpoint webhook = Own(new RpcEndpoint(0, static _ => null, host)
         {
-            OnRequest = body => _alerts.Enqueue(body.GetProperty("incident").GetProperty("code").GetString()!),
+            OnRequest = body => RecordAlert(body.GetProperty("incident")),
             Refusal = static _ => (200, "ok", null),
         });
         var config = new
@@ -226,9 +231,15 @@ internal sealed class FleetDeployment : IAsyncDisposable
         await File.WriteAllTextAsync(_temp["opsync.json"], JsonSerializer.Serialize(config), Token);
     }
 
+    private void RecordAlert(JsonElement incident)
+    {
+        bool isOpen = incident.GetProperty("ended").ValueKind == JsonValueKind.Null;
+        if (isOpen) _alerts.Enqueue(incident.GetProperty("code").GetString()!);
+    }
+
     private async Task StartMembersAsync()
     {
-        string[] http = ["--http-listen", _http.BaseAddress!.Authority];
+        string[] http = ["--http-listen", Gateway.Authority];
         if (_connection is null)
         {
             await StartMemberAsync(["up", .. http, "--data-dir", Path.Combine(_disk!.Path, "data"), "--p2p-listen", "none"], []);

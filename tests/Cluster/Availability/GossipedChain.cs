@@ -6,6 +6,7 @@ using OpSync.Codec.Json;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Demo.Samples;
+using OpSync.ProcessKit;
 using OpSync.TestKit;
 using Xunit;
 
@@ -20,16 +21,14 @@ internal sealed class GossipedChain : IAsyncDisposable
     /// <summary>Blocks by hex number, hash and tag.</summary>
     private readonly ConcurrentDictionary<string, SampleBlock> _blocks = new();
     private readonly CancellationTokenSource _stop = new();
-    private readonly SampleSequencer _sequencer;
     private readonly RpcEndpoint _endpoint;
-    private readonly GossipPeer[] _peers;
+    private readonly GossipOpNode[] _peers;
     private readonly Task _producing;
 
-    private GossipedChain(SampleChain chain, GossipPeer[] peers, IPAddress address)
+    private GossipedChain(SampleChain chain, GossipOpNode[] peers, IPAddress address)
     {
         Spec = chain.Spec;
         _peers = peers;
-        _sequencer = new SampleSequencer(Spec.ChainId);
         Add(chain.Genesis);
         _endpoint = new RpcEndpoint(Spec.ChainId, FindJson, address);
         _producing = Task.Run(() => ProduceAsync(chain));
@@ -47,8 +46,8 @@ internal sealed class GossipedChain : IAsyncDisposable
             BlockMilliseconds = options.BlockMilliseconds,
             GenesisTime = (ulong)TimeProvider.System.GetUtcNow().ToUnixTimeSeconds(),
         });
-        GossipPeer[] peers = await Task.WhenAll(
-            Enumerable.Range(0, PeerCount).Select(_ => GossipPeer.StartAsync(chain.Spec, address)));
+        GossipOpNode[] peers = await Task.WhenAll(
+            Enumerable.Range(0, PeerCount).Select(_ => GossipOpNode.StartAsync(chain.Spec, address)));
         return new GossipedChain(chain, peers, address);
     }
 
@@ -56,7 +55,7 @@ internal sealed class GossipedChain : IAsyncDisposable
     public object ToConfig(string rollup) => new
     {
         rollup,
-        signer = _sequencer.Address.ToString(),
+        signer = _peers[0].Signer,
         peers = _peers.Select(static p => p.Address),
         endpoints = new[] { _endpoint.Url },
     };
@@ -67,9 +66,8 @@ internal sealed class GossipedChain : IAsyncDisposable
     {
         await _stop.CancelAsync();
         await _producing;
-        foreach (GossipPeer peer in _peers) await peer.DisposeAsync();
+        foreach (GossipOpNode peer in _peers) await peer.DisposeAsync();
         await _endpoint.DisposeAsync();
-        _sequencer.Dispose();
         _stop.Dispose();
     }
 
@@ -81,9 +79,7 @@ internal sealed class GossipedChain : IAsyncDisposable
             if (wait > TimeSpan.Zero) await Task.Delay(wait);
             if (_stop.IsCancellationRequested) return;
             Add(block);
-            byte[] message = _sequencer.ToMessage(block);
-            string topic = BlockTopic.Name(Spec.ChainId, block.Facts.Version);
-            foreach (GossipPeer peer in _peers) await peer.PublishAsync(topic, message);
+            foreach (GossipOpNode peer in _peers) await peer.PublishAsync(block.Facts.Version, block.Ssz);
         }
     }
 

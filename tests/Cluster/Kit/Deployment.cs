@@ -104,7 +104,7 @@ internal sealed class Deployment : IAsyncDisposable
     {
         if (_database is null) await OpenAsync();
         Member old = _silos.Concat(_gateways).ElementAt(member);
-        await old.StopAsync();
+        await old.TerminateAsync();   // version 0.2.0 sometimes exceeds its shutdown timeout
         _release!.Leave(_temp[$"member-{member}"]);
         await old.StartAsync();
     }

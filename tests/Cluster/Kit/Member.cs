@@ -80,10 +80,18 @@ internal sealed class Member(string[] arguments, params string[] launcher) : IAs
     /// <summary>Sends SIGTERM and waits for a clean exit.</summary>
     public async Task StopAsync()
     {
+        int exitCode = await TerminateAsync();
+        Assert.True(exitCode == 0, $"Exit code {exitCode}:\n{Said}");
+    }
+
+    /// <summary>Sends SIGTERM and returns the exit code, which is not 0 if the shutdown exceeds its time limit.</summary>
+    public async Task<int> TerminateAsync()
+    {
         await SignalAsync("-TERM");
         await Running.WaitForExitAsync(Token).WaitAsync(TestTime.Max, Token);
-        Assert.True(Running.ExitCode == 0, Said);
+        int exitCode = Running.ExitCode;
         await EndAsync();
+        return exitCode;
     }
 
     /// <summary>

@@ -1,0 +1,103 @@
+using System.Text.Json.Nodes;
+using OpSync.Cluster.Kit;
+using OpSync.Demo.Samples;
+using OpSync.ProcessKit;
+using OpSync.TestKit;
+using Xunit;
+
+namespace OpSync.Cluster.Availability;
+
+/// <summary>
+/// Clients advance while a fault lasts, and the status names its cause. Faults share deployments, which are slow to start.
+/// </summary>
+[Long]
+public sealed class AvailabilityTests
+{
+    /// <summary>More blocks than can be in flight when a fault begins.</summary>
+    private const ulong Blocks = 4;
+
+    private static readonly FleetOptions TwoSilos = new() { Silos = 2, Clients = 4 };
+
+    [Fact]
+    public async Task Clients_advance_and_status_names_the_cause_while_the_database_or_a_silo_is_down()
+    {
+        await using FleetDeployment fleet = await FleetDeployment.StartAsync(TwoSilos);
+        await SurviveAsync(fleet, Fault.DatabaseFrozen, "databaseUnavailable");
+        await SurviveAsync(fleet, Fault.DatabaseStopped, "databaseUnavailable");
+        await SurviveAsync(fleet, Fault.SiloKilled, "siloLost");
+        await SurviveAsync(fleet, Fault.SiloFrozen, "siloLost");
+    }
+
+    [Fact]
+    public async Task Clients_advance_while_a_silo_cannot_reach_its_clients_the_database_or_the_cluster()
+    {
+        await using FleetDeployment fleet = await FleetDeployment.StartAsync(TwoSilos with { HasNetworks = true });
+        await SurviveAsync(fleet, Fault.SiloLosesClients, incident: null);
+        await SurviveAsync(fleet, Fault.SiloLosesDatabase, "databaseUnavailable");
+        await SurviveAsync(fleet, Fault.SiloIsolated, "siloLost");
+    }
+
+    [Fact]
+    public async Task Clients_advance_while_the_disk_of_a_single_instance_is_full()
+    {
+        await using FleetDeployment fleet = await FleetDeployment.StartAsync(
+            new FleetOptions { Silos = 0, Clients = 2, Profile = SampleProfile.Default });
+        await SurviveAsync(fleet, Fault.DiskFull, "storeFull");
+    }
+
+    [Fact]
+    public async Task Clients_advance_after_each_step_of_a_rolling_upgrade_from_the_last_release()
+    {
+        ReleasedProgram release = await ReleasedProgram.GetAsync(ReleasedProgram.LastRelease);
+        await using FleetDeployment fleet = await FleetDeployment.StartAsync(TwoSilos with { Release = release });
+        for (int member = 0; member <= TwoSilos.Silos; member++)
+        {
+            await fleet.RestartAsync(member);
+            await fleet.UntilRecoveredAsync();
+        }
+
+        JsonNode status = await fleet.UntilStatusAsync(
+            "2 active silos",
+            static s => s["verdict"]?["silos"]?.AsArray().Count(static silo => (string?)silo!["state"] == "active") == 2);
+        int crashes = status["verdict"]!["silos"]!.AsArray().Sum(static silo => (int)silo!["recentCrashes"]!);
+        Assert.InRange(crashes, 0, fleet.UncleanStops);
+    }
+
+    private static async Task SurviveAsync(FleetDeployment fleet, Fault fault, string? incident)
+    {
+        TestContext.Current.TestOutputHelper!.WriteLine($"{fault} at block {fleet.Chain.Tip}");
+        (int silo, int[] clients) = await fleet.FindBusiestSiloAsync();
+        if (FaultInjector.AffectsOneSilo(fault)) Assert.NotEmpty(clients);
+        Func<Task> repair = await FaultInjector.InjectAsync(fleet, fault, silo);
+        if (incident is not null)
+        {
+            // An incident that recurs within a minute is not sent again.
+            await fleet.UntilAsync($"a webhook for {incident}", () => Task.FromResult(fleet.Alerts.Contains(incident)));
+            await fleet.UntilStatusAsync(incident, status => HasIncident(status) == true);
+        }
+
+        await fleet.UntilClientsAdvanceAsync(Blocks);
+        string[] checks = [.. fleet.Clients.Select(static (_, i) => $"/v1/nodes/{FleetDeployment.NodeName(i)}/health?maxLag=4")];
+        foreach (string path in checks.Append("/metrics"))
+        {
+            await fleet.UntilAsync($"success of {path}", async () => (await fleet.GetAsync(path)).IsSuccess);
+        }
+
+        await fleet.UntilAsync("the nodes in 'opsync status'", async () =>
+        {
+            Opsync.Result result = await Opsync.RunAsync("status", "--gateway", fleet.Gateway.ToString());
+            return result.Output.Contains(FleetDeployment.NodeName(0), StringComparison.Ordinal);
+        });
+        if (FaultInjector.AffectsOneSilo(fault))
+        {
+            string block = $"/v1/chains/{fleet.Chain.Spec.ChainId}/blocks/{fleet.Chain.Tip}?format=header";
+            await fleet.UntilAsync("a new block from the store", async () => (await fleet.GetAsync(block)).IsSuccess);
+        }
+
+        await repair();
+        await fleet.UntilRecoveredAsync();
+        await fleet.UntilStatusAsync($"the end of {incident}", status => HasIncident(status) == false);
+
+        bool? HasIncident(JsonNode status) => status["verdict"]?["troubles"]!.AsArray().Any(t => (string?)t!["code"] == incident);
+    }
+}
