@@ -9,7 +9,8 @@ public sealed class OutageTests
     [Fact]
     public void No_dead_block_is_finalized_pauses_hold_and_clients_end_on_the_canonical_chain_whatever_the_seed()
     {
-        string faults = SeedRun.Play(2 * OutagePlan.Combinations, static seed => new OutageWorld(OutagePlan.FromSeed(seed)).Run());
+        string faults = SeedRun.Play(
+            2 * OutagePlan.Combinations, static seed => new OutageWorld(OutagePlan.FromSeed(seed)).Run());
         Assert.True(faults.Length == 0, faults);
     }
 

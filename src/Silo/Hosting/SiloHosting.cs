@@ -156,6 +156,7 @@ public static class SiloHosting
         services.AddSingleton<StoreMonitor>();
         services.AddHostedService(s => s.GetRequiredService<StoreMonitor>());
         services.AddHostedService<NodeSourceRegistrar>();
+        if (settings.Cluster is not null) services.AddHostedService<TipPathWarmup>();
         services.AddHostedService<HealthMonitorService>();
         services.AddHostedService<SiloMetrics>();
         return builder;

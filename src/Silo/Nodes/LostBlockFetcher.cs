@@ -19,9 +19,15 @@ namespace OpSync.Silo.Nodes;
 /// then clients of the fleet, then RPC endpoints. One request per chain is in flight.
 /// </remarks>
 internal sealed class LostBlockFetcher(
-    JsonRpcClient rpc, RecentPayloadCache payloads, IOptionsMonitor<RpcEndpointLimits> limits,
+    JsonRpcClient rpc, RecentPayloadCache payloads, NodeSourceTransport fleet, IOptionsMonitor<RpcEndpointLimits> limits,
     TimeProvider time, ILogger<LostBlockFetcher> log) : IReadBudget, IDisposable
 {
+    /// <summary>Clients that are tried per block. Those that this silo drives lack the block too.</summary>
+    private const int FleetClientsMax = 8;
+
+    /// <summary>Gaps that are tried per round. The most recent one may be on a branch that no source serves.</summary>
+    private const int GapsMax = 4;
+
     /// <summary>Messages are validated concurrently, so a parent may arrive just after its child.</summary>
     private static readonly TimeSpan ReorderDelay = TimeSpan.FromMilliseconds(100);
 
@@ -71,21 +77,34 @@ internal sealed class LostBlockFetcher(
         {
             await Task.Delay(ReorderDelay, time, _stopping.Token).ConfigureAwait(false);
             Dictionary<Uri, RpcSyncClient> clients = [];   // each keeps its endpoint's rate limit for this round
-            while (tip.FindMissing() is [var missing, ..])
+            while (tip.FindMissing() is [_, ..] missing)
             {
-                StoredBlock? found = await ReadStoredAsync(store, missing).ConfigureAwait(false)
-                    ?? await RequestAsync(chain, missing, clients).ConfigureAwait(false);
-                if (found is not null) payloads.OnSignedBlock(chain.Spec, found);
-                if (tip.Find(missing) is not null) continue;
+                if (await TryFetchAnyAsync(chain, store, missing, clients).ConfigureAwait(false)) continue;
                 await Task.Delay(RetryDelay, time, _stopping.Token).ConfigureAwait(false);
                 break;
             }
         }
     }
 
+    private async Task<bool> TryFetchAnyAsync(
+        ServedChain chain, INodeStore store, List<BlockId> missing, Dictionary<Uri, RpcSyncClient> clients)
+    {
+        foreach (BlockId block in missing.Take(GapsMax))
+        {
+            StoredBlock? found = await ReadStoredAsync(store, block).ConfigureAwait(false)
+                ?? await RequestAsync(chain, block, clients).ConfigureAwait(false);
+            if (found is not null) payloads.OnSignedBlock(chain.Spec, found);
+            if (payloads.GetTip(chain.Spec.ChainId).Find(block) is not null) return true;
+        }
+
+        return false;
+    }
+
     private async Task<StoredBlock?> RequestAsync(ServedChain chain, BlockId block, Dictionary<Uri, RpcSyncClient> clients)
     {
-        foreach (BlockEndpoint endpoint in chain.Options.Endpoints)
+        // The known heads of the fleet may be stale during an outage, so they order the clients but exclude none.
+        IEnumerable<BlockEndpoint> nodes = fleet.EndpointsOf(chain.Spec.ChainId, number: 0).Take(FleetClientsMax);
+        foreach (BlockEndpoint endpoint in nodes.Concat(chain.Options.Endpoints))
         {
             clients.TryAdd(endpoint.Url, new RpcSyncClient(rpc, endpoint, chain.LiveSpec, limits.CurrentValue.OfReaders, time));
             if (await RequestAsync(clients[endpoint.Url], block).ConfigureAwait(false) is { } found) return found;

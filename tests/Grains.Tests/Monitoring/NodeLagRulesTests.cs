@@ -20,7 +20,8 @@ public sealed class NodeLagRulesTests
     [Fact]
     public void Node_that_has_every_block_is_not_reported_as_catching_up()
     {
-        NodeReport node = Node with { State = NodeState.Waiting, Head = new(100, default), Top = new(100, default), Newest = 100 };
-        Assert.Null(NodeHealthRules.Evaluate(node with { LagSeconds = 90, BlocksPerSecond = 3 }, isChainLate: true));
+        NodeReport node = Node with { State = NodeState.Waiting, Head = new(100, default), Top = new(100, default) };
+        Assert.Null(NodeHealthRules.Evaluate(
+            node with { Newest = 100, LagSeconds = 90, BlocksPerSecond = 3 }, isChainLate: true));
     }
 }
