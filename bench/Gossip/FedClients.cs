@@ -11,7 +11,7 @@ internal readonly record struct Percentiles(double P50, double P99, double Max);
 /// <summary>The execution clients of a run. Measures the time from a block's gossip until it is each client's head.</summary>
 internal sealed class FedClients : IDisposable
 {
-    /// <summary>Forkchoice updates that every client receives before the measurement.</summary>
+    /// <summary>Forkchoice updates that every client receives near the tip before the measurement.</summary>
     private const int WarmUpUpdates = 25;
 
     /// <summary>A block that has not arrived this long after the measurement counts as infinitely late.</summary>
@@ -53,7 +53,7 @@ internal sealed class FedClients : IDisposable
             BlockGot = parent => _payloads.End(i, _blocks.GetValueOrDefault(parent).Number + 1),
             HeadTold = head =>
             {
-                _updates[i]++;
+                if (_blocks[head].Number + 2 >= _latest.Number) _updates[i]++;   // not while it catches up
                 _heads.End(i, _blocks[head].Number);
             },
         })];

@@ -43,6 +43,12 @@ internal sealed class PayloadDeliveryCursor(EngineDriverOptions options)
     /// <summary>True if the client keeps blocks that were reorged out until it gets new ones.</summary>
     public bool KeepsOldBranch { get; private set; }
 
+    /// <summary>True if no further payload may be sent before a forkchoice update.</summary>
+    public bool IsForkchoiceDue => NeedsForkchoice || SinceForkchoice >= BatchMax
+        || (!IsReorging && _executionTime >= EngineDriverOptions.ForkchoiceDelayMax);
+
+    private int BatchMax => IsReorging ? _first : EngineDriverOptions.ForkchoiceInterval;
+
     /// <summary>Starts delivery at the common ancestor.</summary>
     /// <param name="common">The search that found it.</param>
     /// <param name="newest">Height of the client's latest block.</param>
@@ -79,11 +85,9 @@ internal sealed class PayloadDeliveryCursor(EngineDriverOptions options)
     {
         if (_missing is { } missing) return SinceForkchoice == 0 ? new NodeStep.Fetch(missing, top.Number) : null;
 
-        int most = IsReorging ? _first : EngineDriverOptions.ForkchoiceInterval;
+        if (IsForkchoiceDue) return null;
         BlockId delivered = Delivered!.Value;
-        bool isOverdue = !IsReorging && _executionTime >= EngineDriverOptions.ForkchoiceDelayMax;
-        if (NeedsForkchoice || SinceForkchoice >= most || isOverdue) return null;
-        ulong last = Math.Min(top.Number, delivered.Number + (ulong)(most - SinceForkchoice));
+        ulong last = Math.Min(top.Number, delivered.Number + (ulong)(BatchMax - SinceForkchoice));
         if (refused > delivered.Number) last = Math.Min(last, refused.Value - 1);
         return last > delivered.Number ? new NodeStep.Push(delivered.Number + 1, last, delivered.Hash) : null;
     }

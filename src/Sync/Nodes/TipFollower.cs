@@ -27,14 +27,15 @@ internal sealed class TipFollower(TipBuffer? buffer, ClientHeads heads, PayloadD
     public NodeStep? Next(BlockId? withheld)
     {
         BlockId delivered = blocks.Delivered!.Value;
-        if (delivered != heads.Known!.Unsafe || blocks.NeedsForkchoice)
+
+        // A backlog shares its forkchoice updates, like stored blocks. One per block would double the calls of a late client.
+        if (!blocks.IsForkchoiceDue && buffer!.FindChild(delivered, except: withheld) is { } child)
         {
-            return heads.SetPending(new NodeStep.UpdateForkchoice(delivered, null, null) { Store = StoreAccess.None });
+            return new NodeStep.Push(child.Number, child.Number, delivered.Hash) { Buffered = child, Store = StoreAccess.None };
         }
 
-        return buffer!.FindChild(delivered, except: withheld) is { } child
-            ? new NodeStep.Push(child.Number, child.Number, delivered.Hash) { Buffered = child, Store = StoreAccess.None }
-            : null;
+        if (delivered == heads.Known!.Unsafe && !blocks.NeedsForkchoice) return null;
+        return heads.SetPending(new NodeStep.UpdateForkchoice(delivered, null, null) { Store = StoreAccess.None });
     }
 
     /// <summary>Returns the next step toward the safe and finalized heads, for a head that may not be stored yet.</summary>

@@ -27,6 +27,18 @@ public sealed class TipPathTests
         Assert.Single(world.Choices);
     }
 
+    [Theory]
+    [InlineData(0, 2)]
+    [InlineData(2_200, 40)]
+    public void Backlog_in_memory_shares_forkchoice_updates_unless_the_client_is_slow(int milliseconds, int updates)
+    {
+        EngineWorld world = Start();
+        world.Engine.ExecutionTime = TimeSpan.FromMilliseconds(milliseconds);
+        Gossip(world, 301, 340);
+        world.RunUntil(() => world.Engine.Head == world.At(340));
+        Assert.Equal(updates, world.Choices.Count());
+    }
+
     [Fact]
     public void Excluded_block_is_not_sent_but_its_sibling_is()
     {
