@@ -11,7 +11,7 @@ namespace OpSync.Contracts.Monitoring;
 public static class Conditions
 {
     // Must come first: the initializers below add to it.
-    private static readonly OrderedDictionary<string, Condition> s_all = [];
+    private static readonly OrderedDictionary<string, Condition> ByCode = [];
 
     // Nodes
 
@@ -280,14 +280,14 @@ public static class Conditions
         "Check the other instance and the network. The instances resynchronize when they reconnect."));
 
     /// <summary>All conditions, in the order of this file.</summary>
-    public static IReadOnlyList<Condition> All => s_all.Values;
+    public static IReadOnlyList<Condition> All => ByCode.Values;
 
     /// <summary>Returns the condition with a code; null for a code of another version.</summary>
-    public static Condition? Find(string code) => s_all.GetValueOrDefault(code);
+    public static Condition? Find(string code) => ByCode.GetValueOrDefault(code);
 
     private static Condition Add(Condition condition)
     {
-        s_all.Add(condition.Code, condition);
+        ByCode.Add(condition.Code, condition);
         return condition;
     }
 }
