@@ -205,7 +205,7 @@ public sealed class NodeTests : IDisposable
               { "name": "b", "engine": "{{b.Url}}", "jwtSecret": "jwt.hex" },
               { "name": "c", "engine": "{{c.Url}}", "jwtSecret": "jwt.hex" } ] }
             """, Token);
-        await using Service service = await Service.StartAsAsync("up", "--p2p-listen", "none", "--config", config);
+        await using Service service = await Service.StartAsync("--config", config);
         foreach (string node in (string[])["a", "b", "c"]) await UntilAsync(service, node, "atTip");
         string[] turn =
         [
