@@ -38,11 +38,12 @@ internal static class ForkChoiceTexts
         FinalityWait.RejectedBlock =>
             "Finality waits below a block that a client rejects, until that client executes it or is removed.",
         FinalityWait.Signature =>
-            "Finality waits for signed blocks, because this kona-node or base-consensus source can extend a non-canonical "
-            + "branch. Restore gossip, or use op-node as the source.",
+            "Finality waits for signed blocks, because the trusted source may run kona-node or base-consensus, which can extend "
+            + "a non-canonical branch. Restore gossip, or use an op-node that serves optimism_rollupConfig as the source.",
         FinalityWait.Resync =>
             "Finality waits because a kona-node or base-consensus source missed a hardfork and may still be on that branch. "
-            + "Resync its execution client, or set chains[].signer.",
+            + "Resync its execution client, or set chains[].signer. If an independent node has the source's finalized block, set "
+            + "chains[].follow.finality to source until finality advances.",
         FinalityWait.FirstSignature => "Finality waits up to 10 minutes for the first signed block." + ForMocks,
         _ => null,
     };

@@ -167,6 +167,7 @@ internal sealed class HeadSourceState(FollowOptions options, SourceQuorum quorum
         L1Time = update.L1Time,
         L1FinalizedTime = update.L1FinalizedTime,
         SkipsParentCheck = update.SkipsParentCheck ?? true,
+        HasUnknownImplementation = update.Kind == SourceKind.Execution || update.LacksHardforkTimes,
         HasInterop = update.HasInterop,
         MayMixNodes = update.Kind == SourceKind.Execution,
         HasUnknownBlockTime = update is { HardforkMismatch: not null, TrustedBefore: null } or { Kind: SourceKind.Execution },

@@ -25,6 +25,9 @@ public sealed record SourceHeads(L2BlockRef? Unsafe, L2BlockRef? Safe, L2BlockRe
     /// <summary>True if it may derive batches without checking their parent hash, as kona-node does.</summary>
     public bool SkipsParentCheck { get; init; }
 
+    /// <summary>True if an execution client or a proxy hides which consensus client derives its blocks.</summary>
+    public bool HasUnknownImplementation { get; init; }
+
     /// <summary>True if its dependency set has several chains.</summary>
     public bool HasInterop { get; init; }
 

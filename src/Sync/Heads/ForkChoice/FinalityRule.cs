@@ -52,9 +52,13 @@ internal sealed class FinalityRule(ForkChoiceContext context, SelectedChain chai
     }
 
     /// <summary>Returns the lowest height below the followed blocks that a report needs for its link; or null.</summary>
-    public ulong? FindUnlinkedHeight()
+    public ulong? FindUnlinkedHeight(FinalityWait wait)
     {
         if (!context.NeedsProof) return null;
+
+        // The limit of F3 is below the claim, and may be older than the retained blocks.
+        ulong limit = FindInteropLimit();
+        if (wait == FinalityWait.Supernode && limit > context.FinalizedHeight && limit < context.From) return limit;
 
         // A source that is resyncing must not start a backfill of the whole chain. With alt-DA, finality takes up to a window.
         double ageMax = 2 * context.Chain.SequencingWindow * SequencingWindows.L1BlockSeconds(context.Chain, default);
@@ -138,7 +142,10 @@ internal sealed class FinalityRule(ForkChoiceContext context, SelectedChain chai
     /// <summary>F5: a source that skips the parent check keeps growing on a dead branch, so growth proves nothing.</summary>
     private FinalityWait CheckImplementation(SourceHeads report, BlockId claim)
     {
-        if (!context.NeedsProof || !report.SkipsParentCheck || chain.IsSignedAbove(claim)) return FinalityWait.None;
+        // Most unidentified sources are op-nodes, so they need signatures only where gossip is known to work.
+        bool maySkipCheck = report.SkipsParentCheck
+            || (report.HasUnknownImplementation && context.HasGossip && context.Inputs.HasSeenSignature);
+        if (!context.NeedsProof || !maySkipCheck || chain.IsSignedAbove(claim)) return FinalityWait.None;
         if (context.HasGossip) return FinalityWait.Signature;
 
         // Of two such nodes behind one URL, either may be the healthy one.

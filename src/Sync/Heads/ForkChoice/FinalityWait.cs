@@ -33,7 +33,7 @@ public enum FinalityWait
     /// <summary>A client rejects a block (F4).</summary>
     RejectedBlock,
 
-    /// <summary>The source skips the parent check, and the sequencer is not signing the head's chain (F5).</summary>
+    /// <summary>The source may skip the parent check, and the sequencer is not signing the head's chain (F5).</summary>
     Signature,
 
     /// <summary>The source skips the parent check, and may still be on the branch of a missed hardfork (F5).</summary>

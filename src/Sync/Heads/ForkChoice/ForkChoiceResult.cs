@@ -120,7 +120,7 @@ public sealed record ForkChoiceResult
             Hold = finality.Hold,
             Growth = finality.Growth,
             Claimed = (FindClaimed(static r => r.Safe?.Id), FindClaimed(finalityRule.ClaimOf)),
-            UnlinkedHeight = finalityRule.FindUnlinkedHeight(),
+            UnlinkedHeight = finalityRule.FindUnlinkedHeight(finality.Wait),
             Divergence = SourceDivergence.Find(context, chain, voting, hasMajority ? safe : null),
         };
 

@@ -1,5 +1,6 @@
 using OpSync.Codec.Primitives;
 using OpSync.SimulationKit;
+using OpSync.Sync.Heads.ForkChoice;
 using OpSync.TestKit;
 
 namespace OpSync.Sync.Tests.Heads.Derivation;
@@ -60,6 +61,21 @@ public sealed class DerivationTests
         _world.Options = _world.Options with { Signer = default(Address) };
         _world.Restart(downtime: 270);
         Run(new DerivingNode(_world.Rollup) { IsOutdated = true, HasP2P = true, IsElSyncMode = true });
+    }
+
+    [Fact]
+    public void Execution_client_of_a_diverged_kona_node_finalizes_no_dead_block_during_a_gossip_outage()
+    {
+        DerivationWorld world = new(new RollupPlan(Hardfork, HasSpans: false), new Random(1));
+        DerivingNode node = new(world.Rollup) { IsOutdated = true, SkipsParentCheck = true };
+        world.Options = world.Options with { Signer = default(Address) };
+        world.Sources.Add(new DerivingSource("a", [node], IsExecutionClient: true));
+        world.Run(100);
+        world.NoGossipUntil = int.MaxValue;
+        world.Run(100);
+        Assert.True(node.Finalized.Diverges(world.Rollup.Tip));
+        Assert.Equal(FinalityWait.Signature, world.Follower.Heads.ForkChoice!.FinalityWait);
+        world.Recover();
     }
 
     private static void RunSeeds(int count)

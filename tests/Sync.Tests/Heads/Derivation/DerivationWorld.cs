@@ -146,7 +146,8 @@ internal sealed class DerivationWorld
             source.IsExecutionClient ? finalized.Number <= Rollup.FinalizedL1 : finalized.Origin.Number <= node.FinalizedL1;
         FinalityCheck check = FinalityCheck.Of(finalized.Ref, isOfL1, Rollup.Chain);
         SourceHeads heads = new(node.Unsafe.Ref, check.Derived(node.Safe.Ref), check.Final(finalized.Ref));
-        if (source.IsExecutionClient) return heads with { Unsafe = Pick().Executed.Ref, MayMixNodes = true };
+        if (source.IsExecutionClient)
+            return heads with { Unsafe = Pick().Executed.Ref, MayMixNodes = true, HasUnknownImplementation = true };
         return heads with
         {
             L1 = (ulong)node.HeadL1,

@@ -12,7 +12,7 @@ public sealed class FinalityProofTests
 {
     private static readonly ChainSpec Chain = new(
         1, new BlockId(0, TestChain.Hash(0)),
-        1_700_000_000, default, ForkSchedule.FromGenesis(Fork.Jovian), new BlockTime(0, 2_000));
+        1_700_000_000, default, ForkSchedule.FromGenesis(Fork.Lagoon), new BlockTime(0, 2_000));
 
     private readonly List<L2BlockRef> _blocks = [new(Chain.Genesis, default, Chain.GenesisTime, null, 0)];
     private readonly Follower _follower;
@@ -23,7 +23,7 @@ public sealed class FinalityProofTests
     public FinalityProofTests()
     {
         BlockTree tree = new(Chain);
-        while (_blocks.Count < 400) _blocks.Add(tree.Extend(_blocks[^1].Id));
+        while (_blocks.Count < 6_200) _blocks.Add(tree.Extend(_blocks[^1].Id));
         _follower = new Follower(tree, hash => tree.Find(hash) is { } block && block.Id.Number >= _lowestServed ? block : null);
     }
 
@@ -113,6 +113,30 @@ public sealed class FinalityProofTests
         _follower.Reconciler.ClockAdjustment = TimeSpan.Zero;
         Run(6, () => Live(150, 100));
         Assert.Equal(100UL, Finality.Height);
+    }
+
+    [Fact]
+    public void Interop_limit_below_the_stored_blocks_is_backfilled_and_finalized()
+    {
+        _now = 6_000;
+        Start(hasGossip: true);
+        Run(160, () => Live(5_950, 5_900) with { HasInterop = true });
+        Assert.Equal((739UL, FinalityWait.Supernode), Finality);   // 3 hours before the head's minute
+    }
+
+    [Fact]
+    public void Canonical_branch_that_was_recorded_as_outdated_is_released_by_the_source_mode()
+    {
+        Start(hasGossip: false);
+        Run(4, () => Live(150, 100) with { SkipsParentCheck = true, TrustedBefore = _blocks[90].Timestamp });
+        Run(30, () => Live(150, 110) with { SkipsParentCheck = true });
+        Assert.Equal((null, FinalityWait.Resync), Finality);
+
+        Start(hasGossip: false, FinalityMode.Source);
+        Run(4, () => Live(150, 110) with { SkipsParentCheck = true });
+        Start(hasGossip: false);
+        Run(10, () => Live(150, 120) with { SkipsParentCheck = true });
+        Assert.Equal((120UL, FinalityWait.None), Finality);
     }
 
     private SourceHeads Live(int safe, int finalized) => new(_blocks[_now], _blocks[safe], _blocks[finalized], (ulong)_now)
