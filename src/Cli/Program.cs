@@ -7,6 +7,7 @@ using OpSync.Cli.Demo;
 using OpSync.Cli.Diagnostics;
 using OpSync.Cli.Help;
 using OpSync.Cli.Init;
+using OpSync.Cli.Monitoring;
 using OpSync.Cli.Nodes;
 using OpSync.Cli.Output;
 using OpSync.Cli.Peers;

@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
-using OpSync.Cli.Backup;
 using OpSync.Hosting;
 using OpSync.Hosting.Configuration;
 
@@ -84,7 +83,7 @@ internal sealed class UpOptions
     {
         SettingValues values = Read(parsed, parsed.GetValue(_config));
         if (values.ConfigFile is not null || values.HasUnreadFile) return values;
-        if (BackupConfig.FindRestored(values.DataDir) is not { } restored) return values;
+        if (RestoredConfig.Find(values.DataDir) is not { } restored) return values;
 
         // Flags and variables address chains and nodes by position, so they could change the wrong entries of that file.
         if (values.Entries(Settings.Chains).Count > 0 || values.Entries(Settings.Nodes).Count > 0)

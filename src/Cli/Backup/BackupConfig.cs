@@ -18,7 +18,7 @@ namespace OpSync.Cli.Backup;
 internal sealed class BackupConfig
 {
     /// <summary>Name of the directory in the backup and in the restored data directory.</summary>
-    public const string Directory = "configuration";
+    public const string Directory = RestoredConfig.Directory;
 
     /// <summary>Settings whose files contain no secrets.</summary>
     private static readonly string[] Public = ["chains[].rollup", "cluster.tls.certificate", "cluster.tls.ca"];
@@ -40,17 +40,10 @@ internal sealed class BackupConfig
     /// <summary>A message listing what the backup omits, or null if it omits nothing.</summary>
     public string? Missing => _missing.Count == 0 ? null : "Not copied: " + string.Join(", ", _missing.Distinct()) + ".";
 
-    /// <summary>Returns the configuration file that was restored into a data directory, or null if there is none.</summary>
-    public static string? FindRestored(string dataDir)
-    {
-        string file = Path.GetFullPath(Path.Combine(dataDir, Directory, AmbientConfig.DefaultFile));
-        return File.Exists(file) ? file : null;
-    }
-
     /// <summary>Returns instructions for starting from a restored data directory.</summary>
     public static string HowToStart(string directory)
     {
-        if (FindRestored(directory) is not { } file)
+        if (RestoredConfig.Find(directory) is not { } file)
             return "The backup has no configuration file. Start the service with its original flags or file.";
         return AmbientConfig.HasFile
             ? $"Start the service. The local configuration applies; the backup's configuration is {file}."

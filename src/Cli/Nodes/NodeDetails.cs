@@ -1,6 +1,6 @@
+using OpSync.Cli.Monitoring;
 using OpSync.Cli.Output;
 using OpSync.Cli.Remote;
-using OpSync.Cli.Status;
 using OpSync.Contracts.Monitoring;
 using OpSync.Contracts.Nodes;
 

@@ -1,6 +1,5 @@
 using System.Net;
 using OpSync.Cli.Arguments;
-using OpSync.Cli.Backup;
 using OpSync.Codec.Json;
 using OpSync.Gateway;
 using OpSync.Hosting;
@@ -33,7 +32,7 @@ internal sealed record LocalService(Uri Address, JwtSecret? Secret, string? Iden
     {
         string? system = !AmbientConfig.HasFile && System.IO.File.Exists(SystemFile) ? SystemFile : null;
         SettingValues values = AmbientConfig.Read(system);
-        if (values.ConfigFile is null && BackupConfig.FindRestored(values.DataDir) is { } restored && WasLoaded(restored, values))
+        if (values.ConfigFile is null && RestoredConfig.Find(values.DataDir) is { } restored && WasLoaded(restored, values))
             values = AmbientConfig.Read(restored);
         return Of(values);
     }

@@ -5,7 +5,7 @@ using OpSync.Cli.Remote;
 using OpSync.Contracts;
 using OpSync.Contracts.Monitoring;
 
-namespace OpSync.Cli.Status;
+namespace OpSync.Cli.Monitoring;
 
 /// <c>opsync incidents</c>: lists recent and ongoing incidents.
 internal static class IncidentsCommand
