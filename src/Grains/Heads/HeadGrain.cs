@@ -298,7 +298,10 @@ internal sealed class HeadGrain(
         await _reconciler.TickAsync(_steady.Now);
         if (_hasNewSigner) await WriteAsync(_reconciler.Record);
         _failedAt = null;
-        if (_ranges.HasNewRange && !_reconciler.Record.Backfills.IsEmpty) _timer.Change(FastTickPeriod, TickPeriod);
+
+        // If the head has advanced during a fetch, blocks are missing although no range is open until the next pass.
+        bool isFetching = !_reconciler.Record.Backfills.IsEmpty || _reconciler.Heads.Missing > 0;
+        if (_ranges.HasNewRange && isFetching) _timer.Change(FastTickPeriod, TickPeriod);
     }
 
     private async ValueTask WriteAsync(PersistedHeadState record)
