@@ -82,7 +82,8 @@ internal sealed class HeadSourceState(FollowOptions options, SourceQuorum quorum
         List<SourceEndpoint> offered = [];
         foreach (GatewaySourceConfig one in offer.Others is { } others ? [offer, .. others] : (GatewaySourceConfig[])[offer])
         {
-            if (!Uri.TryCreate(one.Url, UriKind.Absolute, out Uri? url) || url.Scheme is not ("http" or "https")) continue;
+            if (!Uri.TryCreate(one.Url, UriKind.Absolute, out Uri? url)) continue;
+            if (url.Scheme is not ("http" or "https" or "ws" or "wss")) continue;
             if (!Enum.IsDefined(one.Kind)) continue;
             offered.Add(new SourceEndpoint(
                 url, one is { IsKindInferred: true, Kind: not SourceKind.Supernode } ? null : one.Kind,

@@ -227,7 +227,8 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role)
             {
                 Keep = keep,
                 Receipts = follow.Receipts(index),
-                Following = follow.Parse(index, spec, rollup, served.Sources, Url(Settings.ChainL1[index]), keep),
+                Following = follow.Parse(
+                    index, spec, rollup, served.Sources, values.Get(Settings.ChainL1[index], SourceConfigParser.ReadL1), keep),
                 Endpoints = _endpoints.Parse(index, served.Sources, chains),
                 Rollup = values.Has(Settings.ChainRollup[index]) ? rollup : null,
                 RollupFile = values.Get(Settings.ChainRollup[index]),

@@ -8,6 +8,9 @@ internal sealed class SourceConfigParser(SettingValues values, Role role)
     /// <summary>Maximum number of trusted sources. More would not make the quorum safer.</summary>
     private const int SourcesMax = 16;
 
+    private const string InvalidUrl =
+        "is not an http, https, ws or wss URL. In a user name or password, write %23 for # and %2F for /.";
+
     public IReadOnlyList<TrustedSourceSettings> Parse(int index)
     {
         Setting<IReadOnlyList<string>> setting = Settings.ChainSource[index];
@@ -54,6 +57,13 @@ internal sealed class SourceConfigParser(SettingValues values, Role role)
         _ => throw new UsageException($"{name}'{text}' is not opNode, execution or supernode."),
     };
 
+    /// <summary>Parses the URL of an L1 endpoint.</summary>
+    public static Uri ReadL1(string text) => ReadUrl(text) ?? throw new UsageException($"This {InvalidUrl}");
+
+    private static Uri? ReadUrl(string text) =>
+        Uri.TryCreate(text, UriKind.Absolute, out Uri? url)
+            && url is { Scheme: "http" or "https" or "ws" or "wss", Host.Length: > 0 } ? url : null;
+
     private IEnumerable<Uri> Urls(Setting<IReadOnlyList<string>> setting)
     {
         List<string> texts = [];
@@ -66,14 +76,13 @@ internal sealed class SourceConfigParser(SettingValues values, Role role)
 
         foreach (string text in texts)
         {
-            if (Uri.TryCreate(text, UriKind.Absolute, out Uri? url) && url is { Scheme: "http" or "https", Host.Length: > 0 })
+            if (ReadUrl(text) is { } url)
             {
                 yield return url;
             }
             else
             {
-                values.AddError(
-                    setting, "is not an http or https URL. In a user name or password, write %23 for # and %2F for /.");
+                values.AddError(setting, InvalidUrl);
             }
         }
     }

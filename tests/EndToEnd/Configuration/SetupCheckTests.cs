@@ -196,6 +196,18 @@ public sealed class SetupCheckTests(SharedChains chains) : IDisposable
         Assert.Matches(@"^/ip4/0\.0\.0\.0/tcp/(?!9223)\d+$", (string?)Written["p2p"]?["listen"]);
     }
 
+    [Fact]
+    public async Task WebSocket_source_and_L1_result_in_a_valid_configuration()
+    {
+        await using RpcEndpoint opNode = OpNodeOf("op-mainnet");
+        await File.WriteAllTextAsync(Config, "{}", Token);
+
+        await InitAsync(opNode.SocketUrl, "--l1", opNode.SocketUrl);
+
+        (await Opsync.RunAsync("config", "check", "--config", Config)).ExpectExit(0);
+        Assert.Equal($"{opNode.SocketUrl}", (string?)Written["chains"]![0]!["source"]);
+    }
+
     private static RpcEndpoint OpNodeOf(string network)
     {
         Assert.True(SuperchainRegistry.TryGet(network, out ChainSpec? chain, out ReadOnlyMemory<byte> rollup));
