@@ -16,6 +16,7 @@ public sealed class RpcEndpoint : IAsyncDisposable
     private readonly Func<string, byte[]?> _block;
     private readonly HttpListener _listener;
     private readonly Task _serving;
+    private readonly TaskCompletionSource<WebSocket> _subscriber = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private int _calls;
     private int _requests;
     private int _refused;
@@ -92,6 +93,19 @@ public sealed class RpcEndpoint : IAsyncDisposable
     /// <summary>Awaited before each response.</summary>
     public Func<Task> Delay { get; init; } = static () => Task.CompletedTask;
 
+    /// <summary>Waits for the first <c>newHeads</c> subscription, and announces a block to it.</summary>
+    public async Task AnnounceAsync(ulong number)
+    {
+        WebSocket socket = await _subscriber.Task.WaitAsync(TestTime.Max);
+        ReadOnlyMemory<byte> message = JsonSerializer.SerializeToUtf8Bytes(new
+        {
+            jsonrpc = "2.0",
+            method = "eth_subscription",
+            @params = new { subscription = "0x1", result = new { number = $"0x{number:x}" } },
+        });
+        await socket.SendAsync(message, WebSocketMessageType.Text, true, CancellationToken.None);
+    }
+
     public async ValueTask DisposeAsync()
     {
         _listener.Close();
@@ -150,6 +164,7 @@ public sealed class RpcEndpoint : IAsyncDisposable
             using JsonDocument request = await JsonDocument.ParseAsync(message);
             (_, ReadOnlyMemory<byte> body, _) = await AnswerAsync(request.RootElement);
             await socket.SendAsync(body, WebSocketMessageType.Text, true, CancellationToken.None);
+            if (request.RootElement.GetRawText().Contains("newHeads", StringComparison.Ordinal)) _subscriber.TrySetResult(socket);
         }
     }
 
@@ -220,6 +235,7 @@ public sealed class RpcEndpoint : IAsyncDisposable
         body.Write(method switch
         {
             "eth_chainId" => Encoding.ASCII.GetBytes($"\"0x{_chainId:x}\""),
+            "eth_subscribe" => "\"0x1\""u8,
             "web3_clientVersion" => "\"scripted/v1\""u8,
             "eth_getBlockReceipts" => Receipts(call.GetProperty("params")[0].GetString()!) ?? "null"u8,
             "eth_getTransactionReceipt" => Receipt(call.GetProperty("params")[0].GetString()!) ?? "null"u8,

@@ -97,6 +97,9 @@ internal sealed class HeadSourcePoller(
         Dictionary<string, PolledSource> sources = [];
         long signerAt = long.MinValue;
         Task signer = Task.CompletedTask;
+        using CancellationTokenSource ended = new();
+        NewHeadsSubscription announcements = new(client, () => ListAnnouncers(chain.Options, polled), time, log);
+        Task subscription = announcements.RunAsync(ended.Token);
         while (!_stopping.IsCancellationRequested && time.GetElapsedTime(polled.RenewedAt) < LeaseDuration)
         {
             try
@@ -122,7 +125,7 @@ internal sealed class HeadSourcePoller(
                             new SourcePollSchedule(options.SourcePeriod));
                     }
 
-                    if (source.Pending.IsCompleted) source.Pending = PollSourceAsync(chain.Spec, polled, source);
+                    if (source.Pending.IsCompleted) source.Pending = PollSourceAsync(chain.Spec, polled, source, announcements);
                 }
             }
             catch (Exception e) when (!_stopping.IsCancellationRequested)
@@ -135,8 +138,21 @@ internal sealed class HeadSourcePoller(
             await Task.WhenAny(sources.Values.Select(static s => s.Pending).Append(period)).ConfigureAwait(false);
         }
 
-        await Task.WhenAll(sources.Values.Select(static s => s.Pending).Append(signer)).ConfigureAwait(false);
+        await ended.CancelAsync().ConfigureAwait(false);
+        await Task.WhenAll(sources.Values.Select(static s => s.Pending).Concat([signer, subscription])).ConfigureAwait(false);
     }
+
+    /// <summary>Returns the endpoints to subscribe to: none while gossip works, because providers charge for that.</summary>
+    private IEnumerable<SourceEndpoint> ListAnnouncers(ChainOptions chain, PolledChain polled)
+    {
+        IReadOnlyList<SourceEndpoint> sources = chain.Following.Sources.Count > 0 ? chain.Following.Sources : polled.Offered;
+        if (sources.Count == 0 || HasGossip(polled, options.SourcePeriod)) return [];
+        return sources.Where(static s => s.Kind != SourceKind.OpNode)
+            .Concat(chain.Endpoints.Select(static e => new SourceEndpoint(e.Url, null, e.Headers)));
+    }
+
+    private bool HasGossip(PolledChain polled, TimeSpan interval) =>
+        polled.GossipAt != long.MinValue && time.GetElapsedTime(polled.GossipAt) < interval + GossipDelayMax;
 
     private bool IsSignerDue(long last, PolledChain polled)
     {
@@ -147,11 +163,13 @@ internal sealed class HeadSourcePoller(
     }
 
     /// <summary>Polls a source, reports its heads, and waits until its next poll is due.</summary>
-    private async Task PollSourceAsync(ChainSpec chain, PolledChain polled, PolledSource source)
+    private async Task PollSourceAsync(
+        ChainSpec chain, PolledChain polled, PolledSource source, NewHeadsSubscription announcements)
     {
         ulong chainId = chain.ChainId;
         long startedAt = time.GetTimestamp();
         TimeSpan interval = options.SourcePeriod;
+        Task<ulong> announced = announcements.Next;   // before the poll, whose response may predate an announcement
         try
         {
             (SourceUpdate update, CallProblem? problem) = await source.Poll.PollAsync(_stopping.Token)
@@ -178,13 +196,18 @@ internal sealed class HeadSourcePoller(
             if (!_stopping.IsCancellationRequested) Log.DeliveryFailed(log, nameof(IHeadGrain), 1, e);
         }
 
-        await DelayAsync(interval - time.GetElapsedTime(startedAt)).ConfigureAwait(false);
+        Task due = DelayAsync(interval - time.GetElapsedTime(startedAt));
+        while (await Task.WhenAny(due, announced).ConfigureAwait(false) != due)
+        {
+            if (source.Schedule.OnAnnounced(await announced.ConfigureAwait(false))) return;
+            announced = announcements.Next;
+        }
     }
 
     private TimeSpan IntervalAfter(ulong head, ChainSpec chain, PolledChain polled, SourcePollSchedule schedule)
     {
         TimeSpan blockTime = chain.TimeOf(head + 1) - chain.TimeOf(head);
-        bool hasGossip = polled.GossipAt != long.MinValue && time.GetElapsedTime(polled.GossipAt) < blockTime + GossipDelayMax;
+        bool hasGossip = HasGossip(polled, blockTime);
         return hasGossip || blockTime <= TimeSpan.Zero ? options.SourcePeriod : schedule.OnHead(head, blockTime);
     }
 

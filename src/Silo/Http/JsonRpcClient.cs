@@ -27,6 +27,9 @@ internal sealed class JsonRpcClient(
 
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
+    /// <summary>A subscription without a message for this long is closed, because its connection may be half-open.</summary>
+    private static readonly TimeSpan SubscriptionTimeout = TimeSpan.FromSeconds(30);
+
     private readonly RpcSockets _sockets = new(time);
     private readonly HttpMessageInvoker _http = new(handler ?? new OutboundHttpHandler(time));
 
@@ -112,6 +115,40 @@ internal sealed class JsonRpcClient(
 
         Task<UntrustedJsonDocument> ParseAsync(Stream content) =>
             UntrustedJsonDocument.ReadAsync(content, bytesMax, budget, either.Token);
+    }
+
+    /// <summary>Calls <c>eth_subscribe</c> on a dedicated WebSocket, and reads the notifications.</summary>
+    /// <param name="receive">Receives each notification's result. Returns false to end the subscription.</param>
+    /// <returns>The error that ended the subscription; null if the caller ended or canceled it.</returns>
+    public async Task<CallProblem?> SubscribeAsync(
+        SourceEndpoint endpoint, string topic, Func<JsonElement, bool> receive, CancellationToken cancellationToken)
+    {
+        Redactor.Register(endpoint.Url);
+        using CancellationTokenSource deadline = new(Timeout, time);
+        using CancellationTokenSource either = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellationToken);
+        try
+        {
+            using ClientWebSocket socket =
+                await RpcSockets.ConnectAsync(_http, endpoint, HeadersOf(endpoint), either.Token).ConfigureAwait(false);
+            ReadOnlyMemory<byte> call = Encoding.UTF8.GetBytes(Write("eth_subscribe", $"[\"{topic}\"]"));
+            await socket.SendAsync(call, WebSocketMessageType.Text, endOfMessage: true, either.Token).ConfigureAwait(false);
+            while (true)
+            {
+                await using Stream content = WebSocketStream.CreateReadableMessageStream(socket);
+                using UntrustedJsonDocument message =
+                    await UntrustedJsonDocument.ReadAsync(content, ResponseBytesMax, null, either.Token).ConfigureAwait(false);
+                if (CallProblem.FromResponse(message.Root) is { } problem) return problem;
+                JsonElement result = message.Root.Member("params").Member("result");
+                if (result.ValueKind == JsonValueKind.Object && !receive(result)) return null;
+                deadline.CancelAfter(SubscriptionTimeout);
+            }
+        }
+        catch (Exception e)
+        {
+            // The message stream of a closed socket throws various exception types.
+            if (cancellationToken.IsCancellationRequested) return null;
+            return deadline.IsCancellationRequested ? new CallProblem("timed out", Fault: CallFault.Timeout) : Explain(e);
+        }
     }
 
     public void Dispose()

@@ -42,6 +42,15 @@ internal sealed class RpcSockets(TimeProvider time) : IDisposable
             }
         }
 
+        ClientWebSocket socket = await ConnectAsync(http, endpoint, headers, cancellationToken).ConfigureAwait(false);
+        return await CallAsync((socket, time.GetTimestamp()), idle, body, read, cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>Opens a socket outside the pool. The caller disposes it.</summary>
+    public static async Task<ClientWebSocket> ConnectAsync(
+        HttpMessageInvoker http, SourceEndpoint endpoint, IEnumerable<(string Name, string Value)> headers,
+        CancellationToken cancellationToken)
+    {
         ClientWebSocket socket = new();
         socket.Options.CollectHttpResponseDetails = true;
         try
@@ -57,7 +66,7 @@ internal sealed class RpcSockets(TimeProvider time) : IDisposable
             throw new HttpRequestException(e.Message, e, status);   // upgrade rejected, for example for an invalid token
         }
 
-        return await CallAsync((socket, time.GetTimestamp()), idle, body, read, cancellationToken).ConfigureAwait(false);
+        return socket;
     }
 
     public void Dispose()

@@ -27,6 +27,7 @@ public sealed class SourcePollSchedule(TimeSpan period)
     private TimeSpan _advance = AdvanceFirst;
     private TimeSpan _overdue;
     private ulong? _head;
+    private bool _canPollEarly;
 
     /// <summary>Records a successful poll, and returns the time from its start to the next one.</summary>
     /// <param name="head">Height of the source's unsafe head.</param>
@@ -40,6 +41,7 @@ public sealed class SourcePollSchedule(TimeSpan period)
             TimeSpan untilDue = blockTime - _advance;
             _advance = Min(2 * _advance, blockTime / 2);
             _overdue = TimeSpan.Zero;
+            _canPollEarly = blockTime > IntervalMin;   // a faster chain is polled at the highest rate anyway
             return Clamp(untilDue);
         }
 
@@ -48,6 +50,17 @@ public sealed class SourcePollSchedule(TimeSpan period)
         _advance = AdvanceFirst;
         _overdue += retry;
         return retry;
+    }
+
+    /// <summary>
+    /// Records that an untrusted endpoint announced a block, and returns true if the source should be polled now. That is
+    /// allowed once per head of the source, and not while its polls are slowed down by a rate limit.
+    /// </summary>
+    public bool OnAnnounced(ulong number)
+    {
+        if (!_canPollEarly || number <= _head || _interval > IntervalMin) return false;
+        _canPollEarly = false;
+        return true;
     }
 
     /// <summary>Records a poll that the source's rate limit rejected, and returns the time until the next one.</summary>
