@@ -5,15 +5,15 @@ namespace OpSync.Gateway.Problems;
 /// <summary>Fails grain calls fast during an outage.</summary>
 internal sealed class OutageFilter(Outages outages) : IOutgoingGrainCallFilter
 {
-    private static readonly AsyncLocal<bool> s_isProbe = new();
+    private static readonly AsyncLocal<bool> ProbeScope = new();
 
     /// <summary>Set by outage and health probes, whose calls bypass the filter.</summary>
-    public static bool IsProbe { set => s_isProbe.Value = value; }
+    public static bool IsProbe { set => ProbeScope.Value = value; }
 
     public Task Invoke(IOutgoingGrainCallContext context)
     {
         // During a database outage grains respond from memory; only block reads need the database.
-        return outages.Current is { IsConfirmed: true } outage && !s_isProbe.Value
+        return outages.Current is { IsConfirmed: true } outage && !ProbeScope.Value
             && (outage.What == UnavailableComponent.Silos
                 || context.InterfaceName.Contains(nameof(IBlockReaderGrain), StringComparison.Ordinal))
             ? Task.FromException(new OutageException(outage))
