@@ -170,7 +170,8 @@ internal sealed class SyncSession(ChainSpec chain, DataDirectory store, PeerIden
     private async Task<TargetPost> FindHeadAsync(IGrainFactory grains, string name, CancellationToken cancellationToken)
     {
         Anchor head = await HeadAsync(
-            grains, h => SelectHead(h, name), h => $"The chain has no {name} head yet: {h.Source?.Problem ?? h.Text}",
+            grains, h => SelectHead(h, name),
+            h => $"The chain has no {name} head yet: {h.Source?.Problem ?? h.FinalityWait ?? h.Text}",
             cancellationToken);
         return new TargetPost(head.Hash, head.Number, head.Rank);
     }
