@@ -5,6 +5,7 @@ using OpSync.Gateway;
 using OpSync.Hosting;
 using OpSync.Hosting.Configuration;
 using OpSync.Hosting.Stores;
+using OpSync.Libp2p.Identity;
 using OpSync.Storage;
 
 namespace OpSync.Cli.Remote;
