@@ -1,3 +1,4 @@
+using System.Data;
 using System.Net;
 using System.Text.Json.Nodes;
 using OpSync.Contracts.Nodes;
@@ -39,6 +40,27 @@ public sealed class NodeDriverTests
             gateway.SendAsync(HttpMethod.Patch, "/v1/nodes/n", $$"""{"driver":"{{driver}}"}""", expected);
 
         async Task<NodeSetup> ReadAsync() => (await gateway.World.Grains.GetNode("n").GetOverrides())!.Setup;
+    }
+
+    [Fact]
+    public async Task Concurrent_patches_all_apply_and_a_late_one_does_not_restore_a_removed_node()
+    {
+        await using TestGateway gateway = await TestGateway.OpenAsync();
+        await using ScriptedEngine engine = new(TestChain.Right.Spec);
+        JsonObject node = new() { ["name"] = "n", ["chain"] = TestGateway.ChainName, ["engine"] = $"{engine.Url}" };
+        node["jwtSecret"] = Convert.ToHexStringLower(engine.JwtSecret);
+        string[] patches = ["""{"driver":"opsync"}""", """{"head":"1h"}""", """{"skipSyncStartCheck":true}"""];
+        INodeGrain grain = gateway.World.Grains.GetNode("n");
+        for (int round = 0; round < 10; round++)
+        {
+            await gateway.PostAsync("/v1/nodes", node.ToJsonString(), HttpStatusCode.Created);
+            await Task.WhenAll(patches.Select(p => gateway.SendAsync(HttpMethod.Patch, "/v1/nodes/n", p, HttpStatusCode.OK)));
+            Assert.True((await grain.GetOverrides())!.Setup is { IsSoleDriver: true, Head: "1h", SkipsStartCheck: true });
+        }
+
+        NodeSetup last = (await grain.GetOverrides())!.Setup;
+        await grain.Remove();
+        await Assert.ThrowsAsync<DBConcurrencyException>(() => grain.Configure(last with { Expected = last }));
     }
 
     [Fact]

@@ -12,6 +12,7 @@ namespace OpSync.Contracts.Nodes;
 public interface INodeGrain : IGrainWithStringKey
 {
     /// <summary>Sets the node's address and driver settings, and starts driving it. Persisted before it returns.</summary>
+    /// <exception cref="System.Data.DBConcurrencyException"><see cref="NodeSetup.Expected"/> is outdated.</exception>
     [Alias("configure")]
     Task<NodeReport> Configure(NodeSetup setup);
 

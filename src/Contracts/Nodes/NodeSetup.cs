@@ -56,6 +56,12 @@ public sealed record NodeSetup
     /// <summary>True if the client has no other driver. OpSync then drives it immediately and never goes on standby.</summary>
     [Id(11), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)] public bool IsSoleDriver { get; init; }
 
+    /// <summary>
+    /// The settings that the node must still have for this change to apply (compare-and-swap); null to replace any. Silos before
+    /// 0.3.0 ignore it. A new grain method would instead move every node off those silos during an upgrade.
+    /// </summary>
+    [Id(12), JsonIgnore] public NodeSetup? Expected { get; init; }
+
     /// <summary>Parses a node URL with scheme http, https, ws or wss. An Engine API accepts all of them on one port.</summary>
     public static bool TryReadUrl(string? text, [NotNullWhen(true)] out Uri? url) =>
         Uri.TryCreate(text, UriKind.Absolute, out url) && url.Scheme is "http" or "https" or "ws" or "wss";

@@ -1,4 +1,5 @@
 using System.ComponentModel.DataAnnotations;
+using System.Data;
 using System.Globalization;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
@@ -16,6 +17,9 @@ namespace OpSync.Gateway.Endpoints;
 /// <summary>Nodes that are kept at the tip.</summary>
 internal static class NodeEndpoints
 {
+    /// <summary>Maximum attempts of a PATCH request. An attempt fails only if another change to the node succeeded.</summary>
+    private const int EditAttemptsMax = 16;
+
     public static void Map(IEndpointRouteBuilder routes)
     {
         RouteGroupBuilder group = routes.MapGroup("/nodes").WithTags("nodes");
@@ -74,10 +78,24 @@ internal static class NodeEndpoints
 
     private static async Task<IResult> EditAsync(string node, NodeEditJson body, GatewayChains chains, IGrainFactory grains)
     {
-        if (await FindSetupAsync(node, grains) is not { } previous) return NoNode(node);
-        if (previous.IsConfigured) return Configured();
-        NodePostJson merged = body.ApplyTo(ToPost(node, previous));
-        return Validate(merged, chains) ?? TypedResults.Ok(await grains.GetNode(node).Configure(ToSetup(merged, chains)));
+        for (int attempt = 0; attempt < EditAttemptsMax; attempt++)
+        {
+            if (await FindSetupAsync(node, grains) is not { } previous) return NoNode(node);
+            if (previous.IsConfigured) return Configured();
+            NodePostJson merged = body.ApplyTo(ToPost(node, previous));
+            if (Validate(merged, chains) is { } error) return error;
+            try
+            {
+                NodeSetup setup = ToSetup(merged, chains) with { Expected = previous };
+                return TypedResults.Ok(await grains.GetNode(node).Configure(setup));
+            }
+            catch (DBConcurrencyException)
+            {
+                // Merge again, with the settings that the other request stored.
+            }
+        }
+
+        return Problem.Conflict("node-busy", "Failed to change the node, because other requests keep changing it. Retry later.");
     }
 
     /// <summary>Returns null if the node is valid.</summary>

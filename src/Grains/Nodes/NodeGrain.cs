@@ -1,3 +1,4 @@
+using System.Data;
 using Microsoft.Extensions.Logging;
 using OpSync.Contracts.Nodes;
 using OpSync.Contracts.Storing;
@@ -109,6 +110,8 @@ internal sealed class NodeGrain
 
     public async Task<NodeReport> Configure(NodeSetup setup)
     {
+        if (setup.Expected is { } expected && Document.WithSetup(expected).ToSetup() != Document.ToSetup())
+            throw new DBConcurrencyException("The node was changed or removed by another request.");
         if (!_session.IsRunning || Document.WithSetup(setup) != Document) await ChangeAsync(d => d.WithSetup(setup));
         return _reports.Build();
     }
