@@ -89,6 +89,19 @@ public sealed partial class PrintedAnswersTests : IAsyncLifetime
         Assert.Equal("opsync", JsonElement.Parse(_posted).GetProperty("driver").GetString());
     }
 
+    [Fact]
+    public async Task Nodes_add_does_not_erase_the_secret_on_a_service_without_the_patch_route()
+    {
+        string url = _gateway.Urls.Single();
+        string stored = _answers["POST /v1/nodes"].Body.Replace("opNode", "engine", StringComparison.Ordinal);
+        _answers["GET /v1/nodes/stored"] = (200, stored);
+
+        Opsync.Result result = await Opsync.RunAsync("nodes", "add", "stored", "--engine", url, "--gateway", url);
+
+        Assert.Contains("Repeat --engine, --jwt-secret", result.ExpectExit(2).Error, StringComparison.Ordinal);
+        Assert.Empty(_posted);
+    }
+
     /// <summary>Returns the recorded response, or the gateway's error response if there is none.</summary>
     private (int Status, string Body) Answer(HttpRequest request) =>
         request.Query["chain"] == "nowhere" ? Problem(404, "no-such-chain", request.Path.Value == "/v1/peers"

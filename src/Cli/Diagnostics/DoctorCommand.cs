@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
 using OpSync.Cli.Arguments;
+using OpSync.Cli.Backup;
 using OpSync.Cli.Config;
 using OpSync.Cli.Output;
 using OpSync.Cli.Remote;
@@ -65,12 +66,15 @@ internal static class DoctorCommand
     private static async Task<int> CheckServiceAsync(
         GatewayClient client, bool json, bool isSpecified, CancellationToken cancellationToken)
     {
+        string? file = isSpecified ? null : client.ConfigFile ?? BackupConfig.FindRestored(AmbientConfig.Read().DataDir);
+        if (file is not null && !json)
+            Terminal.WriteError($"Not checked: the configuration, ports, clock and backfill. To check them, add --config {file}");
         try
         {
             (IReadOnlyList<CheckResult> checks, string text) = await ServiceChecks.RunAsync(client, cancellationToken);
             return CheckPrinter.Print(checks, json, text);
         }
-        catch (HttpRequestException e) when (!isSpecified && client.ConfigFile is null)
+        catch (HttpRequestException e) when (!isSpecified && file is null)
         {
             throw new CommandFailedException(
                 $"This directory has no {AmbientConfig.DefaultFile}: create one with 'opsync init', or specify --config FILE. "

@@ -87,22 +87,33 @@ internal static class NodeAddCommand
         GatewayClient client, string name, NodeEditJson edit, CancellationToken cancellationToken)
     {
         string path = NodesCommand.PathOf(name);
-        bool exists = NodeGrainKey.IsValidName(name) && await client.FindAsync<NodeReport>(path, cancellationToken) is not null;
-        try
+        if (NodeGrainKey.IsValidName(name) && await client.FindAsync<NodeReport>(path, cancellationToken) is { } existing)
         {
-            if (exists) return await client.SendAsync<NodeReport>(HttpMethod.Patch, path, edit, cancellationToken);
-        }
-        catch (RemoteException e) when (e is { IsNotFound: true, IsUsage: false })
-        {
-            Terminal.WriteError(
-                $"The service can only replace all settings of '{name}': it is older than 0.3.0, or cannot decrypt them.");
+            try
+            {
+                return await client.SendAsync<NodeReport>(HttpMethod.Patch, path, edit, cancellationToken);
+            }
+            catch (RemoteException e) when (e is { IsNotFound: true, IsUsage: false })
+            {
+                CheckReplacement(existing, edit);
+            }
         }
 
-        if (edit is { Engine: null, OpNode: null })
-            throw new UsageException(exists ? UrlRequired : $"There is no node '{name}' yet. {UrlRequired}");
+        if (edit is { Engine: null, OpNode: null }) throw new UsageException($"There is no node '{name}' yet. {UrlRequired}");
         string chain = await RemoteChain.FindAsync(client, edit.Chain, null, cancellationToken, "--chain");
         NodePostJson post = edit.ApplyTo(new NodePostJson { Name = name, Chain = chain });
         return await client.PostAsync<NodeReport>("/v1/nodes", post, cancellationToken);
+    }
+
+    /// <summary>Rejects an edit that would erase the URL or JWT secret on a service that cannot merge settings.</summary>
+    private static void CheckReplacement(NodeReport node, NodeEditJson edit)
+    {
+        if (node.IsConfigured) throw new CommandFailedException("This node is defined in the configuration. Change it there.");
+        Terminal.WriteError(
+            $"The service can only replace all settings of '{node.Name}': it is older than 0.3.0, or cannot decrypt them.");
+        if (edit is { OpNode: not null } or { Engine: not null, JwtSecret: not null }) return;
+        string required = node.Kind == NodeKind.OpNode && edit.Engine is null ? "--op-node" : "--engine, --jwt-secret";
+        throw new UsageException($"Nothing was changed. Repeat {required} and all other settings, or remove the node first.");
     }
 
     /// <summary>Waits for the node's first response, which shows whether its URL and secret are correct.</summary>

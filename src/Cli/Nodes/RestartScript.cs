@@ -17,47 +17,71 @@ internal sealed class RestartScript
 
     private readonly string[] _command;
 
-    private RestartScript(string[] given, string[] command)
+    /// <param name="source">The script's text file; null for a binary.</param>
+    private RestartScript(string[] given, string[] command, string? source)
     {
         _command = command;
         Name = given[0];
-        byte[] hash = SHA256.HashData(Encoding.UTF8.GetBytes(string.Join('\0', given)));
-        Fingerprint = Convert.ToHexStringLower(hash.AsSpan(0, 4));
+        byte[] commandHash = SHA256.HashData(Encoding.UTF8.GetBytes(string.Join('\0', given)));
+        Fingerprint = $"{Shorten(commandHash)}-{HashContent(source)}";
     }
 
     public string Name { get; }
 
     /// <summary>
-    /// A short hash of the command line, which may contain secrets. The file's content is excluded, because operators fix a
-    /// script before they resume.
+    /// Short hashes of the command line and of the file's content, both of which may contain secrets. They are separate, because
+    /// operators fix a script before they resume.
     /// </summary>
     public string Fingerprint { get; }
+
+    /// <summary>Returns whether two fingerprints have the same command line, regardless of the file's content.</summary>
+    public static bool IsSameCommand(string first, string second) => first.Split('-')[0] == second.Split('-')[0];
 
     /// <param name="given">The program and its arguments.</param>
     /// <exception cref="UsageException">The script cannot start.</exception>
     public static RestartScript Validate(string[] given)
     {
-        if (OperatingSystem.IsWindows()) return new RestartScript(given, given);
+        if (OperatingSystem.IsWindows()) return new RestartScript(given, given, source: null);
 
         string name = given[0];
         string[] files = [.. Locate(name)];
         if (files.Length == 0) throw new UsageException($"Script '{name}' not found.");
         string path = Array.Find(files, IsExecutable)
             ?? throw new UsageException($"Script '{name}' is not executable. Run: chmod +x {files[0]}");
-        if (Path.GetFileName(name) is "sh" or "bash" && given is [_, [not ('-' or '+'), ..] file, ..] && !Locate(file).Any())
-            throw new UsageException($"Script '{file}' not found.");
+        string? shellScript = FindShellScript(given);
 
         string? header = ReadTextHeader(path);
         string[] command = [path, .. given[1..]];
-        if (header is null) return new RestartScript(given, command);
+        if (header is null) return new RestartScript(given, command, shellScript);
 
         // Shells run a text file without a shebang with sh, but the kernel rejects it.
         bool hasShebang = header.StartsWith("#!", StringComparison.Ordinal);
         CheckInterpreter(name, hasShebang ? header[2..].Split('\n')[0] : Shell);
-        return new RestartScript(given, hasShebang ? command : [Shell, .. command]);
+        return new RestartScript(given, hasShebang ? command : [Shell, .. command], path);
     }
 
     public ProcessStartInfo CreateStartInfo() => new(_command[0], _command[1..]);
+
+    /// <summary>Returns the file of a command such as <c>bash upgrade.sh</c>, or null for other commands.</summary>
+    private static string? FindShellScript(string[] given)
+    {
+        if (Path.GetFileName(given[0]) is not ("sh" or "bash")) return null;
+        if (given is not [_, [not ('-' or '+'), ..] file, ..]) return null;
+        return Locate(file).FirstOrDefault() ?? throw new UsageException($"Script '{file}' not found.");
+    }
+
+    private static string HashContent(string? path)
+    {
+        if (path is null) return "";
+
+        // Reading a pipe, which has no length, would consume the script.
+        FileSystemInfo target = File.ResolveLinkTarget(path, returnFinalTarget: true) ?? new FileInfo(path);
+        if (target is not FileInfo { Exists: true, Length: > 0 }) return "";
+        using FileStream file = File.OpenRead(path);
+        return Shorten(SHA256.HashData(file));
+    }
+
+    private static string Shorten(byte[] hash) => Convert.ToHexStringLower(hash.AsSpan(0, 4));
 
     private static void CheckInterpreter(string name, string line)
     {

@@ -78,6 +78,12 @@ internal static class RollingRestartCommand
         if (isJson) await Console.Out.WriteLineAsync(GatewayClient.ToJson(plan.Report));
         else plan.Print();
         PrintExcluded(plan, post);
+        if (post.Script is { } fingerprint)
+        {
+            foreach (string warning in RollingRestartPlan.DescribeScriptChanges(plan.Report, fingerprint))
+                Terminal.WriteError(warning);
+        }
+
         if (plan.Report.Nodes.Any(RollingRestartPlan.IsSkipped))
             Terminal.WriteError("This resumes an unfinished rolling restart. To run the script on every node, add --from-start.");
         Terminal.WriteError($"Dry run: nothing was changed.{(post.Script is null ? " No script was given to check." : "")}");

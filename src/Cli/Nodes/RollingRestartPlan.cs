@@ -40,13 +40,27 @@ internal sealed record RollingRestartPlan(RollingRestartReport Report, IReadOnly
 
     /// <summary>Returns the skipped nodes on which a different script ran.</summary>
     public static string[] FindOtherScript(RollingRestartReport report, string fingerprint) =>
-        [.. report.Nodes.Where(n => IsSkipped(n) && n.Script is not null && n.Script != fingerprint).Select(static n => n.Name)];
+        FindSkipped(report, ran => ran is not null && !RestartScript.IsSameCommand(ran, fingerprint));
+
+    /// <summary>Returns a warning for each group of skipped nodes on which the current script is not known to have run.</summary>
+    public static IEnumerable<string> DescribeScriptChanges(RollingRestartReport report, string fingerprint)
+    {
+        string[] other = FindOtherScript(report, fingerprint);
+        if (other.Length > 0) yield return $"A different script ran on {string.Join(", ", other)}.";
+        string[] edited = [.. FindSkipped(report, ran => ran is not null && ran != fingerprint).Except(other)];
+        if (edited.Length > 0) yield return $"The script was edited: a previous version ran on {string.Join(", ", edited)}.";
+        string[] unknown = FindSkipped(report, static ran => ran is null);
+        if (unknown.Length > 0) yield return $"The service has no record of which script ran on {string.Join(", ", unknown)}.";
+    }
 
     public void Print() => TextTable.Print(
         Report.Nodes,
         new("node", static n => n.Name),
         new("state", n => NodeColumns.StateOf(Fleet.First(f => f.Name == n.Name))),
         new("action", ActionOf) { IsText = true });
+
+    private static string[] FindSkipped(RollingRestartReport report, Func<string?, bool> matchesScript) =>
+        [.. report.Nodes.Where(n => IsSkipped(n) && matchesScript(n.Script)).Select(static n => n.Name)];
 
     private static string ActionOf(RollingRestartNodeReport node) => node.Stage switch
     {

@@ -165,6 +165,7 @@ internal sealed class RollingRestartRunner(GatewayClient client, RestartScript s
         RollingRestartNodeReport[] done = [.. skipped.Where(static n => n.Stage == RollingRestartStage.Done)];
         foreach (RollingRestartNodeReport node in done) _reportedStages[node.Name] = node.Stage;
         _live.Note($"Resuming the rolling restart: {done.Length} of {report.Nodes.Length} are done.");
+        foreach (string warning in RollingRestartPlan.DescribeScriptChanges(report, script.Fingerprint)) _live.Note(warning);
         _live.Note(
             $"Skipping the script for {string.Join(", ", skipped.Select(static n => n.Name))}. "
             + "To run it on every node, use --from-start.");
@@ -174,7 +175,9 @@ internal sealed class RollingRestartRunner(GatewayClient client, RestartScript s
     {
         string[] others = [.. report.Nodes.Select(static n => n.Name).Except(_started)];
         string omitted = others.Length == 0 ? "" : $", and not on {string.Join(", ", others)}";
-        _live.Note($"This command ran {script.Name} on {_started.Count} of {report.Nodes.Length} nodes{omitted}.");
+        string[] failed = [.. report.Nodes.Where(static n => n.Stage == RollingRestartStage.Failed).Select(static n => n.Name)];
+        string failure = failed.Length == 0 ? "" : $" The script failed on {string.Join(", ", failed)}.";
+        _live.Note($"This command ran {script.Name} on {_started.Count} of {report.Nodes.Length} nodes{omitted}.{failure}");
     }
 
     private void PrintProgress(RollingRestartReport report)

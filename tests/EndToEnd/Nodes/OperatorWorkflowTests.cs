@@ -62,6 +62,19 @@ public sealed class OperatorWorkflowTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Resuming_with_an_edited_script_succeeds_and_names_the_nodes_with_the_previous_version()
+    {
+        string[] restart = ["nodes", "rolling-restart", "--all", "--drain", "0s", "--min-ready", "0s", "--", "sh", "./script"];
+        await File.WriteAllTextAsync(_temp["script"], "[ $OPSYNC_NODE = a ]", Token);
+        Assert.Contains("The script failed on b.", await RunAsync(1, restart), StringComparison.Ordinal);
+        Assert.DoesNotMatch("edited|different|no record", await RunAsync(1, restart));
+
+        await File.WriteAllTextAsync(_temp["script"], "true", Token);
+
+        Assert.Contains("a previous version ran on a.", await RunAsync(0, restart), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Dry_run_prints_the_plan_that_resume_then_follows()
     {
         string[] restart = ["nodes", "rolling-restart", "--all", "--drain", "0s", "--min-ready", "0s"];
@@ -130,6 +143,7 @@ public sealed class OperatorWorkflowTests : IAsyncLifetime
             Assert.Equal(2, (await GetAsync("/v1/nodes"))["items"]!.AsArray().Count);
             await UntilAtTipAsync("b");
             (await Opsync.RunBehindAsync(elsewhere, ["nodes", "show", "b"])).ExpectExit(0);
+            Assert.Matches("Not checked: .* --config .*opsync.json", (await Opsync.RunBehindAsync(elsewhere, ["doctor"])).Error);
         }
         finally
         {
