@@ -4,7 +4,6 @@ using OpSync.Codec.Json;
 using OpSync.Gateway;
 using OpSync.Hosting;
 using OpSync.Hosting.Configuration;
-using OpSync.Hosting.Stores;
 using OpSync.Libp2p.Identity;
 using OpSync.Storage;
 

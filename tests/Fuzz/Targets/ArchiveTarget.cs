@@ -76,7 +76,7 @@ internal sealed class ArchiveTarget : FuzzTarget
             while (reader.Read() is { } block) blocks.Add(block);
             isCut = reader.IsTruncated;
         }
-        catch (IOException e)
+        catch (Cli.CommandFailedException e)
         {
             problem = e.Message;   // the expected result for a bad file, which the command prints
         }

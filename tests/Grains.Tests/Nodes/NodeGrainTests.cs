@@ -87,7 +87,14 @@ public sealed class NodeGrainTests
         await heads.ReportSourceHeads(new SourceUpdate(null, null, null, null));
         await using ScriptedEngine engine = new(TestChain.Right.Spec);
         await FeedAsync(world, engine, "http");
-        await World.UntilAsync(() => Task.FromResult(engine.Model.Finalized is not null), () => $"{engine.Model.Head}");
+        await World.UntilAsync(
+            async () =>
+            {
+                // Repeat the report, because each failed poll of the offered URL replaces it.
+                await heads.ReportSourceHeads(new SourceUpdate(null, null, null, null));
+                return engine.Model.Finalized is not null;
+            },
+            () => $"{engine.Model.Head}");
         Assert.Equal([TestChain.Right.IdAt(100)], engine.Model.Named);
     }
 
