@@ -120,7 +120,10 @@ public sealed class SyncTargetWatcher(IGrainFactory grains, INodeLinks links, Ti
             bool isStarting = report is { IsUnsure: true, Excluded: null };
             if (report.Unsafe is { } head && !isStarting)
             {
-                Tip.SetView(new ForkChoiceView(head.Id, head.Block.ParentHash, report.Stored, report.Excluded ?? []));
+                Tip.SetView(new ForkChoiceView(head.Id, head.Block.ParentHash, report.Stored, report.Excluded ?? [])
+                {
+                    AreExclusionsKnown = report.Excluded is not null,
+                });
             }
 
             NodeSyncTarget? target = report.IsUnsure ? null : await FindTargetAsync(report).ConfigureAwait(false);

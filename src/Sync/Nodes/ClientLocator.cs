@@ -18,7 +18,12 @@ internal sealed class ClientLocator(
     public ulong? UnavailableHeight { get; private set; }
 
     /// <summary>True if delivery can start at a head that the tip path accepts, without any query.</summary>
-    public bool CanSkip(NodeSyncTarget target) => !IsSearching && !NeedsL1Check(target) && !recovery.IsResending;
+    public bool CanSkip(NodeSyncTarget target)
+    {
+        // Blocks are resent from the store. A client above its top would wait for as long as the store accepts no writes.
+        bool mustResend = recovery.IsResending && heads.Known!.Unsafe.Number <= target.Top.Number;
+        return !IsSearching && !NeedsL1Check(target) && !mustResend;
+    }
 
     /// <summary>Returns the next query: the check against L1 if it is needed, then the comparisons with the store.</summary>
     public NodeStep Next(NodeSyncTarget target)

@@ -40,6 +40,7 @@ public sealed class EngineDriver : NodeDriver
     private readonly ClientLocator _locator;
     private readonly TipFollower _tip;
     private bool _isFarBehind;   // the client lacks at least a full batch of blocks
+    private bool _isAboveStore;   // the block being delivered is not stored, so EL sync would have no target
 
     public EngineDriver(EngineDriverOptions options, Instant now) : base(now)
     {
@@ -78,7 +79,7 @@ public sealed class EngineDriver : NodeDriver
 
     protected override NodeStep Decide(NodeSyncTarget? tip, Instant now) => _tip.LimitStoreAccess(SelectStep(tip, now), Head);
 
-    protected override bool HasNewTipBlock(Instant now) => _tip.TryAnnounceChild(Head, Withheld(now));
+    protected override bool HasNewTipBlock(Instant now) => _tip.TryAnnounceChild(Head, WithheldSiblings(now));
 
     private NodeStep SelectStep(NodeSyncTarget? tip, Instant now)
     {
@@ -115,7 +116,8 @@ public sealed class EngineDriver : NodeDriver
 
     private NodeStep Drive(NodeHeads heads, NodeSyncTarget target, Instant now)
     {
-        if (_blocks.Delivered is null) _elSync.TryBegin(heads, target.Top, now);
+        // Without a finalized block, a client at the tip would count as new after each move to another silo.
+        if (_blocks.Delivered is null && !_tip.MayExtend(heads.Unsafe)) _elSync.TryBegin(heads, target.Top, now);
         if (_elSync.IsOn) return ContinueElSync(target.Top, now);
         if (_blocks.Delivered is null && _locator.CanSkip(target) && _tip.MayExtend(heads.Unsafe)) _blocks.Begin(heads.Unsafe);
         return _blocks.Delivered is { } delivered ? Deliver(delivered, target, now) : _locator.Next(target);
@@ -129,15 +131,18 @@ public sealed class EngineDriver : NodeDriver
         if (hasChainReorged || _polls.IsDue(now)) return new NodeStep.GetHeads();
 
         _isFarBehind = _tip.Newest(target.Top).Number >= delivered.Number + EngineDriverOptions.ForkchoiceInterval;
-        BlockId? withheld = Withheld(now);
-        if (isOnTipPath && _tip.Next(withheld) is { } extension) return extension;
-        if (_blocks.Next(target.Top, withheld?.Number) is { } storedBlocks) return storedBlocks;
+        _isAboveStore = isOnTipPath && delivered.Number >= target.Top.Number;
+        if (isOnTipPath && _tip.Next(WithheldSiblings(now)) is { } extension) return extension;
+        if (_blocks.Next(target.Top, Withheld(now)?.Number) is { } storedBlocks) return storedBlocks;
         NodeStep? update = isOnTipPath ? _tip.NextTagUpdate(target, now) : _heads.Next(_blocks, target, now);
         return update ?? Idle(delivered, target.Top, now);
     }
 
     /// <summary>Returns the block that the client rejected, until it is due to be sent again.</summary>
     private BlockId? Withheld(Instant now) => now < _rejection.ResendAt ? Refused : null;
+
+    private IReadOnlyList<BlockId> WithheldSiblings(Instant now) =>
+        Withheld(now) is { } block ? [block, .. _rejection.Siblings] : [];
 
     private NodeStep Postpone(string reason, Instant now)
     {
@@ -426,7 +431,7 @@ public sealed class EngineDriver : NodeDriver
     /// </summary>
     private bool TryDeferToElSync(Instant now)
     {
-        if (_elSync.TryBegin(now)) return true;
+        if (!_isAboveStore && _elSync.TryBegin(now)) return true;
         if (_heads.Known?.Progress is null) return false;
         _recovery.TryDeeper();
         BackOff(NodeState.Syncing, _elSync.Describe(now), now, ElSyncTracker.ResendInterval);
@@ -456,6 +461,7 @@ public sealed class EngineDriver : NodeDriver
     {
         // Keep the first reason: later responses only say that the block was rejected before.
         if (rejected != Refused || RefusalText.Length == 0) RefusalText = reason;
+        _rejection.OnRejected(rejected, Refused);
         Refused = rejected;
         _rejection.Postpone(now);
         _blocks.NeedsForkchoice = true;   // op-reth continues after a forkchoice update below the block

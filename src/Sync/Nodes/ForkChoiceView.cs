@@ -7,4 +7,8 @@ namespace OpSync.Sync.Nodes;
 /// <param name="HeadParent">Its parent hash; zero if unknown.</param>
 /// <param name="Stored">The top of the contiguous stored chain, or null.</param>
 /// <param name="Excluded">Blocks that are not canonical. Their descendants are excluded too.</param>
-public sealed record ForkChoiceView(BlockId Head, Hash32 HeadParent, BlockId? Stored, IReadOnlyList<BlockId> Excluded);
+public sealed record ForkChoiceView(BlockId Head, Hash32 HeadParent, BlockId? Stored, IReadOnlyList<BlockId> Excluded)
+{
+    /// <summary>False if fork choice runs on a silo of 0.2.0. Any block above the selected head may then be excluded.</summary>
+    public bool AreExclusionsKnown { get; init; } = true;
+}

@@ -11,12 +11,15 @@ internal sealed class TipAncestry
     private readonly Dictionary<BlockId, Hash32> _parents = [];
     private readonly Queue<BlockId> _order = new();
     private readonly Dictionary<BlockId, TipRelation> _relations = [];   // all clients query the same few blocks
+    private BlockId? _abandonedHead;   // selected before a reorg to a lower head, until the chain regains its height
 
     /// <summary>The last view; null before the first.</summary>
     public ForkChoiceView? View { get; private set; }
 
     public void SetView(ForkChoiceView view)
     {
+        if (view.Head.Number >= _abandonedHead?.Number) _abandonedHead = null;
+        if (view.Head.Number < View?.Head.Number) _abandonedHead ??= View.Head;
         View = view;
         _relations.Clear();
         if (view.HeadParent != default) Add(view.Head, view.HeadParent);
@@ -60,12 +63,16 @@ internal sealed class TipAncestry
             return TipRelation.Barred;
         }
 
+        if (!view.AreExclusionsKnown && block.Number > view.Head.Number) return TipRelation.Barred;
         return AreOnSameBranch(block, view.Head) switch
         {
             true when !view.Excluded.Any(IsAncestorAboveHead) => TipRelation.Linked,
-            null when block.Number > view.Head.Number && view.Excluded.Count == 0 => TipRelation.Unlinked,
+            null when block.Number > view.Head.Number && view.Excluded.Count == 0 && !IsAbandoned() => TipRelation.Unlinked,
             _ => TipRelation.Barred,
         };
+
+        // A reorg may be deeper than the links reach, for example on a silo that started recently.
+        bool IsAbandoned() => _abandonedHead is { } old && AreOnSameBranch(block, old) == true;
 
         // Fork choice has checked the ancestors of its own head.
         bool IsAncestorAboveHead(BlockId root) =>

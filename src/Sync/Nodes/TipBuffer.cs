@@ -83,8 +83,8 @@ public sealed class TipBuffer
     }
 
     /// <summary>Returns a child that is not barred, or null. Among siblings, an ancestor of <see cref="Newest"/> wins.</summary>
-    /// <param name="except">A block that must not be returned.</param>
-    public StoredBlock? FindChild(BlockId parent, BlockId? except = null)
+    /// <param name="except">Blocks that must not be returned.</param>
+    public StoredBlock? FindChild(BlockId parent, params IReadOnlyList<BlockId> except)
     {
         lock (_lock)
         {
@@ -92,7 +92,7 @@ public sealed class TipBuffer
             StoredBlock? best = null;
             foreach (StoredBlock child in children)
             {
-                if (child.Id == except || _ancestry.Relate(child.Id) == TipRelation.Barred) continue;
+                if (except.Contains(child.Id) || _ancestry.Relate(child.Id) == TipRelation.Barred) continue;
                 if (best is null || LeadsToNewest(child.Id)) best = child;
             }
 
@@ -113,7 +113,10 @@ public sealed class TipBuffer
         {
             if (_ancestry.View is not { } view) return [];
             ulong stored = (view.Stored ?? view.Head).Number;
-            return [.. _order.Reverse().Take(GapMax).Select(ParentOf).Where(p => !_blocks.ContainsKey(p) && IsInShortGap(p))];
+
+            // An old gap above the stored chain still holds up the clients. Any other is probably on an abandoned branch.
+            IEnumerable<BlockId> parents = _order.Reverse().Select(ParentOf).Where((p, age) => age < GapMax || p.Number > stored);
+            return [.. parents.Where(p => !_blocks.ContainsKey(p) && IsInShortGap(p))];
 
             bool IsInShortGap(BlockId missing) => missing.Number > _lastEvicted && _order
                 .Select(static b => b.Number).Append(stored)

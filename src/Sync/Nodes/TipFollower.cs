@@ -23,8 +23,8 @@ internal sealed class TipFollower(TipBuffer? buffer, ClientHeads heads, PayloadD
     public BlockId Newest(BlockId top) => buffer?.Newest is { } newest && newest.Number > top.Number ? newest : top;
 
     /// <summary>Returns the next payload or its forkchoice update; null if there is no new block.</summary>
-    /// <param name="withheld">A block that the client rejected recently, or null.</param>
-    public NodeStep? Next(BlockId? withheld)
+    /// <param name="withheld">Blocks that the client rejected recently.</param>
+    public NodeStep? Next(IReadOnlyList<BlockId> withheld)
     {
         BlockId delivered = blocks.Delivered!.Value;
 
@@ -56,7 +56,7 @@ internal sealed class TipFollower(TipBuffer? buffer, ClientHeads heads, PayloadD
         stored == HeadRelation.Replaced || Relate(head) == TipRelation.Barred ? stored : HeadRelation.Canonical;
 
     /// <summary>Returns true once for each block that the tip path can send to a client with this head.</summary>
-    public bool TryAnnounceChild(BlockId? head, BlockId? withheld)
+    public bool TryAnnounceChild(BlockId? head, IReadOnlyList<BlockId> withheld)
     {
         if (head is null || buffer?.FindChild(head.Value, withheld) is not { } child || child.Id == _announcedChild) return false;
         _announcedChild = child.Id;
