@@ -26,4 +26,11 @@ public interface ISiloProbeService : IGrainService
 [GenerateSerializer, Immutable, Alias("opsync.silo-probe-report")]
 public sealed record SiloProbeReport(
     [property: Id(0)] bool HasStore, [property: Id(1)] bool IsStarted, [property: Id(2)] bool IsStopping,
-    [property: Id(3)] string[] GossipAddresses);
+    [property: Id(3)] string[] GossipAddresses)
+{
+    /// <summary>Version of the last membership table that the silo has seen.</summary>
+    [Id(4)] public long MembershipVersion { get; init; }
+
+    /// <summary>Addresses of the silos that are not dead in that table.</summary>
+    [Id(5)] public string[] Members { get; init; } = [];
+}

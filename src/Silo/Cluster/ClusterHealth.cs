@@ -29,6 +29,11 @@ internal sealed record ClusterHealth
 
     public SiloObservation? Find(SiloAddress silo) => Others.FirstOrDefault(s => s.Address.Equals(silo));
 
+    /// <summary>True if this silo cannot read the membership table, and a newer one on another silo no longer lists it.</summary>
+    /// <param name="activeIn">A version of the table in which this silo is active.</param>
+    public bool WasEvicted(SiloAddress self, long activeIn) => StoreMisses > 0 && Others.Any(
+        s => s.Report is { } report && report.MembershipVersion > activeIn && !report.Members.Contains(self.ToParsableString()));
+
     /// <summary>Returns the state after a round of probes.</summary>
     public ClusterHealth After(bool hasStoreResponded, IReadOnlyList<SiloObservation> others)
     {

@@ -13,7 +13,7 @@ internal delegate Task StoreProbe(CancellationToken cancellationToken);
 internal sealed class ClusterMonitor(
     IClusterMembershipService membership, ILocalSiloDetails self, SiloProbeClient probes, StoreProbe probeStore,
     SwarmHolder swarm, IHostApplicationLifetime lifetime, [FromKeyedServices(TimeProviderNames.Membership)] TimeProvider time,
-    ILogger<ClusterMonitor> log) : BackgroundService
+    IFatalErrorHandler fatalErrors, ILogger<ClusterMonitor> log) : BackgroundService
 {
     public static readonly TimeSpan Period = TimeSpan.FromSeconds(1);
 
@@ -28,9 +28,17 @@ internal sealed class ClusterMonitor(
 
     public bool IsStopping => lifetime.ApplicationStopping.IsCancellationRequested;
 
-    public SiloProbeReport DescribeSelf() => new(
-        Current.HasStore, IsStarted: swarm.IsReady, IsStopping,
-        swarm.IsReady ? [.. swarm.Value.ListenAddresses.Select(static a => a.ToString())] : []);
+    public SiloProbeReport DescribeSelf()
+    {
+        ClusterMembershipSnapshot table = membership.CurrentSnapshot;
+        IEnumerable<ClusterMember> members = table.Members.Values.Where(static m => m.Status != SiloStatus.Dead);
+        string[] addresses = swarm.IsReady ? [.. swarm.Value.ListenAddresses.Select(static a => a.ToString())] : [];
+        return new SiloProbeReport(Current.HasStore, IsStarted: swarm.IsReady, IsStopping, addresses)
+        {
+            MembershipVersion = table.Version.Value,
+            Members = [.. members.Select(static m => m.SiloAddress.ToParsableString())],
+        };
+    }
 
     protected override Task ExecuteAsync(CancellationToken stoppingToken) =>
         Loop.RunPeriodicAsync(Period, time, ProbeAsync, e => Log.Failed(log, nameof(ClusterMonitor), e), stoppingToken);
@@ -46,6 +54,21 @@ internal sealed class ClusterMonitor(
         if (next.IsIsolated && !_current.IsIsolated) Log.SiloIsolated(log);
         if (!next.IsIsolated && _current.IsIsolated) Log.SiloReconnected(log);
         _current = next;
+        ExitIfEvicted();
+    }
+
+    /// <summary>
+    /// Orleans ends an evicted silo when it reads the membership table. Without the database, the other silos still respond to
+    /// it, so it would not count as isolated, and would keep driving nodes that have moved or were paused.
+    /// </summary>
+    private void ExitIfEvicted()
+    {
+        ClusterMembershipSnapshot table = membership.CurrentSnapshot;
+        bool isActive = !IsStopping && table.GetSiloStatus(self.SiloAddress) == SiloStatus.Active;
+        if (!isActive || !_current.WasEvicted(self.SiloAddress, table.Version.Value)) return;
+
+        // A graceful stop would hand outdated grain state to the other silos.
+        fatalErrors.OnFatalException(this, "Another silo reports that this silo was declared dead, so it exits.");
     }
 
     private async Task CallStoreAsync()

@@ -35,6 +35,24 @@ public sealed class ClusterHealthTests
         Assert.Equal((evacuates, isIsolated), (hasEvacuated, health.IsIsolated));
     }
 
+    [Theory]
+    [InlineData(false, 6, false, true)]
+    [InlineData(false, 6, true, false)]
+    [InlineData(false, 4, false, false)]   // the other silo has not seen this one join yet
+    [InlineData(true, 6, false, false)]    // Orleans reads the table itself
+    public void Silo_without_the_store_learns_of_its_eviction_from_a_newer_table(
+        bool hasStore, long version, bool isListed, bool wasEvicted)
+    {
+        SiloAddress self = SiloAddress.New(IPAddress.Loopback, 2, 1);
+        SiloProbeReport report = new(HasStore: false, IsStarted: true, IsStopping: false, [])
+        {
+            MembershipVersion = version,
+            Members = isListed ? [self.ToParsableString()] : [],
+        };
+        SiloObservation other = new SiloObservation(SiloAddress.New(IPAddress.Loopback, 1, 1), "other").After(report);
+        Assert.Equal(wasEvicted, new ClusterHealth().After(hasStore, [other]).WasEvicted(self, activeIn: 5));
+    }
+
     [Fact]
     public void Only_silo_of_a_cluster_continues_without_the_store()
     {
