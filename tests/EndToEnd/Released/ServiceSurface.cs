@@ -45,7 +45,7 @@ internal static partial class ServiceSurface
         foreach (string path in paths.Select(p => p.Key).Concat(Undocumented))
         {
             // No route accepts this method, and the 405 response lists the allowed ones.
-            using HttpRequestMessage request = new(HttpMethod.Patch, Placeholder().Replace(path, Chain));
+            using HttpRequestMessage request = new(HttpMethod.Trace, Placeholder().Replace(path, Chain));
             using HttpResponseMessage refusal = await service.SendAsync(request, Token);
             if (refusal.StatusCode == HttpStatusCode.MethodNotAllowed)
                 found.AddRange(refusal.Content.Headers.Allow.Select(method => $"{path} {method}"));
