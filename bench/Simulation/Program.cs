@@ -88,7 +88,7 @@ static TimeSpan Over(SeedOutcome outcome) => outcome.Took - (WorldRun.IdealFacto
 
 static void PrintTrace(int seed, int events)
 {
-    World world = new(Plans.FromSeed(seed), eventsKept: events);
+    GrainWorld world = new(Plans.FromSeed(seed), eventsKept: events);
     world.Run();
     Console.WriteLine(world.Trace);
     foreach (PeerRecord peer in world.Records) Console.WriteLine(peer);

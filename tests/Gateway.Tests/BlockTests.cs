@@ -29,7 +29,7 @@ public sealed class BlockTests
     {
         await using TestGateway gateway = await TestGateway.OpenAsync();
         await gateway.World.AddAsync(ScriptedPeer.Honest("honest"));
-        await World.UntilAsync(
+        await SiloWorld.UntilAsync(
             async () => (await gateway.GetAsync("/v1/chains/samples"))["usablePeers"]!.AsArray().Count > 0,
             static () => "No peer can be asked.");
         JsonNode genesis = await gateway.GetAsync("/v1/chains/samples/blocks/0?format=header");
@@ -43,7 +43,7 @@ public sealed class BlockTests
     {
         await using TestGateway gateway = await TestGateway.OpenAsync();
         await gateway.World.AddAsync(ScriptedPeer.Lacking("lacking", static _ => true));
-        await World.UntilAsync(
+        await SiloWorld.UntilAsync(
             async () => (await gateway.GetAsync("/v1/chains/samples"))["usablePeers"]!.AsArray().Count > 0,
             static () => "No peer can be asked.");
 
@@ -241,7 +241,7 @@ public sealed class BlockTests
         Assert.Empty(gateway.World.ScriptedPeers.AskedTwice());
         CallerBudget budget = (CallerBudget)gateway.Services.GetService(typeof(CallerBudget))!;
         Assert.InRange(budget.Peak, 1, limits.BlockBytesMax);
-        await World.UntilAsync(() => Task.FromResult(budget.Used == 0), "The budget does not come back.");
+        await SiloWorld.UntilAsync(() => Task.FromResult(budget.Used == 0), "The budget does not come back.");
     }
 
     [Long]
@@ -263,7 +263,7 @@ public sealed class BlockTests
 
         // Closing a stream releases its slot.
         BlockStream streams = (BlockStream)gateway.Services.GetService(typeof(BlockStream))!;
-        await World.UntilAsync(() => Task.FromResult(streams.Open == 0), () => $"{streams.Open} streams stay open.");
+        await SiloWorld.UntilAsync(() => Task.FromResult(streams.Open == 0), () => $"{streams.Open} streams stay open.");
     }
 
     /// <summary>Reads a following stream to its end, verifies each block and returns the block count.</summary>

@@ -114,7 +114,7 @@ public sealed class CallerErrorTests
     {
         await using TestGateway gateway = await TestGateway.OpenAsync();
         await gateway.PostAsync($"/v1/peers/{PeerId}/block", "", HttpStatusCode.OK);
-        await World.UntilAsync(
+        await SiloWorld.UntilAsync(
             async () => (await gateway.World.Chain.GetReport()).PeerIds.Contains(PeerId), "The chain lacks the peer.");
 
         JsonNode unblocked = await gateway.PostAsync($"/v1/peers/{PeerId}/unblock", "", HttpStatusCode.OK);

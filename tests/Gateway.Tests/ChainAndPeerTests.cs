@@ -20,7 +20,7 @@ public sealed class ChainAndPeerTests
         await gateway.CompleteAsync(await gateway.PostRangeAsync(100, 120));
 
         JsonNode shown = null!;
-        await World.UntilAsync(
+        await SiloWorld.UntilAsync(
             async () => (shown = await gateway.GetAsync("/v1/chains/7735701"))["islandCount"]!.GetValue<int>() == 2,
             () => shown.ToJsonString());
 
@@ -72,7 +72,7 @@ public sealed class ChainAndPeerTests
 
         Assert.Equal(PeerId, (string)(await gateway.PostAsync("/v1/peers", Peer(Address), HttpStatusCode.Created))["peerId"]!);
 
-        await World.UntilAsync(
+        await SiloWorld.UntilAsync(
             async () =>
                 (await gateway.GetAsync("/v1/peers"))["items"]!.AsArray() is [{ } only] && (string)only["peerId"]! == PeerId,
             "It is not listed.");
@@ -131,7 +131,7 @@ public sealed class ChainAndPeerTests
         await gateway.PostAsync($"/v1/peers/{PeerId}/block", "", HttpStatusCode.OK);
 
         JsonArray listed = [];
-        await World.UntilAsync(
+        await SiloWorld.UntilAsync(
             async () => (listed = (await gateway.GetAsync("/v1/blocked"))["items"]!.AsArray()).Count == 3,
             () => listed.ToJsonString());
         Assert.Equal(["address", "subnet", "peer"], listed.Select(b => (string)b!["kind"]!));
@@ -155,14 +155,14 @@ public sealed class ChainAndPeerTests
         await using TestGateway gateway = await TestGateway.OpenAsync();
         await gateway.PostAsync($"/v1/peers/{PeerId}/unblock", "", HttpStatusCode.NotFound);
         await gateway.PostAsync($"/v1/peers/{PeerId}/block", "", HttpStatusCode.OK);
-        await World.UntilAsync(async () => await CountAsync() == 1, "It is not blocked.");
+        await SiloWorld.UntilAsync(async () => await CountAsync() == 1, "It is not blocked.");
         await gateway.World.KillAsync();
         await gateway.World.StartSiloAsync();
 
         Assert.Equal("blocked", (string)(await gateway.GetAsync($"/v1/peers/{PeerId}"))["state"]!);
         Assert.NotEqual(
             "blocked", (string)(await gateway.PostAsync($"/v1/peers/{PeerId}/unblock", "", HttpStatusCode.OK))["state"]!);
-        await World.UntilAsync(async () => await CountAsync() == 0, "It is still blocked.");
+        await SiloWorld.UntilAsync(async () => await CountAsync() == 0, "It is still blocked.");
 
         async Task<int> CountAsync() => (await gateway.GetAsync("/v1/blocked"))["items"]!.AsArray().Count;
     }
@@ -197,7 +197,7 @@ public sealed class ChainAndPeerTests
     {
         await using TestGateway gateway = await TestGateway.OpenAsync();
         await gateway.World.IntroduceAsync(ScriptedPeer.Honest(PeerId), configured: true);
-        await World.UntilAsync(
+        await SiloWorld.UntilAsync(
             async () => (await gateway.World.Chain.GetReport()).PeerIds.Contains(PeerId), "The chain lacks the peer.");
 
         Assert.Equal(

@@ -33,7 +33,7 @@ public sealed class FilterTests
             "filter not found", (string)(await CallAsync(gateway, "eth_getFilterChanges", filter))["error"]!["message"]!);
         HeadFeeds feeds = gateway.Services.GetRequiredService<HeadFeeds>();
         tip.Grow(304, 304);
-        await World.UntilAsync(() => Task.FromResult(feeds.Count == 0), () => "The chain is still followed.");
+        await SiloWorld.UntilAsync(() => Task.FromResult(feeds.Count == 0), () => "The chain is still followed.");
     }
 
     [Fact]
@@ -51,7 +51,7 @@ public sealed class FilterTests
         for (ulong last = 200; last <= 600; last += 200)
         {
             tip.Grow(last == 200 ? 2 : last - 199, last);
-            await World.UntilAsync(
+            await SiloWorld.UntilAsync(
                 () => Task.FromResult(feed.Log.Last == (long)last - 1), () => $"{feed.Log.Last} heads were published.");
         }
 
@@ -64,7 +64,7 @@ public sealed class FilterTests
     private static async Task<ulong[]> ReadAsync(TestGateway gateway, string filter, TestChain chain, int count)
     {
         List<string> hashes = [];
-        await World.UntilAsync(
+        await SiloWorld.UntilAsync(
             async () =>
             {
                 hashes.AddRange(

@@ -72,7 +72,7 @@ public sealed class ForkTests
         await GossipAsync(gateway, TestChain.Right, 298);
         await GossipAsync(gateway, TestChain.Right, 302);
         BlockId tip = TestChain.Right.IdAt(302);
-        await World.UntilAsync(async () => (await HeadsOf(gateway).GetReport()).Stored == tip, "The gap stays.");
+        await SiloWorld.UntilAsync(async () => (await HeadsOf(gateway).GetReport()).Stored == tip, "The gap stays.");
         return gateway;
     }
 

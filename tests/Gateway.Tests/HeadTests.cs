@@ -72,7 +72,7 @@ public sealed class HeadTests
         await gateway.FillAsync(1, 3);
         heads.Failure = new IOException("State 'heads' has only 3 bytes.");
         JsonNode? chain = null;
-        await World.UntilAsync(
+        await SiloWorld.UntilAsync(
             async () => (chain = (await gateway.GetAsync("/v1/status"))["chains"]![0]!)["state"] is null,
             () => chain!.ToJsonString());
         Assert.Equal((3, null), ((int)chain!["blocks"]!, chain["problem"]));

@@ -91,7 +91,7 @@ public sealed class LiveTests
         await using TestGateway gateway = await TestGateway.OpenAsync();
         LiveFeeds feeds = gateway.Services.GetRequiredService<LiveFeeds>();
         LiveFeed one = feeds.Enter(LiveSubject.Service), other = feeds.Enter(new LiveSubject(TestChain.Right.Spec.ChainId, null));
-        await World.UntilAsync(() => Task.FromResult(one.Log.After(0, 1) is [_]), () => "nothing");
+        await SiloWorld.UntilAsync(() => Task.FromResult(one.Log.After(0, 1) is [_]), () => "nothing");
         LiveEvent first = Assert.Single(one.Log.After(0, 1));
         string id = Encoding.UTF8.GetString(first.Frame).Split('\n')[0]["id: ".Length..];
 
@@ -149,12 +149,12 @@ public sealed class LiveTests
         await gateway.GetAsync("/v1/status");
 
         // The measurement includes the client side and, temporarily, other tests.
-        await World.UntilAsync(
+        await SiloWorld.UntilAsync(
             () => Task.FromResult(Environment.WorkingSet - before <= 200L << 20),
             () => $"{(Environment.WorkingSet - before) >> 20} MiB");
 
         foreach (HttpResponseMessage one in open) one.Dispose();
-        await World.UntilAsync(() => Task.FromResult(feeds.Slots.Used == 0), () => $"{feeds.Slots.Used} subscribers stay.");
+        await SiloWorld.UntilAsync(() => Task.FromResult(feeds.Slots.Used == 0), () => $"{feeds.Slots.Used} subscribers stay.");
         await gateway.GetAsync("/v1/status");
     }
 

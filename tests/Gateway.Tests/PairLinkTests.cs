@@ -55,7 +55,7 @@ public sealed class PairLinkTests
         await UntilPausedAsync(false);
         await UntilAsync(one, static problem => problem is null);
 
-        Task UntilPausedAsync(bool isPaused) => World.UntilAsync(
+        Task UntilPausedAsync(bool isPaused) => SiloWorld.UntilAsync(
             async () =>
             {
                 using HttpResponseMessage answer = await other.Client.GetAsync("/v1/nodes/n-1", Token);
@@ -93,7 +93,7 @@ public sealed class PairLinkTests
     private static async Task UntilAsync(TestGateway gateway, Func<string?, bool> isSo)
     {
         PairReport? pair = null;
-        await World.UntilAsync(
+        await SiloWorld.UntilAsync(
             async () =>
                 (pair = (await gateway.World.Grains.GetHealthMonitor().Evaluate()).Pair) is not null && isSo(pair.Problem),
             () => $"{pair}");

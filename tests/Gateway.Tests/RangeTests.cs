@@ -115,11 +115,11 @@ public sealed class RangeTests
         await using TestGateway gateway = await TestGateway.OpenAsync();
         await gateway.World.AddAsync(ScriptedPeer.Lacking("lacking", static number => number < 11));
         string id = await gateway.PostRangeAsync(1, 50);
-        await World.UntilAsync(
+        await SiloWorld.UntilAsync(
             async () => (ulong)(await gateway.GetAsync($"/v1/ranges/{id}"))["stored"]! == 40, "It does not come so far.");
         await gateway.SendAsync(HttpMethod.Delete, $"/v1/ranges/{id}", null, HttpStatusCode.OK);
         JsonNode range = null!;
-        await World.UntilAsync(
+        await SiloWorld.UntilAsync(
             async () => (string)(range = await gateway.GetAsync($"/v1/ranges/{id}"))["state"]! == "cancelled",
             () => range.ToJsonString());
 
@@ -138,7 +138,7 @@ public sealed class RangeTests
 
         JsonNode open = await gateway.GetAsync($"/v1/ranges/{id}"),
             ended = await gateway.SendAsync(HttpMethod.Delete, $"/v1/ranges/{id}", null, HttpStatusCode.OK);
-        await World.UntilAsync(
+        await SiloWorld.UntilAsync(
             async () => (string)(ended = await gateway.GetAsync($"/v1/ranges/{id}"))["state"]! == "cancelled",
             () => ended.ToJsonString());
 
@@ -154,7 +154,7 @@ public sealed class RangeTests
         await using TestGateway gateway = await TestGateway.OpenAsync();
         string id = await gateway.PostRangeAsync(1, 50);
         JsonNode? stall = null;
-        await World.UntilAsync(
+        await SiloWorld.UntilAsync(
             async () => (stall = (await gateway.GetAsync($"/v1/ranges/{id}"))["stall"]) is not null, "It does not stall.");
 
         Assert.Equal("noPeers", (string)stall!["code"]!);
@@ -172,7 +172,7 @@ public sealed class RangeTests
         await gateway.World.AddAsync(ScriptedPeer.Honest("peer"));
         string id = await gateway.PostRangeAsync(1, 50);
         JsonNode? stall = null;
-        await World.UntilAsync(
+        await SiloWorld.UntilAsync(
             async () => (string?)(stall = (await gateway.GetAsync($"/v1/ranges/{id}"))["stall"])?["code"] == "rulesMismatch",
             () => $"{stall}");
 

@@ -81,7 +81,7 @@ public sealed partial class RefusalTests
 
         // Connect until the limit is exceeded. Earlier connections may still be closing, so the number needed varies.
         List<TcpClient> peers = [];
-        await World.UntilAsync(
+        await SiloWorld.UntilAsync(
             async () =>
             {
                 try

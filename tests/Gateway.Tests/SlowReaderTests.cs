@@ -32,7 +32,7 @@ public sealed class SlowReaderTests
         for (ulong last = 2; last <= 700; last += 200)
         {
             tip.Grow(last == 2 ? 2 : last - 199, last);
-            await World.UntilAsync(
+            await SiloWorld.UntilAsync(
                 () => Task.FromResult(feed.Log.Last == (long)last - 1),
                 () => $"{feed.Log.Last} heads were published, not {last - 1}.");
             if (last == 2) await socket.Stuck;

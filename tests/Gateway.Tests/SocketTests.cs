@@ -82,7 +82,7 @@ public sealed class SocketTests
             for (int i = 0; i < 2; i++) open.Add((client, (string)(await client.CallAsync(Subscribe))["result"]!));
         }
 
-        await World.UntilAsync(() => Task.FromResult(tip.Heads.Waiting == 1), () => $"{tip.Heads.Waiting} calls wait.");
+        await SiloWorld.UntilAsync(() => Task.FromResult(tip.Heads.Waiting == 1), () => $"{tip.Heads.Waiting} calls wait.");
         tip.Grow(2, 600);
         foreach (SocketClient client in clients)
         {
@@ -102,7 +102,7 @@ public sealed class SocketTests
 
         tip.Grow(601, 601);
         HeadFeeds feeds = gateway.Services.GetRequiredService<HeadFeeds>();
-        await World.UntilAsync(() => Task.FromResult(feeds.Count == 0), () => "The chain is still followed.");
+        await SiloWorld.UntilAsync(() => Task.FromResult(feeds.Count == 0), () => "The chain is still followed.");
     }
 
     [Fact]

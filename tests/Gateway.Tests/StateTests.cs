@@ -11,7 +11,7 @@ using Xunit;
 
 namespace OpSync.Gateway.Tests;
 
-/// <summary>World state over the REST API.</summary>
+/// <summary>SiloWorld state over the REST API.</summary>
 public sealed class StateTests
 {
     private const string Path = $"/v1/chains/{TestGateway.ChainName}/states";
@@ -42,7 +42,7 @@ public sealed class StateTests
         await ShownAsync(null);
 
         // The chain snapshot is cached for up to 1 second.
-        async Task ShownAsync(string? state) => await World.UntilAsync(
+        async Task ShownAsync(string? state) => await SiloWorld.UntilAsync(
             async () => (string?)(await gateway.GetAsync("/v1/status"))["chains"]![0]!["stateSync"]?["state"] == state,
             $"The status does not show {state ?? "nothing"}.");
 

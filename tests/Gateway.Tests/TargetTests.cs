@@ -31,7 +31,7 @@ public sealed class TargetTests
         await gateway.World.AddAsync(peer);
         await gateway.PostAsync(Path, $"{{\"to\":\"{hash}\",\"first\":20}}", HttpStatusCode.Accepted);
         JsonNode target = await gateway.GetAsync($"{Path}/{hash}");
-        await World.UntilAsync(
+        await SiloWorld.UntilAsync(
             async () => (string?)(target = await gateway.GetAsync($"{Path}/{hash}"))["state"] != "running",
             () => target.ToJsonString());
         Assert.Equal(("complete", 50), ((string?)target["state"], (int)target["number"]!));

@@ -39,7 +39,7 @@ public static class Figures
         ];
         scriptedPeers.Add(new PeerPlan { Name = "lying", Manner = PeerBehavior.Fork, Limits = ServerLimits.None });
         scriptedPeers.Add(new PeerPlan { Name = "dead", Manner = PeerBehavior.Silent });
-        World world = new(Plan(scriptedPeers, 20_000, blocks: honest * 300));
+        GrainWorld world = new(Plan(scriptedPeers, 20_000, blocks: honest * 300));
         world.Run(minute);
         double got = world.Records.Where(r => r.Plan.IsHonest).Sum(r => r.Blocks);
         return new Figure(
@@ -67,9 +67,9 @@ public static class Figures
         const int Blocks = 5_000;
         WorldPlan plan =
             Plan(scriptedPeers, 20_000, Blocks) with { PeerOptions = new PeerPolicyOptions { Rate = 20, Burst = 16 } };
-        World[] worlds =
-            [.. Enumerable.Range(1, 4).Select(seed => new World(plan with { Seed = seed }, keepsCursorWaits: true))];
-        foreach (World world in worlds) world.Run();
+        GrainWorld[] worlds =
+            [.. Enumerable.Range(1, 4).Select(seed => new GrainWorld(plan with { Seed = seed }, keepsCursorWaits: true))];
+        foreach (GrainWorld world in worlds) world.Run();
         TimeSpan[] waits = [.. worlds.SelectMany(static w => w.Checks.CursorWaits).Order()];
         TimeSpan[] stalls = [.. waits.Where(w => w > TimeSpan.Zero)];
         double roundTrip = 2 * scriptedPeers[0].Latency.TotalSeconds * (1 + (scriptedPeers[0].Jitter / 2));
@@ -99,7 +99,7 @@ public static class Figures
             new PeerPlan { Name = "silent", Manner = PeerBehavior.Silent },
             new PeerPlan { Name = "failing", Manner = PeerBehavior.Failing },
         ];
-        World world = new(Plan(scriptedPeers, 20_000, blocks: 1_500));
+        GrainWorld world = new(Plan(scriptedPeers, 20_000, blocks: 1_500));
         world.Run();
         return new Figure(
             "bytes fetched over bytes used, 6 honest peers, one that lies by halves, one silent, one failing",
@@ -121,7 +121,7 @@ public static class Figures
             Budget = 32L << 20,
             PeerOptions = new PeerPolicyOptions { Rate = 50, Burst = 50 },
         };
-        World world = new(plan);
+        GrainWorld world = new(plan);
         world.Run();
         if (!world.Poster.IsDone) throw new SimulationException("The range of jumping sizes did not end.");
         return new Figure(
@@ -137,7 +137,7 @@ public static class Figures
             .. Enumerable.Range(0, 3).Select(i => new PeerPlan { Name = $"honest{i}" }),
             new PeerPlan { Name = "lying", Manner = manner, Latency = TimeSpan.FromMilliseconds(5), Limits = ServerLimits.None },
         ];
-        World world = new(Plan(scriptedPeers, 20_000, blocks: 600));
+        GrainWorld world = new(Plan(scriptedPeers, 20_000, blocks: 600));
         world.Run();
         PeerRecord malicious = world.Record("lying");
         return new Figure($"bad answers of a peer ({manner}) until it is isolated", malicious.BadUntilAside, 3);

@@ -8,7 +8,7 @@ namespace OpSync.GrainSimulationKit;
 /// <summary>
 /// The chain configuration of a simulated silo. No source is polled; tests send source reports to the grain directly.
 /// </summary>
-internal sealed class SimChains(World world) : IBlockStores, IHeadSourcePoller
+internal sealed class SimChains(GrainWorld world) : IBlockStores, IHeadSourcePoller
 {
     public IReadOnlyCollection<ulong> ChainIds { get; } = [.. world.Plan.Chains.Select(static c => c.Id)];
 

@@ -21,10 +21,10 @@ public static class WorldRun
     {
         TimeSpan ideal = IdealSchedule.Of(plan);
         outcome = new SeedOutcome(plan.Seed, ideal, TimeSpan.Zero, 0);
-        World? world = null;
+        GrainWorld? world = null;
         try
         {
-            world = new World(plan);
+            world = new GrainWorld(plan);
             world.Run();
             outcome = outcome with { Took = world.Elapsed, Steps = world.Scheduler.Steps };
             return (JudgeRanges(world) ?? JudgeTime(plan, outcome) ?? JudgeRest(world)) is { } fault
@@ -37,7 +37,7 @@ public static class WorldRun
         }
     }
 
-    private static string? JudgeRanges(World world)
+    private static string? JudgeRanges(GrainWorld world)
     {
         foreach (RangeRecord range in world.Poster.Ranges)
         {
@@ -71,7 +71,7 @@ public static class WorldRun
     }
 
     /// <summary>Checks that ended ranges hold no memory once idle quarantines are deactivated.</summary>
-    private static string? JudgeRest(World world)
+    private static string? JudgeRest(GrainWorld world)
     {
         world.RunOn(Settling);
         world.Disturb(DisturbanceKind.LoseQuarantine);
@@ -87,7 +87,7 @@ public static class WorldRun
         && plan.Peers.Any(
             static p => p.Manner is PeerBehavior.Fork or PeerBehavior.HalfFork or PeerBehavior.Garbage or PeerBehavior.NewerFork);
 
-    private static string Describe(WorldPlan plan, World? world, string fault)
+    private static string Describe(WorldPlan plan, GrainWorld? world, string fault)
     {
         string peers = string.Join("\n  ", world?.Records.Select(r => r.ToString()) ?? plan.Peers.Select(p => p.Name));
         string ranges = string.Join(

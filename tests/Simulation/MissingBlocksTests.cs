@@ -15,7 +15,8 @@ public sealed class MissingBlocksTests
     public void Peer_missing_15_000_heights_is_not_queried_for_each_one()
     {
         PeerPlan pruned = Scenario.Open("pruned", 0.005) with { HoldsFrom = Lacking + 1 };
-        World world = (Scenario.Plan([pruned, Scenario.Open("archive")], 1, Lacking + 1_000) with { PeerOptions = Quick }).Run();
+        GrainWorld world =
+            (Scenario.Plan([pruned, Scenario.Open("archive")], 1, Lacking + 1_000) with { PeerOptions = Quick }).Run();
         world.IsComplete();
         world.NobodySuffers();
         Assert.InRange(world.Record("pruned").Ended.GetValueOrDefault(FetchOutcome.NotFound), 1, 250);
@@ -27,7 +28,7 @@ public sealed class MissingBlocksTests
     {
         PeerPlan pruned = Scenario.Open("pruned") with { HoldsFrom = Lacking + 1 };
         PeerPlan archive = Scenario.Open("archive");
-        World world = new(Scenario.Plan(
+        GrainWorld world = new(Scenario.Plan(
             [pruned, archive], 1, Lacking + 1_000, Scenario.At(0, DisturbanceKind.Disconnect, "archive"),
             Scenario.At(120, DisturbanceKind.Reconnect, "archive")) with
         { PeerOptions = Quick });
@@ -63,7 +64,7 @@ public sealed class MissingBlocksTests
                     Id = $"r{i}", First = 50_000 + ((ulong)i * 1_000), Last = 50_999 + ((ulong)i * 1_000),
                 }),
             ];
-            World world = new(plan with { Ranges = [.. others, plan.Ranges[0] with { PostAt = TimeSpan.FromSeconds(1) }] });
+            GrainWorld world = new(plan with { Ranges = [.. others, plan.Ranges[0] with { PostAt = TimeSpan.FromSeconds(1) }] });
             TimeSpan now = TimeSpan.Zero, begun = now;
             for (ulong stored = 0; stored < 5_000; stored = world.Range().Stored)
             {

@@ -19,7 +19,7 @@ public sealed class PoolTests
                 HoldsTo = (ulong)(300 + (i * 70))
             })
         ];
-        World world = Scenario.Plan(peers, 42, 300).Run();
+        GrainWorld world = Scenario.Plan(peers, 42, 300).Run();
         world.IsComplete();
         world.NobodySuffers();
         Assert.Equal(259, world.Records.Sum(r => r.Blocks));
@@ -36,7 +36,8 @@ public sealed class PoolTests
     [Fact]
     public void With_only_unresponsive_peers_requests_are_bounded_none_is_banned_and_the_range_stays_open()
     {
-        World world = new(Scenario.Plan([.. Enumerable.Range(0, 10).Select(i => Scenario.Bad($"s{i}", PeerBehavior.Silent))]));
+        GrainWorld world =
+            new(Scenario.Plan([.. Enumerable.Range(0, 10).Select(i => Scenario.Bad($"s{i}", PeerBehavior.Silent))]));
         world.Run(TimeSpan.FromMinutes(5));
         Assert.False(world.Poster.IsDone);
         world.NobodySuffers();
@@ -51,7 +52,7 @@ public sealed class PoolTests
     public void Range_stalls_while_the_only_peer_with_its_top_blocks_is_disconnected_and_then_completes()
     {
         PeerPlan[] peers = [Scenario.Honest("low") with { HoldsTo = 1_049 }, Scenario.Honest("high")];
-        World world = new(Scenario.Plan(
+        GrainWorld world = new(Scenario.Plan(
             peers, 1_000, 1_100, Scenario.At(1, DisturbanceKind.Disconnect, "high"),
             Scenario.At(90, DisturbanceKind.Reconnect, "high")));
         world.Run(TimeSpan.FromSeconds(80));
@@ -68,7 +69,8 @@ public sealed class PoolTests
     public void Peer_that_appends_forged_blocks_is_the_only_one_penalized()
     {
         SimChain chain = new(Scenario.ChainId, _ => 20_000, forkPoint: 1_095);
-        World world = (Scenario.Plan([Scenario.Honest("a"), Scenario.Honest("b"), Scenario.Bad("lying", PeerBehavior.Fork)]) with
+        GrainWorld world =
+            (Scenario.Plan([Scenario.Honest("a"), Scenario.Honest("b"), Scenario.Bad("lying", PeerBehavior.Fork)]) with
         {
             Chains = [chain]
         }).Run();
@@ -83,7 +85,7 @@ public sealed class PoolTests
         TimeSpan blink = TimeSpan.FromMilliseconds(100);
         PeerPlan one = Scenario.Bad("one", PeerBehavior.Fork) with { Up = blink, Down = blink };
         PeerPlan two = Scenario.Bad("two", PeerBehavior.Garbage) with { Up = blink * 1.5, Down = blink };
-        World world = Scenario.Plan([Scenario.Honest("a"), Scenario.Honest("b"), one, two]).Run();
+        GrainWorld world = Scenario.Plan([Scenario.Honest("a"), Scenario.Honest("b"), one, two]).Run();
         world.IsComplete();
         Assert.Equal(0, world.Record("a").Charges + world.Record("b").Charges);
         Assert.True(world.Seconds() < 20, $"{world.Seconds()} s");
@@ -92,7 +94,7 @@ public sealed class PoolTests
     [Fact]
     public void Peer_on_a_wrong_branch_gets_a_cooldown_or_ban_and_three_honest_peers_complete_the_range()
     {
-        World world = Scenario.Plan(
+        GrainWorld world = Scenario.Plan(
             [Scenario.Honest("a"), Scenario.Honest("b"), Scenario.Honest("c"), Scenario.Bad("other chain", PeerBehavior.Fork)])
             .Run();
         world.IsComplete();
@@ -104,7 +106,7 @@ public sealed class PoolTests
     [Fact]
     public void Single_peer_syncs_the_whole_range()
     {
-        World world = Scenario.Plan([Scenario.Honest("only")], 1_000, 1_200).Run();
+        GrainWorld world = Scenario.Plan([Scenario.Honest("only")], 1_000, 1_200).Run();
         world.IsComplete();
         world.NobodySuffers();
         Assert.Equal(0, world.Record("only").Server.Refused);
@@ -118,7 +120,7 @@ public sealed class PoolTests
         WorldPlan plan = Scenario.Plan(
             [Scenario.Open("a"), Scenario.Open("b")], 1_000, 1_200,
             Scenario.At(0, DisturbanceKind.StoreFails), Scenario.At(60, DisturbanceKind.StoreWorks));
-        World world = new((plan with
+        GrainWorld world = new((plan with
         {
             Chains = [chain],
             Budget = 32L << 20,
@@ -146,7 +148,7 @@ public sealed class PoolTests
         PeerPlan[] peers =
             [Scenario.Honest("a"), Scenario.Bad("silent", PeerBehavior.Silent), Scenario.Bad("lying", PeerBehavior.HalfFork)];
         WorldPlan plan = Scenario.Plan(peers, 1_000, 1_200, Scenario.At(seconds, DisturbanceKind.Cancel, "r0"));
-        World world = plan.Run();
+        GrainWorld world = plan.Run();
         Assert.Equal(RangeState.Cancelled, world.Range().State);
         world.RunOn(TimeSpan.FromSeconds(2));
         long asked = world.Records.Sum(r => r.Granted);
@@ -167,7 +169,7 @@ public sealed class PoolTests
                     Scenario.Open("b") with { Up = TimeSpan.FromMilliseconds(1), Down = TimeSpan.FromMilliseconds(1) }
                 ],
                 1_000, 1_020);
-            World world = (plan with { Seed = step, Ranges = [plan.Ranges[0] with { PostAt = at }] }).Unhurried().Run();
+            GrainWorld world = (plan with { Seed = step, Ranges = [plan.Ranges[0] with { PostAt = at }] }).Unhurried().Run();
             world.IsComplete();
             world.NobodySuffers();
         }
@@ -176,7 +178,7 @@ public sealed class PoolTests
     [Fact]
     public void Range_waiting_on_a_peers_rate_limit_reports_no_stall_reason_other_than_RateLimited()
     {
-        World world = new(Scenario.Plan([Scenario.Honest("a")]));
+        GrainWorld world = new(Scenario.Plan([Scenario.Honest("a")]));
         HashSet<StallReason> reported = [];
         for (int second = 1; !world.Poster.IsDone; second++)
         {

@@ -8,7 +8,7 @@ public sealed class RetrieverTests
     [Fact]
     public void Fetching_one_block_takes_one_request()
     {
-        World world = Scenario.Plan([Scenario.Honest("a"), Scenario.Honest("b")], 1_000, 1_000).Run();
+        GrainWorld world = Scenario.Plan([Scenario.Honest("a"), Scenario.Honest("b")], 1_000, 1_000).Run();
         world.IsComplete();
         Assert.Equal(1, world.Records.Sum(r => r.Requests));
         Assert.True(world.Seconds() < 0.2, $"{world.Seconds()} s");
@@ -17,7 +17,7 @@ public sealed class RetrieverTests
     [Fact]
     public void Range_with_an_unresponsive_peer_completes_from_another_peer_without_penalties()
     {
-        World world = Scenario.Plan([Scenario.Bad("silent", PeerBehavior.Silent), Scenario.Honest("a")], 1_000, 1_003).Run();
+        GrainWorld world = Scenario.Plan([Scenario.Bad("silent", PeerBehavior.Silent), Scenario.Honest("a")], 1_000, 1_003).Run();
         world.IsComplete();
         world.NobodySuffers();
         Assert.True(world.Seconds() < 12, $"{world.Seconds()} s");
@@ -26,7 +26,7 @@ public sealed class RetrieverTests
     [Fact]
     public void Peers_that_all_lack_a_block_are_listed_in_the_stall_message_and_retried_with_backoff()
     {
-        World world = new(Scenario.Plan(
+        GrainWorld world = new(Scenario.Plan(
             [.. Enumerable.Range(0, 4).Select(i => Scenario.Bad($"absent{i}", PeerBehavior.Absent))], 1_000, 1_000));
         world.Run(TimeSpan.FromSeconds(1));
         Assert.All(world.Records, r => Assert.Equal(1, r.Requests));
@@ -44,7 +44,7 @@ public sealed class RetrieverTests
     [InlineData(PeerBehavior.Truncating)]
     public void Not_found_error_or_truncated_response_is_not_penalized_and_another_peer_fills_the_range(PeerBehavior manner)
     {
-        World world = Scenario.Plan([Scenario.Bad("other", manner), Scenario.Honest("a")], 1_000, 1_040).Run();
+        GrainWorld world = Scenario.Plan([Scenario.Bad("other", manner), Scenario.Honest("a")], 1_000, 1_040).Run();
         world.IsComplete();
         world.NobodySuffers();
     }
@@ -57,7 +57,7 @@ public sealed class RetrieverTests
     [InlineData(PeerBehavior.HalfFork)]
     public void Invalid_response_is_penalized_and_the_next_peer_is_queried(PeerBehavior manner)
     {
-        World world = Scenario.Plan([Scenario.Bad("lying", manner), Scenario.Honest("a")], 1_000, 1_100).Run();
+        GrainWorld world = Scenario.Plan([Scenario.Bad("lying", manner), Scenario.Honest("a")], 1_000, 1_100).Run();
         world.IsComplete();
         Assert.True(world.Peer("lying").Score < 0);
         Assert.Equal(0, world.Record("a").Charges);
@@ -68,7 +68,7 @@ public sealed class RetrieverTests
     {
         for (int i = 1; i <= 40; i++)
         {
-            World world = Scenario.Plan(
+            GrainWorld world = Scenario.Plan(
                 [Scenario.Honest("a"), Scenario.Honest("b")], 1_000, 1_060, Scenario.At(i * 0.15, DisturbanceKind.Restart)).Run();
             world.IsComplete();
             world.NobodySuffers();
@@ -81,7 +81,7 @@ public sealed class RetrieverTests
     [Fact]
     public void Range_completes_without_penalties_from_one_peer_when_half_of_the_requests_are_reset()
     {
-        World world = (Scenario.Plan([Scenario.Honest("flaky")], 1_000, 1_060) with { Resets = 0.5 }).Run();
+        GrainWorld world = (Scenario.Plan([Scenario.Honest("flaky")], 1_000, 1_060) with { Resets = 0.5 }).Run();
         world.IsComplete();
         world.NobodySuffers();
     }
@@ -95,7 +95,7 @@ public sealed class RetrieverTests
             .. Enumerable.Range(0, 5).Select(
                 i => plan.Ranges[0] with { Id = $"r{i}", Last = 1_040 + (ulong)(i * 10), PostAt = TimeSpan.FromSeconds(i * 0.7) })
         ];
-        World world = (plan with { Ranges = ranges }).Run();
+        GrainWorld world = (plan with { Ranges = ranges }).Run();
         Assert.All(ranges, r => world.IsComplete(r.Id));
         Assert.Equal(81, world.Records.Sum(r => r.Blocks));
     }

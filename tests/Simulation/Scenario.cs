@@ -40,17 +40,17 @@ internal static class Scenario
         new(TimeSpan.FromSeconds(seconds), kind, target);
 
     /// <summary>Runs a plan to its end.</summary>
-    public static World Run(this WorldPlan plan)
+    public static GrainWorld Run(this WorldPlan plan)
     {
-        World world = new(plan);
+        GrainWorld world = new(plan);
         world.Run();
         return world;
     }
 
-    public static double Seconds(this World world) => world.Elapsed.TotalSeconds;
+    public static double Seconds(this GrainWorld world) => world.Elapsed.TotalSeconds;
 
     /// <summary>Asserts that the range is complete and all its blocks are stored.</summary>
-    public static void IsComplete(this World world, string id = "r0")
+    public static void IsComplete(this GrainWorld world, string id = "r0")
     {
         RangeReport report = world.Range(id);
         Assert.True(report.State == RangeState.Complete, $"{report.State}, {report.StallText}\n{world.Trace}");
@@ -62,7 +62,7 @@ internal static class Scenario
     /// <summary>
     /// Asserts that no peer was penalized for an invalid response. Timeouts and failures cost at most 9 points.
     /// </summary>
-    public static void NobodySuffers(this World world) => Assert.All(world.Records, r =>
+    public static void NobodySuffers(this GrainWorld world) => Assert.All(world.Records, r =>
     {
         PeerReport peer = world.Peer(r.Plan.Name);
         Assert.Equal((0, 0L, 0L, null), (r.Charges, peer.Rejected, peer.Malformed, peer.BannedUntil));
@@ -70,7 +70,7 @@ internal static class Scenario
     });
 
     /// <summary>Asserts that the ranges left no in-flight requests, payloads or reserved memory.</summary>
-    public static void IsClean(this World world)
+    public static void IsClean(this GrainWorld world)
     {
         Assert.All(world.Records, r => Assert.Equal(0, world.Peer(r.Plan.Name).InFlight));
         Assert.Equal(0, world.Budget.Used);

@@ -15,7 +15,7 @@ public sealed class ScoreTests
             Scenario.At(1, DisturbanceKind.StoreFails), Scenario.At(2, DisturbanceKind.Pause, "r0"),
             Scenario.At(40, DisturbanceKind.StoreWorks), Scenario.At(45, DisturbanceKind.Resume, "r0"),
         ];
-        World world = new(Scenario.Plan([Scenario.Honest("a"), Scenario.Honest("b")], 1_000, 1_150, outage));
+        GrainWorld world = new(Scenario.Plan([Scenario.Honest("a"), Scenario.Honest("b")], 1_000, 1_150, outage));
         world.Run(TimeSpan.FromSeconds(30));
         Assert.Equal(StallReason.Paused, world.Range().Stall);
         long before = world.Records.Sum(r => r.Granted);
@@ -31,7 +31,7 @@ public sealed class ScoreTests
     public void Range_completes_without_penalties_after_its_quarantined_blocks_are_lost_twice()
     {
         PeerPlan[] peers = [Scenario.Honest("a"), Scenario.Honest("b")];
-        World world = Scenario.Plan(
+        GrainWorld world = Scenario.Plan(
             peers, 1_000, 1_100, Scenario.At(0.5, DisturbanceKind.LoseQuarantine), Scenario.At(3, DisturbanceKind.LoseQuarantine))
             .Run();
         world.IsComplete();
@@ -42,7 +42,7 @@ public sealed class ScoreTests
     public void Only_the_malicious_peer_is_penalized_when_quarantined_blocks_are_lost_and_refetched()
     {
         PeerPlan[] peers = [Scenario.Honest("a"), Scenario.Honest("b"), Scenario.Bad("lying", PeerBehavior.HalfFork)];
-        World world = Scenario.Plan(peers, 1_000, 1_100, Scenario.At(1, DisturbanceKind.LoseQuarantine)).Run();
+        GrainWorld world = Scenario.Plan(peers, 1_000, 1_100, Scenario.At(1, DisturbanceKind.LoseQuarantine)).Run();
         world.IsComplete();
         Assert.True(world.Record("lying").Charges > 0);
         Assert.Equal(0, world.Record("a").Charges + world.Record("b").Charges);
@@ -54,7 +54,7 @@ public sealed class ScoreTests
         WorldPlan plan = Scenario.Plan([Scenario.Honest("a"), Scenario.Honest("b")], 1_000, 1_600);
         RangePlan urgent =
             plan.Ranges[0] with { Id = "r1", First = 2_000, Last = 2_009, Priority = 10, PostAt = TimeSpan.FromSeconds(10) };
-        World world = (plan with { Ranges = [plan.Ranges[0], urgent] }).Run();
+        GrainWorld world = (plan with { Ranges = [plan.Ranges[0], urgent] }).Run();
         world.IsComplete();
         world.IsComplete("r1");
         TimeSpan took = world.Range("r1").Ended!.Value - world.Range("r1").Began!.Value;
@@ -76,7 +76,7 @@ public sealed class ScoreTests
                 PostAt = TimeSpan.FromMinutes(11 * i)
             })
         ];
-        World world = new(plan with
+        GrainWorld world = new(plan with
         {
             Ranges = [.. plan.Ranges, .. later],
             Disturbances = [Scenario.At(3_000, DisturbanceKind.Restart)],
@@ -98,7 +98,7 @@ public sealed class ScoreTests
     public void Peer_serves_two_chains_concurrently_without_mixing_equal_heights()
     {
         WorldPlan plan = Scenario.Plan([Scenario.Honest("a"), Scenario.Honest("b") with { Chains = [20] }], 1_000, 1_060);
-        World world = (plan with
+        GrainWorld world = (plan with
         {
             Chains = [Scenario.Chain, new SimChain(20, _ => 5_000)],
             Ranges = [plan.Ranges[0], plan.Ranges[0] with { Id = "r1", Chain = 20 }],
@@ -114,7 +114,7 @@ public sealed class ScoreTests
     {
         PeerPlan[] peers =
             [Scenario.Honest("no tens") with { HoldsTo = 1_049 }, Scenario.Honest("all") with { HoldsFrom = 1_050 }];
-        World world = Scenario.Plan(peers, 1_000, 1_099).Run();
+        GrainWorld world = Scenario.Plan(peers, 1_000, 1_099).Run();
         world.IsComplete();
         world.NobodySuffers();
         Assert.True(
@@ -125,7 +125,7 @@ public sealed class ScoreTests
     [Fact]
     public void Range_sync_stays_within_the_rate_limits_of_its_peers_and_no_request_times_out()
     {
-        World world = Scenario.Plan([Scenario.Honest("a"), Scenario.Honest("b"), Scenario.Honest("c")], 1_000, 1_600).Run();
+        GrainWorld world = Scenario.Plan([Scenario.Honest("a"), Scenario.Honest("b"), Scenario.Honest("c")], 1_000, 1_600).Run();
         world.IsComplete();
         world.NobodySuffers();
         Assert.All(world.Records, r => Assert.Equal(0, r.Server.Refused));
@@ -135,7 +135,7 @@ public sealed class ScoreTests
     [Fact]
     public void Peer_that_does_not_support_the_protocol_is_never_queried()
     {
-        World world = Scenario.Plan([Scenario.Honest("a"), Scenario.Honest("mute") with { SpeaksProtocol = false }]).Run();
+        GrainWorld world = Scenario.Plan([Scenario.Honest("a"), Scenario.Honest("mute") with { SpeaksProtocol = false }]).Run();
         world.IsComplete();
         Assert.Equal(0, world.Record("mute").Requests);
     }
@@ -148,7 +148,7 @@ public sealed class ScoreTests
             Scenario.Honest("a", 0.2),
             .. Enumerable.Range(0, 8).Select(i => Scenario.Bad($"lying{i}", PeerBehavior.Fork) with { Fork = 4 })
         ];
-        World world = Scenario.Plan(peers, 1_000, 1_080).Run();
+        GrainWorld world = Scenario.Plan(peers, 1_000, 1_080).Run();
         world.IsComplete();
         Assert.Equal(0, world.Record("a").Charges);
     }
@@ -161,7 +161,7 @@ public sealed class ScoreTests
             Scenario.Honest("a"),
             .. Enumerable.Range(0, 2).Select(i => Scenario.Bad($"lying{i}", PeerBehavior.Fork) with { Fork = 4 })
         ];
-        World world = Scenario.Plan(
+        GrainWorld world = Scenario.Plan(
             peers, 1_000, 1_040, Scenario.At(0, DisturbanceKind.Disconnect, "a"), Scenario.At(60, DisturbanceKind.Reconnect, "a"))
             .Run();
         world.IsComplete();
@@ -173,7 +173,7 @@ public sealed class ScoreTests
     [Fact]
     public void One_unresponsive_peer_of_three_delays_a_range_by_less_than_12_seconds()
     {
-        World world = Scenario.Plan(
+        GrainWorld world = Scenario.Plan(
             [Scenario.Honest("a"), Scenario.Honest("b"), Scenario.Bad("silent", PeerBehavior.Silent)], 1_000, 1_150).Run();
         world.IsComplete();
         world.NobodySuffers();

@@ -25,7 +25,7 @@ internal static class Service
     /// <summary>A plan with no peers, no ranges and no effective rate limits.</summary>
     public static WorldPlan Plan => new WorldPlan { Seed = 1, Chains = [Chain] }.Unhurried();
 
-    public static World Start(params PeerPlan[] peers) => new(Plan with { Peers = peers });
+    public static GrainWorld Start(params PeerPlan[] peers) => new(Plan with { Peers = peers });
 
     public static PeerPlan Honest(string name = "honest") => Scenario.Open(name);
 
@@ -39,7 +39,7 @@ internal static class Service
     public static RangePost NewRangePost(ulong first, ulong last, TrustRank rank = TrustRank.Configured, ulong fork = 0) =>
         new(first, last, Id(last, fork), rank, null, 0);
 
-    extension(World world)
+    extension(GrainWorld world)
     {
         public IGrainFactory Grains => world.Silo.SureGrains;
 

@@ -58,7 +58,7 @@ public sealed class WorldsTests
     [Fact]
     public void Invariant_check_detects_a_block_store_that_loses_acknowledged_writes()
     {
-        World world = new(Scenario.Plan([Scenario.Honest("a")], last: 1_060));
+        GrainWorld world = new(Scenario.Plan([Scenario.Honest("a")], last: 1_060));
         world.Run(TimeSpan.FromSeconds(4));
         Assert.True(world.Range().Stored > 5);
         world.Store().Forget();

@@ -9,7 +9,7 @@ public sealed class WrongRulesTests
     public void Missing_hardfork_bans_no_peer_and_the_corrected_config_completes_the_range()
     {
         PeerPlan[] peers = [Scenario.Honest("a"), Scenario.Honest("b", 0.05), Scenario.Honest("c", 0.1)];
-        World world = new(Scenario.Plan(peers, 1_000, 1_100, Scenario.At(3_600, DisturbanceKind.CorrectRules)) with
+        GrainWorld world = new(Scenario.Plan(peers, 1_000, 1_100, Scenario.At(3_600, DisturbanceKind.CorrectRules)) with
         {
             ForkMissingFrom = 1_050,
             Limit = TimeSpan.FromHours(2),
@@ -36,7 +36,7 @@ public sealed class WrongRulesTests
     public void Three_peers_in_one_subnet_that_fake_a_newer_hardfork_are_banned()
     {
         PeerPlan[] peers = [Scenario.Honest("a"), .. MaliciousPeers(3)];
-        World world = Scenario.Plan(peers, 1_000, 1_200).Run();
+        GrainWorld world = Scenario.Plan(peers, 1_000, 1_200).Run();
         world.IsComplete();
         world.RunOn(TimeSpan.FromSeconds(10));
         Assert.All(peers.Where(p => p.IsLiar), p => Assert.NotNull(world.Peer(p.Name).BannedUntil));
@@ -47,7 +47,7 @@ public sealed class WrongRulesTests
     public void Three_colluders_in_one_subnet_fail_no_range_and_are_penalized_once_an_honest_peer_joins()
     {
         PeerPlan[] peers = [Scenario.Honest("a"), .. MaliciousPeers(3)];
-        World world = new(Scenario.Plan(
+        GrainWorld world = new(Scenario.Plan(
             peers, 1_000, 1_040, Scenario.At(0, DisturbanceKind.Disconnect, "a"),
             Scenario.At(60, DisturbanceKind.Reconnect, "a")));
         world.Run(TimeSpan.FromSeconds(55));

@@ -27,7 +27,7 @@ internal sealed class TestGateway : IAsyncDisposable
     private readonly WebApplication _app;
     private readonly UnexpectedErrorLog _mistakes;
 
-    private TestGateway(World world, WebApplication app, UnexpectedErrorLog mistakes)
+    private TestGateway(SiloWorld world, WebApplication app, UnexpectedErrorLog mistakes)
     {
         World = world;
         _app = app;
@@ -36,7 +36,7 @@ internal sealed class TestGateway : IAsyncDisposable
         Client = NewClient(Admin);
     }
 
-    public World World { get; }
+    public SiloWorld World { get; }
 
     public Uri Address { get; }
 
@@ -68,7 +68,7 @@ internal sealed class TestGateway : IAsyncDisposable
         WorldOptions? world = null, RpcLimits? rpc = null, string[]? hosts = null, string[]? cors = null,
         Func<IGrainFactory, IGrainFactory>? grains = null, GatewayChain[]? others = null)
     {
-        World silo = await World.StartAsync(world);
+        SiloWorld silo = await SiloWorld.StartAsync(world);
         WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         UnexpectedErrorLog mistakes = new();
         builder.Logging.AddProvider(mistakes);
@@ -133,7 +133,7 @@ internal sealed class TestGateway : IAsyncDisposable
     public async Task<JsonNode> CompleteAsync(string id)
     {
         JsonNode range = await GetAsync($"/v1/ranges/{id}");
-        await World.UntilAsync(
+        await SiloWorld.UntilAsync(
             async () => (string)(range = await GetAsync($"/v1/ranges/{id}"))["state"]! == "complete", () => range.ToJsonString());
         return range;
     }

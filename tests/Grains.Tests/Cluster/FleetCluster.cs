@@ -70,7 +70,7 @@ internal sealed class FleetCluster : IAsyncDisposable
         where T : notnull => silo.ServiceProvider.GetRequiredService<T>();
 
     public static Task UntilAsync(Func<bool> condition, string problem) =>
-        World.UntilAsync(() => Task.FromResult(condition()), problem);
+        SiloWorld.UntilAsync(() => Task.FromResult(condition()), problem);
 
     /// <summary>Starts everything, and waits until the clients follow the tip.</summary>
     public async Task StartAsync(short silos, int clients)
@@ -113,7 +113,7 @@ internal sealed class FleetCluster : IAsyncDisposable
     public Task ClientsAdvanceAsync(ulong blocks = 2, string? except = null)
     {
         ulong wanted = Tip + blocks;
-        return World.UntilAsync(
+        return SiloWorld.UntilAsync(
             () => Task.FromResult(Clients.All(c => c.Key == except || c.Value.Head >= wanted)),
             () => $"Expected block {wanted}, but the heads are {string.Join(", ", Clients.Select(static c => c.Value.Head))}.");
     }
@@ -122,7 +122,8 @@ internal sealed class FleetCluster : IAsyncDisposable
     public Task StoreAdvancesAsync()
     {
         ulong wanted = Tip + 1;
-        return World.UntilAsync(async () => (await Heads.GetReport()).Stored?.Number >= wanted, $"Block {wanted} is not stored.");
+        return SiloWorld.UntilAsync(
+            async () => (await Heads.GetReport()).Stored?.Number >= wanted, $"Block {wanted} is not stored.");
     }
 
     public async ValueTask DisposeAsync()

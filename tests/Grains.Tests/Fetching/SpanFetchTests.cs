@@ -20,7 +20,7 @@ public sealed class SpanFetchTests
     [Fact]
     public async Task Consecutive_heights_share_a_request_and_are_counted_individually()
     {
-        await using World world = await World.StartAsync();
+        await using SiloWorld world = await SiloWorld.StartAsync();
         await world.AddAsync(Giving("peer", _ => null));
 
         RangeReport ended = await world.EndAsync(await world.PostAsync(First, Last));
@@ -36,7 +36,7 @@ public sealed class SpanFetchTests
     [Fact]
     public async Task Missing_block_of_a_span_is_the_only_one_reported_as_not_found()
     {
-        await using World world = await World.StartAsync();
+        await using SiloWorld world = await SiloWorld.StartAsync();
         ScriptedPeer lacking = ScriptedPeer.Lacking("lacking", static n => n == 60);
         lacking.Spans = static n => n == 60 ? SpanPart.Of(BulkCode.Success, BulkEnd.NotFound) : null;
         await world.AddAsync(lacking);
@@ -57,7 +57,7 @@ public sealed class SpanFetchTests
     [Fact]
     public async Task Broken_span_stream_counts_as_one_peer_failure_and_the_range_still_completes()
     {
-        await using World world = await World.StartAsync();
+        await using SiloWorld world = await SiloWorld.StartAsync();
         int left = 1;
         await world.AddAsync(
             Giving("torn", _ => Interlocked.Decrement(ref left) == -1 ? SpanPart.EndAll(FetchOutcome.Failed) : null),
@@ -75,7 +75,7 @@ public sealed class SpanFetchTests
     [Fact]
     public async Task Malformed_response_is_penalized_once_regardless_of_its_block_count()
     {
-        await using World world = await World.StartAsync();
+        await using SiloWorld world = await SiloWorld.StartAsync();
         await world.AddAsync(Giving("lying", static _ => SpanPart.Malformed));
         string range = await world.PostAsync(First, Last);
         await UntilToldAsync(world, "lying", r => r.Malformed, 1);
@@ -92,12 +92,12 @@ public sealed class SpanFetchTests
     [Fact]
     public async Task Canceling_a_block_of_a_span_ends_only_that_block_and_the_last_one_ends_the_stream()
     {
-        await using World world = await World.StartAsync();
+        await using SiloWorld world = await SiloWorld.StartAsync();
         HeldSource source = new();
         PeerRequestSender asker = world.Service<PeerRequestSender>();
         RangeKey range = new(TestChain.Id, "some", 1);
         asker.Start(source, range, Items(10, 3), ReplyTimeout.Longest, CancellationToken.None);
-        await World.UntilAsync(() => Task.FromResult(source.IsAsked), "No request was sent.");
+        await SiloWorld.UntilAsync(() => Task.FromResult(source.IsAsked), "No request was sent.");
 
         asker.Cancel(source.Key, range, [11]);
         Assert.Equal((2, false), (source.Open, source.IsEnded));
@@ -105,7 +105,7 @@ public sealed class SpanFetchTests
         Assert.Equal((1, false), (source.Open, source.IsEnded));
         asker.Cancel(source.Key, range, [10]);
 
-        await World.UntilAsync(() => Task.FromResult(source.IsEnded), "The stream did not end.");
+        await SiloWorld.UntilAsync(() => Task.FromResult(source.IsEnded), "The stream did not end.");
         Assert.Equal(0, source.Open);
         await world.BudgetReturnsAsync();
     }
@@ -113,7 +113,7 @@ public sealed class SpanFetchTests
     [Fact]
     public async Task Timed_out_span_stream_stays_open_only_if_the_peer_has_a_free_late_response_slot()
     {
-        await using World world = await World.StartAsync(new WorldOptions { RepliesTimeOut = true });
+        await using SiloWorld world = await SiloWorld.StartAsync(new WorldOptions { RepliesTimeOut = true });
         HeldSource patient = new() { LatePlaces = 1 }, strict = new();
         PeerRequestSender asker = world.Service<PeerRequestSender>();
         ReplyTimeout soon = new(TimeSpan.FromMilliseconds(1), 1e9);
@@ -121,11 +121,12 @@ public sealed class SpanFetchTests
         asker.Start(patient, range, Items(10, 3), soon, CancellationToken.None);
         asker.Start(strict, range, Items(20, 3), soon, CancellationToken.None);
 
-        await World.UntilAsync(() => Task.FromResult(patient.Open + strict.Open == 0 && strict.IsEnded), "Nothing timed out.");
+        await SiloWorld.UntilAsync(
+            () => Task.FromResult(patient.Open + strict.Open == 0 && strict.IsEnded), "Nothing timed out.");
         Assert.Equal((false, 0), (patient.IsEnded, patient.LatePlaces));
 
         patient.Answer();
-        await World.UntilAsync(
+        await SiloWorld.UntilAsync(
             () => Task.FromResult(patient is { IsEnded: true, LatePlaces: 1 }), "The late stream does not end.");
         Assert.Equal(0, patient.Open);
     }
@@ -143,18 +144,18 @@ public sealed class SpanFetchTests
             .Select(i => new BlockRequest(first + (ulong)i, first + (ulong)i, Urgent: false, SizeExpected: 1_000))
     ];
 
-    private static async Task<long> UntilToldAsync(World world, string peer, Func<PeerReport, long> value, long expected)
+    private static async Task<long> UntilToldAsync(SiloWorld world, string peer, Func<PeerReport, long> value, long expected)
     {
         long reported = 0;
-        await World.UntilAsync(
+        await SiloWorld.UntilAsync(
             async () => (reported = value(await world.Peer(peer).GetReport())) >= expected,
             () => $"{peer} received {reported}, not {expected}.");
         return reported;
     }
 
-    private static async Task AssertNothingOpenAsync(World world, string peer)
+    private static async Task AssertNothingOpenAsync(SiloWorld world, string peer)
     {
-        await World.UntilAsync(
+        await SiloWorld.UntilAsync(
             () => Task.FromResult(world.ScriptedPeers.Find(new PeerKey(peer))!.Open == 0), "Requests stay open.");
         await world.BudgetReturnsAsync();
     }

@@ -32,7 +32,7 @@ public sealed class HeadGrainTests
     [Fact]
     public async Task Gap_below_a_signed_block_is_backfilled_automatically()
     {
-        await using World world = await World.StartAsync(Signed with { Silos = 2 });
+        await using SiloWorld world = await SiloWorld.StartAsync(Signed with { Silos = 2 });
         await world.AddAsync(ScriptedPeer.Honest("honest"));
         await GossipAsync(world, TestChain.Right, 100);
         await GossipAsync(world, TestChain.Right, 400);
@@ -49,7 +49,7 @@ public sealed class HeadGrainTests
         ChainSpec right = TestChain.Right.Spec;
         ChainSpec slow = new(
             right.ChainId, right.Genesis, right.GenesisTime, right.L1Genesis, right.Forks, new BlockTime(0, 4_000));
-        await using World world = await World.StartAsync(Signed with { Rules = slow });
+        await using SiloWorld world = await SiloWorld.StartAsync(Signed with { Rules = slow });
         await GossipAsync(world, TestChain.Right, 100);
         await UntilAsync(world, static r => r.Text.Contains("is too high", StringComparison.Ordinal));
 
@@ -67,7 +67,7 @@ public sealed class HeadGrainTests
         using TcpListener listener = new(IPAddress.Loopback, 0);
         listener.Start();
         SourceEndpoint source = new(new Uri($"http://{listener.LocalEndpoint}/"), SourceKind.OpNode, []);
-        await using World world = await World.StartAsync(
+        await using SiloWorld world = await SiloWorld.StartAsync(
             new WorldOptions { Following = Signed.Following with { Sources = [source] } });
         await Heads(world).OfferSource(new GatewaySourceConfig(source.Url.AbsoluteUri, SourceKind.OpNode, []));
         Assert.NotNull((await Heads(world).GetReport()).Source);
@@ -81,7 +81,7 @@ public sealed class HeadGrainTests
     [Fact]
     public async Task Signer_that_was_read_from_l1_reaches_the_grain()
     {
-        await using World world = await World.StartAsync(
+        await using SiloWorld world = await SiloWorld.StartAsync(
             new WorldOptions { Following = Signed.Following with { IsNetworkSigner = true } });
         await Heads(world).ReportSigner(new SignerUpdate($"{Sequencer.Address}"));
         Assert.Equal("L1", (await Heads(world).GetReport()).SignerFrom);
@@ -94,7 +94,7 @@ public sealed class HeadGrainTests
     [Fact]
     public async Task Overlapping_ranges_of_an_older_version_end_and_the_chain_becomes_contiguous()
     {
-        await using World world = await World.StartAsync(Signed);
+        await using SiloWorld world = await SiloWorld.StartAsync(Signed);
         await world.AddAsync(ScriptedPeer.Honest("old"));
         await GossipAsync(world, TestChain.Right, 250);
         await GossipAsync(world, TestChain.Right, 400);
@@ -116,7 +116,7 @@ public sealed class HeadGrainTests
         await world.AddAsync(ScriptedPeer.Following("new", TestChain.Fork));
 
         await UntilStoredAsync(world, TestChain.Fork.IdAt(395));
-        await World.UntilAsync(async () => !(await world.Chain.GetReport()).OpenRangeIds.Any(), "Former ranges stay open.");
+        await SiloWorld.UntilAsync(async () => !(await world.Chain.GetReport()).OpenRangeIds.Any(), "Former ranges stay open.");
         BlockRun whole = Assert.Single(await world.Store.GetIslandsAsync(new BlockRange(250, 395), TrustRank.Signed, Token));
         Assert.Equal(TestChain.Fork.HashAt(395), whole.LastHash);
     }
@@ -126,12 +126,12 @@ public sealed class HeadGrainTests
     public async Task Long_poll_for_updates_ends_when_the_silo_stops()
     {
         FakeTime time = new();
-        await using World world = await World.StartAsync(Signed with { Time = time });
+        await using SiloWorld world = await SiloWorld.StartAsync(Signed with { Time = time });
         Task waiting = Heads(world).Wait(long.MaxValue, TimeSpan.FromSeconds(20));
         await Heads(world).GetReport();   // the wait has begun
         world.Service<IHostApplicationLifetime>().StopApplication();
         int steps = 0;
-        await World.UntilAsync(
+        await SiloWorld.UntilAsync(
             () =>
             {
                 if (steps++ < 40) time.Advance(TimeSpan.FromMilliseconds(250));   // 10 s in total
@@ -145,7 +145,7 @@ public sealed class HeadGrainTests
     {
         using TcpListener listener = new(IPAddress.Loopback, 0);
         listener.Start();
-        await using World world = await World.StartAsync(Signed with { Silos = 2 });
+        await using SiloWorld world = await SiloWorld.StartAsync(Signed with { Silos = 2 });
         await Heads(world).OfferSource(new GatewaySourceConfig($"http://{listener.LocalEndpoint}/", SourceKind.OpNode, []));
         IManagementGrain management = world.Grains.GetGrain<IManagementGrain>(0);
         SiloAddress? before = await management.GetActivationAddress(Heads(world));
@@ -155,14 +155,15 @@ public sealed class HeadGrainTests
         await Heads(world).AsReference<IGrainManagementExtension>().MigrateOnIdle();
         RequestContext.Clear();
 
-        await World.UntilAsync(async () => other.Equals(await management.GetActivationAddress(Heads(world))), "Not migrated.");
+        await SiloWorld.UntilAsync(
+            async () => other.Equals(await management.GetActivationAddress(Heads(world))), "Not migrated.");
         Assert.NotNull((await Heads(world).GetReport()).Source);
     }
 
-    private static IHeadGrain Heads(World world) => world.Grains.GetHeads(TestChain.Id);
+    private static IHeadGrain Heads(SiloWorld world) => world.Grains.GetHeads(TestChain.Id);
 
     /// <summary>Simulates a signed block from gossip: stores it and notifies the head grain.</summary>
-    private static async Task GossipAsync(World world, TestChain chain, ulong number)
+    private static async Task GossipAsync(SiloWorld world, TestChain chain, ulong number)
     {
         BlockInfo facts = chain[number];
         StoredBlock block = new(
@@ -173,12 +174,12 @@ public sealed class HeadGrainTests
             .ReportGossip(new GossipedBlocks([new GossipedBlock(gossiped, true, result.Conflict is null)], 1, "silo"));
     }
 
-    private static Task UntilStoredAsync(World world, BlockId head) => UntilAsync(world, r => r.Stored == head);
+    private static Task UntilStoredAsync(SiloWorld world, BlockId head) => UntilAsync(world, r => r.Stored == head);
 
-    private static async Task<HeadsReport> UntilAsync(World world, Func<HeadsReport, bool> isSo)
+    private static async Task<HeadsReport> UntilAsync(SiloWorld world, Func<HeadsReport, bool> isSo)
     {
         HeadsReport report = await Heads(world).GetReport();
-        await World.UntilAsync(
+        await SiloWorld.UntilAsync(
             async () => isSo(report = await Heads(world).GetReport()),
             () => $"{report.State}, stored {report.Stored}, unsafe {report.Unsafe?.Id}, safe {report.Safe?.Id}, "
                 + $"finalized {report.Finalized?.Id}, {report.Text}");

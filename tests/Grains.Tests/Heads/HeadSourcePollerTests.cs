@@ -62,7 +62,7 @@ public sealed class HeadSourcePollerTests : IDisposable
 
         int CountOf(string words) => log.All.Count(l => l.Contains(words, StringComparison.Ordinal));
 
-        Task SaysAsync(string words, int times = 1) => World.UntilAsync(
+        Task SaysAsync(string words, int times = 1) => SiloWorld.UntilAsync(
             () =>
             {
                 watch.KeepPolling(10, [new SourceEndpoint(new Uri("http://source.example"), null, [])]);

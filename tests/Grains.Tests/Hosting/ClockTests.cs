@@ -12,7 +12,7 @@ public sealed class ClockTests
     {
         ShiftedTime time = new();
         time.SkipWall(TimeSpan.FromHours(1));
-        await using World world = await World.StartAsync(new WorldOptions { Time = time });
+        await using SiloWorld world = await SiloWorld.StartAsync(new WorldOptions { Time = time });
         await world.AddAsync(ScriptedPeer.Honest("honest"));
         time.SkipWall(TimeSpan.FromHours(-1));
 

@@ -51,7 +51,7 @@ public sealed class SwarmStopTests
         Task ended = holder.Value.DisposeAsync().AsTask();
         Assert.False(ended.IsCompleted);   // the swarm's own timeout has not expired
         end.SetResult();
-        await World.UntilAsync(
+        await SiloWorld.UntilAsync(
             () =>
             {
                 time.Advance(TimeSpan.FromSeconds(1));

@@ -26,7 +26,7 @@ public sealed class DatabaseClockPollerTests
         using DatabaseClockPoller comparison = new(database, clock, time, NullLogger<DatabaseClockPoller>.Instance);
 
         await comparison.StartAsync(Token);
-        await World.UntilAsync(() => Task.FromResult(clock.Ahead is not null), "The clocks were not compared.");
+        await SiloWorld.UntilAsync(() => Task.FromResult(clock.Ahead is not null), "The clocks were not compared.");
         await comparison.StopAsync(Token);
 
         Assert.True(clock.Ahead <= -60, $"{clock.Ahead}");
@@ -49,9 +49,9 @@ public sealed class DatabaseClockPollerTests
         using DatabaseClockPoller comparison = new(database, clock, time, log);
 
         await comparison.StartAsync(Token);
-        await World.UntilAsync(() => Task.FromResult(log.All.Length > 0), "The refusal was not logged.");
+        await SiloWorld.UntilAsync(() => Task.FromResult(log.All.Length > 0), "The refusal was not logged.");
         await AllowAsync(true);
-        await World.UntilAsync(
+        await SiloWorld.UntilAsync(
             () =>
             {
                 time.AdvanceToNext();

@@ -23,14 +23,14 @@ public sealed class HealthMonitorGrainTests
     public async Task Full_disk_incident_is_in_the_health_status_is_published_and_survives_a_silo_restart()
     {
         Notifier outlet = new();
-        await using World world = await World.StartAsync(new WorldOptions
+        await using SiloWorld world = await SiloWorld.StartAsync(new WorldOptions
         {
             Services = s => s.AddSingleton<IIncidentNotifier>(outlet),
         });
         Assert.Equal("All is well.", (await world.Grains.GetHealthMonitor().Evaluate()).Text);
 
         world.Store.Full = "The disk is full.";
-        await World.UntilAsync(
+        await SiloWorld.UntilAsync(
             async () => !(await world.Grains.GetHealthMonitor().Evaluate()).Ok, "The full disk was not detected.");
         Incident full = Assert.Single((await world.Grains.GetHealthMonitor().Evaluate()).Troubles);
         Assert.Equal(("storeFull", "The disk is full.", TestChain.Id), (full.Code, full.Text, full.ChainId));
@@ -56,7 +56,7 @@ public sealed class HealthMonitorGrainTests
                 "/etc/*** does not exist."),
             ("/etc/replica-1-engine-jwt.hex does not exist.", "/etc/replica-1-engine-jwt.hex does not exist."),
         ];
-        await using World world = await World.StartAsync();
+        await using SiloWorld world = await SiloWorld.StartAsync();
         GrainId monitor = world.Grains.GetHealthMonitor().GetGrainId();
         IGrainStorage storage = world.Silos.Services.First().GetRequiredKeyedService<IGrainStorage>(GrainStorageNames.OpSync);
         await world.Grains.GetHealthMonitor().Evaluate();
@@ -103,10 +103,10 @@ public sealed class HealthMonitorGrainTests
         time.Advance(TimeSpan.FromMinutes(5));
         Assert.Empty(rules.Evaluate(time.GetUtcNow(), time.Elapsed));
 
-        await using World world = await World.StartAsync();
+        await using SiloWorld world = await SiloWorld.StartAsync();
         await world.Grains.GetHealthMonitor().ReportCertificates(
             [new ExpiringCertificate("rpc.example", TimeProvider.System.GetUtcNow().AddDays(20))]);
-        await World.UntilAsync(
+        await SiloWorld.UntilAsync(
             async () =>
                 (await world.Grains.GetHealthMonitor().Evaluate()).Troubles is [{ Code: "certificateEnds", ChainId: null }],
             "The certificate was not reported.");
@@ -117,12 +117,12 @@ public sealed class HealthMonitorGrainTests
     public async Task Node_of_an_unserved_chain_and_registered_node_without_a_setup_each_raise_an_incident()
     {
         ShiftedTime time = new();
-        await using World world = await World.StartAsync(new WorldOptions { Time = time });
+        await using SiloWorld world = await SiloWorld.StartAsync(new WorldOptions { Time = time });
         foreach (string name in (string[])["left", "lost"]) await world.Grains.GetNodeRegistry().Add(name);
         await world.Grains.GetNode("left").Configure(
             new NodeSetup { ChainId = 999, Kind = NodeKind.Engine, Url = "http://127.0.0.1:9" });
         string reported = "";
-        await World.UntilAsync(
+        await SiloWorld.UntilAsync(
             async () =>
             {
                 time.Skip(TimeSpan.FromSeconds(31));
@@ -137,7 +137,7 @@ public sealed class HealthMonitorGrainTests
     public async Task Status_is_not_healthy_while_the_node_list_is_unreadable()
     {
         ShiftedTime time = new();
-        await using World world = await World.StartAsync(new WorldOptions
+        await using SiloWorld world = await SiloWorld.StartAsync(new WorldOptions
         {
             Time = time,
             Services = static services =>
@@ -152,7 +152,7 @@ public sealed class HealthMonitorGrainTests
         });
         world.ExpectFaults();
         Assert.NotEqual(HealthState.Well, (await world.Grains.GetHealthMonitor().Evaluate()).State);
-        await World.UntilAsync(
+        await SiloWorld.UntilAsync(
             async () =>
             {
                 time.Skip(TimeSpan.FromSeconds(31));
@@ -165,11 +165,11 @@ public sealed class HealthMonitorGrainTests
     [Fact]
     public async Task History_records_nodes_and_sync_rate()
     {
-        await using World world = await World.StartAsync();
+        await using SiloWorld world = await SiloWorld.StartAsync();
         await world.Grains.GetNodeRegistry().Add("away");
         await world.Grains.GetNode("away").Configure(
             new NodeSetup { ChainId = TestChain.Id, Kind = NodeKind.Engine, Url = "http://127.0.0.1:9" });
-        await World.UntilAsync(
+        await SiloWorld.UntilAsync(
             async () => (await world.Grains.GetHistory(TestChain.Id).Get(1)).Nodes is [{ Name: "away" }], "No sample.");
         Assert.Equal(0, (await world.Grains.GetHistory(TestChain.Id).Get(1)).BlocksPerSecond[^1]);
     }
@@ -179,7 +179,7 @@ public sealed class HealthMonitorGrainTests
     {
         ShiftedTime time = new();
         Notifier notifier = new() { IsDown = true };
-        await using World world = await World.StartAsync(
+        await using SiloWorld world = await SiloWorld.StartAsync(
             new WorldOptions { Time = time, Services = s => s.AddSingleton<IIncidentNotifier>(notifier) });
         await world.Grains.GetHealthMonitor().ReportConfiguration(new ConfigReloadStatus("", "Bad.", [], []));
         await UntilPublishedAsync(static all => all is [{ Ended: null }]);
@@ -200,7 +200,7 @@ public sealed class HealthMonitorGrainTests
         notifier.IsDown = false;
         await UntilPublishedAsync(static all => all is []);
 
-        Task UntilPublishedAsync(Func<IReadOnlyList<Incident>, bool> condition) => World.UntilAsync(
+        Task UntilPublishedAsync(Func<IReadOnlyList<Incident>, bool> condition) => SiloWorld.UntilAsync(
             async () =>
             {
                 time.Skip(TimeSpan.FromSeconds(10));
@@ -257,7 +257,7 @@ public sealed class HealthMonitorGrainTests
         await monitor.World.KillAsync();
         monitor.Notifier.Published = [];
         await monitor.World.StartSiloAsync();
-        await World.UntilAsync(
+        await SiloWorld.UntilAsync(
             async () =>
             {
                 await monitor.EvaluateAsync();
@@ -325,7 +325,7 @@ public sealed class HealthMonitorGrainTests
         monitor.Replace = null;
         monitor.FrozenWrites = null;
         monitor.Cluster = new ClusterSnapshot();
-        await World.UntilAsync(async () => (await monitor.EvaluateAsync()).Ok, "The incident did not clear.");
+        await SiloWorld.UntilAsync(async () => (await monitor.EvaluateAsync()).Ok, "The incident did not clear.");
         await monitor.World.KillAsync();
         await monitor.World.StartSiloAsync();
         Assert.Equal("databaseUnavailable", Assert.Single(await monitor.World.Grains.GetHealthMonitor().GetIncidents()).Code);
@@ -346,7 +346,7 @@ public sealed class HealthMonitorGrainTests
     {
         private readonly ShiftedTime _time = new();
 
-        public World World { get; private set; } = null!;
+        public SiloWorld World { get; private set; } = null!;
 
         public Notifier Notifier { get; } = new() { IsDown = true };
 
@@ -364,7 +364,7 @@ public sealed class HealthMonitorGrainTests
         public static async Task<TestMonitor> StartAsync()
         {
             TestMonitor monitor = new();
-            monitor.World = await World.StartAsync(new WorldOptions
+            monitor.World = await SiloWorld.StartAsync(new WorldOptions
             {
                 Time = monitor._time,
                 Services = monitor.AddTo,
@@ -379,7 +379,7 @@ public sealed class HealthMonitorGrainTests
             return World.Grains.GetHealthMonitor().Evaluate();
         }
 
-        public Task UntilAsync(params string[] expected) => World.UntilAsync(
+        public Task UntilAsync(params string[] expected) => SiloWorld.UntilAsync(
             async () =>
             {
                 await EvaluateAsync();

@@ -23,7 +23,7 @@ public sealed class DnsNodeDiscoveryTests
     [Fact]
     public async Task Discovered_clients_are_driven_kept_on_DNS_errors_and_removed_once_down_and_unlisted()
     {
-        await using World world = await World.StartAsync(new WorldOptions
+        await using SiloWorld world = await SiloWorld.StartAsync(new WorldOptions
         {
             Following = new FollowOptions { Depth = FollowOptions.All },
         });
@@ -53,7 +53,7 @@ public sealed class DnsNodeDiscoveryTests
 
         second.IsUp = false;
         INodeGrain gone = world.Grains.GetNode("replicas-127.0.0.2");
-        await World.UntilAsync(
+        await SiloWorld.UntilAsync(
             async () => (await gone.GetReport())!.State == NodeState.Unreachable, "It is not reported unreachable.");
         for (int i = 0; i < 3; i++) await ResolveToAsync("127.0.0.1");
         Assert.Equal(["replicas-127.0.0.1"], await world.Grains.GetNodeRegistry().List());
@@ -66,14 +66,14 @@ public sealed class DnsNodeDiscoveryTests
         Task ResolveToAsync(params string[]? addresses) =>
             Task.WhenAll(name.ResolveToAsync(addresses), other.ResolveToAsync(addresses));
 
-        Task UntilAtTipAsync(ScriptedEngine engine) => World.UntilAsync(
+        Task UntilAtTipAsync(ScriptedEngine engine) => SiloWorld.UntilAsync(
             () => Task.FromResult(engine.Head == 60), () => $"{engine.Url} stays at {engine.Head}.");
     }
 
     [Fact]
     public async Task Node_added_by_command_under_a_name_of_the_group_is_neither_changed_nor_removed()
     {
-        await using World world = await World.StartAsync(new WorldOptions());
+        await using SiloWorld world = await SiloWorld.StartAsync(new WorldOptions());
         await using ScriptedEngine engine = new(TestChain.Right.Spec);
         NodeSetup added = new() { ChainId = TestChain.Id, Kind = NodeKind.Engine, Url = $"{engine.Url}" };
         NodeGroup group = new(

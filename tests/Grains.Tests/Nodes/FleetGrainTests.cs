@@ -17,7 +17,7 @@ public sealed class FleetGrainTests
     [Fact]
     public async Task Rolling_restart_survives_a_silo_restart_and_a_new_command_resumes_it_after_a_failure()
     {
-        await using World world = await World.StartAsync(
+        await using SiloWorld world = await SiloWorld.StartAsync(
             new WorldOptions { Following = new FollowOptions { Depth = FollowOptions.All } });
         await world.Store.AppendAsync(TestChain.Right.ItemsOf(1, 50, TrustRank.Signed), Token);
         await using ScriptedEngine a = new(TestChain.Right.Spec), b = new(TestChain.Right.Spec);
@@ -25,7 +25,7 @@ public sealed class FleetGrainTests
         await FeedAsync(world, "b", b);
         foreach (string name in (string[])["a", "b"])   // if only one node were at the tip, the other would be restarted first
         {
-            await World.UntilAsync(
+            await SiloWorld.UntilAsync(
                 async () => (await world.Grains.GetNode(name).GetReport())!.State == NodeState.AtTip, $"{name} lags.");
         }
 
@@ -34,7 +34,7 @@ public sealed class FleetGrainTests
         RollingRestartReport report = await UntilAsync("first", [], "away waiting");
         Assert.Equal((TestChain.Right.IdAt(50), true, false), (report.Nodes[0].Head, report.IsOut("a"), report.IsOut("b")));
         Assert.NotNull((await Turn().BeginRollingRestart(Post with { Command = "second" })).Refusal);
-        await World.UntilAsync(
+        await SiloWorld.UntilAsync(
             async () => (await world.Grains.GetHealthMonitor().Evaluate())
                 .Troubles.Any(static t => (t.Code, t.Node) == ("nodeInTurn", "a")),
             "The watch does not say that it is restarted.");
@@ -57,7 +57,7 @@ public sealed class FleetGrainTests
         async Task<RollingRestartReport> UntilAsync(string command, Dictionary<string, int?> scripts, string stages)
         {
             RollingRestartReport last = await Turn().GetReport();
-            await World.UntilAsync(
+            await SiloWorld.UntilAsync(
                 async () =>
                 {
                     last = await Turn().StepRollingRestart(new RollingRestartStepPost { Command = command, Scripts = scripts });
@@ -72,20 +72,20 @@ public sealed class FleetGrainTests
     public async Task Client_stuck_on_a_block_that_other_clients_have_requires_a_restart()
     {
         ShiftedTime time = new();
-        await using World world = await World.StartAsync(
+        await using SiloWorld world = await SiloWorld.StartAsync(
             new WorldOptions { Time = time, Following = new FollowOptions { Depth = FollowOptions.All } });
         await world.Store.AppendAsync(TestChain.Right.ItemsOf(1, 50, TrustRank.Signed), Token);
         await using ScriptedEngine well = new(TestChain.Right.Spec), stuck = new(TestChain.Right.Spec) { IsStuck = true };
         await FeedAsync(world, "well", well);
         await FeedAsync(world, "stuck", stuck);
-        await World.UntilAsync(
+        await SiloWorld.UntilAsync(
             async () => well.Head == 50
                 && (await ReportAsync()).Note?.Contains("working on blocks", StringComparison.Ordinal) == true,
             "It does not work on a block.");
         IFleetGrain turn = world.Grains.GetFleet();
         Assert.False(await turn.MustRestart("stuck"));
         time.Skip(TimeSpan.FromMinutes(10));
-        await World.UntilAsync(() => turn.MustRestart("stuck"), "It is not to be restarted.");
+        await SiloWorld.UntilAsync(() => turn.MustRestart("stuck"), "It is not to be restarted.");
         Assert.False(await turn.MustRestart("well"));
 
         // The clock was ahead when the restart was recorded. The restarting client must not be flagged again.
@@ -100,7 +100,7 @@ public sealed class FleetGrainTests
     private static string StagesOf(RollingRestartReport report) =>
         string.Join(' ', report.Nodes.Select(static n => n.Stage.ToString().ToLowerInvariant()));
 
-    private static async Task FeedAsync(World world, string name, ScriptedEngine engine)
+    private static async Task FeedAsync(SiloWorld world, string name, ScriptedEngine engine)
     {
         await world.Grains.GetNodeRegistry().Add(name);
         await world.Grains.GetNode(name).Configure(new NodeSetup

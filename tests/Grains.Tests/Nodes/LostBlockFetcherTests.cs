@@ -18,7 +18,7 @@ public sealed class LostBlockFetcherTests
     public async Task Lost_blocks_are_read_once_from_the_Engine_port_of_a_fleet_client()
     {
         TestChain chain = TestChain.Right;
-        await using World world = await World.StartAsync(new WorldOptions
+        await using SiloWorld world = await SiloWorld.StartAsync(new WorldOptions
         {
             Services = static services => services.AddSingleton<IOptionsMonitor<NodeSourceOptions>>(
                 (ReloadableOptions<NodeSourceOptions>)new NodeSourceOptions(IsOn: true)),
@@ -41,13 +41,13 @@ public sealed class LostBlockFetcherTests
             HasSupernode = true,
         });
         NodeSourceTransport fleet = world.Service<NodeSourceTransport>();
-        await World.UntilAsync(() => Task.FromResult(fleet.EndpointsOf(TestChain.Id, 0).Any()), "The node is no source.");
+        await SiloWorld.UntilAsync(() => Task.FromResult(fleet.EndpointsOf(TestChain.Id, 0).Any()), "The node is no source.");
         TipBuffer tip = world.Service<INodeLinks>().GetTip(TestChain.Id);
         tip.SetView(new ForkChoiceView(chain.IdAt(1), default, chain.IdAt(1), []));
 
         world.Service<RecentPayloadCache>().OnSignedBlock(chain.Spec, chain.ItemsOf(4, 4, TrustRank.Signed)[0].Block);
 
-        await World.UntilAsync(() => Task.FromResult(tip.Relate(chain.IdAt(4)) == TipRelation.Linked), "The gap remains.");
+        await SiloWorld.UntilAsync(() => Task.FromResult(tip.Relate(chain.IdAt(4)) == TipRelation.Linked), "The gap remains.");
         Assert.Equal((1, 1), (engine.BlockReads[2], engine.BlockReads[3]));
     }
 }

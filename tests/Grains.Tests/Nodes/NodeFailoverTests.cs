@@ -22,7 +22,7 @@ public sealed class NodeFailoverTests
     [InlineData(true)]   // an HA pair ignores "driver": "opsync"
     public async Task Failover_is_reported_with_its_block_and_op_node_and_survives_a_restart_and_a_pause(bool isSoleDriverInPair)
     {
-        await using World world = await StartAsync(300, options: !isSoleDriverInPair ? null : new WorldOptions
+        await using SiloWorld world = await StartAsync(300, options: !isSoleDriverInPair ? null : new WorldOptions
         {
             Following = new FollowOptions { Depth = FollowOptions.All },
             Services = static services => services.AddSingleton<IPairLink>(new UnreachablePair()),
@@ -34,7 +34,7 @@ public sealed class NodeFailoverTests
         {
             await world.Grains.GetNode("rollup").Configure(
                 new NodeSetup { ChainId = TestChain.Id, Kind = NodeKind.OpNode, Url = opNode.Url.ToString() });
-            await World.UntilAsync(
+            await SiloWorld.UntilAsync(
                 () => Task.FromResult(opNodes.Find(TestChain.Id, "127.0.0.1").Name == "rollup"),
                 "The op-node is not listed.");
         }
@@ -46,7 +46,7 @@ public sealed class NodeFailoverTests
 
         // Act as the other driver: one more block whenever OpSync has seen the previous one.
         ulong stalledAt = 0;
-        await World.UntilAsync(
+        await SiloWorld.UntilAsync(
             async () =>
             {
                 NodeReport report = (await node.GetReport())!;
@@ -62,7 +62,7 @@ public sealed class NodeFailoverTests
             },
             () => $"{engine.Model.Head}");
 
-        await World.UntilAsync(async () => (await node.GetReport())!.Failover is not null, () => $"{engine.Model.Head}");
+        await SiloWorld.UntilAsync(async () => (await node.GetReport())!.Failover is not null, () => $"{engine.Model.Head}");
         Assert.Null((await node.GetReport())!.Failover!.Driver);
         opNodes.Remove("healthy");
         opNodes.Set("rollup", TestChain.Id, "127.0.0.1", tip: null);
@@ -70,7 +70,7 @@ public sealed class NodeFailoverTests
         Assert.Equal((1, stalledAt, "rollup", null), (failover.Count, failover.Block, failover.Driver, failover.FailbackAt));
 
         // The driver persists the failover before it sends the first block.
-        await World.UntilAsync(async () => HasAll(await node.GetReport()), () => $"{engine.Model.Head}");
+        await SiloWorld.UntilAsync(async () => HasAll(await node.GetReport()), () => $"{engine.Model.Head}");
         await world.KillAsync();
         await world.StartSiloAsync();
         node = world.Grains.GetNode("replica");
@@ -90,7 +90,7 @@ public sealed class NodeFailoverTests
     [InlineData(true, NodeState.Standby)]   // an op-supernode must be the only driver, even while it is stalled
     public async Task Paused_or_supernode_driven_client_is_polled_but_not_driven(bool hasSupernode, NodeState state)
     {
-        await using World world = await StartAsync(300);
+        await using SiloWorld world = await StartAsync(300);
         await ReportHeadsAsync(world, 300, 200, 100);
         await using ScriptedEngine engine = new(TestChain.Right.Spec);
         INodeGrain node = await FeedAsync(world, engine, "http", hasSupernode: hasSupernode);
@@ -106,13 +106,13 @@ public sealed class NodeFailoverTests
             }
         });
         NodeReport? last = null;
-        await World.UntilAsync(
+        await SiloWorld.UntilAsync(
             async () => (last = await node.GetReport())?.Head?.Number == newest && last.State == state, () => $"{last}");
         Assert.False(last!.IsSilent);
         Assert.Equal(TestChain.Right.Spec.TimeOf(newest), last.HeadAt);
 
         engine.IsUp = false;
-        await World.UntilAsync(async () => (last = await node.GetReport())!.IsSilent, () => $"{last}");
+        await SiloWorld.UntilAsync(async () => (last = await node.GetReport())!.IsSilent, () => $"{last}");
         Assert.Equal((hasSupernode ? NodeState.Unreachable : state, callCount), (last!.State, engine.Orders));
     }
 
@@ -122,13 +122,13 @@ public sealed class NodeFailoverTests
     {
         const int count = 20;
         ShiftedTime time = new();
-        await using World world = await World.StartAsync(new WorldOptions { Silos = 2, Time = time });
+        await using SiloWorld world = await SiloWorld.StartAsync(new WorldOptions { Silos = 2, Time = time });
         for (int i = 0; i < count; i++)
             await world.Grains.GetNode($"replica-{i}").Configure(
                 new NodeSetup { ChainId = TestChain.Id, Kind = NodeKind.Engine, Url = "http://127.0.0.1:9/" });
         IManagementGrain silos = world.Grains.GetGrain<IManagementGrain>(0);
         int[] shares = [];
-        await World.UntilAsync(
+        await SiloWorld.UntilAsync(
             async () =>
             {
                 time.Skip(TimeSpan.FromMinutes(5));
@@ -146,7 +146,7 @@ public sealed class NodeFailoverTests
         int callCount = 0;
         ShiftedTime time = new();
         WorldOptions options = new() { Following = new FollowOptions { Depth = FollowOptions.All } };
-        await using World old = await StartAsync(300, options: options with
+        await using SiloWorld old = await StartAsync(300, options: options with
         {
             Time = time,
             Services = services => services.AddSingleton<INodeLinks>(s => StubProxy.Over<INodeLinks>(
@@ -157,7 +157,7 @@ public sealed class NodeFailoverTests
         await using ScriptedEngine engine = new(TestChain.Right.Spec);
         await ReportHeadsAsync(old, 299, 200, 100);
         await UntilAtTipAsync(await FeedAsync(old, engine, "http"));
-        await using World successor = await old.StartBesideAsync(options);
+        await using SiloWorld successor = await old.StartBesideAsync(options);
         await ReportHeadsAsync(successor, 299, 200, 100);
         await successor.Grains.GetNode("replica").Poke();
         await UntilAtTipAsync(successor.Grains.GetNode("replica"));
@@ -165,12 +165,12 @@ public sealed class NodeFailoverTests
         time.Skip(TimeSpan.FromSeconds(6));
         int before = callCount;
         await ReportHeadsAsync(old, 300, 250, 100);
-        await World.UntilAsync(
+        await SiloWorld.UntilAsync(
             async () => await old.Silos.CountActiveAsync<NodeGrain>() == 0, "The old activation remains.");
 
         Assert.Equal(before, callCount);
 
-        static Task UntilAtTipAsync(INodeGrain node) => World.UntilAsync(
+        static Task UntilAtTipAsync(INodeGrain node) => SiloWorld.UntilAsync(
             async () => HasAll(await node.GetReport()), "The node is not at the tip.");
     }
 

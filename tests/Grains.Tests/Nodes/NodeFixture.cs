@@ -16,9 +16,9 @@ internal static class NodeFixture
 {
     public static CancellationToken Token => TestContext.Current.CancellationToken;
 
-    public static async Task<World> StartAsync(int last, NodeReportRecorder? claims = null, WorldOptions? options = null)
+    public static async Task<SiloWorld> StartAsync(int last, NodeReportRecorder? claims = null, WorldOptions? options = null)
     {
-        World world = await World.StartAsync(options ?? new WorldOptions
+        SiloWorld world = await SiloWorld.StartAsync(options ?? new WorldOptions
         {
             Following = new FollowOptions { Depth = FollowOptions.All },
             Services = services => services.AddSingleton<IIncomingGrainCallFilter>(claims ?? new NodeReportRecorder()),
@@ -28,13 +28,13 @@ internal static class NodeFixture
     }
 
     /// <summary>Delivers a signed block to the silo, and waits until it is the client's head.</summary>
-    public static Task GossipAsync(World world, ScriptedEngine engine, StoredBlock block)
+    public static Task GossipAsync(SiloWorld world, ScriptedEngine engine, StoredBlock block)
     {
         world.Service<RecentPayloadCache>().OnSignedBlock(TestChain.Right.Spec, block);
-        return World.UntilAsync(() => Task.FromResult(engine.Model.Head == block.Id), () => $"{engine.Model.Head}");
+        return SiloWorld.UntilAsync(() => Task.FromResult(engine.Model.Head == block.Id), () => $"{engine.Model.Head}");
     }
 
-    public static async Task ReportHeadsAsync(World world, ulong tip, ulong safe, ulong finalized, TestChain? chain = null)
+    public static async Task ReportHeadsAsync(SiloWorld world, ulong tip, ulong safe, ulong finalized, TestChain? chain = null)
     {
         TestChain of = chain ?? TestChain.Right;
         L2BlockRef Ref(ulong n) => new(of.IdAt(n), of[n].ParentHash, of[n].Timestamp, null, 0);
@@ -44,7 +44,7 @@ internal static class NodeFixture
     }
 
     public static async Task<INodeGrain> FeedAsync(
-        World world, ScriptedEngine engine, string scheme, string name = "replica", IEnumerable<byte>? secret = null,
+        SiloWorld world, ScriptedEngine engine, string scheme, string name = "replica", IEnumerable<byte>? secret = null,
         string? head = null, bool hasSupernode = false, bool isSoleDriver = false)
     {
         INodeGrain node = world.Grains.GetNode(name);

@@ -21,11 +21,11 @@ public sealed class NodeGrainTests
     [InlineData("ws")]   // the scheme used in op-node and base-consensus settings
     public async Task Client_receives_the_heads_of_the_trusted_source(string scheme)
     {
-        await using World world = await StartAsync(300);
+        await using SiloWorld world = await StartAsync(300);
         await using ScriptedEngine engine = new(TestChain.Right.Spec);
         await ReportHeadsAsync(world, 300, 200, 100);
         INodeGrain node = await FeedAsync(world, engine, scheme);
-        await World.UntilAsync(
+        await SiloWorld.UntilAsync(
             async () => HasAll(await node.GetReport()) && engine.Model.Safe is not null,
             () => $"{engine.Model.Head} {engine.Model.Safe}");
         Assert.Equal(
@@ -39,7 +39,7 @@ public sealed class NodeGrainTests
     [InlineData(ClientKind.Nethermind)]
     public async Task Client_that_is_backfilling_its_own_history_still_receives_the_safe_head(ClientKind kind)
     {
-        await using World world = await StartAsync(300);
+        await using SiloWorld world = await StartAsync(300);
         await using ScriptedEngine engine = new(TestChain.Right.Spec, kind: kind) { IsBackfilling = true };
         engine.Do(static model =>
         {
@@ -48,14 +48,14 @@ public sealed class NodeGrainTests
         });
         await ReportHeadsAsync(world, 300, 200, 100);
         await FeedAsync(world, engine, "http");
-        await World.UntilAsync(
+        await SiloWorld.UntilAsync(
             () => Task.FromResult(engine.Model.Safe == TestChain.Right.IdAt(200)), () => $"{engine.Model.Head}");
     }
 
     [Fact]
     public async Task Client_whose_head_is_past_a_gap_in_the_store_is_driven_to_the_tip()
     {
-        await using World world = await StartAsync(100);
+        await using SiloWorld world = await StartAsync(100);
         await world.Store.AppendAsync(TestChain.Right.ItemsOf(201, 300, TrustRank.Signed), Token);
         await using ScriptedEngine engine = new(TestChain.Right.Spec, kind: ClientKind.Reth);
         engine.Do(static model =>
@@ -65,7 +65,8 @@ public sealed class NodeGrainTests
         });
         await ReportHeadsAsync(world, 300, 90, 80);
         INodeGrain node = await FeedAsync(world, engine, "http");
-        await World.UntilAsync(async () => HasAll(await node.GetReport()) && engine.Head == 300, () => $"{engine.Model.Head}");
+        await SiloWorld.UntilAsync(
+            async () => HasAll(await node.GetReport()) && engine.Head == 300, () => $"{engine.Model.Head}");
         Assert.Equal(TestChain.Right.IdAt(100), (await world.Grains.GetHeads(TestChain.Id).GetReport()).Stored);
     }
 
@@ -76,10 +77,10 @@ public sealed class NodeGrainTests
     [Fact]
     public async Task Client_gets_only_the_finalized_head_after_a_restart_while_the_source_reports_no_heads()
     {
-        await using World world = await StartAsync(300);
+        await using SiloWorld world = await StartAsync(300);
         await ReportHeadsAsync(world, 300, 200, 100);
         IHeadGrain heads = world.Grains.GetHeads(TestChain.Id);
-        await World.UntilAsync(async () => (await heads.GetReport()).Finalized is not null, "No block was finalized.");
+        await SiloWorld.UntilAsync(async () => (await heads.GetReport()).Finalized is not null, "No block was finalized.");
 
         // A recent report still counts, so simulate the outage by a restart, which keeps the heads and loses the reports.
         await world.Silos.DeactivateAsync(heads);
@@ -87,7 +88,7 @@ public sealed class NodeGrainTests
         await heads.ReportSourceHeads(new SourceUpdate(null, null, null, null));
         await using ScriptedEngine engine = new(TestChain.Right.Spec);
         await FeedAsync(world, engine, "http");
-        await World.UntilAsync(
+        await SiloWorld.UntilAsync(
             async () =>
             {
                 // Repeat the report, because each failed poll of the offered URL replaces it.
@@ -103,11 +104,11 @@ public sealed class NodeGrainTests
     [InlineData(true)]
     public async Task Client_follows_gossip_through_a_lost_message_while_the_store_fails_or_hangs(bool isHung)
     {
-        await using World world = await StartAsync(300);
+        await using SiloWorld world = await StartAsync(300);
         await ReportHeadsAsync(world, 300, 200, 100);
         await using ScriptedEngine engine = new(TestChain.Right.Spec);
         INodeGrain node = await FeedAsync(world, engine, "http", isSoleDriver: true);
-        await World.UntilAsync(() => Task.FromResult(engine.Head == 300), () => $"{engine.Model.Head}");
+        await SiloWorld.UntilAsync(() => Task.FromResult(engine.Head == 300), () => $"{engine.Model.Head}");
         await using ScriptedEngine endpoint = new(TestChain.Right.Spec) { IsOrdinary = true };
         PayloadResponseReader reader = new(TestChain.Right.Spec);
         for (ulong n = 1; n <= 305; n++)
@@ -128,7 +129,8 @@ public sealed class NodeGrainTests
             if (item.Block.Number == 307) engine.Do(static client => client.Restart(lost: 4));
         }
 
-        await World.UntilAsync(async () => HasAll(await node.GetReport()) && engine.Head == 310, () => $"{engine.Model.Head}");
+        await SiloWorld.UntilAsync(
+            async () => HasAll(await node.GetReport()) && engine.Head == 310, () => $"{engine.Model.Head}");
         Assert.Equal(1, endpoint.BlockReads[305]);
         outage.SetResult();
     }
@@ -139,13 +141,13 @@ public sealed class NodeGrainTests
     [InlineData("10m", 0, 20)]   // 300 blocks
     public async Task Client_is_held_at_its_configured_lagging_head(string head, ulong first, ulong then)
     {
-        await using World world = await StartAsync(300);
+        await using SiloWorld world = await StartAsync(300);
         await using ScriptedEngine engine = new(TestChain.Right.Spec);
         await ReportHeadsAsync(world, 300, 200, 100);
-        await World.UntilAsync(
+        await SiloWorld.UntilAsync(
             async () => (await world.Grains.GetHeads(TestChain.Id).GetReport()).Safe?.Id.Number == 200, "The chain has no head.");
         INodeGrain node = await FeedAsync(world, engine, "http", head: head);
-        await World.UntilAsync(async () => HasAll(await node.GetReport()), () => $"{engine.Model.Head}");
+        await SiloWorld.UntilAsync(async () => HasAll(await node.GetReport()), () => $"{engine.Model.Head}");
         NodeReport report = (await node.GetReport())!;
         Assert.Equal((first, 0UL, 300 - first), (engine.Head, report.Missing, report.Behind));
         Assert.Equal(report.HeadAt, TestChain.Right.Spec.TimeOf(first));   // the report includes the head's timestamp
@@ -159,7 +161,7 @@ public sealed class NodeGrainTests
 
         await world.Store.AppendAsync(TestChain.Right.ItemsOf(301, 320, TrustRank.Signed), Token);
         await ReportHeadsAsync(world, 320, 250, 150);
-        await World.UntilAsync(() => Task.FromResult(engine.Head == then), () => $"{engine.Model.Head}");
+        await SiloWorld.UntilAsync(() => Task.FromResult(engine.Head == then), () => $"{engine.Model.Head}");
         await node.Pause(true);   // no call may reach the client while its history is read
         Assert.All(engine.Model.Named, b => Assert.InRange(b.Number, 0UL, then));
     }
@@ -172,19 +174,19 @@ public sealed class NodeGrainTests
     {
         ShiftedTime time = new();
         time.SkipWall(TimeSpan.FromHours(hours));
-        await using World world = await StartAsync(100, options: new WorldOptions
+        await using SiloWorld world = await StartAsync(100, options: new WorldOptions
         {
             Time = time,
             Following = new FollowOptions { Depth = FollowOptions.All },
         });
         await using ScriptedEngine engine = new(TestChain.Right.Spec);
         INodeGrain node = await FeedAsync(world, engine, "http");
-        await World.UntilAsync(
+        await SiloWorld.UntilAsync(
             async () => (await node.GetReport())!.State == NodeState.Refusing, () => "It takes a token of another hour.");
 
         time.SkipWall(TimeSpan.FromHours(-hours));
 
-        await World.UntilAsync(async () => HasAll(await node.GetReport()), () => $"{engine.Model.Head}");
+        await SiloWorld.UntilAsync(async () => HasAll(await node.GetReport()), () => $"{engine.Model.Head}");
     }
 
     /// <summary>OpSync is the node's only driver. After each start, the node has no heads until it receives a block.</summary>
@@ -193,14 +195,14 @@ public sealed class NodeGrainTests
     [InlineData(OpNodeKind.OpNode)]
     public async Task Op_node_is_brought_to_the_tip_after_each_start(OpNodeKind kind)
     {
-        await using World world = await StartAsync(300);
+        await using SiloWorld world = await StartAsync(300);
         await using ScriptedOpNode opNode = new(TestChain.Right.Spec, kind: kind);
         await ReportHeadsAsync(world, 300, 200, 100);
         INodeGrain node = world.Grains.GetNode("replica");
         await node.Configure(new NodeSetup { ChainId = TestChain.Id, Kind = NodeKind.OpNode, Url = opNode.Url.ToString() });
         for (int start = 0; start < 2; start++)
         {
-            await World.UntilAsync(
+            await SiloWorld.UntilAsync(
                 async () => opNode.Do(static m => m.Head) == TestChain.Right.IdAt(300) && HasAll(await node.GetReport()),
                 () => $"{opNode.Model.Executed}");
             Assert.Equal(

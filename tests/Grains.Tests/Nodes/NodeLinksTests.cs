@@ -15,7 +15,7 @@ public sealed class NodeLinksTests
     public async Task Client_is_not_sent_a_finalized_block_that_is_not_finalized_in_the_store()
     {
         TestChain right = TestChain.Right;
-        await using World world = await World.StartAsync();
+        await using SiloWorld world = await SiloWorld.StartAsync();
         await world.Store.AppendAsync(right.ItemsOf(1, 10, TrustRank.Finalized), Token);
         await world.Store.AppendAsync(right.ItemsOf(11, 20, TrustRank.Safe), Token);
         await world.Store.AppendAsync(right.ItemsOf(21, 30, TrustRank.Signed), Token);

@@ -24,7 +24,7 @@ public sealed class NodeReorgTests
     public async Task Client_follows_the_trusted_source_to_another_branch(ulong? keeps)
     {
         ShiftedTime time = new();
-        await using World world = await StartAsync(
+        await using SiloWorld world = await StartAsync(
             350, options: new WorldOptions { Following = new FollowOptions { Depth = FollowOptions.All }, Time = time });
         await world.AddAsync(ScriptedPeer.Following("new", TestChain.Fork));
         await using ScriptedEngine engine = new(TestChain.Right.Spec, kind: ClientKind.Reth);
@@ -32,7 +32,7 @@ public sealed class NodeReorgTests
         INodeGrain node = await FeedAsync(world, engine, "http");
         await UntilSafeAsync(350, 310, 200, TestChain.Right);
         await UntilSafeAsync(360, 305, 250, TestChain.Fork);
-        await World.UntilAsync(
+        await SiloWorld.UntilAsync(
             async () => HasAll(await node.GetReport()) && engine.Model.Head == TestChain.Fork.IdAt(360)
                 && engine.Model.Finalized == TestChain.Fork.IdAt(250),
             () => $"{engine.Model.Head}");
@@ -41,7 +41,7 @@ public sealed class NodeReorgTests
             engine.Model.Named.OrderBy(static b => b.Number));
 
         // Repeat the report, as a real source does. A source that has not responded for 1 minute is ignored.
-        Task UntilSafeAsync(ulong tip, ulong safe, ulong finalized, TestChain chain) => World.UntilAsync(
+        Task UntilSafeAsync(ulong tip, ulong safe, ulong finalized, TestChain chain) => SiloWorld.UntilAsync(
             async () =>
             {
                 // Shorten the waits before a reorg. The wall clock stays, because the client checks the time of each JWT.
@@ -56,7 +56,7 @@ public sealed class NodeReorgTests
     [Fact]
     public async Task Client_that_got_a_block_early_follows_the_chain_to_a_competing_block()
     {
-        await using World world = await StartAsync(299);
+        await using SiloWorld world = await StartAsync(299);
         await ReportHeadsAsync(world, 299, 200, 100);
         await using ScriptedEngine engine = new(TestChain.Right.Spec);
         await FeedAsync(world, engine, "http");
@@ -65,19 +65,19 @@ public sealed class NodeReorgTests
         await world.Store.AppendAsync(TestChain.Fork.ItemsOf(300, 300, TrustRank.Signed), Token);
         await ReportHeadsAsync(world, 300, 200, 100, TestChain.Fork);
 
-        await World.UntilAsync(() => Task.FromResult(engine.Model.Head == TestChain.Fork.IdAt(300)), "No reorg.");
+        await SiloWorld.UntilAsync(() => Task.FromResult(engine.Model.Head == TestChain.Fork.IdAt(300)), "No reorg.");
     }
 
     [Fact]
     public async Task Only_the_client_that_returns_INVALID_stops_and_the_head_grain_is_notified()
     {
         NodeReportRecorder claims = new();
-        await using World world = await StartAsync(300, claims);
+        await using SiloWorld world = await StartAsync(300, claims);
         await using ScriptedEngine good = new(TestChain.Right.Spec), bad = new(TestChain.Right.Spec);
         bad.Model.Bad.Add(TestChain.Right.HashAt(250));
         await ReportHeadsAsync(world, 300, 200, 100);
         INodeGrain stopped = await FeedAsync(world, bad, "http", "bad"), node = await FeedAsync(world, good, "http", "good");
-        await World.UntilAsync(
+        await SiloWorld.UntilAsync(
             async () => (await stopped.GetReport())?.State == NodeState.Stopped
                 && HasAll(await node.GetReport()),
             "One of them is not where it should be.");
@@ -90,7 +90,7 @@ public sealed class NodeReorgTests
 
         // A paused client still confirms that the block is valid.
         await node.Pause(true);
-        await World.UntilAsync(
+        await SiloWorld.UntilAsync(
             () => Task.FromResult(claims.All.Any(static c => c is { Node: "good", Executed: not null, IsWitness: true })),
             "The chain got no report from a paused client.");
     }
@@ -100,7 +100,7 @@ public sealed class NodeReorgTests
     {
         NodeReportRecorder reports = new();
         ShiftedTime time = new();
-        await using World world = await StartAsync(300, options: new WorldOptions
+        await using SiloWorld world = await StartAsync(300, options: new WorldOptions
         {
             Following = new FollowOptions { Depth = FollowOptions.All },
             Services = services => services.AddSingleton<IIncomingGrainCallFilter>(reports),
@@ -110,16 +110,16 @@ public sealed class NodeReorgTests
         engine.Model.Bad.Add(TestChain.Right.HashAt(250));
         await ReportHeadsAsync(world, 300, 200, 100);
         await FeedAsync(world, engine, "http", isSoleDriver: true);
-        await World.UntilAsync(() => Task.FromResult(Rejections() > 0), "The rejection was not reported.");
+        await SiloWorld.UntilAsync(() => Task.FromResult(Rejections() > 0), "The rejection was not reported.");
         engine.IsStuck = true;
-        await World.UntilAsync(() => Task.FromResult(engine.HasStuckCall), "The block was not resent.");
+        await SiloWorld.UntilAsync(() => Task.FromResult(engine.HasStuckCall), "The block was not resent.");
 
         // Twice, because the first report may have been sent before the client hung.
         for (int i = 0; i < 2; i++)
         {
             int before = Rejections();
             time.Skip(TimeSpan.FromSeconds(30));
-            await World.UntilAsync(() => Task.FromResult(Rejections() > before), "The rejection was not repeated.");
+            await SiloWorld.UntilAsync(() => Task.FromResult(Rejections() > before), "The rejection was not repeated.");
         }
 
         int Rejections() => reports.All.Count(static r => r.Rejected == TestChain.Right.IdAt(250));

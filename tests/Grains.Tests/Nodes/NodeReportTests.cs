@@ -16,14 +16,14 @@ public sealed class NodeReportTests
     [Fact]
     public async Task Node_in_a_backoff_reports_the_same_tip_as_the_others()
     {
-        await using World world = await StartAsync(300);
+        await using SiloWorld world = await StartAsync(300);
         await using ScriptedEngine good = new(TestChain.Right.Spec), foreign = new(TestChain.Right.Spec, chainId: 10);
         await ReportHeadsAsync(world, 300, 200, 100);
         INodeGrain first = await FeedAsync(world, good, "http"), second = await FeedAsync(world, foreign, "http", "foreign");
-        await World.UntilAsync(async () => HasAll(await first.GetReport()), () => $"{good.Model.Head}");
+        await SiloWorld.UntilAsync(async () => HasAll(await first.GetReport()), () => $"{good.Model.Head}");
         await world.Store.AppendAsync(TestChain.Right.ItemsOf(301, 310, TrustRank.Signed), Token);
         await ReportHeadsAsync(world, 310, 200, 100);
-        await World.UntilAsync(async () => (await first.GetReport())!.Newest == 310, () => $"{good.Model.Head}");
+        await SiloWorld.UntilAsync(async () => (await first.GetReport())!.Newest == 310, () => $"{good.Model.Head}");
         Assert.Equal(310UL, (await second.GetReport())!.Newest);
     }
 
@@ -33,7 +33,7 @@ public sealed class NodeReportTests
     public async Task Base_node_reports_hardforks_announced_on_L1(string mode, bool isReady)
     {
         const ulong time = 1_900_000_000;
-        await using World world = await StartAsync(10);
+        await using SiloWorld world = await StartAsync(10);
         await using ScriptedOpNode opNode = new(TestChain.Right.Spec, kind: OpNodeKind.Base)
         {
             UpgradeReadiness = $$"""
@@ -44,7 +44,7 @@ public sealed class NodeReportTests
         };
         INodeGrain node = world.Grains.GetNode("replica");
         await node.Configure(new NodeSetup { ChainId = TestChain.Id, Kind = NodeKind.OpNode, Url = opNode.Url.ToString() });
-        await World.UntilAsync(
+        await SiloWorld.UntilAsync(
             async () => (await node.GetReport())?.Announced is [{ Name: "Everest", Time: time }], "It tells of no upgrade.");
         Assert.Equal(isReady, (await node.GetReport())!.ForkTimes!.Contains(time));
     }
@@ -53,7 +53,7 @@ public sealed class NodeReportTests
     [Fact]
     public async Task Hardfork_times_of_reth_are_known_only_once_its_regular_RPC_URL_is_configured()
     {
-        await using World world = await StartAsync(10);
+        await using SiloWorld world = await StartAsync(10);
         await using ScriptedEngine engine = new(TestChain.Right.Spec, kind: ClientKind.Reth);
         await using ScriptedEngine ordinary = new(Networks.OpMainnet) { IsOrdinary = true };
         INodeGrain node = world.Grains.GetNode("replica");
@@ -65,10 +65,10 @@ public sealed class NodeReportTests
             JwtSecret = engine.JwtSecret,
         };
         await node.Configure(setup);
-        await World.UntilAsync(async () => (await node.GetReport())?.Version == "reth", "It does not name its program.");
+        await SiloWorld.UntilAsync(async () => (await node.GetReport())?.Version == "reth", "It does not name its program.");
         Assert.Null((await node.GetReport())!.ForkTimes);
         await node.Configure(setup with { Rpc = $"{ordinary.Url}" });
-        await World.UntilAsync(
+        await SiloWorld.UntilAsync(
             async () => (await node.GetReport())?.ForkTimes?.Contains(Networks.OpMainnet.Forks[Fork.Lagoon]!.Value) == true,
             "Its hardfork readiness is unknown.");
     }
@@ -77,10 +77,10 @@ public sealed class NodeReportTests
     [InlineData("http")]
     public async Task Wrong_JWT_secret_is_reported(string scheme)
     {
-        await using World world = await StartAsync(1);
+        await using SiloWorld world = await StartAsync(1);
         await using ScriptedEngine engine = new(TestChain.Right.Spec);
         INodeGrain node = await FeedAsync(world, engine, scheme, secret: Enumerable.Repeat((byte)1, 32));
-        await World.UntilAsync(
+        await SiloWorld.UntilAsync(
             async () => (await node.GetReport())!.Text.Contains("JWT", StringComparison.Ordinal), "The secret is not named.");
     }
 
@@ -88,7 +88,7 @@ public sealed class NodeReportTests
     [Fact]
     public async Task Node_URL_and_JWT_secret_are_stored_encrypted_and_unreadable_with_another_key()
     {
-        await using World world = await World.StartAsync();
+        await using SiloWorld world = await SiloWorld.StartAsync();
         NodeSetup setup = new()
         {
             ChainId = TestChain.Id,
@@ -104,7 +104,7 @@ public sealed class NodeReportTests
         Assert.DoesNotContain(Convert.ToBase64String(setup.JwtSecret), text, StringComparison.Ordinal);
 
         byte[] otherKey = [.. Enumerable.Repeat((byte)7, 32)];
-        await using World locked = await world.StartBesideAsync(new WorldOptions { SecretKey = otherKey });
+        await using SiloWorld locked = await world.StartBesideAsync(new WorldOptions { SecretKey = otherKey });
         INodeGrain node = locked.Grains.GetNode("replica");
         Assert.Contains("add the node again", (await node.GetReport())!.Text, StringComparison.Ordinal);
         await node.Configure(setup);

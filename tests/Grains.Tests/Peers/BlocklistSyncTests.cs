@@ -29,7 +29,7 @@ public sealed class BlocklistSyncTests : IAsyncLifetime
     private readonly FakeTime _time = new();
     private readonly PeerIdentity _identity = PeerIdentity.Create(KeyType.Ed25519), _peer = PeerIdentity.Create(KeyType.Ed25519);
     private AccessList _list;
-    private World _world = null!;
+    private SiloWorld _world = null!;
     private BlocklistSync _silo = null!;
 
     public BlocklistSyncTests() => _list = new AccessList(_time);
@@ -42,7 +42,7 @@ public sealed class BlocklistSyncTests : IAsyncLifetime
 
     public async ValueTask InitializeAsync()
     {
-        _world = await World.StartAsync(new WorldOptions { Time = _time });
+        _world = await SiloWorld.StartAsync(new WorldOptions { Time = _time });
         _silo = NewSilo(_world.Silos.LastingGrains);
         await _silo.RefreshAsync(Token);
     }
@@ -189,7 +189,7 @@ public sealed class BlocklistSyncTests : IAsyncLifetime
     /// <summary>
     /// Waits until the condition holds on the simulation's silos, which poll once per second, and on the extra silo.
     /// </summary>
-    private Task UntilAsync(Func<AccessList, bool> isSo, string problem) => World.UntilAsync(
+    private Task UntilAsync(Func<AccessList, bool> isSo, string problem) => SiloWorld.UntilAsync(
         async () =>
         {
             _time.Advance(TimeSpan.FromMilliseconds(500));

@@ -18,7 +18,7 @@ public sealed class ClusterTests
     [Fact]
     public async Task Range_continues_when_its_silo_is_killed()
     {
-        await using World world = await World.StartAsync(
+        await using SiloWorld world = await SiloWorld.StartAsync(
             new WorldOptions { Silos = 3, Peers = new PeerPolicyOptions { Rate = 200, Burst = 60, LearnsRate = false } });
         ScriptedPeer[] peers =
         [
@@ -48,7 +48,7 @@ public sealed class ClusterTests
     [Fact]
     public async Task Range_completes_after_the_silos_of_the_chain_and_peer_grains_are_killed()
     {
-        await using World world = await World.StartAsync(new WorldOptions { Silos = 3 });
+        await using SiloWorld world = await SiloWorld.StartAsync(new WorldOptions { Silos = 3 });
         await world.AddAsync(ScriptedPeer.Honest("honest"));
         await KillHolderAsync(world, world.Chain);
         await KillHolderAsync(world, world.Peer("honest"));
@@ -64,7 +64,7 @@ public sealed class ClusterTests
     public async Task Range_stores_each_block_once_when_responses_and_acks_are_redelivered_late()
     {
         Echo echo = new();
-        await using World world = await World.StartAsync(
+        await using SiloWorld world = await SiloWorld.StartAsync(
             new WorldOptions { Silos = 3, Services = services => services.AddSingleton<IOutgoingGrainCallFilter>(echo) });
         await world.AddAsync(ScriptedPeer.Honest("honest-1"), ScriptedPeer.Honest("honest-2"));
 
@@ -80,7 +80,7 @@ public sealed class ClusterTests
         await world.BudgetReturnsAsync();
     }
 
-    private static async Task KillHolderAsync(World world, IAddressable grain)
+    private static async Task KillHolderAsync(SiloWorld world, IAddressable grain)
     {
         // The grain may have died with a silo that was killed earlier.
         InProcessTestCluster cluster = world.Silos.Cluster;

@@ -18,18 +18,18 @@ public sealed class EpochTests
     {
         FakeTime timers = new();
         ShiftedTime time = new(timers);
-        await using World old = await World.StartAsync(new WorldOptions { Time = time });
+        await using SiloWorld old = await SiloWorld.StartAsync(new WorldOptions { Time = time });
         ScriptedPeer peer = ScriptedPeer.Honest("peer").Held();
         await old.AddAsync(peer);
         string range = await old.PostAsync(1, 400);
         int asked = new PeerPolicyOptions().InFlightStart;
         await UntilAskedAsync(old, asked);
-        await using World successor = await old.StartBesideAsync(
+        await using SiloWorld successor = await old.StartBesideAsync(
             new WorldOptions
             {
                 Peers = new PeerPolicyOptions { Rate = 5_000, Burst = 2_000, LearnsRate = false, InFlightStart = 16 }
             });
-        await World.UntilAsync(
+        await SiloWorld.UntilAsync(
             () => Task.FromResult(old.ScriptedPeers.Log.Any(a => a.Range.Generation == 2)), "The successor asks nothing.");
 
         time.Skip(Freeze);
@@ -37,7 +37,7 @@ public sealed class EpochTests
         Assert.Equal(RangeState.Complete, (await successor.EndAsync(range)).State);
         // Persists the result so that the old cluster can read it.
         await successor.Silos.DeactivateAsync(successor.Range(range));
-        await World.UntilAsync(
+        await SiloWorld.UntilAsync(
             async () =>
             {
                 timers.Advance(TimeSpan.FromMilliseconds(100));
@@ -74,6 +74,6 @@ public sealed class EpochTests
             (epochs.Get(new PeerKey("0")), epochs.Get(new PeerKey("1")), epochs.Get(new PeerKey($"{PeerEpochs.PeersMax}"))));
     }
 
-    private static Task UntilAskedAsync(World world, int count) =>
-        World.UntilAsync(() => Task.FromResult(world.ScriptedPeers.Log.Length == count), "What was taken is not asked.");
+    private static Task UntilAskedAsync(SiloWorld world, int count) =>
+        SiloWorld.UntilAsync(() => Task.FromResult(world.ScriptedPeers.Log.Length == count), "What was taken is not asked.");
 }

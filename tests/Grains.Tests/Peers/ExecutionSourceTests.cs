@@ -98,19 +98,19 @@ public sealed class ExecutionSourceTests : IAsyncLifetime
 
         ISyncRangeGrain range = grains.GetRange(TestChain.Id, posted.RangeId!);
         RangeReport report = await range.GetReport();
-        await World.UntilAsync(
+        await SiloWorld.UntilAsync(
             async () => (report = await range.GetReport()).State == RangeState.Complete,
             () => $"{report.State}, {report.Stored} stored, {report.StallText}");
         Assert.Equal(Last, (ulong)await _filled.Blocks.CountAsync(Token));
         foreach (ExecutionClient malicious in maliciousPeers)
-            await World.UntilAsync(async () => await LiesOfAsync(malicious) > 0, "A lie was not charged.");
+            await SiloWorld.UntilAsync(async () => await LiesOfAsync(malicious) > 0, "A lie was not charged.");
         foreach (ExecutionClient client in (ExecutionClient[])[.. unlucky, honest]) Assert.Equal(0, await LiesOfAsync(client));
         await host.StopAsync(Token);
 
         async Task AddAsync(ExecutionClient client)
         {
             await chain.AddPeer(client.Id, [client.Url], configured: true);
-            await World.UntilAsync(
+            await SiloWorld.UntilAsync(
                 async () => (await chain.GetReport()).UsablePeerIds.Contains(client.Id), "A client did not become usable.");
         }
 
@@ -146,7 +146,7 @@ public sealed class ExecutionSourceTests : IAsyncLifetime
             new RangePost(1, Last, new BlockId(Last, Keccak256.Hash(newest)), TrustRank.Configured, null, 0));
 
         string why = "";
-        await World.UntilAsync(
+        await SiloWorld.UntilAsync(
             async () => (why = (await grains.GetRange(TestChain.Id, posted.RangeId!).GetReport()).StallText).Contains(
                 "a fork that this OpSync does not know. Is there a newer version of OpSync?", StringComparison.Ordinal),
             () => why);
@@ -230,7 +230,7 @@ public sealed class ExecutionSourceTests : IAsyncLifetime
         IChainGrain chain = host.Services.GetRequiredService<IGrainFactory>().GetChain(TestChain.Id);
         await chain.AddPeer(
             client.Id, [client.Url.Replace("127.0.0.1", "127.0.0.2", StringComparison.Ordinal), client.Url], configured: true);
-        await World.UntilAsync(async () => (await chain.GetReport()).UsablePeerIds.Contains(client.Id), "It is not met.");
+        await SiloWorld.UntilAsync(async () => (await chain.GetReport()).UsablePeerIds.Contains(client.Id), "It is not met.");
         await host.StopAsync(Token);
     }
 
@@ -263,7 +263,7 @@ public sealed class ExecutionSourceTests : IAsyncLifetime
         });
         await host.StartAsync(Token);
         IGrainFactory grains = host.Services.GetRequiredService<IGrainFactory>();
-        await World.UntilAsync(
+        await SiloWorld.UntilAsync(
             async () => (await grains.GetChain(TestChain.Id).GetReport()).PeerIds.Contains(client.Id), "It was not found.");
         NodeRecord ours = await discovery.Found.ReadAsync(Token).AsTask().WaitAsync(TestTime.Max, Token);
         Assert.Equal(host.Services.GetRequiredService<SiloAddresses>().Enode, EnodeUrl.From(ours)!.ToString().Split('?')[0]);
@@ -313,7 +313,7 @@ public sealed class ExecutionSourceTests : IAsyncLifetime
         }
 
         StoredEthBlocks blocks = new(new ServedChain(chain.Spec, directory.Blocks), TimeProvider.System, Token);
-        await World.UntilAsync(() => Task.FromResult(blocks.HasBlocks), "The blocks were not noticed.");
+        await SiloWorld.UntilAsync(() => Task.FromResult(blocks.HasBlocks), "The blocks were not noticed.");
         return (directory, blocks);
     }
 }

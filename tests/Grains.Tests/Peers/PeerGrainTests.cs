@@ -16,7 +16,7 @@ public sealed class PeerGrainTests
     [Fact]
     public async Task Ban_is_enforced_after_a_restart_before_the_peer_grain_is_called()
     {
-        await using World world = await World.StartAsync();
+        await using SiloWorld world = await SiloWorld.StartAsync();
         await world.AddAsync(ScriptedPeer.Honest("lying"), ScriptedPeer.Honest("friend"));
         for (ulong number = 1; number <= 3; number++) await world.Peer("lying").ReportHashMismatch(PeerMessages.Lie(number));
         await UntilBannedAsync(world, "lying");
@@ -25,7 +25,7 @@ public sealed class PeerGrainTests
         await world.KillAsync();
         await world.StartSiloAsync();
 
-        await World.UntilAsync(
+        await SiloWorld.UntilAsync(
             () => Task.FromResult(world.ScriptedPeers.Links[before..].Contains(("lying", "banned"))),
             "The links do not know of the ban.");
         Assert.DoesNotContain(world.ScriptedPeers.Links[before..], l => l.Peer == "friend");
@@ -37,7 +37,7 @@ public sealed class PeerGrainTests
     public async Task Ban_is_enforced_after_a_restart_while_the_cluster_blocklist_is_unreadable()
     {
         bool isUnreadable = false;
-        await using World world = await World.StartAsync(
+        await using SiloWorld world = await SiloWorld.StartAsync(
             new WorldOptions { Services = services => WatchedCluster.AddTo(services, () => isUnreadable) });
         await world.Peer("stranger").Block(null);
         await UntilBannedAsync(world, "stranger");
@@ -54,7 +54,7 @@ public sealed class PeerGrainTests
     public async Task Blocks_that_arrive_after_the_timeout_are_stored_not_refetched_and_end_the_cooldown()
     {
         FakeTime time = new();
-        await using World world = await World.StartAsync(
+        await using SiloWorld world = await SiloWorld.StartAsync(
             new WorldOptions { Time = time, RepliesTimeOut = true, Peers = new PeerPolicyOptions { LearnsRate = false } });
         ScriptedPeer peer = ScriptedPeer.Honest("peer").Held();
         await world.AddAsync(peer);
@@ -63,7 +63,7 @@ public sealed class PeerGrainTests
         await world.Peer("peer")
             .Report(new OutcomeBatch([new CompletedRequest(FetchOutcome.Good, 10, TimeSpan.FromMilliseconds(5))]));
         string range = await world.PostAsync(6, 8);
-        await World.UntilAsync(() => Task.FromResult(world.ScriptedPeers.Log.Length == 3), "Not everything was asked.");
+        await SiloWorld.UntilAsync(() => Task.FromResult(world.ScriptedPeers.Log.Length == 3), "Not everything was asked.");
         await AdvanceUntilAsync(
             time, TimeSpan.FromMilliseconds(100), () => Task.FromResult(peer.Open == 0), "Nothing timed out.");
 
@@ -92,7 +92,7 @@ public sealed class PeerGrainTests
     [Fact]
     public async Task Peer_uses_the_silos_reloaded_rate_limit()
     {
-        await using World world = await World.StartAsync();
+        await using SiloWorld world = await SiloWorld.StartAsync();
         await world.AddAsync(ScriptedPeer.Honest("peer"));
 
         foreach (IServiceProvider silo in world.Silos.Services)
@@ -101,11 +101,12 @@ public sealed class PeerGrainTests
             settings.Publish(settings.CurrentValue with { Peers = new PeerPolicyOptions { Rate = 7, LearnsRate = false } });
         }
 
-        await World.UntilAsync(async () => (await world.Peer("peer").GetReport()).Rate == 7, "The peer keeps its former rate.");
+        await SiloWorld.UntilAsync(
+            async () => (await world.Peer("peer").GetReport()).Rate == 7, "The peer keeps its former rate.");
     }
 
     private static Task AdvanceUntilAsync(FakeTime time, TimeSpan step, Func<Task<bool>> condition, string problem) =>
-        World.UntilAsync(
+        SiloWorld.UntilAsync(
             async () =>
             {
                 time.Advance(step);
@@ -113,10 +114,10 @@ public sealed class PeerGrainTests
             },
             problem);
 
-    private static Task UntilBannedAsync(World world, params string[] expected)
+    private static Task UntilBannedAsync(SiloWorld world, params string[] expected)
     {
         ChainReport? report = null;
-        return World.UntilAsync(
+        return SiloWorld.UntilAsync(
             async () => (report = await world.Chain.GetReport()).BannedPeerIds.SequenceEqual(expected),
             () => $"Banned: {string.Join(", ", report!.BannedPeerIds)}");
     }

@@ -14,7 +14,7 @@ public sealed class DecidedBlockTests
     [Fact]
     public async Task Blocks_with_linked_headers_skip_the_quarantine()
     {
-        await using World world = await World.StartAsync();
+        await using SiloWorld world = await SiloWorld.StartAsync();
         ScriptedPeer headers = ScriptedPeer.Lacking("headers", static _ => true);
         headers.Headers = TestChain.Right;
         await world.AddAsync(headers);
@@ -35,7 +35,7 @@ public sealed class DecidedBlockTests
     [Fact]
     public async Task Without_headers_all_blocks_wait_in_quarantine()
     {
-        await using World world = await World.StartAsync();
+        await using SiloWorld world = await SiloWorld.StartAsync();
         await world.AddAsync(ScriptedPeer.Honest("honest"));
         Assert.Equal(RangeState.Complete, (await world.EndAsync(await world.PostAsync(First, Last))).State);
 
@@ -48,7 +48,7 @@ public sealed class DecidedBlockTests
     [Fact]
     public async Task Wrong_block_at_a_known_height_is_not_stored_and_its_sender_is_penalized()
     {
-        await using World world = await World.StartAsync();
+        await using SiloWorld world = await SiloWorld.StartAsync();
         ScriptedPeer headers = ScriptedPeer.Lacking("headers", static _ => true);
         headers.Headers = TestChain.Right;
         await world.AddAsync(headers);
@@ -58,7 +58,7 @@ public sealed class DecidedBlockTests
         // Enters a cooldown after its first request.
         await world.IntroduceAsync(ScriptedPeer.Following("lying", TestChain.Wrong));
 
-        await World.UntilAsync(async () => (await world.Peer("lying").GetReport()).Rejected > 0, "No penalty was recorded.");
+        await SiloWorld.UntilAsync(async () => (await world.Peer("lying").GetReport()).Rejected > 0, "No penalty was recorded.");
         Assert.Equal((0, 0), (world.Service<VerifierStats>().Decided, world.Service<StoreWriterStats>().Blocks));
         await world.BudgetReturnsAsync();
     }
@@ -67,7 +67,7 @@ public sealed class DecidedBlockTests
     [Fact]
     public async Task Range_counts_no_blocks_as_stored_while_the_disk_is_full_and_completes_afterwards()
     {
-        await using World world = await World.StartAsync();
+        await using SiloWorld world = await SiloWorld.StartAsync();
         ScriptedPeer peer = ScriptedPeer.Honest("honest");
         peer.Headers = TestChain.Right;
         world.Store.Full = "the disk is full";
@@ -84,7 +84,7 @@ public sealed class DecidedBlockTests
         await world.BudgetReturnsAsync();
     }
 
-    private static async Task<(RangeState, ulong)> EndAsync(World world, string range)
+    private static async Task<(RangeState, ulong)> EndAsync(SiloWorld world, string range)
     {
         RangeReport ended = await world.EndAsync(range);
         return (ended.State, ended.Stored);

@@ -23,7 +23,7 @@ public sealed class HostileTests
     private static async Task FillAsync(int seed)
     {
         ShiftedTime time = new();
-        await using World world = await World.StartAsync(new WorldOptions
+        await using SiloWorld world = await SiloWorld.StartAsync(new WorldOptions
         {
             Time = time,
             Hostile = seed,
@@ -55,7 +55,7 @@ public sealed class HostileTests
         }
 
         // Blocks orphaned in a quarantine are released after its idle timeout.
-        await World.UntilAsync(
+        await SiloWorld.UntilAsync(
             async () =>
             {
                 time.Skip(TimeSpan.FromMinutes(6));

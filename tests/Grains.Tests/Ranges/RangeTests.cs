@@ -17,7 +17,7 @@ public sealed class RangeTests
     [Fact]
     public async Task Range_completes_from_mixed_peers_and_penalizes_exactly_the_malicious_ones()
     {
-        await using World world = await World.StartAsync();
+        await using SiloWorld world = await SiloWorld.StartAsync();
         ScriptedPeer[] innocent =
         [
             ScriptedPeer.Honest("honest-1"), ScriptedPeer.Honest("honest-2"),
@@ -43,9 +43,9 @@ public sealed class RangeTests
             Assert.True(reported.Score >= -9 && reported.BannedUntil is null, $"{peer.Id}: {reported.Score}");
         }
 
-        await World.UntilAsync(async () => (await world.Peer("wrong").GetReport()).Rejected > 0, "wrong was not charged.");
-        await World.UntilAsync(async () => (await world.Peer("fork").GetReport()).Rejected > 0, "fork was not charged.");
-        await World.UntilAsync(
+        await SiloWorld.UntilAsync(async () => (await world.Peer("wrong").GetReport()).Rejected > 0, "wrong was not charged.");
+        await SiloWorld.UntilAsync(async () => (await world.Peer("fork").GetReport()).Rejected > 0, "fork was not charged.");
+        await SiloWorld.UntilAsync(
             async () => (await world.Peer("malformed").GetReport()).Malformed > 0, "malformed was not charged.");
         Assert.Equal(0, (await world.Peer("malformed").GetReport()).Rejected);
         foreach (ScriptedPeer peer in maliciousPeers) Assert.True((await world.Peer(peer.Id).GetReport()).Score < 0, peer.Id);
@@ -57,7 +57,7 @@ public sealed class RangeTests
     [Fact]
     public async Task Range_stalls_with_NoPeers_when_every_peer_grain_call_throws_synchronously()
     {
-        await using World world = await World.StartAsync(
+        await using SiloWorld world = await SiloWorld.StartAsync(
             new WorldOptions { Services = services => services.AddSingleton<IOutgoingGrainCallFilter>(new NoPeers()) });
         foreach (string peer in (string[])["p-1", "p-2", "p-3"])
             await world.Chain.PeerChanged(new PeerAvailabilityUpdate(peer, true, 16));
@@ -75,7 +75,7 @@ public sealed class RangeTests
     [Fact]
     public async Task InvalidRequest_result_code_counts_as_not_found_and_keeps_the_peers_score_and_rate()
     {
-        await using World world = await World.StartAsync();
+        await using SiloWorld world = await SiloWorld.StartAsync();
         ScriptedPeer ahead = new("behind", (number, _) => Task.FromResult(new PeerAnswer(
             number > 300 ? [(byte)ResultCode.InvalidRequest] : TestChain.Right.WireAt(number))));
         await world.AddAsync(ahead);
@@ -94,12 +94,12 @@ public sealed class RangeTests
     [Fact]
     public async Task Malicious_header_source_is_penalized_and_replaced_by_an_honest_one()
     {
-        await using World world = await World.StartAsync();
+        await using SiloWorld world = await SiloWorld.StartAsync();
         ScriptedPeer malicious = ScriptedPeer.Lacking("lying", static _ => true), honest = ScriptedPeer.Honest("honest");
         (malicious.Headers, honest.Headers) = (TestChain.Wrong, TestChain.Right);
         await world.AddAsync(malicious);
         string range = await world.PostAsync(First, Last);
-        await World.UntilAsync(
+        await SiloWorld.UntilAsync(
             async () => await world.Peer("lying").GetReport() is { } reported && reported.Malformed + reported.Rejected > 0,
             "The faulty peer was not reported.");
 
@@ -124,7 +124,7 @@ public sealed class RangeTests
             return reported ? new StoreUnavailableException("The database does not answer.", away) : away;
         }
 
-        await using World world = await World.StartAsync();
+        await using SiloWorld world = await SiloWorld.StartAsync();
         List<string> failing = [];
         for (ulong first = 1; first < 50; first += 10) failing.Add(await world.PostAsync(first, first + 9));
         string other = await world.PostAsync(101, 150);

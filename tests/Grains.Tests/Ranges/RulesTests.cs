@@ -16,7 +16,7 @@ public sealed class RulesTests
     [Fact]
     public async Task Missing_hardfork_causes_no_penalties_and_the_range_completes_with_the_fixed_config()
     {
-        await using World world = await World.StartAsync(new WorldOptions { Rules = With(Fork.Holocene) });
+        await using SiloWorld world = await SiloWorld.StartAsync(new WorldOptions { Rules = With(Fork.Holocene) });
         await world.AddAsync([.. Peers.Select(ScriptedPeer.Honest)]);
         string range = await world.PostAsync(20, 20);
 
@@ -39,7 +39,7 @@ public sealed class RulesTests
     [Fact]
     public async Task Fetched_blocks_are_verified_with_reloaded_hardfork_times()
     {
-        await using World world = await World.StartAsync(new WorldOptions { Rules = With(Fork.Holocene) });
+        await using SiloWorld world = await SiloWorld.StartAsync(new WorldOptions { Rules = With(Fork.Holocene) });
         await world.AddAsync([.. Peers.Select(ScriptedPeer.Honest)]);
         string range = await world.PostAsync(20, 20);
         await world.UntilAsync(range, r => r.StallCode == nameof(StallReason.RulesMismatch));
@@ -57,7 +57,8 @@ public sealed class RulesTests
         // Isthmus activated at block 10, which a block time of 1 s maps to block 20.
         ulong?[] times = [0, 0, 0, 0, 0, 0, 0, 0, SampleChain.GenesisTime + (10 * SampleChain.BlockSeconds)];
         Assert.True(ForkSchedule.TryCreate(times, out ForkSchedule? forks, out _));
-        await using World world = await World.StartAsync(new WorldOptions { Rules = With(forks, new BlockTime(0, 1_000)) });
+        await using SiloWorld world =
+            await SiloWorld.StartAsync(new WorldOptions { Rules = With(forks, new BlockTime(0, 1_000)) });
         await world.AddAsync([.. Peers.Select(ScriptedPeer.Honest)]);
         string range = await world.PostAsync(12, 15);
 
@@ -69,7 +70,7 @@ public sealed class RulesTests
     [Fact]
     public async Task Peer_that_sends_blocks_of_another_hardfork_is_penalized_once_the_real_ones_are_stored()
     {
-        await using World world = await World.StartAsync();
+        await using SiloWorld world = await SiloWorld.StartAsync();
         SampleChain older = new(
             new SampleChainOptions { Profile = SampleProfile.Small, Fork = Fork.Holocene, SplitAt = 1, SplitSeed = 5 });
         byte[][] wires = [older.Genesis.ToWire(), .. older.Blocks(20).Select(b => b.ToWire())];
@@ -83,12 +84,12 @@ public sealed class RulesTests
 
         await world.AddAsync(ScriptedPeer.Honest("honest"));
         Assert.Equal(RangeState.Complete, (await world.EndAsync(range)).State);
-        await World.UntilAsync(async () => (await world.Peer("lying").GetReport()).Rejected > 0, "No penalty was recorded.");
+        await SiloWorld.UntilAsync(async () => (await world.Peer("lying").GetReport()).Rejected > 0, "No penalty was recorded.");
         Assert.NotNull((await world.Peer("lying").GetReport()).RestingUntil);
         Assert.Equal(0, (await world.Peer("honest").GetReport()).Rejected);
     }
 
-    private static async Task AssertNobodySuffersAsync(World world)
+    private static async Task AssertNobodySuffersAsync(SiloWorld world)
     {
         foreach (string id in Peers)
         {

@@ -16,7 +16,7 @@ public sealed class SyncManagerGrainTests
     [Fact]
     public async Task Near_target_is_fetched_by_hash_with_its_ancestors_and_becomes_the_head()
     {
-        await using World world = await World.StartAsync(Followed with { Silos = 2 });
+        await using SiloWorld world = await SiloWorld.StartAsync(Followed with { Silos = 2 });
         await StoreAsync(world, 100);
         await world.AddAsync(Giving("a"), Giving("b"));
         TargetReport target = await ReachAsync(world, Post(110) with { Source = "b" });
@@ -39,7 +39,7 @@ public sealed class SyncManagerGrainTests
     public async Task Blocks_waiting_on_a_full_disk_are_not_fetched_again()
     {
         FakeTime time = new();
-        await using World world = await World.StartAsync(Followed with { Time = time });
+        await using SiloWorld world = await SiloWorld.StartAsync(Followed with { Time = time });
         await StoreAsync(world, 100);
         await world.AddAsync(Giving("a"));
         world.Store.Full = "The disk is full.";
@@ -55,7 +55,7 @@ public sealed class SyncManagerGrainTests
         Assert.Equal(5, world.ScriptedPeers.ByHash.Length);
         await AdvanceUntilAsync(() => Task.FromResult(world.BudgetUsed == 0));
 
-        Task AdvanceUntilAsync(Func<Task<bool>> condition) => World.UntilAsync(
+        Task AdvanceUntilAsync(Func<Task<bool>> condition) => SiloWorld.UntilAsync(
             async () =>
             {
                 time.Advance(TimeSpan.FromMilliseconds(250));
@@ -74,19 +74,19 @@ public sealed class SyncManagerGrainTests
 
     private static TargetPost Post(ulong number) => new(TestChain.Right.HashAt(number), number, TrustRank.Configured);
 
-    private static ISyncManagerGrain Manager(World world) => world.Grains.GetSyncManager(TestChain.Id);
+    private static ISyncManagerGrain Manager(SiloWorld world) => world.Grains.GetSyncManager(TestChain.Id);
 
-    private static async Task<Head> UntilHeadAsync(World world, ulong number)
+    private static async Task<Head> UntilHeadAsync(SiloWorld world, ulong number)
     {
         Head? head = null;
-        await World.UntilAsync(
+        await SiloWorld.UntilAsync(
             async () => (head = (await world.Grains.GetHeads(TestChain.Id).GetReport()).Unsafe)?.Id.Number == number,
             () => $"{head?.Id}");
         return head!.Value;
     }
 
     /// <summary>Stores one block to simulate existing data.</summary>
-    private static async Task StoreAsync(World world, ulong number)
+    private static async Task StoreAsync(SiloWorld world, ulong number)
     {
         var facts = TestChain.Right[number];
         StoredBlock block = new(number, facts.Hash, facts.ParentHash, facts.Timestamp, TestChain.Right.WireAt(number));
@@ -95,11 +95,11 @@ public sealed class SyncManagerGrainTests
             TestContext.Current.CancellationToken);
     }
 
-    private static async Task<TargetReport> ReachAsync(World world, TargetPost post)
+    private static async Task<TargetReport> ReachAsync(SiloWorld world, TargetPost post)
     {
         Assert.Null((await Manager(world).Post(post)).Refusal);
         TargetReport? target = null;
-        await World.UntilAsync(
+        await SiloWorld.UntilAsync(
             async () => (target = (await Manager(world).List()).Single(t => t.Hash == post.Hash)).State != TargetState.Running,
             () => $"{target}");
         return target!;

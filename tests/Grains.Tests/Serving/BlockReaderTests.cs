@@ -11,7 +11,7 @@ public sealed class BlockReaderTests
     [Fact]
     public async Task Page_ends_at_the_count_limit_byte_limit_or_last_stored_block_and_has_at_least_one()
     {
-        await using World world = await FilledAsync(1, 100);
+        await using SiloWorld world = await FilledAsync(1, 100);
         long ten = Enumerable.Range(11, 10).Sum(n => (long)TestChain.Right.WireAt((ulong)n).Length);
 
         Assert.Equal(Numbers(11, 15), await ReadAsync(world, Query(11, 40, count: 5)));
@@ -27,7 +27,7 @@ public sealed class BlockReaderTests
     [Fact]
     public async Task Page_contains_the_blocks_as_received()
     {
-        await using World world = await FilledAsync(1, 20);
+        await using SiloWorld world = await FilledAsync(1, 20);
 
         BlockPage page = await world.Reader.Read(Query(7, 7));
 
@@ -43,7 +43,7 @@ public sealed class BlockReaderTests
     [Fact]
     public async Task Waiting_readers_do_not_block_other_readers()
     {
-        await using World world = await FilledAsync(1, 20);
+        await using SiloWorld world = await FilledAsync(1, 20);
         await FetchWithoutStoringAsync(world, 21, 21);
         Task<BlockPage>[] waiting =
             [.. Enumerable.Range(0, 50).Select(_ => world.Reader.Read(Query(21, 21) with { Wait = TimeSpan.FromSeconds(20) }))];
@@ -58,7 +58,7 @@ public sealed class BlockReaderTests
     [Fact]
     public async Task Caller_rank_blocks_are_readable_only_by_hash_until_a_higher_ranked_range_covers_them()
     {
-        await using World world = await FilledAsync(41, 60, TrustRank.Caller);
+        await using SiloWorld world = await FilledAsync(41, 60, TrustRank.Caller);
         int asked = world.ScriptedPeers.Log.Length;
 
         Assert.Empty(await ReadAsync(world, Query(41, 60)));
@@ -73,7 +73,7 @@ public sealed class BlockReaderTests
     [Fact]
     public async Task Contiguous_runs_are_clipped_to_the_requested_range()
     {
-        await using World world = await FilledAsync(1, 20);
+        await using SiloWorld world = await FilledAsync(1, 20);
         await world.EndAsync(await world.PostAsync(41, 60));
 
         BlockRunList list = await world.Reader.GetRuns(new BlockRange(11, 50));
@@ -82,9 +82,9 @@ public sealed class BlockReaderTests
         Assert.Empty((await world.Reader.GetRuns(new BlockRange(21, 40))).Runs);
     }
 
-    private static async Task<World> FilledAsync(ulong first, ulong last, TrustRank rank = TrustRank.Configured)
+    private static async Task<SiloWorld> FilledAsync(ulong first, ulong last, TrustRank rank = TrustRank.Configured)
     {
-        World world = await World.StartAsync();
+        SiloWorld world = await SiloWorld.StartAsync();
         await world.AddAsync(ScriptedPeer.Honest("honest"));
         Assert.Equal(RangeState.Complete, (await world.EndAsync(await world.PostAsync(first, last, rank))).State);
         return world;
@@ -94,7 +94,7 @@ public sealed class BlockReaderTests
     /// Fetches blocks but holds their commit until <see cref="TestStore.Release"/>, so that they can be stored before a waiting
     /// read times out.
     /// </summary>
-    private static async Task FetchWithoutStoringAsync(World world, ulong first, ulong last)
+    private static async Task FetchWithoutStoringAsync(SiloWorld world, ulong first, ulong last)
     {
         world.Store.Hold();
         await world.UntilAsync(await world.PostAsync(first, last), r => r.Cursor is null && world.Store.AppendsTried > 0);
@@ -103,7 +103,7 @@ public sealed class BlockReaderTests
     private static BlockPageQuery Query(ulong first, ulong last, int count = 1_000, int bytes = 1 << 20) =>
         new(first, last, count, bytes, TimeSpan.Zero);
 
-    private static async Task<ulong[]> ReadAsync(World world, BlockPageQuery query) =>
+    private static async Task<ulong[]> ReadAsync(SiloWorld world, BlockPageQuery query) =>
         [.. (await world.Reader.Read(query)).Blocks.Select(b => b.Block.Number)];
 
     private static ulong[] Numbers(int first, int last) => [.. Enumerable.Range(first, last - first + 1).Select(n => (ulong)n)];

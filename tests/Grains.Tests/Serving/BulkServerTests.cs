@@ -272,7 +272,7 @@ public sealed class BulkServerTests : IAsyncLifetime
         Assert.Equal((byte)BulkCode.Failed, (await AskAsync(BulkProtocols.Payloads(Chain), Write(request)))[0]);
 
         Assert.Equal(Enumerable.Repeat((long)new BulkOptions().PageBytes, 3), whileReading);
-        await World.UntilAsync(
+        await SiloWorld.UntilAsync(
             () => Task.FromResult(protocol.ResponseBytes == 0), () => $"{protocol.ResponseBytes} bytes are still accounted.");
         protocol.Dispose();
     }

@@ -13,11 +13,11 @@ public sealed class ServeLeasesTests : IAsyncLifetime
     private readonly FakeTime _time = new();
     private readonly PeerId _peer = NewPeer();
     private readonly ServeOptions _options = new() { PeerRate = 8, PeerBurst = 16 };
-    private World _world = null!;
+    private SiloWorld _world = null!;
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
-    public async ValueTask InitializeAsync() => _world = await World.StartAsync(new WorldOptions { Time = _time });
+    public async ValueTask InitializeAsync() => _world = await SiloWorld.StartAsync(new WorldOptions { Time = _time });
 
     public ValueTask DisposeAsync() => _world.DisposeAsync();
 

@@ -138,7 +138,7 @@ public sealed class StoredEthBlocksTests : IAsyncDisposable
         await Store.PruneBelowAsync(295, Token);
         await UntilHeldAsync(295, TestChain.Fork.IdAt(301));
 
-        Task UntilHeldAsync(ulong first, BlockId last) => World.UntilAsync(
+        Task UntilHeldAsync(ulong first, BlockId last) => SiloWorld.UntilAsync(
             () =>
             {
                 _time.Advance(TimeSpan.FromMilliseconds(100));

@@ -24,7 +24,7 @@ public sealed class StateFollowingTests
     [Fact]
     public async Task Advancing_chain_retains_its_latest_states_and_explicitly_requested_ones()
     {
-        await using World world = await StartAsync();
+        await using SiloWorld world = await StartAsync();
         await MoveOnAsync(world);
     }
 
@@ -34,20 +34,21 @@ public sealed class StateFollowingTests
     {
         Skip.Unless(PostgresServer.Obstacle is null, PostgresServer.Obstacle ?? "");
         await using PostgresServer server = await PostgresServer.StartAsync();
-        await using World world = await StartAsync(new PostgresOptions { ConnectionString = await server.CreateDatabaseAsync() });
+        await using SiloWorld world =
+            await StartAsync(new PostgresOptions { ConnectionString = await server.CreateDatabaseAsync() });
         await MoveOnAsync(world);
     }
 
     [Fact]
     public async Task Unavailable_state_is_retried_and_an_explicit_request_takes_priority()
     {
-        await using World world = await StartAsync();
+        await using SiloWorld world = await StartAsync();
         BlockId order = await StateBlocks.AddAsync(world.Store, 5, _state.Root);
         _state.Change(5);
         _peers.Lacking = _state.Root;
         _peers.Allow(int.MaxValue / 2);
         BlockId block = await MoveAsync(world, Interval);
-        await World.UntilAsync(
+        await SiloWorld.UntilAsync(
             async () => (await FindAsync(world, block))?.Text.Contains("No source has this state yet", StringComparison.Ordinal)
                 ?? false,
             "It does not say what it waits for.");
@@ -64,12 +65,12 @@ public sealed class StateFollowingTests
     public async Task Stalled_state_sync_moves_on_to_a_newer_state()
     {
         ShiftedTime time = new();
-        await using World world = await StartAsync(time: time);
+        await using SiloWorld world = await StartAsync(time: time);
         BlockId first = await MoveAsync(world, Interval);
         await UntilAsync(world, first, StateSyncState.Running);
         _state.Change(5);
         BlockId second = await MoveAsync(world, 2 * Interval);
-        await World.UntilAsync(
+        await SiloWorld.UntilAsync(
             async () =>
             {
                 time.Skip(TimeSpan.FromSeconds(1));
@@ -84,10 +85,10 @@ public sealed class StateFollowingTests
     [Fact]
     public async Task State_following_stops_when_disabled_and_resumes_when_enabled()
     {
-        await using World world = await StartAsync();
+        await using SiloWorld world = await StartAsync();
         _peers.Allow(_state.Items.Count / 2);
         BlockId block = await MoveAsync(world, Interval);
-        await World.UntilAsync(async () => (await FindAsync(world, block))?.Stored > 20, "Nothing comes.");
+        await SiloWorld.UntilAsync(async () => (await FindAsync(world, block))?.Stored > 20, "Nothing comes.");
         await RestartAsync(new FollowOptions { IsOn = false });
         _peers.Allow(int.MaxValue / 2);
         Assert.Equal(StateSyncState.Cancelled, (await FindAsync(world, block))?.State);
@@ -106,23 +107,23 @@ public sealed class StateFollowingTests
         }
     }
 
-    private static IStateSyncGrain States(World world) => world.Grains.GetStateSync(TestChain.Id);
+    private static IStateSyncGrain States(SiloWorld world) => world.Grains.GetStateSync(TestChain.Id);
 
-    private static async Task<StateReport?> FindAsync(World world, BlockId block)
+    private static async Task<StateReport?> FindAsync(SiloWorld world, BlockId block)
     {
         await States(world).Poke();   // rather than wait for its timer
         return Array.Find(await States(world).List(), r => r.Block == block);
     }
 
-    private static async Task UntilAsync(World world, BlockId block, StateSyncState state)
+    private static async Task UntilAsync(SiloWorld world, BlockId block, StateSyncState state)
     {
         StateReport? report = null;
-        await World.UntilAsync(
+        await SiloWorld.UntilAsync(
             async () => (report = await FindAsync(world, block))?.State == state, () => report?.ToString() ?? "There is none.");
     }
 
     /// <summary>Advances the chain, with a restart in between, and checks which states are retained.</summary>
-    private async Task MoveOnAsync(World world)
+    private async Task MoveOnAsync(SiloWorld world)
     {
         _peers.Allow(int.MaxValue);
         Hash32 ordered = _state.Root;
@@ -148,21 +149,21 @@ public sealed class StateFollowingTests
         ulong[] kept = [.. (await States(world).List()).Select(r => r.Block.Number)];
         Assert.Equal([8 * Interval, 7 * Interval, 6 * Interval, 5 * Interval, 5], kept);
         ITrieStore store = (await world.Service<ITrieStores>().FindAsync(TestChain.Id, Token))!;
-        await World.UntilAsync(async () => !(await store.HasAsync([roots[0]], Token))[0], "The oldest root is still there.");
+        await SiloWorld.UntilAsync(async () => !(await store.HasAsync([roots[0]], Token))[0], "The oldest root is still there.");
         Assert.Equal([false, true, true], await store.HasAsync([roots[3], roots[4], ordered], Token));
     }
 
     /// <summary>Adds a block with the current state and marks it as safe.</summary>
-    private async Task<BlockId> MoveAsync(World world, ulong number)
+    private async Task<BlockId> MoveAsync(SiloWorld world, ulong number)
     {
         BlockId block = await StateBlocks.AddAsync(world.Store, number, _state.Root);
         await world.Chain.MoveHead(new Anchor(block.Number, block.Hash, TrustRank.Safe));
         return block;
     }
 
-    private async Task<World> StartAsync(PostgresOptions? postgres = null, TimeProvider? time = null)
+    private async Task<SiloWorld> StartAsync(PostgresOptions? postgres = null, TimeProvider? time = null)
     {
-        World world = await World.StartAsync(new WorldOptions
+        SiloWorld world = await SiloWorld.StartAsync(new WorldOptions
         {
             Following = new FollowOptions { IsOn = false, KeepsStates = true },
             Postgres = postgres,

@@ -21,7 +21,7 @@ public sealed class StateSyncGrainTests
     [Fact]
     public async Task Killed_state_sync_resumes_automatically_and_fetches_only_missing_items()
     {
-        await using World world = await StartAsync();
+        await using SiloWorld world = await StartAsync();
         BlockId block = await StateBlocks.AddAsync(world.Store, 5, _state.Root);
         Assert.Null((await States(world).Post(block)).Refusal);
         long stored = 0;
@@ -45,7 +45,7 @@ public sealed class StateSyncGrainTests
     [Fact]
     public async Task Newer_state_supersedes_a_running_sync_and_pruning_the_older_state_keeps_the_newer_root()
     {
-        await using World world = await StartAsync();
+        await using SiloWorld world = await StartAsync();
         Hash32 old = _state.Root;
         BlockId first = await StateBlocks.AddAsync(world.Store, 5, old);
         _state.Change(30);
@@ -64,12 +64,12 @@ public sealed class StateSyncGrainTests
 
         // The older state is synced again and retained until it is pruned.
         await States(world).Post(first);
-        await World.UntilAsync(
+        await SiloWorld.UntilAsync(
             async () => (await States(world).List()).All(r => r.State == StateSyncState.Complete), "The first is not here.");
         await AssertHoldsAsync(world);
         Assert.True(await States(world).Prune([old]));
         ITrieStore store = await StoreAsync(world);
-        await World.UntilAsync(async () => !(await store.HasAsync([old], Token))[0], "The root is still there.");
+        await SiloWorld.UntilAsync(async () => !(await store.HasAsync([old], Token))[0], "The root is still there.");
         Assert.Equal([6UL], (await States(world).List()).Select(r => r.Block.Number));
         Assert.Equal([true], await store.HasAsync([_state.Root], Token));
     }
@@ -77,7 +77,7 @@ public sealed class StateSyncGrainTests
     [Fact]
     public async Task Canceled_state_sync_leaves_no_data()
     {
-        await using World world = await StartAsync();
+        await using SiloWorld world = await StartAsync();
         BlockId block = await StateBlocks.AddAsync(world.Store, 5, _state.Root);
         await States(world).Post(block);
         _peers.Allow(_state.Items.Count / 2);
@@ -88,7 +88,7 @@ public sealed class StateSyncGrainTests
         Assert.False(await States(world).Cancel(_state.Root));
         ITrieStore store = await StoreAsync(world);
         Hash32[] keys = [.. _state.Items.Keys.Select(k => k.StoreKey)];
-        await World.UntilAsync(async () => !(await store.HasAsync(keys, Token)).Contains(true), "Something is left.");
+        await SiloWorld.UntilAsync(async () => !(await store.HasAsync(keys, Token)).Contains(true), "Something is left.");
         Assert.Empty(await store.GetWantedRootsAsync(Token));
         Assert.Equal(StateSyncState.Cancelled, (await ReportAsync(world)).State);
         await world.BudgetReturnsAsync();
@@ -97,7 +97,7 @@ public sealed class StateSyncGrainTests
     [Fact]
     public async Task State_request_is_rejected_without_a_stored_block_and_reports_if_no_peer_serves_state()
     {
-        await using World world = await StartAsync();
+        await using SiloWorld world = await StartAsync();
         Assert.Contains("not stored here", (await States(world).Post(TestChain.Right.IdAt(9))).Refusal);
         Assert.Contains("No safe block", (await States(world).Post(null)).Refusal);
 
@@ -107,30 +107,30 @@ public sealed class StateSyncGrainTests
         await UntilAsync(world, r => r.Text.Contains("None of the 2 known sources serves state", StringComparison.Ordinal));
     }
 
-    private static IStateSyncGrain States(World world) => world.Grains.GetStateSync(TestChain.Id);
+    private static IStateSyncGrain States(SiloWorld world) => world.Grains.GetStateSync(TestChain.Id);
 
-    private static async Task<StateReport> ReportAsync(World world) => (await States(world).List())[0];
+    private static async Task<StateReport> ReportAsync(SiloWorld world) => (await States(world).List())[0];
 
-    private static async Task<ITrieStore> StoreAsync(World world) =>
+    private static async Task<ITrieStore> StoreAsync(SiloWorld world) =>
         (await world.Service<ITrieStores>().FindAsync(TestChain.Id, Token))!;
 
-    private static async Task<StateReport> UntilAsync(World world, Func<StateReport, bool> condition)
+    private static async Task<StateReport> UntilAsync(SiloWorld world, Func<StateReport, bool> condition)
     {
         StateReport report = await ReportAsync(world);
-        await World.UntilAsync(async () => condition(report = await ReportAsync(world)), () => report.ToString());
+        await SiloWorld.UntilAsync(async () => condition(report = await ReportAsync(world)), () => report.ToString());
         return report;
     }
 
-    private async Task AssertHoldsAsync(World world)
+    private async Task AssertHoldsAsync(SiloWorld world)
     {
         ITrieStore store = await StoreAsync(world);
         foreach (KeyValuePair<StateItemKey, byte[]>[] part in _state.Items.Chunk(1_000))
             Assert.Equal(part.Select(i => i.Value), await store.GetAsync([.. part.Select(i => i.Key.StoreKey)], Token));
     }
 
-    private async Task<World> StartAsync()
+    private async Task<SiloWorld> StartAsync()
     {
-        World world = await World.StartAsync();
+        SiloWorld world = await SiloWorld.StartAsync();
         world.ScriptedPeers.States = _peers;
         await world.AddAsync(ScriptedPeer.Honest("a"), ScriptedPeer.Honest("b"));
         return world;

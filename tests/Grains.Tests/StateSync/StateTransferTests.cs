@@ -74,11 +74,11 @@ public sealed class StateTransferTests
                 id.Id.ToString(), [.. node.Addresses.Select(a => a.ToString())], configured: true);
         }
 
-        await World.UntilAsync(
+        await SiloWorld.UntilAsync(
             async () => (await grains.GetChain(TestChain.Id).GetReport()).UsablePeerIds.Length == 3, "Not all are connected.");
         Assert.Null((await grains.GetStateSync(TestChain.Id).Post(block)).Refusal);
         StateReport report = null!;
-        await World.UntilAsync(
+        await SiloWorld.UntilAsync(
             async () => (report = (await grains.GetStateSync(TestChain.Id).List())[0]).State != StateSyncState.Running,
             () => report.ToString());
 

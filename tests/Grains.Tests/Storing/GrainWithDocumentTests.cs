@@ -18,7 +18,7 @@ public sealed class GrainWithDocumentTests
     [Fact]
     public async Task Deactivation_waits_for_pending_writes_of_the_grains_background_work()
     {
-        await using World world = await StartAsync();
+        await using SiloWorld world = await StartAsync();
         Script script = world.Service<Script>();
         IWriterGrain grain = world.Grains.GetGrain<IWriterGrain>("writer");
         script.Work = static async add => await Task.WhenAll(add("first"), add("second"));
@@ -37,7 +37,7 @@ public sealed class GrainWithDocumentTests
     public async Task Background_work_that_outlives_its_activation_cannot_write()
     {
         _mayWrite.SetResult();
-        await using World world = await StartAsync();
+        await using SiloWorld world = await StartAsync();
         Script script = world.Service<Script>();
         IWriterGrain grain = world.Grains.GetGrain<IWriterGrain>("writer");
         TaskCompletionSource isGone = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -59,10 +59,10 @@ public sealed class GrainWithDocumentTests
     public async Task Superseded_activation_ends_on_its_next_write_and_the_next_one_reads_the_newer_state()
     {
         _mayWrite.SetResult();
-        await using World old = await StartAsync();
+        await using SiloWorld old = await StartAsync();
         IWriterGrain grain = old.Grains.GetGrain<IWriterGrain>("writer");
         Assert.Empty(await grain.Read());
-        await using World successor = await old.StartBesideAsync(Options());
+        await using SiloWorld successor = await old.StartBesideAsync(Options());
         successor.Service<Script>().Work = static add => add("its");
         await successor.Grains.GetGrain<IWriterGrain>("writer").Begin();
         await successor.Service<Script>().Done;
@@ -71,10 +71,10 @@ public sealed class GrainWithDocumentTests
         await grain.Begin();
         await Assert.ThrowsAsync<InconsistentStateException>(() => old.Service<Script>().Done);
 
-        await World.UntilAsync(async () => await grain.Read() is ["its"], "The replaced activation remains.");
+        await SiloWorld.UntilAsync(async () => await grain.Read() is ["its"], "The replaced activation remains.");
     }
 
-    private Task<World> StartAsync() => World.StartAsync(Options());
+    private Task<SiloWorld> StartAsync() => SiloWorld.StartAsync(Options());
 
     private WorldOptions Options() => new()
     {

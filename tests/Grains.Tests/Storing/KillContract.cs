@@ -15,7 +15,7 @@ public abstract class KillContract
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     /// <summary>Starts a simulation on the storage backend under test.</summary>
-    private protected abstract Task<World> StartAsync(WorldOptions options);
+    private protected abstract Task<SiloWorld> StartAsync(WorldOptions options);
 
     [Fact]
     public async Task Killed_silo_resumes_automatically_and_refetches_no_durable_block()
@@ -27,7 +27,7 @@ public abstract class KillContract
     public async Task Ban_is_persisted_immediately_and_the_score_decays_while_the_process_is_down()
     {
         ShiftedTime time = new();
-        await using World world = await StartAsync(new WorldOptions { Time = time });
+        await using SiloWorld world = await StartAsync(new WorldOptions { Time = time });
         await world.AddAsync(ScriptedPeer.Honest("lying"));
         for (ulong number = 1; number <= 3; number++) await world.Peer("lying").ReportHashMismatch(PeerMessages.Lie(number));
         PeerReport before = await world.Peer("lying").GetReport();
@@ -56,7 +56,7 @@ public abstract class KillContract
     private async Task KillAndContinueAsync(int round)
     {
         Random random = Seeds.Create(round);
-        await using World world = await StartAsync(
+        await using SiloWorld world = await StartAsync(
             new WorldOptions { Peers = new PeerPolicyOptions { Rate = 200, Burst = 60, LearnsRate = false } });
         ScriptedPeer[] peers =
         [

@@ -5,5 +5,5 @@ namespace OpSync.Grains.Tests.Storing;
 /// <summary>Kill tests on a data directory.</summary>
 public sealed class KillTests : KillContract
 {
-    private protected override Task<World> StartAsync(WorldOptions options) => World.StartAsync(options);
+    private protected override Task<SiloWorld> StartAsync(WorldOptions options) => SiloWorld.StartAsync(options);
 }

@@ -9,10 +9,10 @@ namespace OpSync.Grains.Tests.Storing;
 [Long]
 public sealed class PostgresKillTests(PostgresKillTests.Server shared) : KillContract, IClassFixture<PostgresKillTests.Server>
 {
-    private protected override async Task<World> StartAsync(WorldOptions options)
+    private protected override async Task<SiloWorld> StartAsync(WorldOptions options)
     {
         Skip.Unless(PostgresServer.Obstacle is null, PostgresServer.Obstacle ?? "");
-        return await World.StartAsync(
+        return await SiloWorld.StartAsync(
             options with
             {
                 Postgres =

@@ -27,7 +27,7 @@ public sealed class PostgresOutageTests
             RetryTime = TimeSpan.FromSeconds(1),
             PageLength = 250,
         };
-        await using World world = await World.StartAsync(new WorldOptions { Postgres = postgres });
+        await using SiloWorld world = await SiloWorld.StartAsync(new WorldOptions { Postgres = postgres });
         ScriptedPeer[] peers = [ScriptedPeer.Honest("honest-1"), ScriptedPeer.Honest("honest-2")];
         ResponseGate tap = new(Last - 100);
         foreach (ScriptedPeer peer in peers) peer.Tap = tap;
@@ -35,14 +35,14 @@ public sealed class PostgresOutageTests
         string range = await world.PostAsync(First, Last);
         foreach (int enough in (int[])[60, 250])
         {
-            await World.UntilAsync(
+            await SiloWorld.UntilAsync(
                 () => Task.FromResult(world.Store.Durable.Count >= enough),
                 () => $"{world.Store.Durable.Count} blocks are durable, {enough} never were.");
             if (outage == "freeze")
             {
                 await server.FreezeAsync(on: true);
                 tap.Open(200);   // so that there are blocks to store
-                await World.UntilAsync(() => SaysSoAsync(world, range), "The database outage was not reported.");
+                await SiloWorld.UntilAsync(() => SaysSoAsync(world, range), "The database outage was not reported.");
                 await server.FreezeAsync(on: false);
             }
             else
@@ -64,7 +64,7 @@ public sealed class PostgresOutageTests
     /// Returns whether the outage is reported, either in the range's status or, if a failed write deactivated its grain, as an
     /// exception.
     /// </summary>
-    private static async Task<bool> SaysSoAsync(World world, string range)
+    private static async Task<bool> SaysSoAsync(SiloWorld world, string range)
     {
         const string words = "is unreachable";
         try

@@ -21,7 +21,7 @@ public sealed class PostgresReminderTests
         await using PostgresServer server = await PostgresServer.StartAsync();
         string connection = await server.CreateDatabaseAsync();
         await using NpgsqlDataSource source = NpgsqlDataSource.Create(connection);
-        await using World world = await World.StartAsync(
+        await using SiloWorld world = await SiloWorld.StartAsync(
             new WorldOptions { Postgres = new PostgresOptions { ConnectionString = connection } });
         await world.PostAsync(1, 100);
         Assert.Equal(Reminder, await RemindersAsync(source));
@@ -36,7 +36,7 @@ public sealed class PostgresReminderTests
 
         await world.StartSiloAsync();
 
-        await World.UntilAsync(async () => await RemindersAsync(source) == Reminder, "The chain has no reminder.");
+        await SiloWorld.UntilAsync(async () => await RemindersAsync(source) == Reminder, "The chain has no reminder.");
     }
 
     private static async Task<string> RemindersAsync(NpgsqlDataSource source)

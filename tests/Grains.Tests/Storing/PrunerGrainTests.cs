@@ -20,11 +20,12 @@ public sealed class PrunerGrainTests
     [Fact]
     public async Task Oldest_blocks_beyond_the_retention_policy_are_pruned()
     {
-        await using World world = await World.StartAsync(
+        await using SiloWorld world = await SiloWorld.StartAsync(
             new WorldOptions { Keep = new RetentionPolicy(RetentionUnit.Blocks, 5_500) });
         await FillAsync(world.Store);
         Assert.Equal("5500", (await Keeper(world).Reconcile()).Keep);
-        await World.UntilAsync(async () => (await Keeper(world).Reconcile()).Blocks == 5_500, () => "Too many blocks are kept.");
+        await SiloWorld.UntilAsync(
+            async () => (await Keeper(world).Reconcile()).Blocks == 5_500, () => "Too many blocks are kept.");
         Assert.Equal(new BlockRange(501, Last), Assert.Single(await IslandsAsync(world.Store)).Range);
     }
 
@@ -32,10 +33,10 @@ public sealed class PrunerGrainTests
     [Fact]
     public async Task Size_based_retention_keeps_the_configured_number_of_bytes()
     {
-        await using World world = await World.StartAsync(
+        await using SiloWorld world = await SiloWorld.StartAsync(
             new WorldOptions { Keep = new RetentionPolicy(RetentionUnit.Bytes, 1_000_000) });
         await FillAsync(world.Store, static n => n <= 500 ? 10_000 : 180);
-        await World.UntilAsync(
+        await SiloWorld.UntilAsync(
             async () => (await Keeper(world).Reconcile()).Bytes <= 1_000_000, () => "Too many blocks are kept.");
         Assert.Equal(1_000_000, (await Keeper(world).Reconcile()).Bytes);
     }
@@ -43,11 +44,11 @@ public sealed class PrunerGrainTests
     [Fact]
     public async Task Unreadable_receipts_do_not_prevent_pruning()
     {
-        await using World world = await World.StartAsync(
+        await using SiloWorld world = await SiloWorld.StartAsync(
             new WorldOptions { Keep = new RetentionPolicy(RetentionUnit.Bytes, 1_000_000) });
         world.Store.Receipts = StubProxy.Of<IReceiptStore>(static (_, _) => throw new IOException("They are damaged."));
         await FillAsync(world.Store, static n => n <= 500 ? 10_000 : 180);
-        await World.UntilAsync(
+        await SiloWorld.UntilAsync(
             async () => (await Keeper(world).Reconcile()).Bytes <= 1_000_000, () => "Too many blocks are kept.");
     }
 
@@ -55,18 +56,18 @@ public sealed class PrunerGrainTests
     [Fact]
     public async Task Size_based_pruning_stops_after_3_passes_without_progress_until_the_policy_changes()
     {
-        await using World world = await World.StartAsync(
+        await using SiloWorld world = await SiloWorld.StartAsync(
             new WorldOptions { Keep = new RetentionPolicy(RetentionUnit.Bytes, 1_000_000) });
         world.Store.FindCut = async () => (await IslandsAsync(world.Store))[0].Range.First + 100;
         await FillAsync(world.Store, static _ => 1_000);
-        await World.UntilAsync(
+        await SiloWorld.UntilAsync(
             async () => (await Keeper(world).Reconcile()) is { Pruning: null, Blocks: 5_700 },
             () => "It did not delete three times.");
         for (int look = 0; look < 20; look++) Assert.Equal(5_700, (await Keeper(world).Reconcile()).Blocks);
 
         // A new retention policy is not affected by the stop.
         Change(world, new RetentionPolicy(RetentionUnit.Blocks, 5_500));
-        await World.UntilAsync(
+        await SiloWorld.UntilAsync(
             async () => (await Keeper(world).Reconcile()).Blocks == 5_500, () => "The new rule does not count.");
     }
 
@@ -74,7 +75,7 @@ public sealed class PrunerGrainTests
     [Fact]
     public async Task Only_the_new_retention_policy_prunes_if_the_old_one_is_replaced_during_its_evaluation()
     {
-        await using World world = await World.StartAsync();
+        await using SiloWorld world = await SiloWorld.StartAsync();
         await FillAsync(world.Store, static _ => 1_000);
         world.Store.FindCut = () =>
         {
@@ -82,7 +83,7 @@ public sealed class PrunerGrainTests
             return Task.FromResult(900ul);
         };
         Change(world, new RetentionPolicy(RetentionUnit.Bytes, 1_000_000));
-        await World.UntilAsync(
+        await SiloWorld.UntilAsync(
             async () => (await Keeper(world).Reconcile()).Blocks < 6_000, () => "The new rule does not count.");
         Assert.Equal(5_900, (await Keeper(world).Reconcile()).Blocks);
     }
@@ -91,7 +92,7 @@ public sealed class PrunerGrainTests
     public async Task Reloaded_policy_that_deletes_many_blocks_waits_ten_minutes()
     {
         FakeTime time = new();
-        await using World world = await World.StartAsync(new WorldOptions { Time = time });
+        await using SiloWorld world = await SiloWorld.StartAsync(new WorldOptions { Time = time });
         await FillAsync(world.Store, last: 7_000);
 
         Change(world, new RetentionPolicy(RetentionUnit.Blocks, 30));
@@ -101,36 +102,36 @@ public sealed class PrunerGrainTests
         Assert.Equal(7_000, (await Keeper(world).Reconcile()).Blocks);
         time.Advance(TimeSpan.FromMinutes(1));
 
-        await World.UntilAsync(
+        await SiloWorld.UntilAsync(
             async () => await Keeper(world).Reconcile() is { Blocks: 5_001, PendingPruning: null }, "Nothing was pruned.");
 
         Task UntilPendingAsync(string text) =>
-            World.UntilAsync(async () => (await Keeper(world).Reconcile()).PendingPruning == text, $"Not reported: {text}");
+            SiloWorld.UntilAsync(async () => (await Keeper(world).Reconcile()).PendingPruning == text, $"Not reported: {text}");
     }
 
     [Fact]
     public async Task Policy_from_startup_deletes_many_blocks_immediately()
     {
-        await using World world = await World.StartAsync(
+        await using SiloWorld world = await SiloWorld.StartAsync(
             new WorldOptions { Keep = new RetentionPolicy(RetentionUnit.Blocks, 30) });
         await FillAsync(world.Store, last: 7_000);
 
-        await World.UntilAsync(async () => (await Keeper(world).Reconcile()).Blocks == 5_001, "Nothing was pruned.");
+        await SiloWorld.UntilAsync(async () => (await Keeper(world).Reconcile()).Blocks == 5_001, "Nothing was pruned.");
     }
 
     [Fact]
     public async Task Pruning_blocks_that_an_open_range_needs_requires_force()
     {
-        await using World world = await World.StartAsync(new WorldOptions());
+        await using SiloWorld world = await SiloWorld.StartAsync(new WorldOptions());
         await FillAsync(world.Store);
         await world.PostAsync(300, 400, TrustRank.Finalized);   // another branch, and no peers, so the range stays open
 
         PrunePostResult refused = await Keeper(world).Prune(350, force: false);
         Assert.Contains("open range 300 to 400", refused.NeededBy, StringComparison.Ordinal);
         Assert.Equal(new PrunePostResult(299, null), await Keeper(world).Prune(300, force: false));
-        await World.UntilAsync(async () => (await Keeper(world).Reconcile()).Pruning is null, () => "Nothing is deleted.");
+        await SiloWorld.UntilAsync(async () => (await Keeper(world).Reconcile()).Pruning is null, () => "Nothing is deleted.");
         Assert.Equal(new PrunePostResult(50, null), await Keeper(world).Prune(350, force: true));
-        await World.UntilAsync(async () => (await Keeper(world).Reconcile()).Pruning is null, () => "Nothing is deleted.");
+        await SiloWorld.UntilAsync(async () => (await Keeper(world).Reconcile()).Pruning is null, () => "Nothing is deleted.");
         Assert.Equal(new BlockRange(350, Last), Assert.Single(await IslandsAsync(world.Store)).Range);
         Assert.Equal(new PrunePostResult(0, null), await Keeper(world).Prune(350, force: false));
     }
@@ -139,7 +140,7 @@ public sealed class PrunerGrainTests
     [Fact]
     public async Task Blocks_that_a_node_needs_are_kept_on_a_full_disk_and_the_problem_names_the_node()
     {
-        await using World world = await World.StartAsync(
+        await using SiloWorld world = await SiloWorld.StartAsync(
             new WorldOptions { Keep = new RetentionPolicy(RetentionUnit.Blocks, 5_500) });
         await using ScriptedEngine engine = new(TestChain.Right.Spec);
         INodeGrain node = world.Grains.GetNode("replica");
@@ -151,37 +152,38 @@ public sealed class PrunerGrainTests
             Url = engine.Url.ToString(),
             JwtSecret = engine.JwtSecret,
         });
-        await World.UntilAsync(async () => (await node.GetReport())?.Head is not null, "The node reports no head.");
+        await SiloWorld.UntilAsync(async () => (await node.GetReport())?.Head is not null, "The node reports no head.");
         await FillAsync(world.Store);
         world.Store.Full = "No room.";
-        await World.UntilAsync(
+        await SiloWorld.UntilAsync(
             async () => (await Keeper(world).Reconcile()).Problem!.Contains(
                 "node replica, which is at block 0", StringComparison.Ordinal),
             "The cause of the full disk was not reported.");
         Assert.Equal(6_000, (await Keeper(world).Reconcile()).Blocks);
 
         await world.Grains.GetNodeRegistry().Remove("replica");
-        await World.UntilAsync(async () => (await Keeper(world).Reconcile()).Blocks == 5_500, () => "Too many blocks are kept.");
+        await SiloWorld.UntilAsync(
+            async () => (await Keeper(world).Reconcile()).Blocks == 5_500, () => "Too many blocks are kept.");
         Assert.Equal("No room.", (await Keeper(world).Reconcile()).Problem);
     }
 
     [Fact]
     public async Task Full_store_reports_its_problem_until_space_is_free()
     {
-        await using World world = await World.StartAsync(new WorldOptions());
+        await using SiloWorld world = await SiloWorld.StartAsync(new WorldOptions());
         world.Store.Full = "No room, free some.";
         Assert.Equal("No room, free some.", (await Keeper(world).Reconcile()).Problem);
         world.Store.Full = null;
         Assert.Null((await Keeper(world).Reconcile()).Problem);
     }
 
-    private static void Change(World world, RetentionPolicy keep)
+    private static void Change(SiloWorld world, RetentionPolicy keep)
     {
         ServedChain chain = world.Service<ChainRegistry>().Get(TestChain.Id);
         chain.Reload(chain.Spec, chain.Options with { Retention = keep });
     }
 
-    private static IPrunerGrain Keeper(World world) => world.Grains.GetPruner(TestChain.Id);
+    private static IPrunerGrain Keeper(SiloWorld world) => world.Grains.GetPruner(TestChain.Id);
 
     private static async Task<IReadOnlyList<BlockRun>> IslandsAsync(IBlockStore store) =>
         await store.GetIslandsAsync(new BlockRange(0, long.MaxValue), TrustRank.None, Token);

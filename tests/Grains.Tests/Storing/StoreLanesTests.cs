@@ -56,9 +56,9 @@ public sealed class StoreLanesTests : IAsyncLifetime
         else if (failure == "slow") _broken.Hold();
         else _broken.Broken = "The payload file is gone.";
         Enqueue(TestChain.Id, 1);
-        await World.UntilAsync(() => Task.FromResult(_broken.AppendsTried > 0), "The writer does not begin.");
+        await SiloWorld.UntilAsync(() => Task.FromResult(_broken.AppendsTried > 0), "The writer does not begin.");
         Enqueue(OtherId, 1);
-        await World.UntilAsync(() => Task.FromResult(_well.Durable.Count == 1), "The other chain waits.");
+        await SiloWorld.UntilAsync(() => Task.FromResult(_well.Durable.Count == 1), "The other chain waits.");
         Assert.Empty(_broken.Durable);
     }
 
@@ -73,10 +73,10 @@ public sealed class StoreLanesTests : IAsyncLifetime
         int taken = Enumerable.Range(1, 64).Count(n => TryHandOver((ulong)n));
         Assert.Equal(_budget.Capacity / 8 / size, taken);
         Enqueue(OtherId, 1);
-        await World.UntilAsync(() => Task.FromResult(_well.Durable.Count == 1), "The other chain waits.");
+        await SiloWorld.UntilAsync(() => Task.FromResult(_well.Durable.Count == 1), "The other chain waits.");
 
         _broken.Full = null;
-        await World.UntilAsync(() => Task.FromResult(TryHandOver(64)), "The chain does not get its room back.");
+        await SiloWorld.UntilAsync(() => Task.FromResult(TryHandOver(64)), "The chain does not get its room back.");
 
         bool TryHandOver(ulong number)
         {
@@ -126,11 +126,11 @@ public sealed class StoreLanesTests : IAsyncLifetime
     {
         _broken.Broken = "The payload file is gone.";
         Enqueue(TestChain.Id, 1);
-        await World.UntilAsync(() => Task.FromResult(_budget.Used == 0), "They were never released.");
+        await SiloWorld.UntilAsync(() => Task.FromResult(_budget.Used == 0), "They were never released.");
         Assert.False(_writer.IsQueued(TestChain.Id, TestChain.Right.HashAt(1)));
         _broken.Broken = null;
         Enqueue(TestChain.Id, 1);
-        await World.UntilAsync(() => Task.FromResult(_broken.Durable.Count == 1), "The writer did not resume.");
+        await SiloWorld.UntilAsync(() => Task.FromResult(_broken.Durable.Count == 1), "The writer did not resume.");
     }
 
     private TestStore Open(ChainSpec chain)

@@ -131,7 +131,7 @@ public sealed class StoreQueueTests : IAsyncDisposable
     }
 
     private static Task UntilAsync(Func<bool> isSo) =>
-        World.UntilAsync(() => Task.FromResult(isSo()), "The writer does not get there.");
+        SiloWorld.UntilAsync(() => Task.FromResult(isSo()), "The writer does not get there.");
 
     /// <param name="group">Jobs that are queued before the writer starts.</param>
     private Task StartAsync(StoreWriterOptions? options = null, params StoreJob[] group)

@@ -15,7 +15,7 @@ public sealed class StoreWriterTests
     [Fact]
     public async Task Blocks_that_wait_for_a_slow_store_are_committed_in_large_groups()
     {
-        await using World world = await World.StartAsync();
+        await using SiloWorld world = await SiloWorld.StartAsync();
         await world.AddAsync(ScriptedPeer.Honest("honest-1"), ScriptedPeer.Honest("honest-2"));
         world.Store.Hold();
         string range = await world.PostAsync(First, Last);
@@ -39,7 +39,7 @@ public sealed class StoreWriterTests
     [Fact]
     public async Task Nothing_counts_as_stored_before_its_commit_returned()
     {
-        await using World world = await World.StartAsync();
+        await using SiloWorld world = await SiloWorld.StartAsync();
         await world.AddAsync(ScriptedPeer.Honest("honest"));
         world.Store.Hold();
         string range = await world.PostAsync(First, 100);
@@ -58,7 +58,7 @@ public sealed class StoreWriterTests
     [Fact]
     public async Task Full_disk_stalls_the_range_and_loses_nothing()
     {
-        await using World world = await World.StartAsync();
+        await using SiloWorld world = await SiloWorld.StartAsync();
         await world.AddAsync(ScriptedPeer.Honest("honest"));
         world.Store.Full = "The disk is full: free 1 GiB below /data.";
         string range = await world.PostAsync(First, 300);
@@ -78,7 +78,7 @@ public sealed class StoreWriterTests
     [Fact]
     public async Task Silo_killed_on_a_full_disk_refetches_only_non_durable_blocks()
     {
-        await using World world = await World.StartAsync();
+        await using SiloWorld world = await SiloWorld.StartAsync();
         await world.AddAsync(ScriptedPeer.Honest("honest"));
         string before = await world.PostAsync(201, 300);
         await world.EndAsync(before);
@@ -99,7 +99,7 @@ public sealed class StoreWriterTests
     [Fact]
     public async Task Range_of_stored_blocks_completes_without_refetching_after_raising_their_rank_fails_once()
     {
-        await using World world = await World.StartAsync();
+        await using SiloWorld world = await SiloWorld.StartAsync();
         await world.AddAsync(ScriptedPeer.Honest("honest"));
         await world.EndAsync(await world.PostAsync(First, 50, TrustRank.Caller));
         int asked = world.ScriptedPeers.Log.Length;

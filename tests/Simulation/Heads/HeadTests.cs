@@ -18,7 +18,7 @@ public sealed class HeadTests
     private static readonly Address Signer = new(Enumerable.Repeat((byte)1, Address.Size).ToArray());
     private static readonly GatewaySourceConfig Source = new("http://127.0.0.1:1/", SourceKind.OpNode, []);
 
-    private World _world = Follow(new FollowOptions { Signer = Signer });
+    private GrainWorld _world = Follow(new FollowOptions { Signer = Signer });
 
     private IHeadGrain Heads => _world.Grains.GetHeads(Scenario.ChainId);
 
@@ -224,7 +224,7 @@ public sealed class HeadTests
         Assert.Contains("no answer", Report.Text, StringComparison.Ordinal);
     }
 
-    private static World Follow(FollowOptions following) => new(Plan with { Following = following });
+    private static GrainWorld Follow(FollowOptions following) => new(Plan with { Following = following });
 
     private static L2BlockRef RefOf(ulong number, ulong fork = 0) =>
         new(Id(number, fork), Chain.Parent(number, fork), Chain.Block(number).Timestamp, null, 0);

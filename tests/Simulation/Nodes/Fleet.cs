@@ -10,7 +10,7 @@ internal static class Fleet
 {
     public static byte[] Secret { get; } = [.. Enumerable.Range(1, 32).Select(static i => (byte)i)];
 
-    extension(World world)
+    extension(GrainWorld world)
     {
         public IFleetGrain Turn => world.Grains.GetFleet();
 
@@ -45,7 +45,7 @@ internal static class Fleet
 /// <summary>The link from one instance of an HA pair to the other.</summary>
 internal sealed class PairLine : IPairLink
 {
-    public World? To { get; set; }
+    public GrainWorld? To { get; set; }
 
     public bool IsCut { get; set; }
 

@@ -8,21 +8,21 @@ namespace OpSync.Simulation.Nodes;
 public sealed class PairTests
 {
     private readonly PairLine _there = new(), _back = new();
-    private readonly World _one, _other;
+    private readonly GrainWorld _one, _other;
 
     public PairTests()
     {
-        _back.To = _one = new World(Plan with { Pair = _there });
-        _there.To = _other = new World(Plan with { Pair = _back }, beside: _one);
+        _back.To = _one = new GrainWorld(Plan with { Pair = _there });
+        _there.To = _other = new GrainWorld(Plan with { Pair = _back }, beside: _one);
 
         // Instance IDs are normally random and determine which instance is first, so fix them.
         _one.Disk.Put(SimSilo.IdOf(_one.Grains.GetPair()), 1, """{"Id":"1","Decisions":[]}"""u8.ToArray());
         _other.Disk.Put(SimSilo.IdOf(_other.Grains.GetPair()), 1, """{"Id":"2","Decisions":[]}"""u8.ToArray());
         // as the health monitor does
-        foreach (World world in Both) world.Wait(world.Grains.GetPair().ExchangeStatus("All is well.", []));
+        foreach (GrainWorld world in Both) world.Wait(world.Grains.GetPair().ExchangeStatus("All is well.", []));
     }
 
-    private World[] Both => [_one, _other];
+    private GrainWorld[] Both => [_one, _other];
 
     private bool IsCut
     {
@@ -118,7 +118,7 @@ public sealed class PairTests
             {
                 (int instance, int command, string node) = (random.Next(2), random.Next(6), random.Next(2) == 0 ? "a" : "b");
                 int seconds = random.GetItems([0, 0, 1, 3, 15], 1)[0];
-                World world = Both[instance];
+                GrainWorld world = Both[instance];
                 if (command < 2) world.Wait(world.Turn.PauseAll(DateTimeOffset.MaxValue, $"{command}"));
                 else if (command == 2) world.Wait(world.Turn.ResumeAll());
                 else world.Pause(node, command == 3);
@@ -144,7 +144,7 @@ public sealed class PairTests
     [InlineData(10, 1)]
     public void Removed_node_does_not_return_when_the_other_instance_drops_its_file_entry(int secondsUnsaved, int remover)
     {
-        (World one, World other) = (Both[remover], Both[1 - remover]);
+        (GrainWorld one, GrainWorld other) = (Both[remover], Both[1 - remover]);
         _one.AddNode("a");
         _one.Pass(secondsUnsaved);
         _one.AddNode("a", isConfigured: true);
@@ -162,7 +162,7 @@ public sealed class PairTests
         other.AddNode("a");
         AreAtBoth(false, null);
 
-        static void DropEntry(World world) => world.AddNode("a");   // as a reload does for a node that a command added
+        static void DropEntry(GrainWorld world) => world.AddNode("a");   // as a reload does for a node that a command added
     }
 
     /// <summary>
@@ -191,7 +191,7 @@ public sealed class PairTests
     [InlineData(1)]
     public void Rolling_restart_on_one_instance_is_visible_to_the_other(int which)
     {
-        (World one, World other) = (Both[which], Both[1 - which]);
+        (GrainWorld one, GrainWorld other) = (Both[which], Both[1 - which]);
         one.AddNode("a");
         AreAtBoth(false, null);
         RollingRestartPost post = new() { Command = "first", Drain = 0, Settle = 0 };
@@ -212,7 +212,7 @@ public sealed class PairTests
     public void Rolling_restarts_begun_on_both_instances_during_a_partition_take_out_only_one_node(int drain)
     {
         IsCut = true;
-        foreach (World world in Both)
+        foreach (GrainWorld world in Both)
         {
             world.AddNode("a");
             Assert.Null(
@@ -253,7 +253,7 @@ public sealed class PairTests
     [Fact]
     public void Pair_messages_are_ignored_when_no_pair_is_configured()
     {
-        World alone = Start();
+        GrainWorld alone = Start();
         Assert.Null(alone.Wait(alone.Grains.GetPair().Exchange(new PairSyncMessage { Run = "1" })));
         Assert.Null(alone.Wait(alone.Grains.GetPair().ExchangeStatus("", [])));
     }

@@ -6,7 +6,7 @@ namespace OpSync.Simulation.Nodes;
 /// <summary>Tests pausing and resuming one node and the whole fleet.</summary>
 public sealed class PauseTests
 {
-    private readonly World _world = Start();
+    private readonly GrainWorld _world = Start();
 
     public PauseTests() => _world.AddNode("a");
 

@@ -9,7 +9,7 @@ namespace OpSync.Simulation.Peers;
 /// <summary>Tests what gets a peer penalized or banned, and that those decisions survive restarts.</summary>
 public sealed class BanTests
 {
-    private World _world = Start(Forked("peer"));
+    private GrainWorld _world = Start(Forked("peer"));
 
     private IPeerGrain Grain => _world.Grains.GetPeer("peer");
 
@@ -151,7 +151,7 @@ public sealed class BanTests
     [InlineData("blocked", true)]
     public void Corrected_chain_rules_lift_a_ban_but_not_an_operator_block(string state, bool stays)
     {
-        _world = new World(Plan with { Peers = [Forked("peer")], ForkMissingFrom = 5 });
+        _world = new GrainWorld(Plan with { Peers = [Forked("peer")], ForkMissingFrom = 5 });
         if (state == "banned") Lie(3);
         else _world.Wait(Grain.Block(null));
         _world.Pass(1);
@@ -167,7 +167,7 @@ public sealed class BanTests
     [Fact]
     public void Legacy_state_without_chain_rules_keeps_its_ban_until_the_next_rules_change()
     {
-        _world = new World(Plan with { Peers = [Forked("peer")], ForkMissingFrom = 5 });
+        _world = new GrainWorld(Plan with { Peers = [Forked("peer")], ForkMissingFrom = 5 });
         _world.Time.Set = new DateTimeOffset(2026, 1, 1, 1, 0, 0, TimeSpan.Zero) - _world.Now;
         _world.Disk.Put(SimSilo.IdOf(Grain), 1, """
             {"Addresses":["/ip4/192.0.2.1/tcp/9003"],"Chains":[10],"Configured":false,"KeptOutFrom":["192.0.2.1"],"Epoch":1,

@@ -9,7 +9,7 @@ namespace OpSync.Simulation.Peers;
 /// </summary>
 public sealed class ClusterRecordTests
 {
-    private readonly World _world = new(Plan with { Access = new BlocklistOptions { BlockedNetworksMax = 3 } });
+    private readonly GrainWorld _world = new(Plan with { Access = new BlocklistOptions { BlockedNetworksMax = 3 } });
 
     private IClusterGrain Cluster => _world.Grains.GetCluster();
 

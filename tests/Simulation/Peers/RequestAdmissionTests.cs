@@ -26,7 +26,7 @@ public sealed class RequestAdmissionTests
         PeerPolicyOptions options = how == "few tokens" ? new() { Burst = 2 }
             : how == "few at a time" ? new() { InFlightStart = 1, InFlightMax = 1 } : new();
         PeerPlan peer = Honest("peer") with { Chains = how == "other chain" ? [11] : null };
-        World world = new(Plan with { Peers = [peer], PeerOptions = options });
+        GrainWorld world = new(Plan with { Peers = [peer], PeerOptions = options });
         if (how == "away") world.Disturb(DisturbanceKind.Disconnect, "peer");
         if (how == "blocked") world.Wait(world.Grains.GetPeer("peer").Block(null));
         world.Pass(0.01);
@@ -44,7 +44,7 @@ public sealed class RequestAdmissionTests
     public void Urgent_range_gets_available_capacity_before_a_long_range()
     {
         PeerPolicyOptions options = new() { Rate = 4, Burst = 1, LearnsRate = false, InFlightStart = 16 };
-        World world = new(Plan with { Peers = [Honest("peer")], PeerOptions = options });
+        GrainWorld world = new(Plan with { Peers = [Honest("peer")], PeerOptions = options });
         Assert.Equal((1, 0), (Ask("long", 0), Ask("urgent", 2)));
         world.Pass(0.25);
         Assert.Equal((0, 1), (Ask("long", 0), Ask("urgent", 2)));
@@ -56,7 +56,7 @@ public sealed class RequestAdmissionTests
     [Fact]
     public void Outcomes_are_counted_by_kind_and_a_resent_batch_counts_once()
     {
-        World world = Start(Honest("peer"));
+        GrainWorld world = Start(Honest("peer"));
         FetchOutcome[] outcomes =
         [
             FetchOutcome.Good, FetchOutcome.Good, FetchOutcome.NotFound, FetchOutcome.RateLimited, FetchOutcome.Timeout,
@@ -85,7 +85,7 @@ public sealed class RequestAdmissionTests
     [InlineData(0, true)]   // the sender uses no sequence numbers
     public void Peer_notification_is_applied_unless_a_newer_one_arrived_first(long sequence, bool isBelieved)
     {
-        World world = Start();
+        GrainWorld world = Start();
         world.Wait(world.ChainGrain.PeerChanged(new PeerAvailabilityUpdate("peer", true, 16, Sequence: 1_000_002)));
         world.Wait(world.ChainGrain.PeerChanged(new PeerAvailabilityUpdate("peer", false, 16, Sequence: sequence)));
         Assert.Equal(isBelieved, world.ChainReport.UsablePeerIds is []);
@@ -94,7 +94,7 @@ public sealed class RequestAdmissionTests
     [Fact]
     public void Chain_is_notified_immediately_when_a_peer_changes_its_supported_chains()
     {
-        World world = Start(Honest("peer"));
+        GrainWorld world = Start(Honest("peer"));
         foreach (ulong[] chains in (ulong[][])[[11], [11, Scenario.ChainId]])
         {
             world.Record("peer").Plan = Honest("peer") with { Chains = chains };
@@ -111,7 +111,7 @@ public sealed class RequestAdmissionTests
     [InlineData(true, false)]   // a disconnected peer gets no requests
     public void Peer_is_used_again_after_its_grain_is_deactivated(bool wasAway, bool isChainGone)
     {
-        World world = Start(Honest("peer"));
+        GrainWorld world = Start(Honest("peer"));
         if (wasAway) world.Disturb(DisturbanceKind.Disconnect, "peer");
         world.Pass(1);
         world.Deactivate(world.Grains.GetPeer("peer"));
@@ -124,7 +124,7 @@ public sealed class RequestAdmissionTests
     [Fact]
     public void Added_peer_survives_a_kill_right_after_the_acknowledgment()
     {
-        World world = Start();
+        GrainWorld world = Start();
         world.Add(Honest("peer")).IsKnown = true;
         world.Restart();   // before the service learns the peer's address
         world.Wait(world.ChainGrain.AddPeer("peer", ["somewhere"], configured: false));
@@ -137,7 +137,7 @@ public sealed class RequestAdmissionTests
     [Fact]
     public void Peer_survives_a_kill_after_its_chain_initially_failed_to_persist_it()
     {
-        World world = Start();
+        GrainWorld world = Start();
         world.Add(Honest("peer")).IsKnown = true;
         world.Restart();
         world.Disk.Unwritable.Add("chain");
@@ -154,7 +154,7 @@ public sealed class RequestAdmissionTests
     [Fact]
     public void Link_update_from_another_activation_epoch_is_ignored()
     {
-        World world = Start(Honest("peer"));
+        GrainWorld world = Start(Honest("peer"));
         LinkState away = new(false, "far away", false, [], "");
         Assert.Equal(1, world.Wait(world.Grains.GetPeer("peer").LinkChanged(away, epoch: 0)));
         Assert.True(world.Peer("peer").Connected);
@@ -163,7 +163,7 @@ public sealed class RequestAdmissionTests
     [Fact]
     public void Peer_grain_resuming_from_a_process_pause_rejects_fetches_if_a_newer_activation_took_over()
     {
-        World world = Start(Honest("peer"));
+        GrainWorld world = Start(Honest("peer"));
         Assert.Equal(1, Fetch(world, 1).Accepted);
         world.Disk.Put(SimSilo.IdOf(world.Grains.GetPeer("peer")), 1, """{"Epoch":2}"""u8.ToArray());
         world.Time.Slept += TimeSpan.FromSeconds(6);
@@ -178,6 +178,6 @@ public sealed class RequestAdmissionTests
     private static FetchBatch Order(params ulong[] numbers) =>
         new(new RangeKey(Scenario.ChainId, "test", 1), [.. numbers.Select(static n => new BlockRequest(n, n, false, BlockSize))]);
 
-    private static FetchBatchResult Fetch(World world, params ulong[] numbers) =>
+    private static FetchBatchResult Fetch(GrainWorld world, params ulong[] numbers) =>
         world.Wait(world.Grains.GetPeer("peer").Fetch(Order(numbers)));
 }

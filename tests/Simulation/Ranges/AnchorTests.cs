@@ -19,7 +19,7 @@ public sealed class AnchorTests
     public void Anchor_replaces_a_conflicting_one_only_if_its_trust_rank_is_valid_and_higher(
         TrustRank rank, bool isTaken, bool namesOther)
     {
-        World world = Start();
+        GrainWorld world = Start();
         world.Anchor(400, Configured, Other);
 
         Assert.Equal(new AnchorPostResult(isTaken, namesOther ? Id(400, Other).Hash : null), world.Anchor(400, rank));
@@ -33,7 +33,7 @@ public sealed class AnchorTests
     [InlineData(false)]
     public void Caller_ranked_blocks_take_the_rank_of_an_anchor_that_confirms_them(bool isAnchorFirst)
     {
-        World world = Start(Honest());
+        GrainWorld world = Start(Honest());
         if (isAnchorFirst) world.Anchor(40, Safe);
         world.Completes(world.Post(NewRangePost(1, 60, Caller)));
         if (!isAnchorFirst)
@@ -53,7 +53,7 @@ public sealed class AnchorTests
     [InlineData(true)]   // between the rank update and the check of its result
     public void Block_reported_as_safe_while_non_canonical_gets_the_safe_rank_once_it_becomes_canonical(bool isMeanwhile)
     {
-        World world = Start();
+        GrainWorld world = Start();
         SimStore store = world.Store();
         store.Import(300, 308, Signed);
         store.Import(300, 308, Signed, Other);
@@ -78,7 +78,7 @@ public sealed class AnchorTests
     [InlineData(2, Caller)]
     public void Anchor_that_peers_contradict_fails_the_range_with_both_hashes_and_no_penalty(int peers, TrustRank rank)
     {
-        World world = Start([.. Enumerable.Range(1, peers).Select(static n => Honest($"honest-{n}"))]);
+        GrainWorld world = Start([.. Enumerable.Range(1, peers).Select(static n => Honest($"honest-{n}"))]);
 
         RangeReport report = world.End(world.Post(NewRangePost(300, 400, rank, Nobodys)));
 
@@ -98,7 +98,7 @@ public sealed class AnchorTests
     public void Range_completes_only_if_it_attaches_to_the_given_parent_and_the_result_survives_a_restart(
         ulong fork, RangeState end)
     {
-        World world = Start(Honest());
+        GrainWorld world = Start(Honest());
 
         RangeReport report = world.End(world.Post(NewRangePost(400, 500) with { LowerLink = Id(399, fork), Priority = 4 }));
 
@@ -120,7 +120,7 @@ public sealed class AnchorTests
     [Fact]
     public void Peer_that_contradicts_an_anchor_of_caller_rank_is_not_penalized()
     {
-        World world = Start(Honest(), Forked());
+        GrainWorld world = Start(Honest(), Forked());
         world.Completes(world.Post(NewRangePost(290, 400, Caller)));
         Assert.NotEmpty(world.Record("forked").Lies);
         world.NobodySuffers();
@@ -135,7 +135,7 @@ public sealed class AnchorTests
     [InlineData(Signed, Caller, "post the range with an anchor as an administrator")]
     public void Range_replaces_stored_blocks_unless_they_have_a_higher_rank(TrustRank stands, TrustRank rank, string? advice)
     {
-        World world = Start(Forked());
+        GrainWorld world = Start(Forked());
         world.Store().Import(290, 360, stands);
 
         RangeReport report = world.End(world.Post(NewRangePost(290, 360, rank, Other)));
@@ -152,7 +152,7 @@ public sealed class AnchorTests
     [Fact]
     public void Range_to_the_head_continues_after_a_reorg_without_penalizing_its_only_peer()
     {
-        World world = StartBelowHead(Honest("sequencer"));
+        GrainWorld world = StartBelowHead(Honest("sequencer"));
         string range = world.Post(new RangePost(280, RangePost.ToHead, null, None, null, 0));
         world.Until(range, static r => r.InFlight > 0);
 
@@ -171,7 +171,7 @@ public sealed class AnchorTests
     [InlineData(Signed, "node/a")]
     public void Range_whose_explicit_anchor_is_reorged_out_fails_with_the_reason(TrustRank rank, string? purpose)
     {
-        World world = StartBelowHead();
+        GrainWorld world = StartBelowHead();
         string range = world.Post(NewRangePost(280, 600, rank) with { Purpose = purpose });
         world.Pass(3);
 
@@ -186,9 +186,9 @@ public sealed class AnchorTests
     }
 
     /// <summary>Signed block 600 is stored, and blocks from 300 on can be reorged.</summary>
-    private static World StartBelowHead(params PeerPlan[] peers)
+    private static GrainWorld StartBelowHead(params PeerPlan[] peers)
     {
-        World world = new(Plan with { Chains = [Chain.LeavingFrom(300)], Peers = peers });
+        GrainWorld world = new(Plan with { Chains = [Chain.LeavingFrom(300)], Peers = peers });
         world.Store().Import(600, 600, Signed);
         return world;
     }

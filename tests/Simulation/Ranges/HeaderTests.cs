@@ -13,7 +13,7 @@ public sealed class HeaderTests
     [Fact]
     public void Blocks_below_an_unavailable_height_are_still_stored()
     {
-        World world = Start(Headers with { Lacks = static n => n == Last - 10 });
+        GrainWorld world = Start(Headers with { Lacks = static n => n == Last - 10 });
         string range = world.Post(NewRangePost(First, Last));
 
         RangeReport report = world.Until(range, static r => r.Stored == Last - First);
@@ -30,7 +30,7 @@ public sealed class HeaderTests
     [Fact]
     public void Malicious_peer_is_penalized_for_its_first_invalid_body_at_any_height()
     {
-        World world = Start(Headers);
+        GrainWorld world = Start(Headers);
         string range = world.Post(NewRangePost(First, Last, TrustRank.Finalized));
         world.Until(range, static r => r.HeadersLinked == (long)(Last - First));
 
@@ -50,7 +50,7 @@ public sealed class HeaderTests
     public void Peer_that_serves_few_wrong_or_no_headers_gets_at_most_10_requests_in_10_s_and_is_replaced(
         PeerBehavior manner, int most)
     {
-        World world = Start(Headers with { Name = "poor", Manner = manner, HeadersMax = most });
+        GrainWorld world = Start(Headers with { Name = "poor", Manner = manner, HeadersMax = most });
         string range = world.Post(NewRangePost(First, Last));
         world.Pass(10);
         Assert.InRange(world.Record("poor").Questions.Count, 1, 10);
@@ -63,7 +63,7 @@ public sealed class HeaderTests
     [Fact]
     public void Range_with_gaps_in_its_stored_blocks_fetches_only_the_missing_ones_after_a_restart()
     {
-        World world = Start(Headers with { Lacks = static n => n % 50 == 0 });
+        GrainWorld world = Start(Headers with { Lacks = static n => n % 50 == 0 });
         string range = world.Post(NewRangePost(First, Last));
         world.Until(range, static r => r.Stored == Last - First + 1 - 14);
 

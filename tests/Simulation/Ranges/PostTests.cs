@@ -28,7 +28,7 @@ public sealed class PostTests
     [MemberData(nameof(Refused), DisableDiscoveryEnumeration = true)]
     public void Rejected_range_reports_the_reason_and_is_not_persisted(RangePost post, string reason)
     {
-        World world = Start();
+        GrainWorld world = Start();
         RangePostResult posted = world.Offer(post);
 
         Assert.Null(posted.RangeId);
@@ -40,7 +40,7 @@ public sealed class PostTests
     [Fact]
     public void Range_for_a_chain_without_a_store_is_rejected()
     {
-        World world = Start();
+        GrainWorld world = Start();
         RangePostResult posted = world.Wait(world.Grains.GetChain(11).PostRange(NewRangePost(1, 9)));
         Assert.Equal((null, "Chain 11 is not followed here; add it to the configuration."), (posted.RangeId, posted.Refusal));
     }
@@ -49,7 +49,7 @@ public sealed class PostTests
     [Fact]
     public void Range_too_high_to_exist_by_the_clock_is_accepted_if_a_safe_anchor_is_above_it()
     {
-        World world = Start();
+        GrainWorld world = Start();
         world.Anchor(20_000_100, Safe);
         world.Post(NewRangePost(19_999_990, 20_000_000));
     }
@@ -62,7 +62,7 @@ public sealed class PostTests
     public void Range_that_conflicts_with_a_chain_anchor_is_rejected_unless_it_ranks_higher(
         TrustRank own, TrustRank given, bool isRefused)
     {
-        World world = Start();
+        GrainWorld world = Start();
         world.Anchor(400, own);
         string refusal = $"The chain's own anchor at height 400 is {Id(400).Hash}, of equal or higher rank than the one given.";
         Assert.Equal(isRefused ? refusal : null, world.Offer(NewRangePost(390, 400, given, Other)).Refusal);
@@ -84,7 +84,7 @@ public sealed class PostTests
     public void Open_range_is_reused_if_it_satisfies_the_second_request(
         TrustRank open, TrustRank second, string other, bool isSame)
     {
-        World world = Start();
+        GrainWorld world = Start();
         string first = world.Post(NewRangePost(390, 400, open));
         RangePost post = NewRangePost(390, 400, second);
         RangePostResult posted = world.Offer(other switch
@@ -111,7 +111,7 @@ public sealed class PostTests
     public void Range_syncs_down_from_the_callers_anchor_or_else_the_highest_ranked_trusted_block_above_it(
         ulong last, ulong? named, ulong top, TrustRank rank)
     {
-        World world = Start(Honest());
+        GrainWorld world = Start(Honest());
         world.Store().Import(20_000, 20_010, Signed);
         world.Anchor(100, Configured);
         world.Anchor(200, Safe);
@@ -128,7 +128,7 @@ public sealed class PostTests
     [Fact]
     public void Reposting_an_open_range_updates_and_persists_its_priority_and_preferred_peer()
     {
-        World world = Start();
+        GrainWorld world = Start();
         string id = world.Post(NewRangePost(100, 102) with { Priority = 3, PreferredPeer = "other" });
         world.Post(NewRangePost(100, 102) with { AnyPriority = true });
         Assert.Equal(3, world.Range(id).Priority);
@@ -150,7 +150,7 @@ public sealed class PostTests
     [Fact]
     public void With_256_open_user_ranges_another_is_rejected_until_one_ends_but_an_internal_one_is_not()
     {
-        World world = Start();
+        GrainWorld world = Start();
         string[] open = [.. Enumerable.Range(1, 256).Select(n => world.Post(NewRangePost((ulong)n, (ulong)n)))];
 
         Assert.Equal(
@@ -163,7 +163,7 @@ public sealed class PostTests
     [Fact]
     public void Internal_range_replaces_the_previous_one_of_its_purpose_and_is_not_listed_as_a_user_range()
     {
-        World world = Start();
+        GrainWorld world = Start();
         string ordered = world.Post(NewRangePost(1, 40)), former = Want(40, "head/Chain"), other = Want(40, "node/a");
         Assert.Equal(former, Want(40, "head/Chain"));
 
@@ -188,7 +188,7 @@ public sealed class PostTests
     [Fact]
     public void Range_that_cannot_be_persisted_does_not_run()
     {
-        World world = Start(Honest());
+        GrainWorld world = Start(Honest());
         world.Disk.Unwritable.Add("chain");
         Assert.ThrowsAny<Exception>(() => world.Offer(NewRangePost(1, 40)));
         world.Disk.Unwritable.Clear();
@@ -205,7 +205,7 @@ public sealed class PostTests
     [InlineData(RangeState.Cancelled)]
     public void Range_reports_its_final_state_only_after_persisting_it(RangeState end)
     {
-        World world = end == RangeState.Complete ? Start(Honest()) : Start();
+        GrainWorld world = end == RangeState.Complete ? Start(Honest()) : Start();
         DateTimeOffset? deadline = end == RangeState.DeadlinePassed ? world.Now.AddSeconds(1) : null;
         string range = world.Post(NewRangePost(1, 40) with { Deadline = deadline });
         world.Disk.Unwritable.Add("syncrange");
@@ -228,7 +228,7 @@ public sealed class PostTests
     [Fact]
     public void Range_canceled_while_it_raises_the_trust_rank_of_stored_blocks_stays_canceled()
     {
-        World world = Start(Honest());
+        GrainWorld world = Start(Honest());
         world.Store().Import(1, 40, Signed);
         TaskCompletionSource raised = new();
         world.Store().Raising = raised.Task;

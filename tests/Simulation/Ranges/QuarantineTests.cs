@@ -14,7 +14,7 @@ public sealed class QuarantineTests
 {
     private const ulong Number = 400;
 
-    private readonly World _world = new(Plan with { WriterQueueMax = 2 });
+    private readonly GrainWorld _world = new(Plan with { WriterQueueMax = 2 });
 
     private IBlockGrain Block => _world.Grains.GetBlock(Scenario.ChainId, Number);
 

@@ -12,7 +12,7 @@ public sealed class RangeLifecycleTests
     [InlineData(RangeState.Paused)]
     public void Range_state_survives_a_kill_right_after_the_acknowledgment(RangeState state)
     {
-        World world = Start();
+        GrainWorld world = Start();
         string range = world.Post(NewRangePost(1, 50));
         if (state == RangeState.Paused) Assert.True(world.Wait(world.ChainGrain.PauseRange(range, on: true)));
 
@@ -31,7 +31,7 @@ public sealed class RangeLifecycleTests
     [Fact]
     public void Range_persisted_only_by_the_chain_grain_before_a_crash_can_be_paused()
     {
-        World world = Start();
+        GrainWorld world = Start();
         world.Disk.Unwritable.Add("syncrange");
         Assert.ThrowsAny<OrleansException>(() => world.Offer(NewRangePost(1, 50)));
         world.Restart();
@@ -48,7 +48,7 @@ public sealed class RangeLifecycleTests
     [Fact]
     public void Range_running_after_a_failed_resume_is_not_paused_again_by_a_kill()
     {
-        World world = Start();
+        GrainWorld world = Start();
         string range = world.Post(NewRangePost(1, 50));
         world.Wait(world.ChainGrain.PauseRange(range, on: true));
         world.Disk.Unwritable.Add("syncrange");
@@ -65,7 +65,7 @@ public sealed class RangeLifecycleTests
     [Fact]
     public void Canceled_range_leaves_nothing_in_quarantine()
     {
-        World world = Start(Honest() with { HoldsTo = 299 });
+        GrainWorld world = Start(Honest() with { HoldsTo = 299 });
         string range = world.Post(NewRangePost(1, 300));
         world.Until(range, static r => r.Quarantined == 299);
 
@@ -79,7 +79,7 @@ public sealed class RangeLifecycleTests
     [Fact]
     public void Deactivated_range_can_be_canceled()
     {
-        World world = Start();
+        GrainWorld world = Start();
         string range = world.Post(NewRangePost(1, 300));
         world.Deactivate(world.Grains.GetRange(Scenario.ChainId, range));
 
@@ -92,7 +92,7 @@ public sealed class RangeLifecycleTests
     [Fact]
     public void Deadline_ends_the_range_and_the_reason_survives_a_restart()
     {
-        World world = Start(Honest() with { Lacks = static n => n == 105 });
+        GrainWorld world = Start(Honest() with { Lacks = static n => n == 105 });
         string range = world.Post(NewRangePost(100, 109) with { Deadline = world.Now.AddMinutes(1) });
         world.Pass(30);
         world.Restart();
@@ -110,7 +110,7 @@ public sealed class RangeLifecycleTests
     [Fact]
     public void Late_duplicate_or_unknown_range_message_changes_nothing()
     {
-        World world = Start(Honest());
+        GrainWorld world = Start(Honest());
         string ended = world.Post(NewRangePost(1, 20)), open = world.Post(NewRangePost(5_000, 50_000));
         world.Completes(ended);
         world.Pass(1);
@@ -125,7 +125,7 @@ public sealed class RangeLifecycleTests
     [Fact]
     public void Range_completes_after_the_chain_grain_reactivates_with_the_clock_set_back_an_hour()
     {
-        World world = Start();
+        GrainWorld world = Start();
         string range = world.Post(NewRangePost(1, 20));
         world.Deactivate(world.ChainGrain);
         world.Time.Set = TimeSpan.FromHours(-1);
@@ -137,7 +137,7 @@ public sealed class RangeLifecycleTests
     [Fact]
     public void Range_resumes_after_all_grains_are_deactivated()
     {
-        World world = Start(Honest());
+        GrainWorld world = Start(Honest());
         world.Post(NewRangePost(1, 3_000));
         world.Silo.Deactivate(static _ => true);
         world.Until(() => world.Store().Appended.Count == 3_000);
@@ -146,7 +146,7 @@ public sealed class RangeLifecycleTests
     [Fact]
     public void Joined_silos_are_persisted_and_returned_to_silos_that_join_later()
     {
-        World world = Start();
+        GrainWorld world = Start();
         foreach (string silo in (string[])["a", "b", "a"]) world.Wait(world.ChainGrain.JoinSilo(silo));
         world.Restart();
         Assert.Equal(["a", "b", "c"], world.Wait(world.ChainGrain.JoinSilo("c")).PeerIds);
@@ -155,7 +155,7 @@ public sealed class RangeLifecycleTests
     [Fact]
     public void Block_delayed_by_an_unresponsive_preferred_peer_is_fetched_from_another_without_a_penalty()
     {
-        World world = Start(Scenario.Bad("silent", PeerBehavior.Silent), Honest());
+        GrainWorld world = Start(Scenario.Bad("silent", PeerBehavior.Silent), Honest());
 
         RangeReport report = world.End(world.Post(NewRangePost(100, 100) with { PreferredPeer = "silent" }));
 
@@ -168,7 +168,7 @@ public sealed class RangeLifecycleTests
     [Fact]
     public void Stall_message_suggests_a_wrong_rollup_config_when_no_peer_serves_the_chain()
     {
-        World world = Start(Honest("a") with { Chains = [11] }, Honest("b") with { Chains = [11] });
+        GrainWorld world = Start(Honest("a") with { Chains = [11] }, Honest("b") with { Chains = [11] });
         RangeReport report = world.Until(world.Post(NewRangePost(1, 20)), static r => r.IsStalled);
         Assert.EndsWith("check that rollup.json is for the right chain: its `l2_chain_id` is 10.", report.StallText);
     }

@@ -16,7 +16,7 @@ public sealed class SharingTests
     [MemberData(nameof(Overlapping), DisableDiscoveryEnumeration = true)]
     public void Overlapping_ranges_fetch_each_height_once(RangePost[] posts)
     {
-        World world = Start();
+        GrainWorld world = Start();
         string[] ranges = [.. posts.Select(world.Post)];
         world.Add(Honest());
         world.Completes(ranges);
@@ -33,7 +33,7 @@ public sealed class SharingTests
     [Fact]
     public void Two_overlapping_ranges_do_not_refetch_blocks_that_are_already_stored()
     {
-        World world = Start(Honest());
+        GrainWorld world = Start(Honest());
         world.Store().Import(1, 400, Configured);
         world.Completes(world.Post(NewRangePost(200, 600)), world.Post(NewRangePost(100, 500)));
         Assert.Equal(200, world.Requests);
@@ -42,7 +42,7 @@ public sealed class SharingTests
     [Fact]
     public void Caller_range_completes_when_another_range_takes_over_its_heights_midway()
     {
-        World world = Start(Honest("lacking") with { Lacks = static n => n == 300 });
+        GrainWorld world = Start(Honest("lacking") with { Lacks = static n => n == 300 });
         string caller = world.Post(NewRangePost(1, 400, Caller));
         world.Until(caller, static r => r.InFlight > 0);
         string chain = world.Post(NewRangePost(1, 400));
@@ -57,7 +57,7 @@ public sealed class SharingTests
     [Fact]
     public void Range_with_its_own_anchor_does_not_wait_for_a_range_stalled_above_it()
     {
-        World world = Start(Honest("behind") with { HoldsTo = 300 });
+        GrainWorld world = Start(Honest("behind") with { HoldsTo = 300 });
         string owner = world.Post(NewRangePost(1, 400));
         world.Completes(world.Post(NewRangePost(100, 300)));
 
@@ -71,7 +71,7 @@ public sealed class SharingTests
     [Fact]
     public void Range_completes_within_30_s_alongside_40_overlapping_ranges_whose_anchors_no_peer_has()
     {
-        World world = Start(Honest());
+        GrainWorld world = Start(Honest());
         for (ulong fork = 10; fork < 50; fork++) world.Post(NewRangePost(1, 300, Configured, fork));
         world.Completes(world.Post(NewRangePost(1, 300)));
         Assert.InRange(world.Seconds(), 0, 30);
@@ -80,7 +80,7 @@ public sealed class SharingTests
     [Fact]
     public void Range_waiting_for_an_abandoned_branch_does_not_block_an_internal_range()
     {
-        World world = Start(Forked("sequencer"));
+        GrainWorld world = Start(Forked("sequencer"));
         world.Store().Import(311, 320, Signed);
         world.Until(world.Post(NewRangePost(290, 320)), static r => r.Stall == StallReason.HashMismatch);
 
@@ -96,7 +96,7 @@ public sealed class SharingTests
     [InlineData(RangeState.Cancelled)]
     public void Range_takes_over_from_a_paused_or_canceled_range(RangeState state)
     {
-        World world = Start(Honest());
+        GrainWorld world = Start(Honest());
         string owner = world.Post(NewRangePost(1, 300)), waiting = world.Post(NewRangePost(100, 300));
         world.Until(waiting, static r => r.Stall == StallReason.WaitingForOtherRange);
 
@@ -112,7 +112,7 @@ public sealed class SharingTests
     [Fact]
     public void No_range_waits_for_a_paused_range_that_failed_to_resume()
     {
-        World world = Start(Honest());
+        GrainWorld world = Start(Honest());
         string paused = world.Post(NewRangePost(1, 300));
         world.Wait(world.ChainGrain.PauseRange(paused, on: true));
         world.Disk.Unwritable.Add("chain");
@@ -127,7 +127,7 @@ public sealed class SharingTests
     [Fact]
     public void Range_inherits_the_priority_of_an_urgent_range_that_waits_for_it()
     {
-        World world = Start();
+        GrainWorld world = Start();
         string backfill = world.Post(NewRangePost(1, 500)), urgent = world.Post(NewRangePost(400, 450) with { Priority = 7 });
         Assert.Equal((7, 7), (world.Range(urgent).Priority, world.Range(backfill).Priority));
         world.Wait(world.ChainGrain.CancelRange(urgent));
@@ -137,7 +137,7 @@ public sealed class SharingTests
     [Fact]
     public void Ranges_hit_by_store_errors_do_not_block_others_and_resume_later()
     {
-        World world = Start();
+        GrainWorld world = Start();
         string[] failing = [world.Post(NewRangePost(1, 10)), world.Post(NewRangePost(11, 20))];
         string other = world.Post(NewRangePost(101, 150));
         world.Store().Before = static (_, first) => _ = first < 50 ? throw new IOException("The store is unavailable.") : "";

@@ -9,7 +9,7 @@ namespace OpSync.Simulation.Ranges;
 /// <summary>Tests syncing a chain up to one trusted block. Block 400 is stored.</summary>
 public sealed class TargetTests
 {
-    private readonly World _world = new(Plan with { Following = new FollowOptions() });
+    private readonly GrainWorld _world = new(Plan with { Following = new FollowOptions() });
 
     public TargetTests() => _world.Store().Import(400, 400, Configured);
 

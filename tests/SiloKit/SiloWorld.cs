@@ -29,7 +29,7 @@ namespace OpSync.SiloKit;
 /// Simulates a service: all its silos on their own data directory, with scripted peers instead of a network. Can be killed and
 /// restarted.
 /// </summary>
-internal sealed class World : IAsyncDisposable
+internal sealed class SiloWorld : IAsyncDisposable
 {
     /// <summary>Long enough that a late response on a busy machine causes no retry in tests that count requests.</summary>
     private static readonly TimeSpan GrainCallTimeout = TimeSpan.FromSeconds(10);
@@ -40,13 +40,13 @@ internal sealed class World : IAsyncDisposable
     private readonly WorldOptions _options;
     private readonly PeerIdentity _identity = PeerIdentity.Create(KeyType.Ed25519);
     private readonly List<UnexpectedErrorLog> _mistakes = [];
-    private readonly World? _other;
+    private readonly SiloWorld? _other;
     private DataDirectory? _directory;
     private PostgresDatabase? _database;
     private PostgresBlockStore? _blocks;
     private TestSilos? _silos;
 
-    private World(WorldOptions options, World? other)
+    private SiloWorld(WorldOptions options, SiloWorld? other)
     {
         _options = options;
         _other = other;
@@ -92,9 +92,9 @@ internal sealed class World : IAsyncDisposable
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
-    public static async Task<World> StartAsync(WorldOptions? options = null)
+    public static async Task<SiloWorld> StartAsync(WorldOptions? options = null)
     {
-        World world = new(options ?? new WorldOptions(), other: null);
+        SiloWorld world = new(options ?? new WorldOptions(), other: null);
         await world.OpenStoreAsync();
         world._silos = await TestSilos.StartAsync(world._options, world.Configure);
         return world;
@@ -104,9 +104,9 @@ internal sealed class World : IAsyncDisposable
     /// Starts a second cluster on the same state, blocks and peers, unaware of the first, as if the first were frozen. It must be
     /// disposed first.
     /// </summary>
-    public async Task<World> StartBesideAsync(WorldOptions? options = null)
+    public async Task<SiloWorld> StartBesideAsync(WorldOptions? options = null)
     {
-        World world = new(options ?? new WorldOptions(), other: this);
+        SiloWorld world = new(options ?? new WorldOptions(), other: this);
         await world.OpenStoreAsync();
         world._silos = await TestSilos.StartAsync(world._options, world.Configure);
         return world;

@@ -21,7 +21,7 @@ namespace OpSync.GrainSimulationKit;
 /// <summary>
 /// Runs the production grains with simulated peers, network, clock and disk. The seed determines the whole run.
 /// </summary>
-public sealed class World
+public sealed class GrainWorld
 {
     /// <summary>Origin of the times in a plan. The silo starts 1 second earlier.</summary>
     public static readonly TimeSpan Start = TimeSpan.FromSeconds(1);
@@ -34,7 +34,7 @@ public sealed class World
     /// <param name="beside">
     /// A simulation whose clock this one shares, as the other instance of an HA pair. Neither may restart.
     /// </param>
-    public World(WorldPlan plan, bool keepsCursorWaits = false, int eventsKept = Trace.Usual, World? beside = null)
+    public GrainWorld(WorldPlan plan, bool keepsCursorWaits = false, int eventsKept = Trace.Usual, GrainWorld? beside = null)
     {
         (Plan, ForkMissingFrom) = (plan, plan.ForkMissingFrom);
         Scheduler = beside?.Scheduler ?? new EventScheduler(TimeSpan.Zero);
