@@ -37,7 +37,7 @@ x-op-reth: &op-reth
 
 services:
   opsync:
-    image: opsync:0.2.0
+    image: opsync:0.3.0
     build:
       context: ../..
       dockerfile: deploy/Dockerfile
