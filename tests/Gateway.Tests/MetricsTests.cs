@@ -25,7 +25,7 @@ public sealed class MetricsTests
         await gateway.FillAsync(1, 10);
         await gateway.World.AddAsync(OpSync.SiloKit.ScriptedPeer.Honest("somebody"));
         string text = "";
-        await OpSync.SiloKit.World.UntilAsync(
+        await OpSync.SiloKit.SiloWorld.UntilAsync(
             async () => (text = await gateway.Client.GetStringAsync("/metrics", Token))
                 .Contains($"opsync_chain_blocks{TestGateway.ChainLabels} 10\n", StringComparison.Ordinal),
             () => text);
@@ -52,7 +52,7 @@ public sealed class MetricsTests
         await gateway.PostRangeAsync(1, 2);
 
         string text = "";
-        await OpSync.SiloKit.World.UntilAsync(
+        await OpSync.SiloKit.SiloWorld.UntilAsync(
             async () => (text = await gateway.Client.GetStringAsync("/metrics", Token))
                 .Contains(
                     $"opsync_chain_ranges_stalled{TestGateway.ChainLabels[..^1]},reason=\"noPeers\"}} 1\n",

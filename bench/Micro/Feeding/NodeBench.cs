@@ -13,7 +13,6 @@ using OpSync.Silo.Hosting;
 using OpSync.Storage;
 using OpSync.Sync.Heads;
 using OpSync.Sync.Storing;
-using OpSync.TestKit;
 
 namespace OpSync.Bench.Micro.Feeding;
 

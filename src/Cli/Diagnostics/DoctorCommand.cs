@@ -1,7 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
 using OpSync.Cli.Arguments;
-using OpSync.Cli.Backup;
 using OpSync.Cli.Config;
 using OpSync.Cli.Output;
 using OpSync.Cli.Remote;
@@ -66,7 +65,7 @@ internal static class DoctorCommand
     private static async Task<int> CheckServiceAsync(
         GatewayClient client, bool json, bool isSpecified, CancellationToken cancellationToken)
     {
-        string? file = isSpecified ? null : client.ConfigFile ?? BackupConfig.FindRestored(AmbientConfig.Read().DataDir);
+        string? file = isSpecified ? null : client.ConfigFile ?? RestoredConfig.Find(AmbientConfig.Read().DataDir);
         if (file is not null && !json)
             Terminal.WriteError($"Not checked: the configuration, ports, clock and backfill. To check them, add --config {file}");
         try

@@ -147,15 +147,15 @@ public sealed class SwarmBlocklistTests
         PeerKey key = new(theirs.Id.ToString());
         Assert.Empty(links.Block(key, null, []));
 
-        await OpSync.SiloKit.World.UntilAsync(() => Task.FromResult(!swarm.IsConnected(theirs.Id)), "It is still connected.");
-        await OpSync.SiloKit.World.UntilAsync(() => Task.FromResult(!malicious.IsConnected(ours.Id)), "It does not notice.");
+        await OpSync.SiloKit.SiloWorld.UntilAsync(() => Task.FromResult(!swarm.IsConnected(theirs.Id)), "It is still connected.");
+        await OpSync.SiloKit.SiloWorld.UntilAsync(() => Task.FromResult(!malicious.IsConnected(ours.Id)), "It does not notice.");
         await DialAsync();   // the dialer may finish the handshake before the other side disconnects
         Assert.False(swarm.IsConnected(theirs.Id));
         Assert.Equal(["198.51.100.7"], links.Block(key, null, ["198.51.100.7", "127.0.0.1", "junk"]));
         Assert.False(access.IsAllowed(null, Public));
 
         links.Unblock(key);
-        await OpSync.SiloKit.World.UntilAsync(
+        await OpSync.SiloKit.SiloWorld.UntilAsync(
             async () => (await DialAsync()).IsConnected && swarm.IsConnected(theirs.Id), "It cannot come back.");
 
         ValueTask<DialResult> DialAsync() =>

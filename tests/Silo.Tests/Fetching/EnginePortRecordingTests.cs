@@ -5,7 +5,6 @@ using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Codec.Receipts;
 using OpSync.Contracts.Fetching;
-using OpSync.Contracts.Receipts;
 using OpSync.SimulationKit.Nodes;
 using OpSync.TestKit;
 using Xunit;

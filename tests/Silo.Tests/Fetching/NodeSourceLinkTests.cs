@@ -5,7 +5,6 @@ using OpSync.Contracts;
 using OpSync.Contracts.Fetching;
 using OpSync.Contracts.Nodes;
 using OpSync.Contracts.Peers;
-using OpSync.Contracts.Receipts;
 using OpSync.Silo.Fetching;
 using OpSync.SimulationKit;
 using OpSync.Sync.Fetching;

@@ -29,7 +29,7 @@ public sealed class SourceQuorumTests
             Random random = new(seed);
             int count = random.Next(3, 8), bad = random.Next((count + 1) / 2);
             int names = random.Next(1, 4);   // aliases per faulty source
-            World world = new(random, count + (bad * (names - 1)), i => i < bad * names ? i / names : i);
+            QuorumWorld world = new(random, count + (bad * (names - 1)), i => i < bad * names ? i / names : i);
             for (int i = 0; i < bad * names; i++)
                 world.Sources[i].Manner = i % names == 0 ? (Manner)random.Next(1, 7) : world.Sources[i - 1].Manner;
             Assert.True(world.Run(rounds: 100) <= 40, $"seed {seed}: safe is late");
@@ -44,7 +44,7 @@ public sealed class SourceQuorumTests
     [Fact]
     public void Two_conflicting_sources_hold_safe_and_finalized_below_the_fork_point_and_are_reported()
     {
-        World world = new(new Random(1), 2);
+        QuorumWorld world = new(new Random(1), 2);
         Assert.True(world.Run(rounds: 20) <= 40);
         world.Sources[1].Manner = Manner.Elsewhere;
         world.Run(rounds: 100);
@@ -60,7 +60,7 @@ public sealed class SourceQuorumTests
     [Fact]
     public void Sequencer_breaks_a_tie_between_two_sources()
     {
-        World world = new(new Random(1), 3) { IsSigned = true };
+        QuorumWorld world = new(new Random(1), 3) { IsSigned = true };
         world.Sources[0].Manner = Manner.Silent;
         world.Sources[1].Manner = Manner.Elsewhere;
         Assert.True(world.Run(rounds: 200) <= 40);
@@ -76,7 +76,7 @@ public sealed class SourceQuorumTests
     [InlineData(false)]
     public void Two_aliases_of_a_diverged_source_do_not_outvote_another_source(bool isSigned)
     {
-        World world = new(new Random(1), 3, static i => i / 2) { IsSigned = isSigned };
+        QuorumWorld world = new(new Random(1), 3, static i => i / 2) { IsSigned = isSigned };
         Assert.True(world.Run(rounds: 20) <= 40);
         world.Sources[0].Manner = world.Sources[1].Manner = Manner.Elsewhere;
         ulong late = world.Run(rounds: 200);
@@ -89,7 +89,7 @@ public sealed class SourceQuorumTests
     [Fact]
     public void Source_with_one_unresponsive_alias_still_votes_through_its_other_alias()
     {
-        World world = new(new Random(1), 3, static i => i / 2) { IsSigned = true };
+        QuorumWorld world = new(new Random(1), 3, static i => i / 2) { IsSigned = true };
         world.Sources[0].Manner = Manner.Silent;
         world.Sources[2].Manner = Manner.Elsewhere;
         Assert.True(world.Run(rounds: 200) <= 40);
@@ -104,7 +104,7 @@ public sealed class SourceQuorumTests
     internal void Unresponsive_stalled_or_lagging_source_is_reported_and_does_not_hold_back_the_safe_head(
         Manner manner, SourceHealth standing)
     {
-        World world = new(new Random(1), 2);
+        QuorumWorld world = new(new Random(1), 2);
         world.Run(rounds: 10);
         world.Sources[0].Manner = manner;
         Assert.True(world.Run(rounds: 100) <= 40);
@@ -115,7 +115,7 @@ public sealed class SourceQuorumTests
     [Fact]
     public void Quorum_keeps_the_higher_heads_when_a_source_reports_lower_ones_on_the_next_poll()
     {
-        World world = new(new Random(1), 1);
+        QuorumWorld world = new(new Random(1), 1);
         L2BlockRef old = Block(10, false), final = Block(1_999, false), now = Block(2_000, false);
         world.Votes.OnResponse("0", new SourceHeads(now, now, final), Start);
         world.Votes.OnResponse("0", new SourceHeads(now, old, old), Start + Period);
@@ -126,7 +126,7 @@ public sealed class SourceQuorumTests
     [Fact]
     public void Vote_with_one_source_a_batch_behind_selects_the_lower_safe_head()
     {
-        World world = new(new Random(1), 2);
+        QuorumWorld world = new(new Random(1), 2);
         world.Votes.OnResponse("0", new SourceHeads(Block(600, false), Block(500, false), null), Start);
         world.Votes.OnResponse("1", new SourceHeads(Block(600, false), Block(380, false), null), Start);
         Assert.Equal(Block(380, false), world.Vote().Safe);
@@ -137,7 +137,7 @@ public sealed class SourceQuorumTests
     [InlineData(true)]
     public void Safe_and_finalized_of_a_source_past_a_mismatched_hardfork_count_only_on_a_signed_branch(bool isSigned)
     {
-        World world = new(new Random(1), 1) { IsSigned = isSigned };
+        QuorumWorld world = new(new Random(1), 1) { IsSigned = isSigned };
         SourceHeads heads = new(Block(600, false), Block(500, false), Block(450, false)) { TrustedBefore = 500 };
         world.Votes.OnResponse("0", heads, Start);
         SourceHeads agreed = world.Vote();
@@ -173,13 +173,13 @@ public sealed class SourceQuorumTests
     }
 
     /// <summary>Sources that derive a chain with slightly different lags, and the silo that polls them.</summary>
-    private sealed class World
+    private sealed class QuorumWorld
     {
         private readonly Random _random;
         private readonly AncestryIndex _ancestry = new();
 
         /// <param name="voiceOf">Maps each source to the vote it shares; null if each has its own.</param>
-        public World(Random random, int count, Func<int, int>? voiceOf = null)
+        public QuorumWorld(Random random, int count, Func<int, int>? voiceOf = null)
         {
             _random = random;
             for (ulong n = 1; n < 3_000; n++)
