@@ -14,6 +14,7 @@ namespace OpSync.Gateway.Rpc.Tests;
 /// Two documented deviations are allowed: a block that is not stored is null when selected by hash, and a deposit has nonce 0
 /// while its receipt is unavailable.
 /// </remarks>
+[Long]
 public sealed class DifferentialTests : IAsyncDisposable
 {
     private const ulong Chain = Samples.ChainId;

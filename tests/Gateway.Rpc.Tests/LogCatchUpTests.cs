@@ -9,6 +9,7 @@ using Xunit;
 namespace OpSync.Gateway.Rpc.Tests;
 
 /// <summary>A log consumer eventually holds exactly the canonical logs, regardless of outages.</summary>
+[Long]
 public sealed class LogCatchUpTests : IAsyncDisposable
 {
     private const ulong Last = 900;

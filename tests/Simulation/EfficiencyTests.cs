@@ -1,5 +1,8 @@
+using OpSync.TestKit;
+
 namespace OpSync.Simulation;
 
+[Long]
 public sealed class EfficiencyTests
 {
     [Fact]

@@ -1,10 +1,12 @@
 using OpSync.Sync.Peers;
+using OpSync.TestKit;
 
 namespace OpSync.Simulation;
 
 /// <summary>
 /// Checks that blocks which peers do not have cost little, both for the range that requests them and for other ranges.
 /// </summary>
+[Long]
 public sealed class MissingBlocksTests
 {
     private const ulong Lacking = 15_000;

@@ -4,6 +4,7 @@ using Xunit;
 
 namespace OpSync.Storage.Tests;
 
+[Long]
 public sealed class StoreSimulationTests
 {
     /// <summary>

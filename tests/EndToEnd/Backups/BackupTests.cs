@@ -13,6 +13,7 @@ using Xunit;
 namespace OpSync.EndToEnd.Backups;
 
 /// <summary>Backup, restore and pruning of a running service's data.</summary>
+[Long]
 public sealed class BackupTests(SharedChains chains) : IDisposable
 {
     private readonly TempDirectory _temp = new();
@@ -51,7 +52,6 @@ public sealed class BackupTests(SharedChains chains) : IDisposable
             (long)(await Opsync.RunAsync(["blocks", "verify", .. stored, "--json"])).ExpectExit(0).Json["verified"]!);
     }
 
-    [Long]
     [Fact]
     public async Task Prune_command_deletes_old_blocks_of_a_running_service()
     {
@@ -70,7 +70,6 @@ public sealed class BackupTests(SharedChains chains) : IDisposable
         Assert.True((await service.Http.GetFromJsonAsync<JsonNode>("/readyz", Token))!["ok"]!.GetValue<bool>());
     }
 
-    [Long]
     [Fact]
     public async Task Backup_and_restore_work_through_a_pipe()
     {

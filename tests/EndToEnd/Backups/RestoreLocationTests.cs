@@ -11,6 +11,7 @@ using Xunit;
 namespace OpSync.EndToEnd.Backups;
 
 /// <summary>Where backup and restore find and put files, and who owns them.</summary>
+[Long]
 public sealed class RestoreLocationTests(SharedChains chains) : IDisposable
 {
     private readonly TempDirectory _temp = new();
@@ -109,7 +110,6 @@ public sealed class RestoreLocationTests(SharedChains chains) : IDisposable
         Assert.False(Directory.Exists(_temp["disk"]));
     }
 
-    [Long]
     [Theory]
     [InlineData("backup", """ "nodes": [ { "jwtSecret": "${UNSET}/jwt.hex" } ] """)]
     [InlineData("backup", """ "p2p": { "key": "${UNSET}/identity.key" } """)]
@@ -144,7 +144,6 @@ public sealed class RestoreLocationTests(SharedChains chains) : IDisposable
         Assert.False(Directory.Exists(_temp["backup"]));
     }
 
-    [Long]
     [Theory]
     [InlineData("10", "disk/op", false)]
     [InlineData("10", "disk/op", true)]

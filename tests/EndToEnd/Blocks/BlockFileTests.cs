@@ -14,6 +14,7 @@ namespace OpSync.EndToEnd.Blocks;
 /// <summary>
 /// Block export and import through symlinks, pipes and compressed files, and in the execution clients' RLP format.
 /// </summary>
+[Long]
 public sealed class BlockFileTests(SharedChains chains) : IDisposable
 {
     private readonly TempDirectory _temp = new();
@@ -162,7 +163,6 @@ public sealed class BlockFileTests(SharedChains chains) : IDisposable
         (await Opsync.RunAsync(export)).ExpectExit(0);
     }
 
-    [Long]
     [Fact]
     public async Task Export_can_be_piped_into_import_by_a_shell()
     {

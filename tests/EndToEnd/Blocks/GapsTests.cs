@@ -12,6 +12,7 @@ using Xunit;
 namespace OpSync.EndToEnd.Blocks;
 
 /// <summary>Gaps between stored blocks are found and backfilled, and pruning first reports what it deletes.</summary>
+[Long]
 public sealed class GapsTests(SharedChains chains)
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;

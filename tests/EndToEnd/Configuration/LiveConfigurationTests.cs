@@ -13,6 +13,7 @@ using Xunit;
 namespace OpSync.EndToEnd.Configuration;
 
 /// <summary>Configuration hot reload does not disturb a running service's clients.</summary>
+[Long]
 public sealed class LiveConfigurationTests : IDisposable
 {
     private static int Changes => Rounds.Of(250, 1_000);
@@ -71,7 +72,6 @@ public sealed class LiveConfigurationTests : IDisposable
         foreach (ScriptedEngine engine in _engines) await engine.DisposeAsync();
     }
 
-    [Long]
     [Fact]
     public async Task Hardfork_time_in_a_rollup_file_takes_effect_without_a_restart()
     {
@@ -101,7 +101,6 @@ public sealed class LiveConfigurationTests : IDisposable
         static bool HasTime(string text) => text.Contains($"{Time}", StringComparison.Ordinal);
     }
 
-    [Long]
     [Fact]
     public async Task Second_start_on_a_used_port_reports_already_running_only_for_the_same_database()
     {
@@ -123,7 +122,6 @@ public sealed class LiveConfigurationTests : IDisposable
     }
 
     /// <summary>A client reads its secret at startup, so it expects the previous one until it is restarted.</summary>
-    [Long]
     [Fact]
     public async Task Clients_are_driven_before_and_after_they_load_a_rotated_secret()
     {
@@ -151,7 +149,6 @@ public sealed class LiveConfigurationTests : IDisposable
     /// <summary>
     /// Half of the fleet is removed and added again while keys and certificates change. The other clients must not fall behind.
     /// </summary>
-    [Long]
     [Fact]
     public async Task Twenty_clients_stay_at_the_tip_while_config_reloads_remove_and_re_add_twenty_others()
     {
@@ -208,7 +205,6 @@ public sealed class LiveConfigurationTests : IDisposable
     }
 
     /// <summary>Previous configurations are not retained in memory.</summary>
-    [Long]
     [Fact]
     public async Task Peak_memory_grows_by_less_than_48_MiB_over_hundreds_of_config_reloads()
     {

@@ -8,6 +8,7 @@ using Xunit;
 namespace OpSync.EndToEnd.Fetching;
 
 /// <summary>Processes that find each other by discovery and exchange blocks over the execution clients' protocol.</summary>
+[Long]
 public sealed class NetworkTests(SharedChains chains) : IDisposable
 {
     private readonly TempDirectory _temp = new();
@@ -43,7 +44,6 @@ public sealed class NetworkTests(SharedChains chains) : IDisposable
         Assert.Equal("complete", (string)done["result"]!);
     }
 
-    [Long]
     [Fact]
     public async Task Service_discovers_another_by_its_ENR_and_reconnects_after_a_restart()
     {

@@ -9,6 +9,7 @@ using Xunit;
 namespace OpSync.EndToEnd.Fetching;
 
 /// <summary>Error reporting and behavior of <c>opsync sync</c> when something goes wrong.</summary>
+[Long]
 public sealed class SyncFailureTests(SharedChains chains) : IAsyncLifetime
 {
     private readonly TempDirectory _temp = new();
@@ -24,7 +25,6 @@ public sealed class SyncFailureTests(SharedChains chains) : IAsyncLifetime
         return ValueTask.CompletedTask;
     }
 
-    [Long]
     [Fact]
     public async Task Wrong_anchor_is_reported_as_a_mismatch_with_both_hashes_and_no_peer_is_penalized()
     {
@@ -52,7 +52,6 @@ public sealed class SyncFailureTests(SharedChains chains) : IAsyncLifetime
         Assert.All(json["peers"]!.AsArray(), static p => Assert.Equal((0L, 0L), ((long)p!["rejected"]!, (long)p["malformed"]!)));
     }
 
-    [Long]
     [Fact]
     public async Task Missing_hardfork_time_is_reported_without_peer_penalties_and_sync_succeeds_once_it_is_set()
     {
@@ -79,7 +78,6 @@ public sealed class SyncFailureTests(SharedChains chains) : IAsyncLifetime
         (await Opsync.RunAsync(sync)).ExpectExit(0);
     }
 
-    [Long]
     [Fact]
     public async Task Unusable_peers_are_reported_and_the_others_complete_the_range()
     {
@@ -120,7 +118,6 @@ public sealed class SyncFailureTests(SharedChains chains) : IAsyncLifetime
         Assert.All(peers.Values, p => Assert.Equal((0L, 0L), ((long)p["rejected"]!, (long)p["malformed"]!)));
     }
 
-    [Long]
     [Fact]
     public async Task Sync_ends_incomplete_and_lists_the_missing_heights_when_no_peer_has_them()
     {
@@ -166,7 +163,6 @@ public sealed class SyncFailureTests(SharedChains chains) : IAsyncLifetime
         if (count.ExitCode == 0) Assert.Equal(0, (long)count.Json["blocks"]!);
     }
 
-    [Long]
     [Fact]
     public async Task Import_needs_an_anchor_unless_it_links_to_a_stored_child_block()
     {
@@ -189,7 +185,6 @@ public sealed class SyncFailureTests(SharedChains chains) : IAsyncLifetime
         Assert.Equal(6, (long)verify.ExpectExit(0).Json["verified"]!);
     }
 
-    [Long]
     [Fact]
     public async Task Range_left_open_by_a_wrong_anchor_does_not_block_the_next_range()
     {

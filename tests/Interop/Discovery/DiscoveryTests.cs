@@ -5,11 +5,13 @@ using OpSync.Codec.Primitives;
 using OpSync.Codec.Secp256k1;
 using OpSync.Devp2p.Discovery;
 using OpSync.Devp2p.Records;
+using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.Interop.Discovery;
 
 /// <summary>Discovery against ChainSafe's discv5 implementation.</summary>
+[Long]
 public sealed class DiscoveryTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;

@@ -1,10 +1,12 @@
 using OpSync.Storage.Postgres;
 using OpSync.StorageCrashHost;
 using OpSync.Sync.Storing;
+using OpSync.TestKit;
 
 namespace OpSync.Storage.Tests.Postgres;
 
 /// <summary>One chain, on PostgreSQL.</summary>
+[Long]
 public sealed class PostgresOneChainTests : OneChainContract
 {
     private PostgresOptions? _options;

@@ -9,6 +9,7 @@ using Xunit;
 namespace OpSync.Storage.Tests.Postgres;
 
 /// <summary>A chain's cached runs match a scan of its rows under any mix of concurrent writers.</summary>
+[Long]
 public sealed class PostgresRunsTests : IAsyncLifetime
 {
     private const ulong Heights = 90;   // six pages
