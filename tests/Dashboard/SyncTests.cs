@@ -11,7 +11,7 @@ namespace OpSync.Dashboard;
 public sealed class SyncTests(Browser browser, DemoChain demo)
 {
     /// <summary>Blocks per second requested from one peer, slow enough to observe a range in progress.</summary>
-    private const string PeerRate = "60";
+    private const string PeerRate = "15";
 
     [Fact]
     public async Task Ranges_posted_on_the_dashboard_complete_despite_a_malicious_peer()
