@@ -31,8 +31,7 @@ public sealed class TlsTests(ClusterFixture fixture) : IDisposable
         Assert.Equal(first, await certificates.ShownAtAsync(deployment.GatewayPort));
         certificates.Renew();
         Assert.NotEqual(first, certificates.Current.SerialNumber);
-        await TestTime.UntilAsync(
-            () => certificates.ShownAtAsync(deployment.GatewayPort), shown => shown == certificates.Current.SerialNumber);
+        await certificates.UntilShownAtAsync(deployment.GatewayPort);
 
         // A silo that starts now has only the new certificate, and the others have connections made with the old one.
         await deployment.Silos[1].StopAsync();

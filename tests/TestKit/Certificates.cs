@@ -59,6 +59,21 @@ internal sealed class Certificates : IDisposable
         return signed.CopyWithPrivateKey(key);
     }
 
+    /// <summary>Waits until a silo presents the current certificate.</summary>
+    public Task UntilShownAtAsync(int port) => TestTime.UntilAsync(
+        async () =>
+        {
+            try
+            {
+                return await ShownAtAsync(port);
+            }
+            catch (IOException e)
+            {
+                return e.Message;   // the silo ends a handshake that is too slow
+            }
+        },
+        shown => shown == Current.SerialNumber);
+
     /// <summary>Connects to a silo as a member.</summary>
     /// <returns>The serial number of its certificate.</returns>
     public async Task<string> ShownAtAsync(int port)

@@ -182,7 +182,7 @@ public sealed class LiveConfigurationTests : IDisposable
             certificates.Renew();
             Save(_config[..^10]);
             await UntilTroubleAsync(service, token, "configurationMistake");
-            await TestTime.UntilAsync(() => certificates.ShownAtAsync(gatewayPort), s => s == certificates.Current.SerialNumber);
+            await certificates.UntilShownAtAsync(gatewayPort);
             await sequencer.GrowAsync(3);
 
             // Returning clients must not delay the others. They hang until the chain has grown, and are then restarted.

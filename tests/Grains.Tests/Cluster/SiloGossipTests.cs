@@ -7,6 +7,7 @@ using OpSync.Silo.Chains;
 using OpSync.Silo.Http;
 using OpSync.Silo.Peers;
 using OpSync.SiloKit;
+using OpSync.Sync.Nodes;
 using OpSync.TestKit;
 using Orleans.TestingHost;
 using Xunit;
@@ -47,6 +48,11 @@ public sealed class SiloGossipTests
         l1.Signer = previous.Address;
         await fleet.StartAsync(silos: 2, clients: 0);
         await UntilAsync(() => AllAccept(previous.Address), "A silo has no signer.");
+
+        // A silo may read the signer before the head grain's response lets it subscribe.
+        await UntilAsync(
+            () => fleet.Silos.All(static s => Get<INodeLinks>(s).GetTip(TestChain.Id).Newest is not null),
+            "A silo receives no gossip.");
         foreach (SiloFaults faults in fleet.Faults) faults.HeadGrain.Begin();
 
         fleet.Signer = new SampleSequencer(TestChain.Id, seed: 2);
