@@ -60,7 +60,10 @@ internal sealed class SafeHeadRule(ForkChoiceContext context, SelectedChain chai
     private BlockId? VoteOf(SourceHeads report)
     {
         BlockId safe = report.Safe!.Value.Id;
-        bool isLinked = chain.Contains(safe, report) && (!context.NeedsProof || context.ExtendsFinalized(safe));
+
+        // Below a signing sequencer, the vote need not wait for the backfill down to the finalized head.
+        bool isLinked = chain.Contains(safe, report)
+            && (!context.NeedsProof || chain.IsSignedAbove(safe) || context.ExtendsFinalized(safe));
         return isLinked || (safe == _previous && safe == RetainPrevious()) ? safe : null;
     }
 
