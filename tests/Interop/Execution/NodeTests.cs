@@ -43,12 +43,11 @@ public sealed class NodeTests
             await UntilAsync(service, 50);
             Assert.Equal(await HeadAsync(builder), await HeadAsync(first));
             Assert.All(others, static o => Assert.Equal((50UL, 0), (o.Head, o.Model.Mistakes.Count)));
-            JsonNode endpoint = JsonNode.Parse(
-                await service.Http.GetStringAsync("/v1/peers", Token))!["items"]!.AsArray().Single()!;
+            JsonArray sources = JsonNode.Parse(await service.Http.GetStringAsync("/v1/peers", Token))!["items"]!.AsArray();
 
             // Blocks are downloaded once for all nodes (ten downloads would be 500). On a busy machine, some blocks are requested
             // twice.
-            Assert.InRange((int)endpoint["ok"]!, 50, 100);
+            Assert.InRange(sources.Sum(static source => (int)source!["ok"]!), 50, 100);
 
             // New blocks arrive while the real client is killed. It restarts with some blocks lost.
             await builder.BuildAsync(10);
