@@ -15,9 +15,9 @@ internal sealed class AesCtr : IDisposable
     private UInt128 _counter;
 
     /// <param name="counter">The initial counter block (IV); empty means zeros.</param>
-    public AesCtr(ReadOnlySpan<byte> key, ReadOnlySpan<byte> counter = default)
+    public AesCtr(ReadOnlySpan<byte> key, ReadOnlySpan<byte> counter = default, bool disableIntrinsics = false)
     {
-        _blocks = new AesBlocks(key);
+        _blocks = new AesBlocks(key, disableIntrinsics);
         if (!counter.IsEmpty) Restart(counter);
     }
 

@@ -30,6 +30,24 @@ public class AesCtrTests
         }
     }
 
+    [Theory]
+    [InlineData(16)]
+    [InlineData(24)]
+    [InlineData(32)]
+    public void Hardware_and_platform_implementations_produce_the_same_stream(int keySize)
+    {
+        Random random = Seeds.Create(keySize);
+        for (int length = 0; length <= 400; length++)
+        {
+            byte[] key = random.NextBytes(keySize), counter = random.NextBytes(16);
+            byte[] data = random.NextBytes(length), copy = [.. data];
+            using AesCtr fast = new(key, counter), plain = new(key, counter, disableIntrinsics: true);
+            fast.Apply(data);
+            plain.Apply(copy);
+            Assert.Equal(copy, data);
+        }
+    }
+
     [Fact]
     public void Counter_wraps_around_in_a_long_stream()
     {
