@@ -83,8 +83,8 @@ internal static partial class Log
     [LoggerMessage(5023, LogLevel.Debug, "Failed to refresh the nodes that serve blocks: {Reason}")]
     public static partial void NodeSourcesNotRefreshed(ILogger logger, string reason);
 
-    [LoggerMessage(5024, LogLevel.Debug, "Subscription to new heads at {Endpoint} failed; polling continues: {Problem}")]
-    public static partial void SubscriptionFailed(ILogger logger, string endpoint, string problem);
+    [LoggerMessage(5024, LogLevel.Debug, "Subscription to new heads at {Endpoint} failed; polling continues: {Reason}")]
+    public static partial void SubscriptionFailed(ILogger logger, string endpoint, string reason);
 
     [LoggerMessage(5040, LogLevel.Information, "RPC endpoint {Endpoint} returned no account proof: {Reason}")]
     public static partial void EndpointProofFailed(ILogger logger, string endpoint, string reason);
