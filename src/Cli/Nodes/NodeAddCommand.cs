@@ -112,7 +112,8 @@ internal static class NodeAddCommand
         Terminal.WriteError(
             $"The service can only replace all settings of '{node.Name}': it is older than 0.3.0, or cannot decrypt them.");
         if (edit is { OpNode: not null } or { Engine: not null, JwtSecret: not null }) return;
-        string required = node.Kind == NodeKind.OpNode && edit.Engine is null ? "--op-node" : "--engine, --jwt-secret";
+        if (node.Kind == NodeKind.OpNode && edit.Engine is not null) return;   // it becomes another kind of node
+        string required = node.Kind == NodeKind.OpNode ? "--op-node" : "--engine, --jwt-secret";
         throw new UsageException($"Nothing was changed. Repeat {required} and all other settings, or remove the node first.");
     }
 
