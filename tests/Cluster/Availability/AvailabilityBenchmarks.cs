@@ -14,6 +14,7 @@ namespace OpSync.Cluster.Availability;
 /// BENCH_VERBOSE=1                    also prints the status and the logs at the end of each fault
 /// </code>
 /// </remarks>
+[Trait("Length", "Benchmark")]
 public sealed class AvailabilityBenchmarks(ITestOutputHelper output)
 {
     /// <summary>A fault outlasts failure detection, and then continues until all clients are at the tip.</summary>
