@@ -71,9 +71,9 @@ public sealed class PoolTests
         SimChain chain = new(Scenario.ChainId, _ => 20_000, forkPoint: 1_095);
         GrainWorld world =
             (Scenario.Plan([Scenario.Honest("a"), Scenario.Honest("b"), Scenario.Bad("lying", PeerBehavior.Fork)]) with
-        {
-            Chains = [chain]
-        }).Run();
+            {
+                Chains = [chain]
+            }).Run();
         world.IsComplete();
         Assert.True(world.Record("lying").Charges > 0);
         Assert.Equal(0, world.Record("a").Charges + world.Record("b").Charges);

@@ -73,8 +73,12 @@ internal sealed class SourceConfigCheck(JsonRpcClient client, IOptionsMonitor<Ch
         };
         if (FindMismatch(_responses.TakeLast(1)) is { } current)
         {
-            return update with { HardforkMismatch = current.Describe(),
-                HardforkTime = current.Time, TrustedBefore = current.TrustedBefore };
+            return update with
+            {
+                HardforkMismatch = current.Describe(),
+                HardforkTime = current.Time,
+                TrustedBefore = current.TrustedBefore
+            };
         }
 
         if (FindMismatch(_responses) is not { } earlier) return update;

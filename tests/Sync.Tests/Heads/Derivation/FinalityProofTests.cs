@@ -70,7 +70,8 @@ public sealed class FinalityProofTests
         _now = 1_000_000;
         Start(hasGossip: false, mode);
         Run(4, () => new SourceHeads(_blocks[200],
-            _blocks[150], _blocks[100]) { L1Time = _blocks[200].Timestamp, L1FinalizedTime = _blocks[120].Timestamp });
+            _blocks[150], _blocks[100])
+        { L1Time = _blocks[200].Timestamp, L1FinalizedTime = _blocks[120].Timestamp });
         Assert.Equal((height, wait), Finality);
     }
 

@@ -26,10 +26,10 @@ internal sealed class SyncStatusRecording
         L2BlockRef genesis = Blocks.Keys.Single(static b => b.Id.Number == 0);
         ChainSpec chain =
             new(901, genesis.Id, genesis.Timestamp, default, ForkSchedule.FromGenesis(Fork.Lagoon), new BlockTime(0, 2_000))
-        {
-            BatchWindow = window,
-            SequencingWindow = window,
-        };
+            {
+                BatchWindow = window,
+                SequencingWindow = window,
+            };
         Tree = new BlockTree(chain);
         foreach (L2BlockRef block in Blocks.Keys) Tree.Add(block);
     }
