@@ -50,9 +50,13 @@ public sealed class SiloGossipTests
         await UntilAsync(() => AllAccept(previous.Address), "A silo has no signer.");
 
         // A silo may read the signer before the head grain's response lets it subscribe.
-        await UntilAsync(
-            () => fleet.Silos.All(static s => Get<INodeLinks>(s).GetTip(TestChain.Id).Newest is not null),
-            "A silo receives no gossip.");
+        foreach (InProcessSiloHandle silo in fleet.Silos)
+        {
+            bool hasBlock = false;
+            Get<INodeLinks>(silo).GetTip(TestChain.Id).BlockAdded += () => hasBlock = true;
+            await UntilAsync(() => hasBlock, "A silo receives no gossip.");
+        }
+
         foreach (SiloFaults faults in fleet.Faults) faults.HeadGrain.Begin();
 
         fleet.Signer = new SampleSequencer(TestChain.Id, seed: 2);
