@@ -70,7 +70,7 @@ internal static class ConfigCommand
             foreach (Uri source in chain.Gateway.Sources.Select(static s => s.Url))
                 yield return $"  trusted source {Secret.Redact(Secrecy.Url, source.AbsoluteUri)}";
             foreach ((string name, NodeSetup node) in serviceConfig.Nodes.Select(static n => (n.Key, n.Value))
-                .Concat(serviceConfig.NodeGroups.Select(static g => ($"{g.Name}-ADDRESS", g.Setup))))
+                .Concat(serviceConfig.NodeGroups.Select(static g => (g.Name + (g.HasPodNames ? "-N" : "-ADDRESS"), g.Setup))))
             {
                 if (node.ChainId != chain.Spec.ChainId) continue;
                 string kind = node.Kind == NodeKind.Engine ? "execution client" : "op-node";

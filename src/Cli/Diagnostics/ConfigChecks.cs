@@ -39,8 +39,8 @@ internal sealed class ConfigChecks(
         {
             try
             {
-                string[] names = [.. (await DnsNodeDiscovery.ResolveAsync(group.Host, cancellationToken)).Select(group.NameOf)];
-                checks.AddRange(names.Select(n => CheckNodeAsync(n, group.SetupOf(n), cancellationToken)));
+                var found = await new NodeGroupResolver(group, DnsNodeDiscovery.ResolveAsync).ResolveAsync(cancellationToken);
+                checks.AddRange(found.Select(n => CheckNodeAsync(n.Key, group.SetupAt(n.Value), cancellationToken)));
             }
             catch (Exception e) when (e is SocketException or ArgumentException)
             {

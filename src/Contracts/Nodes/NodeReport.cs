@@ -33,6 +33,9 @@ public sealed record NodeReport
     /// <summary>True if the node is defined in the configuration.</summary>
     [Id(5), JsonRequired, JsonPropertyName("configured")] public bool IsConfigured { get; init; }
 
+    /// <inheritdoc cref="NodeSetup.HasStartupGrace"/>
+    [Id(60), JsonIgnore] public bool HasStartupGrace { get; init; }
+
     /// <summary>Current status.</summary>
     [AllowedValues("starting", "syncing", "atTip", "ahead", "waiting", "unreachable", "refusing", "stopped", "paused", "standby")]
     [Id(6), JsonRequired, JsonConverter(typeof(EnumText<NodeState>))] public NodeState State { get; init; }

@@ -62,6 +62,9 @@ public sealed record NodeSetup
     /// </summary>
     [Id(12), JsonIgnore] public NodeSetup? Expected { get; init; }
 
+    /// <summary>True if the node may be set up before its client has started, as a discovered pod is.</summary>
+    [Id(60), JsonIgnore] public bool HasStartupGrace { get; init; }
+
     /// <summary>Parses a node URL with scheme http, https, ws or wss. An Engine API accepts all of them on one port.</summary>
     public static bool TryReadUrl(string? text, [NotNullWhen(true)] out Uri? url) =>
         Uri.TryCreate(text, UriKind.Absolute, out url) && url.Scheme is "http" or "https" or "ws" or "wss";

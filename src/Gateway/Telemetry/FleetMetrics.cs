@@ -35,6 +35,9 @@ internal sealed class FleetMetrics : IDisposable
         _healthCache = healthCache;
         Node("lag", "s", "Age of the node's head block.", static n => n.LagSeconds);
         Node("behind", "{block}", "Blocks between the node's head and the latest known block.", static n => n.Behind);
+        Node("head.unsafe", "{block}", "Height of the node's latest block.", static n => n.Head?.Number);
+        Node("head.safe", "{block}", "Height of the node's safe block.", static n => n.Safe?.Number);
+        Node("head.finalized", "{block}", "Height of the node's finalized block.", static n => n.Finalized?.Number);
         Node("block.duration", "s", "The client's recent execution time per block.", static n => n.BlockSeconds);
         Node(
             "state", null,

@@ -11,6 +11,9 @@ internal static class NodeHealthRules
     /// <summary>Grace period that lets a node restart without an incident.</summary>
     private static readonly TimeSpan RestartGracePeriod = TimeSpan.FromSeconds(15);
 
+    /// <summary>Grace period for a discovered pod, which has an address before its image is pulled.</summary>
+    private static readonly TimeSpan StartupGracePeriod = TimeSpan.FromMinutes(5);
+
     /// <summary>Grace period for slow calls: some take minutes, and the client reports nothing in the meantime.</summary>
     private static readonly TimeSpan SlowCallGracePeriod = TimeSpan.FromMinutes(5);
 
@@ -39,6 +42,8 @@ internal static class NodeHealthRules
         string note = node.Note ?? "";
         HealthFinding? found = node.State switch
         {
+            NodeState.Unreachable when node is { HasStartupGrace: true, Head: null } =>
+                Down(Conditions.NodeUnreachable, note) with { GracePeriod = StartupGracePeriod },
             NodeState.Unreachable => Down(Conditions.NodeUnreachable, note),
             NodeState.Refusing => Down(Conditions.NodeRefusing, note),
             NodeState.Stopped => Down(Conditions.NodeStopped, note) with { GracePeriod = TimeSpan.Zero },

@@ -26,6 +26,10 @@ internal sealed record NodeDocument : IDocument
 
     public bool SkipsStartCheck { get; set; }
 
+    /// <inheritdoc cref="NodeSetup.HasStartupGrace"/>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool HasStartupGrace { get; set; }
+
     public bool IsConfigured { get; set; }
 
     /// <summary>
@@ -145,6 +149,7 @@ internal sealed record NodeDocument : IDocument
         JwtSecret = JwtSecret,
         SyncMode = SyncMode,
         SkipsStartCheck = SkipsStartCheck,
+        HasStartupGrace = HasStartupGrace,
         IsConfigured = IsConfigured,
         Rpc = Rpc,
         Head = KeptAt,
@@ -167,6 +172,7 @@ internal sealed record NodeDocument : IDocument
             JwtSecret = keepsSecret ? JwtSecret : setup.JwtSecret,
             SyncMode = setup.SyncMode,
             SkipsStartCheck = setup.SkipsStartCheck,
+            HasStartupGrace = setup.HasStartupGrace,
             IsConfigured = setup.IsConfigured,
             WasAddedByCommand = IsConfigured ? WasAddedByCommand : setup.IsConfigured && Exists,
             Rpc = setup.Rpc,

@@ -38,6 +38,7 @@ internal sealed class NodeReportBuilder(NodeSession session, NodeServices silo)
                 _ => null,
             },
             SyncMode = Settings.SyncMode,
+            HasStartupGrace = Settings.HasStartupGrace,
             IsConfigured = Settings.IsConfigured,
             KeptAt = Settings.KeptAt,
             HasRpc = Settings.Rpc is not null,

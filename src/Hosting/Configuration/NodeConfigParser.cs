@@ -30,7 +30,7 @@ internal sealed class NodeConfigParser(SettingValues values)
 
             if (Read(index, chains) is { } node)
             {
-                NodeGroup? group = values.Get(Settings.NodeEachAddress[index]) ? new NodeGroup(name, node) : null;
+                NodeGroup? group = ReadGroup(index, name, node);
                 if (nodes.ContainsKey(name) || _groups.Exists(g => g.Has(name))
                     || (group is not null && nodes.Keys.Any(group.Has)))
                 {
@@ -60,6 +60,14 @@ internal sealed class NodeConfigParser(SettingValues values)
     }
 
     private static string EntryPath(int index) => $"{Settings.Nodes}[{index}]";
+
+    private NodeGroup? ReadGroup(int index, string name, NodeSetup node)
+    {
+        bool hasPodNames = values.Get(Settings.NodePodNames[index]);
+        if (values.Get(Settings.NodeEachAddress[index])) return new NodeGroup(name, node) { HasPodNames = hasPodNames };
+        if (hasPodNames) values.AddError(Settings.NodePodNames[index], "Pod names require eachAddress.");
+        return null;
+    }
 
     private void Add(int index, NodeGroup group)
     {

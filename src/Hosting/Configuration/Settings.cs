@@ -168,6 +168,10 @@ internal static class Settings
         "nodes[].eachAddress", false,
         "DNS discovery, as for a headless Kubernetes Service: each address of the URL's host is a node named NAME-ADDRESS") with
     { IsLive = true };
+    public static readonly EntrySetting<bool> NodePodNames = Switch(
+        "nodes[].podNames", false,
+        "With eachAddress: name the nodes after the pods of the StatefulSet NAME, whose Service is the URL's host") with
+    { IsLive = true };
     public static readonly EntrySetting<string> NodeHead = Text(
         "nodes[].head", "newest",
         "Head that the client follows: newest (or latest), safe, finalized, or a delay behind the tip, such as 1h") with

@@ -139,7 +139,11 @@ internal sealed class ConfigReloader(
         if (step is ConfigChange.Node(var node, { } setup)) return await applier.RenewAsync(node, setup);
         NodeGroup group = ((ConfigChange.Group)step).Current!;
         foreach (string name in (await grains.GetNodeRegistry().List()).Where(group.Has))
-            await applier.RenewAsync(name, group.SetupOf(name));
+        {
+            if (await grains.GetNode(name).GetOverrides() is { } current)
+                await applier.RenewAsync(name, current.Setup with { JwtSecret = group.Setup.JwtSecret });
+        }
+
         return false;   // other clients of the group may restart later
     }
 
@@ -206,15 +210,24 @@ internal sealed class ConfigReloader(
             case ConfigChange.Node(var name, var setup):
                 await services.GetRequiredService<ConfigApplier>().SetAsync(name, setup);
                 break;
-            case ConfigChange.Group(var previous, null):
-                await services.GetRequiredService<NodeFinders>().EndAsync(previous!.Name);
-                foreach (string name in (await grains.GetNodeRegistry().List()).Where(previous.Has).Except(_running!.Nodes.Keys))
-                    await services.GetRequiredService<ConfigApplier>().RemoveAsync(name);
-                break;
-            case ConfigChange.Group(_, var now):
-                await services.GetRequiredService<NodeFinders>().BeginAsync(now);
+            case ConfigChange.Group(var previous, var current):
+                await ApplyGroupAsync(previous, current);
                 break;
         }
+    }
+
+    private async Task ApplyGroupAsync(NodeGroup? previous, NodeGroup? current)
+    {
+        NodeFinders finders = services.GetRequiredService<NodeFinders>();
+        if (previous is not null)
+        {
+            await finders.EndAsync(previous.Name);
+            string[] all = await grains.GetNodeRegistry().List();
+            foreach (string name in all.Where(n => previous.Has(n) && current?.Has(n) != true).Except(_running!.Nodes.Keys))
+                await services.GetRequiredService<ConfigApplier>().RemoveAsync(name);
+        }
+
+        if (current is not null) await finders.BeginAsync(current);
     }
 
     private async Task ApplyAsync(ConfigChange.Chain change, ConfigApplier applier)

@@ -45,8 +45,9 @@ internal sealed class NodeConfigDiff
         {
             NodeGroup? previous = FindRunningGroup(name);
             NodeGroup? current = Array.Find(Groups, g => g.Name == name);
-            if (AreEqual(previous?.Setup, current?.Setup)) continue;
-            bool isSecretOnly = HasOtherSecret(previous?.Setup, current?.Setup);
+            bool hasSameNames = previous?.HasPodNames == current?.HasPodNames;
+            if (hasSameNames && AreEqual(previous?.Setup, current?.Setup)) continue;
+            bool isSecretOnly = hasSameNames && HasOtherSecret(previous?.Setup, current?.Setup);
             yield return (name, new ConfigChange.Group(previous, current) { AppliesAfterClientRestart = isSecretOnly });
         }
     }

@@ -21,6 +21,9 @@ internal sealed class DnsNodeDiscovery(
     private static readonly TimeSpan Period = TimeSpan.FromSeconds(3);
 
     private readonly DnsMembershipTracker _membership = new();
+    private readonly NodeGroupResolver _resolver = new(group, resolve);
+    private Dictionary<string, IPAddress> _applied = [];
+    private bool _hadNodes;
     private bool _hasPlaceholder;
     private string? _problem;
 
@@ -41,11 +44,10 @@ internal sealed class DnsNodeDiscovery(
     private async Task DiscoverAsync(CancellationToken stop)
     {
         string? problem = null;
-        HashSet<string>? resolved = null;
+        Dictionary<string, IPAddress>? resolved = null;
         try
         {
-            IPAddress[] all = await resolve(group.Host, stop).ConfigureAwait(false);
-            resolved = [.. all.Select(group.NameOf).Order(StringComparer.Ordinal).Take(INodeRegistryGrain.NodesMax)];
+            resolved = await _resolver.ResolveAsync(stop).ConfigureAwait(false);
         }
         catch (Exception e) when (e is SocketException or ArgumentException)
         {
@@ -59,21 +61,13 @@ internal sealed class DnsNodeDiscovery(
 
     /// <summary>Reconciles the nodes with a DNS result.</summary>
     /// <returns>Null on success, or the error. A failed step is retried with the next result.</returns>
-    private async Task<string?> ReconcileAsync(HashSet<string>? resolved)
+    private async Task<string?> ReconcileAsync(Dictionary<string, IPAddress>? resolved)
     {
         try
         {
             string[] all = await grains.GetNodeRegistry().List().ConfigureAwait(false);
-            HashSet<string> nodes = [.. all.Where(n => group.AddressOf(n) is not null)];
-            HashSet<string> unreachable = [];
-            foreach (string missed in nodes.Where(n => resolved?.Contains(n) != true).ToArray())
-            {
-                NodeReport? report = await grains.GetNode(missed).GetReport().ConfigureAwait(false);
-                if (report is { IsConfigured: false }) nodes.Remove(missed);   // added by an operator command
-                if (report is null or { State: NodeState.Unreachable }) unreachable.Add(missed);
-            }
-
-            (string[] add, string[] remove) = _membership.Compare(nodes, resolved, unreachable, time.GetElapsedTime(0));
+            HashSet<string> nodes = [.. all.Where(n => n != group.Name && group.Has(n))];
+            (string[] add, string[] remove) = await CompareAsync(nodes, resolved).ConfigureAwait(false);
             foreach (string node in remove)
             {
                 await RemoveAsync(node).ConfigureAwait(false);
@@ -81,18 +75,21 @@ internal sealed class DnsNodeDiscovery(
             }
 
             // While there are no nodes, list the group itself as a placeholder, so that operators see that no node is driven, and
-            // why.
+            // why. The first clients may start after OpSync, but the loss of the last one is reported without that delay.
+            _hadNodes |= nodes.Count > 0;
             bool hasNoNodes = add.Length == 0 && nodes.Count == remove.Length;
-            if (hasNoNodes && !_hasPlaceholder) await SetUpAsync(group.Name).ConfigureAwait(false);
+            NodeSetup placeholder = group.Setup with { HasStartupGrace = !_hadNodes };
+            if (hasNoNodes && !_hasPlaceholder) await SetUpAsync(group.Name, placeholder).ConfigureAwait(false);
             else if (!hasNoNodes && all.Contains(group.Name)) await RemoveAsync(group.Name).ConfigureAwait(false);
             _hasPlaceholder = hasNoNodes;
             foreach (string node in add)
             {
-                await SetUpAsync(node).ConfigureAwait(false);
+                await SetUpAsync(node, group.SetupAt(resolved![node])).ConfigureAwait(false);
                 _membership.Done(node);
                 if (!nodes.Contains(node)) Log.NodeFound(log, node, group.Host);
             }
 
+            _applied = resolved ?? _applied;
             return null;
         }
         catch (Exception e) when (TransientErrors.IsTransient(e) || e is JsonException)
@@ -101,15 +98,39 @@ internal sealed class DnsNodeDiscovery(
         }
     }
 
+    /// <param name="nodes">The nodes with the group's names. Those that a command added are removed from the set.</param>
+    private async Task<(string[] Add, string[] Remove)> CompareAsync(
+        HashSet<string> nodes, Dictionary<string, IPAddress>? resolved)
+    {
+        HashSet<string> unreachable = [];
+        foreach (string missed in nodes.Where(n => resolved?.ContainsKey(n) != true).ToArray())
+        {
+            NodeReport? report = await grains.GetNode(missed).GetReport().ConfigureAwait(false);
+            if (report is { IsConfigured: false }) nodes.Remove(missed);
+            if (report is null or { State: NodeState.Unreachable }) unreachable.Add(missed);
+        }
+
+        (string[] add, string[] remove) =
+            _membership.Compare(nodes, resolved?.Keys.ToHashSet(), unreachable, time.GetElapsedTime(0));
+        if (resolved is null) return (add, remove);
+
+        // A recreated pod keeps its name and gets another address.
+        IEnumerable<string> moved = resolved.Except(_applied).Select(static n => n.Key);
+
+        // A client that now has a pod name must not also be driven under its address.
+        IEnumerable<string> renamed = resolved.Values.Select(group.NameOf).Except(resolved.Keys).Intersect(nodes);
+        return ([.. add.Union(moved)], [.. remove.Union(renamed)]);
+    }
+
     private async Task<bool> IsAddedByCommandAsync(string node) =>
         await grains.GetNode(node).GetOverrides().ConfigureAwait(false) is { Setup.IsConfigured: false };
 
-    private async Task SetUpAsync(string node)
+    private async Task SetUpAsync(string node, NodeSetup setup)
     {
         if (await IsAddedByCommandAsync(node).ConfigureAwait(false)) return;
         if (!await grains.GetNodeRegistry().Add(node).ConfigureAwait(false))
             throw new InvalidOperationException($"There are {INodeRegistryGrain.NodesMax} nodes already.");
-        await grains.GetNode(node).Configure(group.SetupOf(node)).ConfigureAwait(false);
+        await grains.GetNode(node).Configure(setup).ConfigureAwait(false);
     }
 
     private async Task RemoveAsync(string node)

@@ -12,6 +12,9 @@ public sealed record NodeGroup(string Name, NodeSetup Setup)
     /// <summary>Maximum name length, leaving space for a dash and an IPv6 address.</summary>
     public const int NameLengthMax = NodeGrainKey.NameLengthMax - 40;
 
+    /// <summary>True if the clients are the pods of a StatefulSet with the group's name, and are named after them.</summary>
+    public bool HasPodNames { get; init; }
+
     /// <summary>The name that is resolved.</summary>
     public string Host => new Uri(Setup.Url).IdnHost;
 
@@ -20,23 +23,26 @@ public sealed record NodeGroup(string Name, NodeSetup Setup)
     /// </summary>
     public string NameOf(IPAddress address) => $"{Name}-{address}".Replace(':', '-');
 
-    /// <summary>Returns a node's address, or null if the node is not in this group.</summary>
+    /// <summary>Returns a node's address, or null if its name contains none.</summary>
     public IPAddress? AddressOf(string node) =>
         node.StartsWith($"{Name}-", StringComparison.Ordinal)
         && IPAddress.TryParse(node[(Name.Length + 1)..].Replace('-', ':'), out IPAddress? address)
         && NameOf(address) == node ? address : null;
 
-    /// <summary>True for the group's nodes, and for its placeholder while it has none.</summary>
-    public bool Has(string node) => node == Name || AddressOf(node) is not null;
+    /// <summary>Returns the name of the StatefulSet's pod with this ordinal.</summary>
+    public string PodName(uint ordinal) => $"{Name}-{ordinal}";
 
-    /// <summary>How the node of that name is set up.</summary>
-    public NodeSetup SetupOf(string node)
+    /// <summary>True for the group's nodes, and for its placeholder while it has none.</summary>
+    public bool Has(string node) => node == Name || AddressOf(node) is not null || IsPodName(node);
+
+    /// <summary>Returns the settings of the node at an address.</summary>
+    public NodeSetup SetupAt(IPAddress address) => Setup with
     {
-        if (AddressOf(node) is not { } address) return Setup;
-        return Setup with
-        {
-            Url = PinnedUrl.Pin(new Uri(Setup.Url), address).AbsoluteUri,
-            Rpc = Setup.Rpc is { } rpc ? PinnedUrl.Pin(new Uri(rpc), address).AbsoluteUri : null,
-        };
-    }
+        Url = PinnedUrl.Pin(new Uri(Setup.Url), address).AbsoluteUri,
+        Rpc = Setup.Rpc is { } rpc ? PinnedUrl.Pin(new Uri(rpc), address).AbsoluteUri : null,
+        HasStartupGrace = true,
+    };
+
+    private bool IsPodName(string node) =>
+        HasPodNames && uint.TryParse(node.AsSpan(node.LastIndexOf('-') + 1), out uint ordinal) && PodName(ordinal) == node;
 }

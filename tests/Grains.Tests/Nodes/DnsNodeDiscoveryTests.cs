@@ -6,6 +6,7 @@ using System.Security.Cryptography.X509Certificates;
 using System.Text.Json;
 using System.Threading.Channels;
 using OpSync.Contracts.Nodes;
+using OpSync.Grains.Monitoring;
 using OpSync.Silo.Http;
 using OpSync.Silo.Nodes;
 using OpSync.SiloKit;
@@ -99,6 +100,54 @@ public sealed class DnsNodeDiscoveryTests
         Assert.True((await world.Grains.GetNode(names[1]).GetReport())!.IsConfigured);
     }
 
+    [Fact]
+    public async Task Client_gets_a_startup_grace_period_until_its_first_response()
+    {
+        await using SiloWorld world = await SiloWorld.StartAsync(new WorldOptions());
+        await using ScriptedEngine engine = new(TestChain.Right.Spec);
+        engine.IsUp = false;
+        NodeGroup group = GroupAt(engine.Url.Port, "localhost");
+        await using Name name = new(group, world.Grains);
+        TimeSpan podStart = TimeSpan.FromSeconds(45);
+
+        await name.ResolveToAsync(null);
+        Assert.True(await GracePeriodAsync("replicas") > podStart);
+        await name.ResolveToAsync(["127.0.0.1"]);
+        Assert.True(await GracePeriodAsync("replicas-127.0.0.1") > podStart);
+
+        engine.IsUp = true;
+        await TestTime.UntilAsync(world.Grains.GetNode("replicas-127.0.0.1").GetReport, static r => r!.Head is not null);
+        engine.IsUp = false;
+        Assert.True(await GracePeriodAsync("replicas-127.0.0.1") < podStart);
+        for (int i = 0; i < 3; i++) await name.ResolveToAsync([]);
+        Assert.True(await GracePeriodAsync("replicas") < podStart);
+
+        async Task<TimeSpan> GracePeriodAsync(string node)
+        {
+            NodeReport? report =
+                await TestTime.UntilAsync(world.Grains.GetNode(node).GetReport, static r => r!.State == NodeState.Unreachable);
+            return NodeHealthRules.Evaluate(report!, isChainLate: false)!.GracePeriod;
+        }
+    }
+
+    [Fact]
+    public async Task Pod_name_replaces_the_address_name_and_follows_the_pod_to_a_new_address()
+    {
+        await using SiloWorld world = await SiloWorld.StartAsync(new WorldOptions());
+        int port = FreePort.Find();
+        await using Name name = new(GroupAt(port, "replicas.example") with { HasPodNames = true }, world.Grains);
+
+        name.Pods["replicas-0.replicas.example"] = "127.0.0.1";
+        await name.ResolveToAsync(["127.0.0.1", "127.0.0.2"]);
+        Assert.Equal(["replicas-0", "replicas-127.0.0.2"], await world.Grains.GetNodeRegistry().List());
+
+        name.Pods["replicas-0.replicas.example"] = "127.0.0.3";
+        name.Pods["replicas-2.replicas.example"] = "127.0.0.2";
+        await name.ResolveToAsync(["127.0.0.2", "127.0.0.3"]);
+        Assert.Equal(["replicas-0", "replicas-2"], await world.Grains.GetNodeRegistry().List());
+        Assert.Equal($"http://127.0.0.3:{port}", (await world.Grains.GetNode("replicas-0").GetReport())!.Address);
+    }
+
     [Theory]
     [InlineData("10.0.0.21", "replicas-10.0.0.21", "https://key@10.0.0.21:8551/path#name=replicas.example")]
     [InlineData("fd00::21", "replicas-fd00--21", "https://key@[fd00::21]:8551/path#name=replicas.example")]
@@ -113,7 +162,7 @@ public sealed class DnsNodeDiscoveryTests
         Assert.Equal(name, group.NameOf(IPAddress.Parse(address)));
         Assert.True(NodeGrainKey.IsValidName(name));
         Assert.Equal(IPAddress.Parse(address), group.AddressOf(name));
-        Assert.Equal(url, group.SetupOf(name).Url);
+        Assert.Equal(url, group.SetupAt(IPAddress.Parse(address)).Url);
         Assert.All(["replicas-1", "replicas", "replicas-x", $"other-{address}"], n => Assert.Null(group.AddressOf(n)));
     }
 
@@ -167,19 +216,33 @@ public sealed class DnsNodeDiscoveryTests
         await call;
     }
 
+    private static NodeGroup GroupAt(int port, string host) => new("replicas", new NodeSetup
+    {
+        ChainId = TestChain.Id,
+        Kind = NodeKind.Engine,
+        Url = $"http://{host}:{port}/",
+        JwtSecret = new byte[32],
+        IsConfigured = true,
+    });
+
     /// <summary>A scripted DNS name, and a silo's node discovery that resolves it.</summary>
     private sealed class Name : IAsyncDisposable
     {
         private readonly FakeTime _time = new();
         private readonly Channel<string[]?> _answers = Channel.CreateBounded<string[]?>(1);
         private readonly DnsNodeDiscovery _finder;
+        private readonly string _host;
         private int _asked;
 
         public Name(NodeGroup group, IGrainFactory grains)
         {
+            _host = group.Host;
             _finder = new DnsNodeDiscovery(group, ResolveAsync, grains, _time, new LogLines<DnsNodeDiscovery>());
             _finder.StartAsync(Token);
         }
+
+        /// <summary>The pods' own DNS records.</summary>
+        public Dictionary<string, string> Pods { get; } = [];
 
         /// <summary>Supplies one DNS response and waits until it has been processed.</summary>
         /// <param name="addresses">Null if the name cannot be resolved.</param>
@@ -200,7 +263,8 @@ public sealed class DnsNodeDiscoveryTests
 
         private async Task<IPAddress[]> ResolveAsync(string host, CancellationToken cancellationToken)
         {
-            Assert.Equal("replicas.example", host);
+            if (Pods.TryGetValue(host, out string? pod)) return [IPAddress.Parse(pod)];
+            if (host != _host) throw new SocketException((int)SocketError.HostNotFound);
             Interlocked.Increment(ref _asked);
             string[]? addresses = await _answers.Reader.ReadAsync(cancellationToken);
             return addresses?.Select(IPAddress.Parse).ToArray() ?? throw new SocketException((int)SocketError.TryAgain);
