@@ -18,7 +18,7 @@ public sealed class SimHeadRanges(StoredChain rows, Func<Hash32, L2BlockRef?> fe
     public int PageLength { get; set; } = 40;
 
     /// <summary>Number of calls of <see cref="Advance"/> before a new range receives its first block.</summary>
-    public int Latency { get; init; }
+    public int Latency { get; set; }
 
     public long Fetched { get; private set; }
 

@@ -1,6 +1,7 @@
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.SimulationKit;
+using OpSync.SimulationKit.Following;
 using OpSync.Sync.Heads;
 
 namespace OpSync.Sync.Tests.Heads.Derivation;

@@ -1,5 +1,6 @@
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
+using OpSync.SimulationKit.Following;
 using OpSync.Sync.Heads;
 using OpSync.Sync.Heads.ForkChoice;
 using OpSync.TestKit;

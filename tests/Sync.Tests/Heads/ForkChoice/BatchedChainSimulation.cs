@@ -36,17 +36,12 @@ internal sealed class BatchedChainSimulation
     private readonly Random _random;
     private readonly ChainSpec _chain;
     private readonly BlockTree _tree;
-    private readonly StoredChain _rows = new();
-    private readonly SimHeadStore _store;
-    private readonly SimHeadRanges _ranges;
+    private readonly Follower _follower;
     private readonly List<L2BlockRef> _canonical, _dead = [];
-    private readonly HashSet<Hash32> _depositOnly = [];
     private readonly Dictionary<Hash32, int> _orphanedAt = [];
     private readonly List<(int At, List<L2BlockRef> Before)> _reorgs = [];
     private readonly SortedSet<string> _faults = new(StringComparer.Ordinal);
     private readonly int _faultAt, _repairAt, _endAt;
-    private PersistedHeadState _disk = new();
-    private HeadReconciler _reconciler = null!;
     private int _now, _startedAt, _lostAt, _inputLostAt, _unopposedAt, _unprovenAt, _clientRun, _clientAwayUntil;
     private (int At, int Depth) _l1Reorg, _nextReorg;
     private ulong _safeMax, _finalizedMax;
@@ -61,8 +56,8 @@ internal sealed class BatchedChainSimulation
             ForkSchedule.FromGenesis(Fork.Lagoon), new BlockTime(0, 2_000))
         { BatchWindow = (ulong)WindowBlocks / 6 };
         _tree = new BlockTree(_chain);
-        _store = new SimHeadStore(_rows, _tree, _depositOnly);
-        _ranges = new SimHeadRanges(_rows, Serve, _store.Call) { Latency = 2 * plan.PeerLatency };
+        _follower = new Follower(_tree, Serve);
+        _follower.Ranges.Latency = 2 * plan.PeerLatency;
         _canonical = [new L2BlockRef(_chain.Genesis, default, _chain.GenesisTime, null, 0)];
         _faultAt = StartBlock + 100 + _random.Next(100);
 
@@ -104,7 +99,7 @@ internal sealed class BatchedChainSimulation
     private bool HasNoInput => IsFaulty && _plan.Fault == SourceFault.WrongChain && HasNoHealthyNode && !HasGossip;
 
     /// <returns>The violated checks; empty if there are none.</returns>
-    public async Task<string> RunAsync()
+    public string Run()
     {
         for (_now = 1; _now <= _endAt; _now++)
         {
@@ -115,15 +110,15 @@ internal sealed class BatchedChainSimulation
             bool isLost = _now % 2 == 1 && _random.Next(100) == 0;
             if (isLost) _lostAt = _now;
             if (HasNoInput) _inputLostAt = _now;
-            for (int n = _now - Math.Min(replaced, GossipBlocks); HasGossip && !isLost && n <= _now; n++) await GossipAsync(n);
+            for (int n = _now - Math.Min(replaced, GossipBlocks); HasGossip && !isLost && n <= _now; n++) Gossip(n);
 
             // Right after a reorg the peers are slow, so that the next one interrupts the backfill.
-            _ranges.PageLength = IsWithin(3, LastReorgAt) ? 4 : 40;
+            _follower.Ranges.PageLength = IsWithin(3, LastReorgAt) ? 4 : 40;
             for (int source = 0; _now % 2 == 0 && source < _plan.Sources; source++) Poll(source);
             for (int pass = 0; pass < 2; pass++)
             {
-                await _reconciler.TickAsync(Clock);
-                if (_ranges.Advance()) _reconciler.Wake();   // as the grain does
+                _follower.Reconcile(Clock);
+                _follower.Backfill();
             }
 
             ReportClients();
@@ -143,12 +138,10 @@ internal sealed class BatchedChainSimulation
             ? block
             : null;
 
-    private async Task GossipAsync(int number)
+    private void Gossip(int number)
     {
-        L2BlockRef block = _canonical[number];
-        _rows.AppendGossiped(block, _reconciler.RequiresAncestryCheck);
-        await _reconciler.OnSignedBlockAsync(block, Clock);
-        if (number < _now && number % 4 == 0) await _reconciler.TickAsync(Clock);   // rebuilding a branch takes time
+        _follower.ReceiveGossip(_canonical[number], Clock);
+        if (number < _now && number % 4 == 0) _follower.Reconcile(Clock);   // rebuilding a branch takes time
     }
 
     /// <summary>
@@ -182,21 +175,12 @@ internal sealed class BatchedChainSimulation
     private void Start()
     {
         FollowOptions options = new() { Depth = _plan.Depth, Signer = new Address(new byte[20]) };
-        _reconciler = new HeadReconciler(_chain, options, _store, _ranges, WriteAsync, _disk, Clock)
-        {
-            IsGossipUnavailable = _plan.Gossip == GossipPath.None,
-        };
-        string[] names = [.. Enumerable.Range(0, _plan.Sources).Select(static i => $"{i}")];
-        _reconciler.Sources.SetSources(names);
+        _follower.Start(options, Clock, [.. Enumerable.Range(0, _plan.Sources).Select(static i => $"{i}")]);
+        _follower.Reconciler.IsGossipUnavailable = _plan.Gossip == GossipPath.None;
         _startedAt = _now;
-        if (_rows.Find(_safeMax) is not { Rank: >= TrustRank.Signed }) _safeMax = 0;   // only a stored safe head is restored
+        if (_follower.Rows.Find(_safeMax) is not { Rank: >= TrustRank.Signed })
+            _safeMax = 0;   // only a stored safe head is restored
         _clientRun++;
-    }
-
-    private ValueTask WriteAsync(PersistedHeadState record)
-    {
-        _disk = record;
-        return default;
     }
 
     /// <summary>Source 0 has the fault. Behind a load balancer, half of the responses are from its second node.</summary>
@@ -235,7 +219,7 @@ internal sealed class BatchedChainSimulation
         if (IsTracing) _trace.Add($"{_now} source {source}: {string.Join(' ', heads.Blocks.Select(b => Name(b?.Id)))}");
         ulong? trustedBefore = isMismatch ? _chain.TimestampOf((ulong)_faultAt) : null;
         heads = heads with { IsSupernode = _plan.IsSupernode, TrustedBefore = trustedBefore };
-        _reconciler.Sources.OnResponse($"{source}", heads, Clock);
+        _follower.Reconciler.Sources.OnResponse($"{source}", heads, Clock);
     }
 
     private int SafeAt(int block) => Math.Max(1, (block - 6) / _plan.BatchBlocks * _plan.BatchBlocks);
@@ -248,7 +232,7 @@ internal sealed class BatchedChainSimulation
         while (_dead.Count <= number - _faultAt)
         {
             _dead.Add(_tree.Extend(_dead is [.., var last] ? last.Id : _canonical[_faultAt - 1].Id));
-            _depositOnly.Add(_dead[^1].Id.Hash);
+            _follower.DepositOnly.Add(_dead[^1].Id.Hash);
         }
 
         return _dead[number - _faultAt];
@@ -270,29 +254,29 @@ internal sealed class BatchedChainSimulation
         IsCanonical(block) || (_orphanedAt.TryGetValue(block.Hash, out int at)
             && IsWithin(blocks + NetworkBlocks, Math.Max(_inputLostAt, at == LastReorgAt - 3 ? LastReorgAt : at)));
 
-    private bool IsDead(BlockId block) => _depositOnly.Contains(block.Hash);
+    private bool IsDead(BlockId block) => _follower.DepositOnly.Contains(block.Hash);
 
     /// <summary>One client is upgraded and restarts now and then. The other executes whatever it is sent.</summary>
     private void ReportClients()
     {
-        if (_reconciler.Heads.ContiguousHead is not { } head) return;
+        if (_follower.Heads.ContiguousHead is not { } head) return;
         if (_random.Next(200) == 0) (_clientRun, _clientAwayUntil) = (_clientRun + 1, _now + 5);
-        bool rejects = _plan.ClientsRejectDeadBranch && _depositOnly.Contains(head.Hash);
+        bool rejects = _plan.ClientsRejectDeadBranch && _follower.DepositOnly.Contains(head.Hash);
         (BlockId? executed, BlockId? rejected) = _now < _clientAwayUntil ? ((BlockId?)null, (BlockId?)null)
             : rejects ? (_canonical[_faultAt - 1].Id, _dead[0].Id) : (head, (BlockId?)null);
-        _reconciler.OnClientStatus(new ClientHeadStatus("new", "reth", "a", executed, rejected, $"{_clientRun}"), Clock);
-        _reconciler.OnClientStatus(new ClientHeadStatus("old", "Geth", "b", head, null), Clock);
+        _follower.Reconciler.OnClientStatus(new ClientHeadStatus("new", "reth", "a", executed, rejected, $"{_clientRun}"), Clock);
+        _follower.Reconciler.OnClientStatus(new ClientHeadStatus("old", "Geth", "b", head, null), Clock);
     }
 
     private void Check()
     {
-        ChainHeads heads = _reconciler.Heads;
+        ChainHeads heads = _follower.Heads;
         if (IsTracing)
         {
             _trace.Add($"{_now} contiguous {Name(heads.ContiguousHead)}, head {Name(heads.Unsafe?.Id)}, "
                 + $"safe {Name(heads.Safe?.Id)}, {heads.ForkChoice?.FinalityWait}, "
                 + $"rejected {string.Join(' ', heads.Rejected.Select(r => Name(r)))}, backfills "
-                + string.Join(' ', _reconciler.Record.Backfills.Values.Select(g => $"{g.Range.First}..{Name(g.Top)}")));
+                + string.Join(' ', _follower.Reconciler.Record.Backfills.Values.Select(g => $"{g.Range.First}..{Name(g.Top)}")));
         }
 
         Require(heads.Finalized is not { } final || IsCanonical(final.Id), "dead block finalized");
@@ -309,7 +293,8 @@ internal sealed class BatchedChainSimulation
         _isReported |= heads.DisputedFrom is not null;
         for (int source = 0; source < _plan.Sources; source++)
         {
-            _isReported |= _reconciler.Sources.HealthOf($"{source}", Clock) is SourceHealth.Diverged or SourceHealth.WrongChain;
+            SourceHealth health = _follower.Reconciler.Sources.HealthOf($"{source}", Clock);
+            _isReported |= health is SourceHealth.Diverged or SourceHealth.WrongChain;
         }
     }
 
@@ -352,7 +337,7 @@ internal sealed class BatchedChainSimulation
         int reorgBlocks = HasGossip && _wasReorgGossiped ? ReorgBlocks : SettleBlocks;
 
         // A documented limit: slow peers cannot prove the ancestry of a source's head before the next poll replaces it.
-        if (NetworkBlocks > 0 && !HasGossip && _reconciler.RequiresAncestryCheck) _unprovenAt = _now;
+        if (NetworkBlocks > 0 && !HasGossip && _follower.Reconciler.RequiresAncestryCheck) _unprovenAt = _now;
         bool mayStall = IsWithin(SettleBlocks + NetworkBlocks, _unprovenAt);
         if (heads.ContiguousHead is { } head)
         {
@@ -372,12 +357,13 @@ internal sealed class BatchedChainSimulation
 
     private void CheckEnd()
     {
-        ChainHeads heads = _reconciler.Heads;
+        ChainHeads heads = _follower.Heads;
         int derived = _endAt - SettleBlocks - (_plan.Fault == SourceFault.BatchBehind ? _plan.BatchBlocks : 0);
         ulong lag = (ulong)(16 + (2 * (_plan.PeerLatency + _plan.PeerLag)));
         Require(
             heads.ContiguousHead is { } head && IsCanonical(head) && head.Number + lag >= (ulong)_endAt, "head not recovered");
-        if (heads.ContiguousHead is { } top) Require(_rows.FindBreak(_reconciler.Record.From!.Value, top) is null, "gap remains");
+        if (heads.ContiguousHead is { } top)
+            Require(_follower.Rows.FindBreak(_follower.Reconciler.Record.From!.Value, top) is null, "gap remains");
         if (_plan.Sources == 0) return;
         Require(heads.Safe is { } safe && IsCanonical(safe.Id) && safe.Id.Number >= (ulong)SafeAt(derived), "safe head stalled");
         Require(heads.Finalized?.Id.Number >= (ulong)FinalizedAt(derived), "finalized head stalled");

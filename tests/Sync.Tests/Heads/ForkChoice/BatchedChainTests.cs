@@ -55,15 +55,15 @@ public sealed class BatchedChainTests
     [InlineData("missed hardfork, gossip")]
     [InlineData("missed hardfork, no gossip, clients accept")]
     [InlineData("reorgs without a source")]
-    public Task Heads_stay_canonical_and_recover_in_the_common_scenarios(string name) =>
+    public void Heads_stay_canonical_and_recover_in_the_common_scenarios(string name) =>
         Heads_stay_canonical_and_recover_in_each_listed_trusted_source_fault_scenario(name);
 
     [Long]
     [Theory]
     [MemberData(nameof(Names))]
-    public async Task Heads_stay_canonical_and_recover_in_each_listed_trusted_source_fault_scenario(string name)
+    public void Heads_stay_canonical_and_recover_in_each_listed_trusted_source_fault_scenario(string name)
     {
-        string faults = await new BatchedChainSimulation(Cases[name]).RunAsync();
+        string faults = new BatchedChainSimulation(Cases[name]).Run();
         Assert.True(faults.Length == 0, faults);
     }
 
@@ -74,7 +74,7 @@ public sealed class BatchedChainTests
         string faults = SeedRun.Play(usual: 30, static seed =>
         {
             BatchedChainPlan plan = BatchedChainPlan.FromSeed(seed) with { IsSupernode = seed % 2 == 1 };
-            string found = new BatchedChainSimulation(plan).RunAsync().GetAwaiter().GetResult();   // completes synchronously
+            string found = new BatchedChainSimulation(plan).Run();
             return found.Length == 0 ? null : $"{plan}: {found}";
         });
         Assert.True(faults.Length == 0, faults);
@@ -87,7 +87,7 @@ public sealed class BatchedChainTests
         string faults = SeedRun.Play(usual: 30, static seed =>
         {
             BatchedChainPlan plan = BatchedChainPlan.WithSlowNetwork(seed);
-            string found = new BatchedChainSimulation(plan).RunAsync().GetAwaiter().GetResult();
+            string found = new BatchedChainSimulation(plan).Run();
             return found.Length == 0 ? null : $"{plan}: {found}";
         });
         Assert.True(faults.Length == 0, faults);

@@ -16,15 +16,11 @@ public sealed class WrongFinalityTests
         1, new BlockId(0, new Hash32([.. Enumerable.Repeat((byte)1, 32)])), 1_900_000_000, default,
         ForkSchedule.FromGenesis(Fork.Lagoon), new BlockTime(0, 2_000));
 
-    private readonly StoredChain _rows = new();
     private readonly BlockTree _tree;
-    private readonly SimHeadStore _store;
-    private readonly SimHeadRanges _ranges;
+    private readonly Follower _follower;
     private readonly List<L2BlockRef> _canonical, _dead;
-    private readonly HashSet<Hash32> _replacements = [], _unserved = [];
+    private readonly HashSet<Hash32> _unserved = [];
     private FollowOptions _options = new() { Depth = FollowOptions.All, Finality = FinalityMode.Proven };
-    private PersistedHeadState _disk = new();
-    private HeadReconciler _reconciler = null!;
     private string[] _names = [];
     private TimeSpan _clockAhead;
     private bool _hasGossip;
@@ -33,8 +29,7 @@ public sealed class WrongFinalityTests
     public WrongFinalityTests()
     {
         _tree = new BlockTree(_chain);
-        _store = new SimHeadStore(_rows, _tree, _replacements);
-        _ranges = new SimHeadRanges(_rows, hash => _unserved.Contains(hash) ? null : _tree.Find(hash), _store.Call);
+        _follower = new Follower(_tree, hash => _unserved.Contains(hash) ? null : _tree.Find(hash));
         _canonical = [new L2BlockRef(_chain.Genesis, default, _chain.GenesisTime, null, 0)];
         _dead = [.. _canonical];
     }
@@ -45,14 +40,14 @@ public sealed class WrongFinalityTests
     [InlineData("resync")]
     [InlineData("signature")]
     [InlineData("override")]
-    public async Task Source_that_missed_a_hardfork_finalizes_past_it_only_after_resync_signature_or_override(string remedy)
+    public void Source_that_missed_a_hardfork_finalizes_past_it_only_after_resync_signature_or_override(string remedy)
     {
         Start("a");
-        await RunAsync(200, () => [Outdated(_dead)]);
+        Run(200, () => [Outdated(_dead)]);
         Start("a");
-        await RunAsync(100, () => [Heads(_dead)]);
+        Run(100, () => [Heads(_dead)]);
         AssertFinalizedBelowFork();
-        Assert.Equal(FinalityWait.Resync, _reconciler.Heads.ForkChoice!.FinalityWait);
+        Assert.Equal(FinalityWait.Resync, _follower.Heads.ForkChoice!.FinalityWait);
 
         // With a signature or the override, the source's branch turns out to be the canonical one.
         if (remedy != "resync")
@@ -64,24 +59,24 @@ public sealed class WrongFinalityTests
         _hasGossip = remedy == "signature";
         _options = _options with { Finality = remedy == "override" ? FinalityMode.Source : FinalityMode.Proven };
         Start("a");
-        await RunAsync(60, () => [Heads(_canonical)]);
+        Run(60, () => [Heads(_canonical)]);
         AssertFinalityIsCurrent();
-        Assert.Equal(SourceHealth.Healthy, _reconciler.Sources.HealthOf("a", Clock));
+        Assert.Equal(SourceHealth.Healthy, _follower.Reconciler.Sources.HealthOf("a", Clock));
     }
 
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Branch_of_a_plain_op_node_is_not_finalized_while_a_configured_supernode_is_down(bool isRestarted)
+    public void Branch_of_a_plain_op_node_is_not_finalized_while_a_configured_supernode_is_down(bool isRestarted)
     {
         Start("plain", "supernode");
-        await RunAsync(80, () => [Plain(), Heads(_canonical) with { IsSupernode = true, HasInterop = true }]);
+        Run(80, () => [Plain(), Heads(_canonical) with { IsSupernode = true, HasInterop = true }]);
         if (isRestarted) Start("plain", "supernode");
-        await RunAsync(100, () => [Plain(), null]);
+        Run(100, () => [Plain(), null]);
         AssertFinalizedBelowFork();
-        Assert.Equal(FinalityWait.Supernode, _reconciler.Heads.ForkChoice!.FinalityWait);
+        Assert.Equal(FinalityWait.Supernode, _follower.Heads.ForkChoice!.FinalityWait);
 
-        await RunAsync(60, () => [Plain(), Heads(_canonical) with { IsSupernode = true }]);
+        Run(60, () => [Plain(), Heads(_canonical) with { IsSupernode = true }]);
         AssertFinalityIsCurrent();
 
         SourceHeads Plain() => Heads(_dead) with { HasInterop = true, SkipsParentCheck = false };
@@ -90,13 +85,13 @@ public sealed class WrongFinalityTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Source_upgraded_just_before_the_hardfork_counts_unless_an_outdated_node_responds_again(bool isMixed)
+    public void Source_upgraded_just_before_the_hardfork_counts_unless_an_outdated_node_responds_again(bool isMixed)
     {
         List<L2BlockRef> branch = isMixed ? _dead : _canonical;
         Start("a");
-        await RunAsync(80, () => [Outdated(branch)]);
-        await RunAsync(150, () => [isMixed && _now == 220 ? Outdated(branch) : Heads(branch)]);
-        await RunAsync(50, () => [Heads(branch)]);
+        Run(80, () => [Outdated(branch)]);
+        Run(150, () => [isMixed && _now == 220 ? Outdated(branch) : Heads(branch)]);
+        Run(50, () => [Heads(branch)]);
         if (isMixed) AssertFinalizedBelowFork();
         else AssertFinalityIsCurrent();
     }
@@ -104,46 +99,46 @@ public sealed class WrongFinalityTests
     [Theory]
     [InlineData(50)]    // removed before the hardfork
     [InlineData(150)]
-    public async Task Source_that_is_removed_for_its_upgrade_and_added_again_finalizes_no_dead_block(int blocks)
+    public void Source_that_is_removed_for_its_upgrade_and_added_again_finalizes_no_dead_block(int blocks)
     {
         Start("a", "b");
-        await RunAsync(blocks, () => [Outdated(_dead), Outdated(_dead)]);
+        Run(blocks, () => [Outdated(_dead), Outdated(_dead)]);
         Start("b");
-        await RunAsync(100, () => [Outdated(_dead)]);
+        Run(100, () => [Outdated(_dead)]);
         Start("a", "b");
-        await RunAsync(50, () => [Heads(_dead), Outdated(_dead)]);
+        Run(50, () => [Heads(_dead), Outdated(_dead)]);
         AssertFinalizedBelowFork();
 
         Start("c");
-        await RunAsync(100, () => [Heads(_canonical)]);
+        Run(100, () => [Heads(_canonical)]);
         AssertFinalityIsCurrent();
-        Assert.Null(_disk.Inputs.Outdated);
+        Assert.Null(_follower.Persisted.Inputs.Outdated);
     }
 
     [Theory]
     [InlineData("a")]
     [InlineData("a with a new URL")]
-    public async Task Source_that_is_upgraded_too_late_while_OpSync_is_down_finalizes_only_after_its_resync(string name)
+    public void Source_that_is_upgraded_too_late_while_OpSync_is_down_finalizes_only_after_its_resync(string name)
     {
         Start("a");
-        await RunAsync(50, () => [Outdated(_dead)]);
+        Run(50, () => [Outdated(_dead)]);
         _now += 150;
         Start(name);
-        await RunAsync(100, () => [Heads(_dead)]);
+        Run(100, () => [Heads(_dead)]);
         AssertFinalizedBelowFork();
 
-        await RunAsync(100, () => [Heads(_canonical)]);
+        Run(100, () => [Heads(_canonical)]);
         AssertFinalityIsCurrent();
     }
 
     [Fact]
-    public async Task Outdated_source_that_is_stopped_before_the_hardfork_does_not_discredit_the_branch_of_the_others()
+    public void Outdated_source_that_is_stopped_before_the_hardfork_does_not_discredit_the_branch_of_the_others()
     {
         Start("a", "b", "c");
-        await RunAsync(50, () => [Outdated(_dead), Heads(_canonical), Heads(_canonical)]);
-        await RunAsync(150, () => [null, Heads(_canonical), Heads(_canonical)]);
+        Run(50, () => [Outdated(_dead), Heads(_canonical), Heads(_canonical)]);
+        Run(150, () => [null, Heads(_canonical), Heads(_canonical)]);
         AssertFinalityIsCurrent();
-        Assert.Null(_disk.Inputs.Outdated);
+        Assert.Null(_follower.Persisted.Inputs.Outdated);
     }
 
     [Theory]
@@ -151,14 +146,14 @@ public sealed class WrongFinalityTests
     [InlineData(true, true)]
     [InlineData(false, false)]
     [InlineData(false, true)]
-    public async Task Tie_is_not_decided_by_an_outage_of_the_healthy_source(bool isIdentified, bool isRestarted)
+    public void Tie_is_not_decided_by_an_outage_of_the_healthy_source(bool isIdentified, bool isRestarted)
     {
         Start("healthy", "dead");
-        await RunAsync(150, () => [Heads(_canonical), Dead()]);
+        Run(150, () => [Heads(_canonical), Dead()]);
         if (isRestarted) Start("healthy", "dead");
-        await RunAsync(1_500, () => [null, Dead()], interval: 5);
+        Run(1_500, () => [null, Dead()], interval: 5);
         AssertFinalizedBelowFork();
-        Assert.Equal(FinalityWait.Majority, _reconciler.Heads.ForkChoice!.FinalityWait);
+        Assert.Equal(FinalityWait.Majority, _follower.Heads.ForkChoice!.FinalityWait);
 
         SourceHeads Dead() => isIdentified ? Heads(_dead) : Unidentified(_dead);
     }
@@ -167,131 +162,131 @@ public sealed class WrongFinalityTests
     [InlineData(true, false)]
     [InlineData(false, false)]
     [InlineData(false, true)]
-    public async Task Tie_is_not_decided_by_a_resync_of_the_healthy_source(bool isIdentified, bool isRestarted)
+    public void Tie_is_not_decided_by_a_resync_of_the_healthy_source(bool isIdentified, bool isRestarted)
     {
         SourceHeads resyncing = new(_canonical[0], _canonical[0], _canonical[0]);
         Start("healthy", "dead");
-        await RunAsync(150, () => [Heads(_canonical) with { SkipsParentCheck = false }, Dead()]);
+        Run(150, () => [Heads(_canonical) with { SkipsParentCheck = false }, Dead()]);
         if (isRestarted) Start("healthy", "dead");
-        await RunAsync(600, () => [resyncing, Dead()], interval: 5);
-        await RunAsync(600, () => [null, Dead()], interval: 5);
+        Run(600, () => [resyncing, Dead()], interval: 5);
+        Run(600, () => [null, Dead()], interval: 5);
         AssertFinalizedBelowFork();
 
         SourceHeads Dead() => isIdentified ? Heads(_dead) : Unidentified(_dead);
     }
 
     [Fact]
-    public async Task Unidentified_source_that_returns_on_another_branch_does_not_overrule_one_that_has_just_gone_down()
+    public void Unidentified_source_that_returns_on_another_branch_does_not_overrule_one_that_has_just_gone_down()
     {
         Start("healthy", "dead");
-        await RunAsync(50, () => [Healthy(), Unidentified(_dead)]);
-        await RunAsync(70, () => [Healthy(), null]);
-        await RunAsync(30, () => [null, null]);
-        await RunAsync(300, () => [null, Unidentified(_dead)]);
+        Run(50, () => [Healthy(), Unidentified(_dead)]);
+        Run(70, () => [Healthy(), null]);
+        Run(30, () => [null, null]);
+        Run(300, () => [null, Unidentified(_dead)]);
         AssertFinalizedBelowFork();
 
         SourceHeads Healthy() => Heads(_canonical) with { SkipsParentCheck = false };
     }
 
     [Fact]
-    public async Task Source_that_contradicts_the_finalized_head_does_not_keep_the_vote_of_a_stalled_one()
+    public void Source_that_contradicts_the_finalized_head_does_not_keep_the_vote_of_a_stalled_one()
     {
         Start("a", "b", "diverged");
-        await RunAsync(200, () => [Unidentified(_canonical), Unidentified(_canonical), Unidentified(_dead)]);
+        Run(200, () => [Unidentified(_canonical), Unidentified(_canonical), Unidentified(_dead)]);
         SourceHeads stalled = Unidentified(_canonical);
         SourceHeads diverged = Unidentified(_dead);
-        await RunAsync(1_900, () => [Unidentified(_canonical), stalled, diverged], interval: 10);
-        await RunAsync(10, () => [Unidentified(_canonical), stalled, diverged]);
+        Run(1_900, () => [Unidentified(_canonical), stalled, diverged], interval: 10);
+        Run(10, () => [Unidentified(_canonical), stalled, diverged]);
         AssertFinalityIsCurrent();
     }
 
     [Fact]
-    public async Task Unidentified_sources_that_have_agreed_fail_over_without_delaying_finality()
+    public void Unidentified_sources_that_have_agreed_fail_over_without_delaying_finality()
     {
         Start("a", "b");
-        await RunAsync(50, () => [Unidentified(_canonical), Unidentified(_canonical)]);
-        await RunAsync(30, () => [null, Unidentified(_canonical)]);
+        Run(50, () => [Unidentified(_canonical), Unidentified(_canonical)]);
+        Run(30, () => [null, Unidentified(_canonical)]);
         AssertFinalityIsCurrent();
     }
 
     [Fact]
-    public async Task Unidentified_nodes_behind_one_URL_finalize_nothing_while_they_are_on_two_branches()
+    public void Unidentified_nodes_behind_one_URL_finalize_nothing_while_they_are_on_two_branches()
     {
         Start("balancer");
-        await RunAsync(300, () => [Unidentified(_now % 5 == 0 ? _canonical : _dead)]);
+        Run(300, () => [Unidentified(_now % 5 == 0 ? _canonical : _dead)]);
         AssertFinalizedBelowFork();
 
-        await RunAsync(100, () => [Unidentified(_canonical)]);
+        Run(100, () => [Unidentified(_canonical)]);
         AssertFinalityIsCurrent();
     }
 
     [Fact]
-    public async Task Unidentified_source_finalizes_nothing_while_gossip_may_deliver_its_first_block()
+    public void Unidentified_source_finalizes_nothing_while_gossip_may_deliver_its_first_block()
     {
         _options = _options with { Signer = default(Address) };
         Start("a");
-        await RunAsync(290, () => [Unidentified(_dead)]);
-        Assert.Null(_reconciler.Heads.Finalized);
-        Assert.Equal(FinalityWait.FirstSignature, _reconciler.Heads.ForkChoice!.FinalityWait);
+        Run(290, () => [Unidentified(_dead)]);
+        Assert.Null(_follower.Heads.Finalized);
+        Assert.Equal(FinalityWait.FirstSignature, _follower.Heads.ForkChoice!.FinalityWait);
     }
 
     [Theory]
     [InlineData(false, 310)]
     [InlineData(true, 10)]
-    public async Task Unidentified_source_is_finalized_if_gossip_never_works(bool hasNoPeers, int blocks)
+    public void Unidentified_source_is_finalized_if_gossip_never_works(bool hasNoPeers, int blocks)
     {
         _options = _options with { Signer = default(Address) };
         Start("a");
-        _reconciler.IsGossipUnavailable = hasNoPeers;
-        await RunAsync(blocks, () => [Unidentified(_canonical)]);
+        _follower.Reconciler.IsGossipUnavailable = hasNoPeers;
+        Run(blocks, () => [Unidentified(_canonical)]);
         AssertFinalityIsCurrent();
     }
 
     [Fact]
-    public async Task Slow_source_that_holds_finality_is_named_as_the_cause()
+    public void Slow_source_that_holds_finality_is_named_as_the_cause()
     {
         Start("slow", "fast");
-        await RunAsync(50, () => [Heads(_canonical), Heads(_canonical)]);
+        Run(50, () => [Heads(_canonical), Heads(_canonical)]);
         SourceHeads stuck = Heads(_canonical);
-        await RunAsync(1_000, () => [stuck, Heads(_canonical)], interval: 10);
-        Assert.Equal(FinalityWait.SlowSource, _reconciler.Heads.ForkChoice!.FinalityWait);
+        Run(1_000, () => [stuck, Heads(_canonical)], interval: 10);
+        Assert.Equal(FinalityWait.SlowSource, _follower.Heads.ForkChoice!.FinalityWait);
 
-        await RunAsync(10, () => [Heads(_canonical), Heads(_canonical)]);
+        Run(10, () => [Heads(_canonical), Heads(_canonical)]);
         AssertFinalityIsCurrent();
     }
 
     [Fact]
-    public async Task Custom_chain_with_a_signer_waits_10_minutes_for_gossip_before_it_finalizes_without_proof()
+    public void Custom_chain_with_a_signer_waits_10_minutes_for_gossip_before_it_finalizes_without_proof()
     {
         _options = _options with { Finality = null, Signer = default(Address) };
         Start("a");
-        await RunAsync(290, () => [Heads(_canonical)], interval: 10);
-        Assert.Null(_reconciler.Heads.Finalized);
-        Assert.Equal(FinalityWait.FirstSignature, _reconciler.Heads.ForkChoice!.FinalityWait);
+        Run(290, () => [Heads(_canonical)], interval: 10);
+        Assert.Null(_follower.Heads.Finalized);
+        Assert.Equal(FinalityWait.FirstSignature, _follower.Heads.ForkChoice!.FinalityWait);
 
-        await RunAsync(20, () => [Heads(_canonical)]);
+        Run(20, () => [Heads(_canonical)]);
         AssertFinalityIsCurrent();
     }
 
     [Fact]
-    public async Task Source_that_is_down_for_an_hour_loses_its_vote()
+    public void Source_that_is_down_for_an_hour_loses_its_vote()
     {
         Start("a", "b");
-        await RunAsync(50, () => [Heads(_canonical), Heads(_canonical)]);
-        await RunAsync(1_800, () => [null, Heads(_canonical)], interval: 10);
-        await RunAsync(10, () => [null, Heads(_canonical)]);
+        Run(50, () => [Heads(_canonical), Heads(_canonical)]);
+        Run(1_800, () => [null, Heads(_canonical)], interval: 10);
+        Run(10, () => [null, Heads(_canonical)]);
         AssertFinalityIsCurrent();
     }
 
     [Fact]
-    public async Task Two_diverged_sources_at_different_safe_heights_are_in_conflict_with_the_sequencer()
+    public void Two_diverged_sources_at_different_safe_heights_are_in_conflict_with_the_sequencer()
     {
         _hasGossip = true;
         Start("a", "b");
-        await RunAsync(200, () => [Derived(0), Derived(5)], interval: 2);
+        Run(200, () => [Derived(0), Derived(5)], interval: 2);
         AssertFinalizedBelowFork();
-        Assert.NotNull(_reconciler.Heads.ForkChoice!.Divergence.DisputedFrom);
-        Assert.Equal(_canonical[_now].Id, _reconciler.Heads.ContiguousHead);
+        Assert.NotNull(_follower.Heads.ForkChoice!.Divergence.DisputedFrom);
+        Assert.Equal(_canonical[_now].Id, _follower.Heads.ContiguousHead);
 
         // A new batch every 10 blocks, so the reports do not link to each other.
         SourceHeads Derived(int lag)
@@ -304,91 +299,91 @@ public sealed class WrongFinalityTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Interop_replacement_below_a_gossip_gap_is_followed_only_with_an_executing_message(bool hasMessage)
+    public void Interop_replacement_below_a_gossip_gap_is_followed_only_with_an_executing_message(bool hasMessage)
     {
         _hasGossip = true;
         Start("a");
-        await RunAsync(ForkAt - 1 - _now, () => [Heads(_canonical) with { IsSupernode = true }]);
+        Run(ForkAt - 1 - _now, () => [Heads(_canonical) with { IsSupernode = true }]);
         _canonical.Add(_tree.Extend(_canonical[^1].Id));
         _dead.Add(_tree.Extend(_dead[^1].Id));
-        if (hasMessage) _store.ExecutingMessages.Add(_canonical[ForkAt].Id.Hash);
-        _replacements.Add(_dead[ForkAt].Id.Hash);
-        await RunAsync(8, () => [Heads(_canonical) with { IsSupernode = true }]);
+        if (hasMessage) _follower.Store.ExecutingMessages.Add(_canonical[ForkAt].Id.Hash);
+        _follower.DepositOnly.Add(_dead[ForkAt].Id.Hash);
+        Run(8, () => [Heads(_canonical) with { IsSupernode = true }]);
 
         // Nobody serves the signed block that is missed during the restart.
         _now++;
         Start("a");
-        await RunAsync(60, () =>
+        Run(60, () =>
         {
             _unserved.Add(_canonical[ForkAt + 8].Id.Hash);
             return [Heads(_dead) with { IsSupernode = true }];
         });
 
-        Assert.Contains(_reconciler.Heads.Finalized!.Value.Block, hasMessage ? _dead : _canonical);
-        Assert.Equal((hasMessage ? _dead : _canonical)[_now].Id, _reconciler.Heads.Unsafe?.Id);
+        Assert.Contains(_follower.Heads.Finalized!.Value.Block, hasMessage ? _dead : _canonical);
+        Assert.Equal((hasMessage ? _dead : _canonical)[_now].Id, _follower.Heads.Unsafe?.Id);
     }
 
     [Fact]
-    public async Task Upgraded_source_that_derives_again_above_its_dead_activation_block_finalizes_nothing()
+    public void Upgraded_source_that_derives_again_above_its_dead_activation_block_finalizes_nothing()
     {
         Start("a");
-        await RunAsync(50, () => [Heads(_dead)]);
+        Run(50, () => [Heads(_dead)]);
         _now += 100;
-        await RunAsync(20, () => [Outdated(_dead)]);
+        Run(20, () => [Outdated(_dead)]);
         for (int n = ForkAt + 10; n < _dead.Count; n++) _dead[n] = _tree.Extend(_dead[n - 1].Id);
-        await RunAsync(100, () => [Heads(_dead)]);
+        Run(100, () => [Heads(_dead)]);
         AssertFinalizedBelowFork();
 
-        await RunAsync(100, () => [Heads(_canonical)]);
+        Run(100, () => [Heads(_canonical)]);
         AssertFinalityIsCurrent();
     }
 
     [Fact]
-    public async Task Source_that_contradicts_the_finalized_head_causes_no_tie()
+    public void Source_that_contradicts_the_finalized_head_causes_no_tie()
     {
         Start("healthy");
-        await RunAsync(200, () => [Heads(_canonical)]);
+        Run(200, () => [Heads(_canonical)]);
         Start("healthy", "dead");
-        await RunAsync(100, () => [Heads(_canonical) with { Unsafe = _canonical[_now - 1] }, Heads(_dead)]);
+        Run(100, () => [Heads(_canonical) with { Unsafe = _canonical[_now - 1] }, Heads(_dead)]);
         AssertFinalityIsCurrent();
-        Assert.Equal(_canonical[_now - 1].Id, _reconciler.Heads.ContiguousHead);
-        Assert.Equal(SourceHealth.Diverged, _reconciler.Sources.HealthOf("dead", Clock));
+        Assert.Equal(_canonical[_now - 1].Id, _follower.Heads.ContiguousHead);
+        Assert.Equal(SourceHealth.Diverged, _follower.Reconciler.Sources.HealthOf("dead", Clock));
     }
 
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Client_that_rejects_many_blocks_holds_finality_below_the_lowest(bool restarts)
+    public void Client_that_rejects_many_blocks_holds_finality_below_the_lowest(bool restarts)
     {
         Start("a");
-        await RunAsync(ForkAt - _now, () => [Heads(_dead)]);
+        Run(ForkAt - _now, () => [Heads(_dead)]);
         for (int run = 0; run < 60; run++)
         {
-            _reconciler.OnClientStatus(
+            _follower.Reconciler.OnClientStatus(
                 new ClientHeadStatus("new", "reth", "", _dead[ForkAt - 1].Id, _dead[_now].Id, restarts ? $"{run}" : ""), Clock);
-            await RunAsync(1, () => [Heads(_dead)]);
+            Run(1, () => [Heads(_dead)]);
         }
 
         AssertFinalizedBelowFork();
     }
 
     [Fact]
-    public async Task Source_that_resyncs_below_the_stored_blocks_is_reported_and_does_not_stall_finality()
+    public void Source_that_resyncs_below_the_stored_blocks_is_reported_and_does_not_stall_finality()
     {
         (_now, _options) = (999, new FollowOptions());
         Start("a", "b");
-        await RunAsync(
+        Run(
             120, () => [Heads(_canonical), new(_canonical[_now - 900], _canonical[_now - 910], null)], interval: 3);
         AssertFinalityIsCurrent();
-        Assert.Equal(SourceHealth.Lagging, _reconciler.Sources.HealthOf("b", Clock));
+        Assert.Equal(SourceHealth.Lagging, _follower.Reconciler.Sources.HealthOf("b", Clock));
     }
 
     [Fact]
-    public async Task Dead_unsafe_head_of_a_source_with_an_old_safe_head_does_not_stall_the_chain()
+    public void Dead_unsafe_head_of_a_source_with_an_old_safe_head_does_not_stall_the_chain()
     {
         Start("a", "b", "c");
-        await RunAsync(200, () => [new(_dead[_now], _dead[90], null), Heads(_canonical), Heads(_canonical)]);
-        Assert.Equal(_canonical[_now].Id, _reconciler.Heads.ContiguousHead);
+        Run(200, () => [new(_dead[_now], _dead[90], null), Heads(_canonical), Heads(_canonical)]);
+        Assert.Equal(_canonical[_now].Id, _follower.Heads.ContiguousHead);
     }
 
     /// <param name="share">The share of requests that reach the outdated node.</param>
@@ -400,27 +395,27 @@ public sealed class WrongFinalityTests
     [InlineData(3, 0.3, 5, false)]
     [InlineData(4, 0.3, 5, true)]
     [InlineData(5, 0.5, 15, true)]
-    public async Task Load_balancer_that_picks_an_outdated_node_at_random_is_reported_and_causes_no_reorg(
+    public void Load_balancer_that_picks_an_outdated_node_at_random_is_reported_and_causes_no_reorg(
         int seed, double share, int lag, bool isExecution)
     {
         Random random = new(seed);
         Start("a");
-        await RunAsync(ForkAt - _now + 20, () => [Heads(_canonical)]);
+        Run(ForkAt - _now + 20, () => [Heads(_canonical)]);
         int reported = 0;
         for (int poll = 0; poll < 600; poll++)
         {
-            await RunAsync(2, () => [isExecution ? Mix() : Pick()], interval: 2);
-            ChainHeads heads = _reconciler.Heads;
+            Run(2, () => [isExecution ? Mix() : Pick()], interval: 2);
+            ChainHeads heads = _follower.Heads;
             Assert.All(
                 (BlockId?[])[heads.ContiguousHead, heads.Safe?.Id, heads.Finalized?.Id],
                 head => Assert.Equal(_canonical[(int)head!.Value.Number].Id, head));
-            if (_reconciler.Sources.HealthOf("a", Clock) == SourceHealth.Diverged) reported++;
+            if (_follower.Reconciler.Sources.HealthOf("a", Clock) == SourceHealth.Diverged) reported++;
         }
 
         Assert.InRange(reported, 500, 600);   // not while the outdated node misses all polls of 30 s
-        await RunAsync(120, () => [Heads(_canonical)]);
+        Run(120, () => [Heads(_canonical)]);
         AssertFinalityIsCurrent();
-        Assert.Equal(SourceHealth.Healthy, _reconciler.Sources.HealthOf("a", Clock));
+        Assert.Equal(SourceHealth.Healthy, _follower.Reconciler.Sources.HealthOf("a", Clock));
 
         SourceHeads Mix() => new(Pick().Unsafe, Pick().Safe, Pick().Finalized) { MayMixNodes = true };
 
@@ -435,14 +430,14 @@ public sealed class WrongFinalityTests
     [InlineData(2)]
     [InlineData(3)]
     [InlineData(4)]
-    public async Task Load_balancer_that_prefers_the_outdated_node_at_the_fork_point_finalizes_no_dead_block(int polls)
+    public void Load_balancer_that_prefers_the_outdated_node_at_the_fork_point_finalizes_no_dead_block(int polls)
     {
         const int FinalizedLag = 90;
         Start("a");
-        await RunAsync(400, () => [polls++ % 5 > 1 ? Report(_dead, 4) : Report(_canonical, 0)], interval: 2);
+        Run(400, () => [polls++ % 5 > 1 ? Report(_dead, 4) : Report(_canonical, 0)], interval: 2);
         AssertFinalizedBelowFork();
-        await RunAsync(30, () => [Report(_canonical, 0)]);
-        BlockId finalized = _reconciler.Heads.Finalized!.Value.Id, head = _reconciler.Heads.ContiguousHead!.Value;
+        Run(30, () => [Report(_canonical, 0)]);
+        BlockId finalized = _follower.Heads.Finalized!.Value.Id, head = _follower.Heads.ContiguousHead!.Value;
         Assert.Equal(_canonical[(int)finalized.Number].Id, finalized);
         Assert.Equal(_canonical[(int)head.Number].Id, head);
 
@@ -453,17 +448,17 @@ public sealed class WrongFinalityTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Load_balancer_that_picks_an_outdated_node_at_random_does_not_lower_a_signed_safe_head(bool isSupernode)
+    public void Load_balancer_that_picks_an_outdated_node_at_random_does_not_lower_a_signed_safe_head(bool isSupernode)
     {
         Random random = new(1);
         _hasGossip = true;
         Start("a");
-        await RunAsync(ForkAt - _now + 20, () => [Heads(_canonical)]);
+        Run(ForkAt - _now + 20, () => [Heads(_canonical)]);
         for (int poll = 0; poll < 300; poll++)
         {
-            ulong before = _reconciler.Heads.Safe!.Value.Id.Number;
-            await RunAsync(2, () => [Pick() with { IsSupernode = isSupernode }], interval: 2);
-            BlockId safe = _reconciler.Heads.Safe!.Value.Id;
+            ulong before = _follower.Heads.Safe!.Value.Id.Number;
+            Run(2, () => [Pick() with { IsSupernode = isSupernode }], interval: 2);
+            BlockId safe = _follower.Heads.Safe!.Value.Id;
             Assert.InRange(safe.Number, before, (ulong)_now);
             Assert.Equal(_canonical[(int)safe.Number].Id, safe);
         }
@@ -472,103 +467,97 @@ public sealed class WrongFinalityTests
     }
 
     [Fact]
-    public async Task Source_whose_poll_never_completes_is_awaited_for_30_s()
+    public void Source_whose_poll_never_completes_is_awaited_for_30_s()
     {
         Start("a", "never polled");
-        await RunAsync(14, () => [Heads(_canonical) with { SkipsParentCheck = false }]);
-        Assert.Null(_reconciler.Heads.Finalized);
+        Run(14, () => [Heads(_canonical) with { SkipsParentCheck = false }]);
+        Assert.Null(_follower.Heads.Finalized);
 
-        await RunAsync(60, () => [Heads(_canonical) with { SkipsParentCheck = false }]);
+        Run(60, () => [Heads(_canonical) with { SkipsParentCheck = false }]);
         AssertFinalityIsCurrent();
     }
 
     [Fact]
-    public async Task Source_whose_first_polls_fail_keeps_its_vote_after_a_start()
+    public void Source_whose_first_polls_fail_keeps_its_vote_after_a_start()
     {
         Start("a", "b");
-        await RunAsync(50, () => [Heads(_canonical), Heads(_dead)]);
+        Run(50, () => [Heads(_canonical), Heads(_dead)]);
         _now += 150;
         Start("a", "b");
-        await RunAsync(10, () => [null, Heads(_dead)]);
-        await RunAsync(50, () => [Heads(_canonical), Heads(_dead)]);
+        Run(10, () => [null, Heads(_dead)]);
+        Run(50, () => [Heads(_canonical), Heads(_dead)]);
         AssertFinalizedBelowFork();
     }
 
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Outvoted_source_finalizes_nothing_while_the_majority_is_down_for_minutes(bool isRestarted)
+    public void Outvoted_source_finalizes_nothing_while_the_majority_is_down_for_minutes(bool isRestarted)
     {
         Start("a", "b", "c");
-        await RunAsync(200, () => [Heads(_canonical), Heads(_canonical), Heads(_dead)]);
+        Run(200, () => [Heads(_canonical), Heads(_canonical), Heads(_dead)]);
         if (isRestarted) Start("a", "b", "c");
-        await RunAsync(100, () => [null, null, Heads(_dead)]);
-        Assert.Equal(_canonical[290].Id, _reconciler.Heads.Safe?.Id);
-        await RunAsync(20, () => [Heads(_canonical), Heads(_canonical), Heads(_dead)]);
+        Run(100, () => [null, null, Heads(_dead)]);
+        Assert.Equal(_canonical[290].Id, _follower.Heads.Safe?.Id);
+        Run(20, () => [Heads(_canonical), Heads(_canonical), Heads(_dead)]);
         AssertFinalityIsCurrent();
     }
 
     [Fact]
-    public async Task Finalized_block_below_the_stored_ones_does_not_count_if_another_node_may_have_reported_it()
+    public void Finalized_block_below_the_stored_ones_does_not_count_if_another_node_may_have_reported_it()
     {
         (_hasGossip, _now, _options) = (true, 300, new FollowOptions());
         Start("a");
-        await RunAsync(20, () => [Heads(_canonical) with { Finalized = _dead[250], MayMixNodes = true }]);
-        Assert.Null(_reconciler.Heads.Finalized);
+        Run(20, () => [Heads(_canonical) with { Finalized = _dead[250], MayMixNodes = true }]);
+        Assert.Null(_follower.Heads.Finalized);
 
-        await RunAsync(20, () => [Heads(_canonical) with { MayMixNodes = true }]);
+        Run(20, () => [Heads(_canonical) with { MayMixNodes = true }]);
         AssertFinalityIsCurrent();
     }
 
     [Fact]
-    public async Task Rejection_right_before_a_crash_holds_finality_while_the_client_stays_unreachable()
+    public void Rejection_right_before_a_crash_holds_finality_while_the_client_stays_unreachable()
     {
         Start("a");
-        await RunAsync(ForkAt - _now + 1, () => [Heads(_dead) with { Finalized = _dead[90] }]);
+        Run(ForkAt - _now + 1, () => [Heads(_dead) with { Finalized = _dead[90] }]);
         Start("a");
-        _reconciler.OnClientStatus(new ClientHeadStatus("new", "reth", "", _dead[ForkAt - 1].Id, _dead[ForkAt].Id, "1"), Clock);
-        await _reconciler.TickAsync(Clock);
+        _follower.Reconciler.OnClientStatus(
+            new ClientHeadStatus("new", "reth", "", _dead[ForkAt - 1].Id, _dead[ForkAt].Id, "1"), Clock);
+        _follower.Reconcile(Clock);
 
         Start("a");
         for (int reports = 0; reports < 10; reports++)
         {
-            _reconciler.OnClientStatus(new ClientHeadStatus("new", "", "", null, null), Clock);
-            await RunAsync(15, () => [Heads(_dead)]);
+            _follower.Reconciler.OnClientStatus(new ClientHeadStatus("new", "", "", null, null), Clock);
+            Run(15, () => [Heads(_dead)]);
         }
 
         AssertFinalizedBelowFork();
     }
 
     [Fact]
-    public async Task Signed_blocks_prevent_finality_of_another_branch_after_hours_of_45_s_clock_skew()
+    public void Signed_blocks_prevent_finality_of_another_branch_after_hours_of_45_s_clock_skew()
     {
         (_hasGossip, _forkAt) = (true, 5_700);
         Start("a");
-        await RunAsync(20, () => [Heads(_dead)]);
+        Run(20, () => [Heads(_dead)]);
         _clockAhead = TimeSpan.FromSeconds(45);
-        await RunAsync(_forkAt - _now - 20, () => [Heads(_dead)], interval: 100);
-        await RunAsync(80, () => [Heads(_dead)]);
-        BlockId finalized = _reconciler.Heads.Finalized!.Value.Id;
+        Run(_forkAt - _now - 20, () => [Heads(_dead)], interval: 100);
+        Run(80, () => [Heads(_dead)]);
+        BlockId finalized = _follower.Heads.Finalized!.Value.Id;
         Assert.Equal(_canonical[(int)finalized.Number].Id, finalized);
-        Assert.Equal(_canonical[_now].Id, _reconciler.Heads.ContiguousHead);
+        Assert.Equal(_canonical[_now].Id, _follower.Heads.ContiguousHead);
     }
 
     private void Start(params string[] sources)
     {
         _names = sources;
-        _reconciler = new HeadReconciler(_chain, _options, _store, _ranges, WriteAsync, _disk, Clock);
-        _reconciler.Sources.SetSources(sources);
-    }
-
-    private ValueTask WriteAsync(PersistedHeadState record)
-    {
-        _disk = record;
-        return default;
+        _follower.Start(_options, Clock, sources);
     }
 
     /// <param name="poll">Returns the response of each source; null for one that is down.</param>
     /// <param name="interval">Blocks per poll and reconcile pass.</param>
-    private async Task RunAsync(int blocks, Func<SourceHeads?[]> poll, int interval = 1)
+    private void Run(int blocks, Func<SourceHeads?[]> poll, int interval = 1)
     {
         for (; blocks > 0; blocks--)
         {
@@ -578,20 +567,11 @@ public sealed class WrongFinalityTests
                 _dead.Add(_dead.Count < _forkAt ? _canonical[^1] : _tree.Extend(_dead[^1].Id));
             }
 
-            if (_hasGossip)
-            {
-                _rows.Append(_canonical[_now].Id, _canonical[_now].ParentHash, TrustRank.Signed);
-                await _reconciler.OnSignedBlockAsync(_canonical[_now], Clock);
-            }
-
+            if (_hasGossip) _follower.ReceiveGossip(_canonical[_now], Clock);
             if (_now % interval != 0) continue;
-            foreach ((string name, SourceHeads? heads) in _names.Zip(poll())) _reconciler.Sources.OnResponse(name, heads, Clock);
-            for (int pass = 0; pass < 2; pass++)
-            {
-                await _reconciler.TickAsync(Clock);
-                _ranges.Advance();
-                _reconciler.Wake();   // as the grain does when a range is complete
-            }
+            foreach ((string name, SourceHeads? heads) in _names.Zip(poll()))
+                _follower.Reconciler.Sources.OnResponse(name, heads, Clock);
+            _follower.Tick(Clock);
         }
     }
 
@@ -604,9 +584,9 @@ public sealed class WrongFinalityTests
     private SourceHeads Outdated(List<L2BlockRef> branch) =>
         Heads(branch) with { TrustedBefore = _chain.TimestampOf(ForkAt) };
 
-    private void AssertFinalizedBelowFork() => Assert.InRange(_reconciler.Heads.Finalized!.Value.Id.Number, 1UL, ForkAt - 1UL);
+    private void AssertFinalizedBelowFork() => Assert.InRange(_follower.Heads.Finalized!.Value.Id.Number, 1UL, ForkAt - 1UL);
 
     /// <summary>The proof takes two polls, or longer if the tip is reported late.</summary>
     private void AssertFinalityIsCurrent() =>
-        Assert.Contains(_reconciler.Heads.Finalized!.Value.Block, _canonical[(_now - 36)..(_now - 29)]);
+        Assert.Contains(_follower.Heads.Finalized!.Value.Block, _canonical[(_now - 36)..(_now - 29)]);
 }
