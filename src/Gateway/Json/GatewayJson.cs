@@ -44,6 +44,7 @@ namespace OpSync.Gateway.Json;
 [JsonSerializable(typeof(NodePostJson))]
 [JsonSerializable(typeof(NodeEditJson))]
 [JsonSerializable(typeof(NodeSettingsJson))]
+[JsonSerializable(typeof(NodeHealthJson))]
 [JsonSerializable(typeof(NodeReport))]
 [JsonSerializable(typeof(RollingRestartPost))]
 [JsonSerializable(typeof(RollingRestartStepPost))]

@@ -1,0 +1,54 @@
+namespace OpSync.Model;
+
+/// <summary>Input of <see cref="ServingPolicy"/>: current observations of one replica, and the operator's decisions.</summary>
+public sealed record ReplicaObservation
+{
+    /// <summary>True if an operator has drained the replica.</summary>
+    public bool IsDrained { get; init; }
+
+    /// <summary>True if a rolling restart has drained the replica.</summary>
+    public bool IsRestarting { get; init; }
+
+    /// <summary>True if the replica is held at a lagging head, so that it cannot replace one at the tip.</summary>
+    public bool IsKeptBehind { get; init; }
+
+    /// <summary>True if the Engine API does not respond.</summary>
+    public bool IsUnreachable { get; init; }
+
+    /// <summary>True if the observer has no valid credentials for the Engine API.</summary>
+    public bool IsUnauthorized { get; init; }
+
+    /// <summary>True if the head is on a branch that fork choice has excluded.</summary>
+    public bool IsOnExcludedBranch { get; init; }
+
+    /// <summary>The last head that the Engine API reported; null if there is none.</summary>
+    public ReplicaHead? Head { get; init; }
+
+    /// <summary>Status of the JSON-RPC port that users call.</summary>
+    public RpcPortStatus Rpc { get; init; }
+
+    /// <summary>The head that this port reports; null if there is none.</summary>
+    public ReplicaHead? RpcHead { get; init; }
+}
+
+/// <summary>A replica's head, relative to the clock and the chain. Null means unknown.</summary>
+/// <param name="LagSeconds">Wall-clock age of the block.</param>
+/// <param name="LateSeconds">Seconds by which the block is older than the one that the replica should have.</param>
+/// <param name="Behind">Number of blocks up to the chain's latest known block.</param>
+public sealed record ReplicaHead(ulong Number, double? LagSeconds, double? LateSeconds, ulong? Behind);
+
+/// <summary>Status of a replica's regular JSON-RPC port.</summary>
+public enum RpcPortStatus : byte
+{
+    /// <summary>The port is not configured, has never responded, times out, or returns an error such as 401 or 429.</summary>
+    Unknown = 0,
+
+    /// <summary>The port reports a head.</summary>
+    Responding = 1,
+
+    /// <summary>The port has responded before, and now refuses connections.</summary>
+    Closed = 2,
+
+    /// <summary>The port has contradicted the Engine API, so it probably belongs to another client.</summary>
+    Mismatch = 3,
+}
