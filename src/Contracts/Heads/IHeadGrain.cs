@@ -138,7 +138,11 @@ public sealed record ClientHeadUpdate(
 /// </param>
 [GenerateSerializer, Immutable, Alias("opsync.signer-set")]
 public sealed record SignerSet(
-    [property: Id(0)] string? Current, [property: Id(1)] string? Previous = null, [property: Id(2)] bool OnlyLinked = false);
+    [property: Id(0)] string? Current, [property: Id(1)] string? Previous = null, [property: Id(2)] bool OnlyLinked = false)
+{
+    /// <summary>The lowest rejected blocks. Null if none is known, and from older silos.</summary>
+    [Id(3)] public BlockId[]? Excluded { get; init; }
+}
 
 /// <summary>Result of reading the signer from the L1 endpoint.</summary>
 /// <param name="Signer">Address in hex, or null if the read failed.</param>

@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using OpSync.Codec.OpStack;
+using OpSync.Codec.Primitives;
 using OpSync.Contracts.Heads;
 using OpSync.Contracts.Storing;
 using OpSync.Grains.Documents;
@@ -147,7 +148,8 @@ internal sealed class HeadGrain(
         }
 
         if (gossip.Blocks.Length > 0) StartReconcile();
-        return Task.FromResult(_signers.Set with { OnlyLinked = _reconciler.RequiresAncestryCheck });
+        BlockId[]? excluded = _reconciler.Heads.Rejected is [_, ..] rejected ? [.. rejected] : null;
+        return Task.FromResult(_signers.Set with { OnlyLinked = _reconciler.RequiresAncestryCheck, Excluded = excluded });
     }
 
     public Task ReportSourceHeads(SourceUpdate update)

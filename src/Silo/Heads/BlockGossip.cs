@@ -137,7 +137,7 @@ internal sealed class BlockGossip : IGossipHandler, IAsyncDisposable
                 SignerSet signers = await _grains.GetHeads(chain.ChainId).ReportGossip(received)
                     .WaitAsync(_stopping.Token).ConfigureAwait(false);
                 _signers.Set(chain.ChainId, signers);
-                chain.Served.IsOnlyLinked = signers.OnlyLinked;
+                chain.SetExclusions(signers);
                 bool isSigned = _signers.Get(chain.ChainId).Current is not null;
                 foreach (string topic in isSigned == isSubscribed ? [] : chain.Topics)
                 {

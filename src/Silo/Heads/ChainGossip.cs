@@ -3,7 +3,6 @@ using System.Collections.Frozen;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Heads;
-using OpSync.Grains.Documents;
 using OpSync.Libp2p.Identity;
 using OpSync.Libp2p.Protocols.Gossipsub;
 using OpSync.Silo.Chains;
@@ -38,9 +37,6 @@ internal sealed class ChainGossip(
     /// </summary>
     private static readonly TimeSpan ReportDelayMax = TimeSpan.FromSeconds(10);
 
-    /// <summary>Maximum wait for the store to confirm a block's parent. The block then counts as unlinked.</summary>
-    private static readonly TimeSpan ParentLookupTimeout = TimeSpan.FromMilliseconds(500);
-
     private readonly FrozenDictionary<string, PayloadVersion> _topics =
         BlockTopic.Versions.ToFrozenDictionary(v => BlockTopic.Name(chain.Spec.ChainId, v));
 
@@ -51,9 +47,8 @@ internal sealed class ChainGossip(
     private readonly Queue<GossipedBlock> _received = new();
     private readonly UnknownSignerTracker _unknownSigners = new();
     private readonly ClockSkewDetector _clock = new();
-    private volatile Task _overdueLookup = Task.CompletedTask;
+    private readonly GossipLinkRule _links = new(new TimedCanonicalLookup(chain.Store, time).FindAsync);
     private long _importCount;
-    private Hash32 _lastAccepted;   // hash of the last accepted block
     private TaskCompletionSource _signal = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     public ulong ChainId => chain.Spec.ChainId;
@@ -147,11 +142,11 @@ internal sealed class ChainGossip(
     {
         payloads.OnSignedBlock(chain.Spec, stored);
         long sequence = Interlocked.Increment(ref _importCount);
-        bool isLinked = !chain.IsOnlyLinked || await IsLinkedAsync(block).ConfigureAwait(false);
-        if (isLinked) _lastAccepted = block.Id.Hash;
+        TrustRank rank = await _links.RankAsync(block).ConfigureAwait(false);
+        bool isLinked = rank == TrustRank.Signed;
 
         // An unlinked block is stored too. Otherwise, after one lost block, backfill would have to overtake gossip.
-        AppendItem item = new(stored, isLinked ? TrustRank.Signed : TrustRank.Doubted);
+        AppendItem item = new(stored, rank);
         BudgetLease? lease = BudgetLease.TryTake(budget, stored.Wire.Length, urgent: true);
         if (lease is not null && writer.TryEnqueue(new StoreJob(ChainId, item, null, lease, Report))) return isLinked;
         lease?.Dispose();
@@ -169,30 +164,11 @@ internal sealed class ChainGossip(
         }
     }
 
-    /// <summary>True if the parent is known to be canonical or queued for storage.</summary>
-    private async ValueTask<bool> IsLinkedAsync(L2BlockRef block)
+    /// <summary>Applies the exclusions in the head grain's response.</summary>
+    public void SetExclusions(SignerSet response)
     {
-        if (block.Id.Number == 0 || block.ParentHash == _lastAccepted) return true;
-        if (!_overdueLookup.IsCompleted) return false;
-
-        Task<bool> lookup = HasCanonicalParentAsync(block);
-        try
-        {
-            return await lookup.WaitAsync(ParentLookupTimeout, time).ConfigureAwait(false);
-        }
-        catch (Exception e) when (TransientErrors.IsTransient(e))
-        {
-            lookup.Ignore();
-            _overdueLookup = lookup;
-            return false;
-        }
-    }
-
-    private async Task<bool> HasCanonicalParentAsync(L2BlockRef block)
-    {
-        CanonicalEntry? below = await chain.Store.GetCanonicalAsync(
-            block.Id.Number - 1, CancellationToken.None).ConfigureAwait(false);
-        return below is { Rank: >= TrustRank.Signed } entry && entry.Hash == block.ParentHash;
+        chain.IsOnlyLinked = response.OnlyLinked;
+        _links.SetExclusions(response.OnlyLinked, response.Excluded ?? []);
     }
 
     /// <summary>Removes the pending blocks and returns them as a report for the head grain.</summary>

@@ -129,9 +129,10 @@ public sealed class ChainGossipTests : IDisposable
         await using DataDirectory directory = DataDirectory.OpenWriter(
             folder, new ChainIdentity(SampleChainOptions.DefaultChainId, Chain.Spec.Genesis.Hash));
         IBlockStore store = directory.Blocks;
-        ServedChain served = new(Chain.Spec, store) { Options = new() { Following = new FollowOptions() }, IsOnlyLinked = true };
+        ServedChain served = new(Chain.Spec, store) { Options = new() { Following = new FollowOptions() } };
         ChainGossip gossip = new(
             served, _signers, _budget, _store, new RecentPayloadCache(), (peer, _) => _blamed.Add(peer), _time);
+        gossip.SetExclusions(new SignerSet(null, OnlyLinked: true));
         async Task<GossipRule> JudgeAsync(int number)
         {
             byte[] data = _sequencer.ToMessage(Blocks[number]);
@@ -158,6 +159,38 @@ public sealed class ChainGossipTests : IDisposable
         Assert.Empty(_blamed);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Descendants_of_an_accepted_block_are_not_relayed_after_its_rejection(bool hasEarlierRejection)
+    {
+        CanonicalEntry canonical = new(Blocks[6].Facts.Number, Blocks[6].Facts.Hash, TrustRank.Signed);
+        IBlockStore store = StubProxy.Of<IBlockStore>((_, arguments) =>
+        {
+            ValueTask<CanonicalEntry?> entry = new(canonical.Number.Equals(arguments[0]) ? canonical : (CanonicalEntry?)null);
+            return entry;
+        });
+        ChainGossip gossip = new(
+            new ServedChain(Chain.Spec, store), _signers, _budget, _store, new RecentPayloadCache(), (_, _) => { }, _time);
+        SignerSet before = new(null, OnlyLinked: hasEarlierRejection);
+        foreach (SampleBlock block in Blocks[7..9])
+        {
+            gossip.SetExclusions(before);
+            Assert.Equal(GossipRule.None, await ValidateAsync(block));
+        }
+
+        gossip.SetExclusions(before with { OnlyLinked = true, Excluded = [new(Blocks[7].Facts.Number, Blocks[7].Facts.Hash)] });
+
+        foreach (SampleBlock block in Blocks[9..11]) Assert.Equal(GossipRule.Unlinked, await ValidateAsync(block));
+
+        ValueTask<GossipRule> ValidateAsync(SampleBlock block)
+        {
+            byte[] data = _sequencer.ToMessage(block);
+            GossipMessage message = new(Topic, data, gossip.IdOf(Topic, data), _peers[0].Id, _time.GetTimestamp());
+            return gossip.ValidateAsync(message);
+        }
+    }
+
     [Fact]
     public async Task Validation_waits_only_once_for_a_store_that_hangs()
     {
@@ -169,8 +202,9 @@ public sealed class ChainGossipTests : IDisposable
             return never;
         });
         ChainGossip gossip = new(
-            new ServedChain(Chain.Spec, store) { IsOnlyLinked = true }, _signers, _budget, _store, new RecentPayloadCache(),
+            new ServedChain(Chain.Spec, store), _signers, _budget, _store, new RecentPayloadCache(),
             (peer, _) => _blamed.Add(peer), _time);
+        gossip.SetExclusions(new SignerSet(null, OnlyLinked: true));
 
         foreach (SampleBlock block in Blocks[8..11])
         {
