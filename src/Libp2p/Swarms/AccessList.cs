@@ -88,6 +88,13 @@ public sealed class AccessList(TimeProvider time, int rulesMax = AccessList.Rule
         }
     }
 
+    /// <summary>Whether an allow rule covers this address.</summary>
+    public bool HasAllowRule(IPAddress address)
+    {
+        lock (_gate)
+            return IsActiveForAddress(AccessEffect.Allow, address, time.GetUtcNow());
+    }
+
     /// <summary>Blocks a peer and closes its connections. Replaces an existing block of the peer.</summary>
     /// <returns>False if the list is full of permanent rules.</returns>
     public bool BlockPeer(PeerId peer, DateTimeOffset? until) => Add(new RuleKey(AccessEffect.Block, peer, null), until);

@@ -47,12 +47,16 @@ internal sealed class ConnectionTable(SwarmOptions options, TimeProvider time) :
     }
 
     /// <summary>Decides whether to admit an accepted socket before reading from it, cheapest check first.</summary>
-    public Admission Admit(Socket socket, IPAddress address)
+    /// <param name="isAllowlisted">
+    /// True to skip the limits per address and subnet, because a whole fleet may be behind one NAT address.
+    /// </param>
+    public Admission Admit(Socket socket, IPAddress address, bool isAllowlisted = false)
     {
         lock (_gate)
         {
             IPAddress subnet = AddressScope.Subnet(address);
-            if (Exceeded(_byHost.GetValueOrDefault(AddressScope.Host(address)), _bySubnet.GetValueOrDefault(subnet)) is { } limit)
+            Use host = _byHost.GetValueOrDefault(AddressScope.Host(address));
+            if (!isAllowlisted && Exceeded(host, _bySubnet.GetValueOrDefault(subnet)) is { } limit)
                 return new Admission(limit, null, null);
             if (_rateLimiter.TryTake(subnet) is { } rate)
                 return new Admission(rate, null, null);

@@ -30,7 +30,7 @@ internal sealed class SwarmListener(
                 Socket socket = await acceptor.AcceptAsync(stop);
                 IPAddress ip = Plain(((IPEndPoint)socket.RemoteEndPoint!).Address);
                 Admission admission = swarm.Access.IsAllowed(null, ip)
-                    ? table.Admit(socket, ip)
+                    ? table.Admit(socket, ip, swarm.Access.HasAllowRule(ip))
                     : new Admission(nameof(AccessList), null, null);
                 if (admission.Handshake is { } handshake)
                 {

@@ -42,6 +42,27 @@ public sealed class SwarmDialTests
         Assert.Equal(result.Connection, (await a.DialAsync(b)).Connection);   // no second connection
     }
 
+    [Theory]
+    [InlineData(true, 36)]
+    [InlineData(false, 32)]
+    public async Task Fleet_behind_one_address_is_limited_unless_the_address_is_allowed(bool isAllowed, int expected)
+    {
+        await using Node server = await Node.StartAsync();
+        if (isAllowed) server.Swarm.Access.AllowNetwork(IPNetwork.Parse("127.0.0.1/32"));
+        Node[] fleet = await Task.WhenAll(Enumerable.Range(0, 36).Select(static _ => Node.StartAsync()));
+
+        int connected = 0;
+        foreach (Node node in fleet)
+        {
+            if (!(await node.DialAsync(server)).IsConnected) continue;
+            await server.IdentifiedAsync(node.Id);
+            connected++;
+        }
+
+        foreach (Node node in fleet) await node.DisposeAsync();
+        Assert.Equal(expected, connected);
+    }
+
     [Fact]
     public async Task Listen_addresses_have_the_real_port_and_our_id()
     {
