@@ -97,6 +97,45 @@ public sealed class GossipsubTests
         Assert.False(member.Received.Reader.TryRead(out _));
     }
 
+    [Fact]
+    public async Task Peer_that_restarts_without_closing_its_connection_delivers_gossip_on_the_new_one()
+    {
+        await using Member member = await Member.StartAsync();
+        await using JsPeer before = await JsPeer.StartAsync("ed25519+gossip+fixedKey");
+        await AssertDeliversAsync(before, member, size: 10);
+        await before.CallAsync(new { op = "freeze" });
+
+        await using JsPeer after = await JsPeer.StartAsync("ed25519+gossip+fixedKey");
+        await AssertDeliversAsync(after, member, size: 11);
+
+        Assert.Equal(before.PeerId, after.PeerId);
+        Assert.Equal(2, member.ConnectionCount);
+    }
+
+    [Fact]
+    public async Task Peer_that_resets_its_stream_is_disconnected_and_delivers_gossip_on_the_next_connection()
+    {
+        await using JsPeer js = await JsPeer.StartAsync("ed25519+gossip");
+        await using Member member = await Member.StartAsync();
+        await AssertDeliversAsync(js, member, size: 10);
+
+        await js.CallAsync(new { op = "resetStream", peer = member.Id });
+
+        await TestTime.UntilAsync(() => js.CallAsync(new { op = "peers" }), static r => r["peers"]!.AsArray().Count == 0);
+        await AssertDeliversAsync(js, member, size: 11);
+        Assert.Empty(member.Faults);
+    }
+
+    private static async Task AssertDeliversAsync(JsPeer js, Member member, int size)
+    {
+        await js.CallAsync(new { op = "subscribe", topic = Topic });
+        await member.ConnectAsync(js, jsDials: true);
+        await js.CallAsync(new { op = "subscriber", topic = Topic, peer = member.Id });
+        await js.CallAsync(new { op = "publish", topic = Topic, size });
+        byte[] received = await member.Received.Reader.ReadAsync(Token).AsTask().WaitAsync(TestTime.Max, Token);
+        Assert.Equal(size, received.Length);
+    }
+
     private static Task UntilAsync(Func<bool> condition) => TestTime.SpinUntilAsync(condition);
 
     /// <summary>Our side: a swarm with gossipsub that accepts everything.</summary>
@@ -107,13 +146,17 @@ public sealed class GossipsubTests
 
         private Member()
         {
-            _swarm = new Swarm(Patient.Swarm, _identity, NullLogger.Instance, TimeProvider.System, this);
+            // Without the keep-alive timeout, only gossipsub can recover from a dead connection.
+            SwarmOptions options = Patient.Swarm with { Muxer = new() { SilenceMax = TimeSpan.MaxValue } };
+            _swarm = new Swarm(options, _identity, NullLogger.Instance, TimeProvider.System, this);
             Gossip = new Gossipsub(_swarm, new GossipsubOptions(), this, TimeProvider.System, NullLogger.Instance);
         }
 
         public Gossipsub Gossip { get; }
 
         public string Id => _swarm.LocalPeer.ToString();
+
+        public int ConnectionCount => _swarm.Connections.Count;
 
         public Channel<byte[]> Received { get; } = Channel.CreateBounded<byte[]>(100);
 

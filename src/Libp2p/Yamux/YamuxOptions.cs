@@ -31,11 +31,11 @@ public sealed record YamuxOptions
     /// <summary>Received, unread bytes a connection may hold of the streams the remote opened, 512 KiB to 1 GiB.</summary>
     public int InboundBufferedBytesMax { get; init; } = 4 * 1024 * 1024;
 
-    /// <summary>How often a silent connection is pinged, 5 s or more.</summary>
-    public TimeSpan KeepAliveInterval { get; init; } = TimeSpan.FromSeconds(30);
+    /// <summary>How often a connection is pinged, 5 s or more.</summary>
+    public TimeSpan KeepAliveInterval { get; init; } = TimeSpan.FromSeconds(5);
 
     /// <summary>How long nothing at all may arrive before the connection counts as dead; longer than the interval.</summary>
-    public TimeSpan SilenceMax { get; init; } = TimeSpan.FromSeconds(75);
+    public TimeSpan SilenceMax { get; init; } = TimeSpan.FromSeconds(20);
 
     /// <summary>Time one write to the channel may take, 1 s or more: beyond it the remote has stopped reading.</summary>
     public TimeSpan WriteTimeout { get; init; } = TimeSpan.FromSeconds(30);

@@ -42,6 +42,11 @@ export function gossipCommands (node) {
       const { recipients } = await pubsub.publish(topic, Buffer.from(data, 'base64'), { ignoreDuplicatePublishError: true })
       return { recipients: recipients.length }
     },
+    // js-libp2p opens no other stream on the same connection.
+    async resetStream ({ peer }) {
+      pubsub.streamsOutbound.get(peer).rawStream.abort(new Error('reset by the test'))
+      return {}
+    },
     message: async () => await messages(),
     graft: async () => await grafts(),
     prune: async () => await prunes(),

@@ -5,7 +5,7 @@ import { readFile } from 'node:fs/promises'
 import { createInterface } from 'node:readline'
 import { noise } from '@chainsafe/libp2p-noise'
 import { yamux } from '@chainsafe/libp2p-yamux'
-import { generateKeyPair } from '@libp2p/crypto/keys'
+import { generateKeyPair, generateKeyPairFromSeed } from '@libp2p/crypto/keys'
 import { identify } from '@libp2p/identify'
 import { ping } from '@libp2p/ping'
 import { tcp } from '@libp2p/tcp'
@@ -18,7 +18,7 @@ const [key, ...extras] = process.argv[2].split('+')
 const keyType = key === 'ed25519' ? 'Ed25519' : 'secp256k1'
 const hasGossip = extras.includes('gossip')
 const node = await createLibp2p({
-  privateKey: await generateKeyPair(keyType),
+  privateKey: await (extras.includes('fixedKey') ? generateKeyPairFromSeed('Ed25519', new Uint8Array(32).fill(1)) : generateKeyPair(keyType)),
   addresses: { listen: ['/ip4/127.0.0.1/tcp/0'] },
   transports: [tcp()],
   connectionEncrypters: [noise()],
@@ -60,6 +60,11 @@ const commands = {
     const connection = node.getConnections().find(c => c.remotePeer.toString() === peer)
     const identity = await node.services.identify.identify(connection)
     return { agent: identity.agentVersion, version: identity.protocolVersion, protocols: identity.protocols, observed: identity.observedAddr?.toString() }
+  },
+  // Stops all I/O without closing a socket, like a host that lost power.
+  async freeze () {
+    setImmediate(() => process.kill(process.pid, 'SIGSTOP'))
+    return {}
   },
   async peers () {
     return { peers: node.getConnections().map(c => c.remotePeer.toString()) }

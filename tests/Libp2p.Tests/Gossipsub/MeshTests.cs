@@ -109,7 +109,7 @@ public sealed class MeshTests
     }
 
     [Fact]
-    public void Graft_during_backoff_is_rejected_penalized_and_eventually_reported()
+    public void Graft_during_backoff_is_rejected_and_lowers_the_score_for_minutes()
     {
         RouterHarness harness = new();
         harness.Router.Subscribe(Topic, harness.Now);
@@ -119,7 +119,7 @@ public sealed class MeshTests
         for (int i = 0; i < 3; i++)   // each counts twice this soon after the prune; six are tolerated
             Assert.IsType<GossipCommand.Prune>(Assert.Single(harness.Graft(1)));
         Assert.Equal(0, harness.Router.ScoreOf(Peer(1), harness.Now));
-        Assert.Contains(new GossipCommand.Report(Peer(1), GossipFault.GraftFlood), harness.Graft(1));
+        Assert.Empty(harness.Graft(1).OfType<GossipCommand.Report>());
         Assert.True(harness.Router.ScoreOf(Peer(1), harness.Now) < harness.Options.Scoring.GraylistThreshold);
         Assert.Empty(harness.Graft(1));   // the peer is now ignored
 

@@ -149,10 +149,13 @@ public sealed class MessageTests
         Assert.Equal(8, harness.Router.PromiseCount);
         harness.Beat(5);
         Assert.Equal(0, harness.Router.ScoreOf(Peer(9), harness.Now));
-        Assert.Contains(new GossipCommand.Report(Peer(9), GossipFault.BrokenPromise), harness.Beat());
+        Assert.Empty(harness.Beat().OfType<GossipCommand.Report>());
         Assert.True(harness.Router.ScoreOf(Peer(9), harness.Now) < -30);
         Assert.Equal(0, harness.Router.ScoreOf(Peer(10), harness.Now));
         Assert.Equal(0, harness.Router.PromiseCount);
+
+        harness.Beat(2 * 60);
+        Assert.Equal(0, harness.Router.ScoreOf(Peer(9), harness.Now));
     }
 
     [Fact]

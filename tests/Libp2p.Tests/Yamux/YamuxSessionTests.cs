@@ -440,7 +440,7 @@ public sealed class YamuxSessionTests
     {
         await using YamuxHarness harness = new();
         (YamuxSession session, ScriptedYamux peer, _) = harness.Scripted(isDialer: true);
-        harness.Time.Advance(TimeSpan.FromSeconds(30));
+        harness.Time.Advance(TimeSpan.FromSeconds(5));
         YamuxHeader ping = await peer.HeaderAsync();
         Assert.Equal((YamuxType.Ping, YamuxFlags.Syn), (ping.Type, ping.Flags));
         harness.Time.Advance(TimeSpan.FromMilliseconds(250));
@@ -448,7 +448,7 @@ public sealed class YamuxSessionTests
         await peer.SyncAsync();
         Assert.Equal(TimeSpan.FromMilliseconds(250), session.RoundTrip);
 
-        for (int i = 0; i < 16; i++)
+        for (int i = 0; i < 5; i++)
             harness.Time.Advance(TimeSpan.FromSeconds(5));
         Assert.True(session.IsClosing);
         harness.Time.Advance(TimeSpan.FromSeconds(1));

@@ -68,9 +68,6 @@ internal sealed class Announcer(GossipsubOptions options, Random random, GossipH
     public void PenalizeBrokenPromises(TimeSpan now)
     {
         foreach (RouterPeer peer in _promises.TakeBroken(now))
-        {
-            if (peer.Penalize(1, now))
-                commands.Add(new GossipCommand.Report(peer.Id, GossipFault.BrokenPromise));
-        }
+            peer.Penalize(1, now);
     }
 }

@@ -1,6 +1,5 @@
 using Microsoft.Extensions.Logging;
 using OpSync.Libp2p.Identity;
-using OpSync.Libp2p.Streams;
 using OpSync.Libp2p.Swarms;
 
 namespace OpSync.Libp2p.Protocols.Gossipsub;
@@ -68,6 +67,7 @@ internal sealed class GossipCore(
             Apply((r, now) => r.Expel(link.Peer, now));
         }
         Apply(static (r, now) => r.Heartbeat(now));
+        DisconnectPeersWithoutStream();
 
         // Any peer can open a gossip stream, so only mesh membership marks a connection as in use for eviction.
         foreach (PeerId peer in Query(static (r, _) => r.MeshPeers.ToArray()))
@@ -112,12 +112,29 @@ internal sealed class GossipCore(
                 link = null;
                 return [];
             }
-            Libp2pStream? previous = link.Inbound;
-            link.Inbound = request.Stream;
-            previous?.Reset();
-            return previous is null ? [] : r.Restart(request.Peer, isInbound: true);
+            InboundStream? previous = link.Inbound;
+            link.Inbound = request;
+            link.InboundEndedAt = null;
+            if (previous is not { } replaced)
+                return [];
+            replaced.Stream.Reset();
+
+            // The peer may have restarted without closing the previous connection, to which we are still writing.
+            if (replaced.Connection != request.Connection)
+                link.ResetOutbound();
+            return r.Restart(request.Peer, isInbound: true);
         });
         return link;
+    }
+
+    /// <summary>Records that an inbound stream has ended.</summary>
+    public void Detach(GossipLink link, InboundStream request)
+    {
+        lock (_gate)
+        {
+            if (link.Inbound == request)
+                link.InboundEndedAt = Now;
+        }
     }
 
     /// <summary>
@@ -171,7 +188,7 @@ internal sealed class GossipCore(
         }
         foreach (GossipLink link in links)
         {
-            link.Inbound?.Reset();
+            link.Inbound?.Stream.Reset();
             link.Stop();
         }
         await _work.WhenIdleAsync();
@@ -199,6 +216,20 @@ internal sealed class GossipCore(
         {
             _work.Exit();
         }
+    }
+
+    /// <summary>Some implementations open their stream only once per connection, so only a new one restores gossip.</summary>
+    private void DisconnectPeersWithoutStream()
+    {
+        GossipLink[] ended;
+        lock (_gate)
+        {
+            ended = [.. _links.Values.Where(link => Now - link.InboundEndedAt > options.ReopenTimeout)];
+            foreach (GossipLink link in ended)
+                link.InboundEndedAt = null;
+        }
+        foreach (GossipLink link in ended)
+            swarm.Disconnect(link.Peer, "the peer did not reopen its gossip stream");
     }
 
     private void Execute(IReadOnlyList<GossipCommand> commands, ref List<GossipCommand.Report>? reports)

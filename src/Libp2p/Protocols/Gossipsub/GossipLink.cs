@@ -25,7 +25,13 @@ internal sealed class GossipLink(
     public OutboundQueue Queue { get; } = new(options);
 
     /// <summary>The peer's latest inbound stream. Guarded by the core's lock.</summary>
-    public Libp2pStream? Inbound { get; set; }
+    public InboundStream? Inbound { get; set; }
+
+    /// <summary>When <see cref="Inbound"/> ended; null while it is open. Guarded by the core's lock.</summary>
+    public TimeSpan? InboundEndedAt { get; set; }
+
+    /// <summary>Resets the outbound stream, which is then reopened on the peer's newest connection.</summary>
+    public void ResetOutbound() => Volatile.Read(ref _outbound)?.Reset();
 
     /// <summary>
     /// Rate-limits new inbound streams, because each makes us resend all subscriptions. Call under the core's lock.
@@ -57,7 +63,7 @@ internal sealed class GossipLink(
         {
             GossipRpcWriter writer = _writers[(int)lane];
             if (!writer.IsEmpty && !Queue.TryAdd(new OutboundFrame(writer.Take(), null), lane, core.Now))
-                Volatile.Read(ref _outbound)?.Reset();
+                ResetOutbound();
         }
     }
 

@@ -34,6 +34,18 @@ internal sealed class GossipReceiver(
             request.Stream.Reset();
             return;
         }
+        try
+        {
+            await ReadAsync(link, request, cancellationToken);
+        }
+        finally
+        {
+            core.Detach(link, request);
+        }
+    }
+
+    private async Task ReadAsync(GossipLink link, InboundStream request, CancellationToken cancellationToken)
+    {
         using GossipFrameReader reader = new(request.Stream, request.RemoteIp, _frameQuota, options, time);
         GcraLimiter frames = new(options.FramesPerSecond, options.FramesPerSecond);
         GossipRead read;

@@ -128,6 +128,9 @@ public sealed record GossipsubOptions
     /// <summary>Timeout for one write to a peer. The stream is then reset and reopened later.</summary>
     public TimeSpan GossipWriteTimeout { get; init; } = TimeSpan.FromSeconds(15);
 
+    /// <summary>Time that a peer has to replace its ended stream, before it is disconnected.</summary>
+    public TimeSpan ReopenTimeout { get; init; } = TimeSpan.FromSeconds(5);
+
     /// <summary>Timeout for the remainder of a frame above 4 KiB, so that a partial message cannot hold memory.</summary>
     public TimeSpan GossipReadTimeout { get; init; } = TimeSpan.FromSeconds(15);
 

@@ -39,12 +39,6 @@ public enum GossipFault
 
     /// <summary>It sent a message with an author, a number or a signature, which this network forbids.</summary>
     SignedMessage,
-
-    /// <summary>The peer did not deliver messages that it announced. Reported once the allowance is exceeded.</summary>
-    BrokenPromise,
-
-    /// <summary>The peer grafts during its backoff. Reported once the allowance is exceeded.</summary>
-    GraftFlood,
 }
 
 /// <summary>A received message.</summary>

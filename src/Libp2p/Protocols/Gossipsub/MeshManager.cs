@@ -41,8 +41,7 @@ internal sealed class MeshManager(GossipsubOptions options, Random random, Gossi
         if (peer.BackoffOf(topic.Name) is { } until && now < until)
         {
             bool isFlood = now < until - options.PruneBackoff + options.GraftFloodTime;
-            if (peer.Penalize(isFlood ? 2 : 1, now))
-                commands.Add(new GossipCommand.Report(peer.Id, GossipFault.GraftFlood));
+            peer.Penalize(isFlood ? 2 : 1, now);
             Prune(topic, peer, options.PruneBackoff, now);
         }
         else if (peer.Score(now) < 0 || (topic.Mesh.Count >= options.MeshSizeMax && !peer.IsOutbound))

@@ -47,12 +47,8 @@ internal sealed class RouterPeer(PeerId id, GossipsubOptions options)
 
     public void CountInvalid(TimeSpan now) => _invalid.Add(1, now, options.Scoring.InvalidDecay);
 
-    /// <summary>Adds a behavior penalty. Returns true once the allowance is exceeded.</summary>
-    public bool Penalize(double amount, TimeSpan now)
-    {
-        _behaviour.Add(amount, now, options.Scoring.BehaviourDecay);
-        return _behaviour.At(now, options.Scoring.BehaviourDecay) > options.Scoring.BehaviourFree;
-    }
+    /// <summary>Adds a decaying penalty. It never causes a ban, because overloaded and restarted peers incur it too.</summary>
+    public void Penalize(double amount, TimeSpan now) => _behaviour.Add(amount, now, options.Scoring.BehaviourDecay);
 
     /// <summary>When a backoff ends; null where there is none.</summary>
     public TimeSpan? BackoffOf(string topic) => _backoffs.TryGetValue(topic, out TimeSpan until) ? until : null;
