@@ -15,7 +15,7 @@ internal sealed class NodeBackfill(string node, IGrainFactory grains, TimeProvid
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromMilliseconds(500);
 
     private Task<string>? _request;
-    private string? _rangeId;
+    private PostedRange? _posted;
 
     /// <summary>Returns the status text for the node.</summary>
     /// <param name="top">The stored block at which the range is anchored.</param>
@@ -42,18 +42,19 @@ internal sealed class NodeBackfill(string node, IGrainFactory grains, TimeProvid
     {
         try
         {
-            if (_rangeId is { } open)
+            if (_posted is { } open)
             {
-                RangeReport range = await grains.GetRange(chainId, open).GetReport();
+                RangeReport range = await grains.GetRange(chainId, open.Id).GetReport();
                 if (range.State != RangeState.Unknown && !range.State.HasEnded())
                 {
+                    if (time.GetElapsedTime(open.At) >= NodeRangeLeases.RenewalInterval) await SendAsync(chainId, open.Post);
                     return $"{missing} yet. They are being fetched: {range.Stored} so far. {range.StallText}".TrimEnd();
                 }
             }
 
-            RangePostResult posted = await grains.GetChain(chainId).PostRange(
-                new RangePost(first, anchor.Number, anchor, TrustRank.Signed, null, 1, Purpose: $"node/{node}"));
-            _rangeId = posted.RangeId;
+            string purpose = NodeRangeLeases.PurposePrefix + node;
+            RangePost post = new(first, anchor.Number, anchor, TrustRank.Signed, null, 1, Purpose: purpose);
+            RangePostResult posted = await SendAsync(chainId, post);
             return posted.Refusal is { } refusal ? $"{missing}: {refusal}" : $"{missing} yet. They are being fetched.";
         }
         catch (Exception e) when (TransientErrors.IsTransient(e))
@@ -61,4 +62,13 @@ internal sealed class NodeBackfill(string node, IGrainFactory grains, TimeProvid
             return $"{missing}. The request for them failed and will be retried: {e.GetBaseException().Message}";
         }
     }
+
+    private async Task<RangePostResult> SendAsync(ulong chainId, RangePost post)
+    {
+        RangePostResult posted = await grains.GetChain(chainId).PostRange(post);
+        _posted = posted.RangeId is { } id ? new PostedRange(id, post, time.GetTimestamp()) : null;
+        return posted;
+    }
+
+    private sealed record PostedRange(string Id, RangePost Post, long At);
 }

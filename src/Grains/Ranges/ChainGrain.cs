@@ -42,6 +42,7 @@ internal sealed class ChainGrain(
     private const int SequenceBits = 32;
 
     private readonly Dictionary<string, (long Generation, long Sequence)> _lastStateChange = [];
+    private readonly NodeRangeLeases _leases = new(time);
     private ChainAnchors _anchors = null!;   // set on activation, once the state is loaded
     private ChainPeers _peers = null!;
     private ChainRangeOrder _order = null!;
@@ -70,6 +71,7 @@ internal sealed class ChainGrain(
         if (resolved is not { } target) return Refuse(refusal!);
         if (Document.Ranges.Find(r => r.Purpose == post.Purpose && IsSame(r.Target, target, post.Deadline)) is { } same)
         {
+            _leases.Renew(same.Id);
             await AdjustAsync(same, post);
             return new RangePostResult(same.Id, true, null);
         }
@@ -227,7 +229,7 @@ internal sealed class ChainGrain(
 
     /// <summary>
     /// Polls every open range. Starts those that never started, replaces anchors that were reorged out, and closes ranges whose
-    /// end notification was lost.
+    /// end notification was lost or whose node no longer needs them.
     /// </summary>
     private async Task ReviewAsync()
     {
@@ -237,7 +239,8 @@ internal sealed class ChainGrain(
         {
             try
             {
-                reports[range.Id] = await ReviewAsync(range);
+                if (_leases.HasExpired(range)) await CancelRange(range.Id);
+                else reports[range.Id] = await ReviewAsync(range);
             }
             catch (Exception e) when (TransientErrors.IsTransient(e))
             {
@@ -343,6 +346,7 @@ internal sealed class ChainGrain(
             await GrainFactory.GetRange(ChainId, waiting.Id).OthersStored(ended: true);
         _order.OnClosed(rangeId);
         _rangeAnchors.OnClosed(rangeId);
+        _leases.OnClosed(rangeId);
         _lastStateChange.Remove(rangeId);
         if (Document.Ranges.Find(r => r.Id == rangeId) is not { } range) return;
         Document.Ranges.Remove(range);

@@ -15,7 +15,7 @@ internal static class RangePostRules
     /// </summary>
     private const int UserRangesMax = 256;
 
-    /// <summary>Maximum number of open internal ranges: a few per chain, plus one per node.</summary>
+    /// <summary>Maximum number of open internal ranges. The few backfills of the head are never refused.</summary>
     private const int InternalRangesMax = 512;
 
     /// <summary>Tolerance for the local clock being behind.</summary>
@@ -72,6 +72,7 @@ internal static class RangePostRules
     /// </summary>
     public static string? CheckCapacity(RangePost post, IEnumerable<ChainDocument.OpenRange> open)
     {
+        if (post.Purpose?.StartsWith("head/", StringComparison.Ordinal) == true) return null;
         int max = post.Purpose is null ? UserRangesMax : InternalRangesMax;
         return open.Count(r => r.Purpose is null == post.Purpose is null) < max
             ? null : $"{max} ranges of this chain are already open; cancel one or wait.";
