@@ -78,8 +78,7 @@ internal sealed class NodeLinks(
             // Not the node's fault.
             payloads.Clear();
             Log.BlockHandlingFailed(log, e);
-            return new NodeStepResult.Failed(
-                new NodeRpcResponse(NodeStatusCode.NotReady, $"OpSync cannot read its own store: {e.Message}"));
+            return NodeStepExecutor.StoreFault(e);
         }
     }
 

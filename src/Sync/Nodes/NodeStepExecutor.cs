@@ -30,9 +30,15 @@ public sealed class NodeStepExecutor(INodeStore store)
         }
         catch (IOException e)
         {
-            NodeRpcResponse fault = new(NodeStatusCode.NotReady, $"OpSync cannot read its own store: {e.Message}");
-            return new NodeStepResult.Failed(fault) { IsStoreFault = true };
+            return StoreFault(e);
         }
+    }
+
+    /// <summary>Returns the result of a step that failed because the store is unavailable or a stored block is corrupt.</summary>
+    public static NodeStepResult.Failed StoreFault(Exception cause)
+    {
+        NodeRpcResponse fault = new(NodeStatusCode.NotReady, $"OpSync cannot read its own store: {cause.Message}");
+        return new NodeStepResult.Failed(fault) { IsStoreFault = true };
     }
 
     private Task<NodeStepResult> ExecuteAsync(NodeStep step, INodeCalls node) => step switch
