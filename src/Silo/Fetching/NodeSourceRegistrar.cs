@@ -33,7 +33,8 @@ internal sealed class NodeSourceRegistrar(
     private async Task RefreshAsync()
     {
         bool isOn = options.CurrentValue.IsOn;
-        if (!isOn && _isIdle) return;
+        bool hasEndpoints = chains.Chains.Any(static chain => chain.Options.Endpoints.Any());   // they may be blocked too
+        if (!isOn && _isIdle && !hasEndpoints) return;
         _isIdle = false;
         string[] names = isOn ? await grains.GetNodeRegistry().List().ConfigureAwait(false) : [];
         foreach (PeerKey removed in transport.Keys.Except(names.Select(NodeSourceKey.Of))) transport.Remove(removed);
@@ -43,6 +44,7 @@ internal sealed class NodeSourceRegistrar(
         foreach (ulong chainId in chains.ChainIds)
         {
             ChainReport chain = await grains.GetChain(chainId).GetReport().ConfigureAwait(false);
+            transport.SetBlocked(chainId, chain.BannedPeerIds);
             PeerKey[] listed = [.. chain.SourceIds.Where(NodeSourceKey.Is).Select(static id => new PeerKey(id))];
             isAnyListed |= listed.Length > 0;
             IEnumerable<PeerKey> keys = listed.Union(transport.Keys).Except(failed);

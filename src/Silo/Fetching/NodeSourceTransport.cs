@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using OpSync.Contracts;
 using OpSync.Silo.Http;
-using OpSync.Sync.Peers;
 
 namespace OpSync.Silo.Fetching;
 
@@ -9,11 +8,12 @@ namespace OpSync.Silo.Fetching;
 internal sealed class NodeSourceTransport(TimeProvider time, ReloadableOptions<ServerHeaders>? headers = null)
     : ITransport, IDisposable
 {
-    /// <summary>A separate connection pool, so that a read never occupies the connection of an Engine API call.</summary>
-    private readonly JsonRpcClient _rpc = new(time, headers);
-
+    private readonly ConcurrentDictionary<ulong, HashSet<string>> _blocked = new();
     private readonly ConcurrentDictionary<PeerKey, NodeSource> _nodes = new();
     private readonly ConcurrentDictionary<PeerKey, NodeSourceLink> _links = new();
+
+    /// <summary>A separate connection pool, so that a read never occupies the connection of an Engine API call.</summary>
+    public JsonRpcClient Rpc { get; } = new(time, headers);
 
     public IEnumerable<PeerKey> Keys => _nodes.Keys;
 
@@ -23,7 +23,7 @@ internal sealed class NodeSourceTransport(TimeProvider time, ReloadableOptions<S
     public SourceLink? Link(PeerKey source, LinkContext context)
     {
         if (!NodeSourceKey.Is(source.Value)) return null;
-        return _links[source] = new NodeSourceLink(source, () => Find(source), _rpc, context)
+        return _links[source] = new NodeSourceLink(source, () => Find(source), Rpc, context)
         {
             Ended = link => _links.TryRemove(KeyValuePair.Create(source, link)),
         };
@@ -31,11 +31,16 @@ internal sealed class NodeSourceTransport(TimeProvider time, ReloadableOptions<S
 
     public NodeSource? Find(PeerKey source) => _nodes.GetValueOrDefault(source);
 
-    /// <summary>Returns an endpoint of each readable node that may have a height, the highest head first.</summary>
-    public IEnumerable<BlockEndpoint> EndpointsOf(ulong chainId, ulong number) => _nodes.Values
-        .Where(node => node.Setup.ChainId == chainId && node.Problem is null && number <= node.Highest)
-        .OrderByDescending(static node => node.Head)
-        .Select(static node => node.Rpc ?? node.Engine);
+    /// <summary>Returns the nodes that may be read, the highest head first.</summary>
+    /// <remarks>The known heads may be stale during an outage, so they exclude no node.</remarks>
+    public IEnumerable<KeyValuePair<PeerKey, NodeSource>> ReadableNodesOf(ulong chainId) => _nodes
+        .Where(node => node.Value.Setup.ChainId == chainId && node.Value.Problem is null && !IsBlocked(chainId, node.Key))
+        .OrderByDescending(static node => node.Value.Head);
+
+    /// <summary>Returns whether a data source was last known to be blocked or banned, for reads that call no grain.</summary>
+    public bool IsBlocked(ulong chainId, PeerKey source) => _blocked.GetValueOrDefault(chainId)?.Contains(source.Value) == true;
+
+    public void SetBlocked(ulong chainId, IEnumerable<string> sourceIds) => _blocked[chainId] = [.. sourceIds];
 
     public void Set(PeerKey source, NodeSource node)
     {
@@ -49,5 +54,5 @@ internal sealed class NodeSourceTransport(TimeProvider time, ReloadableOptions<S
         if (_nodes.TryRemove(source, out _)) _links.GetValueOrDefault(source)?.Wake();
     }
 
-    public void Dispose() => _rpc.Dispose();
+    public void Dispose() => Rpc.Dispose();
 }

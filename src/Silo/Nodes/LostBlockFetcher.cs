@@ -22,9 +22,6 @@ internal sealed class LostBlockFetcher(
     JsonRpcClient rpc, RecentPayloadCache payloads, NodeSourceTransport fleet, IOptionsMonitor<RpcEndpointLimits> limits,
     TimeProvider time, ILogger<LostBlockFetcher> log) : IReadBudget, IDisposable
 {
-    /// <summary>Clients that are tried per block. Those that this silo drives lack the block too.</summary>
-    private const int FleetClientsMax = 8;
-
     /// <summary>Gaps that are tried per round. The most recent one may be on a branch that no source serves.</summary>
     private const int GapsMax = 4;
 
@@ -73,13 +70,13 @@ internal sealed class LostBlockFetcher(
     private async Task RunAsync(ServedChain chain, INodeStore store, ChannelReader<bool> added)
     {
         TipBuffer tip = payloads.GetTip(chain.Spec.ChainId);
+        LostBlockSources sources = new(chain, rpc, fleet, limits, time);
         await foreach (bool _ in added.ReadAllAsync(_stopping.Token).ConfigureAwait(false))
         {
             await Task.Delay(ReorderDelay, time, _stopping.Token).ConfigureAwait(false);
-            Dictionary<Uri, RpcSyncClient> clients = [];   // each keeps its endpoint's rate limit for this round
             while (tip.FindMissing() is [_, ..] missing)
             {
-                if (await TryFetchAnyAsync(chain, store, missing, clients).ConfigureAwait(false)) continue;
+                if (await TryFetchAnyAsync(chain, store, missing, sources).ConfigureAwait(false)) continue;
                 await Task.Delay(RetryDelay, time, _stopping.Token).ConfigureAwait(false);
                 break;
             }
@@ -87,12 +84,12 @@ internal sealed class LostBlockFetcher(
     }
 
     private async Task<bool> TryFetchAnyAsync(
-        ServedChain chain, INodeStore store, List<BlockId> missing, Dictionary<Uri, RpcSyncClient> clients)
+        ServedChain chain, INodeStore store, List<BlockId> missing, LostBlockSources sources)
     {
         foreach (BlockId block in missing.Take(GapsMax))
         {
             StoredBlock? found = await ReadStoredAsync(store, block).ConfigureAwait(false)
-                ?? await RequestAsync(chain, block, clients).ConfigureAwait(false);
+                ?? await RequestAsync(sources, block).ConfigureAwait(false);
             if (found is not null) payloads.OnSignedBlock(chain.Spec, found);
             if (payloads.GetTip(chain.Spec.ChainId).Find(block) is not null) return true;
         }
@@ -100,14 +97,13 @@ internal sealed class LostBlockFetcher(
         return false;
     }
 
-    private async Task<StoredBlock?> RequestAsync(ServedChain chain, BlockId block, Dictionary<Uri, RpcSyncClient> clients)
+    private async Task<StoredBlock?> RequestAsync(LostBlockSources sources, BlockId block)
     {
-        // The known heads of the fleet may be stale during an outage, so they order the clients but exclude none.
-        IEnumerable<BlockEndpoint> nodes = fleet.EndpointsOf(chain.Spec.ChainId, number: 0).Take(FleetClientsMax);
-        foreach (BlockEndpoint endpoint in nodes.Concat(chain.Options.Endpoints))
+        foreach (LostBlockSources.Source source in sources.Select())
         {
-            clients.TryAdd(endpoint.Url, new RpcSyncClient(rpc, endpoint, chain.LiveSpec, limits.CurrentValue.OfReaders, time));
-            if (await RequestAsync(clients[endpoint.Url], block).ConfigureAwait(false) is { } found) return found;
+            StoredBlock? found = await RequestAsync(source.Client, block).ConfigureAwait(false);
+            source.FailedAt = found is null ? time.GetTimestamp() : null;
+            if (found is not null) return found;
         }
 
         return null;
