@@ -141,9 +141,13 @@ public static class PayloadJson
     /// <param name="expected">The version for its timestamp, needed because some responses omit the newest field.</param>
     internal static PayloadVersion LayoutOf(HexFields fields, PayloadVersion expected)
     {
-        if (fields.Has("requestsHash")) return PayloadVersion.V4;
-        if (fields.Has("parentBeaconBlockRoot")) return expected == PayloadVersion.V4 ? PayloadVersion.V4 : PayloadVersion.V3;
-        return fields.Has("withdrawals") ? PayloadVersion.V2 : PayloadVersion.V1;
+        return PayloadVersions.All.Last(version => version switch
+        {
+            PayloadVersion.V1 => true,
+            PayloadVersion.V2 => fields.Has("withdrawals"),
+            PayloadVersion.V3 => fields.Has("parentBeaconBlockRoot"),
+            PayloadVersion.V4 => fields.Has("requestsHash") || (expected == version && fields.Has("parentBeaconBlockRoot")),
+        });
     }
 
     private static string? ReadRest(HexFields fields, ExecutionPayload payload, PayloadVersion version)

@@ -7,8 +7,7 @@ namespace OpSync.Codec.OpStack;
 public static class BlockTopic
 {
     /// <summary>The layouts, oldest first.</summary>
-    public static IReadOnlyList<PayloadVersion> Versions { get; } =
-        [PayloadVersion.V1, PayloadVersion.V2, PayloadVersion.V3, PayloadVersion.V4];
+    public static IReadOnlyList<PayloadVersion> Versions => PayloadVersions.All;
 
     /// <summary>The topic of a chain and a layout.</summary>
     public static string Name(ulong chainId, PayloadVersion version) =>

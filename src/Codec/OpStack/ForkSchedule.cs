@@ -6,7 +6,7 @@ namespace OpSync.Codec.OpStack;
 public sealed class ForkSchedule : IEquatable<ForkSchedule>
 {
     /// <summary>Number of hardforks.</summary>
-    public const int Count = (int)Fork.Lagoon + 1;
+    public static readonly int Count = Enum.GetValues<Fork>().Length;
 
     private readonly ulong?[] _times;
 
@@ -66,13 +66,7 @@ public sealed class ForkSchedule : IEquatable<ForkSchedule>
     }
 
     /// <summary>The layout of payloads of that time.</summary>
-    public PayloadVersion VersionAt(ulong timestamp) => At(timestamp) switch
-    {
-        >= Fork.Isthmus => PayloadVersion.V4,
-        >= Fork.Ecotone => PayloadVersion.V3,
-        >= Fork.Canyon => PayloadVersion.V2,
-        _ => PayloadVersion.V1,
-    };
+    public PayloadVersion VersionAt(ulong timestamp) => PayloadVersions.Of(At(timestamp));
 
     /// <inheritdoc/>
     public bool Equals(ForkSchedule? other) => other is not null && _times.AsSpan().SequenceEqual(other._times);

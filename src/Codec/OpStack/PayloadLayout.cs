@@ -40,7 +40,6 @@ internal static class PayloadLayout
         PayloadVersion.V2 => 512,
         PayloadVersion.V3 => 528,
         PayloadVersion.V4 => 560,
-        _ => throw new ArgumentOutOfRangeException(nameof(version), version, "Unknown payload version."),
     };
 
     /// <summary>Bytes before the payload.</summary>

@@ -19,6 +19,26 @@ public enum PayloadVersion : byte
 /// <summary>What follows from a payload version.</summary>
 public static class PayloadVersions
 {
+    /// <summary>All versions, oldest first.</summary>
+    public static IReadOnlyList<PayloadVersion> All { get; } = Enum.GetValues<PayloadVersion>();
+
+    /// <summary>Returns the version of a hardfork's payloads.</summary>
+    public static PayloadVersion Of(Fork fork) => fork switch
+    {
+        Fork.Bedrock or Fork.Regolith => PayloadVersion.V1,
+        Fork.Canyon or Fork.Delta => PayloadVersion.V2,
+        Fork.Ecotone or Fork.Fjord or Fork.Granite or Fork.Holocene => PayloadVersion.V3,
+        Fork.Isthmus or Fork.Jovian or Fork.Karst or Fork.Lagoon => PayloadVersion.V4,
+    };
+
+    /// <summary>Returns the Engine API method that accepts payloads of this version.</summary>
+    public static string NewPayloadMethod(this PayloadVersion version) => version switch
+    {
+        PayloadVersion.V1 or PayloadVersion.V2 => "engine_newPayloadV2",
+        PayloadVersion.V3 => "engine_newPayloadV3",
+        PayloadVersion.V4 => "engine_newPayloadV4",
+    };
+
     /// <summary>True if the 32-byte parent beacon block root precedes the payload.</summary>
     public static bool HasEnvelope(this PayloadVersion version) => version >= PayloadVersion.V3;
 

@@ -91,7 +91,7 @@ internal sealed class RollupConfigFile
         Fork.Jovian => JovianTime,
         Fork.Karst => KarstTime,
         Fork.Lagoon => LagoonTime ?? UsableInteropTime,
-        _ => throw new ArgumentOutOfRangeException(nameof(fork), fork, "The fork has no key in rollup.json."),
+        Fork.Bedrock => throw new ArgumentOutOfRangeException(nameof(fork), fork, "The fork has no key in rollup.json."),
     };
 
     public void SetTime(Fork fork, ulong? time)

@@ -54,7 +54,8 @@ internal static class RollupWarnings
     }
 
     /// <summary>True if the hardfork changes the payload layout.</summary>
-    public static bool ChangesLayout(Fork fork) => fork is Fork.Canyon or Fork.Ecotone or Fork.Isthmus;
+    public static bool ChangesLayout(Fork fork) =>
+        fork > Fork.Bedrock && PayloadVersions.Of(fork) != PayloadVersions.Of(fork - 1);
 
     /// <summary>Finds misspelled keys. Only keys that are absent are suggested.</summary>
     private static IEnumerable<string> FindTypos(JsonElement root)

@@ -39,13 +39,7 @@ internal static class PayloadCall
     {
         bool isEcotone = payload.Version >= PayloadVersion.V3;
         bool isIsthmus = payload.Version >= PayloadVersion.V4;
-        ReadOnlySpan<byte> method = payload.Version switch
-        {
-            >= PayloadVersion.V4 => "engine_newPayloadV4"u8,
-            PayloadVersion.V3 => "engine_newPayloadV3"u8,
-            _ => "engine_newPayloadV2"u8,
-        };
-        writer.WriteString("method"u8, method);
+        writer.WriteString("method"u8, payload.Version.NewPayloadMethod());
         writer.WriteStartArray("params"u8);
         PayloadJson.WritePayload(writer, payload);
         if (isEcotone)

@@ -152,7 +152,7 @@ public class ExecutionPayloadViewTests
 
     [Fact]
     public void Undefined_version_throws() =>
-        Assert.Throws<ArgumentOutOfRangeException>(() => ExecutionPayloadView.Read(new byte[1_000], (PayloadVersion)5, out _));
+        Assert.ThrowsAny<InvalidOperationException>(() => ExecutionPayloadView.Read(new byte[1_000], default, out _));
 
     private static ExecutionPayload Example() => new()
     {
