@@ -34,7 +34,10 @@ internal sealed record ReleasedFiles(string Commit, string Anchor)
 
     /// <summary>Returns the paths of a surface file in all releases whose public surface is recorded.</summary>
     public static string[] SurfaceFiles(string name) =>
-        [.. All.Where(r => Directory.Exists(r.PathOf("surface"))).Select(r => r.PathOf($"surface/{name}"))];
+    [
+        .. Directory.GetDirectories(RepositoryRoot.Combine("tests/Vectors/released"), "surface", SearchOption.AllDirectories)
+            .Order(StringComparer.Ordinal).Select(directory => Path.Combine(directory, name)),
+    ];
 
     public string PathOf(string name) => RepositoryRoot.Combine("tests/Vectors/released", Commit, name);
 

@@ -8,8 +8,8 @@ namespace OpSync.Cluster.Kit;
 /// <summary>A released version of OpSync, built from the repository's history and cached in the artifacts directory.</summary>
 internal sealed class ReleasedProgram
 {
-    /// <summary>The commit of version 0.2.0.</summary>
-    public const string LastRelease = "69b92daa";
+    /// <summary>The commit of version 0.3.0.</summary>
+    public const string LastRelease = "a860ec58";
 
     private readonly string _program;
 
