@@ -172,7 +172,7 @@ internal sealed class SyncSession(ChainSpec chain, DataDirectory store, PeerIden
     {
         Anchor head = await HeadAsync(
             grains, h => SelectHead(h, name),
-            h => $"The chain has no {name} head yet: {h.Source?.Problem ?? h.FinalityWait ?? h.Text}",
+            h => $"The chain has no {name} head yet: {h.Source?.Problem ?? h.FinalityWait ?? h.FinalityNotice ?? h.Text}",
             cancellationToken);
         return new TargetPost(head.Hash, head.Number, head.Rank);
     }

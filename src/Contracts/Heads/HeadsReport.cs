@@ -111,7 +111,7 @@ public sealed record HeadsReport
     /// <summary>Describes the condition for which the finalized head waits, and what ends the wait; or null.</summary>
     [Id(25)] public string? FinalityWait { get; init; }
 
-    /// <summary>States that blocks are finalized without a proof; null if a proof is required.</summary>
+    /// <summary>States that finality waits for the next batch, or needs no proof. Neither is a fault. Otherwise null.</summary>
     [Id(26)] public string? FinalityNotice { get; init; }
 
     /// <summary>The sources' safe block, which may not be linked to the head yet; null unless a proof is required.</summary>

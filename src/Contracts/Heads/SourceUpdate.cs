@@ -51,7 +51,7 @@ public sealed record SourceUpdate(
     /// <summary>Unix time of its latest L1 block; 0 if not reported.</summary>
     [Id(16)] public ulong L1Time { get; init; }
 
-    /// <summary>Unix time of its finalized L1 block; 0 if not reported.</summary>
+    /// <summary>Unix time of its finalized L1 block, or of ours for an execution client; 0 if unknown.</summary>
     [Id(17)] public ulong L1FinalizedTime { get; init; }
 
     /// <summary>True if it may derive batches without checking their parent hash; null from older silos.</summary>
@@ -59,4 +59,7 @@ public sealed record SourceUpdate(
 
     /// <summary>True if its dependency set has several chains.</summary>
     [Id(19)] public bool HasInterop { get; init; }
+
+    /// <summary>The block that it reports as finalized, if that is ahead of finalized L1; otherwise null.</summary>
+    [Id(40)] public L2BlockRef? EarlyFinalized { get; init; }
 }

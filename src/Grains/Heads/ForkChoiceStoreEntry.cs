@@ -28,6 +28,8 @@ internal sealed partial class ForkChoiceStoreEntry
 
     public OutdatedBranch? Outdated { get; set; }
 
+    public List<ObservedClaim>? DelayedClaims { get; set; }
+
     public L2BlockRef? Ordered { get; set; }
 
     public L2BlockRef? Final { get; set; }
@@ -42,6 +44,7 @@ internal sealed partial class ForkChoiceStoreEntry
         Clients = [.. store.Clients.Values],
         Replaced = [.. store.Replaced],
         Outdated = store.Outdated,
+        DelayedClaims = store.DelayedClaims.IsEmpty ? null : [.. store.DelayedClaims],
         Ordered = store.AdminTarget,
         Final = store.Finalized,
     };
@@ -57,6 +60,7 @@ internal sealed partial class ForkChoiceStoreEntry
         Clients = Clients.ToImmutableDictionary(static c => c.Status.Node),
         Replaced = [.. Replaced],
         Outdated = Outdated ?? MigrateSuspect(),
+        DelayedClaims = [.. DelayedClaims ?? []],
         AdminTarget = Ordered,
         Finalized = Final,
     };

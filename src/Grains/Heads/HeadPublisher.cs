@@ -101,8 +101,8 @@ internal sealed class HeadPublisher(
             FinalityHold = source.DescribeHold(choice.Hold),
             UnknownSigner = silos.UnknownSigner,
             Excluded = _excluded,
-            FinalityWait = DescribeFinalityWait(choice),
-            FinalityNotice = choice is { NeedsProof: false, Finalized: not null } ? ForkChoiceTexts.UnprovenFinality : null,
+            FinalityWait = choice.IsAwaitingBatch ? null : DescribeFinalityWait(choice),
+            FinalityNotice = DescribeFinalityNotice(choice),
             ClaimedSafe = choice.NeedsProof ? choice.Claimed.Safe : null,
             ClaimedFinalized = choice.NeedsProof ? choice.Claimed.Finalized : null,
         };
@@ -122,6 +122,12 @@ internal sealed class HeadPublisher(
             if (reconciler.Record.Inputs.AdminTarget is { } reached && !(View.Unsafe?.Id.Number >= reached.Id.Number))
                 View = View with { Unsafe = new Head(reached, HeadSource.Administrator, time.GetUtcNow()) };
         }
+    }
+
+    private string? DescribeFinalityNotice(ForkChoiceResult choice)
+    {
+        string? unproven = choice is { NeedsProof: false, Finalized: not null } ? ForkChoiceTexts.UnprovenFinality : null;
+        return choice.IsAwaitingBatch ? DescribeFinalityWait(choice) ?? unproven : unproven;
     }
 
     /// <summary>Every new finalized block waits a few seconds for its proof, which is not worth a message.</summary>

@@ -174,6 +174,7 @@ internal sealed class HeadSourceState(FollowOptions options, SourceQuorum quorum
         TrustedBefore = update.TrustedBefore,
         L1Time = update.L1Time,
         L1FinalizedTime = update.L1FinalizedTime,
+        EarlyFinalized = update.EarlyFinalized,
         SkipsParentCheck = update.SkipsParentCheck ?? true,
         HasUnknownImplementation = update.Kind == SourceKind.Execution || update.LacksHardforkTimes,
         HasInterop = update.HasInterop,

@@ -68,6 +68,7 @@ internal sealed class SourceConfigCheck(JsonRpcClient client, IOptionsMonitor<Ch
         {
             LacksHardforkTimes = _responses.Count == 0,
             Finalized = IsPending ? null : update.Finalized,
+            EarlyFinalized = IsPending ? null : update.EarlyFinalized,
             SkipsParentCheck = _skipsParentCheckFor > 0,
             HasInterop = _hasInterop,
         };

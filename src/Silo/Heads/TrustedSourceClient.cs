@@ -134,12 +134,10 @@ internal sealed class TrustedSourceClient(
         // Earlier reports may be from another branch, so only the current response determines finality.
         SourceHeads heads = SourceHeads.From(reported, spec.CurrentValue);
         L2BlockRef? localSafe = SyncStatus.IsKnown(reported.LocalSafeL2) ? reported.LocalSafeL2 : null;
-        SourceUpdate update = new(heads.Unsafe, heads.Safe, heads.Finalized, json.WrittenSpan.ToArray())
+        SourceUpdate update = ToUpdate(heads) with
         {
+            StatusJson = json.WrittenSpan.ToArray(),
             LocalSafe = FinalityCheck.Of(reported, spec.CurrentValue).Derived(localSafe),
-            L1 = heads.L1,
-            L1Time = heads.L1Time,
-            L1FinalizedTime = heads.L1FinalizedTime,
         };
         return (update, null);
     }
@@ -155,28 +153,35 @@ internal sealed class TrustedSourceClient(
         }
 
         if (heads[1].Id.Number > heads[0].Id.Number) return (null, new CallProblem("the finalized block is above the safe one"));
-        bool isFinal = await IsFinalAsync(heads[1].Timestamp, cancellationToken).ConfigureAwait(false);
-        FinalityCheck check = FinalityCheck.Of(heads[1], isFinal, spec.CurrentValue);
-        return (new SourceUpdate(heads[2], check.Derived(heads[0]), check.Final(heads[1]), null), null);
+        ulong l1Time = await GetFinalizedL1TimeAsync(heads[1].Timestamp, cancellationToken).ConfigureAwait(false);
+        return (ToUpdate(SourceHeads.FromExecution(heads[2], heads[0], heads[1], l1Time, spec.CurrentValue)), null);
     }
 
-    /// <summary>True if L1 can have finalized a block with this timestamp. An execution client has no view of L1.</summary>
-    private async Task<bool> IsFinalAsync(ulong timestamp, CancellationToken cancellationToken)
+    private static SourceUpdate ToUpdate(SourceHeads heads) => new(heads.Unsafe, heads.Safe, heads.Finalized, null, L1: heads.L1)
+    {
+        L1Time = heads.L1Time,
+        L1FinalizedTime = heads.L1FinalizedTime,
+        EarlyFinalized = heads.EarlyFinalized,
+    };
+
+    /// <summary>Returns the time of the finalized L1 block, or an estimate. An execution client has no view of L1.</summary>
+    /// <param name="timestamp">L1 is queried only if the cached time is before this.</param>
+    private async Task<ulong> GetFinalizedL1TimeAsync(ulong timestamp, CancellationToken cancellationToken)
     {
         if (l1 is not null)
         {
-            if (timestamp <= _finalTime) return true;
+            if (timestamp <= _finalTime) return _finalTime;
             (JsonElement block, CallProblem? problem) = await client.CallAsync(
                 new SourceEndpoint(l1, SourceKind.Execution, []), BlockMethod, "[\"finalized\",false]", JsonValueKind.Object,
                 cancellationToken).ConfigureAwait(false);
             if (problem is null && block.Member("timestamp").Number() is { } newest)
             {
                 _finalTime = newest;
-                return timestamp <= newest;
+                return newest;
             }
         }
 
-        return timestamp <= (ulong)(time.GetUtcNow() - ForkChoiceTimeouts.Default.FinalizedAge).ToUnixTimeSeconds();
+        return (ulong)(time.GetUtcNow() - ForkChoiceTimeouts.Default.FinalizedAge).ToUnixTimeSeconds();
     }
 
     private async Task<(L2BlockRef Block, CallProblem? Problem)> ReadBlockAsync(string tag, CancellationToken cancellationToken)

@@ -24,7 +24,8 @@ public static class ForkChoiceTexts
             + "check the source's L1 endpoint. After a start, this wait also lasts 10 minutes if optimism_rollupConfig fails."
             + ForMocks,
         FinalityWait.LaterBatch =>
-            "Finality waits until the trusted source derives another batch on top of its finalized block." + ForMocks,
+            "Finality waits until the trusted source derives another batch on top of its finalized block. This is normal "
+            + "after a start, and with an execution client as source. Some chains post a batch only every few hours." + ForMocks,
         FinalityWait.RecentBatch =>
             "Finality waits until the trusted source's safe block is less than half a sequencing window old. Unless the source "
             + "is catching up, check that it has not diverged, and check the batcher and this machine's clock." + ForMocks,
@@ -36,8 +37,9 @@ public static class ForkChoiceTexts
             + "a source that has P2P, that takes two batches. If the source gets no new blocks, check that it has not diverged."
             + ForMocks,
         FinalityWait.Supernode =>
-            "Finality stays 3 hours behind the head until an op-supernode responds, because interop can replace blocks. Start "
-            + "it, or add one to chains[].source.",
+            "Finality stays at least 3 hours behind the trusted source until an op-supernode responds, because interop can "
+            + "replace blocks. Start it, or add one to chains[].source. For op-supernodes behind a proxy, set "
+            + "chains[].sourceKind to supernode.",
         FinalityWait.RejectedBlock =>
             "Finality waits below a block that a client rejects, until that client executes it or is removed.",
         FinalityWait.Signature =>

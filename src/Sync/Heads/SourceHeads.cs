@@ -19,8 +19,11 @@ public sealed record SourceHeads(L2BlockRef? Unsafe, L2BlockRef? Safe, L2BlockRe
     /// <summary>Unix time of its latest L1 block; 0 if not reported.</summary>
     public ulong L1Time { get; init; }
 
-    /// <summary>Unix time of its finalized L1 block; 0 if not reported.</summary>
+    /// <summary>Unix time of its finalized L1 block, or of ours for an execution client; 0 if unknown.</summary>
     public ulong L1FinalizedTime { get; init; }
+
+    /// <summary>The block that it reports as finalized, if that fails the <see cref="FinalityCheck"/>; otherwise null.</summary>
+    public L2BlockRef? EarlyFinalized { get; init; }
 
     /// <summary>True if it may derive batches without checking their parent hash, as kona-node does.</summary>
     public bool SkipsParentCheck { get; init; }
@@ -48,6 +51,12 @@ public sealed record SourceHeads(L2BlockRef? Unsafe, L2BlockRef? Safe, L2BlockRe
     /// <summary>The source's previous two finalized blocks, as far as they rose steadily to this one.</summary>
     internal (BlockId? Last, BlockId? BeforeLast) EarlierFinalized { get; init; }
 
+    /// <summary>The source's last safe block that was above its finalized one, and so was derived from L1; or null.</summary>
+    internal BlockId? LastDerived { get; init; }
+
+    /// <summary>If this report is ahead of finalized L1, an earlier report's finalized block that is not; or null.</summary>
+    internal BlockId? DeferredClaim { get; init; }
+
     /// <summary>Returns the heads of a sync status that pass the <see cref="FinalityCheck"/>.</summary>
     public static SourceHeads From(SyncStatus status, ChainSpec chain)
     {
@@ -57,9 +66,26 @@ public sealed record SourceHeads(L2BlockRef? Unsafe, L2BlockRef? Safe, L2BlockRe
             L1 = status.HeadL1.Id.Number,
             L1Time = Math.Max(status.HeadL1.Timestamp, status.CurrentL1.Timestamp),
             L1FinalizedTime = status.FinalizedL1.Timestamp,
+            EarlyFinalized = check.Claimed is null ? null : Known(status.FinalizedL2),
         };
 
         static L2BlockRef? Known(L2BlockRef block) => SyncStatus.IsKnown(block) ? block : null;
+    }
+
+    /// <summary>Returns the heads of an execution client that pass the <see cref="FinalityCheck"/>.</summary>
+    /// <param name="l1FinalizedTime">Unix time of the finalized L1 block, or an estimate of it.</param>
+    public static SourceHeads FromExecution(
+        L2BlockRef latest, L2BlockRef safe, L2BlockRef finalized, ulong l1FinalizedTime, ChainSpec chain)
+    {
+        FinalityCheck check = FinalityCheck.Of(finalized, finalized.Timestamp <= l1FinalizedTime, chain);
+        return new(latest, check.Derived(safe), check.Final(finalized))
+        {
+            L1FinalizedTime = l1FinalizedTime,
+            EarlyFinalized = check.Claimed is null ? null : finalized,
+            MayMixNodes = true,
+            HasUnknownImplementation = true,
+            HasUnknownBlockTime = true,
+        };
     }
 
     /// <summary>True if its safe block is at or after a hardfork for which it has a different time.</summary>

@@ -13,6 +13,7 @@ internal sealed class SourceHistory(Instant start)
 
     private readonly List<(SourceHeads Heads, Instant At)> _reports = [];
     private readonly List<(ulong Height, Instant Since)> _missed = [];   // safe heights of others that it has not reached
+    private readonly SourceClaimTracker _claims = new();
     private Instant _movedAt = start;
     private Instant _derivedAt = start;
     private bool _isWrongChain;
@@ -42,7 +43,7 @@ internal sealed class SourceHistory(Instant start)
         bool hasMoved = hasDerived || last.Unsafe != heads.Unsafe;
         if (hasDerived) _derivedAt = now;
         if (hasMoved) _movedAt = now;
-        heads = WithEarlierFinalized(heads, last);
+        heads = WithEarlierFinalized(_claims.Annotate(heads, chain), last);
 
         // Repeated execution-layer syncs look like steady advances, but each begins ahead of L1, perhaps during an outage.
         bool mayBeElSynced = heads.IsFinalizedAheadOfL1(chain) || now - LastSafeAt >= Timeouts.ReportLifetime;

@@ -182,6 +182,8 @@ public sealed class TrustedSourceClientTests : IDisposable
         static async Task<(int?, int?)> AskAsync(TrustedSourceClient poll)
         {
             SourceUpdate sourceUpdate = (await poll.PollAsync(Token)).Update;
+            Assert.NotEqual(0UL, sourceUpdate.L1FinalizedTime);
+            Assert.Equal(sourceUpdate.Finalized is null, sourceUpdate.EarlyFinalized?.Timestamp > sourceUpdate.L1FinalizedTime);
             return ((int?)sourceUpdate.Safe?.Id.Number, (int?)sourceUpdate.Finalized?.Id.Number);
         }
     }

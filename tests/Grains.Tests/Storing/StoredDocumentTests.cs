@@ -82,6 +82,16 @@ public sealed class StoredDocumentTests
     }
 
     [Fact]
+    public void Claims_that_wait_for_the_interop_delay_are_stored()
+    {
+        ObservedClaim claim = new(new(200, default), SeenAt: 1_800_000_000);
+        HeadDocument written = HeadDocument.Of(new() { Inputs = new() { DelayedClaims = [claim] } }, new());
+        string json = JsonSerializer.Serialize(written, StateJson.Default.HeadDocument);
+        HeadDocument read = JsonSerializer.Deserialize(json, StateJson.Default.HeadDocument)!;
+        Assert.Equal(claim, Assert.Single(read.ToRecord().Inputs.DelayedClaims));
+    }
+
+    [Fact]
     public void Range_document_round_trips() => IsKept(Range, StateJson.Default.RangeDocument);
 
     [Fact]

@@ -125,6 +125,19 @@ public sealed class HeadTests
     }
 
     [Fact]
+    public void Status_of_a_new_installation_that_waits_for_its_first_batch_is_a_notice()
+    {
+        FillUpTo(300);
+        _world.Wait(Heads.OfferSource(Source));
+        ReportHeads(300, 260, 260);
+
+        HeadsReport report = Until(static r => r.Safe?.Id == Id(260));
+        Assert.Null(report.Finalized);
+        Assert.Null(report.FinalityWait);
+        Assert.Contains("another batch", report.FinalityNotice, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void Published_safe_head_does_not_go_back_after_a_kill()
     {
         FillUpTo(300);

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 
@@ -15,10 +16,11 @@ internal sealed class FinalityRule(ForkChoiceContext context, SelectedChain chai
     /// <summary>The claim, a block that an overlapping span batch may explain, and one more.</summary>
     private const int GrowthSteps = 3;
 
-    /// <summary>The limit of F3 advances in steps of this many seconds, because each new finalized head is a write.</summary>
-    private const ulong InteropStepSeconds = 60;
+    /// <summary>Depth of the proof below a signed head: a week of 2 s blocks, less than two windows of Base.</summary>
+    private const ulong SignedProofBlocks = 302_400;
 
     private readonly AncestryIndex _ancestry = context.Ancestry;
+    private readonly InteropDelay _interop = new(context, chain, voters);
 
     /// <summary>The latest of our clock, the sources' L1 heads and our head, because our clock may be behind.</summary>
     private readonly ulong _now = context.Sources.Reports.Select(static r => r.L1Time)
@@ -27,9 +29,12 @@ internal sealed class FinalityRule(ForkChoiceContext context, SelectedChain chai
     public FinalityChoice SelectFinalized()
     {
         Instant? disagreedAt = FindLastDisagreement();
-        FinalityChoice unchanged = new(context.Finalized, FinalityWait.None, context.Previous.Growth, FindHold(), disagreedAt);
         SourceBallots electorate = SelectElectorate(disagreedAt);
-        if (FindClaim(electorate) is not { } claim) return unchanged with { Wait = ExplainMissingClaim() };
+        BlockId? claimed = FindClaim(electorate);
+        FinalityChoice unchanged = new(
+            context.Finalized, FinalityWait.None, context.Previous.Growth, FindHold(), disagreedAt,
+            _interop.Track(claimed, _now));
+        if (claimed is not { } claim) return unchanged with { Wait = ExplainMissingClaim() };
         if (claim.Number <= context.Finalized?.Number)
         {
             bool isHeldBack = electorate != voters && FindClaim(voters)?.Number > context.FinalizedHeight;
@@ -40,39 +45,47 @@ internal sealed class FinalityRule(ForkChoiceContext context, SelectedChain chai
         if (context.IsModeUndecided) return unchanged with { Wait = FinalityWait.FirstSignature };
         if (!context.NeedsProof) return Advance(unchanged, claim);
 
-        GrowthStep[] steps = ObserveGrowth(claim);
+        ObservedClaim[] steps = ObserveGrowth(claim);
         unchanged = unchanged with { Growth = steps };
         if (steps.Length < GrowthSteps) return unchanged with { Wait = FinalityWait.Growth };
         return Advance(unchanged, steps[0].Claim.Number < claim.Number ? steps[0].Claim : claim);
     }
 
-    /// <summary>Returns the block that a report offers as finalized, if it has derived a higher one; otherwise null.</summary>
+    /// <summary>Returns the block that a report offers as finalized, if it is known to be derived from L1; or null.</summary>
     public BlockId? ClaimOf(SourceHeads report)
     {
+        if (context.NeedsProof && report.DeferredClaim is { } deferred) return deferred;
         if (report.Finalized is not { Id: var final }) return null;
         if (final == context.Chain.Genesis || final.Number < report.Safe?.Id.Number) return final;
+
+        // With slow batches, L1 finalizes each one before the next is posted.
+        if (context.NeedsProof && (final == report.LastDerived || final == context.Finalized)) return final;
 
         // Some mocks always report their finalized block as safe. So does a node after execution-layer sync, and two such nodes
         // behind one URL look like one advance.
         return context.NeedsProof ? report.EarlierFinalized.BeforeLast : report.EarlierFinalized.Last;
     }
 
-    /// <summary>Returns the lowest height below the followed blocks that a report needs for its link; or null.</summary>
-    public ulong? FindUnlinkedHeight(FinalityWait wait)
+    /// <summary>Returns the lowest height that must be linked to the head for the sources' heads to count; or null.</summary>
+    public ulong? FindProofHeight(FinalityWait wait)
     {
         if (!context.NeedsProof) return null;
+        IEnumerable<ulong?> heights = voters.Reports.SelectMany(r => (BlockId?[])[r.Safe?.Id, ClaimOf(r)])
+            .Append(outdated?.Block).OfType<BlockId>().Where(IsWithinProofDepth).Select(static b => (ulong?)b.Number);
 
-        // The limit of F3 is below the claim, and may be older than the retained blocks.
-        ulong limit = FindInteropLimit();
-        if (wait == FinalityWait.Supernode && limit > context.FinalizedHeight && limit < context.From) return limit;
+        // The limit of F3 is below the claim.
+        if (wait == FinalityWait.Supernode) heights = heights.Append(_interop.FindLimit());
+        return heights.Where(h => h > context.FinalizedHeight).Min();
+    }
 
-        // A source that is resyncing must not start a backfill of the whole chain. With alt-DA, finality takes up to a window.
+    /// <summary>False for a block of a source that is resyncing, which must not start a backfill of the whole chain.</summary>
+    private bool IsWithinProofDepth(BlockId block)
+    {
+        if (chain.IsSigned && block.Number + SignedProofBlocks > chain.Head.Number) return true;
+
+        // With alt-DA, finality takes up to a window.
         double ageMax = 2 * context.Chain.SequencingWindow * SequencingWindows.L1BlockSeconds(context.Chain, default);
-        ulong headTime = context.TimestampOf(chain.Head);
-        return voters.Reports.SelectMany(r => (BlockId?[])[r.Safe?.Id, ClaimOf(r)]).Append(outdated?.Block).OfType<BlockId>()
-            .Where(b => b.Number > context.FinalizedHeight && b.Number < context.From)
-            .Where(b => context.TimestampOf(b) + ageMax > headTime)
-            .Min(static b => (ulong?)b.Number);
+        return context.TimestampOf(block) + ageMax > context.TimestampOf(chain.Head);
     }
 
     private BlockId? FindClaim(SourceBallots ballots) =>
@@ -81,13 +94,14 @@ internal sealed class FinalityRule(ForkChoiceContext context, SelectedChain chai
     /// <summary>F1: returns the condition that a report lacks to claim a block.</summary>
     private FinalityWait CheckClaim(SourceHeads report)
     {
-        if (report.Finalized is null) return FinalityWait.L1Finality;
-        if (ClaimOf(report) is not { } claim) return FinalityWait.LaterBatch;
+        if (ClaimOf(report) is not { } claim) return report.Finalized is null ? FinalityWait.L1Finality : FinalityWait.LaterBatch;
         if (claim == context.Chain.Genesis || claim == context.Finalized) return FinalityWait.None;
         L2BlockRef safe = report.Safe!.Value;
         if (chain.Excludes(safe.Id) || chain.Excludes(claim)) return FinalityWait.Majority;
-        if (context.NeedsProof && report.IsFinalizedAheadOfL1(context.Chain)) return FinalityWait.L1Finality;
-        if (context.NeedsProof && MayBeForced(safe)) return FinalityWait.RecentBatch;
+        bool isEarly = report.DeferredClaim is null && report.IsFinalizedAheadOfL1(context.Chain);
+        if (context.NeedsProof && isEarly) return FinalityWait.L1Finality;
+        if (context.NeedsProof && MayBeForced(safe) && !chain.IsSignedAbove(safe.Id))
+            return chain.IsSigned && IsWithinProofDepth(safe.Id) ? FinalityWait.Link : FinalityWait.RecentBatch;
         return chain.Contains(safe.Id, report) && IsLinked(claim, report)
             ? CheckImplementation(report, claim) : FinalityWait.Link;
     }
@@ -107,26 +121,17 @@ internal sealed class FinalityRule(ForkChoiceContext context, SelectedChain chai
     }
 
     /// <summary>F2: adds a step if the chain has a block that was produced after the previous step.</summary>
-    private GrowthStep[] ObserveGrowth(BlockId claim)
+    private ObservedClaim[] ObserveGrowth(BlockId claim)
     {
         // A step in the future was taken before the clock was corrected.
         BlockId tip = chain.FindLinkedTip(claim)!.Value;
-        GrowthStep[] steps =
+        ObservedClaim[] steps =
         [
             .. context.Previous.Growth.Where(
                 s => s.Claim.Number > context.FinalizedHeight && s.SeenAt <= _now && _ancestry.Descends(tip, s.Claim)),
         ];
         if (steps is [.., var last] && context.TimestampOf(tip) <= last.SeenAt) return steps;
-        return [.. steps.TakeLast(GrowthSteps - 1), new GrowthStep(claim, _now)];
-    }
-
-    /// <summary>F3: returns the highest block that interop can no longer replace, unless an op-supernode verifies that.</summary>
-    private ulong FindInteropLimit()
-    {
-        if (!context.NeedsProof || !context.HasInterop || voters.Reports.Any(static r => r.IsSupernode)) return ulong.MaxValue;
-        ulong headTime = context.TimestampOf(chain.Head) / InteropStepSeconds * InteropStepSeconds;
-        ulong settled = headTime - Math.Min(headTime, (ulong)ForkChoiceTimeouts.Default.ReplacementLimit.TotalSeconds);
-        return context.HeightBefore(Math.Max(settled, context.Chain.Forks[Fork.Lagoon] ?? 0));
+        return [.. steps.TakeLast(GrowthSteps - 1), new ObservedClaim(claim, _now)];
     }
 
     /// <summary>F4: finds the lowest safe block that a client rejects, unless the sequencer is signing on top of it.</summary>
@@ -190,7 +195,7 @@ internal sealed class FinalityRule(ForkChoiceContext context, SelectedChain chai
     /// <summary>Finalizes a block, or its highest ancestor that F3 and F4 allow.</summary>
     private FinalityChoice Advance(FinalityChoice choice, BlockId block)
     {
-        ulong interopLimit = FindInteropLimit();
+        ulong interopLimit = _interop.FindLimit();
         ulong limit = Math.Min(interopLimit, choice.Hold?.Block.Number - 1 ?? ulong.MaxValue);
         if (limit < block.Number)
         {
@@ -216,9 +221,10 @@ internal sealed class FinalityRule(ForkChoiceContext context, SelectedChain chai
 }
 
 /// <summary>A claimed block, and the Unix time at which the claim was seen.</summary>
-internal readonly record struct GrowthStep(BlockId Claim, ulong SeenAt);
+public readonly record struct ObservedClaim(BlockId Claim, ulong SeenAt);
 
 /// <param name="Growth">The steps of F2 so far, oldest first.</param>
 /// <param name="DisagreedAt">When a source was last on another branch (F5), or null.</param>
 internal sealed record FinalityChoice(
-    BlockId? Finalized, FinalityWait Wait, GrowthStep[] Growth, FinalityHold? Hold, Instant? DisagreedAt);
+    BlockId? Finalized, FinalityWait Wait, ObservedClaim[] Growth, FinalityHold? Hold, Instant? DisagreedAt,
+    ImmutableList<ObservedClaim> DelayedClaims);

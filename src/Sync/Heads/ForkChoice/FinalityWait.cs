@@ -15,10 +15,10 @@ public enum FinalityWait
     /// <summary>The sources report no block that L1 has finalized (F1).</summary>
     L1Finality,
 
-    /// <summary>No batch was derived on top of the sources' finalized block (F1).</summary>
+    /// <summary>The sources were not seen to derive their finalized block, or a batch on top of it (F1).</summary>
     LaterBatch,
 
-    /// <summary>The sources' safe block is old enough to have been forced (F1).</summary>
+    /// <summary>The sources' safe block is old enough to have been forced, and no signature covers it (F1).</summary>
     RecentBatch,
 
     /// <summary>Blocks between the sources' finalized block and the head are missing (F1).</summary>

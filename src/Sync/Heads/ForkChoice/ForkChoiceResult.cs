@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using OpSync.Codec.Primitives;
 
 namespace OpSync.Sync.Heads.ForkChoice;
@@ -33,6 +34,12 @@ public sealed record ForkChoiceResult
 
     public FinalityWait FinalityWait { get; private init; }
 
+    /// <summary>True if the sources have a safe head, and finality waits only for their next batch. That is no fault.</summary>
+    public bool IsAwaitingBatch => FinalityWait == FinalityWait.LaterBatch && Claimed.Safe is not null;
+
+    /// <summary>The lowest height that must be linked to the head for the sources' heads to count, or null.</summary>
+    public ulong? ProofHeight { get; private init; }
+
     /// <summary>The block below which the finalized head is held, or null.</summary>
     public FinalityHold? Hold { get; private init; }
 
@@ -59,9 +66,6 @@ public sealed record ForkChoiceResult
     /// <summary>A block of another branch that is needed, with its ancestors, to decide about a reorg; or null.</summary>
     internal BlockId? BlockToFetch { get; private init; }
 
-    /// <summary>The height below the followed blocks down to which the head's chain is needed, or null.</summary>
-    internal ulong? UnlinkedHeight { get; private init; }
-
     /// <summary>The highest safe height that any source reports on the head's chain, or null.</summary>
     internal ulong? HighestReportedSafe { get; private init; }
 
@@ -71,7 +75,9 @@ public sealed record ForkChoiceResult
 
     internal BlockId? Abandoned { get; private init; }
 
-    internal GrowthStep[] Growth { get; private init; } = [];
+    internal ObservedClaim[] Growth { get; private init; } = [];
+
+    internal ImmutableList<ObservedClaim> DelayedClaims { get; private init; } = [];
 
     internal OutdatedBranch? Outdated { get; private init; }
 
@@ -99,6 +105,7 @@ public sealed record ForkChoiceResult
             DisagreedAt = context.Previous.DisagreedAt,
             Abandoned = choice.Abandoned,
             Outdated = context.Inputs.Outdated,
+            DelayedClaims = context.Inputs.DelayedClaims,
         };
         if (choice.Head is not { } head) return result;
         SelectedChain chain = new(context, head, choice.Signed);
@@ -122,9 +129,10 @@ public sealed record ForkChoiceResult
             FinalityWait = finality.Wait,
             Hold = finality.Hold,
             Growth = finality.Growth,
+            DelayedClaims = finality.DelayedClaims,
             DisagreedAt = finality.DisagreedAt,
             Claimed = (FindClaimed(static r => r.Safe?.Id), FindClaimed(finalityRule.ClaimOf)),
-            UnlinkedHeight = finalityRule.FindUnlinkedHeight(finality.Wait),
+            ProofHeight = finalityRule.FindProofHeight(finality.Wait),
             Divergence = SourceDivergence.Find(context, chain, voting, hasMajority ? safe : null),
         };
 

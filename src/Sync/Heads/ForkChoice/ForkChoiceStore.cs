@@ -34,6 +34,9 @@ public sealed record ForkChoiceStore
 
     public OutdatedBranch? Outdated { get; init; }
 
+    /// <summary>The claims that rule F3 delays, oldest first. Losing them only restarts the delay.</summary>
+    public ImmutableList<ObservedClaim> DelayedClaims { get; init; } = [];
+
     /// <summary>The execution clients, by node name.</summary>
     public ImmutableDictionary<string, ClientObservation> Clients { get; init; } =
         ImmutableDictionary<string, ClientObservation>.Empty;
@@ -140,6 +143,7 @@ public sealed record ForkChoiceStore
             Safe = safe,
             Finalized = finalized,
             Outdated = choice.Outdated,
+            DelayedClaims = choice.DelayedClaims,
             AdminTarget = IsAbandoned(AdminTarget?.Id) ? null : AdminTarget,
             Replaced = [.. choice.Replaced.TakeLast(ReplacedMax)],
             Signed = Signed.RemoveAll(s => IsAbandoned(s.Tip.Id)

@@ -272,7 +272,7 @@ public sealed class HeadReconciler(
     /// <summary>Finds the blocks that link the followed chain to the sources' heads below it. No client waits for them.</summary>
     private async ValueTask<Gap?> FindProofGapAsync(ForkChoiceResult choice, HeadBranchStatus branch)
     {
-        if (choice.UnlinkedHeight is not { } height || Heads.ContiguousHead is not { } top) return null;
+        if (choice.ProofHeight is not { } height || height >= Record.From || Heads.ContiguousHead is not { } top) return null;
         if (branch.Missing?.Number < Record.From) return null;   // a reorg reaches below the followed blocks
         if (await store.FindBelowAsync(top, height, TrustRank.Signed) is not { } missing) return null;
         if (missing.Number < height || missing.Number >= Record.From || Ancestors.Diverge(choice.Head, missing)) return null;

@@ -48,6 +48,12 @@ internal sealed class DerivationWorld
 
     public int SkewSeconds { get; set; }
 
+    /// <summary>
+    /// Slots by which the finalized L1 block in a report trails the one that the node used, as with a light op-node, or with an
+    /// execution client and no L1 endpoint.
+    /// </summary>
+    public int FinalizedL1Lag { get; set; }
+
     private Instant Now => (Instant)Rollup.Chain.TimeOf((ulong)Rollup.Slot);
 
     /// <summary>Kills OpSync, and starts it again after some slots.</summary>
@@ -79,7 +85,8 @@ internal sealed class DerivationWorld
 
         // A canonical block from after the repair must become finalized, which also decides all earlier ones.
         int repairedAt = Rollup.Slot;
-        int deadline = repairedAt + (6 * (plan.BatchInterval + plan.BatchBacklog + plan.Epoch)) + plan.ChallengeWindow + 60;
+        int deadline = repairedAt + (6 * (plan.BatchInterval + plan.BatchBacklog + plan.Epoch)) + plan.ChallengeWindow
+            + FinalizedL1Lag + 60;
         while (_finalized.Number < repairedAt && Rollup.Slot < deadline) Step();
 
         // The new branch can be finalized before its backfill is complete.
@@ -146,17 +153,17 @@ internal sealed class DerivationWorld
         DerivingNode node = Pick();
         RollupBlock finalized = source.IsExecutionClient ? Pick().Finalized : node.Finalized;
         if (finalized.Number > node.Safe.Number) return null;
-        bool isOfL1 =
-            source.IsExecutionClient ? finalized.Number <= Rollup.FinalizedL1 : finalized.Origin.Number <= node.FinalizedL1;
-        FinalityCheck check = FinalityCheck.Of(finalized.Ref, isOfL1, Rollup.Chain);
-        SourceHeads heads = new(node.Unsafe.Ref, check.Derived(node.Safe.Ref), check.Final(finalized.Ref));
+        int finalizedL1 = Math.Max(0, (source.IsExecutionClient ? Rollup.FinalizedL1 : node.FinalizedL1) - FinalizedL1Lag);
+        ulong finalizedL1Time = Rollup.Chain.TimestampOf((ulong)finalizedL1);
         if (source.IsExecutionClient)
-            return heads with { Unsafe = Pick().Executed.Ref, MayMixNodes = true, HasUnknownImplementation = true };
-        return heads with
+            return SourceHeads.FromExecution(Pick().Executed.Ref, node.Safe.Ref, finalized.Ref, finalizedL1Time, Rollup.Chain);
+        FinalityCheck check = FinalityCheck.Of(finalized.Ref, finalized.Origin.Number <= finalizedL1, Rollup.Chain);
+        return new SourceHeads(node.Unsafe.Ref, check.Derived(node.Safe.Ref), check.Final(finalized.Ref))
         {
+            EarlyFinalized = check.Claimed is null ? null : finalized.Ref,
             L1 = (ulong)node.HeadL1,
             L1Time = Rollup.Chain.TimestampOf((ulong)Math.Max(node.HeadL1, node.CurrentL1.Number)),
-            L1FinalizedTime = Rollup.Chain.TimestampOf((ulong)node.FinalizedL1),
+            L1FinalizedTime = finalizedL1Time,
             TrustedBefore = node.IsOutdated && source.ServesConfig ? Rollup.Chain.TimestampOf((ulong)Rollup.Plan.Hardfork) : null,
             IsSupernode = node.IsSupernode,
             SkipsParentCheck = node.SkipsParentCheck,

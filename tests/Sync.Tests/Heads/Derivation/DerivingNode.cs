@@ -148,7 +148,7 @@ internal sealed class DerivingNode(Rollup rollup)
                 continue;
             }
 
-            if (Math.Max(0, Safe.Number + 1 - rollup.Plan.OriginLag) + Rollup.Window <= CurrentL1.Number)
+            if (Math.Max(0, Safe.Number + 1 - rollup.Plan.OriginLag) + rollup.Plan.Window <= CurrentL1.Number)
                 return rollup.Build(Safe, Transactions.Deposits, IsOutdated);
             if (CurrentL1.Number >= rollup.Slot - Confirmations) return null;
             CurrentL1 = rollup.L1[CurrentL1.Number + 1];
@@ -172,7 +172,7 @@ internal sealed class DerivingNode(Rollup rollup)
         int overlap = Safe.Number + 1 - batch[0].Number;
         if (overlap >= batch.Length) return;
         bool isAccepted = overlap >= 0 && (Safe.Contains(batch[0].Parent) || (SkipsParentCheck && !rollup.Plan.HasSpans))
-            && batch[0].Origin.Number + Rollup.Window >= CurrentL1.Number && rollup.TrimToL1(batch[^1]) == batch[^1]
+            && batch[0].Origin.Number + rollup.Plan.Window >= CurrentL1.Number && rollup.TrimToL1(batch[^1]) == batch[^1]
             && (!ChecksOverlap || batch.Take(overlap).All(HasSameInputs));
         if (isAccepted) Array.ForEach(batch[overlap..], _span.Enqueue);
         else _batches.Clear();

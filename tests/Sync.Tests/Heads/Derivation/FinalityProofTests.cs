@@ -10,10 +10,13 @@ namespace OpSync.Sync.Tests.Heads.Derivation;
 /// <summary>The finality modes, and the cost of the proof with a block every 2 s and a poll every 4 s.</summary>
 public sealed class FinalityProofTests
 {
+    private const int Hour = 1_800;
+
     private static readonly ChainSpec Chain = new(
         1, new BlockId(0, TestChain.Hash(0)),
         1_700_000_000, default, ForkSchedule.FromGenesis(Fork.Lagoon), new BlockTime(0, 2_000));
 
+    private readonly BlockTree _tree = new(Chain);
     private readonly List<L2BlockRef> _blocks = [new(Chain.Genesis, default, Chain.GenesisTime, null, 0)];
     private readonly Follower _follower;
     private bool _hasGossip;
@@ -22,9 +25,7 @@ public sealed class FinalityProofTests
 
     public FinalityProofTests()
     {
-        BlockTree tree = new(Chain);
-        while (_blocks.Count < 6_200) _blocks.Add(tree.Extend(_blocks[^1].Id));
-        _follower = new Follower(tree, hash => tree.Find(hash) is { } block && block.Id.Number >= _lowestServed ? block : null);
+        _follower = new Follower(_tree, hash => _tree.Find(hash) is { } block && block.Id.Number >= _lowestServed ? block : null);
     }
 
     private Instant Now => (Instant)Chain.TimeOf((ulong)_now);
@@ -52,8 +53,8 @@ public sealed class FinalityProofTests
         Start(hasGossip: true);
         Run(20, () => Live(150, 100));
         Assert.Equal((null, FinalityWait.Link), Finality);
-        Assert.Equal((_blocks[_now - 1].Id, 0UL), (_follower.Heads.ContiguousHead, _follower.Heads.Missing));
-        Assert.Equal((_blocks[150].Id, _blocks[100].Id), _follower.Heads.ForkChoice!.Claimed);
+        Assert.Equal((Block(_now - 1).Id, 0UL), (_follower.Heads.ContiguousHead, _follower.Heads.Missing));
+        Assert.Equal((Block(150).Id, Block(100).Id), _follower.Heads.ForkChoice!.Claimed);
 
         _lowestServed = 0;
         Run(10, () => Live(150, 100));
@@ -69,9 +70,9 @@ public sealed class FinalityProofTests
     {
         _now = 1_000_000;
         Start(hasGossip: false, mode);
-        Run(4, () => new SourceHeads(_blocks[200],
-            _blocks[150], _blocks[100])
-        { L1Time = _blocks[200].Timestamp, L1FinalizedTime = _blocks[120].Timestamp });
+        Run(4, () => new SourceHeads(Block(200),
+            Block(150), Block(100))
+        { L1Time = Block(200).Timestamp, L1FinalizedTime = Block(120).Timestamp });
         Assert.Equal((height, wait), Finality);
     }
 
@@ -82,7 +83,7 @@ public sealed class FinalityProofTests
         Run(1, () => Live(150, 100));
         _now += 1_000;
         Start(hasGossip: false);
-        Run(20, () => new SourceHeads(_blocks[200], _blocks[150], _blocks[100]));
+        Run(20, () => new SourceHeads(Block(200), Block(150), Block(100)));
         Assert.Equal((null, FinalityWait.Growth), Finality);
     }
 
@@ -92,7 +93,7 @@ public sealed class FinalityProofTests
     public void Growing_mock_that_reports_safe_as_finalized_is_finalized(bool hasGossip, ulong expected)
     {
         Start(hasGossip);
-        Run(19, () => new SourceHeads(_blocks[_now], _blocks[_now - 10], _blocks[_now - 10]) { L1Time = 1, L1FinalizedTime = 1 });
+        Run(19, () => new SourceHeads(Block(_now), Block(_now - 10), Block(_now - 10)) { L1Time = 1, L1FinalizedTime = 1 });
         Assert.Equal(expected, Finality.Height);
     }
 
@@ -108,7 +109,7 @@ public sealed class FinalityProofTests
     public void Source_that_has_just_used_execution_layer_sync_waits_for_a_batch()
     {
         Start(hasGossip: true);
-        Run(40, () => Live(190, 190) with { L1FinalizedTime = _blocks[100].Timestamp });
+        Run(40, () => Live(190, 190) with { L1FinalizedTime = Block(100).Timestamp });
         Assert.Equal((null, FinalityWait.LaterBatch), Finality);
     }
 
@@ -127,17 +128,117 @@ public sealed class FinalityProofTests
     [Fact]
     public void Interop_limit_below_the_stored_blocks_is_backfilled_and_finalized()
     {
-        _now = 6_000;
+        _now = (15 * Hour) + 600;
+        _follower.Ranges.PageLength = Hour;
         Start(hasGossip: true);
-        Run(160, () => Live(5_950, 5_900) with { HasInterop = true });
-        Assert.Equal((739UL, FinalityWait.Supernode), Finality);   // 3 hours before the head's minute
+        Run(160, () => Live(15 * Hour, 14 * Hour) with { HasInterop = true });
+        Assert.Equal((739UL, FinalityWait.Supernode), Finality);   // a sequencing window and 3 hours before the head's minute
+    }
+
+    [Fact]
+    public void Late_batch_without_a_supernode_waits_3_hours_from_its_claim_across_restarts()
+    {
+        _now = 5 * Hour;
+        _follower.Ranges.PageLength = Hour;
+        foreach (int downtime in (int[])[0, Hour, (2 * Hour) - 100])
+        {
+            _now += downtime;
+            Start(hasGossip: true);
+            Run(30, Poll);
+            Assert.Equal((null, FinalityWait.Supernode), Finality);
+        }
+
+        Run(30, Poll);
+        Assert.Equal((4UL * Hour, FinalityWait.None), Finality);
+
+        SourceHeads Poll() => Live((5 * Hour) - 10, 4 * Hour) with { HasInterop = true };
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Batch_that_L1_finalizes_before_the_next_one_is_finalized_and_a_restart_waits_for_nothing(bool hasGossip)
+    {
+        Start(hasGossip);
+        Run(20, () => Live(150, 100));
+        Run(6, () => Live(150, 150));
+        Assert.Equal((150UL, FinalityWait.None), Finality);
+
+        Start(hasGossip);
+        Run(6, () => Live(150, 150));
+        Assert.Equal((150UL, FinalityWait.None), Finality);
+    }
+
+    [Theory]
+    [InlineData(150, true)]    // the safe head may have come from a second node, after its execution-layer sync
+    [InlineData(160, false)]
+    public void Finalized_block_that_was_not_seen_to_be_derived_waits_for_the_next_batch(int finalized, bool mayMixNodes)
+    {
+        Start(hasGossip: true);
+        Run(20, () => Live(150, 100) with { MayMixNodes = mayMixNodes });
+        Run(40, () => Live(finalized, finalized) with { MayMixNodes = mayMixNodes });
+        Assert.Equal((100UL, FinalityWait.LaterBatch), Finality);
+    }
+
+    [Theory]
+    [InlineData(7, true, 100UL, FinalityWait.None)]
+    [InlineData(30, true, 100UL, FinalityWait.None)]
+    [InlineData(7, false, null, FinalityWait.RecentBatch)]
+    public void Source_that_is_hours_behind_is_finalized_only_while_the_sequencer_signs(
+        int hours, bool hasGossip, ulong? height, FinalityWait wait)
+    {
+        _now += hours * Hour;
+        _follower.Ranges.PageLength = 10 * Hour;
+        Start(hasGossip);
+        Run(20, () => Live(150, 100));
+        Assert.Equal(Block(150).Id, _follower.Heads.Safe?.Id);
+        Assert.Equal((height, wait), Finality);
+    }
+
+    [Fact]
+    public void Source_that_is_more_than_a_week_behind_starts_no_backfill()
+    {
+        _now += 169 * Hour;
+        Start(hasGossip: true);
+        Run(20, () => Live(150, 100));
+        Assert.Equal((null, FinalityWait.RecentBatch), Finality);
+        Assert.Equal(0, _follower.Ranges.Fetched);
+    }
+
+    [Fact]
+    public void Source_that_is_always_ahead_of_its_finalized_L1_block_is_finalized_up_to_that_block()
+    {
+        Start(hasGossip: true);
+        Run(100, () => Live(_now - 5, _now - 10) with { L1FinalizedTime = Block(_now - 50).Timestamp });
+        Assert.InRange(Finality.Height ?? 0, 244UL, 249UL);
+    }
+
+    [Fact]
+    public void Execution_client_that_finalizes_within_10_minutes_is_finalized_after_10_minutes()
+    {
+        _now = 400;
+        Start(hasGossip: true);
+        Run(400, Poll);
+        Assert.InRange(Finality.Height ?? 0, 494UL, 499UL);
+
+        SourceHeads Poll() =>
+            SourceHeads.FromExecution(Block(_now), Block(_now - 5), Block(_now - 10), Block(_now - 300).Timestamp, Chain);
+    }
+
+    [Fact]
+    public void Block_that_execution_layer_sync_marked_as_finalized_is_not_kept_as_an_early_claim()
+    {
+        Start(hasGossip: true);
+        Run(10, () => Live(150, 150) with { L1FinalizedTime = Block(100).Timestamp });
+        Run(20, () => Live(190, 180) with { L1FinalizedTime = Block(160).Timestamp });
+        Assert.Equal((null, FinalityWait.L1Finality), Finality);
     }
 
     [Fact]
     public void Canonical_branch_that_was_recorded_as_outdated_is_released_by_the_source_mode()
     {
         Start(hasGossip: false);
-        Run(4, () => Live(150, 100) with { SkipsParentCheck = true, TrustedBefore = _blocks[90].Timestamp });
+        Run(4, () => Live(150, 100) with { SkipsParentCheck = true, TrustedBefore = Block(90).Timestamp });
         Run(30, () => Live(150, 110) with { SkipsParentCheck = true });
         Assert.Equal((null, FinalityWait.Resync), Finality);
 
@@ -148,10 +249,16 @@ public sealed class FinalityProofTests
         Assert.Equal((120UL, FinalityWait.None), Finality);
     }
 
-    private SourceHeads Live(int safe, int finalized) => new(_blocks[_now], _blocks[safe], _blocks[finalized], (ulong)_now)
+    private L2BlockRef Block(int number)
     {
-        L1Time = _blocks[_now].Timestamp,
-        L1FinalizedTime = _blocks[safe].Timestamp,
+        while (_blocks.Count <= number) _blocks.Add(_tree.Extend(_blocks[^1].Id));
+        return _blocks[number];
+    }
+
+    private SourceHeads Live(int safe, int finalized) => new(Block(_now), Block(safe), Block(finalized), (ulong)_now)
+    {
+        L1Time = Block(_now).Timestamp,
+        L1FinalizedTime = Block(safe).Timestamp,
     };
 
     private void Start(bool hasGossip, FinalityMode? mode = null)
@@ -164,7 +271,7 @@ public sealed class FinalityProofTests
     {
         for (; blocks > 0; blocks--, _now++)
         {
-            if (_hasGossip) _follower.ReceiveGossip(_blocks[_now], Now);
+            if (_hasGossip) _follower.ReceiveGossip(Block(_now), Now);
             if (_now % 2 == 0) _follower.Reconciler.Sources.OnResponse("source", poll(), Now);
             _follower.Tick(Now);
         }

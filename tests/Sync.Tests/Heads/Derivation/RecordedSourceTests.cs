@@ -7,11 +7,14 @@ using OpSync.TestKit;
 
 namespace OpSync.Sync.Tests.Heads.Derivation;
 
-/// <summary>Replays real sources that finalized a dead branch. Only kona-node's rollup config is compared.</summary>
+/// <summary>Replays real sources, healthy and diverged. Only kona-node's rollup config is compared.</summary>
 public sealed class RecordedSourceTests
 {
     private const string Kona = "missed-lagoon-kona";
     private const string Interop = "replaced-block";
+    private const string Pool = "supernode-pool";
+    private const string SlowBatches = "slow-batches";
+    private const string AltDa = "alt-da";
     private const ulong KonaHardfork = 80;
 
     /// <summary>The recording, the trusted node, and the lowest height that the whole replay must finalize.</summary>
@@ -22,6 +25,13 @@ public sealed class RecordedSourceTests
         { Kona, "source", 0 },
         { Interop, "supernode", 186 },
         { Interop, "plain", 0 },
+        { SlowBatches, "source", 394 },
+        { SlowBatches, "light", 23 },
+        { SlowBatches, "outdated", 116 },
+        { AltDa, "sequencer", 151 },
+        { Pool, "supernode", 113 },
+        { Pool, "pool", 0 },   // behind proxyd and without sourceKind, it counts as an op-node
+        { Pool, "light", 0 },
     };
 
     [Theory]
@@ -33,20 +43,36 @@ public sealed class RecordedSourceTests
     [Theory]
     [MemberData(nameof(Sources))]
     public void Replay_from_every_poll_finalizes_no_dead_block(string name, string node, ulong finalizedMin) =>
-        AssertReplays(name, node, finalizedMin, stride: 1);
+        AssertReplays(name, node, finalizedMin, stride: name is SlowBatches or AltDa or Pool ? Rounds.Of(23, 1) : 1);
 
     [Fact]
     public void Replay_without_the_proof_finalizes_a_dead_block()
     {
-        SyncStatusRecording recording = new("missed-lagoon", window: 30);
+        SyncStatusRecording recording = Load("missed-lagoon");
         BlockId? finalized =
             Replay(recording, "missed-lagoon", "source", new FollowOptions { Finality = FinalityMode.Source }, 0);
         Assert.False(recording.IsCanonical(finalized!.Value));
     }
 
+    [Theory]
+    [InlineData(SlowBatches, "source", 468UL)]
+    [InlineData(SlowBatches, "light", 468UL)]
+    [InlineData(AltDa, "sequencer", 247UL)]
+    public void Replay_with_gossip_reaches_the_finalized_block_of_a_healthy_source(string name, string node, ulong finalized) =>
+        Assert.Equal(finalized, Replay(Load(name), name, node, new FollowOptions { Signer = default(Address) }, 0)?.Number);
+
+    private static SyncStatusRecording Load(string name) => name switch
+    {
+        Interop => new(name, window: 3_600),
+        Pool => new(name, window: 3_600, reference: "pool"),
+        SlowBatches => new(name, window: 150),
+        AltDa => new(name, window: 100),
+        _ => new(name, window: 30),
+    };
+
     private static void AssertReplays(string name, string node, ulong finalizedMin, int stride)
     {
-        SyncStatusRecording recording = new(name, window: name == Interop ? 3_600UL : 30);
+        SyncStatusRecording recording = Load(name);
         foreach (FollowOptions options in (FollowOptions[])[new(), new() { Signer = default(Address) }])
         {
             for (int start = 0; start < recording.Polls.Count; start += stride)
@@ -80,7 +106,7 @@ public sealed class RecordedSourceTests
             SourceHeads heads = SourceHeads.From(status, chain) with
             {
                 IsSupernode = node == "supernode",
-                HasInterop = name == Interop,
+                HasInterop = name is Interop or Pool,
                 SkipsParentCheck = name == Kona,
                 TrustedBefore = isOutdated ? hardfork : null,
             };

@@ -6,20 +6,10 @@ using OpSync.Sync.Tests.Ranges;
 
 namespace OpSync.Sync.Tests.Heads.Derivation;
 
-/// <summary>The parameters of a simulated rollup. All durations are in slots.</summary>
-/// <param name="Epoch">L1 finalizes two epochs back.</param>
-/// <param name="ChallengeWindow">Additional delay of finality with alt-DA.</param>
-internal sealed record RollupPlan(
-    int Hardfork, int Epoch = 8, int OriginLag = 4, int BatchInterval = 5, int BatchBacklog = 0, int ChallengeWindow = 0,
-    bool HasSpans = true, bool HasInterop = false);
-
 /// <summary>Simulates L1, the sequencer and the batcher. Time advances in L1 slots, with one L2 block per slot.</summary>
 internal sealed class Rollup
 {
     public const int Never = int.MaxValue;
-
-    /// <summary>The sequencing window: 30 minutes.</summary>
-    public const int Window = 150;
 
     private readonly Random _random;
     private readonly Dictionary<(RollupBlock, L1Block, Transactions, bool), RollupBlock> _built = [];
@@ -30,6 +20,12 @@ internal sealed class Rollup
     {
         Plan = plan;
         _random = random;
+        Chain = new ChainSpec(
+            1, new BlockId(0, TestChain.Hash(0)),
+            1_700_000_000, default, ForkSchedule.FromGenesis(Fork.Lagoon), new BlockTime(0, 12_000))
+        {
+            BatchWindow = (ulong)plan.Window,
+        };
         Tree = new BlockTree(Chain);
         Tip = new RollupBlock(
             new L2BlockRef(Chain.Genesis, default, Chain.GenesisTime, null, 0), null, L1[0], Transactions.Deposits);
@@ -38,12 +34,7 @@ internal sealed class Rollup
         Reference = new DerivingNode(this) { IsSupernode = true, Speed = Never };
     }
 
-    public static ChainSpec Chain { get; } = new(
-        1, new BlockId(0, TestChain.Hash(0)),
-        1_700_000_000, default, ForkSchedule.FromGenesis(Fork.Lagoon), new BlockTime(0, 12_000))
-    {
-        BatchWindow = Window,
-    };
+    public ChainSpec Chain { get; }
 
     public RollupPlan Plan { get; }
 
@@ -139,7 +130,7 @@ internal sealed class Rollup
     private RollupBlock[][] MakeBatches(int slot)
     {
         RollupBlock start = _batched.CommonAncestor(Tip);
-        bool isDue = slot % Plan.BatchInterval == 0 || start.Origin.Number + Window - 5 <= slot;
+        bool isDue = slot % Plan.BatchInterval == 0 || start.Origin.Number + Plan.Window - 5 <= slot;
         int last = Math.Min(Tip.Number, slot - Plan.BatchBacklog);
         if (slot < BatcherDownUntil || !isDue || last <= start.Number) return [];
 

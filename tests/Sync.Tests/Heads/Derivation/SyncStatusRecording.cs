@@ -11,8 +11,11 @@ namespace OpSync.Sync.Tests.Heads.Derivation;
 /// <summary>A file of tests/Vectors/sync-status, whose README describes the format.</summary>
 internal sealed class SyncStatusRecording
 {
+    private readonly L2BlockRef _canonicalTip;
+
     /// <param name="window">The sequencing window in L1 blocks.</param>
-    public SyncStatusRecording(string name, ulong window)
+    /// <param name="reference">The node whose last block defines the canonical chain.</param>
+    public SyncStatusRecording(string name, ulong window, string reference = "sequencer")
     {
         string path = RepositoryRoot.Combine("tests", "Vectors", "sync-status", $"{name}.jsonl.gz");
         using StreamReader reader = new(new GZipStream(File.OpenRead(path), CompressionMode.Decompress));
@@ -32,6 +35,7 @@ internal sealed class SyncStatusRecording
             };
         Tree = new BlockTree(chain);
         foreach (L2BlockRef block in Blocks.Keys) Tree.Add(block);
+        _canonicalTip = Polls.FindLast(p => p.Node == reference).Status.UnsafeL2;
     }
 
     public BlockTree Tree { get; }
@@ -40,9 +44,7 @@ internal sealed class SyncStatusRecording
 
     public List<(long Time, string Node, SyncStatus Status)> Polls { get; } = [];
 
-    /// <summary>The sequencer's last block defines the canonical chain.</summary>
-    public bool IsCanonical(BlockId block) =>
-        Tree.Ancestor(Polls.FindLast(static p => p.Node == "sequencer").Status.UnsafeL2, block.Number).Id == block;
+    public bool IsCanonical(BlockId block) => Tree.Ancestor(_canonicalTip, block.Number).Id == block;
 
     private void AddBlock(JsonElement json)
     {
