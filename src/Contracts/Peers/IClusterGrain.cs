@@ -65,7 +65,11 @@ public sealed record SiloPresence(
     [property: Id(3)] string Agent,
     [property: Id(4)] string ProtocolVersion,
     [property: Id(5)] string[] Addresses,
-    [property: Id(6)] string[] Protocols);
+    [property: Id(6)] string[] Protocols)
+{
+    /// <summary>The ENRs of the responsive nodes in its discovery table, at most 272. Null if discovery is off.</summary>
+    [Id(7)] public string[]? DiscoveryTable { get; init; }
+}
 
 /// <summary>The active silos.</summary>
 [GenerateSerializer, Immutable, Alias("opsync.silo-presence-list")]

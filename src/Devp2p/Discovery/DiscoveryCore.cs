@@ -56,6 +56,16 @@ internal sealed class DiscoveryCore : IDisposable
 
     public DiscoveryStatus Status => new(_table.Count, _table.Verified.Count(), _sessions.Count);
 
+    /// <summary>The records of the nodes in the routing table that have responded.</summary>
+    public IEnumerable<NodeRecord> TableRecords => _table.Verified.Select(static n => n.Record);
+
+    /// <summary>Resets the interval between lookups to its minimum. Call this repeatedly while peers are needed.</summary>
+    public void ResetLookupBackoff(TimeSpan now)
+    {
+        _lookupInterval = _options.SearchPauseMin;
+        if (_lookupAt > now + _lookupInterval) _lookupAt = now + _lookupInterval;
+    }
+
     /// <summary>Returns the records discovered since the previous call. All have a valid signature.</summary>
     public IReadOnlyList<NodeRecord> TakeFound()
     {

@@ -123,6 +123,15 @@ public sealed class DiscoveryService : IAsyncDisposable
     /// <exception cref="InvalidOperationException">The record would be too large; it is left unchanged.</exception>
     public void ChangeRecord(Action<NodeRecordBuilder> change) => Step((core, _) => core.Local.Change(change));
 
+    /// <inheritdoc cref="DiscoveryCore.ResetLookupBackoff"/>
+    public void ResetLookupBackoff() => Step(static (core, now) => core.ResetLookupBackoff(now));
+
+    /// <summary>Returns the records of the nodes in the routing table that have responded.</summary>
+    public NodeRecord[] GetTable()
+    {
+        lock (_gate) return [.. _core.TableRecords];
+    }
+
     /// <summary>Stops the service and releases the port. Idempotent, because both the creator and the host may call it.</summary>
     public async ValueTask DisposeAsync()
     {

@@ -108,6 +108,8 @@ internal sealed partial class PeerGrain(
 
     public override Task OnActivateAsync(CancellationToken cancellationToken)
     {
+        // Deleting a peer's state resets its epoch, and the silo would ignore an epoch below one that it has seen.
+        Document.Epoch = Math.Max(Document.Epoch, links.GetEpoch(Key));
         _options = CurrentOptions;
         _policy = new PeerPolicy(_options with { Configured = IsStatic }, Document.Policy, time.GetUtcNow(), Now);
         SyncChainRules();
@@ -283,6 +285,9 @@ internal sealed partial class PeerGrain(
     public async Task<bool> Forget()
     {
         if (IsStatic && !links.IsGone(Key)) return false;
+        bool isUnstored = Document is { Policy: null, Chains: [] };
+        bool isDeletable = (Document.Found || isUnstored) && !_isBanned
+            && _policy.Persist() is { Bans: 0, Lies: 0, Protected: false };
         Document.Configured = false;
         Document.Addresses.Clear();
         Document.Chains.Clear();
@@ -293,6 +298,15 @@ internal sealed partial class PeerGrain(
             links.Unblock(Key);
             _link = _link with { Connected = false, Problem = "removed" };
             _isDialed = false;
+        }
+
+        // A public network supplies new peers endlessly, so only those with a penalty keep their state.
+        if (isDeletable)
+        {
+            _dirty = false;
+            DeactivateOnIdle();
+            if (!isUnstored) await ClearAsync();
+            return true;
         }
 
         await FlushAsync();

@@ -171,7 +171,13 @@ public sealed class Swarm : IAsyncDisposable, ILimitSource
     /// <param name="addresses">Tried in order within <see cref="SwarmOptions.DialTimeout"/>.</param>
     /// <param name="cancellationToken">Cancels the wait; the dial continues for other callers.</param>
     public ValueTask<DialResult> DialAsync(
-        PeerId? expected, IReadOnlyList<Multiaddr> addresses, CancellationToken cancellationToken)
+        PeerId? expected, IReadOnlyList<Multiaddr> addresses, CancellationToken cancellationToken) =>
+        DialAsync(expected, addresses, mayUseReserve: true, cancellationToken);
+
+    /// <summary>As <see cref="DialAsync(PeerId, IReadOnlyList{Multiaddr}, CancellationToken)"/>.</summary>
+    /// <param name="mayUseReserve">False to leave a quarter of <see cref="SwarmOptions.DialsMax"/> to other dials.</param>
+    public ValueTask<DialResult> DialAsync(
+        PeerId? expected, IReadOnlyList<Multiaddr> addresses, bool mayUseReserve, CancellationToken cancellationToken)
     {
         if (expected is null && addresses.Count > 0 && addresses[0].PeerId is { } named && addresses.All(a => a.PeerId == named))
             expected = named;
@@ -181,7 +187,7 @@ public sealed class Swarm : IAsyncDisposable, ILimitSource
             return ValueTask.FromResult(new DialResult(DialOutcome.Connected, connection.Info, null));
         if (!_table.HasRoom)
             return ValueTask.FromResult(new DialResult(DialOutcome.LimitReached, null, nameof(_options.ConnectionsMax)));
-        return _dialer.DialAsync(expected, addresses, cancellationToken);
+        return _dialer.DialAsync(expected, addresses, mayUseReserve, cancellationToken);
     }
 
     /// <summary>Opens a stream on the peer's newest connection; does not dial.</summary>

@@ -19,17 +19,18 @@ internal sealed class SwarmDialer(
     public int Count => Volatile.Read(ref _count);
 
     public async ValueTask<DialResult> DialAsync(
-        PeerId? expected, IReadOnlyList<Multiaddr> addresses, CancellationToken cancellationToken)
+        PeerId? expected, IReadOnlyList<Multiaddr> addresses, bool mayUseReserve, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
+        int limit = mayUseReserve ? options.DialsMax : options.DialsMax - (options.DialsMax / 4);
         Task<DialResult>? dial;
         lock (_byPeer)
         {
             if (expected is null || !_byPeer.TryGetValue(expected, out dial))
             {
-                if (_count >= options.DialsMax)
+                if (_count >= limit)
                     LimitMetrics.Refused(nameof(options.DialsMax));
-                if (_count >= options.DialsMax || stop.IsCancellationRequested)
+                if (_count >= limit || stop.IsCancellationRequested)
                     return new DialResult(DialOutcome.LimitReached, null, "too many dials, or shutting down");
                 _count++;
                 work.Enter();

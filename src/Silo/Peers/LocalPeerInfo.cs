@@ -12,11 +12,19 @@ internal sealed class LocalPeerInfo(SiloSettings settings, SwarmHolder swarm)
     private readonly string _nodeId = NodeIdOf(settings.Identity.PublicKey);
     private SiloPresence? _listening;
 
+    /// <inheritdoc cref="SiloPresence.DiscoveryTable"/>
+    public string[]? DiscoveryTable { get; set; }
+
     /// <summary>
     /// Returns this silo's peer information for the cluster to publish. The addresses are those of its network interfaces when
     /// the swarm started listening.
     /// </summary>
-    public SiloPresence Present() => _listening ?? (swarm.IsReady ? _listening = Describe(swarm.Value) : Describe(null));
+    public SiloPresence Present()
+    {
+        if (!swarm.IsReady) return Describe(null);
+        _listening ??= Describe(swarm.Value);
+        return _listening with { DiscoveryTable = DiscoveryTable };
+    }
 
     private SiloPresence Describe(Swarm? listening) => new(
         settings.Cluster?.SiloName ?? "",

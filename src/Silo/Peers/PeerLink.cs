@@ -135,8 +135,7 @@ internal sealed class PeerLink : SourceLink
 
     protected override bool BacksOffAfterDisconnect => true;
 
-    protected override TimeSpan RetryMax =>
-        _chainsServed.Chains.Any(c => c.Options.Peers.Contains(Key.Value)) ? Options.StaticRedialMax : Options.RedialMax;
+    protected override TimeSpan RetryMax => IsConfigured ? Options.StaticRedialMax : Options.RedialMax;
 
     protected override LinkState State
     {
@@ -156,6 +155,8 @@ internal sealed class PeerLink : SourceLink
             if (_swarm.IsReady) _swarm.Value.Protect(Id, isProtected: false);
         }
     }
+
+    private bool IsConfigured => _chainsServed.Chains.Any(c => c.Options.Peers.Contains(Key.Value));
 
     /// <summary>A connection to another silo of this cluster carries only gossip, so it does not count.</summary>
     private bool IsConnected => _swarm.IsReady && _swarm.Value.IsConnected(Id) && !_own.Contains(Key);
@@ -201,7 +202,7 @@ internal sealed class PeerLink : SourceLink
         DialResult result;
         try
         {
-            result = await _swarm.Value.DialAsync(Id, addresses, Stopped).ConfigureAwait(false);
+            result = await _swarm.Value.DialAsync(Id, addresses, mayUseReserve: IsConfigured, Stopped).ConfigureAwait(false);
         }
         catch (Exception e) when (e is not OperationCanceledException)
         {

@@ -53,6 +53,8 @@ internal sealed class PeerLinks(
         foreach (IPAddress address in dialled.KnownAddresses) blocklist.ExemptAddress(address);
     }
 
+    public long GetEpoch(PeerKey peer) => epochs.Get(peer);
+
     public bool IsGone(PeerKey peer) =>
         !transports.Any(t => t.Has(peer)) && !chains.Chains.Any(c => c.Options.Peers.Contains(peer.Value));
 
@@ -143,8 +145,14 @@ internal sealed class PeerLinks(
     }
 
     /// <summary>True if a connected peer identifies as OpSync.</summary>
-    public bool IsOpSync(PeerId peer) =>
-        (Find(peer)?.Identify ?? _identifyCache.GetValueOrDefault(peer)) is { } info && IsOpSync(info);
+    public bool IsOpSync(PeerId peer) => IdentifyOf(peer) is { } info && IsOpSync(info);
+
+    /// <summary>True if a connected peer advertises a chain's old blocks, whether or not it has a grain.</summary>
+    public bool Serves(PeerId peer, ulong chainId) =>
+        IdentifyOf(peer) is { } info && chains.Get(chainId).Protocols.Intersect(info.Protocols).Any();
+
+    /// <summary>True if a peer is configured, or its grain keeps it connected to this silo.</summary>
+    public bool IsWanted(PeerKey peer) => _links.ContainsKey(peer) || !IsGone(peer);
 
     /// <summary>Peers that are connected here and serve a chain.</summary>
     public IReadOnlyList<PeerKey> Serving(ulong chainId) =>
@@ -247,6 +255,8 @@ internal sealed class PeerLinks(
     private static bool IsOpSync(IdentifyInfo info) =>
         info.AgentVersion.StartsWith(OwnAgent, StringComparison.Ordinal)
             || info.Protocols.Any(static p => p.StartsWith(OwnProtocols, StringComparison.Ordinal));
+
+    private IdentifyInfo? IdentifyOf(PeerId peer) => Find(peer)?.Identify ?? _identifyCache.GetValueOrDefault(peer);
 
     private PeerLink? Find(PeerId peer) => _links.GetValueOrDefault(new PeerKey(peer.ToString())) as PeerLink;
 }

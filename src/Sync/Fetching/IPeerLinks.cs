@@ -33,6 +33,9 @@ public interface IPeerLinks
     /// </returns>
     IReadOnlyList<string> Block(PeerKey peer, DateTimeOffset? until, IReadOnlyList<string> knownFrom);
 
+    /// <summary>Returns the highest epoch that this silo has seen for a peer, or 0.</summary>
+    long GetEpoch(PeerKey peer) => 0;
+
     /// <summary>Returns true for a data source that is not in this silo's configuration.</summary>
     bool IsGone(PeerKey peer);
 

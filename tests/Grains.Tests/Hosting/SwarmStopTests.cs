@@ -86,7 +86,8 @@ public sealed class SwarmStopTests
         ExecutionNetwork nodes = new(chains, settings.Identity, time, NullLogger.Instance);
         return new SwarmService(
             settings, holder, access, new SwarmEventDispatcher(), links, null!, gossip, nodes,
-            new PeerFinder(settings, chains, nodes, null!, time, NullLogger<PeerFinder>.Instance), clusterAccess, null!,
+            new PeerFinder(settings, chains, nodes, links, null!, null!, null!, null!, time, NullLogger<PeerFinder>.Instance),
+            clusterAccess, null!,
             new FetchDrainer(links, asker, verifier, reports, budget, time), time, NullLogger<SwarmService>.Instance);
     }
 }

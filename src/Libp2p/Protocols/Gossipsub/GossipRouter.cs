@@ -68,6 +68,12 @@ internal sealed class GossipRouter
     public IEnumerable<PeerId> MeshPeers =>
         _topics.Values.Where(static t => t.IsSubscribed).SelectMany(static t => t.Mesh).Select(static p => p.Id);
 
+    /// <inheritdoc cref="Gossipsub.GetDeliveryAges"/>
+    public Dictionary<PeerId, TimeSpan?> GetDeliveryAges(IReadOnlyCollection<string> topics, TimeSpan now) =>
+        _peers.Values.Where(p => p.Topics.Overlaps(topics)).ToDictionary(
+            static p => p.Id,
+            p => now - p.DeliveredAt.Where(d => topics.Contains(d.Key)).Max(static d => (TimeSpan?)d.Value));
+
     /// <summary>The score of a peer; zero where it is not known.</summary>
     public double ScoreOf(PeerId peer, TimeSpan now) => _peers.TryGetValue(peer, out RouterPeer? known) ? known.Score(now) : 0;
 
@@ -213,6 +219,8 @@ internal sealed class GossipRouter
         {
             if (seen.IsInvalid)
                 peer.CountInvalid(now);
+            else if (seen.IsAccepted)
+                peer.DeliveredAt[topic] = now;
             else if (seen.Senders.Count > 0 && !seen.Senders.Contains(peer))
                 seen.Senders.Add(peer);
             return GossipArrival.Duplicate;
@@ -247,6 +255,9 @@ internal sealed class GossipRouter
         }
         else if (verdict == GossipVerdict.Accept)
         {
+            seen.IsAccepted = true;
+            foreach (RouterPeer sender in senders)
+                sender.DeliveredAt[message.Topic] = now;
             if (senders.Count > 0)
                 senders[0].CountFirstDelivery(now);
             _history.Add(message);

@@ -97,6 +97,12 @@ public sealed class Gossipsub : ISwarmObserver, IAsyncDisposable, ILimitSource
         ? new TopicStatus([.. known.Subscribers.Select(static p => p.Id)], [.. known.Mesh.Select(static p => p.Id)])
         : new TopicStatus([], []));
 
+    public bool IsSubscribed(string topic) => _core.Query((router, _) => router.Find(topic) is { IsSubscribed: true });
+
+    /// <summary>Returns each subscriber of any of the topics, with the time since its last valid message, or null.</summary>
+    public Dictionary<PeerId, TimeSpan?> GetDeliveryAges(IReadOnlyCollection<string> topics) =>
+        _core.Query((router, now) => router.GetDeliveryAges(topics, now));
+
     /// <summary>Returns whether a peer subscribes to a topic; null if that is unknown, because this node does not.</summary>
     public bool? IsSubscriber(PeerId peer, string topic) => _core.Query<bool?>((router, _) =>
         router.Find(topic) is { IsSubscribed: true } known ? known.Subscribers.Any(p => p.Id == peer) : null);

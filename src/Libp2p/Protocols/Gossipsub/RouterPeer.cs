@@ -25,6 +25,9 @@ internal sealed class RouterPeer(PeerId id, GossipsubOptions options)
     /// <summary>What it subscribed to, up to <see cref="GossipsubOptions.SubscriptionsMax"/>.</summary>
     public HashSet<string> Topics { get; } = [];
 
+    /// <summary>When it last sent a valid message, new or duplicate, on each of our topics.</summary>
+    public Dictionary<string, TimeSpan> DeliveredAt { get; } = [];
+
     /// <summary>Number of announcements processed in this heartbeat.</summary>
     public int IHaves { get; set; }
 

@@ -6,6 +6,9 @@ internal sealed class SeenMessage
     /// <summary>True if the message was rejected. Every peer that sends it is penalized.</summary>
     public bool IsInvalid { get; set; }
 
+    /// <summary>True if the message passed validation.</summary>
+    public bool IsAccepted { get; set; }
+
     /// <summary>The peers that sent it before validation completed, in arrival order. It is not forwarded to them.</summary>
     public List<RouterPeer> Senders { get; set; } = [];
 }
