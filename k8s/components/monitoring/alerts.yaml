@@ -202,6 +202,11 @@ spec:
           annotations:
             summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}Gossiped blocks are signed by an unknown key and are rejected."
             description: "The sequencer has probably changed its key. Set chains[].l1 to read the signer from L1, or update chains[].signer."
+        - alert: OpSyncGossipSilent
+          expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="gossipSilent",severity!="notice"}[1m]))
+          annotations:
+            summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}A chain with gossip receives no blocks by gossip, so it depends on its trusted sources."
+            description: "Run 'opsync doctor'. Add an op-node of the chain to chains[].peers, or allow outbound TCP and UDP for discovery."
         - alert: OpSyncNoPeers
           expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="noPeers"}[1m]))
           annotations:

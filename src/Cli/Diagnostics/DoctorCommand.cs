@@ -106,6 +106,7 @@ internal static class DoctorCommand
         ConfigChecks configChecks = new(serviceConfig, prober, time, recheckDelay, sendsAlert);
         checks.AddRange(await configChecks.RunAsync(cancellationToken));
         checks.AddRange(await CheckBlockSupplyAsync(serviceConfig, prober.Results, time, cancellationToken));
+        checks.AddRange(await new GossipChecks(serviceConfig, rpc, time).RunAsync(cancellationToken));
         checks.AddRange(certificates.Expiring.Select(static c => new CheckResult(
             $"certificate of {c.Whose}", Severity.Warning, string.Create(
                 CultureInfo.InvariantCulture, $"The certificate expires on {c.Ends.UtcDateTime:yyyy-MM-dd}."),

@@ -70,6 +70,9 @@ public sealed record HeadsReport
     /// <summary>Number of gossip mesh peers that forward new blocks to this instance.</summary>
     [Id(15)] public int MeshPeers { get; init; }
 
+    /// <summary>The status of gossip. Null until a silo has reported its peers, and from older silos.</summary>
+    [Id(70)] public GossipReport? Gossip { get; init; }
+
     /// <summary>The latest reorgs, oldest first, at most 16.</summary>
     [Id(16)] public Reorg[] Reorganisations { get; init; } = [];
 

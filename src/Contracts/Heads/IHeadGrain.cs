@@ -92,7 +92,11 @@ public sealed record GossipedBlocks(
     [property: Id(2)] string Silo,
     [property: Id(3)] string? UnknownSigner = null,
     [property: Id(4)] long? ClockAhead = null,
-    [property: Id(5)] bool HasUnknownSigner = false);
+    [property: Id(5)] bool HasUnknownSigner = false)
+{
+    /// <summary>The silo's peers. Null from older silos.</summary>
+    [Id(6)] public GossipPeerCounts? Peers { get; init; }
+}
 
 /// <summary>A signed block and the result of storing it.</summary>
 /// <param name="IsStored">True if it is durable.</param>

@@ -10,6 +10,9 @@ public sealed record Condition(string Code, Severity Severity, string Summary, s
     /// <summary>Completes the sentence "Critical when …"; null if the severity is fixed.</summary>
     public string? CriticalWhen { get; init; }
 
+    /// <summary>Completes the sentence "Only a notice when …"; null if that is never the case.</summary>
+    public string? NoticeWhen { get; init; }
+
     /// <summary>Name of the Prometheus alert. It is derived from the code, unless it was released under another name.</summary>
     public string Alert { get => field ?? $"OpSync{char.ToUpperInvariant(Code[0])}{Code[1..]}"; init; }
 

@@ -195,6 +195,11 @@ public static class Conditions
 
     // Downloads and peers
 
+    public static readonly Condition GossipSilent = Add(new(
+        "gossipSilent", Warning, "A chain with gossip receives no blocks by gossip, so it depends on its trusted sources.",
+        "Run 'opsync doctor'. Add an op-node of the chain to chains[].peers, or allow outbound TCP and UDP for discovery.")
+    { NoticeWhen = "it has lasted less than 10 minutes" });
+
     public static readonly Condition NoPeers = Add(new(
         "noPeers", Critical, "Blocks are needed, but no peer or RPC endpoint is usable.",
         "Run 'opsync peers list' to see why each peer is unusable."));

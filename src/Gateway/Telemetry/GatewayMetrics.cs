@@ -1,4 +1,5 @@
 using System.Diagnostics.Metrics;
+using OpSync.Contracts.Heads;
 using OpSync.Contracts.Ranges;
 using OpSync.Gateway.Endpoints;
 using OpSync.Gateway.Json;
@@ -19,6 +20,7 @@ internal sealed class GatewayMetrics : IDisposable
     private volatile Measurement<int>[] _open = [];
     private volatile Measurement<int>[] _stalled = [];
     private volatile Measurement<long>[] _reorgs = [];
+    private volatile Dictionary<ulong, HeadsReport> _heads = [];
 
     public GatewayMetrics(
         BlockStream streams, CallerBudget budget, LiveFeeds feeds,
@@ -56,6 +58,10 @@ internal sealed class GatewayMetrics : IDisposable
         _meter.CreateObservableCounter("opsync.chain.reorgs", () => _reorgs, "{reorg}", "Reorgs of the canonical chain.");
         Chain("opsync.chain.peers", "{peer}", "Known peers.", static c => c.Peers);
         Chain("opsync.chain.peers.usable", "{peer}", "Peers that can currently serve requests.", static c => c.UsablePeers);
+        Chain("opsync.chain.gossip.mesh.peers", "{peer}", "Gossip mesh peers, summed over all silos.",
+            c => _heads.GetValueOrDefault(c.ChainId)?.MeshPeers);
+        _meter.CreateObservableCounter<long>(
+            "opsync.chain.new.blocks", MeasureOrigins, "{block}", "Blocks that extended the chain, by origin: gossip or fetch.");
     }
 
     /// <summary>Refreshes all chains for subsequent measurements. An unreadable chain has no series.</summary>
@@ -65,6 +71,7 @@ internal sealed class GatewayMetrics : IDisposable
         List<Measurement<int>> all = [];
         List<Measurement<int>> stalled = [];
         List<Measurement<long>> reorgs = [];
+        Dictionary<ulong, HeadsReport> heads = [];
         foreach (ChainJson chain in _chains)
         {
             ChainView view = await views.GetAsync(chains.Find(chain.ChainId)!);
@@ -73,6 +80,7 @@ internal sealed class GatewayMetrics : IDisposable
             string[] open = [.. view.Report.OpenRangeIds];
             all.Add(new Measurement<int>(open.Length, ChainLabels.Of(chain.ChainId, chain.Name)));
             if (view.IsStale) continue;
+            if (view.Heads is { } current) heads[chain.ChainId] = current;
             RangeReport[] reports = await Task.WhenAll(open.Select(id => _reports.OfRangeAsync(chain.ChainId, id)));
             stalled.AddRange(reports.Where(static r => r.IsStalled).CountBy(static r => r.Obstacle!.Code).Select(
                 reason => new Measurement<int>(
@@ -82,6 +90,7 @@ internal sealed class GatewayMetrics : IDisposable
         _open = [.. all];
         _stalled = [.. stalled];
         _reorgs = [.. reorgs];
+        _heads = heads;
         await _fleet.RefreshAsync();
     }
 
@@ -92,6 +101,16 @@ internal sealed class GatewayMetrics : IDisposable
         from source in chain.Sources ?? []
         select new Measurement<int>(
             source.Problem is null ? 1 : 0, ChainLabels.Of(chain.ChainId, chain.Name, "source", source.Host));
+
+    private IEnumerable<Measurement<long>> MeasureOrigins()
+    {
+        foreach (ChainJson chain in _chains)
+        {
+            if (_heads.GetValueOrDefault(chain.ChainId)?.Gossip is not { } gossip) continue;
+            yield return new(gossip.GossipedBlocks, ChainLabels.Of(chain.ChainId, chain.Name, "origin", "gossip"));
+            yield return new(gossip.FetchedBlocks, ChainLabels.Of(chain.ChainId, chain.Name, "origin", "fetch"));
+        }
+    }
 
     /// <summary>Creates a gauge with a series for each chain whose value is known.</summary>
     private void Chain(string name, string? unit, string description, Func<ChainJson, double?> value) =>

@@ -47,6 +47,7 @@ internal sealed class HeadPublisher(
                 chain.TimeOf(contiguous.Number),
                 contiguous.Number - Math.Min(contiguous.Number, _contiguousHead?.Number ?? contiguous.Number), now);
             _contiguousHead = contiguous;
+            silos.Origins.OnHead(contiguous.Number);
         }
 
         foreach (Reorg reorg in reconciler.Record.Reorgs.Where(r => r.Sequence > _lastReorgSequence))
@@ -94,6 +95,7 @@ internal sealed class HeadPublisher(
             Sources = source.ReportEach(),
             Dispute = source.DescribeDispute(View.DisputedFrom, isSigned: choice.Signed is not null),
             MeshPeers = silos.Peers,
+            Gossip = silos.BuildReport(),
             Reorganisations = [.. reconciler.Record.Reorgs],
             IsUnsure = View.IsUnconfirmed,
             LocalSafe = choice is { HasSafeMajority: true, Divergence.Since: null } ? source.FindLocalSafe(View.Safe?.Id) : null,

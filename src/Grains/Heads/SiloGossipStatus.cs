@@ -9,8 +9,12 @@ internal sealed class SiloGossipStatus(TimeProvider time)
     /// <summary>A silo that has not reported for this long is treated as having no peers.</summary>
     private static readonly TimeSpan SiloTimeout = TimeSpan.FromSeconds(20);
 
-    private readonly Dictionary<string, (int Peers, long? ClockAhead, long At)> _silos = [];
+    private readonly Dictionary<string, (GossipedBlocks Report, long At)> _silos = [];
     private long _peersAt = time.GetTimestamp();
+    private long _silentSince = time.GetTimestamp();
+    private bool _hasReceived;
+
+    public BlockOriginCounter Origins { get; } = new();
 
     /// <summary>Address that signs blocks in place of the known signer; null if none is known.</summary>
     public string? UnknownSigner { get; private set; }
@@ -19,15 +23,15 @@ internal sealed class SiloGossipStatus(TimeProvider time)
     public bool HasUnknownSigner { get; private set; }
 
     /// <summary>Total number of mesh peers.</summary>
-    public int Peers => ActiveSilos.Sum(static s => s.Value.Peers);
+    public int Peers => ActiveSilos.Sum(static s => s.Value.Report.MeshPeers);
 
     /// <summary>Describes the clock skew of one of the silos, or null.</summary>
-    public string? ClockProblem => ActiveSilos.FirstOrDefault(static s => s.Value.ClockAhead is not null)
-        is { Value.ClockAhead: { } ahead } skewed
+    public string? ClockProblem => ActiveSilos.FirstOrDefault(static s => s.Value.Report.ClockAhead is not null)
+        is { Value.Report.ClockAhead: { } ahead } skewed
         ? DescribeSkew(skewed.Key, ahead)
         : null;
 
-    private IEnumerable<KeyValuePair<string, (int Peers, long? ClockAhead, long At)>> ActiveSilos =>
+    private IEnumerable<KeyValuePair<string, (GossipedBlocks Report, long At)>> ActiveSilos =>
         _silos.Where(s => time.GetElapsedTime(s.Value.At) < SiloTimeout);
 
     /// <summary>True if no silo has had a mesh peer recently.</summary>
@@ -36,10 +40,36 @@ internal sealed class SiloGossipStatus(TimeProvider time)
     public void Apply(GossipedBlocks gossip)
     {
         long now = time.GetTimestamp();
-        _silos[gossip.Silo] = (gossip.MeshPeers, gossip.ClockAhead, now);
+        _silos[gossip.Silo] = (gossip, now);
         if (gossip.MeshPeers > 0) _peersAt = now;
         UnknownSigner = gossip.Blocks.Length > 0 ? null : gossip.UnknownSigner ?? UnknownSigner;
         HasUnknownSigner = gossip.HasUnknownSigner;
+
+        // A block without a sender was polled from a peer, because gossip was silent.
+        foreach (GossipedBlock received in gossip.Blocks.Where(static b => b.From is not null))
+        {
+            _silentSince = now;
+            _hasReceived = true;
+            Origins.OnGossiped(received.Block.Id.Number);
+        }
+    }
+
+    /// <summary>Returns null if no active silo has reported its peers.</summary>
+    public GossipReport? BuildReport()
+    {
+        GossipPeerCounts[] silos = [.. ActiveSilos.Select(static s => s.Value.Report.Peers).OfType<GossipPeerCounts>()];
+        if (silos.Length == 0) return null;
+        int[] subscribers =
+            [.. silos[0].Subscribers.Select((_, topic) => silos.Max(s => s.Subscribers.ElementAtOrDefault(topic)))];
+        return new GossipReport
+        {
+            Peers = new GossipPeerCounts(silos.Any(static s => s.IsConfigured), silos.Max(static s => s.Connected), subscribers),
+            SilentFor = time.GetElapsedTime(_silentSince),
+            HasReceived = _hasReceived,
+            HasUnknownSigner = ActiveSilos.Any(static s => s.Value.Report.HasUnknownSigner),
+            GossipedBlocks = Origins.Gossiped,
+            FetchedBlocks = Origins.Fetched,
+        };
     }
 
     private string DescribeSkew(string silo, long ahead) =>

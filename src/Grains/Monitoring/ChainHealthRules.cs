@@ -1,9 +1,11 @@
 using System.Globalization;
 using OpSync.Contracts.Heads;
 using OpSync.Contracts.Monitoring;
+using OpSync.Contracts.Nodes;
 using OpSync.Contracts.Ranges;
 using OpSync.Contracts.StateSync;
 using OpSync.Contracts.Storing;
+using OpSync.Sync.Heads;
 
 namespace OpSync.Grains.Monitoring;
 
@@ -22,6 +24,9 @@ internal static class ChainHealthRules
     /// <summary>Grace period for a trusted source: after a restart, it responds within this time of its last response.</summary>
     private static readonly TimeSpan SourceOutageGracePeriod = TimeSpan.FromMinutes(1);
 
+    /// <summary>A node whose head is at most this old shows that the chain has not halted.</summary>
+    private static readonly TimeSpan RunningHeadAgeMax = TimeSpan.FromSeconds(30);
+
     private const double DaysLeftMin = 7;
 
     public static IEnumerable<HealthFinding> Evaluate(ChainSnapshot snapshot, DateTimeOffset now)
@@ -34,7 +39,7 @@ internal static class ChainHealthRules
 
         // Clock skew makes new blocks appear late, and an unresponsive trusted source hides them.
         bool hasClockSkew = heads.ClockProblem is not null;
-        HealthFinding? tip = hasClockSkew ? null : CheckTip(snapshot, chain, heads);
+        HealthFinding? tip = hasClockSkew ? null : CheckTip(snapshot, chain, heads, now);
         bool needsPeers = snapshot.Ranges.Any(r => NeedsPeers(r, chain));
         HealthFinding? peers = needsPeers && chain.UsablePeerIds.Length == 0 && tip?.Condition != Conditions.ChainSilent
             ? new HealthFinding(
@@ -51,8 +56,9 @@ internal static class ChainHealthRules
             heads.ClockProblem is { } clock ? new HealthFinding(Conditions.ClockOff, clock) { Advice = null } : null,
             heads.Dispute is { } dispute
                 ? new HealthFinding(Conditions.SourcesDiffer, dispute) { Advice = null, GracePeriod = TimeSpan.Zero } : null,
-            .. CheckSources(heads, isReported: tip?.Condition == Conditions.ChainSilent && heads.Signer is null),
+            .. CheckSources(heads, isChainSilent: tip?.Condition == Conditions.ChainSilent),
             UnlessCausedByStore(tip, snapshot.Store),
+            UnlessCausedByStore(GossipHealthRules.Check(snapshot.Spec, chain, heads), snapshot.Store),
             peers,
             CheckStalledRanges(userRanges, isExplained: peers is not null),
             .. userRanges.Select(r => CheckFailedRange(r, now)),
@@ -62,7 +68,7 @@ internal static class ChainHealthRules
         return all.OfType<HealthFinding>();
     }
 
-    private static HealthFinding? CheckTip(ChainSnapshot snapshot, ChainReport chain, HeadsReport heads)
+    private static HealthFinding? CheckTip(ChainSnapshot snapshot, ChainReport chain, HeadsReport heads, DateTimeOffset now)
     {
         switch (heads.State)
         {
@@ -88,8 +94,7 @@ internal static class ChainHealthRules
                         $"Catching up: {heads.Missing:N0} blocks left, {filling.BlocksPerSecond:N0} per second."))
                     { Advice = null };
             case FollowState.Behind or FollowState.CaughtUp:
-                string cause = chain is { UsablePeerIds: [], GossipOnlyPeerIds: null or [] } ? " " + ExplainNoPeers(chain) : "";
-                return new HealthFinding(Conditions.ChainSilent, heads.Text + cause) { Advice = null };
+                return new HealthFinding(Conditions.ChainSilent, ExplainSilence(snapshot, chain, heads, now)) { Advice = null };
             case FollowState.Live when heads.Unsafe is { } newest
                 && newest.Since - snapshot.Spec.TimeOf(newest.Id.Number) is var late && late > PropagationDelayMax:
                 return new HealthFinding(Conditions.BlocksLate, string.Create(
@@ -103,13 +108,25 @@ internal static class ChainHealthRules
         }
     }
 
-    /// <summary>Reports trusted sources with the same problem in one finding.</summary>
-    /// <param name="isReported">
-    /// True if the sources are the only origin of new blocks and none arrive. The tip finding then already gives the reason.
-    /// </param>
-    private static IEnumerable<HealthFinding> CheckSources(HeadsReport heads, bool isReported)
+    private static string ExplainSilence(ChainSnapshot snapshot, ChainReport chain, HeadsReport heads, DateTimeOffset now)
     {
-        if (isReported && heads.Source?.Problem is not null) return [];
+        string? cause = chain is { UsablePeerIds: [], GossipOnlyPeerIds: null or [] }
+            ? ExplainNoPeers(chain) : GossipHealthRules.Explain(chain, heads);
+        string text = cause is null ? heads.Text : $"{heads.Text} {cause}";
+        ulong? recent = snapshot.Spec.ExpectedNumberAt((ulong)Math.Max(0, (now - RunningHeadAgeMax).ToUnixTimeSeconds()));
+        NodeReport? ahead = snapshot.Nodes.FirstOrDefault(
+            n => n.Head is { } head && head.Number > heads.Unsafe?.Id.Number && head.Number >= recent);
+        if (ahead is null) return text;
+        return text.Replace(FollowStatus.HaltedText, "", StringComparison.Ordinal)
+            + $" The chain is running: node {ahead.Name} is at block {ahead.Head?.Number}.";
+    }
+
+    /// <summary>Reports trusted sources with the same problem in one finding.</summary>
+    /// <param name="isChainSilent">True if no new blocks arrive. The tip finding then reports an outage of all sources.</param>
+    private static IEnumerable<HealthFinding> CheckSources(HeadsReport heads, bool isChainSilent)
+    {
+        bool isReported = isChainSilent && heads.Source?.Problem is not null;
+        if (isReported && heads.Signer is null) return [];
         if (heads.Sources is [])
         {
             return heads.Source?.Problem is { } silent   // older silos report only the combined status
@@ -124,6 +141,8 @@ internal static class ChainHealthRules
             {
                 Advice = g.Key == "sourceSilent" ? AdviseOnSilentSource(heads) : null,
             };
+
+            if (isReported) return found with { GracePeriod = HealthFinding.KeepOpenOnly };
 
             // The outage started at the last response, not when it was detected.
             DateTimeOffset? since = g.Min(static s => s.SilentSince);
@@ -142,8 +161,9 @@ internal static class ChainHealthRules
             return "The other sources determine the safe and finalized heads. Start or remove it.";
         }
 
-        string opening = heads.Signer is null ? "No" : "New blocks still arrive, but no";
-        return $"{opening} block becomes safe or finalized. Start the source, or configure a second one.";
+        string opening = heads is { Signer: not null, State: FollowState.Live } ? "New blocks still arrive, but no" : "No";
+        string action = heads.Sources.Length == 1 ? "Start the source, or configure a second one." : "Start the sources.";
+        return $"{opening} block becomes safe or finalized. {action}";
     }
 
     private static string FormatDays(double days) => days switch

@@ -15,7 +15,15 @@ internal sealed record HealthFinding(Condition Condition, string Text)
     /// <summary>True if the condition's <see cref="Condition.CriticalWhen"/> applies.</summary>
     public bool IsUrgent { get; init; }
 
-    public Severity Level => IsUrgent && Condition.CriticalWhen is not null ? Severity.Critical : Condition.Severity;
+    /// <summary>True if the condition's <see cref="Condition.NoticeWhen"/> applies.</summary>
+    public bool IsMinor { get; init; }
+
+    public Severity Level => this switch
+    {
+        { IsUrgent: true, Condition.CriticalWhen: not null } => Severity.Critical,
+        { IsMinor: true, Condition.NoticeWhen: not null } => Severity.Notice,
+        _ => Condition.Severity,
+    };
 
     /// <summary>Suggested action, by default the condition's. Set it to null if the text includes the action.</summary>
     public string? Advice { get; init; } = Condition.Advice;

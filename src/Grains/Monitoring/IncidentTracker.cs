@@ -149,6 +149,9 @@ internal sealed class IncidentTracker(HealthMonitorDocument document)
 
             // Clamp a start time in the future, which was recorded by a clock that was ahead.
             Incident current = WithFinding(known.Began > now ? known with { Began = now } : known, finding);
+
+            // Notices are not sent, so an incident that became one again would never be reported as resolved.
+            if (finding.IsMinor) current = current with { Level = known.Level };
             if (clock - problem.CriticalAt < DowngradeDelay) current = current with { Level = Severity.Critical };
             Replace(problem, current);
             if (current.Level != known.Level) changed.Add(current);

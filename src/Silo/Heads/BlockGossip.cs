@@ -77,7 +77,7 @@ internal sealed class BlockGossip : IGossipHandler, IAsyncDisposable
         _loops = Task.WhenAll(_chains.Values.SelectMany<ChainGossip, Task>(
             c =>
             [
-                Task.Run(() => RunWithRetryAsync(() => ReportLoopAsync(c, _gossipsub))),
+                Task.Run(() => RunWithRetryAsync(() => ReportLoopAsync(c, _gossipsub, swarm))),
                 Task.Run(() => RunWithRetryAsync(() => PollLoopAsync(c)))
             ]));
     }
@@ -121,7 +121,7 @@ internal sealed class BlockGossip : IGossipHandler, IAsyncDisposable
     /// Reports received blocks to the head grain, which returns the valid signers. Unsubscribes from the topics while there is no
     /// signer, because no block could be validated.
     /// </summary>
-    private async Task ReportLoopAsync(ChainGossip chain, Gossipsub gossipsub)
+    private async Task ReportLoopAsync(ChainGossip chain, Gossipsub gossipsub, Swarm swarm)
     {
         bool isSubscribed = false;
         while (true)
@@ -130,6 +130,7 @@ internal sealed class BlockGossip : IGossipHandler, IAsyncDisposable
                 isSubscribed ? CountMesh(chain, gossipsub) : 0,
                 _settings.Cluster?.SiloName ?? _settings.Identity.Id.ToString());
             received = received with { ClockAhead = received.ClockAhead ?? _clock.Ahead };
+            received = received with { Peers = CountPeers(chain, gossipsub, swarm) };
             TimeSpan delay = ReportInterval;
             try
             {
@@ -181,6 +182,17 @@ internal sealed class BlockGossip : IGossipHandler, IAsyncDisposable
                 // The store is unavailable, which is logged elsewhere, or the process is stopping.
             }
         }
+    }
+
+    private GossipPeerCounts CountPeers(ChainGossip chain, Gossipsub gossipsub, Swarm swarm)
+    {
+        bool hasStaticPeer = chain.Served.Options.PeerAddresses.Any(static a => a.StartsWith('/'));
+        return new GossipPeerCounts(
+            IsConfigured: hasStaticPeer || _settings.Network.Networks.Count > 0,
+            CountOthers(swarm.Connections.Select(static c => c.Peer).Distinct()),
+            [.. BlockTopic.Versions.Select(v => CountOthers(gossipsub.StatusOf(BlockTopic.Name(chain.ChainId, v)).Subscribers))]);
+
+        int CountOthers(IEnumerable<PeerId> peers) => peers.Count(p => !_silos.Contains(new PeerKey(p.ToString())));
     }
 
     private static int CountMesh(ChainGossip chain, Gossipsub gossipsub) =>

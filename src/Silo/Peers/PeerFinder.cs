@@ -23,7 +23,7 @@ internal sealed class PeerFinder(
     SiloSettings settings, ChainRegistry chains, ExecutionNetwork executionNetwork, PeerLinks links, SwarmEventDispatcher events,
     ClusterPeerIds silos, LocalPeerInfo self, IGrainFactory grains, TimeProvider time, ILogger<PeerFinder> log) : IAsyncDisposable
 {
-    private static readonly TimeSpan RefreshInterval = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan RefreshInterval = TimeSpan.FromSeconds(5);
 
     private readonly CancellationTokenSource _stopping = new();
     private readonly List<PeerPool> _pools = [];

@@ -9,6 +9,9 @@ namespace OpSync.Sync.Heads;
 /// <param name="Text">The reason and the suggested action; may be empty.</param>
 public readonly record struct FollowStatus(FollowState State, string Text)
 {
+    /// <summary>Part of <see cref="Text"/> when the inputs work but report no new block.</summary>
+    public const string HaltedText = " No newer block has arrived, so the chain may have halted.";
+
     /// <summary>Maximum age of the latest stored block for the chain to be live.</summary>
     private static readonly TimeSpan LiveAge = TimeSpan.FromSeconds(10);
 
@@ -64,10 +67,17 @@ public readonly record struct FollowStatus(FollowState State, string Text)
         ulong expected = chain.ExpectedNumberAt((ulong)Math.Max(0, now.ToUnixTimeSeconds())) ?? contiguous;
         string old = string.Create(CultureInfo.InvariantCulture,
             $"The latest block is {Describe(age)} old; by its block time, the chain should be at {expected}.");
-        string cause = heads.ForkChoice?.Blocking is null ? " No newer block has arrived, so the chain may have halted." : "";
+        string cause = ExplainStall(heads, isSourceDown: hasSource && !isSourceResponding);
         return silence.Length == 0 && tracker.IsCaughtUp(now)
             ? new(FollowState.CaughtUp, old + cause)
             : new(FollowState.Behind, old + height + silence);
+    }
+
+    /// <summary>The gossip peers may depend on a source that is down, so their silence does not indicate a halt then.</summary>
+    private static string ExplainStall(ChainHeads heads, bool isSourceDown)
+    {
+        if (heads.ForkChoice?.Blocking is not null) return "";
+        return isSourceDown ? " No newer block has arrived by gossip." : HaltedText;
     }
 
     private static string ExplainSilence(bool hasInput, bool hasSource)

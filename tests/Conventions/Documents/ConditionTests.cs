@@ -80,18 +80,21 @@ public sealed partial class ConditionTests
 
     private static string RowOf(Condition c) =>
         $"| `{c.Code}` | "
-        + $"{c.Severity.ToString().ToLowerInvariant()}{(c.CriticalWhen is { } when ? $"; critical when {when}" : "")} | "
+        + $"{c.Severity.ToString().ToLowerInvariant()}{(c.CriticalWhen is { } when ? $"; critical when {when}" : "")}"
+        + $"{(c.NoticeWhen is { } minor ? $"; notice when {minor}" : "")} | "
         + $"{(c.Severity > Severity.Notice ? $"`{c.Alert}`" : "none")} | {AsMarkdown(c.Summary)} | {AsMarkdown(c.Advice)} |\n";
 
     /// <summary>The one-minute range keeps an alert firing for as long as OpSync delays the incident's resolution.</summary>
     private static string RuleOf(Condition c) => $$$"""
               - alert: {{{c.Alert}}}
-                expr: max by ({{{Labels}}}) (max_over_time(opsync_incidents{code="{{{c.Code}}}"}[1m]))
+                expr: max by ({{{Labels}}}) (max_over_time(opsync_incidents{code="{{{c.Code}}}"{{{FilterOf(c)}}}}[1m]))
                 annotations:
                   summary: "{{{Prefix}}}{{{AsYaml(c.Summary)}}}"
                   description: "{{{AsYaml(c.Advice)}}}"
 
         """;
+
+    private static string FilterOf(Condition c) => c.NoticeWhen is null ? "" : ",severity!=\"notice\"";
 
     private static string AsMarkdown(string text) => Quoted().Replace(text, "`$1`");
 

@@ -58,7 +58,8 @@ public sealed class ReadmeTests : IDisposable
 
         Opsync.Result init = (await Opsync.RunBehindAsync(_launcher, FromReadme("init"))).ExpectExit(0);
         Assert.Matches(@"ok +backfill of chain-901 +Fetched block \d+ from endpoint", init.Output);
-        (await Opsync.RunBehindAsync(_launcher, FromReadme("doctor", page: "docs/quickstart.md"))).ExpectExit(0);
+        Opsync.Result doctor = await Opsync.RunBehindAsync(_launcher, FromReadme("doctor", page: "docs/quickstart.md"));
+        Assert.Matches(@"ok +gossip of chain-901 +Received block \d+", doctor.ExpectExit(0).Output);
 
         // The lagging replica reaches the tip.
         Process service = Start("up");
@@ -80,6 +81,11 @@ public sealed class ReadmeTests : IDisposable
         using HttpClient http = new();
         string metrics = await http.GetStringAsync(new Uri($"http://{_listen}/metrics"), Token);
         Assert.Matches("""opsync_gossip_blocks\w*\{[^}]*"accepted"[^}]*\} [1-9]""", metrics);
+        Assert.Matches("""opsync_chain_gossip_mesh_peers\{[^}]*\} 1""", metrics);
+        Assert.Matches("""opsync_chain_new_blocks_total\{[^}]*"fetch"[^}]*\} \d""", metrics);
+        using StringContent call = new("""{"jsonrpc":"2.0","id":1,"method":"opp2p_peerStats"}""", null, "application/json");
+        using HttpResponseMessage stats = await http.PostAsync(new Uri($"http://{_listen}/rpc/901"), call, Token);
+        Assert.Contains("\"blocksTopicV4\":1", await stats.Content.ReadAsStringAsync(Token), StringComparison.Ordinal);
         _output.Clear();
         Start("status");
         await UntilAsync(() => _output.Any(static line => line.StartsWith("Healthy", StringComparison.Ordinal)));

@@ -59,7 +59,7 @@ public sealed class NetworkTests(SharedChains chains) : IDisposable
             string[] said = await ReadUntilAsync(known, "enode:");
             string record = Assert.Single(said, static l => l.StartsWith("enr:", StringComparison.Ordinal));
             string id = said[1][(said[1].LastIndexOf('/') + 1)..];
-            await FindAsync([.. common, "--data-dir", _temp["new"], "--p2p-bootnodes", record], id);
+            await FindAsync([.. common, "--data-dir", _temp["new"], "--p2p-bootnodes", record], id, record);
 
             // No reachable bootnode this time, so the peer must come from persisted state.
             await FindAsync([.. common, "--data-dir", _temp["new"], "--p2p-bootnodes", unreachable], id);
@@ -71,7 +71,7 @@ public sealed class NetworkTests(SharedChains chains) : IDisposable
         }
     }
 
-    private static async Task FindAsync(string[] arguments, string id)
+    private static async Task FindAsync(string[] arguments, string id, string? record = null)
     {
         using Process service = Opsync.Start(["up", .. arguments]);
         try
@@ -88,6 +88,9 @@ public sealed class NetworkTests(SharedChains chains) : IDisposable
                 await timer.WaitForNextTickAsync(timeout.Token);
             }
 
+            while (record is not null && !(await ReadDiscoveryTableAsync(http)).Contains(record, StringComparison.Ordinal))
+                await timer.WaitForNextTickAsync(timeout.Token);
+
             await Opsync.SignalAsync(service, "-TERM");
             await service.WaitForExitAsync(timeout.Token);
             Assert.Equal(0, service.ExitCode);
@@ -97,6 +100,13 @@ public sealed class NetworkTests(SharedChains chains) : IDisposable
             if (!service.HasExited) service.Kill(entireProcessTree: true);
             await service.WaitForExitAsync(CancellationToken.None);
         }
+    }
+
+    private static async Task<string> ReadDiscoveryTableAsync(HttpClient http)
+    {
+        using StringContent call = new("""{"jsonrpc":"2.0","id":1,"method":"opp2p_discoveryTable"}""", null, "application/json");
+        using HttpResponseMessage response = await http.PostAsync(new Uri("/rpc", UriKind.Relative), call, Token);
+        return await response.EnsureSuccessStatusCode().Content.ReadAsStringAsync(Token);
     }
 
     private static async Task<string[]> ReadUntilAsync(Process process, string start)

@@ -138,7 +138,7 @@ public sealed class HealthRulesTests
         };
         HealthFinding[] found = [.. ChainHealthRules.Evaluate(Well with { Heads = heads }, Now)];
         Assert.Equal(codes, string.Join(",", found.Select(static f => f.Code)));
-        if (signer is not null) Assert.StartsWith("New blocks still arrive, but", found[0].Advice, StringComparison.Ordinal);
+        if (signer is not null) Assert.StartsWith("No block becomes safe", found[0].Advice, StringComparison.Ordinal);
     }
 
     [Fact]

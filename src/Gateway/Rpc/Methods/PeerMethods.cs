@@ -1,6 +1,7 @@
 using System.Net;
 using System.Text.Json;
 using OpSync.Codec.Json;
+using OpSync.Contracts.Heads;
 using OpSync.Contracts.Peers;
 using OpSync.Contracts.Ranges;
 using OpSync.Gateway.Views;
@@ -14,6 +15,9 @@ namespace OpSync.Gateway.Rpc.Methods;
 internal sealed class PeerMethods(
     IGrainFactory grains, GrainReportReader reports, GatewaySettings settings, TimeProvider time, PeerAdminMethods changes)
 {
+    private static readonly string[] TopicFields = ["blocksTopic", "blocksTopicV2", "blocksTopicV3", "blocksTopicV4"];
+
+    private readonly PerChainCache<HeadsReport> _heads = new(chainId => grains.GetHeads(chainId).GetReport(), time);
     private readonly PerChainCache<PeerReport[]> _peers = new(
         chainId => ReadAsync(grains, reports, chainId, settings.RpcLimits.ReportsMax), time);
     private readonly PerChainCache<BlockedEntry[]> _blockedEntries = new(
@@ -42,14 +46,7 @@ internal sealed class PeerMethods(
                     await _blockedEntries.GetAsync(call.Chain.ChainId), call[0].GetBoolean());
                 return true;
             case "opp2p_peerStats":
-                PeerReport[] peers = await _peers.GetAsync(call.Chain.ChainId);
-                call.Result.WriteStartObject();
-                call.Result.WriteNumber("connected"u8, peers.Count(p => p.Connected));
-                foreach (string unknown in (string[])["table", "blocksTopic", "blocksTopicV2", "blocksTopicV3", "blocksTopicV4"])
-                    call.Result.WriteNumber(unknown, 0);
-                call.Result.WriteNumber("banned"u8, peers.Count(p => p.BannedUntil is not null));
-                call.Result.WriteNumber("known"u8, peers.Length);
-                call.Result.WriteEndObject();
+                await WriteStatsAsync(call);
                 return true;
             case "opp2p_listBlockedPeers":
                 call.Result.WriteStartArray();
@@ -68,11 +65,38 @@ internal sealed class PeerMethods(
                 call.Result.WriteEndArray();
                 return true;
             case "opp2p_discoveryTable":
-                throw RpcException.Server("discovery disabled");   // op-node's error message
+                await WriteDiscoveryTableAsync(call);
+                return true;
             default:
                 return await changes.TryHandleAsync(call);
         }
     }
+
+    private async Task WriteStatsAsync(RpcCall call)
+    {
+        PeerReport[] peers = await _peers.GetAsync(call.Chain.ChainId);
+        int[] subscribers = (await _heads.GetAsync(call.Chain.ChainId)).Gossip?.Peers.Subscribers ?? [];
+        string[] table = await FindDiscoveryTableAsync(call) ?? [];
+        call.Result.WriteStartObject();
+        call.Result.WriteNumber("connected"u8, peers.Count(p => p.Connected));
+        call.Result.WriteNumber("table"u8, table.Length);
+        for (int i = 0; i < TopicFields.Length; i++) call.Result.WriteNumber(TopicFields[i], subscribers.ElementAtOrDefault(i));
+        call.Result.WriteNumber("banned"u8, peers.Count(p => p.BannedUntil is not null));
+        call.Result.WriteNumber("known"u8, peers.Length);
+        call.Result.WriteEndObject();
+    }
+
+    private async Task WriteDiscoveryTableAsync(RpcCall call)
+    {
+        string[] table = await FindDiscoveryTableAsync(call)
+            ?? throw RpcException.Server("discovery disabled");   // op-node's error message
+        call.Result.WriteStartArray();
+        foreach (string record in table) call.Result.WriteStringValue(record);
+        call.Result.WriteEndArray();
+    }
+
+    private async Task<string[]?> FindDiscoveryTableAsync(RpcCall call) =>
+        (await _silos.GetAsync(call.Chain.ChainId)).FirstOrDefault(static s => s.DiscoveryTable is not null)?.DiscoveryTable;
 
     /// <summary>
     /// Returns a chain's peers, excluding the cluster's own silos even if they are configured as peers of each other.

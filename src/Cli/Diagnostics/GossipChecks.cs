@@ -1,0 +1,55 @@
+using OpSync.Codec.Primitives;
+using OpSync.Contracts.Heads;
+using OpSync.Hosting.Configuration;
+using OpSync.Libp2p.Multiaddrs;
+using OpSync.Silo.Heads;
+using OpSync.Silo.Http;
+using OpSync.Sync.Heads;
+
+namespace OpSync.Cli.Diagnostics;
+
+/// <summary>Checks that each chain's configured peers gossip valid blocks. A reachable peer does not prove that.</summary>
+internal sealed class GossipChecks(ServiceConfig config, JsonRpcClient rpc, TimeProvider time)
+{
+    /// <summary>Time to join a mesh and receive a block, in addition to one block time.</summary>
+    private static readonly TimeSpan JoinTimeout = TimeSpan.FromSeconds(15);
+
+    private bool HasDiscovery => config.Silo.Network.Networks.Count > 0;
+
+    public async Task<IEnumerable<CheckResult>> RunAsync(CancellationToken cancellationToken) =>
+        (await Task.WhenAll(config.Chains.Select(chain => CheckAsync(chain, cancellationToken)))).OfType<CheckResult>();
+
+    private async Task<CheckResult?> CheckAsync(ChainConfig chain, CancellationToken cancellationToken)
+    {
+        if (chain.Following is { IsOn: false } or { Signer: null, L1: null }) return null;
+        string about = $"gossip of {chain.Name}";
+        Multiaddr[] peers =
+            [.. chain.Peers.Select(static p => Multiaddr.TryParse(p.Address, out Multiaddr? a) ? a : null).OfType<Multiaddr>()];
+        if (peers.Length == 0)
+        {
+            return HasDiscovery
+                ? CheckResult.Skipped(about, "only the running service discovers peers. It reports missing gossip itself.")
+                : null;
+        }
+
+        if (await FindSignerAsync(chain.Following, cancellationToken) is not { } signer)
+            return CheckResult.Skipped(about, "the signer cannot be read from L1.");
+
+        TimeSpan timeout = JoinTimeout + TimeSpan.FromMilliseconds((long)chain.Spec.BlockTimes[^1].Milliseconds);
+        (bool hasBlock, string text) =
+            await new GossipProbe(chain.Spec, signer, time).RunAsync(peers, timeout, cancellationToken);
+        if (hasBlock) return new CheckResult(about, null, text);
+
+        const string Advice = "Check chains[].signer, and that chains[].peers has an op-node of this chain that is at the tip.";
+        return HasDiscovery
+            ? new CheckResult(about, Severity.Notice, $"{text} Discovered peers were not checked.", Advice)
+            : new CheckResult(about, Severity.Warning, text, Advice);
+    }
+
+    private async Task<Address?> FindSignerAsync(FollowOptions following, CancellationToken cancellationToken)
+    {
+        if (following is not { L1: { } l1, SystemConfig: { } contract }) return following.Signer;
+        (SignerUpdate update, _) = await L1SignerReader.ReadAsync(rpc, l1, contract, time, cancellationToken);
+        return Address.TryParse(update.Signer, out Address signer) ? signer : following.Signer;
+    }
+}

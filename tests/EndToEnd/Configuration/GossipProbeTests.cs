@@ -1,0 +1,53 @@
+using OpSync.Cli.Diagnostics;
+using OpSync.Codec.OpStack;
+using OpSync.Demo.Samples;
+using OpSync.Libp2p.Multiaddrs;
+using OpSync.ProcessKit;
+using OpSync.TestKit;
+using Xunit;
+
+namespace OpSync.EndToEnd.Configuration;
+
+/// <summary>The check of <c>opsync doctor</c> that waits for a gossiped block.</summary>
+public sealed class GossipProbeTests
+{
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(17);
+    private static readonly SampleChain Chain =
+        new(new SampleChainOptions { Profile = SampleProfile.Small, Fork = Fork.Isthmus });
+
+    [Fact]
+    public async Task Peer_of_another_chain_fails_the_check()
+    {
+        await using GossipOpNode peer = await GossipOpNode.StartAsync(Networks.OpMainnet);
+        (bool hasBlock, string text) = await RunAsync(new(Chain.Spec, default, TimeProvider.System), peer, TimeSpan.Zero);
+        Assert.False(hasBlock);
+        Assert.EndsWith("No connected peer subscribes to the chain's block topic.", text, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Gossiped_block_passes_the_check_only_with_the_expected_signer(bool isExpected)
+    {
+        SampleBlock block = Chain.Blocks(3).Last();
+        FakeTime time = new(DateTimeOffset.FromUnixTimeSeconds((long)block.Facts.Timestamp));
+        using SampleSequencer sequencer = new(Chain.Spec.ChainId);
+        await using GossipOpNode peer = await GossipOpNode.StartAsync(Chain.Spec);
+        GossipProbe probe = new(Chain.Spec, isExpected ? sequencer.Address : default, time);
+        Task<(bool HasBlock, string Text)> check = RunAsync(probe, peer, Timeout);
+        await TestTime.UntilAsync(() => Task.FromResult(peer.HasSubscriber), static isSubscribed => isSubscribed);
+
+        await peer.PublishAsync(PayloadVersion.V4, block.Ssz);
+        await TestTime.SpinUntilAsync(() => check.IsCompleted, () => time.Advance(probe.Rejection is null ? default : Timeout));
+
+        (bool hasBlock, string text) = await check;
+        Assert.Equal(isExpected, hasBlock);
+        Assert.Contains(isExpected ? $"block {block.Facts.Id.Number}" : peer.Signer, text, StringComparison.Ordinal);
+    }
+
+    private static Task<(bool HasBlock, string Text)> RunAsync(GossipProbe probe, GossipOpNode peer, TimeSpan timeout)
+    {
+        Assert.True(Multiaddr.TryParse(peer.Address, out Multiaddr? address));
+        return probe.RunAsync([address], timeout, TestContext.Current.CancellationToken);
+    }
+}
