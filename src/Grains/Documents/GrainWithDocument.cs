@@ -35,6 +35,7 @@ internal abstract class GrainWithDocument<T>(IPersistentState<StateBlob> state, 
     /// <summary>Maximum wait for the last write at deactivation. If it succeeds later, the next activation reloads.</summary>
     private static readonly TimeSpan LastWriteTimeout = TimeSpan.FromSeconds(1);
 
+    private readonly UnreadVersions _unread = new();
     private Task _writing = Task.CompletedTask;
     private Task _updatingReminder = Task.CompletedTask;
     private StateBlob _stored = new();   // as last read or written
@@ -57,7 +58,7 @@ internal abstract class GrainWithDocument<T>(IPersistentState<StateBlob> state, 
     protected virtual SecretBox? Box => null;
 
     /// <summary>
-    /// True if the document is encrypted with keys that are no longer available. It is left untouched until a new one is written.
+    /// True if the document is encrypted with keys that are not available. A write retains it (<see cref="UnreadVersions"/>).
     /// </summary>
     protected bool IsLocked { get; private set; }
 
@@ -89,6 +90,7 @@ internal abstract class GrainWithDocument<T>(IPersistentState<StateBlob> state, 
             StateBlob next = Box is { HasKeys: true } box
                 ? new StateBlob { Version = T.CurrentVersion + 1, Json = box.Encrypt(Name, json) }
                 : new StateBlob { Version = T.CurrentVersion, Json = json };
+            next.Json = _unread.AddTo(next.Json);
             state.State = next;
             try
             {
@@ -149,27 +151,36 @@ internal abstract class GrainWithDocument<T>(IPersistentState<StateBlob> state, 
     protected async Task ClearAsync()
     {
         await _writing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
-        if (_isClosed) return;
+        if (_isClosed || !_unread.IsEmpty) return;
         _isClosed = true;
         await state.ClearStateAsync();
     }
 
+    /// <summary>Deletes the versions that could not be decrypted, after an operator has removed their subject.</summary>
+    protected Task DeleteUnreadVersionsAsync()
+    {
+        if (_unread.IsEmpty) return Task.CompletedTask;
+        _unread.Clear();
+        return WriteAsync();
+    }
+
     /// <summary>Removes a reminder that a failed write may have left behind.</summary>
-    protected Task OnReminderAsync() => Reminder is { IsNeeded: false } ? WriteAsync() : Task.CompletedTask;
+    protected Task OnReminderAsync() => !IsLocked && Reminder is { IsNeeded: false } ? WriteAsync() : Task.CompletedTask;
 
     private Task ReadAsync(CancellationToken cancellationToken)
     {
         _stored = state.State;
-        if (!state.RecordExists || state.State.Version == 0) return Task.CompletedTask;
+        if (!state.RecordExists || state.State is { Version: 0, Json: [] }) return Task.CompletedTask;
         if (state.State.Version > T.CurrentVersion + (Box is null ? 0 : 1))
         {
             throw new InvalidOperationException($"The stored {typeof(T).Name} has version {state.State.Version}; "
                 + $"this build supports up to {T.CurrentVersion}. Run a newer version of OpSync.");
         }
 
-        byte[]? json = state.State.Json;
-        IsLocked = Box?.TryDecrypt(Name, json, out json) == false;
-        if (json is not null) Document = JsonSerializer.Deserialize(json, Json) ?? Document;
+        byte[]? json = Box is { } box ? _unread.Read(box, Name, state.State.Json) : state.State.Json;
+        IsLocked = json is null;
+        if (json is null) return Task.CompletedTask;
+        Document = JsonSerializer.Deserialize(json, Json) ?? throw new JsonException($"The stored {typeof(T).Name} is null.");
         return Task.CompletedTask;
     }
 

@@ -86,5 +86,6 @@ public sealed class SecretBox(IReadOnlyList<byte[]> keys)
     }
 }
 
-/// <summary>A document encrypted by <see cref="SecretBox"/>. An unencrypted document has neither member.</summary>
-internal sealed record SealedDocument(byte[][]? Keys, byte[]? Text);
+/// <summary>A document encrypted by <see cref="SecretBox"/>. An unencrypted document has no keys and no text.</summary>
+/// <param name="Unread">See <see cref="UnreadVersions"/>.</param>
+internal sealed record SealedDocument(byte[][]? Keys, byte[]? Text, byte[][]? Unread = null);

@@ -45,6 +45,9 @@ internal sealed partial class HeadDocument : IDocument
     /// <summary>The signer last read from L1, in hex.</summary>
     public string? Signer { get; set; }
 
+    /// <summary>The signer setting at the time of writing: empty if it was not set, and null up to 0.3.0.</summary>
+    public string? ConfiguredSigner { get; set; }
+
     public string? PreviousSigner { get; set; }
 
     public DateTimeOffset SignerChangedAt { get; set; }

@@ -18,9 +18,12 @@ internal sealed class HeadSigners
         Options = options;
         _time = time;
         _rotation = new SignerRotation(Parse(document.Signer), Parse(document.PreviousSigner), document.SignerChangedAt);
-        bool isReadFromL1 = options.L1 is not null && (options.Signer is null || options.IsNetworkSigner);
-        if (options.Signer is { } signer && (!isReadFromL1 || document.Signer is null)) _rotation.Set(signer, time.GetUtcNow());
-        IsAwaited = isReadFromL1;
+        IsAwaited = options.L1 is not null && Configured is null;
+
+        // The stored signer may come from L1. Applying an unchanged setting again would make a retired key valid.
+        bool hasChanged = Configured is not null && document.ConfiguredSigner is { } previous && Parse(previous) != Configured;
+        bool keepsStored = options.L1 is not null && document.Signer is not null && !hasChanged;
+        if (options.Signer is { } signer && !keepsStored) _rotation.Set(signer, time.GetUtcNow());
     }
 
     /// <summary>The configured options for following the chain.</summary>
@@ -47,13 +50,15 @@ internal sealed class HeadSigners
         get
         {
             if (!HasSigner) return null;
-            if (ReadAt is not null || (IsAwaited && !Options.IsNetworkSigner)) return "L1";
+            if (ReadAt is not null || (Signers.Current != Options.Signer && Options.L1 is not null)) return "L1";
             return Options.IsNetworkSigner ? "network" : "configuration";
         }
     }
 
     /// <summary>The accepted signers, as sent to the silos.</summary>
     public SignerSet Set => new(Signers.Current?.ToString(), Signers.Previous?.ToString());
+
+    private Address? Configured => Options.IsNetworkSigner ? null : Options.Signer;
 
     private BlockSigners Signers => Options.IsOn ? _rotation.At(_time.GetUtcNow()) : default;
 
@@ -72,6 +77,7 @@ internal sealed class HeadSigners
     {
         BlockSigners signers = _rotation.At(_time.GetUtcNow());
         document.Signer = signers.Current?.ToString();
+        document.ConfiguredSigner = Configured?.ToString() ?? "";
         document.PreviousSigner = signers.Previous?.ToString();
         document.SignerChangedAt = _rotation.ChangedAt;
     }

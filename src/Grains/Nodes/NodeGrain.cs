@@ -167,6 +167,7 @@ internal sealed class NodeGrain
     {
         if (!Document.Exists && !IsLocked) return false;
         await ChangeAsync(static d => new NodeDocument { Epoch = d.Epoch, Pause = d.Pause.AfterRemoval(d.IsConfigured) });
+        await DeleteUnreadVersionsAsync();
         DeactivateOnIdle();
         return true;
     }

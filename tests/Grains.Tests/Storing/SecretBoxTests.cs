@@ -12,6 +12,22 @@ public sealed class SecretBoxTests
     private static readonly byte[] First = RandomNumberGenerator.GetBytes(32), s_second = RandomNumberGenerator.GetBytes(32);
 
     [Fact]
+    public void Document_survives_writes_with_many_wrong_keys_and_without_a_key_at_a_bounded_size()
+    {
+        byte[] stored = new SecretBox([First]).Encrypt("node/a", Json);
+        for (int start = 1; start <= 100; start++)
+        {
+            SecretBox wrong = new(start % 10 == 0 ? [] : [RandomNumberGenerator.GetBytes(32)]);
+            UnreadVersions unread = new();
+            unread.Read(wrong, "node/a", stored);
+            stored = unread.AddTo(wrong.Encrypt("node/a", "{}"u8.ToArray()));
+
+            Assert.Equal(Json, new UnreadVersions().Read(new SecretBox([First]), "node/a", stored));
+            Assert.InRange(stored.Length, 1, 4_000);
+        }
+    }
+
+    [Fact]
     public void Encrypted_document_hides_the_password_and_decrypts_only_with_its_grain_id_and_a_used_key()
     {
         byte[] stored = new SecretBox([First, s_second]).Encrypt("node/a", Json);

@@ -1,0 +1,45 @@
+using OpSync.Codec.Primitives;
+using OpSync.Contracts.Heads;
+using OpSync.Grains.Heads;
+using OpSync.Sync.Heads;
+using OpSync.TestKit;
+using Xunit;
+
+namespace OpSync.Grains.Tests.Heads;
+
+/// <summary>The signers after a restart, when L1 has replaced the configured one.</summary>
+public sealed class HeadSignersTests
+{
+    private static readonly Address Retired = AddressOf(1);
+    private static readonly Address OnL1 = AddressOf(2);
+
+    private readonly FakeTime _time = new(DateTimeOffset.UnixEpoch);
+    private readonly HeadDocument _document = new();
+    private readonly FollowOptions _options = new() { Signer = Retired, L1 = new Uri("http://l1.example/") };
+
+    public HeadSignersTests()
+    {
+        HeadSigners signers = new(_options, _document, _time);
+        signers.Apply(new SignerUpdate($"{OnL1}"));
+        signers.Save(_document);
+        _time.Advance(SignerRotation.Grace);
+    }
+
+    [Fact]
+    public void Retired_signer_stays_invalid() =>
+        Assert.Equal(new SignerSet($"{OnL1}"), new HeadSigners(_options, _document, _time).Set);
+
+    [Fact]
+    public void Retired_signer_stays_invalid_with_a_document_of_an_earlier_release() =>
+        Assert.Equal(new SignerSet($"{OnL1}"), new HeadSigners(_options, new HeadDocument { Signer = $"{OnL1}" }, _time).Set);
+
+    [Fact]
+    public void Changed_setting_applies_without_an_L1_response() =>
+        Assert.Equal($"{AddressOf(3)}", new HeadSigners(_options with { Signer = AddressOf(3) }, _document, _time).Set.Current);
+
+    [Fact]
+    public void Configured_signer_applies_once_L1_is_removed() =>
+        Assert.Equal($"{Retired}", new HeadSigners(_options with { L1 = null }, _document, _time).Set.Current);
+
+    private static Address AddressOf(byte value) => new(Enumerable.Repeat(value, Address.Size).ToArray());
+}

@@ -1,0 +1,59 @@
+using OpSync.Contracts.Nodes;
+using OpSync.SiloKit;
+using OpSync.TestKit;
+using Xunit;
+
+namespace OpSync.Grains.Tests.Storing;
+
+/// <summary>A service runs with a wrong identity key, which is then restored.</summary>
+public sealed class UnreadDocumentTests
+{
+    private readonly NodeSetup _setup = new()
+    {
+        ChainId = TestChain.Id,
+        Kind = NodeKind.Engine,
+        Url = $"http://127.0.0.1:{FreePort.Find()}/",
+        JwtSecret = [.. Enumerable.Repeat((byte)3, 32)],
+    };
+
+    [Fact]
+    public async Task Reminder_with_a_wrong_key_keeps_the_node_listed_and_its_settings_stored()
+    {
+        NodeOverrides? restored = await RunWithWrongKeyAsync(static async node =>
+        {
+            await node.AsReference<IRemindable>().ReceiveReminder("node", default);
+            Assert.Equal(NodeState.Stopped, (await node.GetReport())?.State);
+        });
+
+        Assert.Equal(_setup.JwtSecret, restored?.Setup.JwtSecret);
+    }
+
+    [Fact]
+    public async Task Node_that_the_configuration_sets_up_with_a_wrong_key_is_paused_again_with_the_right_key()
+    {
+        NodeOverrides? restored = await RunWithWrongKeyAsync(node => node.Configure(_setup with { IsConfigured = true }));
+
+        Assert.True(restored?.IsPaused);
+    }
+
+    [Fact]
+    public async Task Node_that_is_removed_with_a_wrong_key_does_not_return() =>
+        Assert.Null(await RunWithWrongKeyAsync(static node => node.Remove()));
+
+    private async Task<NodeOverrides?> RunWithWrongKeyAsync(Func<INodeGrain, Task> action)
+    {
+        await using SiloWorld world = await SiloWorld.StartAsync();
+        INodeGrain node = world.Grains.GetNode("replica");
+        await node.Configure(_setup);
+        await node.Pause(true);
+        await world.Silos.DeactivateAsync(node);
+
+        WorldOptions wrongKey = new() { SecretKey = [.. Enumerable.Repeat((byte)7, 32)] };
+        await using (SiloWorld locked = await world.StartBesideAsync(wrongKey))
+        {
+            await action(locked.Grains.GetNode("replica"));
+        }
+
+        return await node.GetOverrides();
+    }
+}
