@@ -105,7 +105,7 @@ public static class PayloadJson
         HexFields fields = new(json);
         payload = ReadCommon(fields, "number", "hash", "miner", "mixHash");
         version = chain.VersionAt(payload.Timestamp);
-        return ReadRest(fields, payload, version) ?? CheckFields(fields) ?? Check(payload, chain, version);
+        return ReadRest(fields, payload, version, raw: null) ?? CheckFields(fields) ?? Check(payload, chain, version);
     }
 
     /// <summary>
@@ -114,16 +114,34 @@ public static class PayloadJson
     /// </summary>
     /// <param name="json">The block object, with full transactions.</param>
     /// <param name="response">The block as a payload_by_number success response; null after an error.</param>
+    /// <param name="raw">
+    /// Replaces transactions that cannot be re-encoded. If it is specified, any other such transaction is an error, because
+    /// verification would attribute the wrong block hash to the data source.
+    /// </param>
     /// <returns>An error message, or null.</returns>
-    public static string? ReadUnchecked(JsonElement json, ChainSpec chain, out byte[]? response)
+    public static string? ReadUnchecked(JsonElement json, ChainSpec chain, out byte[]? response, RawTransactionSet? raw = null)
     {
         response = null;
         HexFields fields = new(json);
         ExecutionPayload payload = ReadCommon(fields, "number", "hash", "miner", "mixHash");
         PayloadVersion version = LayoutOf(fields, chain.VersionAt(payload.Timestamp));
-        if ((ReadRest(fields, payload, version) ?? CheckSize(payload, version)) is { } error) return error;
+        if ((ReadRest(fields, payload, version, raw) ?? CheckSize(payload, version)) is { } error) return error;
+        if (raw is not null && CheckEncoding(json, payload, version) is { } mismatch) return mismatch;
         response = PayloadResponse.Encode(payload.ToSsz(version), version);
         if (FindLaterField(fields) is not null) PayloadResponse.MarkLaterFork(response);
+        return null;
+    }
+
+    private static string? CheckEncoding(JsonElement block, ExecutionPayload payload, PayloadVersion version)
+    {
+        foreach ((int index, JsonElement item) in block.Member("transactions").Items().Index())
+        {
+            if (RawTransactionSet.FindMismatch(item, payload.Transactions[index].Span) is not { } mismatch) continue;
+
+            // If the block hash matches, only the stated transaction hash is wrong.
+            return payload.ComputeBlockHash(version) == payload.BlockHash ? null : $"transactions[{index}]: {mismatch}";
+        }
+
         return null;
     }
 
@@ -150,14 +168,15 @@ public static class PayloadJson
         });
     }
 
-    private static string? ReadRest(HexFields fields, ExecutionPayload payload, PayloadVersion version)
+    private static string? ReadRest(HexFields fields, ExecutionPayload payload, PayloadVersion version, RawTransactionSet? raw)
     {
         ReadLaterFields(fields, payload, version);
         if (version.HasEnvelope()) payload.ParentBeaconBlockRoot = fields.Hash("parentBeaconBlockRoot");
         int index = 0;
         foreach (JsonElement item in fields.Items("transactions", TransactionList.CountMax))
         {
-            string? problem = TransactionJson.Read(item, out byte[] transaction);
+            byte[]? transaction = raw?.Find(item);
+            string? problem = transaction is null ? TransactionJson.Read(item, out transaction) : null;
             if (problem is not null)
             {
                 fields.Fail($"transactions[{index}]: {problem}");

@@ -64,7 +64,9 @@ internal sealed class EndpointLink : SourceLink
         using RpcBlocks blocks =
             await _client.GetAsync(first, count, isFull: true, reservation, cancellationToken).ConfigureAwait(false);
         if (blocks.Problem is { } problem) OnCallFailed(problem);
-        foreach (SpanPart part in RpcSpanReader.Read(blocks, first, count, _spec.CurrentValue, Logger)) yield return part;
+        RpcBlockDecoder decoder = new(_client, _spec.CurrentValue, blocks.Results, reservation);
+        IAsyncEnumerable<SpanPart> parts = RpcSpanReader.ReadAsync(blocks, first, count, decoder, Logger, cancellationToken);
+        await foreach (SpanPart part in parts.ConfigureAwait(false)) yield return part;
     }
 
     public override Task<PeerResponse> QueryAsync(

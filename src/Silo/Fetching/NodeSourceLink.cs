@@ -56,7 +56,9 @@ internal sealed class NodeSourceLink(PeerKey key, Func<NodeSource?> find, JsonRp
         using RpcBlocks blocks =
             await port.Blocks.GetAsync(first, count, isFull: true, reservation, cancellationToken).ConfigureAwait(false);
         if (blocks.Problem?.Fault is CallFault.Unreachable or CallFault.Refused) Wake();
-        foreach (SpanPart part in RpcSpanReader.Read(blocks, first, count, node.Spec.CurrentValue, Logger)) yield return part;
+        RpcBlockDecoder decoder = new(port.Blocks, node.Spec.CurrentValue, blocks.Results, reservation);
+        IAsyncEnumerable<SpanPart> parts = RpcSpanReader.ReadAsync(blocks, first, count, decoder, Logger, cancellationToken);
+        await foreach (SpanPart part in parts.ConfigureAwait(false)) yield return part;
     }
 
     public override async Task<PeerResponse> QueryAsync(

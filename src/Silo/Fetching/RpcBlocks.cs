@@ -62,6 +62,9 @@ internal sealed class RpcBlocks : IDisposable
     /// <summary>The response time.</summary>
     public TimeSpan Elapsed { get; }
 
+    /// <summary>The result of each call; undefined for a call that failed.</summary>
+    public IEnumerable<JsonElement> Results => _parts.Select(static p => p.Member("result"));
+
     /// <summary>Reads a part.</summary>
     /// <param name="block">The block, if there is no problem.</param>
     public CallProblem? Read(int index, out JsonElement block)

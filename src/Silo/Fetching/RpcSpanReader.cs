@@ -1,7 +1,6 @@
+using System.Runtime.CompilerServices;
 using System.Text.Json;
 using Microsoft.Extensions.Logging;
-using OpSync.Codec.Json;
-using OpSync.Codec.OpStack;
 using OpSync.Libp2p.Protocols.RequestResponse;
 using OpSync.Silo.Http;
 
@@ -10,7 +9,9 @@ namespace OpSync.Silo.Fetching;
 /// <summary>Converts a JSON-RPC batch of consecutive blocks to the responses that a peer would have sent.</summary>
 internal static class RpcSpanReader
 {
-    public static IEnumerable<SpanPart> Read(RpcBlocks blocks, ulong first, int count, ChainSpec chain, ILogger log)
+    public static async IAsyncEnumerable<SpanPart> ReadAsync(
+        RpcBlocks blocks, ulong first, int count, RpcBlockDecoder decoder, ILogger log,
+        [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         if (blocks.Problem is { } problem)
         {
@@ -20,18 +21,24 @@ internal static class RpcSpanReader
             yield break;
         }
 
+        bool isLogged = false;
         for (int i = 0; i < count; i++)
         {
             if (blocks.Read(i, out JsonElement block) is { } fault)
             {
                 yield return SpanPart.Gap(FetchOutcomes.From(fault.Fault));
+                continue;
             }
-            else if (PayloadJson.ReadUnchecked(block, chain, out byte[]? wire) is { } unreadable)
+
+            (byte[]? wire, CallProblem? unreadable) = await decoder.DecodeAsync(block, cancellationToken).ConfigureAwait(false);
+            if (unreadable is not null)
             {
                 // A missing or differently formatted field is not misbehavior. The format may be specific to this endpoint, so
                 // another source is tried.
-                Log.BlockNotRead(log, first + (ulong)i, unreadable);
-                yield return SpanPart.Gap(FetchOutcome.Failed);
+                FetchOutcome outcome = FetchOutcomes.From(unreadable.Fault);
+                if (!isLogged && outcome != FetchOutcome.RateLimited) Log.BlockNotRead(log, first + (ulong)i, unreadable.Text);
+                isLogged = true;
+                yield return SpanPart.Gap(outcome);
             }
             else
             {

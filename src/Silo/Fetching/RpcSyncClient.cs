@@ -166,10 +166,13 @@ internal sealed class RpcSyncClient(
             using RpcBlocks blocks = await GetAsync(
                 top - (ulong)(count - 1), count, isFull: true, budget, cancellationToken).ConfigureAwait(false);
             List<CheckedBlock> linked = [];
+            RpcBlockDecoder batch = new(this, spec.CurrentValue, blocks.Results, budget);
             while (blocks.Problem is null && linked.Count < count
-                && blocks.Read(count - 1 - linked.Count, out JsonElement next) is null
-                && ReadBlock(next, linked.Count == 0 ? request.Hash : linked[^1].ParentHash).Value is CheckedBlock[] found)
+                && blocks.Read(count - 1 - linked.Count, out JsonElement next) is null)
             {
+                Hash32 hash = linked.Count == 0 ? request.Hash : linked[^1].ParentHash;
+                PeerResponse read = await ReadBlockAsync(batch, next, hash, cancellationToken).ConfigureAwait(false);
+                if (read.Value is not CheckedBlock[] found) break;
                 linked.AddRange(found);
             }
 
@@ -179,16 +182,20 @@ internal sealed class RpcSyncClient(
         string body = Call(0, "eth_getBlockByHash", $"\"{request.Hash}\",true");
         using RpcBlocks response = await SendAsync(body, 1, budget, cancellationToken).ConfigureAwait(false);
         JsonElement block = default;
-        return (response.Problem ?? response.Read(0, out block)) is { } problem
-            ? new PeerResponse(FetchOutcomes.From(problem.Fault)) : ReadBlock(block, request.Hash);
+        if ((response.Problem ?? response.Read(0, out block)) is { } problem)
+            return new PeerResponse(FetchOutcomes.From(problem.Fault));
+        RpcBlockDecoder decoder = new(this, spec.CurrentValue, [block], budget);
+        return await ReadBlockAsync(decoder, block, request.Hash, cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>Checks a block as if a peer had sent it.</summary>
-    private PeerResponse ReadBlock(JsonElement block, Hash32 hash)
+    private async Task<PeerResponse> ReadBlockAsync(
+        RpcBlockDecoder decoder, JsonElement block, Hash32 hash, CancellationToken cancellationToken)
     {
-        ChainSpec chain = spec.CurrentValue;
-        return PayloadJson.ReadUnchecked(block, chain, out byte[]? wire) is null && HexJson.TryReadBlockId(block, out BlockId id)
-            ? FetchOutcomes.From(new GetBlockRequest(id.Number, hash).Check(wire, chain), isOwnForm: false)
+        (byte[]? wire, CallProblem? problem) = await decoder.DecodeAsync(block, cancellationToken).ConfigureAwait(false);
+        if (problem is not null) return new PeerResponse(FetchOutcomes.From(problem.Fault), Problem: problem.Text);
+        return HexJson.TryReadBlockId(block, out BlockId id)
+            ? FetchOutcomes.From(new GetBlockRequest(id.Number, hash).Check(wire, spec.CurrentValue), isOwnForm: false)
             : new PeerResponse(FetchOutcome.Failed);
     }
 
@@ -332,7 +339,7 @@ internal sealed class RpcSyncClient(
     }
 
     /// <summary>Parses a JSON-RPC hex string; returns null for any other value.</summary>
-    private static byte[]? ReadData(JsonElement value)
+    public static byte[]? ReadData(JsonElement value)
     {
         if (value.Text() is not ['0', 'x', ..] text) return null;
         byte[] bytes = new byte[(text.Length - 2) / 2];
@@ -380,6 +387,14 @@ internal sealed class RpcSyncClient(
         {
             (UntrustedJsonDocument? response, CallProblem? problem) = await rpc.SendAsync(
                 Authorize(), body, ResponseBytesMax, budget, cancellationToken).ConfigureAwait(false);
+
+            // An Engine API proxy may close the connection on a batch. A single call distinguishes that from an outage.
+            if (count > 1 && problem is { Fault: CallFault.Unreachable }
+                && await CheckChainAsync(cancellationToken).ConfigureAwait(false) is null)
+            {
+                problem = problem with { Fault = CallFault.TooMany };
+            }
+
             RpcBlocks blocks = response is null ? new RpcBlocks(problem!, count) : new RpcBlocks(response, count, Now - sentAt);
             UpdateRate(blocks, count, sentAt);
             return blocks;

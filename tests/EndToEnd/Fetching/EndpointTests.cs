@@ -187,6 +187,19 @@ public sealed class EndpointTests : IDisposable
     }
 
     [Fact]
+    public async Task Range_with_Mantle_deposits_is_synced_from_raw_transactions()
+    {
+        CustomDepositBlock block = new("ethValue", "ethTxValue");
+        await using RpcEndpoint endpoint = block.Serve("debug_getRawBlock");
+
+        Opsync.Result result = await Opsync.RunAsync(
+            "sync", "--rollup", DevnetBlocks.Rollup, "--data-dir", _directory["data"], "--endpoint", $"{endpoint.Url}",
+            "--first", $"{block.Id.Number}", "--last", $"{block.Id.Number}", "--anchor", $"{block.Id}", "--json");
+
+        Assert.Equal(1, (int)result.ExpectExit(0).Json["stored"]!);
+    }
+
+    [Fact]
     public async Task Reorged_range_is_synced_again_with_a_new_anchor()
     {
         const ulong Last = 20;

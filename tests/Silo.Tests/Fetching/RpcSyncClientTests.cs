@@ -188,6 +188,45 @@ public sealed class RpcSyncClientTests : IReadBudget, IDisposable
         Assert.Equal((FetchOutcome.Good, expected, top, 1), (answer.Outcome, blocks.Length, blocks[0].Id, endpoint.Requests));
     }
 
+    [Theory]
+    [InlineData("ethValue", null, "debug_getRawBlock")]
+    [InlineData("ethValue", "ethTxValue", "eth_getRawTransactionByBlockHashAndIndex")]
+    public async Task Block_with_custom_deposit_fields_is_fetched(string before, string? after, string rawMethod)
+    {
+        CustomDepositBlock block = new(before, after);
+        await using RpcEndpoint endpoint = block.Serve(rawMethod);
+
+        PeerResponse response = await Ask(endpoint).QueryAsync(new GetAncestorsRequest(block.Id.Hash, null, 1), this, Token);
+
+        Assert.Equal(block.Id, Assert.Single(Assert.IsType<CheckedBlock[]>(response.Value)).Id);
+    }
+
+    [Fact]
+    public async Task Unknown_deposit_field_without_raw_transactions_is_named()
+    {
+        CustomDepositBlock block = new("ethValue");
+        await using RpcEndpoint endpoint = block.Serve("");
+
+        PeerResponse response = await Ask(endpoint).QueryAsync(new GetAncestorsRequest(block.Id.Hash, null, 1), this, Token);
+
+        Assert.Equal(FetchOutcome.NotFound, response.Outcome);   // unlike Failed, it costs no score
+        Assert.Contains("(unknown fields: ethValue)", response.Problem, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(false, 1)]
+    [InlineData(true, EndpointRateController.CallsFirst)]
+    public async Task Closed_connection_shrinks_batches_only_if_single_calls_work(bool isDown, int expected)
+    {
+        await using RpcEndpoint endpoint = new(DevnetBlocks.ChainId, DevnetBlocks.Find);
+        using JsonRpcClient rpc = new(TimeProvider.System, null, new BatchDroppingProxy(isDown));
+        RpcSyncClient client = Ask(endpoint, rpc);
+
+        for (int i = 0; i < 5; i++) (await client.GetAsync(1, client.BatchMax, isFull: true, this, Token)).Dispose();
+
+        Assert.Equal(expected, client.BatchMax);
+    }
+
     private RpcSyncClient Ask(RpcEndpoint endpoint, JsonRpcClient? rpc = null) =>
         new(
             rpc ?? _rpc, new BlockEndpoint(endpoint.Url, PeerPreference.Usual, []), new ReloadableOptions<ChainSpec>(Chain),
@@ -197,5 +236,16 @@ public sealed class RpcSyncClientTests : IReadBudget, IDisposable
     {
         Assert.True(RollupConfig.TryRead(File.ReadAllBytes(DevnetBlocks.Rollup), out ChainSpec? chain, out string? error), error);
         return chain;
+    }
+
+    private sealed class BatchDroppingProxy(bool isDown) : DelegatingHandler(new OutboundHttpHandler(TimeProvider.System))
+    {
+        protected override async Task<HttpResponseMessage> SendAsync(
+            HttpRequestMessage request, CancellationToken cancellationToken)
+        {
+            string body = await request.Content!.ReadAsStringAsync(cancellationToken);
+            if (isDown || body.StartsWith('[')) throw new HttpRequestException(HttpRequestError.ResponseEnded);
+            return await base.SendAsync(request, cancellationToken);
+        }
     }
 }
