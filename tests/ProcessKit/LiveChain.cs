@@ -84,9 +84,15 @@ internal sealed class LiveChain : IAsyncDisposable
     }
 
     /// <summary>Starts an execution client that has no driver. The caller disposes it.</summary>
-    public ScriptedEngine CreateReplica(ulong head = 0, ClientKind kind = ClientKind.Reth)
+    public ScriptedEngine CreateReplica(ulong head = 0, ClientKind kind = ClientKind.Reth) =>
+        Import(new ScriptedEngine(Spec, kind: kind), head);
+
+    /// <summary>Starts the regular RPC port of a client that stays at a block. The caller disposes it.</summary>
+    public ScriptedEngine CreateRpc(ulong head) =>
+        Import(new ScriptedEngine(Spec, kind: ClientKind.Reth) { IsOrdinary = true }, head);
+
+    private ScriptedEngine Import(ScriptedEngine replica, ulong head)
     {
-        ScriptedEngine replica = new(Spec, kind: kind);
         for (ulong number = 1; number <= head; number++) replica.Import(_blocks[number].Ssz, _blocks[number].Facts.Version);
         return replica;
     }
@@ -125,7 +131,7 @@ internal sealed class LiveChain : IAsyncDisposable
         return block;
     }
 
-    private string Respond(string method) => method switch
+    public string Respond(string method) => method switch
     {
         "optimism_syncStatus" => $"\"result\":{SyncStatus().ToJsonString()}",
         "optimism_rollupConfig" => $"\"result\":{Encoding.UTF8.GetString(RollupConfig.Write(Spec))}",
@@ -134,7 +140,7 @@ internal sealed class LiveChain : IAsyncDisposable
         _ => $"\"error\":{{\"code\":-32601,\"message\":\"the method {method} does not exist/is not available\"}}",
     };
 
-    private JsonObject SyncStatus()
+    public JsonObject SyncStatus()
     {
         ulong head = Head;
         JsonObject status = new()
@@ -152,7 +158,7 @@ internal sealed class LiveChain : IAsyncDisposable
         return status;
     }
 
-    private JsonObject L2Block(ulong number)
+    public JsonObject L2Block(ulong number)
     {
         JsonObject block = _blocks.GetValueOrDefault(number)?.Facts is { } facts
             ? Block(facts.Id, facts.ParentHash, facts.Timestamp)

@@ -2,20 +2,26 @@ using System.Text.Json;
 using Microsoft.Extensions.Logging.Abstractions;
 using OpSync.Codec.Json;
 using OpSync.Codec.OpStack;
+using OpSync.Contracts;
 using OpSync.Contracts.Fetching;
 using OpSync.Libp2p.Identity;
 using OpSync.Libp2p.Multiaddrs;
 using OpSync.Libp2p.Protocols.RequestResponse;
 using OpSync.Libp2p.Swarms;
+using OpSync.Silo.Fetching;
 using OpSync.Silo.Http;
 using OpSync.Silo.Nodes;
 using OpSync.Sync.Nodes;
+using OpSync.Sync.Peers;
 
 namespace OpSync.Cli.Diagnostics;
 
 /// <summary>Fetches one block from a data source and verifies its hash, as the service does when it backfills.</summary>
-internal sealed class BlockProbe(ChainSpec chain, JsonRpcClient rpc, TimeProvider time)
+internal sealed class BlockProbe(ChainSpec chain, JsonRpcClient rpc, TimeProvider time) : IReadBudget
 {
+    /// <summary>No budget is needed for single blocks.</summary>
+    ValueTask IReadBudget.ExtendAsync(int moreBytes, CancellationToken cancellationToken) => ValueTask.CompletedTask;
+
     /// <summary>Requests a block by JSON-RPC. Returns the reason for a failure, or null.</summary>
     public async Task<string?> FetchAsync(Uri url, JwtSecret? secret, ulong number, CancellationToken cancellationToken)
     {
@@ -28,8 +34,12 @@ internal sealed class BlockProbe(ChainSpec chain, JsonRpcClient rpc, TimeProvide
                 : $"failed to return block {number} ({error.Text})";
         }
 
-        bool isValid = PayloadJson.ReadBlock(block, chain, out ExecutionPayload payload, out _) is null
-            && payload.BlockNumber == number;
+        BlockEndpoint endpoint = new(url, PeerPreference.Usual, []) { JwtSecret = secret };
+        RpcSyncClient client = new(rpc, endpoint, new ReloadableOptions<ChainSpec>(chain), new RpcEndpointLimits(), time);
+        RpcBlockDecoder decoder = new(client, chain, [block], this);
+        (byte[]? wire, CallProblem? problem) = await decoder.DecodeAsync(block, cancellationToken);
+        if (problem is not null) return $"returned a block {number} that OpSync cannot decode: {problem.Text}";
+        bool isValid = new GetBlockRequest(number).Check(wire, chain).Value is not null;
         return isValid ? null : $"returned a block {number} that fails verification";
     }
 

@@ -13,7 +13,7 @@ namespace OpSync.Cli.Diagnostics;
 /// </summary>
 /// <param name="probed">The probe results of the nodes, trusted sources and endpoints, which supply their heads.</param>
 internal sealed class BlockSourceChecks(
-    ServiceConfig config, ChainConfig chain, BlockProbe probe, IReadOnlyDictionary<Uri, ProbedNode> probed)
+    ServiceConfig config, ChainConfig chain, BlockProbe probe, IReadOnlyDictionary<Uri, ProbedNode> probed, TimeProvider time)
 {
     private const string AddEndpoint =
         "Add the JSON-RPC URL of the trusted source's execution client, usually port 8545, to chains[].endpoints.";
@@ -48,10 +48,32 @@ internal sealed class BlockSourceChecks(
 
         BlockSource[] sources = [.. ListSources(cancellationToken)];
         Attempt[] attempts = await Task.WhenAll(sources.Select(s => s.TryAsync(OldHeight(s.Head ?? tip))));
-        CheckResult result = Evaluate(attempts);
+        CheckResult result = await CheckUnbatchedBlockAsync(sources) ?? Evaluate(attempts);
         return await CheckLowestClientAsync(sources, tip) is { } lagging ? [result, lagging] : [result];
 
         ulong OldHeight(ulong head) => head > genesis + Depth ? head - Depth : genesis + 1;
+    }
+
+    /// <summary>
+    /// Returns a warning if a trusted source has only batched blocks, and no independent data source has a newer one. The blocks
+    /// that OpSync misses during a restart are not batched yet.
+    /// </summary>
+    private async Task<CheckResult?> CheckUnbatchedBlockAsync(BlockSource[] sources)
+    {
+        ulong? batched = chain.Gateway.Sources.Select(s => SetupAdvice.FindSource(s.Url, chain, probed))
+            .Max(static n => n is { HasOnlyBatchedBlocks: true } ? n.Head?.Number : null);
+        if (batched is null) return null;
+
+        // Another batch may have arrived since the source was probed.
+        ulong recent = chain.Spec.ExpectedNumberAt((ulong)(time.GetUtcNow() - HeadTolerance).ToUnixTimeSeconds()) ?? 0;
+        ulong number = Math.Max(batched.Value + 1, recent);
+        Attempt[] attempts = await Task.WhenAll(sources.Where(static s => !s.IsDriven).Select(s => s.TryAsync(number)));
+        if (attempts.Any(static a => a.Failure is null)) return null;
+        return new CheckResult(
+            About, Severity.Warning,
+            "No data source served a block that is not batched yet. If OpSync misses one, for example during a restart, the "
+                + $"nodes that it drives stall until the next batch.{Describe(attempts)}",
+            "Add an RPC provider, or another execution client that follows the tip without OpSync, to chains[].endpoints.");
     }
 
     private CheckResult Evaluate(Attempt[] attempts)

@@ -10,6 +10,9 @@ namespace OpSync.Cli.Diagnostics;
 /// <param name="Advice">The suggested fix, or null if the text includes it or none is needed.</param>
 internal sealed record CheckResult(string About, Severity? Level, string Text, string? Advice = null)
 {
+    private const string SetSourceKind = "If the source is a proxy for op-supernodes, or follows one with --l2.follow.source, "
+        + "set chains[].sourceKind to \"supernode\" (or run 'opsync init --source-kind supernode').";
+
     /// <summary>True if operator action is required.</summary>
     public bool NeedsAction => Level > Severity.Notice;
 
@@ -36,6 +39,18 @@ internal sealed record CheckResult(string About, Severity? Level, string Text, s
             CultureInfo.InvariantCulture,
             $"{Text} The source is not an op-supernode. From {activation:yyyy-MM-dd}, other chains can invalidate blocks that "
                 + $"it reports as safe.").TrimStart(),
-        Advice = $"{Advice} Use an op-supernode, or make the source follow one with --l2.follow.source.".TrimStart(),
+        Advice = $"{Advice} Use an op-supernode. {SetSourceKind}".TrimStart(),
     };
+
+    /// <summary>Adds that notice also for a custom chain that may have interop.</summary>
+    public CheckResult NoSupernode(ChainSpec chain)
+    {
+        if (Networks.InteropTime(chain.ChainId) is not null) return NoSupernode(chain.ChainId);
+        return this with
+        {
+            Level = Level ?? Severity.Notice,
+            Text = $"{Text} If the chain has interop from Lagoon on, its source must be an op-supernode.".TrimStart(),
+            Advice = $"{Advice} {SetSourceKind}".TrimStart(),
+        };
+    }
 }

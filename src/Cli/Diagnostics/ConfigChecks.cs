@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Net.Sockets;
+using System.Text.Json;
 using OpSync.Cli.Output;
 using OpSync.Cli.Remote;
 using OpSync.Codec.Json;
@@ -23,12 +24,21 @@ internal sealed class ConfigChecks(
     private const long FreeMin = 1_000_000_000;
     private const long FreeLow = 10_000_000_000;
 
+    /// <summary>Number of blocks by which the two ports of one client may differ, for example behind a caching proxy.</summary>
+    private const ulong RpcHeadTolerance = 5;
+
     /// <summary>True once the checks have found the configured service running on this machine.</summary>
     public bool IsServiceRunning { get; private set; }
 
     /// <summary>Runs the checks and returns their results in configuration order.</summary>
     public async Task<IReadOnlyList<CheckResult>> RunAsync(CancellationToken cancellationToken)
     {
+        if (config.Role == Role.Gateway)
+        {
+            CheckResult skipped = CheckResult.Skipped("nodes and peers", "only silos connect to them. Run doctor on a silo.");
+            return [await CheckPortsAsync(cancellationToken), skipped];
+        }
+
         List<Task<CheckResult>> checks = [];
         foreach ((string name, NodeSetup node) in config.Nodes) checks.Add(CheckNodeAsync(name, node, cancellationToken));
         checks.AddRange(
@@ -92,14 +102,26 @@ internal sealed class ConfigChecks(
         if (config.Silo.Pair is not null) yield return CheckResult.Skipped("HA pair", "only a running service connects to it.");
     }
 
-    /// <summary>A failure is only a notice, because OpSync drives the node without this URL.</summary>
+    /// <summary>An unusable URL is only a notice, because OpSync drives the node without this URL.</summary>
     private async Task<CheckResult> CheckRpcAsync(string name, NodeSetup node, CancellationToken cancellationToken)
     {
         ProbedNode found = await prober.ProbeAsync(new Uri(node.Rpc!), [], cancellationToken);
         CheckResult check = NodeChecks.Evaluate(
             $"rpc of {name}", found with { Head = null }, later: null, node.ChainId, isDriven: false, time.GetUtcNow());
-        return check.NeedsAction ? check with { Level = Severity.Notice } : check;
+        if (check.NeedsAction) return check with { Level = Severity.Notice };
+
+        // The Engine API is polled before and after, because a client that is catching up advances between the calls.
+        ulong? before = await prober.ReadHeadAsync(new Uri(node.Url), SecretOf(node), cancellationToken);
+        ulong? head = await prober.ReadHeadAsync(found.Url, null, cancellationToken);
+        ulong? after = await prober.ReadHeadAsync(new Uri(node.Url), SecretOf(node), cancellationToken);
+        bool contradicts = head + RpcHeadTolerance < before || head > after + RpcHeadTolerance;
+        return !contradicts ? check : new CheckResult(
+            check.About, Severity.Warning,
+            $"{found.DisplayUrl} is at block {head}, but the node's Engine API is at block {after}. They are different clients.",
+            "Set the node's rpc to its own JSON-RPC URL, or remove the setting.");
     }
+
+    private static JwtSecret? SecretOf(NodeSetup node) => node.JwtSecret is { } bytes ? new JwtSecret(bytes) : null;
 
     /// <summary>
     /// Finds clients that an op-supernode on the same host may be driving. OpSync must not take over driving them.
@@ -137,18 +159,31 @@ internal sealed class ConfigChecks(
             "Correct the URL of one of them, or remove it."));
     }
 
-    private Task<CheckResult> CheckNodeAsync(string name, NodeSetup node, CancellationToken cancellationToken) => CheckNodeAsync(
-        $"node {name}", new Uri(node.Url), node.JwtSecret is { } secret ? [new SecretFile("", new JwtSecret(secret))] : [],
-        node.ChainId, isDriven: true, cancellationToken);
+    private async Task<CheckResult> CheckNodeAsync(string name, NodeSetup node, CancellationToken cancellationToken)
+    {
+        SecretFile[] secrets = SecretOf(node) is { } secret ? [new SecretFile("", secret)] : [];
+        ProbedNode found = await prober.ProbeAsync(new Uri(node.Url), secrets, cancellationToken);
+        bool isProxy = node.Kind == NodeKind.Engine && found.Kind == ProbedNodeKind.Execution
+            && await prober.MayAcceptPayloadsAsync(found.Url, SecretOf(node), cancellationToken);
+        if (isProxy) found = found with { AcceptsPayloads = true };
+        CheckResult check = await EvaluateAsync($"node {name}", found, secrets, node.ChainId, isDriven: true, cancellationToken);
+        return !isProxy ? check : check with
+        {
+            Level = check.Level ?? Severity.Notice,
+            Text = $"{check.Text} The node does not serve engine_exchangeCapabilities, which OpSync does not need to drive it.",
+        };
+    }
 
     private IEnumerable<Task<CheckResult>> CheckChain(ChainConfig chain, CancellationToken cancellationToken)
     {
         ulong id = chain.Spec.ChainId;
+        List<Task<CheckResult>> sources = [];
         foreach (TrustedSourceSettings source in chain.Gateway.Sources)
         {
             string about = chain.Gateway.Sources.Count == 1
                 ? $"source of {chain.Name}" : $"source {source.Url.Authority} of {chain.Name}";
-            yield return CheckSourceAsync(about, source.Url, source.Kind, id, cancellationToken);
+            sources.Add(CheckSourceAsync(about, source.Url, source.Kind, chain.Spec, cancellationToken));
+            yield return sources[^1];
         }
 
         if (chain is { Gateway.Sources: [], Following: { Signer: null, L1: null } })
@@ -167,10 +202,9 @@ internal sealed class ConfigChecks(
 
         if (SetupAdvice.FindMissingL1(chain.Name, id, chain.Following.L1 is not null) is { } notice)
             yield return Task.FromResult(notice);
-        if (chain.Following.L1 is { } l1)
-            yield return CheckNodeAsync($"L1 of {chain.Name}", l1, [], null, isDriven: false, cancellationToken);
+        if (chain.Following.L1 is { } l1) yield return CheckL1Async(chain, l1, cancellationToken);
         foreach (BlockEndpoint endpoint in chain.Endpoints)
-            yield return CheckNodeAsync($"endpoint {endpoint.Address}", endpoint.Url, [], id, isDriven: false, cancellationToken);
+            yield return CheckEndpointAsync(endpoint, id, Task.WhenAll(sources), cancellationToken);
         foreach (NamedPeer peer in chain.Peers) yield return CheckPeerAsync(peer, cancellationToken);
     }
 
@@ -187,8 +221,9 @@ internal sealed class ConfigChecks(
     }
 
     private async Task<CheckResult> CheckSourceAsync(
-        string about, Uri url, SourceKind? kind, ulong chain, CancellationToken cancellationToken)
+        string about, Uri url, SourceKind? kind, ChainSpec spec, CancellationToken cancellationToken)
     {
+        ulong chain = spec.ChainId;
         ProbedNode found = await prober.ProbeAsync(url, [], cancellationToken);
         bool isAny = kind is null or SourceKind.Supernode;
         if (found is { Kind: ProbedNodeKind.None, Fault: not null } && isAny)
@@ -217,22 +252,47 @@ internal sealed class ConfigChecks(
 
         CheckResult check = await EvaluateAsync(about, found, [], chain, isDriven: false, cancellationToken);
         bool mayMiss = kind != SourceKind.Supernode && found.Fault is null && found.ChainId == chain
-            && Networks.InteropTime(chain) is not null;
-        return mayMiss && !await prober.IsSupernodeAsync(url, cancellationToken) ? check.NoSupernode(chain) : check;
+            && SetupAdvice.MayHaveInterop(spec);
+        return mayMiss && !await prober.IsSupernodeAsync(url, cancellationToken) ? check.NoSupernode(spec) : check;
     }
 
-    private async Task<CheckResult> CheckNodeAsync(
-        string about, Uri url, IReadOnlyList<SecretFile> secrets, ulong? chain, bool isDriven,
-        CancellationToken cancellationToken) =>
-        await EvaluateAsync(
-            about, await prober.ProbeAsync(url, secrets, cancellationToken), secrets, chain, isDriven, cancellationToken);
+    /// <param name="sources">The checks of the trusted sources, whose heads can explain an old head of the endpoint.</param>
+    private async Task<CheckResult> CheckEndpointAsync(
+        BlockEndpoint endpoint, ulong chain, Task sources, CancellationToken cancellationToken)
+    {
+        ProbedNode found = await prober.ProbeAsync(endpoint.Url, [], cancellationToken);
+        await sources;
+        found = found.CompareWithSources(prober.Results.Values);
+        return await EvaluateAsync($"endpoint {endpoint.Address}", found, [], chain, isDriven: false, cancellationToken);
+    }
+
+    private async Task<CheckResult> CheckL1Async(ChainConfig chain, Uri url, CancellationToken cancellationToken)
+    {
+        string about = $"L1 of {chain.Name}";
+        ProbedNode found = await prober.ProbeAsync(url, [], cancellationToken);
+        if (found.ChainId != chain.Spec.ChainId)
+            return await EvaluateAsync(about, found, [], FindL1ChainId(chain), isDriven: false, cancellationToken);
+        return new CheckResult(
+            about, Severity.Critical, $"Wrong chain ID {found.ChainId}: this is a node of the L2 chain itself.",
+            "Set chains[].l1 to an execution client of the chain's L1.");
+    }
+
+    private static ulong? FindL1ChainId(ChainConfig chain)
+    {
+        ReadOnlyMemory<byte> rollup = chain.Rollup.GetValueOrDefault();
+        if (rollup.IsEmpty && !SuperchainRegistry.TryGet(ValueParser.NetworkOf(chain.Spec.ChainId) ?? "", out _, out rollup))
+            return null;
+        using JsonDocument json = JsonDocument.Parse(rollup);
+        return json.RootElement.Member("l1_chain_id").Number();
+    }
 
     private async Task<CheckResult> EvaluateAsync(
         string about, ProbedNode found, IReadOnlyList<SecretFile> secrets, ulong? chain, bool isDriven,
         CancellationToken cancellationToken)
     {
         ProbedNode? later = null;
-        if (found is { Fault: null, Head: { } head } && time.GetUtcNow() - head.Time > NodeChecks.AgeMax)
+        if (found is { Fault: null, HasOnlyBatchedBlocks: false, Head: { } head }
+            && time.GetUtcNow() - head.Time > NodeChecks.AgeMax)
         {
             await Task.Delay(recheckDelay, time, cancellationToken);
             later = await prober.ProbeAsync(found.Url, secrets, cancellationToken);

@@ -24,11 +24,14 @@ internal static class DoctorCommand
             "--config", "FILE", "Configuration file to check from this machine; default: opsync.json in the current directory");
         Option<bool> sendAlert = new("--send-alert") { Description = "Also send a test notification to each alerts.webhook" };
         Option<bool> strict = new("--strict") { Description = "Treat warnings about the configuration file as failures" };
+        Option<Role?> role = Flag.Of<Role?>(
+            "--role", "ROLE", "Role to check the file for: up, silo or gateway; default: the one that runs on this machine");
         Command command = new("doctor", "Check a service's configuration and connections, and suggest fixes.")
         {
             config,
             sendAlert,
             strict,
+            role,
             remote.Json
         };
         remote.AddTo(command);
@@ -53,7 +56,7 @@ internal static class DoctorCommand
             if (values.Note is { } note && !json) Terminal.WriteError(note);
             IReadOnlyList<CheckResult> checks = await RunChecksAsync(
                 values, TimeProvider.System, RecheckDelay, parsed.GetValue(sendAlert), cancellationToken,
-                () => remote.Connect(parsed, own: LocalService.Of(values)));
+                () => remote.Connect(parsed, own: LocalService.Of(values)), parsed.GetValue(role));
             if (parsed.GetValue(strict))
                 checks = [.. checks.Select(static c => c.IsConfigWarning ? c with { Level = Severity.Warning } : c)];
             return CheckPrinter.Print(checks, json);
@@ -85,12 +88,17 @@ internal static class DoctorCommand
     /// <param name="recheckDelay">Delay before a node with a stale head is probed again.</param>
     /// <param name="sendsAlert">True to send a test notification to alert receivers.</param>
     /// <param name="connect">Creates a client for the configured service, if it is running; null to omit the service.</param>
+    /// <param name="role">The role whose settings are checked; null to detect it.</param>
     internal static async Task<IReadOnlyList<CheckResult>> RunChecksAsync(
         SettingValues values, TimeProvider time, TimeSpan recheckDelay, bool sendsAlert, CancellationToken cancellationToken,
-        Func<GatewayClient>? connect = null)
+        Func<GatewayClient>? connect = null, Role? role = null)
     {
         const string about = "configuration";
-        ServiceConfig? serviceConfig = new ServiceConfigParser(values, Role.Up).Parse();
+
+        // A gateway has no alert receivers, so a test notification needs the other settings too.
+        role ??= LocalRoleDetector.Detect(values);
+        if (sendsAlert && role == Role.Gateway) role = Role.Up;
+        ServiceConfig? serviceConfig = new ServiceConfigParser(values, role.Value).Parse();
         List<CheckResult> checks =
         [
             .. values.FormatErrors().Select(static p => new CheckResult(about, Severity.Critical, p)),
@@ -105,8 +113,12 @@ internal static class DoctorCommand
         NodeProber prober = new(rpc, time);
         ConfigChecks configChecks = new(serviceConfig, prober, time, recheckDelay, sendsAlert);
         checks.AddRange(await configChecks.RunAsync(cancellationToken));
-        checks.AddRange(await CheckBlockSupplyAsync(serviceConfig, prober.Results, time, cancellationToken));
-        checks.AddRange(await new GossipChecks(serviceConfig, rpc, time).RunAsync(cancellationToken));
+        if (role != Role.Gateway)
+        {
+            checks.AddRange(await CheckBlockSupplyAsync(serviceConfig, prober.Results, time, cancellationToken));
+            checks.AddRange(await new GossipChecks(serviceConfig, rpc, time).RunAsync(cancellationToken));
+        }
+
         checks.AddRange(certificates.Expiring.Select(static c => new CheckResult(
             $"certificate of {c.Whose}", Severity.Warning, string.Create(
                 CultureInfo.InvariantCulture, $"The certificate expires on {c.Ends.UtcDateTime:yyyy-MM-dd}."),
@@ -130,9 +142,10 @@ internal static class DoctorCommand
         List<CheckResult> checks = [];
         foreach (ChainConfig chain in config.Chains)
         {
-            BlockSourceChecks backfill = new(config, chain, new BlockProbe(chain.Spec, rpc, time), probed);
+            BlockSourceChecks backfill = new(config, chain, new BlockProbe(chain.Spec, rpc, time), probed, time);
             checks.AddRange(await backfill.RunAsync(cancellationToken));
             checks.AddRange(SetupAdvice.FindMissingGossip(config, chain, probed));
+            checks.AddRange(SetupAdvice.FindSinglePointsOfFailure(config, chain, probed));
         }
 
         return checks;

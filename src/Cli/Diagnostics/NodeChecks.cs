@@ -35,6 +35,8 @@ internal static class NodeChecks
         if (node.Head is not { } head) return new CheckResult(about, null, $"{node.Software} is reachable.");
         string age =
             $"{node.Software} is at block {head.Number}, {DisplayFormat.Duration((now - head.Time).TotalSeconds)} old.";
+        if (node.HasOnlyBatchedBlocks && !isDriven)
+            return new CheckResult(about, null, $"{age} It has only batched blocks, as is normal without P2P.");
         if (later is null)
         {
             return now - head.Time > AgeMax

@@ -30,6 +30,9 @@ internal sealed class NodeProber(JsonRpcClient rpc, TimeProvider time)
     /// <summary>Maximum number of chains read from an op-supernode.</summary>
     private const int ChainsMax = 64;
 
+    /// <summary>A source counts as synced if the L1 block that it derives from is at most this old.</summary>
+    private static readonly TimeSpan L1AgeMax = TimeSpan.FromMinutes(10);
+
     private readonly ConcurrentDictionary<Uri, ProbedNode> _results = [];
 
     /// <summary>The latest result for each probed URL.</summary>
@@ -57,6 +60,29 @@ internal sealed class NodeProber(JsonRpcClient rpc, TimeProvider time)
             rpc, new NodeAddress(0, NodeKind.OpNode, new Uri(url, "/"), JwtSecret: null), time, cancellationToken);
         return (await root.CallAsync(TrustedSourceClient.SupernodeMethod, "[]")).Error is null;
     }
+
+    /// <summary>Returns the number of an execution client's latest block, or null if the call fails.</summary>
+    public async Task<ulong?> ReadHeadAsync(Uri url, JwtSecret? secret, CancellationToken cancellationToken)
+    {
+        NodeRpc node = new(rpc, new NodeAddress(0, NodeKind.Engine, url, secret), time, cancellationToken);
+        (JsonElement block, _) = await node.CallAsync("eth_getBlockByNumber", "[\"latest\",false]");
+        return block.Member("number").Number();
+    }
+
+    /// <summary>
+    /// Returns whether a server that does not identify itself as an Engine API may be a proxy for one. The call has no payload,
+    /// so it changes nothing, and a regular RPC port responds with "method not found".
+    /// </summary>
+    public async Task<bool> MayAcceptPayloadsAsync(Uri url, JwtSecret? secret, CancellationToken cancellationToken)
+    {
+        NodeRpc node = new(rpc, new NodeAddress(0, NodeKind.Engine, url, secret), time, cancellationToken);
+        (_, NodeRpcResponse? error) = await node.CallAsync("engine_newPayloadV4", "[]");
+        return error?.Status is not (NodeStatusCode.NoMethod or NodeStatusCode.Forbidden);
+    }
+
+    private bool IsWaitingForBatch(SyncStatus? heads) => heads is { HasHeads: true }
+        && heads.UnsafeL2.Id.Number <= Math.Max(heads.SafeL2.Id.Number, heads.LocalSafeL2.Id.Number)
+        && heads.CurrentL1.Timestamp >= (ulong)(time.GetUtcNow() - L1AgeMax).ToUnixTimeSeconds();
 
     private async Task<ProbedNode> ProbeAsync(Uri url, SecretFile? secret, CancellationToken cancellationToken)
     {
@@ -110,7 +136,7 @@ internal sealed class NodeProber(JsonRpcClient rpc, TimeProvider time)
     }
 
     /// <summary>Detects an op-node behind a proxy that forwards only the sync status. Returns null if there is none.</summary>
-    private static async Task<ProbedNode?> ProbeBehindProxyAsync(Uri url, NodeRpc node)
+    private async Task<ProbedNode?> ProbeBehindProxyAsync(Uri url, NodeRpc node)
     {
         (JsonElement status, NodeRpcResponse? failure) = await node.CallAsync("optimism_syncStatus", "[]");
         if (failure is not null || SyncStatus.Read(status, out SyncStatus? heads) is not null) return null;
@@ -118,6 +144,7 @@ internal sealed class NodeProber(JsonRpcClient rpc, TimeProvider time)
         {
             Software = "op-node",
             Head = HeadOf(heads),
+            HasOnlyBatchedBlocks = IsWaitingForBatch(heads),
             HidesChain = true,
             Fault = "The op-node does not report its chain. Allow optimism_rollupConfig in the proxy in front of it.",
         };
@@ -152,6 +179,7 @@ internal sealed class NodeProber(JsonRpcClient rpc, TimeProvider time)
             Head = HeadOf(heads),
             AcceptsPayloads = closed?.Status != NodeStatusCode.NoMethod,
             IsSupernode = isSupernode,
+            HasOnlyBatchedBlocks = self.ValueKind != JsonValueKind.Object && IsWaitingForBatch(heads),
             Peer = reached,
             UnreachablePeer = unreached,
             ConnectedPeers = await FindConnectedPeersAsync(node),

@@ -51,6 +51,9 @@ internal sealed record ProbedNode(Uri Url, ProbedNodeKind Kind)
     /// <summary>True for an op-supernode, which must be the only driver of its clients.</summary>
     public bool IsSupernode { get; init; }
 
+    /// <summary>True for a source without P2P, and for its execution client. Their head advances once per batch.</summary>
+    public bool HasOnlyBatchedBlocks { get; init; }
+
     /// <summary>For the root URL of an op-supernode: the IDs of its chains, each of which is served at /ID.</summary>
     public IReadOnlyList<ulong> SupernodeChains { get; init; } = [];
 
@@ -77,6 +80,10 @@ internal sealed record ProbedNode(Uri Url, ProbedNodeKind Kind)
 
     /// <summary>Why the node is unusable and how to fix it, or null if it is usable.</summary>
     public string? Fault { get; init; }
+
+    /// <summary>Sets <see cref="HasOnlyBatchedBlocks"/> if this node has the same head as such a source.</summary>
+    public ProbedNode CompareWithSources(IEnumerable<ProbedNode> all) =>
+        all.Any(n => n.HasOnlyBatchedBlocks && n.Head == Head) ? this with { HasOnlyBatchedBlocks = true } : this;
 }
 
 /// <summary>A JWT secret and its file path.</summary>

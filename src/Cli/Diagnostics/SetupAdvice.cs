@@ -1,11 +1,16 @@
 using OpSync.Codec.OpStack;
+using OpSync.Devp2p.Records;
 using OpSync.Hosting.Configuration;
+using OpSync.Libp2p.Multiaddrs;
 
 namespace OpSync.Cli.Diagnostics;
 
 /// <summary>Notices that <c>init</c> and <c>doctor</c> share about settings whose absence causes a failure only later.</summary>
 internal static class SetupAdvice
 {
+    private const string EnableGossip = "Enable gossip: set chains[].signer or chains[].l1, and add an op-node to "
+        + "chains[].peers, as /ip4/ADDRESS/tcp/9222/p2p/PEER-ID. Its RPC method opp2p_self returns that address.";
+
     /// <summary>
     /// Returns a notice for each op-node without an Engine API on its host. No RPC method reveals whether it is a light node.
     /// </summary>
@@ -25,15 +30,64 @@ internal static class SetupAdvice
             $"signer of {name}", Severity.Notice, "No L1 endpoint is configured, so OpSync cannot follow a change of the signer.",
             "Set chains[].l1 (or run 'opsync init --l1 URL'). Otherwise gossip is rejected once the sequencer rotates its key.");
 
+    /// <summary>True for a built-in network with interop, and for a custom chain that schedules Lagoon.</summary>
+    public static bool MayHaveInterop(ChainSpec chain) => Networks.InteropTime(chain.ChainId) is not null
+        || (chain.Forks[Fork.Lagoon] is not null && ValueParser.NetworkOf(chain.ChainId) is null);
+
+    /// <summary>Returns the probe result of a trusted source, or null. The root URL of an op-supernode has no heads.</summary>
+    public static ProbedNode? FindSource(Uri url, ChainConfig chain, IReadOnlyDictionary<Uri, ProbedNode> probed) =>
+        probed.GetValueOrDefault(url) is { Head: not null } found
+            ? found
+            : probed.GetValueOrDefault(new Uri(url, $"{chain.Spec.ChainId}"));
+
+    /// <summary>Returns a notice for each host without which OpSync would receive no new blocks for the chain's nodes.</summary>
+    public static IEnumerable<CheckResult> FindSinglePointsOfFailure(
+        ServiceConfig config, ChainConfig chain, IReadOnlyDictionary<Uri, ProbedNode> probed)
+    {
+        bool hasNodes = config.Nodes.Values.Concat(config.NodeGroups.Select(static g => g.Setup))
+            .Any(n => n.ChainId == chain.Spec.ChainId);
+        bool hasDiscovery = config.Silo.Network.Networks.Count > 0;
+        if (!hasNodes || (hasDiscovery && HasSigner(chain))) return [];
+
+        // A new block arrives by gossip, or a trusted source reports it and a data source serves it.
+        string[] gossip = [.. chain.Peers.Where(p => HasSigner(chain) && IsGossipPeer(p.Address)).Select(HostOf)];
+        string[] servers = [.. chain.Endpoints.Select(static e => e.Url.IdnHost), .. chain.Peers.Select(HostOf)];
+        string[] sources =
+        [
+            .. from source in chain.Gateway.Sources
+               where FindSource(source.Url, chain, probed) is not { HasOnlyBatchedBlocks: true }
+               select source.Url.IdnHost,
+        ];
+        return from host in gossip.Concat(sources).Concat(servers).Distinct()
+               where WorksWithout(null) && !WorksWithout(host)
+               select new CheckResult(
+                   $"redundancy of {chain.Name}", Severity.Notice,
+                   $"Every new block depends on the host {host}. If it stops, all nodes that OpSync drives stall.",
+                   HasSigner(chain) ? "Add an op-node on another host to chains[].peers." : EnableGossip);
+
+        bool WorksWithout(string? host) =>
+            gossip.Any(h => h != host) || (sources.Any(h => h != host) && (hasDiscovery || servers.Any(h => h != host)));
+    }
+
+    /// <summary>True for a libp2p peer. A devp2p peer only serves blocks on request.</summary>
+    public static bool IsGossipPeer(string address) => address.StartsWith('/');
+
     /// <summary>
-    /// Returns a notice for each source that can keep extending a dead branch, if the chain has no gossip to contradict it.
+    /// Checks a chain without gossip: its sources may have no unsafe blocks, or may keep extending a dead branch.
     /// </summary>
     public static IEnumerable<CheckResult> FindMissingGossip(
         ServiceConfig config, ChainConfig chain, IReadOnlyDictionary<Uri, ProbedNode> probed)
     {
-        bool hasSigner = chain.Following is not { Signer: null, L1: null };
-        bool hasPeers = config.Silo.Network.Networks.Count > 0 || chain.Peers.Any(static p => p.Address.StartsWith('/'));
-        if (hasSigner && hasPeers) return [];
+        bool hasPeers = config.Silo.Network.Networks.Count > 0 || chain.Peers.Any(static p => IsGossipPeer(p.Address));
+        if (HasSigner(chain) && hasPeers) return [];
+        if (chain.Gateway.Sources.Count > 0
+            && chain.Gateway.Sources.All(s => FindSource(s.Url, chain, probed) is { HasOnlyBatchedBlocks: true }))
+        {
+            const string text = "Nothing supplies unsafe blocks: the source has only batched blocks, and gossip is not "
+                + "configured. Nodes advance only once per batch.";
+            return [new CheckResult($"gossip of {chain.Name}", Severity.Warning, text, EnableGossip)];
+        }
+
         return from source in chain.Gateway.Sources
                let software = probed.GetValueOrDefault(source.Url)?.Software.Split(' ')[0]
                where software is "kona-node" or "base-consensus"
@@ -41,6 +95,15 @@ internal static class SetupAdvice
                    $"gossip of {chain.Name}", Severity.Notice,
                    $"The source {source.Url.Authority} is {software}, some versions of which keep extending a dead branch. "
                        + "Without gossip, OpSync may finalize that branch.",
-                   "Enable gossip: set chains[].signer or chains[].l1, and add a peer to chains[].peers.");
+                   EnableGossip);
+    }
+
+    private static bool HasSigner(ChainConfig chain) => chain.Following is not { Signer: null, L1: null };
+
+    private static string HostOf(NamedPeer peer)
+    {
+        if (Multiaddr.TryParse(peer.Address, out Multiaddr? address))
+            return address.IpAddress?.ToString() ?? address.Host ?? peer.Id;
+        return EnodeUrl.TryParse(peer.Address, out EnodeUrl? enode) ? enode.Host : peer.Id;
     }
 }

@@ -3,7 +3,6 @@ using OpSync.Cli.Arguments;
 using OpSync.Cli.Config;
 using OpSync.Cli.Diagnostics;
 using OpSync.Cli.Output;
-using OpSync.Codec.OpStack;
 using OpSync.Hosting;
 using OpSync.Hosting.Configuration;
 using OpSync.Silo.Http;
@@ -24,6 +23,8 @@ internal static class InitCommand
             "--jwt-secret", "FILE", "File with the JWT secret of an Engine API; can be repeated");
         Option<string?> source = Flag.Of<string?>(
             "--source", "URL", "Node to trust for safe and finalized heads, or none (default: all op-nodes)");
+        Option<string?> sourceKind = Flag.Of<string?>(
+            "--source-kind", "KIND", "supernode if the source is a proxy for op-supernodes, or follows one (default: detected)");
         Option<string?> signer = Flag.Of<string?>(
             "--signer", "ADDRESS", "Address that signs new blocks; built in for known networks");
         Option<string?> l1 = new("--l1") { Description = "L1 endpoint from which to read the signer", HelpName = "URL" };
@@ -41,7 +42,7 @@ internal static class InitCommand
         Option<bool> force = new("--force") { Description = "Replace existing files without confirmation" };
         Command command = new("init", "Set up a service: probe your nodes, check connectivity and write opsync.json.")
         {
-            urls, secrets, source, signer, l1, rollup, keep, dataDir, config, force,
+            urls, secrets, source, sourceKind, signer, l1, rollup, keep, dataDir, config, force,
         };
         command.SetAction(async (parsed, cancellationToken) =>
         {
@@ -59,11 +60,13 @@ internal static class InitCommand
                     "Specify your nodes: opsync init http://10.0.0.7:9545 http://10.0.0.7:8545 http://10.0.0.8:8551");
             }
 
+            if (parsed.GetValue(sourceKind) is { } kind) _ = SourceConfigParser.KindOf(kind, "--source-kind ");
             InitAnswers answers = new()
             {
                 Urls = named,
                 JwtSecrets = ValueParser.Items(parsed.GetValue(secrets)),
                 Source = parsed.GetValue(source),
+                SourceKind = parsed.GetValue(sourceKind),
                 Signer = parsed.GetValue(signer),
                 L1 = parsed.GetValue(l1),
                 Rollup = parsed.GetValue(rollup),
@@ -102,7 +105,7 @@ internal static class InitCommand
         IReadOnlyList<InitChain> chains = await dialog.ChooseAsync(usable, cancellationToken);
         string directory = Path.GetDirectoryName(target)!;
         IEnumerable<string> peers = chains.SelectMany(
-            c => InitConfigBuilder.PeersOf(c, [.. usable.Where(n => n.ChainId == c.Id)]));
+            c => InitConfigBuilder.FindOtherPeers(c, [.. usable.Where(n => n.ChainId == c.Id)]));
         string?[] reached = await Task.WhenAll(
             peers.Select(async p => await PeerReachability.TryAsync(p, cancellationToken) is null ? p : null));
 
@@ -143,7 +146,7 @@ internal static class InitCommand
             ? [CheckResult.Skipped("backfill", "the file has errors. 'opsync config check' lists them.")]
             : await DoctorCommand.CheckBlockSupplyAsync(written, prober.Results, TimeProvider.System, cancellationToken);
         Console.Out.WriteLine();
-        CheckPrinter.PrintTable([.. supply, .. FindMissingSupernodes(chains)]);
+        CheckPrinter.PrintTable([.. supply, .. FindMissingSupernodes(chains, target)]);
 
         string flag = name == AmbientConfig.DefaultFile ? "" : $" --config {name}";
         Console.Out.WriteLine(await ExistingConfig.DescribeReloadAsync(target, cancellationToken) is { } running
@@ -159,12 +162,12 @@ internal static class InitCommand
             : $"keeps all blocks of {chain.Name}: {size}. To limit that, set chains[].keep, or use --keep 30d";
     }
 
-    private static IEnumerable<CheckResult> FindMissingSupernodes(IReadOnlyList<InitChain> chains) =>
+    private static IEnumerable<CheckResult> FindMissingSupernodes(IReadOnlyList<InitChain> chains, string target) =>
         from chain in chains
-        where Networks.InteropTime(chain.Id) is not null
+        where SetupAdvice.MayHaveInterop(chain.Spec) && ExistingConfig.ChainSetting(target, chain.Id, "sourceKind") != "supernode"
         from source in chain.Sources
         where !source.IsSupernode
-        select new CheckResult(source.DisplayUrl, null, "").NoSupernode(chain.Id);
+        select new CheckResult(source.DisplayUrl, null, "").NoSupernode(chain.Spec);
 
     private static IEnumerable<CheckResult> FindMissingEngines(IReadOnlyList<ProbedNode> nodes) => SetupAdvice.FindMissingEngines(
     [

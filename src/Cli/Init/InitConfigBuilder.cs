@@ -20,6 +20,9 @@ internal sealed record InitChain(ulong Id, string? Network, string Name, byte[]?
     /// <summary>The trusted sources of safe and finalized heads; may be empty.</summary>
     public IReadOnlyList<ProbedNode> Sources { get; init; } = [];
 
+    /// <summary>The kind of the sources, if the operator specified it.</summary>
+    public string? SourceKind { get; init; }
+
     /// <summary>The block signer address, if it must be configured.</summary>
     public string? Signer { get; init; }
 
@@ -43,6 +46,9 @@ internal sealed record InitChain(ulong Id, string? Network, string Name, byte[]?
 /// <summary>Builds a configuration from the probe results, with a human-readable summary.</summary>
 internal static class InitConfigBuilder
 {
+    /// <summary>Maximum time between the heads of two ports of one client, which are probed separately.</summary>
+    private static readonly TimeSpan ProbeSkew = TimeSpan.FromSeconds(2);
+
     private static readonly JsonSerializerOptions Indented = new()
     {
         WriteIndented = true,
@@ -53,7 +59,7 @@ internal static class InitConfigBuilder
     public static string RollupName(InitChain chain, int chains) =>
         chains == 1 ? "rollup.json" : string.Create(CultureInfo.InvariantCulture, $"rollup-{chain.Id}.json");
 
-    /// <param name="reached">The peers from <see cref="PeersOf"/> that accept connections.</param>
+    /// <param name="reached">The peers from <see cref="FindOtherPeers"/> that accept connections.</param>
     /// <param name="dataDir">The data directory; null for the default.</param>
     /// <param name="directory">Directory of the configuration file, to which its paths are relative.</param>
     public static (string Json, IReadOnlyList<string> Sentences) Build(
@@ -68,7 +74,13 @@ internal static class InitConfigBuilder
         {
             ProbedNode[] own = [.. nodes.Where(n => n.ChainId == chain.Id)];
             bool isDriver = false;
-            chainList.Add(Chain(chain, own, [.. PeersOf(chain, own).Where(reached.Contains)], chains.Count, summary));
+            chainList.Add(Chain(chain, own, [.. PeersOf(own)], chains.Count, summary));
+            if (FindOtherPeers(chain, own).Where(reached.Contains).ToArray() is [_, ..] others)
+            {
+                summary.Add("omits these peers, whose addresses may change. Add the permanent ones to chains[].peers: "
+                    + string.Join(", ", others));
+            }
+
             foreach (ProbedNode node in own.Where(static n => n is { AcceptsPayloads: true, IsSupernode: false }))
             {
                 string name = NameOf(node, nodes, names);
@@ -76,7 +88,7 @@ internal static class InitConfigBuilder
                 JsonObject json = Node(node, name, directory, summary, hasSupernode);
                 isDriver |= node.Kind == ProbedNodeKind.Engine && !hasSupernode && !node.HasNoDriver;
                 if (chains.Count > 1) json.Insert(1, "chain", chain.Name);
-                if (FindRpc(node, own) is { } ordinary) json["rpc"] = ordinary.Url.OriginalString;
+                AddRpc(json, node, chain, own, summary);
                 nodeList.Add(json);
             }
 
@@ -95,15 +107,24 @@ internal static class InitConfigBuilder
     }
 
     /// <summary>
-    /// Returns candidate static peers: the nodes themselves and their peers on private networks. Public peers are transient and
-    /// found by discovery, so they are included only for an unknown network, which has no discovery.
+    /// Returns the static peers: the listed nodes, except op-supernodes, which by default select a new P2P port on each start. A
+    /// static peer that disappears is an incident until the operator removes it.
     /// </summary>
-    public static IReadOnlyList<string> PeersOf(InitChain chain, IReadOnlyList<ProbedNode> nodes) =>
+    public static IReadOnlyList<string> PeersOf(IReadOnlyList<ProbedNode> nodes) =>
+        [.. nodes.Where(static n => !n.IsSupernode).Select(static n => n.Peer).OfType<string>().DistinctBy(IdOf)];
+
+    /// <summary>
+    /// Returns peers to suggest, because only the operator knows whether their addresses are permanent. Public peers are found by
+    /// discovery, so they are included only for an unknown network, which has no discovery.
+    /// </summary>
+    public static IReadOnlyList<string> FindOtherPeers(InitChain chain, IReadOnlyList<ProbedNode> nodes) =>
     [
         .. nodes.Select(static n => n.Peer).OfType<string>()
             .Concat(nodes.SelectMany(static n => n.ConnectedPeers).Where(o => chain.Network is null || IsPrivate(o)))
-            .DistinctBy(static a => a[(a.LastIndexOf('/') + 1)..]),
+            .ExceptBy(PeersOf(nodes).Select(IdOf), IdOf),
     ];
+
+    private static string IdOf(string peer) => peer[(peer.LastIndexOf('/') + 1)..];
 
     private static JsonObject P2p(IReadOnlyList<InitChain> chains, int port, List<string> summary)
     {
@@ -155,6 +176,7 @@ internal static class InitConfigBuilder
         {
             json["source"] = chain.Sources.Count == 1 ? source.Url.OriginalString
                 : new JsonArray([.. chain.Sources.Select(static s => JsonValue.Create(s.Url.OriginalString))]);
+            if (chain.SourceKind is { } kind) json["sourceKind"] = kind;
             string trusted = chain.Sources.Count == 1 ? source.DisplayUrl
                 : $"the majority of {string.Join(", ", chain.Sources.Select(static s => s.DisplayUrl))}";
             summary.Add($"follows {chain.Name}, and trusts {trusted} for safe and finalized heads");
@@ -180,7 +202,9 @@ internal static class InitConfigBuilder
         if (peers.Length > 0)
         {
             json["peers"] = new JsonArray([.. peers.Select(static p => JsonValue.Create(p))]);
-            summary.Add($"connects to {Count(peers.Length, "peer")} of your network"
+            int gossip = peers.Count(SetupAdvice.IsGossipPeer);
+            string devp2p = gossip == peers.Length ? "" : $" and {Count(peers.Length - gossip, "devp2p peer")}";
+            summary.Add($"connects to {Count(gossip, "gossip peer")}{devp2p} of your network"
                 + (chain.Network is null ? "" : ", and to discovered peers"));
         }
 
@@ -210,12 +234,18 @@ internal static class InitConfigBuilder
         return found;
     }
 
-    /// <summary>Returns a client's regular JSON-RPC endpoint, if it can be identified unambiguously.</summary>
-    private static ProbedNode? FindRpc(ProbedNode node, ProbedNode[] nodes)
+    /// <summary>
+    /// Sets a client's <c>rpc</c> if nothing suggests a second client on its host. An op-node has a client of its own, and two
+    /// clients at the tip cannot be distinguished.
+    /// </summary>
+    private static void AddRpc(JsonObject json, ProbedNode node, InitChain chain, ProbedNode[] nodes, List<string> summary)
     {
-        ProbedNode[] here = [.. nodes.Where(n => n.Url.IdnHost == node.Url.IdnHost)];
-        return node.Kind == ProbedNodeKind.Engine && here.Count(static n => n.Kind == ProbedNodeKind.Engine) == 1
-            && here.Where(static n => n.Kind == ProbedNodeKind.Execution).ToArray() is [var only] ? only : null;
+        ProbedNode[] others = [.. nodes.Where(n => n != node && IsOnSameHost(n, node))];
+        if (node.Kind != ProbedNodeKind.Engine || !others.Any(static n => n.Kind == ProbedNodeKind.Execution)) return;
+        if (others is [var only] && !chain.Sources.Contains(only) && (only.Head?.Time - node.Head?.Time)?.Duration() <= ProbeSkew)
+            json["rpc"] = only.Url.OriginalString;
+        else
+            summary.Add($"cannot determine the JSON-RPC URL of '{json["name"]}': set the node's \"rpc\" to monitor that port");
     }
 
     private static bool IsOnSameHost(ProbedNode one, ProbedNode other) => one.Url.IdnHost == other.Url.IdnHost;

@@ -22,6 +22,9 @@ internal sealed record InitAnswers
     /// <summary>The trusted source, or <c>none</c>.</summary>
     public string? Source { get; init; }
 
+    /// <summary>The value of <c>chains[].sourceKind</c> for every chain with a trusted source.</summary>
+    public string? SourceKind { get; init; }
+
     /// <summary>Block signer address for a chain that is not a known network.</summary>
     public string? Signer { get; init; }
 
@@ -87,6 +90,7 @@ internal sealed class InitDialog(InitAnswers answers, NodeProber prober, Func<st
         }
 
         found = await ExpandSupernodesAsync(found, cancellationToken);
+        found = [.. found.Select(n => n.CompareWithSources(found))];
         ProbedNode[] marked = await Task.WhenAll(found.Select(n => MarkDriverlessAsync(n, found, cancellationToken)));
         return await DuplicateNodeDetector.MarkAsync(marked, cancellationToken);
     }
@@ -124,7 +128,7 @@ internal sealed class InitDialog(InitAnswers answers, NodeProber prober, Func<st
     /// <summary>An op-node that was not listed may be catching the client up, so an old head is polled a second time.</summary>
     private async Task<ProbedNode> MarkDriverlessAsync(ProbedNode node, ProbedNode[] all, CancellationToken cancellationToken)
     {
-        if (node is not { Kind: ProbedNodeKind.Engine, Fault: null, Head: { } head }
+        if (node is not { Kind: ProbedNodeKind.Engine, Fault: null, HasOnlyBatchedBlocks: false, Head: { } head }
             || TimeProvider.System.GetUtcNow() - head.Time <= NodeChecks.AgeMax
             || all.Any(n => n.Kind == ProbedNodeKind.OpNode && n.Url.IdnHost == node.Url.IdnHost))
         {
@@ -149,6 +153,7 @@ internal sealed class InitDialog(InitAnswers answers, NodeProber prober, Func<st
             DateTimeOffset recent = TimeProvider.System.GetUtcNow() - LiveHeadAgeMax;
             chains.Add(chain with
             {
+                SourceKind = answers.SourceKind ?? await AskForSourceKindAsync(chain),
                 Signer = signer,
                 L1 = l1,
                 IsLive = chain.Network is not null || group.Any(n => n.Head?.Time >= recent),
@@ -271,6 +276,17 @@ internal sealed class InitDialog(InitAnswers answers, NodeProber prober, Func<st
         }
     }
 
+    /// <summary>Asks whether the sources are op-supernodes, because no call detects one behind a proxy.</summary>
+    private async Task<string?> AskForSourceKindAsync(InitChain chain)
+    {
+        string[] unknown = [.. chain.Sources.Where(static s => !s.IsSupernode).Select(static s => s.DisplayUrl)];
+        if (ask is null || unknown.Length == 0 || !SetupAdvice.MayHaveInterop(chain.Spec)) return null;
+        if (ExistingConfig.ChainSetting(config, chain.Id, "sourceKind") is not null) return null;
+        string subject = unknown is [var only] ? only : $"each of {string.Join(", ", unknown)}";
+        string? answer = await ask($"Is {subject} a proxy for op-supernodes, or a node that follows one? [y/N]");
+        return Prompt.IsYes(answer) ? "supernode" : null;
+    }
+
     /// <summary>Prompts for the L1 endpoint of a known chain, whose built-in signer can be replaced at any time.</summary>
     private async Task<string?> AskForL1Async(InitChain chain)
     {
@@ -283,11 +299,14 @@ internal sealed class InitDialog(InitAnswers answers, NodeProber prober, Func<st
     /// <summary>Prompts for an execution client that OpSync does not drive, if the chain has nodes but no endpoint.</summary>
     private async Task<Uri?> AskForSourceRpcAsync(InitChain chain, ProbedNode[] nodes, CancellationToken cancellationToken)
     {
-        bool hasEndpoint = nodes.Any(static n => n.Kind == ProbedNodeKind.Execution)
+        bool hasEndpoint = nodes.Any(static n => n is { Kind: ProbedNodeKind.Execution, HasOnlyBatchedBlocks: false })
             || ExistingConfig.ChainSetting(config, chain.Id, "endpoints") is not null;
         if (hasEndpoint || !nodes.Any(static n => n.AcceptsPayloads)) return null;
-        string question = $"Current op-nodes do not serve missed blocks of {chain.Name}. Enter the JSON-RPC URL of the trusted "
-            + "source's execution client, usually port 8545 (empty to skip):";
+        string question = chain.Sources.Any(static s => s.HasOnlyBatchedBlocks)
+            ? $"The source has only batched blocks of {chain.Name}. Enter the URL of an RPC provider for newer ones "
+                + "(empty to skip):"
+            : $"Current op-nodes do not serve missed blocks of {chain.Name}. Enter the JSON-RPC URL of the trusted "
+                + "source's execution client, usually port 8545 (empty to skip):";
         return await AskOptionalAsync(question, async answer =>
         {
             ProbedNode found = await prober.ProbeAsync(ReadUrl(answer), [], cancellationToken);

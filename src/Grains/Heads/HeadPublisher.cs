@@ -93,7 +93,7 @@ internal sealed class HeadPublisher(
             SignerReadAt = signers.ReadAt,
             Source = ReportSources(),
             Sources = source.ReportEach(),
-            Dispute = source.DescribeDispute(View.DisputedFrom, isSigned: choice.Signed is not null),
+            Dispute = source.DescribeDispute(chain, View.DisputedFrom, isSigned: choice.Signed is not null),
             MeshPeers = silos.Peers,
             Gossip = silos.BuildReport(),
             Reorganisations = [.. reconciler.Record.Reorgs],

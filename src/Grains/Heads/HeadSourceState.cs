@@ -143,15 +143,19 @@ internal sealed class HeadSourceState(FollowOptions options, SourceQuorum quorum
 
     /// <summary>Describes a divergence among the trusted sources or from the sequencer; null if they agree.</summary>
     /// <param name="isSigned">True if the sequencer is signing the selected chain.</param>
-    public string? DescribeDispute(ulong? disputedFrom, bool isSigned)
+    public string? DescribeDispute(ChainSpec chain, ulong? disputedFrom, bool isSigned)
     {
-        if (disputedFrom is not null)
+        if (disputedFrom is { } height)
         {
             string other = isSigned ? "the sequencer" : "the stored chain";
             string unsafeHead = isSigned ? "follows the sequencer" : "may move to the source's branch after 10 minutes";
+            string cause = MayBeReplacement(chain, height)
+                ? "Interop may have replaced a block: if the source is a proxy for op-supernodes or follows one, set "
+                    + "chains[].sourceKind to \"supernode\". Otherwise it may have"
+                : "The source has probably";
             return string.Create(CultureInfo.InvariantCulture,
                 $"{NameResponding()} and {other} have different blocks at height {disputedFrom:N0}. The unsafe head "
-                + $"{unsafeHead}; safe and finalized do not advance. The source has probably missed a "
+                + $"{unsafeHead}; safe and finalized do not advance. {cause} missed a "
                 + $"hardfork: compare its version with the release notes. If the source is right, set "
                 + $"chains[].follow.onConflict to \"sources\" until the conflict ends; no restart is needed.");
         }
@@ -162,6 +166,10 @@ internal sealed class HeadSourceState(FollowOptions options, SourceQuorum quorum
             $"Trusted sources have different blocks at height {split.Number:N0}: {sides}. The safe and finalized heads do not "
             + $"advance until one side is repaired or removed. A third independent source, or gossip, would break the tie.");
     }
+
+    /// <summary>True if an undetected op-supernode would explain a conflict. No call detects one behind a proxy.</summary>
+    private bool MayBeReplacement(ChainSpec chain, ulong height) => chain.ForkAt(chain.TimestampOf(height)) >= Fork.Lagoon
+        && !ReportEach().Any(static s => s.Kind == SourceKind.Supernode || s.HardforkMismatch is not null);
 
     /// <summary>Describes why the finalized head is held; null if it is not.</summary>
     public string? DescribeHold(FinalityHold? hold) => hold is not { } held ? null

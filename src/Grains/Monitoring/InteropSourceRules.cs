@@ -25,7 +25,8 @@ internal static class InteropSourceRules
         yield return new HealthFinding(Conditions.SourceNotSupernode, string.Create(
             CultureInfo.InvariantCulture,
             $"From {activation:yyyy-MM-dd}, interop requires an op-supernode as the chain's trusted source. These sources are "
-                + $"not op-supernodes: {string.Join(", ", hosts)}."))
+                + $"not op-supernodes: {string.Join(", ", hosts)}. Without one, finality is 3 hours late. If they are proxies "
+                + $"for op-supernodes, set chains[].sourceKind to \"supernode\"."))
         {
             ChainId = snapshot.Spec.ChainId,
             GracePeriod = TimeSpan.Zero,

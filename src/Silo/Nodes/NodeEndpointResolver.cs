@@ -21,7 +21,7 @@ internal sealed class NodeEndpointResolver
             if (all.Length == 0) return null;
             IPAddress first = all.MinBy(static a => a.ToString(), StringComparer.Ordinal)!;   // some servers change the order
             return _known[url] = new ResolvedNodeEndpoint(
-                (IPAddress.IsLoopback(first) ? IPAddress.Loopback : first).ToString(), url.Port);
+                (first.Equals(IPAddress.IPv6Loopback) ? IPAddress.Loopback : first).ToString(), url.Port);
         }
         catch (SocketException)
         {

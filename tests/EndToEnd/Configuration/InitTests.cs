@@ -45,7 +45,7 @@ public sealed class InitTests : IDisposable
             [("op-node", opNode.Url.ToString()), ("geth", engine.Url.ToString())],
             written["nodes"]!.AsArray().Select(static n => ((string)n!["name"]!, (string)(n["opNode"] ?? n["engine"])!)));
         Assert.Equal("jwt.hex", (string)written["nodes"]![1]!["jwtSecret"]!);
-        Assert.Equal(client.Url.ToString(), (string)written["nodes"]![1]!["rpc"]!);
+        Assert.Null(written["nodes"]![1]!["rpc"]);   // the RPC URL is that of the source's client
         Opsync.Result check = await Opsync.RunAsync("config", "check", "--config", Config);
         Assert.Contains("chain 901", check.ExpectExit(0).Output, StringComparison.Ordinal);
     }
@@ -159,7 +159,7 @@ public sealed class InitTests : IDisposable
         string secret = await SecretAsync(engine), other = _temp["other.hex"];
         await File.WriteAllTextAsync(other, new string('1', 64), Token);
         const string signer = "0x57cacbb0d30b01eb2462e5dc940c161aff3230d3";
-        Queue<string> said = new([_temp["nowhere"], other, secret, "7", signer, "", ""]);
+        Queue<string> said = new([_temp["nowhere"], other, secret, "7", signer, "n", "", ""]);
         List<string> questions = [];
         InitAnswers answers = new() { Urls = [first.Url.ToString(), second.Url.ToString(), engine.Url.ToString()] };
 
@@ -241,8 +241,9 @@ public sealed class InitTests : IDisposable
             ConnectedPeers = [publicPeer],
         };
 
-        Assert.Equal([self], InitConfigBuilder.PeersOf(chain, [node]));
-        Assert.Equal([self, publicPeer], InitConfigBuilder.PeersOf(chain with { Network = null }, [node]));
+        Assert.Equal([self], InitConfigBuilder.PeersOf([node]));
+        Assert.Empty(InitConfigBuilder.FindOtherPeers(chain, [node]));
+        Assert.Equal([publicPeer], InitConfigBuilder.FindOtherPeers(chain with { Network = null }, [node]));
         string json = InitConfigBuilder.Build(
             [chain with { Sources = [node] }], [node], new HashSet<string> { self }, null, _temp.Path).Json;
         JsonNode written = JsonNode.Parse(json)!["chains"]![0]!;

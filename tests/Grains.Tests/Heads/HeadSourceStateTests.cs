@@ -46,6 +46,21 @@ public sealed class HeadSourceStateTests
         Assert.Equal(hasInterop ? null : Block(2).Id, Vote(signed: Block(2)));
     }
 
+    [Theory]
+    [InlineData(SourceKind.OpNode, true, true)]
+    [InlineData(SourceKind.OpNode, false, false)]
+    [InlineData(SourceKind.Supernode, true, false)]
+    public void Conflict_names_sourceKind_if_an_undetected_supernode_may_have_replaced_the_block(
+        SourceKind kind, bool isAfterLagoon, bool expected)
+    {
+        HeadSourceState sources = Create(First);
+        sources.Apply(Update(First, 1) with { Kind = kind });
+
+        string text = sources.DescribeDispute(Chain, Chain.ExpectedNumberAt(isAfterLagoon ? Lagoon + 60 : Lagoon - 60), true)!;
+
+        Assert.Equal(expected, text.Contains("chains[].sourceKind", StringComparison.Ordinal));
+    }
+
     [Fact]
     public void Op_node_that_responds_before_the_supernode_does_not_vote_on_an_interop_chain()
     {
