@@ -1,6 +1,5 @@
 using System.Net;
 using OpSync.Contracts.Nodes;
-using OpSync.Gateway.Endpoints;
 using OpSync.Gateway.Tests.Kit;
 using Xunit;
 
@@ -19,6 +18,9 @@ public sealed class NodeHealthTests
         await ExpectAsync("engine-1/health?maxLag=2.5&maxBehind=2", HttpStatusCode.OK);
         await ExpectAsync("engine-1/health?maxLag=2.4", HttpStatusCode.ServiceUnavailable);
         await ExpectAsync("engine-1/health?maxBehind=1", HttpStatusCode.ServiceUnavailable);
+        await ExpectAsync("engine-1/health?maxLag=2.4&failOpen=true", HttpStatusCode.OK);
+        await ExpectAsync("engine-1/health?failOpen=maybe", HttpStatusCode.BadRequest);
+        await ExpectAsync("engine-1/health?format=xml", HttpStatusCode.BadRequest);
         await ExpectAsync("node-2/health", HttpStatusCode.ServiceUnavailable, "The node is in a rolling restart.\n");
         await ExpectAsync("engine-1/alive", HttpStatusCode.OK, "The client needs no restart.\n");
         await ExpectAsync(
@@ -76,6 +78,6 @@ public sealed class NodeHealthTests
             LagSeconds = age,
             LateSeconds = late,
         };
-        Assert.Equal(isFresh, NodeHealthEndpoint.Evaluate(node, lagMax, behindMax).IsFresh);
+        Assert.Equal(isFresh, ServingPolicy.Evaluate(node.ToObservation(), new ServingLimits(lagMax, (ulong?)behindMax)).Passes);
     }
 }

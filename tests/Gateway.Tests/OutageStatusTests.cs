@@ -83,7 +83,8 @@ public sealed class OutageStatusTests
             _pairNodes = [Live];
             await ExpectAsync(gateway, Health, HttpStatusCode.OK, "Only the other instance");
             _pairNodes = remote;
-            await ExpectAsync(gateway, Health, HttpStatusCode.ServiceUnavailable, "The node is unreachable.");
+            string reason = remote is [{ State: NodeState.AtTip }] ? "11 s old" : "The node is unreachable.";
+            await ExpectAsync(gateway, Health, HttpStatusCode.ServiceUnavailable, reason);
         }
     }
 

@@ -40,6 +40,8 @@ public sealed partial class RecordedAnswersTests
         "POST /v1/nodes/node-2/pause?why=disks", "POST /v1/fleet/pause?seconds=60&why=disks", "POST /v1/fleet/resume",
         "GET /v1/fleet/turn", "POST /v1/fleet/turn {\"command\":\"c\"}", "POST /v1/fleet/turn {\"command\":\"c\",\"atOnce\":0}",
         "POST /v1/fleet/turn/step {\"command\":\"c\",\"scripts\":{\"a\":null,\"b\":0}}",
+        "POST /v1/nodes/node-2/drain", "POST /v1/nodes/node-2/undrain", "POST /v1/nodes/missing/drain",
+        "GET /v1/nodes/engine-1/health?format=json", "GET /v1/nodes/node-2/health?format=json",
         "GET /v1/incidents", $"GET {Chain}/history",
         "GET /healthz", "GET /readyz", "GET /readyz/reads", $"GET {Chain}x",
     ];

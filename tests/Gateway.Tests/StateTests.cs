@@ -62,8 +62,9 @@ public sealed class StateTests
             return Task.FromResult(states);
         });
         ShiftedTime time = new(new FrozenTime());
+        IGrainFactory grains = StubProxy.Of<IGrainFactory>((_, _) => grain);
         GrainReportReader reports = new(
-            StubProxy.Of<IGrainFactory>((_, _) => grain), new Outages(time), time, NullLogger<GrainReportReader>.Instance);
+            grains, new NodeStatusCache(grains, time), new Outages(time), time, NullLogger<GrainReportReader>.Instance);
         StateReportCache views = new(reports, time);
         for (int second = 0; second < 20; second++)
         {

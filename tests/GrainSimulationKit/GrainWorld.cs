@@ -250,6 +250,7 @@ public sealed class GrainWorld
         silo.Add(new SecretBox([]));
         IPairLink pair = Plan.Pair ?? StubProxy.Of<IPairLink>(static (_, _) => null);
         silo.Add(pair);
+        silo.Add(StubProxy.Of<IProcessRestartDetector>(static (_, _) => Task.CompletedTask));
         silo.Add(new NodeServices(
             nodes, new SyncTargetWatcher(silo.Grains, nodes, Time), new OpNodeDirectory(), new SingleSiloPlacement(), chains,
             pair, silo.Grains, Time));

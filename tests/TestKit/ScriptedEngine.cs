@@ -23,7 +23,7 @@ public sealed class ScriptedEngine : IAsyncDisposable
     private readonly ClientBlocks _blocks;
     private Task _serving;
     private int _indexed;
-    private readonly Lock _lock = new();
+    private readonly Lock _lock;
     private readonly CancellationTokenSource _end = new();
 
     /// <summary>Starts the server.</summary>
@@ -33,10 +33,17 @@ public sealed class ScriptedEngine : IAsyncDisposable
     /// <param name="endPoint">The listen address; defaults to a free port.</param>
     public ScriptedEngine(
         ChainSpec chain, ulong? chainId = null, ClientKind kind = ClientKind.Geth, IPEndPoint? endPoint = null)
+        : this(chain, chainId, new ClientModel(chain.Genesis, kind), new ClientBlocks(chain), new Lock(), endPoint)
+    {
+    }
+
+    private ScriptedEngine(
+        ChainSpec chain, ulong? chainId, ClientModel model, ClientBlocks blocks, Lock gate, IPEndPoint? endPoint)
     {
         (_chain, _chainId) = (chain, chainId ?? chain.ChainId);
-        _blocks = new ClientBlocks(chain);
-        Model = new ClientModel(chain.Genesis, kind);
+        _blocks = blocks;
+        _lock = gate;
+        Model = model;
         Url = new Uri($"http://{endPoint ?? new IPEndPoint(IPAddress.Loopback, FreePort.Find())}/");
         _listener = new HttpListener { Prefixes = { Url.ToString() } };
         _listener.Start();
@@ -97,6 +104,9 @@ public sealed class ScriptedEngine : IAsyncDisposable
             lock (_lock) return Model.Head.Number;
         }
     }
+
+    /// <summary>Starts this client's regular RPC port. The caller disposes it.</summary>
+    public ScriptedEngine OpenRpcPort() => new(_chain, _chainId, Model, _blocks, _lock, endPoint: null) { IsOrdinary = true };
 
     /// <summary>Runs an action on the model while no request is being processed.</summary>
     public void Do(Action<ClientModel> act)
@@ -208,6 +218,8 @@ public sealed class ScriptedEngine : IAsyncDisposable
             "eth_syncing" => Result(Syncing()),
             "engine_getClientVersionV1" => Name(parameters[0].GetProperty("code").GetString()!),
             "eth_getBlockByNumber" or "eth_getBlockByHash" => Block(parameters[0].GetString()!, parameters[1].GetBoolean()),
+            "eth_getTransactionByBlockHashAndIndex" when IsOrdinary =>
+                Transaction(parameters[0].GetString()!, Convert.ToInt32(parameters[1].GetString(), 16)),
             "eth_getBlockReceipts" => Receipts(parameters[0].GetString()!),
             "engine_forkchoiceUpdatedV3" => Choose(parameters[0]),
             _ when method.StartsWith("engine_newPayloadV", StringComparison.Ordinal) => Take(method, parameters),
@@ -246,6 +258,13 @@ public sealed class ScriptedEngine : IAsyncDisposable
 
         if (block is { } found) return Result(_blocks.WriteBlock(found, Model.Find(found.Hash)?.Parent ?? default, isFull));
         return IsNethermind || !isTag ? Result("null") : Error(-32000, $"{which} block not found");
+    }
+
+    private string Transaction(string hash, int index)
+    {
+        JsonElement block = JsonElement.Parse(Find(hash) is { } id ? _blocks.WriteBlock(id, default, isFull: true) : "null");
+        return Result(
+            block.Member("transactions").Items().Select(static t => t.GetRawText()).ElementAtOrDefault(index) ?? "null");
     }
 
     private string Receipts(string which) => Result(Find(which) is { } block ? _blocks.WriteReceipts(block) : "null");

@@ -30,7 +30,7 @@ internal static class NodeColumns
         IReadOnlyList<NodeReport> nodes, Func<NodeReport, Incident?> problemOf, RollingRestartReport? rollout = null) =>
     [
         new("node", static n => n.Name),
-        new("state", n => RestartStageOf(n, rollout) ?? StateOf(n))
+        new("state", n => RestartStageOf(n, rollout) ?? OutOfServiceOf(n) ?? StateOf(n))
         {
             Tone = n => AnsiColors.ToneOf(problemOf(n), RestartStageOf(n, rollout) is null ? ToneOf(n) : Tone.Busy),
         },
@@ -82,8 +82,19 @@ internal static class NodeColumns
         };
     }
 
+    /// <summary>Returns why a node fails its health check, if its state and lag do not show that; otherwise null.</summary>
+    private static string? OutOfServiceOf(NodeReport node) => node.Serving switch
+    {
+        ServingStatus.Drained => $"drained, {StateOf(node)}",
+        ServingStatus.RpcClosed => "RPC closed",
+        ServingStatus.ExcludedBranch when node.State != NodeState.Stopped => "diverged",
+        _ => null,
+    };
+
     private static Tone ToneOf(NodeReport node) => node.State switch
     {
+        _ when node.Serving is ServingStatus.RpcClosed or ServingStatus.ExcludedBranch => Tone.Bad,
+        NodeState.AtTip or NodeState.Standby when node.Serving == ServingStatus.Drained => Tone.Plain,
         NodeState.AtTip or NodeState.Standby => Tone.Good,
         NodeState.Syncing or NodeState.Waiting or NodeState.Ahead => Tone.Busy,
         NodeState.Starting or NodeState.Paused => Tone.Plain,

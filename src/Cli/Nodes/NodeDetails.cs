@@ -17,6 +17,7 @@ internal static class NodeDetails
         PrintField("node", node.Name);
         PrintField("state", NodeColumns.StateOf(node));
         PrintField("note", node.Note);
+        PrintField("serving", node.Serving is { } status ? Describe(ServingPolicy.Verdict(status)) : null);
         PrintField("driver", NodeColumns.DriverOf(node));
         PrintProgress(node);
         PrintField("chain", $"{node.ChainId}");
@@ -35,6 +36,13 @@ internal static class NodeDetails
             PrintField("incidents", $"unavailable: {e.Message}");
         }
     }
+
+    private static string Describe(ServingVerdict verdict) => verdict switch
+    {
+        { Status: ServingStatus.Unknown } => "unknown",
+        { Passes: true } => "yes",
+        _ => $"no. {verdict.Reason}",
+    };
 
     private static void PrintProgress(NodeReport node)
     {

@@ -26,6 +26,8 @@ internal static class NodesCommand
             Show(remote, nodes),
             Pause(remote, nodes),
             Resume(remote, nodes),
+            Drain(remote, nodes),
+            nodes.One("undrain", "Return a drained node to the load balancers.", HttpMethod.Post, "/undrain"),
             RollingRestartCommand.Create(remote, nodes.Names()));
     }
 
@@ -58,6 +60,21 @@ internal static class NodesCommand
                 if (!parsed.GetValue<bool>("--all")) throw new UsageException("--fleet-only requires --all.");
                 return "?fleetOnly=true";
             });
+    }
+
+    private static Command Drain(RemoteOptions remote, RemoteCommands<NodeReport> nodes)
+    {
+        Argument<string> id = nodes.Id();
+        Command command = new("drain", "Take a node out of the load balancers. It still receives blocks.") { id };
+        return command.WithRemoteAction(remote, async (parsed, client, isJson, cancellationToken) =>
+        {
+            string path = $"/{Uri.EscapeDataString(parsed.GetValue(id)!)}/drain";
+            IReadOnlyList<NodeReport> fleet = await AllAsync(client, cancellationToken);
+            NodeReport node = await nodes.SendAsync(client, HttpMethod.Post, path, null, isJson, cancellationToken);
+            if (fleet.Any(n => n.ChainId == node.ChainId && n.Name != node.Name && n.Serving == ServingStatus.Serving)) return;
+            await Console.Error.WriteLineAsync(Terminal.Clean(
+                $"Warning: no other node of chain {node.ChainId} is serving. To undo, run 'opsync nodes undrain {node.Name}'."));
+        });
     }
 
     /// <summary>Creates a command that acts on one node or on all nodes.</summary>

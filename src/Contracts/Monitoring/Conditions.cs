@@ -34,6 +34,22 @@ public static class Conditions
         "nodeUnknown", Critical, "The status of a node is unavailable.",
         "Check OpSync's log, and the database or data directory."));
 
+    public static readonly Condition NodeRpcClosed = Add(new(
+        "nodeRpcClosed", Critical, "A client's RPC port refuses connections, although its Engine API responds.",
+        "Check the client's HTTP flags. If the port has moved, correct nodes[].rpc."));
+
+    public static readonly Condition NodeDiverged = Add(new(
+        "nodeDiverged", Critical, "A node follows a non-canonical branch.",
+        "Restart the client's op-node, or stop it so that OpSync reorgs the client."));
+
+    public static readonly Condition NodeRpcMismatch = Add(new(
+        "nodeRpcMismatch", Warning, "A node's rpc URL and its Engine API reported different heads.",
+        "Set nodes[].rpc to this client's own port. If the URL is correct, remove the setting and add it again."));
+
+    public static readonly Condition NodeDrained = Add(new(
+        "nodeDrained", Notice, "A node is drained and fails its health check.",
+        "Return the node to service with 'opsync nodes undrain NAME'."));
+
     public static readonly Condition NodeBehind = Add(new(
         "nodeBehind", Warning, "A node is behind the tip and is not catching up.",
         "Run 'opsync nodes list' to see what the node is waiting for, and check the node's log.")

@@ -4,9 +4,9 @@ using Orleans.Concurrency;
 namespace OpSync.Contracts.Nodes;
 
 /// <summary>
-/// Fleet-wide operations: rolling restarts and the fleet-wide pause. A singleton, accessed through <see cref="FleetGrainKey"/>.
+/// Fleet-wide operations: rolling restarts, drains and the fleet-wide pause. A singleton: see <see cref="FleetGrainKey"/>.
 /// </summary>
-[Alias("opsync.ITurnGrain"), Version(2)]
+[Alias("opsync.ITurnGrain"), Version(3)]
 public interface IFleetGrain : IGrainWithIntegerKey
 {
     /// <summary>Starts a rolling restart, or resumes an interrupted one. Persisted before it returns.</summary>
@@ -45,6 +45,10 @@ public interface IFleetGrain : IGrainWithIntegerKey
     /// <summary>Ends the fleet-wide pause. Individually paused nodes stay paused.</summary>
     [Alias("resume")]
     Task ResumeAll();
+
+    /// <summary>Drains a node, so that it fails its health check, or ends the drain. Persisted before it returns.</summary>
+    [Alias("drain")]
+    Task<RollingRestartReport> SetDrained(string node, bool isDrained);
 }
 
 /// <summary>Builds the reference to the fleet grain.</summary>

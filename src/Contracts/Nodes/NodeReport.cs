@@ -10,9 +10,6 @@ namespace OpSync.Contracts.Nodes;
 [GenerateSerializer, Immutable, Alias("opsync.node-report")]
 public sealed record NodeReport
 {
-    /// <summary>The highest <see cref="LateSeconds"/> at which a node passes the default load balancer health check.</summary>
-    public const double HealthyLateSecondsMax = 30;
-
     /// <summary>Node name.</summary>
     [Id(0)] public required string Name { get; init; }
 
@@ -165,7 +162,32 @@ public sealed record NodeReport
 
     /// <summary>The node's configured driver, <c>opsync</c> or <c>op-supernode</c>; null for any.</summary>
     [Id(43), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] public string? Driver { get; init; }
+
+    /// <summary>Result of the health check with its default limits, as this instance observes it; or null.</summary>
+    [AllowedValues(
+        null, "unknown", "serving", "behind", "noHead", "unreachable", "rpcClosed", "excludedBranch", "drained", "restarting")]
+    [Id(44), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull), JsonConverter(typeof(EnumText<ServingStatus>))]
+    public ServingStatus? Serving { get; init; }
+
+    /// <summary>Status of an execution client's regular JSON-RPC port; omitted if it is unknown.</summary>
+    [AllowedValues("responding", "closed", "mismatch")]
+    [Id(45), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault), JsonConverter(typeof(EnumText<RpcPortStatus>))]
+    public RpcPortStatus RpcPort { get; init; }
+
+    /// <summary>True if the node rejects OpSync's credentials.</summary>
+    [Id(46), JsonIgnore] public bool IsUnauthorized { get; init; }
+
+    /// <summary>The head that the RPC port reports during that time; or null.</summary>
+    [Id(47), JsonIgnore] public RpcHeadReport? RpcHead { get; init; }
+
+    /// <summary>True if the node's head is on a non-canonical branch.</summary>
+    [Id(48), JsonIgnore] public bool IsOnExcludedBranch { get; init; }
 }
+
+/// <summary>The head of a client's RPC port, with its ages as in <see cref="NodeReport"/>.</summary>
+[GenerateSerializer, Immutable, Alias("opsync.rpc-head-report")]
+public sealed record RpcHeadReport(
+    [property: Id(0)] BlockId Block, [property: Id(1)] double? LagSeconds, [property: Id(2)] double? LateSeconds);
 
 /// <summary>A failover: the client's own driver stopped, and OpSync took over.</summary>
 [GenerateSerializer, Immutable, Alias("opsync.failover-report")]

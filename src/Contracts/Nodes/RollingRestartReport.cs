@@ -45,6 +45,15 @@ public sealed record RollingRestartReport
         init => Elsewhere = new RemoteRestarts { Out = value ?? [] };
     }
 
+    /// <summary>Nodes that an operator has drained; null from older silos.</summary>
+    [Id(9), JsonIgnore] public string[]? Drained { get; init; }
+
+    /// <summary>A node's name for each of its planned restarts in the last 10 minutes; null from older silos.</summary>
+    [Id(10), JsonIgnore] public string[]? PlannedRestarts { get; init; }
+
+    /// <summary>True if an operator has drained a node.</summary>
+    public bool IsDrained(string node) => Drained?.Contains(node) == true;
+
     /// <summary>True while a node is being restarted deliberately, by this instance or the other one.</summary>
     public bool Restarts(string node) =>
         (IsHeld && Nodes.Any(n => n.IsOut && n.Name == node)) || Elsewhere?.Out.Contains(node) == true;

@@ -41,6 +41,10 @@ internal static class NodeEndpoints
             .WithName("pauseNode").WithSummary("Stops sending blocks to a node, until it is resumed or for some seconds.");
         group.MapPost("/{node}/resume", ResumeAsync).RequireAuthorization(Policies.Admin).Produces<NodeReport>().WithProblems(404)
             .WithName("resumeNode").WithSummary("Resumes a node. A block that it rejected is sent once more.");
+        group.MapPost("/{node}/drain", DrainAsync).RequireAuthorization(Policies.Admin).Produces<NodeReport>().WithProblems(404)
+            .WithName("drainNode").WithSummary("Fails a node's health check until it is undrained. It still receives blocks.");
+        group.MapPost("/{node}/undrain", UndrainAsync).RequireAuthorization(Policies.Admin).Produces<NodeReport>()
+            .WithProblems(404).WithName("undrainNode").WithSummary("Returns a drained node to the load balancers.");
     }
 
     private static async Task<IResult> ListAsync(
@@ -52,8 +56,8 @@ internal static class NodeEndpoints
                 n.Name, NodeGrainKey.IsValidName, cursor, limit, static n => Task.FromResult<NodeReport?>(n));
     }
 
-    private static async Task<IResult> ShowAsync(string node, IGrainFactory grains) =>
-        ToResult(node, await FindAsync(node, grains));
+    private static async Task<IResult> ShowAsync(string node, IGrainFactory grains, GrainReportReader reports) =>
+        await ToResultAsync(node, await FindAsync(node, grains), reports);
 
     private static async Task<IResult> ShowSettingsAsync(string node, IGrainFactory grains)
     {
@@ -189,23 +193,43 @@ internal static class NodeEndpoints
     }
 
     private static async Task<IResult> PauseAsync(
-        string node, [Range(1, FleetEndpoints.PauseMax)] int? seconds, string? why, IGrainFactory grains, TimeProvider time)
+        string node, [Range(1, FleetEndpoints.PauseMax)] int? seconds, string? why, IGrainFactory grains, TimeProvider time,
+        GrainReportReader reports)
     {
         if (FleetEndpoints.Check(seconds, why) is { } error) return error;
         if (await FindAsync(node, grains) is null) return NoNode(node);
-        return ToResult(node, seconds is not { } length ? await grains.GetNode(node).Pause(true)
-            : await grains.GetNode(node).PauseUntil(time.GetUtcNow().AddSeconds(length), PlainText.Clean(why ?? "")));
+        NodeReport? paused = seconds is not { } length ? await grains.GetNode(node).Pause(true)
+            : await grains.GetNode(node).PauseUntil(time.GetUtcNow().AddSeconds(length), PlainText.Clean(why ?? ""));
+        return await ToResultAsync(node, paused, reports);
     }
 
-    private static async Task<IResult> ResumeAsync(string node, IGrainFactory grains) =>
-        ToResult(node, await FindAsync(node, grains) is null ? null : await grains.GetNode(node).Pause(false));
+    private static async Task<IResult> ResumeAsync(string node, IGrainFactory grains, GrainReportReader reports)
+    {
+        if (await FindAsync(node, grains) is null) return NoNode(node);
+        return await ToResultAsync(node, await grains.GetNode(node).Pause(false), reports);
+    }
+
+    private static Task<IResult> DrainAsync(string node, IGrainFactory grains, NodeStatusCache statusCache) =>
+        SetDrainedAsync(node, isDrained: true, grains, statusCache);
+
+    private static Task<IResult> UndrainAsync(string node, IGrainFactory grains, NodeStatusCache statusCache) =>
+        SetDrainedAsync(node, isDrained: false, grains, statusCache);
+
+    private static async Task<IResult> SetDrainedAsync(
+        string node, bool isDrained, IGrainFactory grains, NodeStatusCache statusCache)
+    {
+        if (await FindAsync(node, grains) is not { } report) return NoNode(node);
+        RollingRestartReport fleet = await grains.GetFleet().SetDrained(node, isDrained);
+        statusCache.InvalidateFleet();
+        return TypedResults.Ok(report with { Serving = NodeServing.Evaluate(node, report, fleet).Status });
+    }
 
     /// <summary>Queries only registered names, to avoid activating grains for arbitrary input.</summary>
     private static async Task<NodeReport?> FindAsync(string name, IGrainFactory grains) =>
         (await grains.GetNodeRegistry().List()).Contains(name) ? await grains.GetNode(name).GetReport() : null;
 
-    private static IResult ToResult(string name, NodeReport? node) =>
-        node is null ? NoNode(name) : TypedResults.Ok(node);
+    private static async Task<IResult> ToResultAsync(string name, NodeReport? node, GrainReportReader reports) =>
+        node is null ? NoNode(name) : TypedResults.Ok(await reports.WithServingAsync(node));
 
     public static IResult NoNode(string name) =>
         Problem.NotFound("no-such-node", $"Node '{CallerText.Short(name)}' not found.");

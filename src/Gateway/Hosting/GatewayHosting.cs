@@ -80,6 +80,7 @@ public static class GatewayHosting
         services.AddSingleton<GatewayClock>();
         services.AddSingleton<HealthProbes>();
         services.AddSingleton<NodeStatusCache>();
+        services.AddSingleton<NodeHealthChecker>();
         services.AddSingleton<IdempotencyCache>();
         services.AddSingleton<LiveSource>();
         services.AddSingleton<LiveFeeds>();

@@ -13,7 +13,8 @@ namespace OpSync.Gateway.Views;
 /// does not hide the others.
 /// </summary>
 /// <remarks>A timeout fails a list of peers or ranges, because many timeouts in sequence would take too long.</remarks>
-internal sealed class GrainReportReader(IGrainFactory grains, Outages outages, TimeProvider time, ILogger<GrainReportReader> log)
+internal sealed class GrainReportReader(
+    IGrainFactory grains, NodeStatusCache statusCache, Outages outages, TimeProvider time, ILogger<GrainReportReader> log)
 {
     private const string Problem = "Status is unavailable. See the gateway log for the cause.";
     private const int LoggedMax = 1_024;
@@ -51,9 +52,10 @@ internal sealed class GrainReportReader(IGrainFactory grains, Outages outages, T
     public async Task<IReadOnlyList<NodeReport>> OfNodesAsync(ulong? chainId)
     {
         outages.ThrowIfNoSiloResponds();
+        Task<RollingRestartReport?> fleet = FindFleetAsync();
         string[] names = (await _nodeNames.ReadAsync(() => grains.GetNodeRegistry().List())).Value;
         foreach (string removed in _nodes.Keys.Except(names)) _nodes.TryRemove(removed, out _);
-        NodeReport?[] all = await Task.WhenAll(names.Select(OfNodeAsync));   // null for a node that was just removed
+        NodeReport?[] all = await Task.WhenAll(names.Select(n => OfNodeAsync(n, fleet)));   // null if it was just removed
         return [.. all.OfType<NodeReport>().Where(n => chainId is null || n.ChainId == chainId)];
     }
 
@@ -61,8 +63,16 @@ internal sealed class GrainReportReader(IGrainFactory grains, Outages outages, T
     public Task<StateReport[]> OfStatesAsync(ulong chainId) =>
         QueryAsync($"states of chain {chainId}", () => grains.GetStateSync(chainId).List(), static () => [], chainId: chainId);
 
-    private Task<NodeReport?> OfNodeAsync(string name) =>
-        QueryAsync($"node {name}", () => ReadNodeAsync(name), () => new NodeReport
+    /// <summary>Adds the serving status to a current report.</summary>
+    public async Task<NodeReport> WithServingAsync(NodeReport node) => WithServing(node, node, await FindFleetAsync());
+
+    private static NodeReport WithServing(NodeReport shown, NodeReport? current, RollingRestartReport? fleet) =>
+        shown with { Serving = NodeServing.Evaluate(shown.Name, current, fleet).Status };
+
+    private Task<RollingRestartReport?> FindFleetAsync() => QueryAsync("fleet", statusCache.FindFleetAsync, static () => null);
+
+    private Task<NodeReport?> OfNodeAsync(string name, Task<RollingRestartReport?> fleet) =>
+        QueryAsync($"node {name}", () => ReadNodeAsync(name, fleet), () => new NodeReport
         {
             Name = name,
             ChainId = 0,
@@ -71,13 +81,16 @@ internal sealed class GrainReportReader(IGrainFactory grains, Outages outages, T
         }, node: name, catchesTimeout: true);
 
     /// <summary>A node whose grain does not respond keeps its last known head, but is not shown as current.</summary>
-    private async Task<NodeReport?> ReadNodeAsync(string name)
+    private async Task<NodeReport?> ReadNodeAsync(string name, Task<RollingRestartReport?> fleet)
     {
         LastKnown<NodeReport?> known = _nodes.GetOrAdd(name, _ => LastKnown.ForStatus<NodeReport?>(time, outages));
         (NodeReport? report, TimeSpan? staleFor) = await known.ReadAsync(() => grains.GetNode(name).GetReport());
-        if (report is null || staleFor is not { } age) return report;
-        return report with
+        if (report is null) return null;
+        if (staleFor is not { } age) return WithServing(report, report, await fleet);
+        NodeReport? polled = (await statusCache.PollAsync(name))?.Value;
+        return WithServing(report, polled, await fleet) with
         {
+            RpcPort = polled?.RpcPort ?? RpcPortStatus.Unknown,
             State = NodeState.Starting,
             Text = "Status is unavailable, because the node's silo is not responding. The head is the last known one.",
             Since = time.GetUtcNow() - age,

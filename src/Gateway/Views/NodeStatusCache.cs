@@ -5,8 +5,8 @@ using OpSync.Gateway.Problems;
 namespace OpSync.Gateway.Views;
 
 /// <summary>
-/// Caches node status for frequent health checks. While a silo is unresponsive or a node's grain moves, serves the last known
-/// status, so that a fault of OpSync does not make healthy nodes appear to be down.
+/// Caches node status for frequent health checks. While a silo is unresponsive or a node's grain moves, another silo polls
+/// the node. If none can, the last known status is served briefly, and is then unknown.
 /// </summary>
 internal sealed class NodeStatusCache(IGrainFactory grains, TimeProvider time)
 {
@@ -16,23 +16,41 @@ internal sealed class NodeStatusCache(IGrainFactory grains, TimeProvider time)
     /// <summary>Maximum age of the other instance's reports. That instance may have failed too.</summary>
     private static readonly TimeSpan PairReportAgeMax = TimeSpan.FromSeconds(5);
 
+    /// <summary>Maximum age of a last known report.</summary>
+    private static readonly TimeSpan ReportAgeMax = TimeSpan.FromSeconds(15);
+
+    /// <summary>A rolling restart that gets no heartbeat for this long returns its nodes to service.</summary>
+    private static readonly TimeSpan RollingRestartAgeMax = TimeSpan.FromMinutes(1);
+
+    private static readonly TimeSpan PollTimeout = TimeSpan.FromMilliseconds(400);
+
+    private const int ReaderKeys = 17;
+
     private readonly Entry<string[]> _names = new(time);
-    private readonly Entry<RollingRestartReport> _rollingRestart = new(time);
+    private readonly Entry<RollingRestartReport> _fleet = new(time);
     private readonly Entry<NodeReport[]?> _pairNodes = new(time);
     private readonly ConcurrentDictionary<string, NodeEntry> _nodes = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, Entry<NodeReport?>> _polls = new(StringComparer.Ordinal);
+    private long _reads;
 
-    /// <summary>True while a node is out of service for a rolling restart. False if the status is unavailable.</summary>
-    public async Task<bool> IsRestartingAsync(string name)
+    /// <summary>Returns the rolling restart and the drains; null if they are unavailable.</summary>
+    public async Task<RollingRestartReport?> FindFleetAsync()
     {
         try
         {
-            return (await _rollingRestart.GetAsync(() => grains.GetFleet().GetReport())).Value.IsOut(name);
+            (RollingRestartReport fleet, TimeSpan? staleFor) = await _fleet.GetAsync(() => grains.GetFleet().GetReport());
+            return staleFor > RollingRestartAgeMax ? new RollingRestartReport { Drained = fleet.Drained } : fleet;
         }
         catch (Exception e) when (UnavailableErrors.Is(e))
         {
-            return false;
+            return null;
         }
     }
+
+    /// <summary>Makes a change to the drains visible to the next request.</summary>
+    public void InvalidateFleet() => _fleet.Invalidate();
+
+    public async Task<string[]> ListNamesAsync() => (await _names.GetAsync(() => grains.GetNodeRegistry().List())).Value;
 
     /// <summary>True if the client's supervisor should restart it. Queries the grain only for a stuck client.</summary>
     public async Task<bool> MustRestartAsync(NodeReport node)
@@ -47,21 +65,40 @@ internal sealed class NodeStatusCache(IGrainFactory grains, TimeProvider time)
         }
     }
 
-    /// <summary>Returns a node's report, which is null if there is no such node. Fails if none was ever received.</summary>
+    /// <summary>Returns a node's report, which is null if there is no such node.</summary>
+    /// <exception cref="TimeoutException">There is no recent report. See also <see cref="UnavailableErrors"/>.</exception>
     public async Task<Reading<NodeReport?>> FindAsync(string name)
     {
-        if (!_nodes.TryGetValue(name, out NodeEntry? entry))
+        Reading<NodeReport?>? own = null;
+        try
         {
-            // Query only registered names, to avoid activating grains for arbitrary input.
-            string[] names = (await _names.GetAsync(() => grains.GetNodeRegistry().List())).Value;
-            if (!names.Contains(name)) return new Reading<NodeReport?>(null);
-            foreach (string removed in _nodes.Keys.Except(names)) _nodes.TryRemove(removed, out _);
-            entry = _nodes.GetOrAdd(name, static (_, clock) => new NodeEntry(clock), time);
+            own = await FindInGrainAsync(name);
+            if (own is { StaleFor: null } current) return current;
+        }
+        catch (Exception e) when (UnavailableErrors.Is(e))
+        {
+            // Another silo may still reach the node.
         }
 
-        Reading<NodeReport?> reading = await entry.GetAsync(() => grains.GetNode(name).GetReport());
-        if (reading.Value is null) _nodes.TryRemove(name, out _);
-        return reading;
+        if (await PollAsync(name) is { } polled && !(polled.StaleFor > own?.StaleFor)) return polled;
+        return own is { } last && last.StaleFor <= ReportAgeMax ? last : throw new TimeoutException("No silo reports the node.");
+    }
+
+    /// <summary>Has any silo poll a node whose grain does not respond. Returns null if there is no recent result.</summary>
+    public async Task<Reading<NodeReport?>?> PollAsync(string name)
+    {
+        if (!NodeGrainKey.IsValidName(name)) return null;
+        if (_polls.Count > INodeRegistryGrain.NodesMax) _polls.Clear();
+        Entry<NodeReport?> entry = _polls.GetOrAdd(name, static (_, clock) => new Entry<NodeReport?>(clock, PollTimeout), time);
+        try
+        {
+            Reading<NodeReport?> polled = await entry.GetAsync(() => NextReader().Read(name));
+            return polled.Value is null || polled.StaleFor > ReportAgeMax ? null : polled;
+        }
+        catch (Exception e) when (UnavailableErrors.Is(e) || e is ArgumentException)
+        {
+            return null;   // older silos do not have this grain
+        }
     }
 
     /// <summary>Returns a node's report from the other instance of the HA pair; null if there is no recent one.</summary>
@@ -80,13 +117,35 @@ internal sealed class NodeStatusCache(IGrainFactory grains, TimeProvider time)
         }
     }
 
-    /// <summary>Calls a grain at most once per second.</summary>
-    private sealed class Entry<T>(TimeProvider time)
+    /// <summary>Orleans sends all calls for one key through the same silo, which may be the one that hangs.</summary>
+    private INodeReaderGrain NextReader() => grains.GetGrain<INodeReaderGrain>(Interlocked.Increment(ref _reads) % ReaderKeys);
+
+    private async Task<Reading<NodeReport?>> FindInGrainAsync(string name)
     {
-        private readonly AsyncCache<Reading<T>> _cache = new(time);
-        private readonly LastKnown<T> _last = LastKnown.ForHealthCheck<T>(time);
+        if (!_nodes.TryGetValue(name, out NodeEntry? entry))
+        {
+            // Query only registered names, to avoid activating grains for arbitrary input.
+            string[] names = await ListNamesAsync();
+            if (!names.Contains(name)) return new Reading<NodeReport?>(null);
+            foreach (string removed in _nodes.Keys.Except(names)) _nodes.TryRemove(removed, out _);
+            entry = _nodes.GetOrAdd(name, static (_, clock) => new NodeEntry(clock), time);
+        }
+
+        Reading<NodeReport?> reading = await entry.GetAsync(() => grains.GetNode(name).GetReport());
+        if (reading.Value is null) _nodes.TryRemove(name, out _);
+        return reading;
+    }
+
+    /// <summary>Calls a grain at most once per second.</summary>
+    /// <param name="timeout">Maximum wait for every call, including the first; null for the defaults.</param>
+    private sealed class Entry<T>(TimeProvider time, TimeSpan? timeout = null)
+    {
+        private readonly LastKnown<T> _last = timeout is { } wait ? new(time, wait, wait) : LastKnown.ForHealthCheck<T>(time);
+        private volatile AsyncCache<Reading<T>> _cache = new(time);
 
         public Task<Reading<T>> GetAsync(Func<Task<T>> call) => _cache.GetAsync(() => _last.ReadAsync(call));
+
+        public void Invalidate() => _cache = new AsyncCache<Reading<T>>(time);
     }
 
     /// <summary>Until its first poll, a new activation reports the persisted head, which can be a minute old.</summary>

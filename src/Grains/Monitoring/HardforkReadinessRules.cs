@@ -59,7 +59,8 @@ internal static class HardforkReadinessRules
         ChainSpec chain, NodeReport node, PlannedFork[] schedule, DateTimeOffset since, DateTimeOffset now)
     {
         // An op-node's times are all the numbers in its rollup config, which include the chain id and values that mean "never".
-        ulong? own = (node.ForkTimes ?? []).Where(t => t != chain.ChainId && t < RollupConfig.TimeMax && TimeOf(t) > since)
+        ulong? own = (ForkTimesOf(node) ?? [])
+            .Where(t => t != chain.ChainId && t < RollupConfig.TimeMax && TimeOf(t) > since)
             .Except(schedule.Select(static f => f.Time)).Select(static t => (ulong?)t).Min();
         return own is { } time && DivergesIn(node, time, schedule, now) <= Soon ? own : null;
     }
@@ -91,7 +92,7 @@ internal static class HardforkReadinessRules
         // If a node could not be queried, advise configuring its RPC URL. If it was queried without result, only its version can
         // show readiness.
         foreach (IGrouping<bool, NodeReport> unknown in nodes.Where(n => n.Head is not null && IsReadyFor(n, fork) is null)
-            .GroupBy(static n => n.HasRpc || n.ForkTimes is not null))
+            .GroupBy(static n => n.RpcPort != RpcPortStatus.Mismatch && (n.HasRpc || n.ForkTimes is not null)))
         {
             string text = $"{begins} The readiness of {Incidents.FormatNames(unknown.Select(static n => n.Name))} is unknown:";
             yield return unknown.Key
@@ -99,6 +100,9 @@ internal static class HardforkReadinessRules
                 : new HealthFinding(Conditions.ForkUnasked, $"{text} only the regular JSON-RPC endpoint reports it.");
         }
     }
+
+    /// <summary>The RPC port of another client reports that client's hardforks.</summary>
+    private static ulong[]? ForkTimesOf(NodeReport node) => node.RpcPort == RpcPortStatus.Mismatch ? null : node.ForkTimes;
 
     /// <summary>
     /// Returns the hardforks after a time, earliest first, including those announced on L1, which may precede an OpSync release.
@@ -122,7 +126,7 @@ internal static class HardforkReadinessRules
     /// </summary>
     private static bool? IsReadyFor(NodeReport node, PlannedFork fork)
     {
-        if (node.ForkTimes is not { } times) return null;
+        if (ForkTimesOf(node) is not { } times) return null;
         if (times.Contains(fork.Time)) return true;
         return node.Version?.StartsWith(ClientName.Geth, StringComparison.Ordinal) == true ? null : false;
     }

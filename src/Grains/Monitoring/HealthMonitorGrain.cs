@@ -137,7 +137,9 @@ internal sealed class HealthMonitorGrain(
                 ? NodeHealthRules.InRollingRestart(n)
                 : NodeHealthRules.Evaluate(n, isLate, chain.Ranges))
                 .OfType<HealthFinding>())
-            .Concat(inService.SelectMany(n => NodeStabilityRules.Evaluate(n, chain.Nodes, now, isPaired)))
+            .Concat(inService.SelectMany(
+                n => NodeStabilityRules.Evaluate(n, chain.Nodes, now, isPaired, _rollingRestart?.PlannedRestarts)))
+            .Concat(inService.SelectMany(n => NodeServingRules.Evaluate(n, _rollingRestart)))
             .Concat(NodeHealthRules.FindDuplicates(chain.Nodes))
             .Concat(SourceHealthRules.Evaluate(chain, now))
             .Concat(InteropSourceRules.Evaluate(chain, now))

@@ -96,7 +96,8 @@ internal static class NodeHealthRules
     public static HealthFinding StatusUnavailable(string node) =>
         new(Conditions.NodeUnknown, "The node's status is unavailable. OpSync's log has the cause.")
         {
-            Advice = $"If its settings are lost, add it again or run 'opsync nodes remove {node}'.",
+            Advice = "Check the silos, and the database or data directory. A node leaves a dead silo only while the database "
+                + "is available. If the log shows that its settings are lost, add the node again.",
             Node = node,
         };
 

@@ -22,8 +22,9 @@ internal static class NodeStabilityRules
     private static readonly TimeSpan PairFailoverShownMax = TimeSpan.FromMinutes(10);
 
     /// <param name="fleet">All nodes of the chain.</param>
+    /// <param name="plannedRestarts">See <see cref="RollingRestartReport.PlannedRestarts"/>.</param>
     public static IEnumerable<HealthFinding> Evaluate(
-        NodeReport node, IReadOnlyList<NodeReport> fleet, DateTimeOffset now, bool isPaired)
+        NodeReport node, IReadOnlyList<NodeReport> fleet, DateTimeOffset now, bool isPaired, string[]? plannedRestarts = null)
     {
         if (node.Failover is { } failover && now - (failover.FailbackAt ?? now) < FailbackShown)
         {
@@ -41,11 +42,12 @@ internal static class NodeStabilityRules
                 yield return found with { GracePeriod = HealthFinding.KeepOpenOnly };
         }
 
-        if (node.RecentRestarts >= CrashLoopRestartsMin)
+        int crashes = node.RecentRestarts - (plannedRestarts ?? []).Count(planned => planned == node.Name);
+        if (crashes >= CrashLoopRestartsMin)
         {
             yield return Finding(Conditions.NodeCrashLoop, string.Create(
                 CultureInfo.InvariantCulture,
-                $"The node is in a crash loop: it went down and came back {node.RecentRestarts} times in 10 minutes."));
+                $"The node is in a crash loop: it went down and came back {crashes} times in 10 minutes."));
         }
 
         HealthFinding Finding(Condition condition, string text) =>

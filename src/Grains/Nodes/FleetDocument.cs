@@ -17,6 +17,9 @@ internal sealed record FleetDocument : IDocument
     /// <summary>The fleet-wide pause, or null.</summary>
     public FleetPause? Pause { get; init; }
 
+    /// <summary>Names of the drained nodes; null if there never was one.</summary>
+    public string[]? Drained { get; init; }
+
     public long Epoch { get; set; }
 }
 

@@ -12,8 +12,9 @@ namespace OpSync.Grains.Nodes;
 /// </summary>
 [GrainType("turn")]
 internal sealed class FleetGrain(
-    [PersistentState("turn", GrainStorageNames.OpSync)] IPersistentState<StateBlob> state, IPairLink pair, TimeProvider time)
-    : GrainWithDocument<FleetDocument>(state, new FencingEpoch(time)), IFleetGrain, IRemindable
+    [PersistentState("turn", GrainStorageNames.OpSync)] IPersistentState<StateBlob> state, IPairLink pair, TimeProvider time,
+    IProcessRestartDetector detector)
+    : GrainWithDocument<FleetDocument>(state, new FencingEpoch(time)), IFleetGrain, IRemindable, IDisposable
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan TickInterval = TimeSpan.FromSeconds(2);
@@ -24,15 +25,16 @@ internal sealed class FleetGrain(
     /// <summary>Time to live of the other instance's restart report.</summary>
     private static readonly TimeSpan RemoteRestartsTtl = TimeSpan.FromSeconds(15);
 
-    /// <summary>A node that lags by less than this many seconds is considered at the tip, regardless of its state.</summary>
-    private const double AtTipLagSecondsMax = 10;
-
+    private readonly PlannedRestartTracker _planned = new();
     private readonly SteadyTime _steady = new(time);
     private readonly SteadyTime _bootClock = new(BootTime.Of(time));   // boot time: the pause also expires during system suspend
     private readonly Dictionary<string, NodeReport> _known = [];
     private RollingRestartController _controller = null!;       // both set on activation, once the document is loaded
     private StuckClientRestartPolicy _stuck = null!;
+    private NodeRestartCounter? _restarts;
     private FleetNode[] _fleet = [];
+    private NodeReport[]? _pairNodes;
+    private Task _readingPair = Task.CompletedTask;
     private bool _isFleetComplete;                 // every node has a report
     private long? _polledAt;
     private IReadOnlyDictionary<string, Instant> _stored = null!;   // restarts as last persisted
@@ -40,6 +42,8 @@ internal sealed class FleetGrain(
     private (RemoteRestarts Restarts, Instant At) _remote = (new RemoteRestarts(), default);   // on the other instance
 
     private Instant Now => _steady.Now;
+
+    private string[] Drained => Document.Drained ?? [];
 
     private RemoteRestarts Remote => Now - _remote.At < RemoteRestartsTtl ? _remote.Restarts : new RemoteRestarts();
 
@@ -102,6 +106,7 @@ internal sealed class FleetGrain(
     public Task SetRemoteRestarts(RemoteRestarts restarts)
     {
         _remote = (restarts, Now);
+        TrackPlannedRestarts();
         return Task.CompletedTask;
     }
 
@@ -130,6 +135,22 @@ internal sealed class FleetGrain(
             .Select(n => isSeparate ? n.ResumeWithFleet() : n.Pause(false)));
     }
 
+    public async Task<RollingRestartReport> SetDrained(string node, bool isDrained)
+    {
+        // A drain belongs to the name, so that it outlasts a replaced pod. Removed nodes are evicted only at the limit.
+        IEnumerable<string> others = Drained.Where(name => name != node);
+        if (Drained.Length >= 2 * INodeRegistryGrain.NodesMax)
+        {
+            others = others.Intersect(await GrainFactory.GetNodeRegistry().List());
+        }
+
+        await ReplaceAsync(Document with { Drained = isDrained ? [.. others, node] : [.. others] });
+        _polledAt = null;
+        return BuildReport();
+    }
+
+    public void Dispose() => _restarts?.Dispose();
+
     public Task ReceiveReminder(string reminderName, TickStatus status) => OnReminderAsync();
 
     /// <returns>The reason for rejecting the rolling restart; null if it started.</returns>
@@ -142,6 +163,7 @@ internal sealed class FleetGrain(
 
     private async Task OnTick()
     {
+        TrackPlannedRestarts();
         if (_controller.State is { IsHeld: true }) await AdvanceAsync();
         if (Document.Pause is null) return;
         if (_pauseEnd > _bootClock.Now) await PauseNewAsync([]);
@@ -168,10 +190,15 @@ internal sealed class FleetGrain(
 
     private async Task AdvanceAsync()
     {
+        if (pair.Address is not null && _readingPair.IsCompleted) _readingPair = ReadPairNodesAsync();
         await PollNodesAsync();
         bool mustWait = Remote.IsFirst ? !Remote.IsIdle() : Remote.HasNodeDown();
         bool isBusy = !_isFleetComplete || mustWait || _stuck.Current(_fleet, Now) is not null;
-        _controller.Reconcile(_fleet, isBusy, Now, yieldsToPair: Remote is { IsFirst: true } && Remote.HasNodeDown());
+        _restarts ??= new NodeRestartCounter(detector, GrainFactory);
+        FleetNode[] fleet = [.. _fleet.Select(n => n with { Restarts = n.Restarts + _restarts.CountOf(n.Name) })];
+        _controller.Reconcile(fleet, isBusy, Now, yieldsToPair: Remote is { IsFirst: true } && Remote.HasNodeDown());
+        _restarts.Monitor(NamesIn(RollingRestartStage.Returning));
+        TrackPlannedRestarts();
         await StoreAsync();
     }
 
@@ -217,22 +244,17 @@ internal sealed class FleetGrain(
         }
     }
 
-    /// <param name="isFresh">False if the report is from an earlier poll, so the node's current status is unknown.</param>
-    private static FleetNode ToFleetNode(NodeReport node, bool isFresh) => new(node.Name, node.ChainId)
-    {
-        IsAtTip = isFresh && node.KeptAt is null && IsInPlace(node),
-        IsAtTarget = isFresh && IsInPlace(node),
-        MayServe = !isFresh || node.State == NodeState.Starting
-            || node is { IsSilent: false, LateSeconds: <= NodeReport.HealthyLateSecondsMax },
-        IsKeptBehind = node.KeptAt is not null,
-        IsPaused = node.State == NodeState.Paused,
-        IsStuck = isFresh && node.IsStuck,
-        Head = node.Head,
-        Behind = node.Missing,
-    };
+    private FleetNode ToFleetNode(NodeReport node, bool isFresh) => FleetNodeMapper.Map(
+        node, isFresh, Drained.Contains(node.Name),
+        _pairNodes?.FirstOrDefault(n => n.Name == node.Name && n.ChainId == node.ChainId));
 
-    private static bool IsInPlace(NodeReport node) => node.State is NodeState.AtTip or NodeState.Ahead
-        || (node.LateSeconds < AtTipLagSecondsMax && node.State is NodeState.Syncing or NodeState.Waiting or NodeState.Standby);
+    private async Task ReadPairNodesAsync() => _pairNodes = await pair.GetNodesAsync();
+
+    private string[] NamesIn(RollingRestartStage stage) => _controller.State is { IsHeld: true } held
+        ? [.. held.Nodes.Where(n => n.Stage == stage).Select(static n => n.Name)] : [];
+
+    private void TrackPlannedRestarts() =>
+        _planned.Update([.. NamesIn(RollingRestartStage.Away), .. NamesIn(RollingRestartStage.Returning), .. Remote.Out], Now);
 
     private static TimeSpan? Seconds(double? count) => count is { } seconds ? TimeSpan.FromSeconds(seconds) : null;
 
@@ -243,6 +265,8 @@ internal sealed class FleetGrain(
         Note = RollingRestartMessages.Describe(_controller.State, _controller.Wait),
         IsAll = _controller.State?.IsAll,
         Elsewhere = Remote,
+        Drained = Drained,
+        PlannedRestarts = _planned.List(),
         Stuck = _stuck.Current(_fleet, Now),
         Pause = Document.Pause is { } pause && _pauseEnd is { } end
             ? new FleetPauseReport { Begun = pause.Begun ?? default, Left = end - _bootClock.Now, Why = pause.Why } : null,

@@ -112,6 +112,12 @@ internal sealed record NodeDocument : IDocument
     /// </summary>
     public bool IsAlone { get; set; }
 
+    /// <summary>True if OpSync was on standby, so that taking over after a restart or a pause is a failover.</summary>
+    public bool IsStandby { get; set; }
+
+    /// <summary>The conclusion about <see cref="Rpc"/>. A restart must not return a closed port to service.</summary>
+    public RpcPortHistory RpcHistory { get; set; }
+
     /// <summary>The latest failover, until its failback. A restart must not resolve its incident.</summary>
     public Failover? OpenFailover { get; set; }
 
@@ -130,7 +136,7 @@ internal sealed record NodeDocument : IDocument
     [JsonIgnore]
     public bool Exists => ChainId != 0;
 
-    public PersistedNodeState ToProgress() => new(Head, Refused, IsAlone, Reconnects, OpenFailover);
+    public PersistedNodeState ToProgress() => new(Head, Refused, IsAlone, Reconnects, OpenFailover, IsStandby);
 
     public NodeDocument WithProgress(PersistedNodeState progress) => this with
     {
@@ -139,6 +145,7 @@ internal sealed record NodeDocument : IDocument
         IsAlone = progress.IsSoleDriver,
         Reconnects = progress.Reconnects,
         OpenFailover = progress.OpenFailover,
+        IsStandby = progress.IsStandby,
     };
 
     public NodeSetup ToSetup() => new()
@@ -182,6 +189,8 @@ internal sealed record NodeDocument : IDocument
             KeptAt = setup.Head,
             Head = isSameNode ? Head : null,
             Refused = isSameNode ? Refused : null,
+            IsStandby = isSameNode && IsStandby,
+            RpcHistory = isSameNode && Rpc == setup.Rpc ? RpcHistory : RpcPortHistory.None,
             OpenFailover = isSameNode && !setup.HasSupernode ? OpenFailover : null,
         };
     }

@@ -202,7 +202,7 @@ internal sealed class NodeGrain
         _writer.IsSuspended = true;
         try
         {
-            Task write = ReplaceAsync(change(previous.WithProgress(_session.Progress)));
+            Task write = ReplaceAsync(change(_session.AddProgress(previous)));
             while (!write.IsCompleted)
             {
                 _writer.OnTick();   // the timer waits for this call, which must not look like a freeze
@@ -213,7 +213,7 @@ internal sealed class NodeGrain
             await StopAsync();
 
             // The session may have observed more during the write, such as a rejected block.
-            Document = change(previous.WithProgress(_session.Progress)) with { Epoch = Document.Epoch };
+            Document = change(_session.AddProgress(previous)) with { Epoch = Document.Epoch };
         }
         finally
         {
@@ -227,7 +227,7 @@ internal sealed class NodeGrain
 
     private Task<bool> TryWriteProgressAsync()
     {
-        Document = Document.WithProgress(_session.Progress);
+        Document = _session.AddProgress(Document);
         return TryAsync(WriteAsync());
     }
 
@@ -268,7 +268,7 @@ internal sealed class NodeGrain
         if (pause == Document.Pause) return;
 
         await StopAsync();
-        Document = Document.WithProgress(_session.Progress) with { Pause = pause };
+        Document = _session.AddProgress(Document) with { Pause = pause };
         Start(wasActive: false);
         _writer.RequestWrite();
     }

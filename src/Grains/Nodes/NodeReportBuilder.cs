@@ -54,9 +54,12 @@ internal sealed class NodeReportBuilder(NodeSession session, NodeServices silo)
             BlockSeconds = session.BlockSeconds,
             IsStuck = session.PendingCall is { } call && PendingCallStatus.IsStuck(call.Step, session.Now - call.Since),
             HasSlowCall = session.HasSlowCall,
+            RpcPort = session.Rpc.Status,
+            IsOnExcludedBranch = session.IsOnExcludedBranch,
             Failover = BuildFailoverReport(),
         };
         if (spec is not null && head is { } block) report = WithHeadAge(report, block.Number, spec, chain, now);
+        if (spec is not null) report = WithRpcHead(report, spec, chain, now);
         return session.Driver is { } driver ? WithObservations(report, driver) : report;
     }
 
@@ -82,6 +85,13 @@ internal sealed class NodeReportBuilder(NodeSession session, NodeServices silo)
         };
     }
 
+    private NodeReport WithRpcHead(NodeReport report, ChainSpec spec, ChainPosition chain, DateTimeOffset now)
+    {
+        if (session.RpcHead is not { } head) return report;
+        NodeReport aged = WithHeadAge(report, head.Number, spec, chain, now);
+        return report with { RpcHead = new RpcHeadReport(head, aged.LagSeconds, aged.LateSeconds) };
+    }
+
     private NodeReport WithObservations(NodeReport report, NodeDriver driver)
     {
         string version = $"{driver.Software?.Client} {driver.Software?.Version}".Trim();
@@ -96,6 +106,7 @@ internal sealed class NodeReportBuilder(NodeSession session, NodeServices silo)
             Announced = [.. (driver.Software?.Announced ?? []).Select(static f => new AnnouncedUpgrade(f.Name, f.Time))],
             IsElSyncAdvancing = driver is EngineDriver engine && engine.IsElSyncAdvancing(session.Now),
             Facts = NodeFactsMapper.Map(driver.Facts, session.Clock.ClockAdjustment),
+            IsUnauthorized = driver.IsUnauthorized,
             RecentRestarts = driver.CountRecentRestarts(session.Now),
         };
     }

@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Logging;
-using OpSync.Codec.Json;
 using OpSync.Codec.OpStack;
+using OpSync.Codec.Primitives;
 using OpSync.Grains.Documents;
 using OpSync.Sync.Heads;
 using OpSync.Sync.Nodes;
@@ -12,6 +12,9 @@ namespace OpSync.Grains.Nodes;
 internal sealed class NodeSession(string name, IGrainContext context, NodeServices silo, NodeProgressWriter writer, ILogger log)
     : INodeRunnerHost, IDisposable
 {
+    private static readonly TimeSpan MonitorInterval = TimeSpan.FromSeconds(1);
+
+    private readonly NodeBranchMonitor _branch = new(silo);
     private readonly NodeBackfill _backfill = new(name, silo.Grains, silo.Time);
     private readonly ClientHeadReporter _reporter = new(silo.Grains, log);
     private readonly TaskCompletionSource _firstPoll = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -20,6 +23,7 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
     private PersistedNodeState _progress;
     private Task _chainChanged = Task.CompletedTask;
     private Task _running = Task.CompletedTask;
+    private Task _monitoring = Task.CompletedTask;
     private CancellationTokenSource _stop = new();
     private ulong? _opNodeTip;
     private ExecutionTimeAverage _executionTime;
@@ -37,6 +41,16 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
     public bool MayBeReplaced => silo.Placement.IsIsolated;
 
     public NodeDriver? Driver { get; private set; }
+
+    public RpcPortMonitor Rpc { get; private set; } = new(silo, RpcPortHistory.None);
+
+    /// <summary>
+    /// The head of the RPC port while the Engine API rejects OpSync's credentials. Null if the client has no other driver: it is
+    /// stalled then, so an advancing port belongs to another client.
+    /// </summary>
+    public BlockId? RpcHead => (Settings.IsSoleDriver || _progress.IsSoleDriver) && silo.Pair.Address is null ? null : Rpc.Head;
+
+    public bool IsOnExcludedBranch => _branch.IsExcluded;
 
     public NodeSyncTarget? Target { get; private set; }
 
@@ -77,17 +91,22 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
     /// <param name="wasActive">True if the previous activation was the node's active driver until a moment ago.</param>
     public void Start(NodeDocument settings, bool wasActive)
     {
+        if (settings.RpcHistory != Rpc.History) Rpc = new RpcPortMonitor(silo, settings.RpcHistory);
         Settings = settings;
         _progress = settings.ToProgress();
         _stop = new CancellationTokenSource();
         if (settings.Exists) _running = RunAsync(wasActive, _stop.Token);
     }
 
+    /// <summary>Returns a document with the current observations.</summary>
+    public NodeDocument AddProgress(NodeDocument document) => document.WithProgress(Progress) with { RpcHistory = Rpc.History };
+
     /// <summary>Cancels the call in flight, and returns once no further call can be made.</summary>
     public async Task StopAsync()
     {
         await _stop.CancelAsync();
         await _running;
+        await _monitoring;
         _progress = Progress;
         _runner = null;
         Driver = null;
@@ -99,6 +118,9 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
     public void OnTick()
     {
         if (!IsRunning && !_stop.IsCancellationRequested) _running = RunAsync(wasActive: false, _stop.Token);
+
+        // Only blocks that OpSync sends are timed, so the average would never show that the client was repaired.
+        if (Driver is PassiveNodeDriver or EngineDriver { IsStandby: true }) _executionTime = default;
         ExchangeOpNodeStatus();
         _runner?.RepeatRejectionAsync().Ignore();
         _reporter.Flush();
@@ -167,11 +189,7 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
         {
             if (silo.Chains.Find(ChainId) is not { } chain) return;
 
-            NodeAddress node = new(
-                ChainId, Settings.Kind, new Uri(Settings.Url),
-                Settings.JwtSecret is { } secret ? new JwtSecret(secret) : null, Settings.SkipsStartCheck,
-                Settings.Rpc is { } rpc ? new Uri(rpc) : null);
-            _driven = (node, chain.Spec);
+            _driven = (NodePorts.AddressOf(Settings.ToSetup()), chain.Spec);
             _progress = Progress;
             Driver = CreateDriver(chain.Spec, wasActive);
             _runner = new NodeRunner(name, Driver, _progress, this)
@@ -181,6 +199,11 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
                 IsKeptSafe = FollowDistance?.Rank > TrustRank.Signed,
                 Spread = Spread,
             };
+            if (_monitoring.IsCompleted)
+            {
+                _monitoring = Task.WhenAll(MonitorAsync(PollRpcAsync, stop), MonitorAsync(CheckBranchAsync, stop));
+            }
+
             await _runner.RunAsync(stop);
         }
         catch (OperationCanceledException) when (stop.IsCancellationRequested)
@@ -192,6 +215,39 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
             Log.CallFailed(log, $"node {name}", e);   // the next tick restarts the runner
             Fault = $"Driving the node failed and will be retried: {e.GetBaseException().Message}";
         }
+    }
+
+    /// <summary>Repeats a check on the grain's scheduler, which <see cref="Loop"/> would leave.</summary>
+    private async Task MonitorAsync(Func<CancellationToken, Task> check, CancellationToken stop)
+    {
+        while (!stop.IsCancellationRequested)
+        {
+            try
+            {
+                await check(stop);
+            }
+            catch (Exception e)
+            {
+                if (!stop.IsCancellationRequested) Log.CallFailed(log, $"node {name}", e);
+            }
+
+            await Task.Delay(MonitorInterval, silo.Time, stop)
+                .ConfigureAwait(ConfigureAwaitOptions.ContinueOnCapturedContext | ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    private async Task PollRpcAsync(CancellationToken stop)
+    {
+        RpcPortHistory before = Rpc.History;
+        await Rpc.PollAsync(_driven.Node, _driven.Chain, Driver?.Head, Driver is { IsUnauthorized: true }, stop);
+        if (Rpc.History != before) writer.RequestWrite();
+    }
+
+    private Task CheckBranchAsync(CancellationToken stop)
+    {
+        if (RpcHead is { } head) return _branch.CheckAsync(NodePorts.RpcOf(_driven.Node)!, _driven.Chain, head, stop);
+        if (Driver is not { Head: not null } driver || IsUnresponsive) return Task.CompletedTask;
+        return _branch.CheckAsync(_driven.Node, _driven.Chain, driver.IsHeadUnconfirmed ? driver.Head : null, stop);
     }
 
     private NodeDriver CreateDriver(ChainSpec chain, bool wasActive)
@@ -208,6 +264,7 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
                 Mode = Settings.SyncMode,
                 Tip = FollowDistance is null ? silo.Links.GetTip(ChainId) : null,
                 WasActive = wasActive,
+                WasStandby = _progress.IsStandby,
                 ChecksHeads = ChecksHeads,
                 Genesis = chain.Genesis.Number,
                 Refused = _progress.Refused,

@@ -8,7 +8,7 @@ using OpSync.Sync.Nodes;
 namespace OpSync.Grains.Nodes;
 
 /// <summary>
-/// Replicates operator decisions between the two instances of an HA pair: pauses, and nodes added or removed by command.
+/// Replicates operator decisions between the two instances of an HA pair: pauses, drains, and nodes added or removed by command.
 /// <see cref="PairDecisionReplica"/> resolves conflicts.
 /// </summary>
 /// <remarks>
@@ -28,6 +28,10 @@ internal sealed class PairGrain(
     private const string Pause = "pause/";
     private const string Paused = "paused ";
     private const string Resumed = "on";
+    private const string Drained = "drained";
+
+    /// <summary>Has no slash, so that older versions skip the key as an invalid name instead of applying it as a pause.</summary>
+    private const string Drain = "drain:";
 
     /// <summary>Marks a node defined in the local configuration, which takes precedence over any command.</summary>
     private const string Configured = "configured";
@@ -96,7 +100,12 @@ internal sealed class PairGrain(
 
         // Persist before applying: otherwise, after a crash in between, the change would appear to be a local decision.
         await StoreAsync();
-        foreach (PairEntry entry in due) await ApplyDecisionAsync(entry.Key, entry.Setup);
+        foreach (PairEntry entry in due)
+        {
+            if (!IsDrain(entry.Key)) await ApplyDecisionAsync(entry.Key, entry.Setup);
+            else if (_replica.Find(entry.Key) is { } drain) await ApplyDrainAsync(drain);
+        }
+
         await StoreAsync();
         PairDecision? fleet = _replica.Find(All);
         return await BuildMessageAsync([]) with
@@ -168,6 +177,7 @@ internal sealed class PairGrain(
         RollingRestartReport restart = await GrainFactory.GetFleet().GetReport();
         _replica.RecordLocal(
             All, Fingerprint(restart.Pause), restart.Pause is { } all ? Paused + all.Why : "", Now + restart.Pause?.Left, Now);
+        await DetectDrainsAsync(restart);
         string[] names = await GrainFactory.GetNodeRegistry().List();
         NodeOverrides?[] overrides = await Task.WhenAll(names.Select(n => GrainFactory.GetNode(n).GetOverrides()));
         _setups.Clear();
@@ -200,6 +210,24 @@ internal sealed class PairGrain(
 
         foreach (PairDecision gone in _replica.All.Where(IsNode).Where(d => !names.Contains(NameOf(d.Key))).ToArray())
             if (gone.Mark != Configured) _replica.RecordLocal(gone.Key, "", "", null, Now);
+    }
+
+    private async Task DetectDrainsAsync(RollingRestartReport fleet)
+    {
+        if (fleet.Drained is not { } drained) return;
+        IEnumerable<string> known = _replica.All.Select(static d => d.Key).Where(IsDrain);
+        foreach (string key in known.Union(drained.Select(static name => Drain + name)).ToArray())
+        {
+            string value = fleet.IsDrained(NameOf(key)) ? Drained : "";
+            if (_replica.Find(key) is { Mark: null } pending) await ApplyDrainAsync(pending);
+            else _replica.RecordLocal(key, value, value, null, Now);
+        }
+    }
+
+    private async Task ApplyDrainAsync(PairDecision decision)
+    {
+        await GrainFactory.GetFleet().SetDrained(NameOf(decision.Key), decision.Value == Drained);
+        _replica.MarkApplied(decision.Key, decision.Value);
     }
 
     /// <summary>
@@ -296,7 +324,10 @@ internal sealed class PairGrain(
 
     private static bool IsNode(PairDecision known) => known.Key.StartsWith(Node, StringComparison.Ordinal);
 
-    private static string NameOf(string key) => key[(key.IndexOf('/', StringComparison.Ordinal) + 1)..];
+    private static bool IsDrain(string key) => key.StartsWith(Drain, StringComparison.Ordinal);
+
+    private static string NameOf(string key) =>
+        IsDrain(key) ? key[Drain.Length..] : key[(key.IndexOf('/', StringComparison.Ordinal) + 1)..];
 
     private static string Fingerprint(FleetPauseReport? pause) => pause is null ? "" : $"{pause.Begun:O}";
 

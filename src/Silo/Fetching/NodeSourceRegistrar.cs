@@ -4,6 +4,7 @@ using Microsoft.Extensions.Options;
 using OpSync.Contracts.Nodes;
 using OpSync.Contracts.Peers;
 using OpSync.Contracts.Ranges;
+using OpSync.Grains.Nodes;
 using OpSync.Silo.Chains;
 
 namespace OpSync.Silo.Fetching;
@@ -14,17 +15,18 @@ namespace OpSync.Silo.Fetching;
 /// NodeGrain, FleetGrain ──► snapshot, in memory ──► NodeSourceLink ◄── PeerGrain "node:NAME" ◄── ranges, receipts
 /// </code>
 /// Every silo takes its own snapshots, because a peer grain may be on any of them and must not store the node's secret.
+/// Health checks use them too, so they are taken even if no blocks are read from nodes.
 /// </remarks>
 internal sealed class NodeSourceRegistrar(
     NodeSourceTransport transport, ChainRegistry chains, IGrainFactory grains, IOptionsMonitor<NodeSourceOptions> options,
-    TimeProvider time, ILogger<NodeSourceRegistrar> log) : BackgroundService
+    NodeSnapshotCache snapshots, TimeProvider time, ILogger<NodeSourceRegistrar> log) : BackgroundService
 {
     private static readonly TimeSpan RefreshInterval = TimeSpan.FromSeconds(2);
 
     /// <summary>Timeout for the calls about one node, so that a grain on a dead silo does not delay the others.</summary>
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>True once the setting is off and no chain lists a node, which leaves nothing to refresh.</summary>
+    /// <summary>True once the setting is off and no chain lists a node, which leaves nothing to register.</summary>
     private bool _isIdle;
 
     protected override Task ExecuteAsync(CancellationToken stoppingToken) =>
@@ -34,11 +36,12 @@ internal sealed class NodeSourceRegistrar(
     {
         bool isOn = options.CurrentValue.IsOn;
         bool hasEndpoints = chains.Chains.Any(static chain => chain.Options.Endpoints.Any());   // they may be blocked too
+        string[] names = await grains.GetNodeRegistry().List().ConfigureAwait(false);
+        snapshots.Retain(names);
+        foreach (PeerKey removed in transport.Keys.Except(isOn ? names.Select(NodeSourceKey.Of) : [])) transport.Remove(removed);
+        HashSet<PeerKey> failed = await ReadNodesAsync(names).ConfigureAwait(false);
         if (!isOn && _isIdle && !hasEndpoints) return;
         _isIdle = false;
-        string[] names = isOn ? await grains.GetNodeRegistry().List().ConfigureAwait(false) : [];
-        foreach (PeerKey removed in transport.Keys.Except(names.Select(NodeSourceKey.Of))) transport.Remove(removed);
-        HashSet<PeerKey> failed = await ReadNodesAsync(names).ConfigureAwait(false);
 
         bool isAnyListed = false;
         foreach (ulong chainId in chains.ChainIds)
@@ -69,8 +72,10 @@ internal sealed class NodeSourceRegistrar(
         PeerKey key = NodeSourceKey.Of(name);
         INodeGrain node = grains.GetNode(name);
         NodeReport? report = await node.GetReport().ConfigureAwait(false);
-        NodeOverrides? settings = report?.Kind == NodeKind.Engine ? await node.GetOverrides().ConfigureAwait(false) : null;
-        if (settings?.Setup is not { } setup || chains.Find(setup.ChainId) is null)
+        NodeOverrides? settings = report is null ? null : await node.GetOverrides().ConfigureAwait(false);
+        if (settings is not null) snapshots.Set(settings.Setup, report!);
+        if (!options.CurrentValue.IsOn || settings?.Setup is not { Kind: NodeKind.Engine } setup
+            || chains.Find(setup.ChainId) is null)
         {
             transport.Remove(key);
             return;

@@ -126,6 +126,9 @@ public static class SiloHosting
         services.AddSingleton<SyncTargetWatcher>();
         services.AddSingleton<OpNodeDirectory>();
         services.AddSingleton<NodeServices>();
+        services.AddSingleton<NodeSnapshotCache>();
+        services.AddSingleton<IProcessRestartDetector>(
+            s => new ProcessRestartDetector(s.GetRequiredService<TimeProvider>(), headers));
         services.AddSingleton(s => new ServeProtocol(
             chains, serve, s.GetRequiredService<TimeProvider>(),
             settings.SharesServeRates ? ActivatorUtilities.CreateInstance<ServeLeases>(s, serve) : null,

@@ -6,6 +6,8 @@ namespace OpSync.Silo.Http;
 /// <summary>Describes connection failures for operators.</summary>
 public static class ConnectionErrorMessages
 {
+    internal const string Refused = "connection refused";
+
     /// <summary>Returns the reason as a sentence fragment. It omits the host and path, which may be secret.</summary>
     public static string Describe(Exception e) => e switch
     {
@@ -25,7 +27,7 @@ public static class ConnectionErrorMessages
 
     private static string Describe(SocketError error) => error switch
     {
-        SocketError.ConnectionRefused => "connection refused",
+        SocketError.ConnectionRefused => Refused,
         SocketError.HostNotFound or SocketError.NoData => "the host name does not resolve",
         SocketError.TryAgain => "the DNS lookup failed: the DNS server did not respond",
         SocketError.NetworkUnreachable or SocketError.HostUnreachable => "no route to host",

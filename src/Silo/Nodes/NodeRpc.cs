@@ -109,7 +109,10 @@ internal sealed class NodeRpc(JsonRpcClient rpc, NodeAddress node, TimeProvider 
                 (_, CallFault.Timeout) => NodeStatusCode.Timeout,
                 _ => NodeStatusCode.Failed,
             },
-            IsSafeToShow(problem) ? problem.ShortRemoteMessage : problem.Text);
+            IsSafeToShow(problem) ? problem.ShortRemoteMessage : problem.Text)
+        {
+            IsConnectionRefused = problem is { Fault: CallFault.Unreachable, Text: ConnectionErrorMessages.Refused },
+        };
     }
 
     /// <summary>

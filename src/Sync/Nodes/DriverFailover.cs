@@ -45,7 +45,7 @@ internal sealed class DriverFailover(EngineDriverOptions options)
     private static readonly TimeSpan FlapWindow = TimeSpan.FromMinutes(10);
 
     private readonly TimeSpan _stallThreshold = Max(3 * options.BlockTime, StallMin);
-    private Stage _stage = options.IsSoleDriver || options.WasActive ? Stage.Active : Stage.Starting;
+    private Stage _stage = InitialStage(options);
     private double _jitter = options.Spread;
     private (BlockId, string?)? _seen;                          // head and sync progress at the last poll
     private bool _isComparable;                                 // changes since that poll can be attributed to a driver
@@ -58,7 +58,7 @@ internal sealed class DriverFailover(EngineDriverOptions options)
     private bool _wasActive;                                    // before its silo may have been replaced
     private bool _hasEvidence;
     private bool _hasUnexpectedHeads;
-    private bool _hadOtherDriver = options.OpenFailover is not null;
+    private bool _hadOtherDriver = options.OpenFailover is not null || options.WasStandby;
     private Instant _evidenceAt;
     private Instant _probeNotBefore;
     private TimeSpan _probeBackoff = ProbeBackoffMin;
@@ -234,6 +234,12 @@ internal sealed class DriverFailover(EngineDriverOptions options)
             default:
                 return false;
         }
+    }
+
+    private static Stage InitialStage(EngineDriverOptions options)
+    {
+        if (options.IsSoleDriver || options.WasActive) return Stage.Active;
+        return options.WasStandby ? Stage.Standby : Stage.Starting;
     }
 
     private static TimeSpan Max(TimeSpan one, TimeSpan other) => one > other ? one : other;

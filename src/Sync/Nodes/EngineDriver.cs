@@ -46,7 +46,7 @@ public sealed class EngineDriver : NodeDriver
     {
         _blocks = new PayloadDeliveryCursor(options);
         _failover = new DriverFailover(options);
-        _polls = new HeadPollSchedule(_failover, _blocks);
+        _polls = new HeadPollSchedule(options, _failover, _blocks);
         _elSync = new ElSyncTracker(options);
         _recovery = new StuckClientRecovery(_blocks, options.Genesis);
         _locator = new ClientLocator(options, _heads, _blocks, _recovery);
@@ -62,6 +62,9 @@ public sealed class EngineDriver : NodeDriver
 
     /// <inheritdoc cref="DriverFailover.IsActive"/>
     public bool IsActive => _failover.IsActive;
+
+    /// <inheritdoc cref="DriverFailover.IsStandby"/>
+    public bool IsStandby => _failover.IsStandby;
 
     public override bool IsReorging => _blocks.IsReorging;
 
@@ -325,6 +328,7 @@ public sealed class EngineDriver : NodeDriver
             return;
         }
 
+        if (pushed.Count > 0) _polls.OnDelivered(now);
         bool isCatchingUp = _blocks.OnPushed(pushed) && (Status.State != NodeState.AtTip || _isFarBehind);
         if (isCatchingUp && !_blocks.IsReorging && !_recovery.IsAwaitingRewind) SetStatus(NodeState.Syncing, "", now);
 

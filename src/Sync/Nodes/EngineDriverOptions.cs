@@ -34,6 +34,9 @@ public sealed record EngineDriverOptions
     /// <summary>True if the previous driver handed the client over while it was active, as in a grain migration.</summary>
     public bool WasActive { get; init; }
 
+    /// <summary>True if the previous driver was on standby. Taking over is then a failover.</summary>
+    public bool WasStandby { get; init; }
+
     /// <summary>A block that the client rejected before this driver started, or null.</summary>
     public BlockId? Refused { get; init; }
 

@@ -19,6 +19,18 @@ public sealed record FleetNode(string Name, ulong ChainId)
     /// <summary>True if the node is held at a lagging head, and therefore never serves traffic.</summary>
     public bool IsKeptBehind { get; init; }
 
+    /// <summary>True if an operator has drained the node.</summary>
+    public bool IsDrained { get; init; }
+
+    /// <summary>Whether its RPC port responds; null if it has none, or that port belongs to another client.</summary>
+    public bool? IsRpcResponding { get; init; }
+
+    /// <summary>Whether a driver other than OpSync advances it; null if its configuration allows none.</summary>
+    public bool? HasOwnDriver { get; init; }
+
+    /// <summary>A counter that increases when the node's process restarts.</summary>
+    public int Restarts { get; init; }
+
     /// <summary>True if an operator has paused the node.</summary>
     public bool IsPaused { get; init; }
 

@@ -1,9 +1,15 @@
 namespace OpSync.Sync.Nodes;
 
 /// <summary>Decides when an execution client's heads are polled.</summary>
-internal sealed class HeadPollSchedule(DriverFailover failover, PayloadDeliveryCursor blocks)
+internal sealed class HeadPollSchedule(EngineDriverOptions options, DriverFailover failover, PayloadDeliveryCursor blocks)
 {
+    /// <summary>A block is overdue if it is this much later than the block time.</summary>
+    private static readonly TimeSpan OverdueAfter = TimeSpan.FromSeconds(3);
+
+    private static readonly TimeSpan OverdueInterval = TimeSpan.FromSeconds(1);
+
     private Instant _polledAt;
+    private Instant _deliveredAt;
     private bool _isRequired;
 
     /// <summary>True if a poll must precede any other call.</summary>
@@ -18,8 +24,21 @@ internal sealed class HeadPollSchedule(DriverFailover failover, PayloadDeliveryC
         _isRequired = false;
     }
 
+    public void OnDelivered(Instant now) => _deliveredAt = now;
+
     /// <summary>Returns the time until the periodic poll of a driven client that receives no block.</summary>
-    public TimeSpan Remaining(Instant now) => failover.PollInterval + failover.PollDeferral - (now - _polledAt);
+    /// <remarks>
+    /// While a block is overdue, only polls show health checks that the client has died, or that another driver advances it.
+    /// </remarks>
+    public TimeSpan Remaining(Instant now)
+    {
+        TimeSpan regular = failover.PollInterval + failover.PollDeferral - (now - _polledAt);
+        if (options.Tip is null) return regular;
+        TimeSpan untilOverdue = options.BlockTime + OverdueAfter - (now - _deliveredAt);
+        TimeSpan untilNext = OverdueInterval - (now - _polledAt);
+        TimeSpan early = untilOverdue > untilNext ? untilOverdue : untilNext;
+        return early < regular ? early : regular;
+    }
 
     /// <summary>True if the periodic poll of a driven client is due. See <see cref="DriverFailover.PollDeferral"/>.</summary>
     public bool IsDue(Instant now)

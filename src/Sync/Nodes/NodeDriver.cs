@@ -14,13 +14,14 @@ public abstract class NodeDriver(Instant now)
     private static readonly TimeSpan InitialBackoff = TimeSpan.FromSeconds(1);
 
     /// <summary>Period over which <see cref="CountRecentRestarts"/> counts.</summary>
-    private static readonly TimeSpan RestartWindow = TimeSpan.FromMinutes(10);
+    internal static readonly TimeSpan RestartWindow = TimeSpan.FromMinutes(10);
 
     private readonly Instant _start = now;
     private readonly Queue<Instant> _restarts = [];   // bounded by the window, since reconnects are at least 1 s apart
     private BlockId? _acceptedLater;   // a rejected block that the client has since accepted, but that is not its head
     private RateMeter _rate;
     private BlockId? _reported;
+    private BlockId? _unconfirmed;
     private BlockId? _calledInvalid;   // rejected in a response to this driver, by the running version
     private (BlockId?, BlockId?) _safeAndFinalized;
     private bool _reportsExecuted;
@@ -64,6 +65,12 @@ public abstract class NodeDriver(Instant now)
 
     /// <summary>Number of times the node came back after being unreachable, possibly with a new hardfork configuration.</summary>
     public int Reconnects { get; protected set; }
+
+    /// <summary>True if the node's last response rejected OpSync's credentials.</summary>
+    public bool IsUnauthorized { get; private set; }
+
+    /// <summary>True if the head is from a poll, and the store did not confirm that it is canonical.</summary>
+    public bool IsHeadUnconfirmed => Head is not null && Head == _unconfirmed;
 
     /// <summary>The node's reason for the rejection.</summary>
     protected string RefusalText { get; set; } = "";
@@ -110,7 +117,8 @@ public abstract class NodeDriver(Instant now)
             _ => null,
         };
         if (response?.Status == NodeStatusCode.Unreachable) _isUnavailable = true;
-        if (reply is NodeStepResult.HeadsReported polled) RecordPoll(polled.Heads, now);
+        if (response is not null) IsUnauthorized = response.Status == NodeStatusCode.Forbidden;
+        if (reply is NodeStepResult.HeadsReported polled) RecordPoll(polled.Heads, polled.Relation, now);
         if (reply is NodeStepResult.HeadsUnknown) _reported = null;
         Handle(reply, now);
         if (reply is NodeStepResult.Resent { Response.Status: NodeStatusCode.Valid } accepted) _acceptedLater = accepted.Block;
@@ -119,8 +127,10 @@ public abstract class NodeDriver(Instant now)
         UpdateFacts(before, now);
     }
 
-    private void RecordPoll(NodeHeads heads, Instant now)
+    private void RecordPoll(NodeHeads heads, HeadRelation relation, Instant now)
     {
+        IsUnauthorized = false;
+        _unconfirmed = relation == HeadRelation.Canonical ? null : heads.Unsafe;
         if (_isUnavailable)
         {
             _isUnavailable = false;

@@ -68,7 +68,7 @@ public sealed class NodeRunner(string name, NodeDriver driver, PersistedNodeStat
             driver.Head ?? persisted.Head,   // keep the last known head while the node is unreachable
             driver.Refused, driver is PassiveNodeDriver ? persisted.IsSoleDriver : driver.IsSoleDriver,
             _reconnectsBefore + driver.Reconnects,
-            FindOpenFailover());
+            FindOpenFailover(), driver is EngineDriver engine ? engine.IsStandby : persisted.IsStandby);
         bool isDue = host.Now - _persistedAt >= PersistInterval * (1 - (Spread / 4));
         if ((isDue ? known : known with { Head = persisted.Head }) == persisted) return Task.CompletedTask;
         persisted = known;
@@ -112,8 +112,9 @@ public sealed class NodeRunner(string name, NodeDriver driver, PersistedNodeStat
 /// <param name="IsSoleDriver">True if no other driver was found.</param>
 /// <param name="Reconnects">Number of times it came back after being unreachable.</param>
 /// <param name="OpenFailover">The latest failover, until its failback.</param>
+/// <param name="IsStandby">True if another driver advanced it.</param>
 public readonly record struct PersistedNodeState(
-    BlockId? Head, BlockId? Refused, bool IsSoleDriver, int Reconnects, Failover? OpenFailover = null);
+    BlockId? Head, BlockId? Refused, bool IsSoleDriver, int Reconnects, Failover? OpenFailover = null, bool IsStandby = false);
 
 /// <summary>The environment of a <see cref="NodeRunner"/>, implemented by the node grain and by simulations.</summary>
 /// <remarks>No member may wait long for the store or a grain, or fail with them: the tip path runs in the same loop.</remarks>

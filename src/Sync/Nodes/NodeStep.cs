@@ -20,6 +20,9 @@ public abstract record NodeStep
     /// <param name="Heads">The node's current heads.</param>
     public sealed record FindHeads(NodeHeads Heads) : NodeStep;
 
+    /// <summary>Read only an execution client's latest block, with one call and without the store.</summary>
+    public sealed record GetLatest : NodeStep;
+
     /// <summary>Compare the node's block at a height with the stored block.</summary>
     public sealed record Compare(ulong Number) : NodeStep;
 

@@ -44,6 +44,7 @@ public sealed class NodeStepExecutor(INodeStore store)
     private Task<NodeStepResult> ExecuteAsync(NodeStep step, INodeCalls node) => step switch
     {
         NodeStep.GetHeads => GetHeadsAsync(step.Store, node),
+        NodeStep.GetLatest => GetLatestAsync(node),
         NodeStep.Compare compare => CompareAsync(compare.Number, node),
         NodeStep.Confirm confirm => ConfirmAsync(confirm, node),
         NodeStep.Push push => PushAsync(push, node),
@@ -67,6 +68,12 @@ public sealed class NodeStepExecutor(INodeStore store)
         }
 
         return new NodeStepResult.HeadsReported(heads, HeadRelation.Unknown);
+    }
+
+    private static async Task<NodeStepResult> GetLatestAsync(INodeCalls node)
+    {
+        (BlockId? block, NodeRpcResponse? error) = await node.BlockAsync(null);
+        return new NodeStepResult.Latest(block, error);
     }
 
     private async Task<NodeStepResult> RelateAsync(NodeHeads heads)

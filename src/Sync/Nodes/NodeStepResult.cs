@@ -29,6 +29,9 @@ public abstract record NodeStepResult
         public bool IsFinalizedReorgedOut { get; init; }
     }
 
+    /// <summary>The client's latest block, or the error.</summary>
+    public sealed record Latest(BlockId? Block, NodeRpcResponse? Error) : NodeStepResult;
+
     /// <summary>A rejected block was sent again.</summary>
     /// <param name="Response">Null if the block is no longer stored.</param>
     public sealed record Resent(BlockId Block, NodeRpcResponse? Response) : NodeStepResult;

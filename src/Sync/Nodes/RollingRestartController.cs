@@ -7,7 +7,7 @@ namespace OpSync.Sync.Nodes;
 /// <remarks>
 /// <code>
 /// Waiting ──► Leaving ──► Away ──► Returning ──► Done
-///    ▲           │          │          └──────► Absent   no progress toward the tip
+///    ▲           │          │          └──────► Absent   not back at the tip with its RPC port and driver
 ///    └───────────┘          └─────────────────► Failed   its script did
 ///  too few others at the tip
 /// </code>
@@ -19,7 +19,7 @@ public sealed class RollingRestartController(RollingRestartState? order, Instant
     /// <summary>Without a heartbeat for this long, the command may have been killed, and its nodes return to service.</summary>
     public static readonly TimeSpan HolderTimeout = TimeSpan.FromMinutes(1);
 
-    private readonly Dictionary<string, StageTimer> _timers = [];
+    private readonly Dictionary<string, NodeRecoveryTracker> _timers = [];
     private Instant _heartbeatAt = now;
 
     /// <summary>
@@ -112,7 +112,7 @@ public sealed class RollingRestartController(RollingRestartState? order, Instant
                 Set(node.Name, RollingRestartStage.Done, now);
             else if (node.Stage == RollingRestartStage.Leaving && yieldsToPair) Set(node.Name, RollingRestartStage.Waiting, now);
             else if (node.Stage == RollingRestartStage.Leaving) AdvanceDraining(current!, fleet, now);
-            else if (node.Stage == RollingRestartStage.Returning) AdvanceReturning(node.Name, current, now);
+            else if (node.Stage == RollingRestartStage.Returning) AdvanceReturning(node, current, now);
         }
 
         if (!isBusy) StartDraining(fleet, now);
@@ -133,17 +133,37 @@ public sealed class RollingRestartController(RollingRestartState? order, Instant
     /// <summary>Ends the drain after its duration, or cancels it if too few other nodes remain.</summary>
     private void AdvanceDraining(FleetNode node, IReadOnlyList<FleetNode> fleet, Instant now)
     {
-        if (FindWaitReason(node, fleet) is not null) Set(node.Name, RollingRestartStage.Waiting, now);
-        else if (now - TimerOf(node.Name, now).Since >= State!.Rules.Drain) Set(node.Name, RollingRestartStage.Away, now);
+        if (FindWaitReason(node, fleet) is not null)
+        {
+            Set(node.Name, RollingRestartStage.Waiting, now);
+        }
+        else if (now - TimerOf(node.Name, now).Since >= State!.Rules.Drain)
+        {
+            RecordBaseline(node);
+            Set(node.Name, RollingRestartStage.Away, now);
+        }
     }
 
-    /// <summary>Marks a node as done once it has stayed at the tip for the minimum ready time.</summary>
-    private void AdvanceReturning(string name, FleetNode? current, Instant now)
+    /// <summary>Records what the node must have again after its script. An earlier attempt may have broken it already.</summary>
+    private void RecordBaseline(FleetNode current)
     {
-        StageTimer timer = TimerOf(name, now);
-        timer.Update(current, now);
-        if (now - timer.TipSince >= State!.Rules.Settle) Set(name, RollingRestartStage.Done, now);
-        else if (now - timer.ProgressAt >= State.Rules.Patience + State.Rules.Settle) Set(name, RollingRestartStage.Absent, now);
+        RollingRestartNode node = State!.Nodes.First(n => n.Name == current.Name);
+        Replace(node with
+        {
+            HadRpc = node.HadRpc || current.IsRpcResponding == true,
+            HadOwnDriver = node.HadOwnDriver || current.HasOwnDriver == true,
+        });
+    }
+
+    /// <summary>Marks a node as done once it has been ready for the minimum ready time.</summary>
+    private void AdvanceReturning(RollingRestartNode node, FleetNode? current, Instant now)
+    {
+        RollingRestartOptions rules = State!.Rules;
+        NodeRecoveryTracker recovery = TimerOf(node.Name, now);
+        recovery.Update(node, current, now);
+        Replace(node with { Obstacle = recovery.Obstacle });
+        if (recovery.HasRecovered(rules.Settle, now)) Set(node.Name, RollingRestartStage.Done, now);
+        else if (now - recovery.ProgressAt >= rules.Patience + rules.Settle) Set(node.Name, RollingRestartStage.Absent, now);
     }
 
     /// <summary>Returns why a node cannot be restarted yet, or null. A paused node always waits.</summary>
@@ -152,7 +172,7 @@ public sealed class RollingRestartController(RollingRestartState? order, Instant
         if (node.IsPaused) return new RollingRestartWaitReason(node.Name, 0, 0, []);
 
         // A node that serves no traffic costs no availability. After a missed hardfork, that may be every node.
-        if (node is { IsAtTarget: false, MayServe: false }) return null;
+        if (node is { IsAtTarget: false, MayServe: false } or { IsDrained: true }) return null;
         HashSet<string> gone = [.. Out, node.Name];
         FleetNode[] others = [.. fleet.Where(f => f.ChainId == node.ChainId && !f.IsKeptBehind && !gone.Contains(f.Name))];
         int least = State!.Rules.MinAvailable(SizeOf(node, fleet));
@@ -166,13 +186,20 @@ public sealed class RollingRestartController(RollingRestartState? order, Instant
     {
         RollingRestartNode node = State!.Nodes.First(n => n.Name == name) with { Stage = stage, ExitCode = exitCode };
         if (exitCode is not null) node = node with { Script = State.Script };
-        State = State with { Nodes = [.. State.Nodes.Select(n => n.Name == name ? node : n)] };
-        _timers[name] = new StageTimer(now);
+        Replace(node);
+        _timers[name] = new NodeRecoveryTracker(now);
+    }
+
+    /// <summary>Keeps the same state object if nothing changed, because each new one is persisted.</summary>
+    private void Replace(RollingRestartNode node)
+    {
+        if (State!.Nodes.Contains(node)) return;
+        State = State with { Nodes = [.. State.Nodes.Select(n => n.Name == node.Name ? node : n)] };
     }
 
     /// <summary>Timers are not persisted, so they start again when this process restarts.</summary>
-    private StageTimer TimerOf(string name, Instant now) =>
-        _timers.TryGetValue(name, out StageTimer? timer) ? timer : _timers[name] = new StageTimer(now);
+    private NodeRecoveryTracker TimerOf(string name, Instant now) =>
+        _timers.TryGetValue(name, out NodeRecoveryTracker? timer) ? timer : _timers[name] = new NodeRecoveryTracker(now);
 
     private static bool IsSame(RollingRestartState previous, RollingRestartSpec spec) => spec.Names is null
         ? previous.IsAll : !previous.IsAll && previous.Nodes.Select(static n => n.Name).ToHashSet().SetEquals(spec.Names);
@@ -180,47 +207,18 @@ public sealed class RollingRestartController(RollingRestartState? order, Instant
     /// <summary>Returns a node's stage when the command is run again. Its script is repeated unless it succeeded.</summary>
     private static RollingRestartNode Resume(RollingRestartNode node) => node.Stage switch
     {
-        RollingRestartStage.Failed => new RollingRestartNode(node.Name),
+        RollingRestartStage.Failed => Reset(node),
         RollingRestartStage.Absent => node with { Stage = RollingRestartStage.Returning },
         _ => Requeue(node),
     };
 
     private static RollingRestartNode Requeue(RollingRestartNode node) =>
-        node.Stage is RollingRestartStage.Leaving or RollingRestartStage.Away ? new RollingRestartNode(node.Name) : node;
+        node.Stage is RollingRestartStage.Leaving or RollingRestartStage.Away ? Reset(node) : node;
+
+    private static RollingRestartNode Reset(RollingRestartNode node) =>
+        new(node.Name) { HadRpc = node.HadRpc, HadOwnDriver = node.HadOwnDriver };
 
     /// <summary>Counts the node and the other nodes of its chain that serve traffic.</summary>
     private static int SizeOf(FleetNode node, IReadOnlyList<FleetNode> fleet) =>
         fleet.Count(f => f.ChainId == node.ChainId && !f.IsPaused && (!f.IsKeptBehind || f.Name == node.Name));
-
-    /// <summary>Tracks how long a node has been in its current stage.</summary>
-    private sealed class StageTimer(Instant now)
-    {
-        private ulong _least = ulong.MaxValue;
-        private bool _wasBehind;
-
-        public Instant Since { get; } = now;
-
-        /// <summary>When the node reached the tip; null if it is not there.</summary>
-        public Instant? TipSince { get; private set; }
-
-        /// <summary>When the node's lag last reached a new minimum.</summary>
-        public Instant ProgressAt { get; private set; } = now;
-
-        public void Update(FleetNode? node, Instant now)
-        {
-            // A removed node is not awaited: its replacement has another name and counts among the others.
-            TipSince = node is null or { IsAtTarget: true } ? TipSince ?? now : null;
-
-            // The first polls may still show the node's position from before its restart.
-            if (TipSince is null && !_wasBehind)
-            {
-                _wasBehind = true;
-                _least = ulong.MaxValue;
-            }
-
-            if (!(node?.Behind < _least)) return;
-            _least = node.Behind.Value;
-            ProgressAt = now;
-        }
-    }
 }

@@ -46,6 +46,15 @@ public sealed record RollingRestartNode(
     /// <summary>Fingerprint of the script that ended last for this node; null if none did, or if it is unknown.</summary>
     public string? Script { get; init; }
 
+    /// <summary>True if its RPC port responded before the script ran.</summary>
+    public bool HadRpc { get; init; }
+
+    /// <summary>True if a driver other than OpSync advanced it before the script ran.</summary>
+    public bool HadOwnDriver { get; init; }
+
+    /// <summary>Why the node has not recovered since its script ended.</summary>
+    public RecoveryObstacle Obstacle { get; init; }
+
     /// <summary>True from the start of draining until the node has recovered.</summary>
     public bool IsOut => Stage is RollingRestartStage.Leaving or RollingRestartStage.Away or RollingRestartStage.Returning;
 

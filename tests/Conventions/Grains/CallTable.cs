@@ -27,6 +27,7 @@ internal static class CallTable
         ["FleetGrain"] = (["INodeRegistryGrain", "INodeGrain"], []),
         ["PairGrain"] = (["IFleetGrain", "INodeRegistryGrain", "INodeGrain"], []),
         ["PairReaderGrain"] = ([], []),
+        ["NodeReaderGrain"] = (["IHeadGrain"], []),
         ["HistoryGrain"] = ([], []),
         ["NodeRegistryGrain"] = ([], []),
         ["ServeRateLimitGrain"] = ([], []),

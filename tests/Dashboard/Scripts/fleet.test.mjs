@@ -54,3 +54,13 @@ test('The driver follows failover and failback', () => {
   assert.equal(driverOf({ state: 'standby', failover: { failbackAt: '2026-12-01T09:00:00Z' } }), 'another driver');
   assert.equal(driverOf({ state: 'paused' }), '');
 });
+
+test('A node at the tip that fails its health check shows the reason, and is not folded away as healthy', () => {
+  for (const [serving, tone, label] of [['rpcClosed', 'bad', 'RPC closed'], ['drained', 'plain', 'drained']]) {
+    const scene = scenes.rollout(now);
+    const { name } = rowsOf(scene).at(-1).node;
+    scene.nodes.find(node => node.name === name).serving = serving;
+    const row = rowsOf(scene).find(({ node }) => node.name === name);
+    assert.deepEqual([row.tone, row.label, row.isHealthy], [tone, label, false]);
+  }
+});

@@ -49,6 +49,7 @@ public sealed class FleetGrainTests
         Assert.Null((await Turn().BeginRollingRestart(Post with { Command = "second" })).Refusal);
         Assert.NotNull((await Turn().StepRollingRestart(new RollingRestartStepPost { Command = "first" })).Refusal);
         await UntilAsync("second", [], "done away");
+        Assert.Contains("b", (await Turn().GetReport()).PlannedRestarts!);
         Assert.False(
             (await Turn().StepRollingRestart(new RollingRestartStepPost { Command = "second", Ends = true })).IsOut("b"));
 

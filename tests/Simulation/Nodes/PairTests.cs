@@ -258,6 +258,23 @@ public sealed class PairTests
         Assert.Null(alone.Wait(alone.Grains.GetPair().ExchangeStatus("", [])));
     }
 
+    [Fact]
+    public void Drain_replicates_and_an_undrain_during_a_partition_wins()
+    {
+        _one.AddNode("a");
+        _one.Wait(_one.Turn.SetDrained("a", true));
+        _one.Pass(10);
+        Assert.All(Both, static world => Assert.True(world.Wait(world.Turn.GetReport()).IsDrained("a")));
+        AreAtBoth(false, null);
+
+        IsCut = true;
+        _other.Wait(_other.Turn.SetDrained("a", false));
+        _one.Pass(10);
+        IsCut = false;
+        _one.Pass(10);
+        Assert.All(Both, static world => Assert.False(world.Wait(world.Turn.GetReport()).IsDrained("a")));
+    }
+
     /// <summary>Waits, then asserts on both instances whether nodes a and b are paused (null: the node does not exist).</summary>
     private void AreAtBoth(bool? a, bool? b)
     {

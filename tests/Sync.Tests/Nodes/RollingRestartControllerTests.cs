@@ -192,6 +192,57 @@ public sealed class RollingRestartControllerTests
         Assert.True(stuck.ShouldRestart("a", some, true, now + TimeSpan.FromMinutes(61)));
     }
 
+    [Theory]
+    [InlineData(RecoveryObstacle.RpcPort)]
+    [InlineData(RecoveryObstacle.Driver)]
+    public void Node_must_regain_its_RPC_port_and_driver_even_if_a_failed_attempt_broke_them(RecoveryObstacle obstacle)
+    {
+        Fill("a", "b");
+        FleetNode intact = AtTip("a") with { IsRpcResponding = true, HasOwnDriver = true };
+        _fleet["a"] = intact;
+        Call("one");
+        Pass(2);
+        _fleet["a"] = obstacle == RecoveryObstacle.Driver
+            ? intact with { HasOwnDriver = false } : intact with { IsRpcResponding = false };
+        _scripts["a"] = 1;
+        Assert.Equal("Failed Waiting", Pass(2));
+
+        Call("two");
+        _scripts["a"] = 0;
+        Assert.Equal("Absent Waiting", Pass(700));
+        Assert.Equal(obstacle, _turn.State!.Nodes[0].Obstacle);
+
+        _fleet["a"] = intact;
+        Call("three");
+        Assert.Equal("Done Away", Pass(70));
+    }
+
+    [Fact]
+    public void Node_that_restarts_between_polls_never_completes_its_ready_time()
+    {
+        Fill("a", "b");
+        Call("one");
+        _scripts["a"] = 0;
+        for (int restarts = 0; restarts < 70; restarts++)
+        {
+            _fleet["a"] = AtTip("a") with { Restarts = restarts };
+            Pass(10);
+        }
+
+        Assert.Equal(("Absent Waiting", RecoveryObstacle.Restarts), (Pass(0), _turn.State!.Nodes[0].Obstacle));
+    }
+
+    [Fact]
+    public void Planned_restart_counts_once_and_expires_with_the_crash_loop_window()
+    {
+        PlannedRestartTracker planned = new();
+        string[][] polls = [["a"], ["a"], ["b"], [], ["a"]];
+        foreach (string[] restarting in polls) planned.Update(restarting, Start);
+        Assert.Equal(["a", "b", "a"], planned.List());
+        planned.Update([], Start + TimeSpan.FromMinutes(11));
+        Assert.Equal(["a"], planned.List());
+    }
+
     private static FleetNode AtTip(string name) => Behind(name, 0) with { IsAtTip = true };
 
     private static FleetNode Behind(string name, ulong blocks) =>

@@ -163,6 +163,20 @@ public sealed class TipPathTests
         static BlockId Id(int n) => new((ulong)n, new Hash32([.. BitConverter.GetBytes(n), .. new byte[28]]));
     }
 
+    /// <summary>This instance receives no more blocks, and the other one of its HA pair takes over.</summary>
+    [Fact]
+    public void Head_stays_current_when_another_driver_takes_over_from_a_driver_without_blocks()
+    {
+        EngineWorld world = Start(isSoleDriver: false);
+        world.RunFor(TimeSpan.FromSeconds(6));
+        for (ulong number = 301; number <= 310; number++)
+        {
+            DriveElsewhere(world, number);
+            world.RunFor(TimeSpan.FromSeconds(2));
+            Assert.Equal(world.At(number), world.Queue.Head);
+        }
+    }
+
     private static void DriveElsewhere(EngineWorld world, ulong number)
     {
         world.Engine.NewPayload(world.At(number), world.At(number - 1).Hash);

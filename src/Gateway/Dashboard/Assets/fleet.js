@@ -11,6 +11,15 @@ const namesMax = 3;
 const outOfService = { leaving: 'draining', away: 'restarting', returning: 'rejoining' };
 const failures = { failed: 'restart script failed', absent: 'timed out after restart' };
 
+/** Tone and label of a node that fails its health check for a reason that its state and lag do not show. */
+const notServing = { drained: ['plain', 'drained'], rpcClosed: ['bad', 'RPC closed'], excludedBranch: ['bad', 'diverged'] };
+
+/** Returns the result of the node's default health check, or null if it is unknown. */
+export function healthCheckOf(node) {
+  if (!node.serving || node.serving === 'unknown') return null;
+  return node.serving === 'serving' ? 'passes' : 'fails';
+}
+
 /** Returns the program that advances the node now, or an empty string if that is unknown. */
 export function driverOf(node) {
   if (node.kind === 'opNode') return 'op-node';
@@ -25,6 +34,11 @@ function statusOf(node, problem, stage, isRolloutActive) {
   const [tone, label] = nodeState(node, problem);
   if (isRolloutActive && outOfService[stage]) {
     return { tone: problem && isProblem(problem) ? tone : 'busy', label: outOfService[stage], detail: label };
+  }
+
+  if (notServing[node.serving]) {
+    const [reasonTone, reason] = notServing[node.serving];
+    return { tone: problem && isProblem(problem) && reasonTone !== 'bad' ? tone : reasonTone, label: reason, detail: label };
   }
 
   return { tone, label, detail: failures[stage] ?? '' };

@@ -2,7 +2,7 @@
 
 import { steadyLag } from './curve.js';
 import { attribute, make, text } from './dom.js';
-import { driverOf } from './fleet.js';
+import { driverOf, healthCheckOf } from './fleet.js';
 import { about, count, moment, rate } from './format.js';
 import { latestOf, formatIncidentTime } from './incidents.js';
 import { lagAxisBottom, lagAxisTop, lagChart } from './charts.js';
@@ -58,6 +58,7 @@ export function nodeView(act, model) {
       ['Finalized', node.finalized ? `block ${count(node.finalized.number)}` : null],
       ['Held', node.keptAt ? `at ${node.keptAt}, on purpose` : null],
       ['Status', node.note],
+      ['Health check', healthCheckOf(node)],
       [nodeState(node)[1], `since ${moment(new Date(node.since))}`],
       ...describeFacts(node),
       ['Sync mode', node.kind === 'engine' ? syncModes[node.syncMode] : null],

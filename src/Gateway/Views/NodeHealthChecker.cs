@@ -1,0 +1,111 @@
+using System.Globalization;
+using OpSync.Contracts.Nodes;
+using OpSync.Gateway.Json;
+using OpSync.Gateway.Problems;
+
+namespace OpSync.Gateway.Views;
+
+/// <summary>Collects the observations for a health check, and applies <see cref="ServingPolicy"/>.</summary>
+internal sealed class NodeHealthChecker(NodeStatusCache cache, TimeProvider time)
+{
+    /// <summary>Maximum wait for the other nodes' reports. Load balancers count a check as failed after 1 or 2 s.</summary>
+    private static readonly TimeSpan OthersTimeout = TimeSpan.FromMilliseconds(700);
+
+    /// <summary>Returns null if there is no such node.</summary>
+    public async Task<NodeHealthJson?> CheckAsync(string name, ServingLimits limits, bool failsOpen)
+    {
+        Task<RollingRestartReport?> readingFleet = cache.FindFleetAsync();
+        Task<string[]> names = failsOpen ? cache.ListNamesAsync() : Task.FromResult<string[]>([]);
+        names.Ignore();
+        Observed? observed = await ObserveAsync(name, limits);
+        if (observed is { Report: null }) return null;
+
+        RollingRestartReport? fleet = await readingFleet;
+        ServingVerdict verdict = NodeServing.Evaluate(name, observed?.Report, fleet, limits);
+        if (failsOpen && verdict.Status == ServingStatus.Behind && observed?.Report is { } node)
+        {
+            IEnumerable<NodeReport> others = await ObserveOthersAsync(node, names, limits);
+            verdict = ServingPolicy.EvaluateFailOpen(
+                node.ToObservation(fleet), others.Select(other => other.ToObservation(fleet)), limits);
+        }
+
+        return new NodeHealthJson
+        {
+            Passes = verdict.Passes,
+            Status = verdict.Status,
+            Reason = Describe(verdict, observed),
+            KeptAt = observed?.Report?.KeptAt,
+            StaleFor = observed?.StaleFor is { } age ? Math.Round(age.TotalSeconds, 1) : null,
+        };
+    }
+
+    private static string Describe(ServingVerdict verdict, Observed? observed) => observed switch
+    {
+        _ when verdict.Status is ServingStatus.Drained or ServingStatus.Restarting => verdict.Reason,
+        { IsFromPair: true } => $"{verdict.Reason} Only the other instance of the HA pair reaches the node.",
+        { StaleFor: { } age } => string.Create(
+            CultureInfo.InvariantCulture, $"Last known status, from {age.TotalSeconds:F0} s ago: {verdict.Reason}"),
+        _ => verdict.Reason,
+    };
+
+    /// <summary>Returns the chain's other nodes whose status is known.</summary>
+    private async Task<IEnumerable<NodeReport>> ObserveOthersAsync(NodeReport node, Task<string[]> names, ServingLimits limits)
+    {
+        await ((Task)names).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!names.IsCompletedSuccessfully) return [];
+        Task<Observed?>[] reads = [.. (await names).Where(n => n != node.Name).Select(n => ObserveAsync(n, limits))];
+        Task all = Task.WhenAll(reads);
+        all.Ignore();
+        await all.WaitAsync(OthersTimeout, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        Observed?[] known = await Task.WhenAll(reads.Where(static read => read.IsCompletedSuccessfully));
+        return known.Select(static other => other?.Report).OfType<NodeReport>().Where(other => other.ChainId == node.ChainId);
+    }
+
+    /// <summary>Returns null if the node's status is unknown.</summary>
+    private async Task<Observed?> ObserveAsync(string name, ServingLimits limits)
+    {
+        try
+        {
+            (NodeReport? report, TimeSpan? staleFor) = await cache.FindAsync(name);
+            if (report is { IsSilent: true } or { HasSlowCall: true } or { IsUnauthorized: true }
+                && !ServingPolicy.Evaluate(report.ToObservation(), limits).Passes
+                && await cache.FindInPairAsync(report) is { } remote && IsReached(remote))
+            {
+                return new Observed(AsSeenByPair(report, remote), StaleFor: null, IsFromPair: true);
+            }
+
+            return new Observed(report, staleFor, IsFromPair: false);
+        }
+        catch (Exception e) when (UnavailableErrors.Is(e))
+        {
+            return null;
+        }
+    }
+
+    /// <summary>The other states, including paused, do not show whether the node responds.</summary>
+    private static bool IsReached(NodeReport remote) =>
+        remote.State is NodeState.AtTip or NodeState.Ahead or NodeState.Standby or NodeState.Syncing or NodeState.Waiting;
+
+    /// <summary>Combines what the other instance observes with this instance's tip and target.</summary>
+    private static NodeReport AsSeenByPair(NodeReport local, NodeReport remote)
+    {
+        double intendedLag = (local.LagSeconds - local.LateSeconds) ?? 0;
+
+        // If the Engine API is unreachable too, a firewall may be refusing this instance only.
+        bool isRpcClosed = local is { RpcPort: RpcPortStatus.Closed, IsSilent: false };
+        return local with
+        {
+            State = remote.State,
+            IsSilent = false,
+            IsUnauthorized = false,
+            IsOnExcludedBranch = remote.Serving == ServingStatus.ExcludedBranch,
+            RpcPort = isRpcClosed ? RpcPortStatus.Closed : remote.RpcPort,
+            Head = remote.Head,
+            LagSeconds = remote.LagSeconds,
+            LateSeconds = remote.LagSeconds - intendedLag,
+        };
+    }
+
+    /// <param name="Report">Null if there is no such node.</param>
+    private sealed record Observed(NodeReport? Report, TimeSpan? StaleFor, bool IsFromPair);
+}

@@ -1,0 +1,73 @@
+using OpSync.Codec.OpStack;
+using OpSync.Codec.Primitives;
+using OpSync.Contracts.Heads;
+using OpSync.Sync.Nodes;
+
+namespace OpSync.Grains.Nodes;
+
+/// <summary>Detects a node that another driver keeps on a non-canonical branch, where its head still looks current.</summary>
+internal sealed class NodeBranchMonitor(NodeServices silo)
+{
+    /// <summary>In an ordinary reorg, all nodes differ from fork choice for a moment. That must not drain the fleet.</summary>
+    private static readonly TimeSpan ReorgGracePeriod = TimeSpan.FromSeconds(3);
+
+    /// <summary>If its latest stored block is older, OpSync may be the one that has missed a reorg.</summary>
+    private static readonly TimeSpan StoredAgeMax = TimeSpan.FromSeconds(10);
+
+    /// <summary>Maximum number of excluded blocks that one check requests.</summary>
+    private const int RootsMax = 4;
+
+    private (long At, BlockId? Stored)? _divergence;
+
+    public bool IsExcluded { get; private set; }
+
+    /// <param name="head">The node's head; null if it is unknown, or known to be canonical.</param>
+    public async Task CheckAsync(NodeAddress port, ChainSpec chain, BlockId? head, CancellationToken stop)
+    {
+        if (head is not { } block || silo.Targets.Latest(port.ChainId) is not { } heads || block == heads.Stored
+            || silo.Links.GetTip(port.ChainId).Relate(block) == TipRelation.Linked)
+        {
+            Clear();
+            return;
+        }
+
+        bool? hasExcluded = await HasExcludedBlockAsync(port, block, heads, stop);
+        bool? hasDiverged = hasExcluded == false ? await DiffersFromStoreAsync(port, chain, block, heads, stop) : hasExcluded;
+        if (hasDiverged == false) Clear();
+        if (hasDiverged != true) return;   // a failed call changes nothing
+
+        // The stored branch disproves another one only if it is still growing.
+        _divergence ??= (silo.Time.GetTimestamp(), heads.Stored);
+        bool isProven = hasExcluded == true || heads.Stored != _divergence.Value.Stored;
+        IsExcluded = isProven && silo.Time.GetElapsedTime(_divergence.Value.At) >= ReorgGracePeriod;
+    }
+
+    private void Clear()
+    {
+        _divergence = null;
+        IsExcluded = false;
+    }
+
+    private async Task<bool?> HasExcludedBlockAsync(NodeAddress port, BlockId head, HeadsReport heads, CancellationToken stop)
+    {
+        IEnumerable<BlockId> roots = (heads.Excluded ?? []).Where(root => root.Number <= head.Number);
+        foreach (BlockId root in roots.OrderByDescending(static root => root.Number).Take(RootsMax))
+        {
+            NodeStepResult result = await silo.Links.DoAsync(port, new NodeStep.Compare(root.Number), stop);
+            if (result is NodeStepResult.Failed) return null;
+            if (result is NodeStepResult.Compared compared && compared.Theirs == root) return true;
+        }
+
+        return false;
+    }
+
+    private async Task<bool?> DiffersFromStoreAsync(
+        NodeAddress port, ChainSpec chain, BlockId head, HeadsReport heads, CancellationToken stop)
+    {
+        if (heads.Stored is not { } top) return false;
+        bool isCurrent = silo.Time.GetUtcNow() - chain.TimeOf(top.Number + 1) <= StoredAgeMax;
+        if (!isCurrent && !IsExcluded) return false;
+        NodeStepResult result = await silo.Links.DoAsync(port, new NodeStep.Compare(Math.Min(head.Number, top.Number)), stop);
+        return result is NodeStepResult.Compared { Theirs: { } theirs, Ours: { } ours } ? theirs != ours : null;
+    }
+}

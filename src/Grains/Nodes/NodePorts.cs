@@ -1,0 +1,17 @@
+using OpSync.Codec.Json;
+using OpSync.Contracts.Nodes;
+using OpSync.Sync.Nodes;
+
+namespace OpSync.Grains.Nodes;
+
+/// <summary>Builds the addresses of a node's ports.</summary>
+internal static class NodePorts
+{
+    public static NodeAddress AddressOf(NodeSetup setup) => new(
+        setup.ChainId, setup.Kind, new Uri(setup.Url), setup.JwtSecret is { } secret ? new JwtSecret(secret) : null,
+        setup.SkipsStartCheck, setup.Rpc is { } rpc ? new Uri(rpc) : null);
+
+    /// <summary>Returns an execution client's regular RPC port, which never receives the JWT; or null.</summary>
+    public static NodeAddress? RpcOf(NodeAddress node) =>
+        node is { Kind: NodeKind.Engine, Rpc: { } url } ? new NodeAddress(node.ChainId, node.Kind, url, JwtSecret: null) : null;
+}

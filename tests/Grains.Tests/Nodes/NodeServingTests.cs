@@ -1,0 +1,110 @@
+using OpSync.Contracts.Nodes;
+using OpSync.Grains.Monitoring;
+using OpSync.Grains.Nodes;
+using OpSync.SiloKit;
+using OpSync.TestKit;
+using Xunit;
+using static OpSync.Grains.Tests.Nodes.NodeFixture;
+
+namespace OpSync.Grains.Tests.Nodes;
+
+/// <summary>The observations behind health checks and rolling restarts, and their incidents.</summary>
+public sealed class NodeServingTests
+{
+    private static readonly NodeReport Standby = new() { Name = "a", ChainId = 10, Address = "", State = NodeState.Standby };
+
+    [Fact]
+    public async Task Any_silo_reads_the_head_and_both_ports_of_a_node()
+    {
+        await using SiloWorld world = await StartAsync(20);
+        await using ScriptedEngine engine = new(TestChain.Right.Spec);
+        await using ScriptedEngine rpc = engine.OpenRpcPort();
+        await world.Grains.GetNodeRegistry().Add("replica");
+        INodeGrain node = await FeedAsync(world, engine, "http", isSoleDriver: true);
+        await node.Configure((await node.GetOverrides())!.Setup with { Rpc = $"{rpc.Url}" });
+        INodeReaderGrain reader = world.Grains.GetGrain<INodeReaderGrain>(0);
+        await TestTime.UntilAsync(
+            () => reader.Read("replica"), static n => n is { Head.Number: 20, RpcPort: RpcPortStatus.Responding });
+
+        rpc.IsUp = false;
+        engine.IsUp = false;
+
+        await TestTime.UntilAsync(
+            () => reader.Read("replica"), static n => n is { IsSilent: true, RpcPort: RpcPortStatus.Closed });
+        Assert.Null(await reader.Read("unknown"));
+    }
+
+    [Fact]
+    public async Task Execution_time_is_forgotten_when_another_driver_takes_over()
+    {
+        await using SiloWorld world = await StartAsync(20);
+        await using ScriptedEngine engine = new(TestChain.Right.Spec);
+        INodeGrain node = await FeedAsync(world, engine, "http");
+        await TestTime.UntilAsync(node.GetReport, static n => HasAll(n) && n!.BlockSeconds is not null);
+
+        await TestTime.UntilAsync(
+            async () =>
+            {
+                NodeReport report = (await node.GetReport())!;
+                engine.Do(model =>
+                {
+                    if (report.Head != model.Head) return;
+                    model.NewPayload(TestChain.Right.IdAt(model.Head.Number + 1), model.Head.Hash);
+                    model.Choose(TestChain.Right.IdAt(model.Head.Number + 1), null, null);
+                });
+                return report;
+            },
+            static n => n is { State: NodeState.Standby, BlockSeconds: null });
+    }
+
+    [Fact]
+    public async Task Restart_detector_notices_an_instant_restart_and_nothing_else()
+    {
+        await using SiloWorld world = await StartAsync(1);
+        await using ScriptedEngine engine = new(TestChain.Right.Spec);
+        NodeSetup setup =
+            new() { ChainId = TestChain.Id, Kind = NodeKind.Engine, Url = $"{engine.Url}", JwtSecret = engine.JwtSecret };
+        using CancellationTokenSource stop = new();
+        TaskCompletionSource restarted = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        _ = world.Service<IProcessRestartDetector>()
+            .RunAsync(NodePorts.AddressOf(setup), () => restarted.TrySetResult(), stop.Token);
+        await TestTime.UntilAsync(() => Task.FromResult(engine.Calls.GetValueOrDefault("eth_chainId")), static n => n > 5);
+        Assert.False(restarted.Task.IsCompleted);
+
+        engine.IsUp = false;
+        engine.IsUp = true;
+
+        await restarted.Task.WaitAsync(TestTime.Max, Token);
+        await stop.CancelAsync();
+    }
+
+    [Theory]
+    [InlineData(null, true)]
+    [InlineData(NodeState.Standby, true)]
+    [InlineData(NodeState.AtTip, false)]
+    public void Other_instance_of_a_pair_does_not_count_as_the_own_driver(NodeState? remote, bool expected)
+    {
+        NodeReport? other = remote is { } state ? Standby with { State = state } : null;
+        Assert.Equal(expected, FleetNodeMapper.Map(Standby, isFresh: true, isDrained: false, other).HasOwnDriver);
+    }
+
+    [Theory]
+    [InlineData(RpcPortStatus.Closed, false, false, "nodeRpcClosed")]
+    [InlineData(RpcPortStatus.Closed, true, false, null)]   // reported as unreachable
+    [InlineData(RpcPortStatus.Mismatch, false, false, "nodeRpcMismatch")]
+    [InlineData(RpcPortStatus.Responding, false, true, "nodeDiverged")]
+    [InlineData(RpcPortStatus.Unknown, false, false, null)]
+    public void Node_in_sync_has_an_incident_if_it_does_not_serve(RpcPortStatus rpc, bool isSilent, bool isExcluded, string? code)
+    {
+        NodeReport node = Standby with { RpcPort = rpc, IsSilent = isSilent, IsOnExcludedBranch = isExcluded };
+        Assert.Equal(code, NodeServingRules.Evaluate(node, fleet: null).SingleOrDefault()?.Code);
+    }
+
+    [Fact]
+    public void Planned_restarts_are_no_crash_loop()
+    {
+        NodeReport node = Standby with { RecentRestarts = 3 };
+        Assert.Empty(NodeStabilityRules.Evaluate(node, [], default, isPaired: false, ["a", "a", "a"]));
+        Assert.Single(NodeStabilityRules.Evaluate(node, [], default, isPaired: false, ["b", "b", "b"]));
+    }
+}
