@@ -5,7 +5,8 @@ metadata:
   name: opsync-silo
 spec:
   maxUnavailable: 1
-  unhealthyPodEvictionPolicy: AlwaysAllow
+  # During a database outage all silos are unready, but they still drive their clients, and a replacement could not start.
+  unhealthyPodEvictionPolicy: IfHealthyBudget
   selector:
     matchLabels:
       app.kubernetes.io/name: opsync

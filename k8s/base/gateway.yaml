@@ -51,12 +51,13 @@ spec:
             - { name: OPSYNC_HTTP_TOKENS_1_HASH_FILE, value: /etc/opsync-tokens/metrics-hash }
           ports:
             - { name: http, containerPort: 8645 }
-          # Liveness requires only that the process responds.
+          # Liveness requires only that the process responds. A gateway opens its port once it has reached its cluster, and may
+          # wait a day for that: after restarts, the kubelet's backoff would outlast the outage.
           startupProbe:
             httpGet: { path: /healthz, port: http }
             periodSeconds: 2
             timeoutSeconds: 12
-            failureThreshold: 60
+            failureThreshold: 43200
           livenessProbe:
             httpGet: { path: /healthz, port: http }
             periodSeconds: 20

@@ -68,14 +68,14 @@ spec:
             - { name: discovery-base, containerPort: 9224, protocol: UDP }   # execution clients of Base only
             - { name: orleans-silo, containerPort: 11111 }
             - { name: orleans-gateway, containerPort: 30000 }
-          # Allows 2 minutes to reach the database and join the cluster. The other probes start afterwards.
+          # Allows 2 minutes to join the cluster. A silo that waits for its database passes, and stays unready.
           startupProbe:
             httpGet: { path: /healthz, port: health }
             periodSeconds: 5
             timeoutSeconds: 12
             failureThreshold: 24
-          # Liveness requires that this silo's own grains respond within 10 s, regardless of the database. The pod is restarted
-          # after a minute of failures.
+          # Liveness requires that this silo's own grains respond within 10 s, regardless of the database and of other silos.
+          # The pod is restarted after a minute of failures.
           livenessProbe:
             httpGet: { path: /healthz, port: health }
             periodSeconds: 20

@@ -67,6 +67,15 @@ public sealed class HardeningTests
     }
 
     [Theory]
+    [InlineData("prod", "opsync-silo")]
+    [InlineData("standalone-ha", "opsync")]
+    public void Disruption_budget_protects_unready_pods_that_drive_clients(string overlay, string name)
+    {
+        Manifest budget = Assert.Single(Overlay.Render(overlay), o => o.Kind == "PodDisruptionBudget" && o.Name == name);
+        Assert.Equal("IfHealthyBudget", budget.Node["spec"]!["unhealthyPodEvictionPolicy"]!.ToString());
+    }
+
+    [Theory]
     [MemberData(nameof(Overlay.Clusters), MemberType = typeof(Overlay))]
     public void Memory_limits_cover_the_configured_memory_budgets(string overlay)
     {
