@@ -1,6 +1,7 @@
-using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
+using OpSync.Codec.Primitives;
+using OpSync.Contracts.Nodes;
 
 namespace OpSync.Silo.Http;
 
@@ -14,17 +15,17 @@ namespace OpSync.Silo.Http;
 /// <param name="resolve">Resolves a host name. The system resolver may block for a long time and cannot be canceled.</param>
 internal sealed class DnsCache(Func<string, CancellationToken, Task<IPAddress[]>> resolve, TimeProvider time)
 {
-    private const int NamesMax = 256;
+    /// <summary>Two names per node, for its Engine API and its RPC port, and a margin for all other endpoints.</summary>
+    private const int NamesMax = 3 * INodeRegistryGrain.NodesMax;
 
-    private readonly ConcurrentDictionary<string, Name> _names = new(StringComparer.OrdinalIgnoreCase);
+    private readonly LruTable<string, Name> _names = new(NamesMax);
 
     /// <exception cref="SocketException">
     /// The name does not exist, or DNS is unavailable (<see cref="SocketError.TryAgain"/>).
     /// </exception>
     public async Task<IPAddress[]> FindAsync(string host, CancellationToken cancellationToken)
     {
-        if (_names.Count >= NamesMax) _names.Clear();
-        Name name = _names.GetOrAdd(host, static _ => new Name());
+        Name name = GetOrAdd(host.ToLowerInvariant());
         Task<IPAddress[]> lookup;
         lock (name) lookup = name.Lookup is { IsCompleted: false } open ? open : name.Lookup = ResolveAsync(host, name);
         try
@@ -34,6 +35,17 @@ internal sealed class DnsCache(Func<string, CancellationToken, Task<IPAddress[]>
         catch (Exception e) when (e is TimeoutException or SocketException { SocketErrorCode: SocketError.TryAgain })
         {
             return name.Known ?? throw new SocketException((int)SocketError.TryAgain);
+        }
+    }
+
+    private Name GetOrAdd(string host)
+    {
+        lock (_names)
+        {
+            if (_names.TryGet(host, out Name? known)) return known;
+            Name added = new();
+            _names.Set(host, added);
+            return added;
         }
     }
 
