@@ -71,6 +71,7 @@ internal sealed class IncidentTracker(HealthMonitorDocument document)
     public List<Incident> Update(
         IEnumerable<HealthFinding> findings, DateTimeOffset now, TimeSpan clock, Func<Incident, bool>? isUnknown = null)
     {
+        TimeSpan previous = _evaluatedAt;
         _evaluatedAt = clock;
         _startedAt ??= clock;
         OrderedDictionary<IncidentKey, HealthFinding> seen = Track(findings, now, clock);
@@ -79,11 +80,17 @@ internal sealed class IncidentTracker(HealthMonitorDocument document)
         List<Incident> present = [.. seen.Keys.Select(k => _problems[k].Incident).OfType<Incident>()];
         foreach ((IncidentKey key, TrackedProblem problem) in _problems.Where(t => !seen.ContainsKey(t.Key)).ToArray())
         {
-            if (problem.Incident is { } held && isUnknown?.Invoke(held) == true)
+            // Missing inputs do not bring back a problem that an evaluation has found absent.
+            bool wasPresent = problem.IsUnconfirmed || problem.SeenLast == previous;
+            if (wasPresent && problem.Incident is { } held && isUnknown?.Invoke(held) == true)
             {
                 problem.SeenAt = now;
                 problem.SeenLast = clock;
                 if (!problem.IsUnconfirmed) present.Add(held);
+            }
+            else if (problem is { Incident: { Level: Severity.Critical } cleared, CriticalFinding: { } worst })
+            {
+                Replace(problem, WithFinding(cleared, worst));   // the last finding may describe only the recovery
             }
 
             if (Expire(key, problem, now, clock) is { } resolved) changed.Add(resolved);
@@ -140,7 +147,12 @@ internal sealed class IncidentTracker(HealthMonitorDocument document)
         foreach ((IncidentKey key, HealthFinding finding) in seen)
         {
             TrackedProblem problem = _problems[key];
-            if (finding.Level == Severity.Critical) problem.CriticalAt = clock;
+            if (finding.Level == Severity.Critical)
+            {
+                problem.CriticalAt = clock;
+                problem.CriticalFinding = finding;
+            }
+
             if (problem.Incident is not { } known)
             {
                 if (lasting.Contains(finding.Cause) && EnsureCapacity(now)) changed.Add(Begin(problem, finding));
@@ -264,6 +276,8 @@ internal sealed class IncidentTracker(HealthMonitorDocument document)
         public TimeSpan SeenLast { get; set; }
 
         public TimeSpan? CriticalAt { get; set; }
+
+        public HealthFinding? CriticalFinding { get; set; }
 
         public bool IsUnconfirmed { get; set; }
 

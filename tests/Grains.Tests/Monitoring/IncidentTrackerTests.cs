@@ -199,6 +199,32 @@ public sealed class IncidentTrackerTests
         Assert.Single(_document.Incidents);
     }
 
+    [Fact]
+    public void Cleared_incident_does_not_return_when_its_inputs_become_unavailable()
+    {
+        IncidentTracker tracker = new(_document);
+        for (int second = 0; second <= 50; second += 5) Take(tracker, second, second <= 40 ? [Symptom("late")] : []);
+        for (int second = 55; second <= 150; second += 5)
+        {
+            tracker.Update([], Start.AddSeconds(second), TimeSpan.FromSeconds(second), isUnknown: static _ => true);
+            Assert.True(tracker.Summary.Ok);
+        }
+
+        Assert.Equal(Start.AddSeconds(40), Assert.Single(_document.Incidents).Ended);
+    }
+
+    /// <summary>Silos notice the end of a database outage at different times.</summary>
+    [Fact]
+    public void Critical_incident_is_recorded_with_the_text_of_its_critical_finding()
+    {
+        IncidentTracker tracker = new(_document);
+        Take(tracker, 0, [new(Conditions.DatabaseUnavailable, "All silos.") { IsUrgent = true, GracePeriod = TimeSpan.Zero }]);
+        Take(tracker, 5, [new(Conditions.DatabaseUnavailable, "Two silos.")]);
+        Assert.Equal("Two silos.", Assert.Single(tracker.Summary.Troubles).Text);
+
+        Assert.Equal("All silos.", Assert.Single(Take(tracker, 70, [])).Text);
+    }
+
     private static HealthFinding Symptom(string code, Severity level = Severity.Warning) =>
         new(new Condition(code, level, "Late.", "Wait."), "It is late.");
 
