@@ -36,9 +36,9 @@ internal static class AmbientConfig
     /// <summary>
     /// Returns where the locally configured service stores its blocks: the database if there is one, otherwise the directory.
     /// </summary>
-    public static (string DataDir, string? Postgres) Stores()
+    public static (string DataDir, string? Postgres) Stores(string? file = null)
     {
-        SettingValues values = Read();
+        SettingValues values = Read(file);
         if (values.Note is { } note) Terminal.WriteError(note);
         return values.HasUnreadFile
             ? throw new UsageException(string.Join('\n', values.FormatErrors()))

@@ -13,16 +13,19 @@ internal static class MigrateCommand
     public static Command Create()
     {
         Option<string?> postgres = CommonOptions.Postgres();
+        Option<string?> config = Flag.Of<string?>(
+            "--config", "FILE", "Configuration file with the setting postgres; default: opsync.json in the current directory");
         Command command = new(
             "migrate", "Migrate a PostgreSQL database to this version's schema. Safe to repeat, and while OpSync is running.")
         {
-            postgres
+            postgres, config
         };
         command.SetAction(async (parsed, cancellationToken) =>
         {
-            string? connection = parsed.GetValue(postgres) ?? Variables.Get(CommonOptions.PostgresVariable);
+            string? connection = parsed.GetValue(postgres) ?? Variables.Get(CommonOptions.PostgresVariable)
+                ?? AmbientConfig.Stores(parsed.GetValue(config)).Postgres;
             if (string.IsNullOrEmpty(connection))
-                throw new UsageException($"Specify the database with --postgres or {CommonOptions.PostgresVariable}.");
+                throw new UsageException($"Specify the database with --postgres, --config or {CommonOptions.PostgresVariable}.");
             PostgresOptions options = ValueParser.Database(connection);
             IReadOnlyList<PostgresMigration> applied = await PostgresDatabase.MigrateAsync(options, cancellationToken);
             foreach (PostgresMigration migration in applied) await Console.Out.WriteLineAsync($"applied {migration.Name}");

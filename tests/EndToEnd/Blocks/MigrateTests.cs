@@ -17,8 +17,10 @@ public sealed class MigrateTests
         Assert.Contains(
             "applied 0001-orleans", (await Opsync.RunAsync("migrate", "--postgres", database)).ExpectExit(0).Output,
             StringComparison.Ordinal);
+        using TempDirectory temp = new();
+        await File.WriteAllTextAsync(temp["opsync.json"], $$"""{"postgres": "{{database}}"}""");
         Assert.Contains(
-            "up to date", (await Opsync.RunAsync("migrate", "--postgres", database)).ExpectExit(0).Output,
+            "up to date", (await Opsync.RunAsync("migrate", "--config", temp["opsync.json"])).ExpectExit(0).Output,
             StringComparison.Ordinal);
         (await Opsync.RunAsync("migrate", "--postgres", "Nonsense")).ExpectExit(2);
         (await Opsync.RunAsync("migrate", "--postgres", "Host=/nowhere;Username=u")).ExpectExit(1);
