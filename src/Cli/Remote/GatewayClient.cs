@@ -7,6 +7,7 @@ using System.Text.Json.Serialization;
 using OpSync.Cli.Output;
 using OpSync.Codec.Json;
 using OpSync.Gateway.Json;
+using OpSync.Gateway.Problems;
 using OpSync.Gateway.Security;
 using OpSync.Hosting;
 using OpSync.Silo.Http;
@@ -162,13 +163,14 @@ internal sealed class GatewayClient : IDisposable
 
         using HttpResponseMessage response = await SendRequestAsync(request, cancellationToken);
         byte[] content = await response.Content.ReadAsByteArrayAsync(cancellationToken);
-        return response.IsSuccessStatusCode ? content : throw Explain(response.StatusCode, content);
+        return response.IsSuccessStatusCode ? content : throw Explain(method, response.StatusCode, content);
     }
 
     public void Dispose() => _http.Dispose();
 
     private async Task<HttpResponseMessage> SendRequestAsync(HttpRequestMessage request, CancellationToken cancellationToken)
     {
+        string outcome = DescribeLostResponse(request.Method);
         try
         {
             return await _http.SendAsync(request, cancellationToken);
@@ -179,19 +181,26 @@ internal sealed class GatewayClient : IDisposable
         }
         catch (HttpRequestException e) when (e.StatusCode is null)
         {
-            string advice = e.HttpRequestError is HttpRequestError.ConnectionError or HttpRequestError.NameResolutionError
-                ? " Start it with 'opsync up', or specify another one with --gateway." : "";
+            string advice = e.HttpRequestError switch
+            {
+                HttpRequestError.ConnectionError or HttpRequestError.NameResolutionError =>
+                    " Start it with 'opsync up', or specify another one with --gateway.",
+                HttpRequestError.SecureConnectionError => "",
+                _ => outcome,
+            };
             throw new HttpRequestException(
                 e.HttpRequestError, $"Cannot reach the gateway at {Address}: {ConnectionErrorMessages.Describe(e)}.{advice}", e);
         }
         catch (OperationCanceledException e) when (e.InnerException is TimeoutException)
         {
             string text = $"The gateway at {_http.BaseAddress} did not respond within {_http.Timeout.TotalSeconds:0.#} s.";
-            throw _hasShortDeadline ? new DeadlineException(text) : new TimeoutException(text);
+            throw _hasShortDeadline ? new DeadlineException(text + outcome) : new TimeoutException(text + outcome);
         }
     }
 
-    private static RemoteException Explain(HttpStatusCode status, byte[] content)
+    private static string DescribeLostResponse(HttpMethod method) => method == HttpMethod.Get ? "" : $" {Problem.OutcomeUnknown}";
+
+    private static RemoteException Explain(HttpMethod method, HttpStatusCode status, byte[] content)
     {
         try
         {
@@ -203,7 +212,9 @@ internal sealed class GatewayClient : IDisposable
         }
         catch (JsonException)
         {
-            return new RemoteException($"The gateway returned HTTP {(int)status}; is it an OpSync gateway?", status);
+            // A reverse proxy may have forwarded the request before it failed.
+            string outcome = status >= HttpStatusCode.BadGateway ? DescribeLostResponse(method) : "";
+            return new RemoteException($"The gateway returned HTTP {(int)status}; is it an OpSync gateway?{outcome}", status);
         }
     }
 

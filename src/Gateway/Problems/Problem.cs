@@ -11,6 +11,10 @@ internal static class Problem
 {
     public const string ContentType = "application/problem+json";
 
+    /// <summary>Ends the error message of a command that failed after it was sent.</summary>
+    public const string OutcomeUnknown =
+        "The outcome is unknown: the change may still take effect. Repeat or reverse the command until it succeeds.";
+
     /// <summary>
     /// Leaves quotes unescaped for readability in a terminal. This is safe because browsers do not render the content type as
     /// HTML.

@@ -30,7 +30,7 @@ internal sealed class ProblemMiddleware(
             if (e is not OutageException) Log.Unavailable(log, context.Request.Path, e);
             await FailAsync(
                 context, StatusCodes.Status503ServiceUnavailable, "unavailable",
-                outages.Current?.Text ?? "The service did not respond in time; try again.");
+                outages.Current?.Text ?? "The service did not respond in time.");
             return;
         }
         catch (Exception e)
@@ -47,16 +47,24 @@ internal sealed class ProblemMiddleware(
         {
             await Problem.WriteAsync(
                 context, response.StatusCode, Problem.CodeOf(response.StatusCode),
-                DetailOf(context.Request, response.StatusCode));
+                WithOutcome(context, response.StatusCode, DetailOf(context.Request, response.StatusCode)));
         }
     }
 
     /// <summary>Writes a problem, or aborts a started response so that a failed stream does not appear complete.</summary>
     private static Task FailAsync(HttpContext context, int status, string code, string detail)
     {
-        if (!context.Response.HasStarted) return Problem.WriteAsync(context, status, code, detail);
+        if (!context.Response.HasStarted) return Problem.WriteAsync(context, status, code, WithOutcome(context, status, detail));
         context.Abort();
         return Task.CompletedTask;
+    }
+
+    /// <summary>A write that timed out may still commit, and a command with several steps may have completed some.</summary>
+    private static string WithOutcome(HttpContext context, int status, string detail)
+    {
+        bool isRead = HttpMethods.IsGet(context.Request.Method) || HttpMethods.IsHead(context.Request.Method)
+            || context.GetEndpoint()?.Metadata.GetMetadata<RpcReadsByPost>() is not null;
+        return isRead || status < StatusCodes.Status500InternalServerError ? detail : $"{detail} {Problem.OutcomeUnknown}";
     }
 
     private static string DetailOf(HttpRequest request, int status) => status switch

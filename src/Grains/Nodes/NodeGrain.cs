@@ -39,6 +39,9 @@ internal sealed class NodeGrain
     private NodeHandoff? _handoff;   // from the previous activation; after deactivation, for the next one
     private Task _firstPoll = Task.CompletedTask;
 
+    /// <summary>True after a failed change, which may have been stored. No command then succeeds without a write.</summary>
+    private bool _isInDoubt;
+
     public NodeGrain(
         [PersistentState("node", GrainStorageNames.OpSync)] IPersistentState<StateBlob> state,
         SecretBox box, NodeServices silo, ILogger<NodeGrain> log)
@@ -112,7 +115,8 @@ internal sealed class NodeGrain
     {
         if (setup.Expected is { } expected && Document.WithSetup(expected).ToSetup() != Document.ToSetup())
             throw new DBConcurrencyException("The node was changed or removed by another request.");
-        if (!_session.IsRunning || Document.WithSetup(setup) != Document) await ChangeAsync(d => d.WithSetup(setup));
+        if (_isInDoubt || !_session.IsRunning || Document.WithSetup(setup) != Document)
+            await ChangeAsync(d => d.WithSetup(setup));
         return _reports.Build();
     }
 
@@ -127,7 +131,7 @@ internal sealed class NodeGrain
     {
         if (!Document.Exists) return null;
         NodePauseState next = Document.Pause.PauseUntil(until, reason, _time.GetUtcNow());
-        if (next != Document.Pause) await ChangePauseAsync(next);
+        if (_isInDoubt || next != Document.Pause) await ChangePauseAsync(next);
         return _reports.Build();
     }
 
@@ -139,7 +143,8 @@ internal sealed class NodeGrain
 
     public async Task ResumeWithFleet()
     {
-        if (Document.Pause.Fleet is not null) await ChangePauseAsync(Document.Pause.ResumeWithFleet());
+        if ((_isInDoubt && !IsLocked) || Document.Pause.Fleet is not null)
+            await ChangePauseAsync(Document.Pause.ResumeWithFleet());
     }
 
     public Task<NodeOverrides?> GetOverrides() => Task.FromResult(!Document.Exists ? null : new NodeOverrides
@@ -165,7 +170,7 @@ internal sealed class NodeGrain
 
     public async Task<bool> Remove()
     {
-        if (!Document.Exists && !IsLocked) return false;
+        if (!Document.Exists && !IsLocked && !_isInDoubt) return false;
         await ChangeAsync(static d => new NodeDocument { Epoch = d.Epoch, Pause = d.Pause.AfterRemoval(d.IsConfigured) });
         await DeleteUnreadVersionsAsync();
         DeactivateOnIdle();
@@ -209,6 +214,9 @@ internal sealed class NodeGrain
                 await write.WaitAtMostAsync(TickPeriod, _time);
             }
 
+            // The next write conflicts if this one was stored after all, and the grain then reloads its document.
+            _isInDoubt = !write.IsCompletedSuccessfully;
+            if (_isInDoubt) _writer.RequestWrite();
             await write;
             await StopAsync();
 

@@ -5,6 +5,7 @@ using OpSync.Grains.Documents;
 namespace OpSync.Grains.Nodes;
 
 /// <summary>Registry of all node names.</summary>
+/// <remarks>A failed write may have been stored, so the next change writes even if it appears to have no effect.</remarks>
 [GrainType("nodebook")]
 internal sealed class NodeRegistryGrain(
     [PersistentState("nodebook", GrainStorageNames.OpSync)] IPersistentState<StateBlob> state, TimeProvider time)
@@ -14,13 +15,13 @@ internal sealed class NodeRegistryGrain(
 
     public async Task<bool> Add(string name)
     {
-        if (Names.Contains(name)) return true;
-        if (Names.Count >= INodeRegistryGrain.NodesMax) return false;
-        await ReplaceAsync(new NodeRegistryDocument { Names = [.. Names.Append(name).Order(StringComparer.Ordinal)] });
+        if (Names.Contains(name) && !HasFailedWrite) return true;
+        if (!Names.Contains(name) && Names.Count >= INodeRegistryGrain.NodesMax) return false;
+        await ReplaceAsync(new NodeRegistryDocument { Names = [.. Names.Union([name]).Order(StringComparer.Ordinal)] });
         return true;
     }
 
-    public Task Remove(string name) => Names.Contains(name)
+    public Task Remove(string name) => Names.Contains(name) || HasFailedWrite
         ? ReplaceAsync(new NodeRegistryDocument { Names = [.. Names.Where(n => n != name)] }) : Task.CompletedTask;
 
     public Task<string[]> List() => Task.FromResult(Names.ToArray());

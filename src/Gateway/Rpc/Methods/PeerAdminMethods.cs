@@ -4,6 +4,7 @@ using OpSync.Codec.Primitives;
 using OpSync.Contracts.Peers;
 using OpSync.Contracts.Ranges;
 using OpSync.Gateway.Endpoints;
+using OpSync.Gateway.Problems;
 
 namespace OpSync.Gateway.Rpc.Methods;
 
@@ -32,7 +33,15 @@ internal sealed class PeerAdminMethods(IGrainFactory grains, GatewaySettings set
         };
         if (change is null) return false;
         if (!await call.Caller.MayChange(call.Method)) throw RpcException.Unauthorized(call.Method);
-        await change();
+        try
+        {
+            await change();
+        }
+        catch (Exception e) when (UnavailableErrors.Is(e))
+        {
+            throw new RpcException(RpcError.Internal with { Message = $"The service is unavailable. {Problem.OutcomeUnknown}" });
+        }
+
         call.Result.WriteNullValue();
         return true;
     }
