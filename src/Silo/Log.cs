@@ -123,6 +123,20 @@ internal static partial class Log
     [LoggerMessage(5083, LogLevel.Warning, "Moving node {Node} to silo {Silo}: the node is unreachable from this silo")]
     public static partial void NodeRerouted(ILogger logger, string node, string silo);
 
+    [LoggerMessage(5085, LogLevel.Warning,
+        "Moving fork choice of chain {ChainId} to silo {Silo}: its trusted sources are unreachable from this silo")]
+    public static partial void ForkChoiceRerouted(ILogger logger, ulong chainId, string silo);
+
+    [LoggerMessage(5086, LogLevel.Warning,
+        "Handover of {Grain} timed out: it is waiting for the database or another silo. If it does not move before this silo "
+            + "exits, it resumes once another silo can read its state from the database")]
+    public static partial void HandoverTimedOut(ILogger logger, GrainId grain);
+
+    [LoggerMessage(5087, LogLevel.Warning,
+        "Stopping without the database: this silo cannot leave the cluster, and may exit with an error. Nodes that fail to "
+            + "move to another silo receive no blocks until the database returns")]
+    public static partial void StoppingWithoutDatabase(ILogger logger);
+
     [LoggerMessage(5084, LogLevel.Debug, "Failed to connect to {PeerId} for gossip: {Outcome}")]
     public static partial void GossipDialFailed(ILogger logger, PeerId peerId, DialOutcome outcome);
 

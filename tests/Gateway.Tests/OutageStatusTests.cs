@@ -1,6 +1,7 @@
 using System.Net;
 using System.Text.Json.Nodes;
 using Microsoft.Extensions.DependencyInjection;
+using OpSync.Contracts.Heads;
 using OpSync.Contracts.Monitoring;
 using OpSync.Contracts.Nodes;
 using OpSync.Contracts.Ranges;
@@ -143,6 +144,31 @@ public sealed class OutageStatusTests
         await gateway.GetAsync("/healthz");
         open = open with { Code = "unreadable" };
         await gateway.GetAsync("/healthz", HttpStatusCode.ServiceUnavailable);
+    }
+
+    [Fact]
+    public async Task Gateway_is_ready_for_reads_without_the_head_grain_only_during_a_database_outage()
+    {
+        IHeadGrain heads = StubProxy.Of<IHeadGrain>(static (_, _) => Task.FromException<HeadsReport>(new TimeoutException()));
+        await using TestGateway gateway = await TestGateway.OpenAsync(
+            grains: inner => StubProxy.Over(inner, (method, _) => method.ReturnType == typeof(IHeadGrain) ? heads : null));
+        await gateway.GetAsync("/readyz/reads", HttpStatusCode.ServiceUnavailable);
+
+        gateway.Services.GetRequiredService<Outages>().Record(UnavailableComponent.Database);
+
+        await gateway.GetAsync("/readyz/reads");
+    }
+
+    [Fact]
+    public async Task Command_that_times_out_reports_that_its_outcome_is_unknown()
+    {
+        await using TestGateway gateway = await OpenAsync();
+        _node = Task.FromException<NodeReport>(new TimeoutException());
+
+        JsonNode problem = await gateway.PostAsync("/v1/nodes/engine-1/pause", "{}", HttpStatusCode.ServiceUnavailable);
+
+        Assert.Equal("unavailable", (string?)problem["code"]);
+        Assert.Contains("outcome is unknown", (string?)problem["detail"], StringComparison.Ordinal);
     }
 
     /// <summary>Polls until the response contains a text, and checks the status code of that response.</summary>

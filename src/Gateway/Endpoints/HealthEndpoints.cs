@@ -89,20 +89,23 @@ internal static class HealthEndpoints
         HealthProbes probes, GatewayChains chains, IGrainFactory grains, TimeProvider time, IHostApplicationLifetime lifetime,
         Outages outages) =>
         ToResult(outages.Current is { What: UnavailableComponent.Silos, IsConfirmed: true } outage
-            ? [outage.Text] : await probes.Reads.GetAsync(() => ProbeReadsAsync(chains, grains, time, lifetime)));
+            ? [outage.Text] : await probes.Reads.GetAsync(() => ProbeReadsAsync(chains, grains, time, lifetime, outages)));
 
     private static async Task<string[]> ProbeReadsAsync(
-        GatewayChains chains, IGrainFactory grains, TimeProvider time, IHostApplicationLifetime lifetime)
+        GatewayChains chains, IGrainFactory grains, TimeProvider time, IHostApplicationLifetime lifetime, Outages outages)
     {
         string[] stopping = Stopping(lifetime);
         if (chains.All is []) return stopping;
         OutageFilter.IsProbe = true;   // bypass the filter that rejects reads during a database outage
 
-        // During an upgrade, a gateway is usable once a silo supports its calls. The head grain's calls are among the newest.
-        string? failure = await ProbeAsync(
-            () => AnyAsync(chains, c => Task.WhenAll(grains.GetReader(c).Ping(), grains.GetHeads(c).GetReport())), ReadyTimeout,
-            time);
+        string? failure = await ProbeAsync(() => AnyAsync(chains, CallAsync), ReadyTimeout, time);
         return [.. stopping, .. failure is null ? [] : new[] { $"the silos: {failure}" }];
+
+        // During an upgrade, a gateway is usable once a silo supports its calls. The head grain's calls are among the newest.
+        // If that grain's silo is lost during a database outage, no other silo can activate it.
+        Task CallAsync(ulong chain) => outages.Current is { What: UnavailableComponent.Database }
+            ? grains.GetReader(chain).Ping()
+            : Task.WhenAll(grains.GetReader(chain).Ping(), grains.GetHeads(chain).GetReport());
     }
 
     /// <summary>

@@ -4,6 +4,7 @@ using OpSync.Grains.Nodes;
 using OpSync.Silo.Hosting;
 using OpSync.Silo.Http;
 using OpSync.Silo.Monitoring;
+using Orleans.Runtime.GrainDirectory;
 
 namespace OpSync.Silo.Cluster;
 
@@ -29,7 +30,10 @@ internal static class ClusterServices
         if (settings.Cluster is not null) services.AddHostedService<MembershipRefresher>();
         services.AddSingleton<PlacementStrategy, HealthySiloPlacement>();
         services.AddPlacementDirector<HealthySiloPlacement, HealthySiloDirector>();
-        services.AddSingleton<INodePlacement, NodePlacement>();
+        services.AddSingleton<IGrainDirectoryResolver, StatelessWorkerDirectory>();
+        services.AddSingleton<NodePlacement>();
+        services.AddSingleton<INodePlacement>(static s => s.GetRequiredService<NodePlacement>());
+        services.AddHostedService<HeadRelocator>();
         services.AddSingleton<LocalActivations>();
         services.AddSingleton<IConfigureGrainContextProvider>(static s => s.GetRequiredService<LocalActivations>());
     }

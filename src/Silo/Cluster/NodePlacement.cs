@@ -30,19 +30,29 @@ internal sealed class NodePlacement(
 
     public async Task<SiloAddress?> FindSiloWithRouteAsync(string node, Uri url)
     {
-        // A silo without the store would give the node up again, unless no silo has the store.
-        bool needsStore = cluster.Current.HasStore;
-        foreach (SiloObservation silo in RankOthers(node).Where(s => needsStore ? s.IsHealthy : s.IsAvailable))
-        {
-            if (!await CanReachAsync(silo, url).ConfigureAwait(false)) continue;
+        if (await FindSiloWithAnyRouteAsync(node, [url]).ConfigureAwait(false) is not { } silo) return null;
+        Log.NodeRerouted(log, node, silo.Name);
+        return silo.Address;
+    }
 
-            // This silo probes last, so that a node that has just restarted stays here.
-            if (await routes.CanReachAsync(NodeRouteProbe.OriginOf(url)).ConfigureAwait(false)) return null;
-            Log.NodeRerouted(log, node, silo.Name);
-            return silo.Address;
+    /// <summary>Returns a silo that reaches one of the URLs; null if this silo reaches one too, or no silo does.</summary>
+    /// <param name="key">Determines the order in which silos are tried.</param>
+    public async Task<SiloObservation?> FindSiloWithAnyRouteAsync(string key, IReadOnlyList<Uri> urls)
+    {
+        // A silo without the store would give the grain up again, unless no silo has the store.
+        bool needsStore = cluster.Current.HasStore;
+        foreach (SiloObservation silo in RankOthers(key).Where(s => needsStore ? s.IsHealthy : s.IsAvailable))
+        {
+            if (!await AnyAsync(url => CanReachAsync(silo, url)).ConfigureAwait(false)) continue;
+
+            // This silo probes last, so that nothing moves because a server has just restarted.
+            return await AnyAsync(url => routes.CanReachAsync(NodeRouteProbe.OriginOf(url))).ConfigureAwait(false) ? null : silo;
         }
 
         return null;
+
+        async Task<bool> AnyAsync(Func<Uri, Task<bool>> probe) =>
+            (await Task.WhenAll(urls.Select(probe)).ConfigureAwait(false)).Contains(true);
     }
 
     public void Reactivate(string node, Task deactivated, NodeHandoff? handoff)

@@ -26,8 +26,14 @@ internal sealed class SiloEvacuator(
     public override async Task StopAsync(CancellationToken cancellationToken)
     {
         await base.StopAsync(cancellationToken).ConfigureAwait(false);
+        if (cluster.Current is { HasStore: false, Others.Count: > 0 }) Log.StoppingWithoutDatabase(log);
         if (cancellationToken.IsCancellationRequested || !cluster.Current.Others.Any(static s => s.IsAvailable)) return;
-        await MoveAsync([.. activations.All.Where(Migrates)], cancellationToken).ConfigureAwait(false);
+        IGrainContext[] grains = [.. activations.All.Where(Migrates)];
+        await MoveAsync(grains, cancellationToken).ConfigureAwait(false);
+        foreach (IGrainContext late in grains.Where(static g => !g.Deactivated.IsCompleted))
+        {
+            Log.HandoverTimedOut(log, late.GrainId);
+        }
     }
 
     protected override Task ExecuteAsync(CancellationToken stoppingToken) => Loop.RunPeriodicAsync(

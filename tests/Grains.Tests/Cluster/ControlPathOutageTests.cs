@@ -1,6 +1,8 @@
 using OpSync.Contracts.Nodes;
 using OpSync.Grains.Nodes;
+using OpSync.Silo.Hosting;
 using OpSync.Storage;
+using OpSync.Sync.Heads;
 using OpSync.TestKit;
 using Orleans.TestingHost;
 using Xunit;
@@ -27,6 +29,9 @@ public sealed class ControlPathOutageTests
         await fleet.ClientsAdvanceAsync(blocks: 8);
 
         Assert.False(pause.IsCompletedSuccessfully);
+
+        // A failed pause may have been stored, so a resume cannot succeed without the store.
+        if (!hangs) await Assert.ThrowsAnyAsync<OrleansException>(fleet.Grains.GetNode(Node).ResumeWithFleet);
         Assert.NotEqual(NodeState.Paused, (await fleet.Grains.GetNode(Node).GetReport())!.State);
         foreach (SiloFaults faults in fleet.Faults) faults.Store.End();
         await fleet.StoreAdvancesAsync();
@@ -44,6 +49,39 @@ public sealed class ControlPathOutageTests
         foreach (SiloFaults faults in fleet.Faults) faults.HeadGrain.Begin();
 
         await fleet.ClientsAdvanceAsync(blocks: 5);
+    }
+
+    /// <summary>Without the database, a lost silo stays a member, and keeps its part of the directory.</summary>
+    [Fact]
+    public async Task Liveness_passes_while_the_grain_directory_of_another_silo_is_unreachable()
+    {
+        await using FleetCluster fleet = new();
+        await fleet.StartAsync(silos: 2, clients: 0);
+        foreach (SiloFaults faults in fleet.Faults) faults.Directory.Begin();
+
+        for (int probe = 0; probe < 50; probe++)
+        {
+            foreach (InProcessSiloHandle silo in fleet.Silos) Assert.Empty(await Get<SiloHealth>(silo).CheckAliveAsync());
+        }
+    }
+
+    [Fact]
+    public async Task Fork_choice_moves_to_a_silo_that_reaches_the_trusted_source()
+    {
+        // The source fails all polls, so only the route differs between the silos.
+        await using RpcEndpoint source = new(0, static _ => null) { Refusal = static _ => (500, "starting", null) };
+        SourceEndpoint[] sources = [new(new Uri($"{source.Url}"), null, [])];
+        await using FleetCluster fleet = new()
+        {
+            ConfigureChain = options => options with { Following = options.Following with { Sources = sources } },
+        };
+        await fleet.StartAsync(silos: 2, clients: 0);
+        InProcessSiloHandle first = fleet.FindSilo(fleet.Heads)!;
+
+        Get<SiloFaults>(first).Clients.Begin(new HttpRequestException("No route to host."));
+
+        await UntilAsync(() => fleet.FindSilo(fleet.Heads) is { } silo && silo != first, "Fork choice does not move.");
+        await fleet.StoreAdvancesAsync();
     }
 
     [Fact]

@@ -19,6 +19,9 @@ internal sealed class SiloFaults : IOutgoingGrainCallFilter
 
     public Outage SiloProbes { get; } = new();
 
+    /// <summary>Calls to the partitions of the grain directory on other silos.</summary>
+    public Outage Directory { get; } = new();
+
     public void AddTo(IServiceCollection services)
     {
         services.AddSingleton(this);
@@ -34,13 +37,14 @@ internal sealed class SiloFaults : IOutgoingGrainCallFilter
 
     public void EndAll()
     {
-        foreach (Outage outage in (Outage[])[Store, Clients, HeadGrain, SiloProbes]) outage.End();
+        foreach (Outage outage in (Outage[])[Store, Clients, HeadGrain, SiloProbes, Directory]) outage.End();
     }
 
     public async Task Invoke(IOutgoingGrainCallContext context)
     {
         if (context.InterfaceMethod.DeclaringType == typeof(IHeadGrain)) await HeadGrain.PassAsync();
         if (context.InterfaceMethod.DeclaringType == typeof(ISiloProbeService)) await SiloProbes.PassAsync();
+        if (context.InterfaceName.Contains("GrainDirectory", StringComparison.Ordinal)) await Directory.PassAsync();
         await context.Invoke();
     }
 
