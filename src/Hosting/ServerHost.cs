@@ -12,6 +12,7 @@ using OpSync.Hosting.Stores;
 using OpSync.Libp2p.Identity;
 using OpSync.Silo.Hosting;
 using OpSync.Silo.Monitoring;
+using OpSync.Storage.Postgres;
 
 namespace OpSync.Hosting;
 
@@ -53,15 +54,13 @@ internal static class ServerHost
     {
         cancellationToken.ThrowIfCancellationRequested();   // a stop was requested before startup
         await PortCheck.CheckAsync(config, cancellationToken);
-        if (config.Silo.Cluster is not null) await ClusterPreflight.CheckAsync(config, console.WriteNotice, cancellationToken);
-        await using ServerStores? stores =
-            config.Role == Role.Gateway ? null : await ServerStores.OpenAsync(config, cancellationToken);
+        await using DatabaseWaiter waiter = new(config, console.WriteNotice);
+        await using ServerStores? stores = await waiter.RetryAsync(() => OpenAsync(config, cancellationToken), cancellationToken);
         using FileStream? identityLock = config.Role == Role.Silo && !config.HasKeyDir ? LockIdentity(config) : null;
         using PeerIdentity? identity = stores is null ? null : LoadIdentity(config);
-        await using WebApplication app = Build(config, console, stores, identity, cancellationToken);
+        await using WebApplication app = Build(config, console, stores, identity, waiter, cancellationToken);
         app.Services.GetService<SiloPorts>()?.Check();
-        foreach (string notice in stores?.Notices ?? [])
-            LogMessages.Warning(app.Services.GetRequiredService<ILogger<ServiceConfig>>(), notice);
+        stores?.LogWarningsTo(app.Services.GetRequiredService<ILogger<ServiceConfig>>());
         if (config is { Role: Role.Silo, HasKeyDir: false, ClusterSecret: null })
         {
             LogMessages.Warning(
@@ -99,6 +98,19 @@ internal static class ServerHost
         if (first.IsCompletedSuccessfully && !cancellationToken.IsCancellationRequested) failed.SetResult(await first);
         else LogMessages.Stopping(app.Services.GetRequiredService<ILogger<ServiceConfig>>());
         await StopAsync(app);
+    }
+
+    /// <summary>Rejects a cluster whose silos have an incompatible version or settings, and opens the stores.</summary>
+    /// <returns>Null for a gateway.</returns>
+    private static async Task<ServerStores?> OpenAsync(ServiceConfig config, CancellationToken cancellationToken)
+    {
+        if (config.Silo.Cluster is { } cluster)
+        {
+            string? self = config.Role == Role.Silo ? cluster.SiloName : null;
+            await PostgresMembers.CheckAsync(config.Postgres!, cluster.ClusterId, self, cancellationToken);
+        }
+
+        return config.Role == Role.Gateway ? null : await ServerStores.OpenAsync(config, cancellationToken);
     }
 
     private static async Task<string> LostAsync(ServerStores? stores, CancellationToken cancellationToken)
@@ -144,7 +156,8 @@ internal static class ServerHost
     /// <param name="stop">Signals shutdown, possibly before startup completes.</param>
     internal static WebApplication Build(
         ServiceConfig config,
-        IHostConsole console, ServerStores? stores, PeerIdentity? identity, CancellationToken stop = default)
+        IHostConsole console, ServerStores? stores, PeerIdentity? identity, DatabaseWaiter? waiter = null,
+        CancellationToken stop = default)
     {
         stop.ThrowIfCancellationRequested();
         WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(
@@ -193,6 +206,7 @@ internal static class ServerHost
         builder.Services.AddHostedService(s => new CertificateExpiryReporter(
             config.ClusterTls, s.GetRequiredService<CertificateExpiryTracker>(), s.GetRequiredService<IGrainFactory>(),
             s.GetRequiredService<TimeProvider>(), s.GetRequiredService<ILogger<CertificateExpiryReporter>>()));
+        if (waiter is not null) builder.Services.AddSingleton<IHostedService>(waiter);
         WebApplication app = builder.Build();
         return config.Gateway is null ? app.UseSiloHealthServer() : app.UseOpSyncGateway();
     }

@@ -3,7 +3,7 @@ using OpSync.Sync.Storing;
 namespace OpSync.Storage;
 
 /// <summary>Distinguishes a full disk from other I/O errors, and computes free space limits.</summary>
-internal static class DiskFull
+public static class DiskFull
 {
     /// <summary>Below this much free space, any failed write is treated as a full disk, whatever its error code.</summary>
     private const long FreeBytesLow = 1L << 20;

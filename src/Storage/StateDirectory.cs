@@ -1,5 +1,6 @@
 using OpSync.Storage.Schema;
 using OpSync.Storage.Sqlite;
+using OpSync.Sync.Storing;
 
 namespace OpSync.Storage;
 
@@ -40,10 +41,8 @@ public sealed class StateDirectory : IAsyncDisposable
             StateConnection? connection = null;
             try
             {
-                if (File.Exists(file)) DataDirectory.Inspect(file, StateSchema.Definition, NoChain);
+                connection = Connect(file, options);
                 held.WriteHolder(path);
-                if (!File.Exists(file)) StateSchema.Definition.Create(file, NoChain);
-                connection = new StateConnection(file, options);
                 return new StateDirectory(path, new SqliteStateStore(connection, options), held);
             }
             catch
@@ -82,5 +81,22 @@ public sealed class StateDirectory : IAsyncDisposable
     {
         await State.DisposeAsync().ConfigureAwait(false);
         _lock.Dispose();
+    }
+
+    private static StateConnection Connect(string file, StorageOptions options)
+    {
+        if (!File.Exists(file)) StateSchema.Definition.Create(file, NoChain);
+        try
+        {
+            DataDirectory.Inspect(file, StateSchema.Definition, NoChain);
+            return new StateConnection(file, options);
+        }
+        catch (StoreFullException)
+        {
+            StateConnection connection = new(file, options, isDiskFull: true);
+            if (connection.ReadIdentity() == NoChain) return connection;
+            connection.Dispose();
+            throw;
+        }
     }
 }

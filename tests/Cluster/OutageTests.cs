@@ -1,4 +1,6 @@
+using System.Net;
 using OpSync.Cluster.Kit;
+using OpSync.Codec.OpStack;
 using OpSync.TestKit;
 using Xunit;
 
@@ -10,6 +12,40 @@ namespace OpSync.Cluster;
 [Long]
 public sealed class OutageTests(ClusterFixture fixture)
 {
+    [Fact]
+    public async Task Silo_that_starts_without_its_database_is_alive_and_unready_until_it_has_joined()
+    {
+        using TempDirectory temp = new();
+        await File.WriteAllBytesAsync(temp["rollup.json"], RollupConfig.Write(new SampleBlocks(1).Spec));
+        using HttpClient http = new() { BaseAddress = new Uri($"http://127.0.0.1:{FreePort.Find()}") };
+        http.DefaultRequestHeaders.ConnectionClose = true;   // as the kubelet does
+        await using Member silo = new(
+        [
+            "silo", "--rollup", temp["rollup.json"], "--postgres", await fixture.Postgres.CreateDatabaseAsync(),
+            "--data-dir", temp["data"], "--p2p-listen", "none", "--health-listen", http.BaseAddress.Authority,
+            "--cluster-address", "127.0.0.1", "--cluster-silo-port", $"{FreePort.Find()}",
+            "--cluster-gateway-port", $"{FreePort.Find()}",
+        ]);
+
+        await fixture.Postgres.StopAsync();
+        Task starting = silo.StartAsync();
+        try
+        {
+            await TestTime.UntilAsync(
+                () => Task.FromResult(silo.Said),
+                log => starting.IsCompleted || log.Contains("waiting for its database", StringComparison.Ordinal));
+            Assert.Equal(HttpStatusCode.OK, (await http.GetAsync("/healthz")).StatusCode);
+            Assert.Equal(HttpStatusCode.ServiceUnavailable, (await http.GetAsync("/readyz/reads")).StatusCode);
+        }
+        finally
+        {
+            await fixture.Postgres.StartAgainAsync();
+        }
+
+        await starting;
+        await TestTime.UntilAsync(() => http.GetAsync("/readyz/reads"), static response => response.IsSuccessStatusCode);
+    }
+
     [Fact]
     public async Task Gateway_reports_the_unavailable_dependency_and_the_outage_start_until_it_recovers()
     {

@@ -111,6 +111,12 @@ public sealed record HeadsReport
     /// </summary>
     [Id(24)] public BlockId[]? Excluded { get; init; }
 
+    /// <summary>
+    /// The exclusions that were persisted with <see cref="Unsafe"/>. Set only while the first reconcile pass fails, for example
+    /// on a full disk.
+    /// </summary>
+    [Id(83)] public BlockId[]? PersistedExclusions { get; init; }
+
     /// <summary>Describes the condition for which the finalized head waits, and what ends the wait; or null.</summary>
     [Id(25)] public string? FinalityWait { get; init; }
 

@@ -25,6 +25,10 @@ internal sealed partial class HeadDocument : IDocument
 
     public HeadEntry? Finalized { get; set; }
 
+    /// <summary>The blocks that were excluded when <see cref="Unsafe"/> was selected; null if there were none.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public List<BlockId>? Excluded { get; set; }
+
     public List<FillingEntry> Filling { get; set; } = [];
 
     public List<Reorg> Reorganisations { get; set; } = [];
@@ -72,6 +76,7 @@ internal sealed partial class HeadDocument : IDocument
             : view.Unsafe),
         Safe = HeadEntry.Of(Decided(record.Inputs.Safe, view.Safe, view)),
         Finalized = HeadEntry.Of(Decided(record.Inputs.Finalized, view.Finalized, view)),
+        Excluded = view.Rejected.Count > 0 ? [.. view.Rejected] : null,
         Filling =
         [
             .. record.Backfills.Select(static f => new FillingEntry
@@ -95,8 +100,14 @@ internal sealed partial class HeadDocument : IDocument
     }
 
     /// <summary>Returns the heads that were last published.</summary>
-    public ChainHeads ToView() =>
-        new() { ContiguousHead = Solid, Unsafe = Unsafe?.ToHead(), Safe = Safe?.ToHead(), Finalized = Finalized?.ToHead() };
+    public ChainHeads ToView() => new()
+    {
+        ContiguousHead = Solid,
+        Unsafe = Unsafe?.ToHead(),
+        Safe = Safe?.ToHead(),
+        Finalized = Finalized?.ToHead(),
+        PersistedRejected = Excluded ?? [],
+    };
 
     public PersistedHeadState ToRecord() => new()
     {

@@ -324,6 +324,11 @@ internal sealed class HeadGrain(
         }
     }
 
-    private HeadsReport BuildReport() => _isServed
-        ? _publisher.BuildReport() : HeadsReport.Of(ChainId, 0, FollowState.Off, "This chain is not served here.");
+    private HeadsReport BuildReport()
+    {
+        if (!_isServed) return HeadsReport.Of(ChainId, 0, FollowState.Off, "This chain is not served here.");
+        HeadsReport report = _publisher.BuildReport();
+        if (_failedAt is null) return report;
+        return report with { PersistedExclusions = _publisher.View.FindPersistedExclusions(_reconciler.Record.Inputs) };
+    }
 }

@@ -177,6 +177,13 @@ internal sealed class NodeReportBuilder(NodeSession session, NodeServices silo)
             return status with { Text = $"The client is kept {distance}." };
         }
 
+        if (status.State is NodeState.AtTip or NodeState.Waiting && session.Progress.Head is { } head
+            && silo.Targets.IsReorgBlocked(Settings.ChainId, head))
+        {
+            const string text = "The chain has reorged. The node cannot follow while OpSync's database or store is unavailable.";
+            return new NodeStatusView(NodeState.Waiting, text, spec.TimeOf(head.Number + 1));
+        }
+
         return chain.Top is { } top ? PendingCallStatus.WithChainState(status, chain.State, spec.TimeOf(top.Number + 1)) : status;
     }
 

@@ -1,4 +1,6 @@
 using System.Collections.Concurrent;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Heads;
 using OpSync.Sync.Nodes;
@@ -7,7 +9,8 @@ namespace OpSync.Grains.Nodes;
 
 /// <summary>Provides the sync target for a silo's nodes from memory, so that no node waits for a grain or the store.</summary>
 /// <remarks>One background loop per chain polls the head grain and checks its heads against the store.</remarks>
-public sealed class SyncTargetWatcher(IGrainFactory grains, INodeLinks links, TimeProvider time) : IDisposable
+public sealed class SyncTargetWatcher(
+    IGrainFactory grains, INodeLinks links, TimeProvider time, ILogger<SyncTargetWatcher>? log = null) : IDisposable
 {
     /// <summary>Duration of a long poll. Some changes, such as a failing source, do not end it.</summary>
     private static readonly TimeSpan PollTime = TimeSpan.FromSeconds(1);
@@ -16,6 +19,9 @@ public sealed class SyncTargetWatcher(IGrainFactory grains, INodeLinks links, Ti
     private static readonly TimeSpan TargetAgeMax = TimeSpan.FromSeconds(3);
 
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(250);
+
+    /// <summary>Shorter failures are not logged, because they are normal while a grain moves or a silo stops.</summary>
+    private static readonly TimeSpan LogAfter = TimeSpan.FromSeconds(10);
 
     private readonly ConcurrentDictionary<ulong, Lazy<ChainWatcher>> _chains = new();
     private volatile bool _isDisposed;
@@ -35,28 +41,34 @@ public sealed class SyncTargetWatcher(IGrainFactory grains, INodeLinks links, Ti
     /// <summary>Returns the tip in memory, which keeps advancing while the head grain or the store is unavailable.</summary>
     public BlockId? NewestSigned(ulong chainId) => _chains.GetValueOrDefault(chainId)?.Value.Tip.Newest;
 
+    /// <summary>True if a client with this head needs a reorg, which waits for the store or the head grain.</summary>
+    public bool IsReorgBlocked(ulong chainId, BlockId head) =>
+        _chains.GetValueOrDefault(chainId)?.Value is { HasOutage: true } chain && chain.Tip.NeedsReorg(head);
+
     /// <summary>Ends the loops after their current poll.</summary>
     public void Dispose() => _isDisposed = true;
 
     private Lazy<ChainWatcher> Add(ulong chainId) => _chains.GetOrAdd(chainId, new Lazy<ChainWatcher>(() =>
     {
-        ChainWatcher chain = new(chainId, grains.GetHeads(chainId), links, time);
+        ChainWatcher chain = new(chainId, grains.GetHeads(chainId), links, time, log ?? NullLogger<SyncTargetWatcher>.Instance);
         chain.Start(() => _isDisposed);
         return chain;
     }));
 
-    private sealed class ChainWatcher(ulong id, IHeadGrain heads, INodeLinks links, TimeProvider time)
+    private sealed class ChainWatcher(ulong id, IHeadGrain heads, INodeLinks links, TimeProvider time, ILogger log)
     {
         private readonly Lock _lock = new();
         private readonly TaskCompletionSource _loaded = NewSignal();
         private TaskCompletionSource _changed = NewSignal();
         private NodeSyncTarget? _target;
-        private long _loadedAt;
+        private long _loadedAt = time.GetTimestamp();
         private BlockId? _aboveGap;
 
         public TipBuffer Tip { get; } = links.GetTip(id);
 
         public HeadsReport? Latest { get; private set; }
+
+        public bool HasOutage => time.GetElapsedTime(_loadedAt) >= TargetAgeMax || Latest?.PersistedExclusions is not null;
 
         /// <summary>Completes when the first target is loaded or overdue.</summary>
         public Task Started { get; private set; } = Task.CompletedTask;
@@ -87,6 +99,7 @@ public sealed class SyncTargetWatcher(IGrainFactory grains, INodeLinks links, Ti
         private async Task RunAsync(Func<bool> isStopped)
         {
             long? sequence = null;
+            HashSet<Type> logged = [];   // since the last success
             while (!isStopped())
             {
                 long began = time.GetTimestamp();
@@ -94,10 +107,15 @@ public sealed class SyncTargetWatcher(IGrainFactory grains, INodeLinks links, Ti
                 try
                 {
                     sequence = await LoadAsync(previous).ConfigureAwait(false);
+                    logged.Clear();
                 }
-                catch (Exception)
+                catch (Exception e)
                 {
-                    sequence = null;   // the health monitor reports the outage, and the nodes keep the last target
+                    sequence = null;   // the nodes keep the last target
+                    if (time.GetElapsedTime(_loadedAt) >= LogAfter && logged.Add(e.GetType()))
+                    {
+                        Log.CallFailed(log, $"fork choice or the store of chain {id}", e);
+                    }
                 }
 
                 bool isFruitless = sequence is null || sequence == previous;
@@ -117,12 +135,14 @@ public sealed class SyncTargetWatcher(IGrainFactory grains, INodeLinks links, Ti
             Latest = report;
 
             // Before its first pass, a restarted head grain knows less than the view that this silo has.
-            bool isStarting = report is { IsUnsure: true, Excluded: null };
+            BlockId[]? excluded = report.Excluded ?? report.PersistedExclusions;
+            bool isStarting = report.IsUnsure && excluded is null;
             if (report.Unsafe is { } head && !isStarting)
             {
-                Tip.SetView(new ForkChoiceView(head.Id, head.Block.ParentHash, report.Stored, report.Excluded ?? [])
+                Tip.SetView(new ForkChoiceView(head.Id, head.Block.ParentHash, report.Stored, excluded ?? [])
                 {
-                    AreExclusionsKnown = report.Excluded is not null,
+                    AreExclusionsKnown = excluded is not null,
+                    IsPersisted = report.PersistedExclusions is not null,
                 });
             }
 

@@ -441,7 +441,18 @@ internal sealed partial class PeerGrain(
         _flushedAt = Now;
         Document.Policy = _policy.Persist();
         bool isFirst = Epoch.Value == 0;
-        await WriteAsync();
+        try
+        {
+            await WriteAsync();
+        }
+        catch (Exception e) when (isFirst && e.GetBaseException() is StoreFullException)
+        {
+            // Gossip needs only a connection. Requests wait until a later tick has stored the epoch.
+            _dirty = true;
+            if (!_isDialed) Dial();
+            throw;
+        }
+
         _dirty = false;
         if (isFirst) Dial();   // the link needs the new epoch before it reports anything
     }

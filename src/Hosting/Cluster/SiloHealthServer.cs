@@ -1,6 +1,7 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 using OpSync.Gateway.Endpoints;
 using OpSync.Gateway.Telemetry;
 using OpSync.Hosting.Configuration;
@@ -18,16 +19,9 @@ internal static class SiloHealthServer
 
     public static WebApplicationBuilder AddSiloHealthServer(this WebApplicationBuilder builder, ServiceConfig config)
     {
-        builder.Services.AddRoutingCore();
         builder.Services.AddSingleton<PrometheusScrape>();
         OtlpExport.AddTo(builder.Services, config.OtlpEndpoint, ServiceConfig.Version);
-        builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel =>
-        {
-            kestrel.AddServerHeader = false;
-            kestrel.Limits.MaxConcurrentConnections = ConnectionsMax;
-            kestrel.Limits.MaxRequestBodySize = 0;
-            kestrel.Listen(config.HealthListen!);
-        });
+        Listen(builder, config);
         return builder;
     }
 
@@ -41,5 +35,30 @@ internal static class SiloHealthServer
         app.MapGet("/readyz/reads", async () => HealthEndpoints.ToResult(await health.CheckReadsAsync()));
         app.MapGet("/metrics", scrape.HandleAsync);
         return app;
+    }
+
+    /// <summary>Creates a server for a silo that cannot start yet. Liveness passes, because a restart would not help.</summary>
+    public static WebApplication CreateUnready(ServiceConfig config, string reason)
+    {
+        WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
+        builder.Services.AddSingleton<IHostLifetime, CommandLifetime>();
+        Listen(builder, config);
+        WebApplication app = builder.Build();
+        app.MapGet("/healthz", static () => HealthEndpoints.ToResult([]));
+        app.MapGet("/readyz", () => HealthEndpoints.ToResult([reason]));
+        app.MapGet("/readyz/reads", () => HealthEndpoints.ToResult([reason]));
+        return app;
+    }
+
+    private static void Listen(WebApplicationBuilder builder, ServiceConfig config)
+    {
+        builder.Services.AddRoutingCore();
+        builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel =>
+        {
+            kestrel.AddServerHeader = false;
+            kestrel.Limits.MaxConcurrentConnections = ConnectionsMax;
+            kestrel.Limits.MaxRequestBodySize = 0;
+            kestrel.Listen(config.HealthListen!);
+        });
     }
 }

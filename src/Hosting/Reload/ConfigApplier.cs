@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Runtime.ExceptionServices;
 using System.Text.Json;
 using Microsoft.Extensions.Logging;
 using OpSync.Codec.Primitives;
@@ -7,6 +8,7 @@ using OpSync.Contracts.Peers;
 using OpSync.Contracts.Ranges;
 using OpSync.Hosting.Configuration;
 using OpSync.Sync.Peers;
+using OpSync.Sync.Storing;
 
 namespace OpSync.Hosting.Reload;
 
@@ -14,6 +16,37 @@ namespace OpSync.Hosting.Reload;
 internal sealed class ConfigApplier(IGrainFactory grains, ILogger<ConfigApplier> log)
 {
     private readonly ConcurrentDictionary<ulong, ChainConfig> _desired = new();
+
+    /// <summary>The latest change of each node, until it has been stored.</summary>
+    private readonly ConcurrentDictionary<string, Func<Task>> _pendingNodeChanges = new();
+
+    /// <summary>Runs all steps even if the store fails for some, and then throws the first of those failures.</summary>
+    public static async Task RunAllAsync(IEnumerable<Func<Task>> steps)
+    {
+        ExceptionDispatchInfo? failure = null;
+        foreach (Func<Task> step in steps)
+        {
+            try
+            {
+                await step();
+            }
+            catch (Exception e) when (e is IOException || IsDiskFull(e))
+            {
+                failure ??= ExceptionDispatchInfo.Capture(e);
+            }
+        }
+
+        failure?.Throw();
+    }
+
+    /// <summary>Orleans wraps the exception of a failed write.</summary>
+    public static bool IsDiskFull(Exception e) => e.GetBaseException() is StoreFullException;
+
+    /// <summary>Retries the changes of nodes that failed, and that no later change has replaced.</summary>
+    public async Task RetryNodeChangesAsync()
+    {
+        foreach ((string node, Func<Task> change) in _pendingNodeChanges) await TryAsync(node, change);
+    }
 
     /// <summary>
     /// Retries with the latest desired configuration of a chain, which may have changed since the failed attempt.
@@ -23,7 +56,17 @@ internal sealed class ConfigApplier(IGrainFactory grains, ILogger<ConfigApplier>
     /// <summary>Applies a chain's anchors, and its peers and RPC endpoints, which are never evicted.</summary>
     public Task ConfigureAsync(ChainConfig chain) => ApplyAsync(_desired[chain.Spec.ChainId] = chain);
 
-    private async Task ApplyAsync(ChainConfig chain)
+    /// <remarks>The peers are needed for gossip even if the store fails.</remarks>
+    private Task ApplyAsync(ChainConfig chain)
+    {
+        List<Func<Task>> steps = [() => PostAnchorsAsync(chain)];
+        foreach (IGrouping<string, NamedPeer> peer in chain.Peers.GroupBy(static p => p.Id))
+            steps.Add(() => AddAsync(chain, peer.Key, [.. peer.Select(static p => p.Address)]));
+        steps.Add(() => ApplyEndpointsAsync(chain));
+        return RunAllAsync(steps);
+    }
+
+    private async Task PostAnchorsAsync(ChainConfig chain)
     {
         foreach (BlockId anchor in chain.Anchors)
         {
@@ -32,9 +75,10 @@ internal sealed class ConfigApplier(IGrainFactory grains, ILogger<ConfigApplier>
             if (posted.Conflict is { } other)
                 LogMessages.AnchorRefused(log, anchor.Number, anchor.Hash, chain.Name, chain.Spec.ChainId, other);
         }
+    }
 
-        foreach (IGrouping<string, NamedPeer> peer in chain.Peers.GroupBy(static p => p.Id))
-            await AddAsync(chain, peer.Key, [.. peer.Select(static p => p.Address)]);
+    private async Task ApplyEndpointsAsync(ChainConfig chain)
+    {
         foreach (BlockEndpoint endpoint in chain.Endpoints) await AddAsync(chain, endpoint.Key.Value, [endpoint.Address]);
 
         // Only the configuration has an endpoint's full URL, so an endpoint removed from it is unusable.
@@ -91,6 +135,7 @@ internal sealed class ConfigApplier(IGrainFactory grains, ILogger<ConfigApplier>
 
     private async Task TryAsync(string node, Func<Task> change)
     {
+        _pendingNodeChanges[node] = change;
         try
         {
             await change();
@@ -99,6 +144,8 @@ internal sealed class ConfigApplier(IGrainFactory grains, ILogger<ConfigApplier>
         {
             LogMessages.NodeSkipped(log, node, e);   // its stored state is corrupt or from a newer version
         }
+
+        _pendingNodeChanges.TryRemove(KeyValuePair.Create(node, change));
     }
 
     private async Task AddAsync(ChainConfig chain, string id, string[] addresses)

@@ -32,30 +32,47 @@ internal sealed class StartupConfigService(
             {
                 await RetryAsync(() => applier.ConfigureAsync(chain), cancellationToken);
             }
-            catch (IOException e) when (config.Chains.Count > 1 || chains.Find(chain.Spec.ChainId) is DeferredStoreProxy)
+            catch (Exception e) when (ConfigApplier.IsDiskFull(e) || (e is IOException && CanStartWithout(chain)))
             {
-                LogMessages.Warning(log, $"Chain {chain.Name} is waiting for its store; startup continues: {e.Message}");
-                _ = ConfigureLaterAsync(chain);
+                _ = ApplyLaterAsync($"Chain {chain.Name}", () => applier.ConfigureAgainAsync(chain.Spec.ChainId), e);
             }
         }
 
-        await RetryAsync(ConfigureNodesAsync, cancellationToken);
+        try
+        {
+            await RetryAsync(ConfigureNodesAsync, cancellationToken);
+        }
+        catch (Exception e) when (ConfigApplier.IsDiskFull(e))
+        {
+            _ = ApplyLaterAsync("The changed node configuration", applier.RetryNodeChangesAsync, e);
+        }
     }
 
-    /// <summary>Retries configuring a chain until its store is available.</summary>
-    private async Task ConfigureLaterAsync(ChainConfig chain)
+    private bool CanStartWithout(ChainConfig chain) =>
+        config.Chains.Count > 1 || chains.Find(chain.Spec.ChainId) is DeferredStoreProxy;
+
+    /// <summary>Retries a part of the configuration until its store is available. Logs each type of failure once.</summary>
+    private async Task ApplyLaterAsync(string subject, Func<Task> apply, Exception first)
     {
+        HashSet<Type> logged = [];
+        OnFailure(first);
         using CancellationTokenSource done = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);
         await Loop.RunPeriodicAsync(
             DeferredRetryInterval, time,
             async stop =>
             {
                 await Task.Delay(DeferredRetryInterval, time, stop);
-                await applier.ConfigureAgainAsync(chain.Spec.ChainId);
+                await apply();
                 await done.CancelAsync();
-                LogMessages.Note(log, $"Chain {chain.Name} has opened its store and is now served.");
+                LogMessages.Note(log, $"{subject} is no longer waiting for its store.");
             },
-            static _ => { }, done.Token);
+            OnFailure, done.Token);
+
+        void OnFailure(Exception e)
+        {
+            Exception cause = e is IOException ? e : e.GetBaseException();
+            if (logged.Add(cause.GetType())) LogMessages.Warning(log, $"{subject} is waiting for its store: {cause.Message}");
+        }
     }
 
     /// <summary>Runs an idempotent operation, retrying if a silo does not respond.</summary>
@@ -81,14 +98,17 @@ internal sealed class StartupConfigService(
     /// <summary>Configures the nodes, and removes those that are no longer in the configuration.</summary>
     private async Task ConfigureNodesAsync()
     {
-        foreach ((string name, NodeSetup node) in config.Nodes) await applier.SetAsync(name, node);
+        List<Func<Task>> steps = [];
+        foreach ((string name, NodeSetup node) in config.Nodes) steps.Add(() => applier.SetAsync(name, node));
 
         // A silo with no configured nodes leaves node management to the other silos.
         if (config.Role == Role.Silo && config.Nodes.Count + config.NodeGroups.Count == 0) return;
         foreach (string name in (await grains.GetNodeRegistry().List()).Except(config.Nodes.Keys))
         {
-            if (!config.NodeGroups.Any(g => g.Has(name))) await applier.RemoveAsync(name);
+            if (!config.NodeGroups.Any(g => g.Has(name))) steps.Add(() => applier.RemoveAsync(name));
         }
+
+        await ConfigApplier.RunAllAsync(steps);
     }
 
     public Task StopAsync(CancellationToken cancellationToken) => _stop.CancelAsync();

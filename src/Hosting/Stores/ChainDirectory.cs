@@ -95,9 +95,17 @@ internal static class ChainDirectory
         string directory, ChainSpec chain, ReadOnlyMemory<byte>? rollup, string? from = null)
     {
         DataDirectory opened = DataDirectory.OpenWriter(directory, ChainIdentity.Of(chain));
-        if (rollup is { } json) SaveRollup(directory, json, from);
-        else File.Delete(Path.Combine(directory, RollupName));
-        return opened;
+        try
+        {
+            if (rollup is { } json) SaveRollup(directory, json, from);
+            else File.Delete(Path.Combine(directory, RollupName));
+            return opened;
+        }
+        catch
+        {
+            opened.DisposeAsync().AsTask().GetAwaiter().GetResult();   // releases the lock for the next attempt
+            throw;
+        }
     }
 
     /// <summary>Saves a copy of the rollup file next to the chain's blocks.</summary>

@@ -6,8 +6,8 @@ using OpSync.Sync.Storing;
 namespace OpSync.Hosting.Stores;
 
 /// <summary>
-/// Proxy for a chain's store that could not be opened at startup because its disk is missing or hung, or a file is corrupt. This
-/// lets the service run the other chains. Opening is retried periodically; until it succeeds, calls fail with the reason.
+/// Proxy for a chain's store that could not be opened at startup because its disk is missing, full or hung, or a file is corrupt.
+/// The tip path and the other chains run without it. Opening is retried; until it succeeds, calls fail with the reason.
 /// </summary>
 internal class DeferredStoreProxy : DispatchProxy
 {

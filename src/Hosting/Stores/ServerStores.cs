@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Microsoft.Extensions.Logging;
 using OpSync.Hosting.Configuration;
 using OpSync.Silo.Chains;
 using OpSync.Silo.StateSync;
@@ -23,14 +24,13 @@ internal sealed class ServerStores : IAsyncDisposable
 
     private readonly ConcurrentQueue<string> _notices = [];
 
+    private volatile ILogger? _log;
+
     private ServerStores()
     {
     }
 
     public IReadOnlyList<ServedChain> Chains => _chains;
-
-    /// <summary>Warnings for the operator from opening the stores.</summary>
-    public IReadOnlyList<string> Notices => [.. _notices];
 
     /// <summary>Grain state and reminders, if they are in a directory.</summary>
     public IStateStore? State { get; private set; }
@@ -61,9 +61,22 @@ internal sealed class ServerStores : IAsyncDisposable
         }
     }
 
+    /// <summary>Logs the warnings from opening the stores, and all later ones.</summary>
+    public void LogWarningsTo(ILogger log)
+    {
+        _log = log;
+        while (_notices.TryDequeue(out string? notice)) LogMessages.Warning(log, notice);
+    }
+
     public async ValueTask DisposeAsync()
     {
         while (_owned.TryPop(out IAsyncDisposable? next)) await next.DisposeAsync();
+    }
+
+    private void Warn(string text)
+    {
+        _notices.Enqueue(text);
+        if (_log is { } log) LogWarningsTo(log);
     }
 
     private async Task OpenDirectoriesAsync(ServiceConfig config, MountCheck disks, TimeSpan gracePeriod)
@@ -91,7 +104,7 @@ internal sealed class ServerStores : IAsyncDisposable
         if (isElsewhere) DiskBallast.ReleaseIfDiskFull(chain.DataDir);
         DataDirectory directory = ChainDirectory.OpenWriter(chain.DataDir, chain.Spec, chain.Rollup, chain.RollupFile);
         disks.RecordMount(chain.DataDir, note);
-        if (directory.Notice is { } notice) _notices.Enqueue(notice);
+        if (directory.Notice is { } notice) Warn(notice);
         return new ChainStore(directory.Blocks, StateTries.In(directory), directory)
         {
             Ballast = isElsewhere ? new DiskBallast(chain.DataDir) : null,
@@ -110,6 +123,7 @@ internal sealed class ServerStores : IAsyncDisposable
         if (!config.HasKeyDir) Directory.CreateDirectory(config.DataDir);
         PostgresDatabase database = Own(await PostgresDatabase.OpenAsync(postgres, null, cancellationToken));
         Database = database;
+        database.OnWarning = Warn;
         Lost = Own(
             await PostgresSchemaLock.TakeAsync(database, null, cancellationToken, isShared: config.Role == Role.Silo)).Lost;
         foreach (ChainConfig chain in config.Chains)
@@ -134,7 +148,7 @@ internal sealed class ServerStores : IAsyncDisposable
         Task? refused = null;   // thrown after the other stores are registered for disposal
         foreach ((ChainConfig chain, Task<ChainStore> opening) in chains.Zip(openings))
         {
-            if (opening.IsCanceled || (opening.Exception?.InnerException is { } fault && !IsTransient(fault)))
+            if (opening.IsCanceled || (opening.Exception?.InnerException is { } fault && !CanStartWithout(chain, fault)))
             {
                 refused ??= opening;
                 continue;
@@ -148,8 +162,13 @@ internal sealed class ServerStores : IAsyncDisposable
 
         if (refused is not null) await refused;
 
-        bool IsTransient(Exception fault) =>
-            fault is DiskNotMountedException || (fault is IOException e && config.Chains.Count > 1 && !IsConfigError(e));
+        bool CanStartWithout(ChainConfig chain, Exception fault) => fault switch
+        {
+            DiskNotMountedException or DataDirectoryException { Reason: DataDirectoryReason.Damaged } => true,
+            IOException e when !IsConfigError(e) =>
+                config.Chains.Count > 1 || (config.Postgres is null && DiskFull.Is(e, chain.DataDir)),
+            _ => false,
+        };
     }
 
     private T Own<T>(T store)

@@ -22,7 +22,7 @@ internal static class PostgresAttachLock
     /// Locks the tables until the transaction ends. Returns without the lock if they stay in use, because a backup must not stop
     /// the writes.
     /// </summary>
-    public static async Task TryAcquireAsync(NpgsqlConnection connection, params string[] tables)
+    public static async Task TryAcquireAsync(NpgsqlConnection connection, Action<string>? warn, params string[] tables)
     {
         string names = string.Join(", ", tables.Select(static table => $"ONLY {table}"));
         for (int attempt = 0; attempt < Attempts; attempt++)
@@ -43,5 +43,9 @@ internal static class PostgresAttachLock
                 await connection.ExecuteAsync("ROLLBACK TO SAVEPOINT attach").ConfigureAwait(false);
             }
         }
+
+        warn?.Invoke(
+            $"Failed to lock {string.Join(", ", tables)}, probably because a backup is running. A partition is attached without "
+            + "the lock. If a silo then reports stored data as missing, restart it.");
     }
 }

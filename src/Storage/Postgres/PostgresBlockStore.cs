@@ -278,7 +278,8 @@ public sealed class PostgresBlockStore : PostgresStore, IBlockStore
         PostgresDatabase database, ChainIdentity chain, CancellationToken cancellationToken)
     {
         PostgresPartitions partitions = await database.RunAsync(
-            database.StateGate, connection => PostgresPartitions.BindAsync(connection, chain, database.PageLength),
+            database.StateGate,
+            connection => PostgresPartitions.BindAsync(connection, chain, database.PageLength, database.OnWarning),
             cancellationToken).ConfigureAwait(false);
         return new PostgresBlockStore(database, chain, partitions);
     }

@@ -40,6 +40,9 @@ public sealed class PostgresDatabase : IAsyncDisposable
     /// <summary>The process's single connection pool, shared with the Orleans providers.</summary>
     public NpgsqlDataSource Source { get; }
 
+    /// <summary>Receives warnings for the operator, on any thread.</summary>
+    public Action<string>? OnWarning { get; set; }
+
     /// <summary>Limits concurrent block reads.</summary>
     internal SemaphoreSlim ReadGate { get; }
 

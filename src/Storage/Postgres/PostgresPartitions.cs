@@ -20,9 +20,11 @@ internal sealed class PostgresPartitions
     private readonly ConcurrentDictionary<long, bool> _known = new();
     private readonly string _chain;
     private readonly long _chainKey;
+    private readonly Action<string>? _warn;
 
-    private PostgresPartitions(ChainIdentity chain, long length)
+    private PostgresPartitions(ChainIdentity chain, long length, Action<string>? warn)
     {
+        _warn = warn;
         _chain = chain.ChainId.ToString(CultureInfo.InvariantCulture);
         _chainKey = unchecked((long)chain.ChainId);
         Length = length;
@@ -37,7 +39,8 @@ internal sealed class PostgresPartitions
 
     /// <summary>Binds the schema to a chain and creates its tables, or verifies the existing binding.</summary>
     /// <exception cref="DatabaseRefusedException">The chain ID is bound to another genesis.</exception>
-    public static async Task<PostgresPartitions> BindAsync(NpgsqlConnection connection, ChainIdentity chain, long length)
+    public static async Task<PostgresPartitions> BindAsync(
+        NpgsqlConnection connection, ChainIdentity chain, long length, Action<string>? warn = null)
     {
         await using NpgsqlTransaction transaction = await connection.BeginTransactionAsync().ConfigureAwait(false);
         bool isNew = false;
@@ -58,10 +61,10 @@ internal sealed class PostgresPartitions
                 $"Database {connection.Database} has {new ChainIdentity(chain.ChainId, genesis)}, not {chain}. "
                     + $"Use another database or schema.");
         }
-        PostgresPartitions partitions = new(chain, length);
+        PostgresPartitions partitions = new(chain, length, warn);
         if (isNew)
         {
-            await PostgresAttachLock.TryAcquireAsync(connection, "opsync_canonical", "opsync_blocks").ConfigureAwait(false);
+            await PostgresAttachLock.TryAcquireAsync(connection, warn, "opsync_canonical", "opsync_blocks").ConfigureAwait(false);
             await connection.ExecuteAsync($"""
                 CREATE TABLE {partitions.Canonical} (LIKE opsync_canonical INCLUDING ALL) PARTITION BY RANGE (number);
                 ALTER TABLE opsync_canonical ATTACH PARTITION {partitions.Canonical} FOR VALUES IN ({partitions._chainKey});
@@ -202,7 +205,7 @@ internal sealed class PostgresPartitions
         if (inserted == 1)
         {
             string end = LastOf(partition) == long.MaxValue ? "MAXVALUE" : $"{LastOf(partition) + 1}";
-            await PostgresAttachLock.TryAcquireAsync(connection, Canonical, Blocks).ConfigureAwait(false);
+            await PostgresAttachLock.TryAcquireAsync(connection, _warn, Canonical, Blocks).ConfigureAwait(false);
             await connection.ExecuteAsync($"""
                 CREATE TABLE {canonical} (LIKE {Canonical} INCLUDING ALL);
                 ALTER TABLE {Canonical} ATTACH PARTITION {canonical} FOR VALUES FROM ({FirstOf(partition)}) TO ({end});

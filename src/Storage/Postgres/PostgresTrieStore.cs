@@ -83,8 +83,9 @@ public sealed class PostgresTrieStore : PostgresStore, ITrieStore
             database.StateGate,
             async connection =>
             {
-                await PostgresPartitions.BindAsync(connection, chain, database.PageLength).ConfigureAwait(false);
-                return await PostgresTrieWriter.CreateTablesAsync(connection, chain).ConfigureAwait(false);
+                await PostgresPartitions.BindAsync(connection, chain, database.PageLength, database.OnWarning)
+                    .ConfigureAwait(false);
+                return await PostgresTrieWriter.CreateTablesAsync(connection, chain, database.OnWarning).ConfigureAwait(false);
             },
             cancellationToken).ConfigureAwait(false);
         return new PostgresTrieStore(database, unchecked((long)chain.ChainId), childrenOf);

@@ -16,7 +16,7 @@ internal sealed class PostgresTrieWriter(long chain, Func<ReadOnlyMemory<byte>, 
 
     /// <summary>Creates a chain's tables if they are missing. The schema must already be bound to the chain.</summary>
     /// <returns>True if they were created.</returns>
-    public static async Task<bool> CreateTablesAsync(NpgsqlConnection connection, ChainIdentity chain)
+    public static async Task<bool> CreateTablesAsync(NpgsqlConnection connection, ChainIdentity chain, Action<string>? warn)
     {
         long key = unchecked((long)chain.ChainId);
         string items = TableOf(chain.ChainId);
@@ -27,7 +27,7 @@ internal sealed class PostgresTrieWriter(long chain, Func<ReadOnlyMemory<byte>, 
         bool isNew = inserted == 1;
         if (isNew)
         {
-            await PostgresAttachLock.TryAcquireAsync(connection, "opsync_trie_items").ConfigureAwait(false);
+            await PostgresAttachLock.TryAcquireAsync(connection, warn, "opsync_trie_items").ConfigureAwait(false);
             await connection.ExecuteAsync($"""
                 CREATE TABLE {items} (LIKE opsync_trie_items INCLUDING ALL);
                 ALTER TABLE opsync_trie_items ATTACH PARTITION {items} FOR VALUES IN ({key})

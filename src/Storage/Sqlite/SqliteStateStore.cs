@@ -1,3 +1,5 @@
+using OpSync.Sync.Storing;
+
 namespace OpSync.Storage.Sqlite;
 
 /// <summary>Grain state and reminders in one small SQLite file. Opened through <see cref="DataDirectory"/>.</summary>
@@ -17,7 +19,7 @@ public sealed class SqliteStateStore : IStateStore, IAsyncDisposable
         "opsync-state", [connection], options.QueueMax, BatchMax, static (c, work) => c.Transact(work));
 
     public ValueTask<StateRow?> ReadAsync(StateKey key, CancellationToken cancellationToken) =>
-        _worker.RunAsync(c => c.Read(key), cancellationToken);
+        QueryAsync(c => c.Read(key), cancellationToken);
 
     public ValueTask<StateChange> WriteAsync(
         StateKey key, long? expectedVersion, byte[] payload, CancellationToken cancellationToken)
@@ -34,14 +36,27 @@ public sealed class SqliteStateStore : IStateStore, IAsyncDisposable
 
     public ValueTask<IReadOnlyList<StoredReminder>> ReadRemindersAsync(
         string grainType, string grainKey, CancellationToken cancellationToken) =>
-        _worker.RunAsync(c => c.ReadReminders(grainType, grainKey), cancellationToken);
+        QueryAsync(c => c.ReadReminders(grainType, grainKey), cancellationToken);
 
     public ValueTask<IReadOnlyList<StoredReminder>> ReadRemindersAsync(CancellationToken cancellationToken) =>
-        _worker.RunAsync(c => c.ReadReminders(), cancellationToken);
+        QueryAsync(c => c.ReadReminders(), cancellationToken);
 
     public ValueTask<bool> DeleteReminderAsync(StateKey key, CancellationToken cancellationToken) =>
         _worker.RunAsync(c => c.DeleteReminder(key), cancellationToken);
 
     /// <summary>Completes pending work and closes the file.</summary>
     public ValueTask DisposeAsync() => _worker.DisposeAsync();
+
+    /// <summary>Runs a read. It is repeated alone if its batch fails on a full disk, so that grains still activate.</summary>
+    private async ValueTask<T> QueryAsync<T>(Func<StateConnection, T> read, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await _worker.RunAsync(read, cancellationToken).ConfigureAwait(false);
+        }
+        catch (StoreFullException)
+        {
+            return await _worker.RunAsync(read, isAlone: true, cancellationToken).ConfigureAwait(false);
+        }
+    }
 }

@@ -14,14 +14,21 @@ internal sealed class StateConnection : IDisposable
     private readonly Statement _deleteReminder;
     private readonly Statement _grainReminders;
     private readonly Statement _allReminders;
+    private bool _isExclusive;
 
-    public StateConnection(string file, StorageOptions options)
+    /// <param name="isDiskFull">
+    /// True to keep the WAL index in memory instead of in a file. Other processes, such as a backup, cannot read the database
+    /// until the disk has space again.
+    /// </param>
+    public StateConnection(string file, StorageOptions options, bool isDiskFull = false)
     {
         const string where = "grain_type = ?1 AND grain_key = ?2 AND name = ?3";
         const string reminderColumns = "grain_type, grain_key, name, start_ticks, period_ticks";
         _database = Database.OpenWriter(file, options.BusyTimeout);
         try
         {
+            _isExclusive = isDiskFull;
+            if (_isExclusive) _database.Execute("PRAGMA locking_mode = EXCLUSIVE");
             StateSchema.Definition.Check(_database);
             _database.Execute("PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; PRAGMA cache_size = -4096");
             StateSchema.Definition.Migrate(_database);
@@ -45,7 +52,19 @@ internal sealed class StateConnection : IDisposable
 
     public void Dispose() => _database.Dispose();
 
-    public void Transact(Action work) => _database.Transact(work);
+    public ChainIdentity ReadIdentity() => SchemaDefinition.ReadIdentity(_database);
+
+    public void Transact(Action work)
+    {
+        if (_isExclusive && !DiskFull.IsOutOfSpace(Path.GetDirectoryName(_database.File)!))
+        {
+            // SQLite releases the exclusive lock only outside WAL mode.
+            _database.Execute("PRAGMA journal_mode = DELETE; PRAGMA locking_mode = NORMAL; PRAGMA journal_mode = WAL");
+            _isExclusive = false;
+        }
+
+        _database.Transact(work);
+    }
 
     public StateRow? Read(StateKey key) => Bind(_read, key).First(static r => new StateRow(r.Int64(0), r.Blob(1).ToArray()));
 

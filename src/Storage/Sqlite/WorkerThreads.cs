@@ -41,10 +41,14 @@ internal sealed class WorkerThreads<TState> : IAsyncDisposable where TState : cl
     /// <summary>Queues work. If the queue is full, waits asynchronously.</summary>
     /// <param name="work">Runs on one of the threads. Its exceptions fault the returned task.</param>
     /// <param name="cancellationToken">Honored until the work starts.</param>
-    public async ValueTask<T> RunAsync<T>(Func<TState, T> work, CancellationToken cancellationToken)
+    public ValueTask<T> RunAsync<T>(Func<TState, T> work, CancellationToken cancellationToken) =>
+        RunAsync(work, isAlone: false, cancellationToken);
+
+    /// <param name="isAlone">True to run the work in a batch of its own, where other work cannot make it fail.</param>
+    public async ValueTask<T> RunAsync<T>(Func<TState, T> work, bool isAlone, CancellationToken cancellationToken)
     {
         await _slots.WaitAsync(cancellationToken).ConfigureAwait(false);
-        Job<T> job = new(work, cancellationToken);
+        Job<T> job = new(work, cancellationToken) { IsAlone = isAlone };
         if (!TryAdd(job))
         {
             _slots.Release();
@@ -107,7 +111,9 @@ internal sealed class WorkerThreads<TState> : IAsyncDisposable where TState : cl
                 Monitor.Wait(_queue);
             }
 
-            while (batch.Count < _batchMax && _queue.TryDequeue(out Job? next)) batch.Add(next);
+            batch.Add(_queue.Dequeue());
+            int countMax = batch[0].IsAlone ? 1 : _batchMax;
+            while (batch.Count < countMax && _queue.TryPeek(out Job? next) && !next.IsAlone) batch.Add(_queue.Dequeue());
             return true;
         }
     }
@@ -138,6 +144,8 @@ internal sealed class WorkerThreads<TState> : IAsyncDisposable where TState : cl
 
     private abstract class Job
     {
+        public bool IsAlone { get; init; }
+
         /// <summary>Runs the work. The caller gets the result at <see cref="Publish"/>.</summary>
         public abstract void Run(TState state);
 

@@ -11,4 +11,7 @@ public sealed record ForkChoiceView(BlockId Head, Hash32 HeadParent, BlockId? St
 {
     /// <summary>False if fork choice runs on a silo of 0.2.0. Any block above the selected head may then be excluded.</summary>
     public bool AreExclusionsKnown { get; init; } = true;
+
+    /// <summary>True if the view is from before a restart without the store. Clients may be far above its head.</summary>
+    public bool IsPersisted { get; init; }
 }

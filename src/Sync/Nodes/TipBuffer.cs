@@ -62,6 +62,7 @@ public sealed class TipBuffer
     {
         lock (_lock)
         {
+            if (view.IsPersisted && _ancestry.View is not null) return;   // a view in memory is at least as recent
             _ancestry.SetView(view);
             _extent = null;
         }
@@ -100,6 +101,17 @@ public sealed class TipBuffer
         }
     }
 
+    /// <summary>True if the highest signed block is above a head, on another branch that is not excluded.</summary>
+    public bool NeedsReorg(BlockId head)
+    {
+        lock (_lock)
+        {
+            if (_order.MaxBy(static b => b.Number) is not { } highest || highest.Number <= head.Number) return false;
+            return _ancestry.AreOnSameBranch(highest.Id, head) == false
+                && _ancestry.View?.Excluded.All(root => _ancestry.AreOnSameBranch(highest.Id, root) == false) == true;
+        }
+    }
+
     /// <summary>True if the buffer has, or may soon have, the block after a height.</summary>
     public bool Covers(ulong number)
     {
@@ -116,9 +128,12 @@ public sealed class TipBuffer
 
             // An old gap above the stored chain still holds up the clients. Any other is probably on an abandoned branch.
             IEnumerable<BlockId> parents = _order.Reverse().Select(ParentOf).Where((p, age) => age < GapMax || p.Number > stored);
-            return [.. parents.Where(p => !_blocks.ContainsKey(p) && IsInShortGap(p))];
 
-            bool IsInShortGap(BlockId missing) => missing.Number > _lastEvicted && _order
+            // A persisted view does not show where the clients stopped, so up to half of the buffer is filled below the tip.
+            bool fillsAll = view.IsPersisted && _order.Count < BlocksMax / 2 && _bytes < BytesMax / 2;
+            return [.. parents.Where(p => !_blocks.ContainsKey(p) && p.Number > _lastEvicted && (fillsAll || IsInShortGap(p)))];
+
+            bool IsInShortGap(BlockId missing) => _order
                 .Select(static b => b.Number).Append(stored)
                 .Any(below => below < missing.Number && missing.Number - below <= GapMax);
         }

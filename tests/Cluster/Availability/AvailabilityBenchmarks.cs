@@ -34,9 +34,11 @@ public sealed class AvailabilityBenchmarks(ITestOutputHelper output)
             : Enum.GetValues<Fault>();
         output.WriteLine(
             "| Fault | Stall (goal) | Clients of other silos (goal) | Wrong checks | Lower heads | Status | New alerts |");
-        foreach (IGrouping<bool, Fault> group in faults.GroupBy(static f => f == Fault.DiskFull))
+
+        // The faults of a cluster share a deployment. Each of the others needs a new disk.
+        foreach (IGrouping<Fault, Fault> group in faults.GroupBy(f => FaultInjector.NeedsSingleInstance(f) ? f : Fault.None))
         {
-            FleetOptions options = group.Key
+            FleetOptions options = FaultInjector.NeedsSingleInstance(group.Key)
                 ? new FleetOptions { Silos = 0, Profile = SampleProfile.Default }
                 : new FleetOptions { HasNetworks = group.Any(FaultInjector.NeedsNetworks) };
             await using FleetDeployment fleet = await FleetDeployment.StartAsync(options);
@@ -73,7 +75,7 @@ public sealed class AvailabilityBenchmarks(ITestOutputHelper output)
     private static int GoalOf(Fault fault) => fault switch
     {
         Fault.RollingRestart => 3,
-        Fault.SiloKilled => 10,
+        Fault.SiloKilled or Fault.RestartOnFullDisk or Fault.RestartWithDamagedStore => 10,
         Fault.SiloLosesClients => 20,
         _ => FaultInjector.AffectsOneSilo(fault) ? 12 : 2,
     };
@@ -97,7 +99,7 @@ public sealed class AvailabilityBenchmarks(ITestOutputHelper output)
 
         // The small disk always has a warning that it will soon be full.
         await fleet.UntilStatusAsync(
-            "a healthy status", s => fault == Fault.DiskFull || (string?)s["verdict"]?["state"] == "well");
+            "a healthy status", s => FaultInjector.NeedsSingleInstance(fault) || (string?)s["verdict"]?["state"] == "well");
         int alertsBefore = fleet.Alerts.Count;
         int lowerBefore = CountLowerHeads();
         await using StallRecorder recorder = new(fleet);

@@ -45,6 +45,30 @@ public sealed class AvailabilityTests
         await SurviveAsync(fleet, Fault.DiskFull, "storeFull");
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Single_instance_that_starts_without_its_block_store_drives_unpaused_clients_and_recovers(bool isDiskFull)
+    {
+        await using FleetDeployment fleet = await FleetDeployment.StartAsync(new FleetOptions { Silos = 0, Clients = 2 });
+        string[] second = [FleetDeployment.NodeName(1), "--gateway", fleet.Gateway.ToString()];
+        (await Opsync.RunAsync(["nodes", "pause", .. second])).ExpectExit(0);
+
+        Fault fault = isDiskFull ? Fault.RestartOnFullDisk : Fault.RestartWithDamagedStore;
+        Func<Task> repair = await FaultInjector.InjectAsync(fleet, fault, silo: 0);
+
+        ulong restartedAt = fleet.Chain.Tip;
+        await fleet.UntilAsync("new heads", () => Task.FromResult(fleet.Clients[0].Head >= restartedAt + Blocks));
+        await fleet.UntilAsync("a webhook for storeFull", () => Task.FromResult(fleet.Alerts.Contains("storeFull")));
+        await fleet.UntilStatusAsync("both nodes", static status => status["nodes"]!.AsArray().Count == 2);
+        Assert.True((await fleet.GetAsync("/healthz")).IsSuccess);
+        Assert.InRange(fleet.Clients[1].Head, 1UL, restartedAt);
+
+        await repair();
+        (await Opsync.RunAsync(["nodes", "resume", .. second])).ExpectExit(0);
+        await fleet.UntilRecoveredAsync();
+    }
+
     [Fact]
     public async Task Clients_advance_after_each_step_of_a_rolling_upgrade_from_the_last_release()
     {

@@ -32,4 +32,10 @@ internal enum Fault
 
     /// <summary>The disk of a single instance has no free space, not even the store's reserve.</summary>
     DiskFull,
+
+    /// <summary>A single instance restarts on such a disk, without a ballast file.</summary>
+    RestartOnFullDisk,
+
+    /// <summary>A single instance restarts with a corrupt blocks.db. The repair moves the chain's directory away.</summary>
+    RestartWithDamagedStore,
 }

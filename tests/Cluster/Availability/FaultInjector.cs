@@ -1,4 +1,5 @@
 using OpSync.Cluster.Kit;
+using OpSync.Storage;
 
 namespace OpSync.Cluster.Availability;
 
@@ -10,6 +11,9 @@ internal static class FaultInjector
             or Fault.SiloLosesDatabaseDuringRestart;
 
     public static bool AffectsOneSilo(Fault fault) => fault is Fault.SiloKilled or Fault.SiloFrozen || NeedsNetworks(fault);
+
+    public static bool NeedsSingleInstance(Fault fault) =>
+        fault is Fault.DiskFull or Fault.RestartOnFullDisk or Fault.RestartWithDamagedStore;
 
     /// <summary>Causes a fault, and returns the function that repairs it.</summary>
     /// <param name="silo">Index of the affected silo, for a fault that affects one.</param>
@@ -37,6 +41,20 @@ internal static class FaultInjector
                 return member.ThawAsync;
             case Fault.DiskFull:
                 return fleet.FillDisk();
+            case Fault.RestartOnFullDisk:
+                await member.TerminateAsync();
+                File.Delete(Path.Combine(fleet.DataDir, DiskBallast.FileName));
+                Func<Task> free = fleet.FillDisk();
+                await member.StartAsync();
+                return free;
+            case Fault.RestartWithDamagedStore:
+                await member.TerminateAsync();
+                fleet.DestroyedBlocks = fleet.Chain.Tip;
+                string chain = Path.Combine(fleet.DataDir, $"{fleet.Chain.Spec.ChainId}");
+                File.Delete(Path.Combine(chain, "blocks.db-wal"));
+                await File.WriteAllTextAsync(Path.Combine(chain, "blocks.db"), new string('x', 8_192));
+                await member.StartAsync();
+                return () => Task.Run(() => Directory.Move(chain, chain + ".damaged"));
             case Fault.SiloLosesDatabaseDuringRestart:
                 Func<Task> reconnect = await InjectAsync(fleet, Fault.SiloLosesDatabase, silo);
                 Member other = fleet.Silos[(silo + 1) % fleet.Silos.Count];

@@ -45,6 +45,12 @@ internal sealed class FleetDeployment : IAsyncDisposable
     /// <summary>Number of restarts in which a member did not complete its shutdown.</summary>
     public int UncleanStops { get; private set; }
 
+    /// <summary>The data directory of the single instance.</summary>
+    public string DataDir => Path.Combine(_disk!.Path, "data");
+
+    /// <summary>Number of blocks that a fault has destroyed. Those below the followed chain are not fetched again.</summary>
+    public ulong DestroyedBlocks { get; set; }
+
     public Uri Gateway => _http.BaseAddress!;
 
     /// <summary>Codes of the open incidents that the webhook has received.</summary>
@@ -77,8 +83,15 @@ internal sealed class FleetDeployment : IAsyncDisposable
 
     public async Task<(bool IsSuccess, string Body)> GetAsync(string path)
     {
-        using HttpResponseMessage response = await _http.GetAsync(path, Token);
-        return (response.IsSuccessStatusCode, await response.Content.ReadAsStringAsync(Token));
+        try
+        {
+            using HttpResponseMessage response = await _http.GetAsync(path, Token);
+            return (response.IsSuccessStatusCode, await response.Content.ReadAsStringAsync(Token));
+        }
+        catch (HttpRequestException e) when (_options.Silos == 0)
+        {
+            return (false, JsonSerializer.Serialize(e.Message));   // the single instance is restarting
+        }
     }
 
     /// <summary>Returns the silo with the most clients, and their indexes. Releases up to 0.2.0 do not report them.</summary>
@@ -132,7 +145,7 @@ internal sealed class FleetDeployment : IAsyncDisposable
         {
             JsonNode chain = status["chains"]![0]!;
             ulong? stored = (ulong?)chain["stored"]?["number"];
-            return stored >= tip && (ulong?)chain["blocks"] >= stored && status["verdict"] is not null;
+            return stored >= tip && (ulong?)chain["blocks"] + DestroyedBlocks >= stored && status["verdict"] is not null;
         });
         await UntilClientsAdvanceAsync(1);
         foreach (ScriptedEngine client in _clients)
@@ -242,7 +255,7 @@ internal sealed class FleetDeployment : IAsyncDisposable
         string[] http = ["--http-listen", Gateway.Authority];
         if (_connection is null)
         {
-            await StartMemberAsync(["up", .. http, "--data-dir", Path.Combine(_disk!.Path, "data"), "--p2p-listen", "none"], []);
+            await StartMemberAsync(["up", .. http, "--data-dir", DataDir, "--p2p-listen", "none"], []);
             return;
         }
 

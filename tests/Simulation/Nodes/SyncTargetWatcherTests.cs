@@ -1,6 +1,10 @@
+using OpSync.Codec.OpStack;
+using OpSync.Codec.Primitives;
 using OpSync.Contracts.Heads;
 using OpSync.Grains.Nodes;
 using OpSync.SimulationKit;
+using OpSync.Sync.Heads;
+using OpSync.Sync.Heads.ForkChoice;
 using OpSync.Sync.Nodes;
 using OpSync.Sync.Storing;
 using OpSync.TestKit;
@@ -47,6 +51,64 @@ public sealed class SyncTargetWatcherTests
         _tip.Add(new StoredBlock(101, Id(101).Hash, Id(100).Hash, 0, default));
         Assert.True(changed.IsCompleted);
     }
+
+    [Theory]
+    [InlineData(false, false, true)]
+    [InlineData(true, true, false)]
+    [InlineData(true, false, false)]   // the replacement was persisted, but the heads were not published yet
+    public async Task Persisted_head_is_extended_without_the_store_unless_its_child_is_excluded(
+        bool isReplaced, bool wasPublished, bool isSent)
+    {
+        ForkChoiceStore inputs = new() { Replaced = isReplaced ? [Id(101)] : [] };
+        ChainHeads published = new()
+        {
+            Unsafe = new Head(new L2BlockRef(Id(100), Id(99).Hash, 0, null, 0), HeadSource.Signature, default),
+            PersistedRejected = wasPublished ? [Id(101)] : [],
+        };
+        HeadsReport report = HeadsReport.Of(Scenario.ChainId, 1, FollowState.Behind) with
+        {
+            Unsafe = published.Unsafe,
+            IsUnsure = true,
+            PersistedExclusions = published.FindPersistedExclusions(inputs),
+        };
+        using SyncTargetWatcher watcher = Watch(StubProxy.Of<IHeadGrain>((_, _) => Task.FromResult(report)), stored: null);
+        Assert.Null((await watcher.FindAsync(Scenario.ChainId)).Tip);
+
+        AddBlock(101);
+
+        Assert.Equal(isSent, _tip.FindChild(Id(100)) is not null);
+        Assert.Equal(isReplaced == wasPublished, report.PersistedExclusions is not null);
+    }
+
+    [Fact]
+    public void Blocks_missed_during_a_restart_are_fetched_although_the_persisted_head_is_far_below_them()
+    {
+        _tip.SetView(new ForkChoiceView(Id(10), Id(9).Hash, Id(10), []) { IsPersisted = true });
+        AddBlock(300);
+        Assert.Equal([Id(299)], _tip.FindMissing());
+    }
+
+    [Fact]
+    public async Task Reorg_is_reported_as_blocked_only_during_an_outage()
+    {
+        int calls = 0;
+        Task<HeadsReport> report = Task.FromResult(HeadsReport.Of(Scenario.ChainId, 1, FollowState.Live));
+        using SyncTargetWatcher watcher = Watch(
+            StubProxy.Of<IHeadGrain>((_, _) => calls++ == 0 ? report : new TaskCompletionSource<HeadsReport>().Task), null);
+        await watcher.FindAsync(Scenario.ChainId);
+        _tip.SetView(new ForkChoiceView(Id(100), Id(99).Hash, Id(100), []));
+        AddBlock(101);
+        AddBlock(102);
+        BlockId reorgedOut = new(101, Id(1).Hash);
+        Assert.False(watcher.IsReorgBlocked(Scenario.ChainId, reorgedOut));
+
+        _time.Advance(TimeSpan.FromSeconds(3));
+
+        Assert.True(watcher.IsReorgBlocked(Scenario.ChainId, reorgedOut));
+        Assert.False(watcher.IsReorgBlocked(Scenario.ChainId, Id(101)));
+    }
+
+    private void AddBlock(ulong number) => _tip.Add(new StoredBlock(number, Id(number).Hash, Id(number - 1).Hash, 0, default));
 
     private SyncTargetWatcher Watch(IHeadGrain heads, NodeSyncTarget? stored) => new(
         StubProxy.Of<IGrainFactory>((_, _) => heads),

@@ -12,6 +12,7 @@ public sealed class PostgresAttachTests : IAsyncLifetime
 {
     private static readonly TestChain Chain = new(1);
 
+    private readonly List<string> _warnings = [];
     private PostgresOptions? _options;
     private PostgresDatabase _database = null!;
     private PostgresBlockStore _store = null!;
@@ -22,6 +23,7 @@ public sealed class PostgresAttachTests : IAsyncLifetime
     {
         _options = await SharedPostgres.NewSchemaAsync() with { PageLength = 1 };
         _database = await PostgresDatabase.OpenAsync(_options, null, Token);
+        _database.OnWarning = _warnings.Add;
         _store = await _database.OpenBlocksAsync(TestChain.Identity, Token);
     }
 
@@ -53,6 +55,7 @@ public sealed class PostgresAttachTests : IAsyncLifetime
         await _store.AppendAsync(Chain.Items(1, 1), Token);
 
         Assert.Equal(Chain.Hash(1), (await _store.GetAsync(1, TrustRank.Caller, Token))?.Hash);
+        Assert.Contains(_warnings, static w => w.StartsWith("Failed to lock", StringComparison.Ordinal));
     }
 
     /// <summary>Opens sessions until the append ends, because a session's first query reads the list of partitions.</summary>

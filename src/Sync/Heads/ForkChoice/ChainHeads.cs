@@ -19,7 +19,10 @@ public sealed record ChainHeads
     public ulong? DisputedFrom => ForkChoice?.Divergence.DisputedFrom;
 
     /// <summary>See <see cref="ForkChoiceResult.Rejected"/>.</summary>
-    public IReadOnlyList<BlockId> Rejected => ForkChoice?.Rejected ?? [];
+    public IReadOnlyList<BlockId> Rejected => ForkChoice?.Rejected ?? PersistedRejected;
+
+    /// <summary>The blocks that were rejected when these heads were persisted.</summary>
+    public IReadOnlyList<BlockId> PersistedRejected { get; init; } = [];
 
     /// <summary>The highest block up to which the canonical chain is contiguous.</summary>
     public BlockId? ContiguousHead { get; init; }
@@ -35,4 +38,12 @@ public sealed record ChainHeads
 
     /// <summary>Set if the latest signed block was too high for its timestamp: its height and the maximum.</summary>
     public (ulong Number, ulong Highest)? Impossible { get; init; }
+
+    /// <summary>Returns the exclusions under which the persisted head may be extended before fork choice has run.</summary>
+    /// <returns>Null once it has run, and if the inputs may reject further blocks, such as an ancestor of the head.</returns>
+    public BlockId[]? FindPersistedExclusions(ForkChoiceStore inputs)
+    {
+        IEnumerable<BlockId> invalid = inputs.Clients.Values.SelectMany(static c => c.Invalid).Select(static v => v.Block);
+        return ForkChoice is null && invalid.Concat(inputs.Replaced).All(Rejected.Contains) ? [.. Rejected] : null;
+    }
 }
