@@ -87,6 +87,21 @@ spec:
           annotations:
             summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}The status of a node is unavailable."
             description: "Check OpSync's log, and the database or data directory."
+        - alert: OpSyncNodeRpcClosed
+          expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="nodeRpcClosed"}[1m]))
+          annotations:
+            summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}A client's RPC port refuses connections, although its Engine API responds."
+            description: "Check the client's HTTP flags. If the port has moved, correct nodes[].rpc."
+        - alert: OpSyncNodeDiverged
+          expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="nodeDiverged"}[1m]))
+          annotations:
+            summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}A node follows a non-canonical branch."
+            description: "Restart the client's op-node, or stop it so that OpSync reorgs the client."
+        - alert: OpSyncNodeRpcMismatch
+          expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="nodeRpcMismatch"}[1m]))
+          annotations:
+            summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}A node's rpc URL and its Engine API reported different heads."
+            description: "Set nodes[].rpc to this client's own port. If the URL is correct, remove the setting and add it again."
         - alert: OpSyncNodeLags
           expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="nodeBehind"}[1m]))
           annotations:

@@ -5,7 +5,7 @@ namespace OpSync.Grains.Nodes;
 /// <summary>Counts the process restarts of the nodes whose recovery a rolling restart awaits.</summary>
 internal sealed class NodeRestartCounter(IProcessRestartDetector detector, IGrainFactory grains) : IDisposable
 {
-    private readonly Dictionary<string, Entry> _entries = [];
+    private readonly Dictionary<string, MonitoredProcess> _entries = [];
 
     public int CountOf(string name) => _entries.GetValueOrDefault(name)?.Count ?? 0;
 
@@ -20,9 +20,9 @@ internal sealed class NodeRestartCounter(IProcessRestartDetector detector, IGrai
 
         foreach (string name in names)
         {
-            if (!_entries.TryGetValue(name, out Entry? entry))
+            if (!_entries.TryGetValue(name, out MonitoredProcess? entry))
             {
-                entry = new Entry();
+                entry = new MonitoredProcess();
                 _entries.Add(name, entry);
             }
 
@@ -40,7 +40,7 @@ internal sealed class NodeRestartCounter(IProcessRestartDetector detector, IGrai
         await detector.RunAsync(NodePorts.AddressOf(node.Setup), onRestart, stop);
     }
 
-    private sealed class Entry : IDisposable
+    private sealed class MonitoredProcess : IDisposable
     {
         private readonly CancellationTokenSource _stop = new();
         private int _count;
