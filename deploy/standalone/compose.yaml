@@ -1,4 +1,4 @@
-# One OpSync, one op-node with its op-reth as the trusted source, and two op-reth replicas without an op-node.
+# One OpSync, one op-node with its op-reth as the trusted source, and two op-reth replicas with a sidecar instead of an op-node.
 # In this directory, create the secrets and settings once:
 #   openssl rand -hex 32 > jwt.hex && chmod 644 jwt.hex    # OpSync reads it as user 1654
 #   token=$(openssl rand -hex 32)
@@ -34,6 +34,24 @@ x-op-reth: &op-reth
     - --http.port=8545
     - --http.api=eth,net,web3
     - --rollup.disable-tx-pool-gossip
+
+# Serves /readyz on port 8647, and op-node's status RPC and metrics on its usual ports. See docs/sidecar.md.
+x-sidecar: &sidecar
+  image: opsync:0.3.0
+  # The service "opsync" builds the image.
+  pull_policy: never
+  depends_on: [opsync]
+  restart: unless-stopped
+  read_only: true
+  cap_drop: [ALL]
+  security_opt: ["no-new-privileges:true"]
+  mem_limit: 192m
+  # The image's check applies to "opsync up".
+  healthcheck: { disable: true }
+  environment:
+    OPSYNC_GATEWAY: http://opsync:8645
+    # A read token is enough. To use one, add it to config/opsync.json, and to .env as SIDECAR_TOKEN.
+    OPSYNC_TOKEN: ${SIDECAR_TOKEN:-${OPSYNC_TOKEN:-}}
 
 services:
   opsync:
@@ -98,6 +116,16 @@ services:
     ports: ["127.0.0.1:8546:8545"]
     volumes:
       - { type: volume, source: replica-2, target: /data }
+
+  sidecar-1:
+    <<: *sidecar
+    command: [sidecar, --node=replica-1, "--rpc=http://replica-1:8545", "--op-node-listen=:9545", "--metrics-listen=:7300"]
+    ports: ["127.0.0.1:8647:8647"]
+
+  sidecar-2:
+    <<: *sidecar
+    command: [sidecar, --node=replica-2, "--rpc=http://replica-2:8545", "--op-node-listen=:9545", "--metrics-listen=:7300"]
+    ports: ["127.0.0.1:8648:8647"]
 
 secrets:
   jwt: { file: ./jwt.hex }

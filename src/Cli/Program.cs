@@ -12,6 +12,7 @@ using OpSync.Cli.Nodes;
 using OpSync.Cli.Output;
 using OpSync.Cli.Peers;
 using OpSync.Cli.Server;
+using OpSync.Cli.Sidecar;
 using OpSync.Cli.States;
 using OpSync.Cli.Status;
 using OpSync.Cli.Sync;
@@ -30,6 +31,7 @@ public static class Program
             RoleCommand.Create(Role.Up),
             RoleCommand.Create(Role.Silo),
             RoleCommand.Create(Role.Gateway),
+            SidecarCommand.Create(),
             InitCommand.Create(),
             DoctorCommand.Create(),
             DemoCommand.Create(),

@@ -97,6 +97,9 @@ internal sealed class LiveChain : IAsyncDisposable
         return replica;
     }
 
+    /// <summary>Stops the sequencer. The op-node and its client keep responding.</summary>
+    public Task HaltAsync() => _end.CancelAsync();
+
     public async ValueTask DisposeAsync()
     {
         await _end.CancelAsync();

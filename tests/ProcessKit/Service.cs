@@ -48,7 +48,7 @@ internal sealed class Service : IAsyncDisposable
     /// <summary>Starts the process in the given role, such as a cluster's silo or gateway.</summary>
     public static async Task<Service> StartAsAsync(string role, params string[] arguments)
     {
-        string[] quiet = arguments.Contains("--log-level") ? [] : ["--log-level", "error"];
+        string[] quiet = role == "sidecar" || arguments.Contains("--log-level") ? [] : ["--log-level", "error"];
         Process process = Opsync.Start([role, .. quiet, .. arguments]);
         string? address = await process.StandardOutput.ReadLineAsync().WaitAsync(TestTime.Max);
         if (address is null) Assert.Fail($"{role} ended: " + await process.StandardError.ReadToEndAsync());

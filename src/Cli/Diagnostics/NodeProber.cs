@@ -135,10 +135,14 @@ internal sealed class NodeProber(JsonRpcClient rpc, TimeProvider time)
         };
     }
 
+    private static ProbedNode RejectSidecar(Uri url) =>
+        new(url, ProbedNodeKind.None) { Fault = $"Invalid op-node: {SyncStatus.SidecarError}." };
+
     /// <summary>Detects an op-node behind a proxy that forwards only the sync status. Returns null if there is none.</summary>
     private async Task<ProbedNode?> ProbeBehindProxyAsync(Uri url, NodeRpc node)
     {
         (JsonElement status, NodeRpcResponse? failure) = await node.CallAsync("optimism_syncStatus", "[]");
+        if (SyncStatus.IsFromSidecar(status)) return RejectSidecar(url);
         if (failure is not null || SyncStatus.Read(status, out SyncStatus? heads) is not null) return null;
         return new ProbedNode(url, ProbedNodeKind.OpNode)
         {
@@ -157,6 +161,7 @@ internal sealed class NodeProber(JsonRpcClient rpc, TimeProvider time)
         bool isRead = RollupConfig.TryRead(rollup, out ChainSpec? chain, out string? error);
         ulong id = chain?.ChainId ?? config.Member("l2_chain_id").Number() ?? 0;
         (JsonElement status, NodeRpcResponse? failure) = await node.CallAsync("optimism_syncStatus", "[]");
+        if (SyncStatus.IsFromSidecar(status)) return RejectSidecar(url);
         SyncStatus? heads = null;
         if (failure is null) SyncStatus.Read(status, out heads);
         (JsonElement version, _) = await node.CallAsync("optimism_version", "[]", JsonValueKind.String);

@@ -27,6 +27,11 @@ internal static class Examples
         ],
         ["silo"] = ["opsync silo --config opsync.json --postgres 'Host=10.0.0.5;Database=opsync'"],
         ["gateway"] = ["opsync gateway --config opsync.json --postgres 'Host=10.0.0.5;Database=opsync'"],
+        ["sidecar"] =
+        [
+            "opsync sidecar --node node-1 --gateway http://10.0.0.5:8645 --token-file read.token",
+            "opsync sidecar --gateway http://10.0.0.5:8645 --op-node-listen :9545 --metrics-listen :7300",
+        ],
         ["status"] = ["opsync status", "opsync status --watch", "opsync status --exit-code"],
         ["incidents"] = ["opsync incidents", "opsync incidents --chain op-mainnet"],
         ["alerts"] = ["opsync alerts test", "opsync alerts test --config opsync.json"],

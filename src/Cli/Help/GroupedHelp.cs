@@ -14,7 +14,7 @@ internal sealed class GroupedHelp(SynchronousCommandLineAction usual) : Synchron
     private static readonly (string Title, string[] Names)[] CommandGroups =
     [
         ("Get started", ["demo", "init", "up", "status", "doctor"]),
-        ("Operate the fleet", ["nodes", "incidents", "alerts", "health", "peers"]),
+        ("Operate the fleet", ["nodes", "incidents", "alerts", "health", "peers", "sidecar"]),
         ("Configure and maintain", ["config", "token", "key", "backup", "restore", "upgrade-check"]),
         ("Backfill and inspect blocks", ["sync", "ranges", "blocks", "serve"]),
         ("Help", ["help", "version", "completion"]),

@@ -14,7 +14,7 @@ namespace OpSync.Cli.Remote;
 /// </summary>
 internal sealed class RemoteOptions
 {
-    private const string Variable = "OPSYNC_GATEWAY";
+    public const string Variable = "OPSYNC_GATEWAY";
 
     private readonly Option<string?> _gateway = Flag.Of<string?>(
         "--gateway", "URL", $"URL of a running service (default: {Variable}, then the local opsync.json)");
@@ -67,10 +67,16 @@ internal sealed class RemoteOptions
                 + $"for example http://127.0.0.1:{GatewaySettings.DefaultPort}.");
         }
 
-        string? token = parsed.GetValue(_token) is { } file ? ReadToken(file) : Variables.Get("OPSYNC_TOKEN")?.Trim();
+        return new GatewayClient(address, FindToken(parsed.GetValue(_token)), seconds, own);
+    }
+
+    /// <summary>Returns the token in a file, or else in <c>OPSYNC_TOKEN</c>; null if there is none.</summary>
+    public static string? FindToken(string? file)
+    {
+        string? token = file is not null ? ReadToken(file) : Variables.Get("OPSYNC_TOKEN")?.Trim();
         if (token is not null && token.AsSpan().ContainsAnyExceptInRange('!', '~'))
             throw new UsageException("Invalid token: expected one line of printable ASCII characters without spaces.");
-        return new GatewayClient(address, string.IsNullOrEmpty(token) ? null : token, seconds, own);
+        return string.IsNullOrEmpty(token) ? null : token;
     }
 
     private static string ReadToken(string file) =>

@@ -33,7 +33,14 @@ public readonly record struct L1Attributes(BlockId Origin, ulong SequenceNumber)
     public static bool TryRead(ReadOnlySpan<byte> transaction, out L1Attributes attributes)
     {
         attributes = default;
-        if (!TryReadDeposit(transaction, out _, out ReadOnlySpan<byte> data) || data.Length < sizeof(uint)) return false;
+        return TryReadDeposit(transaction, out _, out ReadOnlySpan<byte> data) && TryReadCalldata(data, out attributes);
+    }
+
+    /// <summary>Reads the attributes from that transaction's calldata, which JSON-RPC returns as <c>input</c>.</summary>
+    public static bool TryReadCalldata(ReadOnlySpan<byte> data, out L1Attributes attributes)
+    {
+        attributes = default;
+        if (data.Length < sizeof(uint)) return false;
         return (BinaryPrimitives.ReadUInt32BigEndian(data), data.Length) switch
         {
             (BedrockSelector, BedrockSize) => TryReadWords(data, out attributes),

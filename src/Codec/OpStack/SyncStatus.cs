@@ -8,6 +8,13 @@ namespace OpSync.Codec.OpStack;
 /// </summary>
 public sealed record SyncStatus
 {
+    /// <summary>The error for a sidecar's status.</summary>
+    public const string SidecarError =
+        "this is an OpSync sidecar, which only repeats OpSync's own heads: remove this URL, or use a real op-node";
+
+    /// <summary>Marks a sidecar's status. Unlike a header or a version, it is in every response, also behind a proxy.</summary>
+    private const string SidecarKey = "opsync_sidecar";
+
     /// <summary>The L1 block that derivation has come to.</summary>
     public required L1BlockRef CurrentL1 { get; init; }
 
@@ -46,6 +53,7 @@ public sealed record SyncStatus
     public static string? Read(JsonElement json, out SyncStatus? status)
     {
         status = null;
+        if (IsFromSidecar(json)) return SidecarError;
         SyncStatusReader reader = new(json);
         L2BlockRef unsafeL2 = reader.L2("unsafe_l2");
         L2BlockRef safeL2 = reader.L2("safe_l2");
@@ -71,6 +79,10 @@ public sealed record SyncStatus
         status = read;
         return null;
     }
+
+    /// <summary>True if <c>opsync sidecar</c> wrote the status.</summary>
+    public static bool IsFromSidecar(JsonElement json) =>
+        json.ValueKind == JsonValueKind.Object && json.TryGetProperty(SidecarKey, out _);
 
     /// <summary>Reads an L2 block reference from any op-node response.</summary>
     /// <param name="json">The response.</param>
@@ -124,7 +136,10 @@ public sealed record SyncStatus
     private static L1BlockRef Known(L1BlockRef now, L1BlockRef earlier) => now.Id.Hash != default ? now : earlier;
 
     /// <summary>Writes the status in the format of current op-node versions.</summary>
-    public void Write(Utf8JsonWriter writer)
+    public void Write(Utf8JsonWriter writer) => Write(writer, isSidecar: false);
+
+    /// <summary>Writes the status, with the mark of a sidecar if requested.</summary>
+    public void Write(Utf8JsonWriter writer, bool isSidecar)
     {
         writer.WriteStartObject();
         Write(writer, "current_l1", CurrentL1);
@@ -138,6 +153,7 @@ public sealed record SyncStatus
         Write(writer, "pending_safe_l2", PendingSafeL2);
         Write(writer, "cross_unsafe_l2", CrossUnsafeL2);
         Write(writer, "local_safe_l2", LocalSafeL2);
+        if (isSidecar) writer.WriteBoolean(SidecarKey, true);
         writer.WriteEndObject();
     }
 

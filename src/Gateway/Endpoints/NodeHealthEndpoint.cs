@@ -12,6 +12,9 @@ namespace OpSync.Gateway.Endpoints;
 /// <summary>Reports to load balancers whether a node serves, and to orchestrators whether to restart it.</summary>
 internal static class NodeHealthEndpoint
 {
+    /// <summary>The body of a failed liveness check. Sidecars of any version compare it, so it must not change.</summary>
+    public const string RestartRequest = "The client is stuck on a block that others have passed: restart it.";
+
     private const double LagMax = 86_400;
 
     public static void Map(IEndpointRouteBuilder routes)
@@ -36,7 +39,7 @@ internal static class NodeHealthEndpoint
         if ((await statusCache.FindAsync(node)).Value is not { } report) return NodeEndpoints.NoNode(node);
         if (!report.IsStuck) return ToResult(true, "The client needs no restart.");
         return await statusCache.MustRestartAsync(report)
-            ? ToResult(false, "The client is stuck on a block that others have passed: restart it.")
+            ? ToResult(false, RestartRequest)
             : ToResult(true, "The client is stuck, but must not be restarted yet.");
     }
 

@@ -31,6 +31,8 @@ internal sealed class OpNodeCalls(NodeRpc rpc, ChainSpec chain, Uri url, Concurr
     {
         (JsonElement result, NodeRpcResponse? failure) = await Rpc.CallAsync("optimism_syncStatus", "[]").ConfigureAwait(false);
         if (failure is not null) return (null, failure);
+        if (SyncStatus.IsFromSidecar(result))
+            return (null, new NodeRpcResponse(NodeStatusCode.ChainMismatch, $"Invalid op-node: {SyncStatus.SidecarError}."));
         if (SyncStatus.Read(result, out SyncStatus? status) is { } fault)
             return (null, new NodeRpcResponse(NodeStatusCode.Failed, fault));
         BlockId? safe = Known(status!.SafeL2);

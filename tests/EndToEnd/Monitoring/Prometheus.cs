@@ -6,7 +6,7 @@ using Xunit;
 
 namespace OpSync.EndToEnd.Monitoring;
 
-/// <summary>A real Prometheus with the shipped rules that scrapes one service every second.</summary>
+/// <summary>A real Prometheus with the shipped rules that scrapes its targets every second.</summary>
 internal sealed class Prometheus(Process process, HttpClient http) : IDisposable
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
@@ -23,14 +23,14 @@ internal sealed class Prometheus(Process process, HttpClient http) : IDisposable
             ((string)target["expr"]!).Replace("$__rate_interval", "10s", StringComparison.Ordinal)
                 .Replace("$chain", ".+", StringComparison.Ordinal).Replace("$node", ".+", StringComparison.Ordinal));
 
-    public static async Task<Prometheus> StartAsync(string directory, string target)
+    public static async Task<Prometheus> StartAsync(string directory, params string[] targets)
     {
         string config = Path.Combine(directory, "prometheus.yaml"), listen = $"127.0.0.1:{FreePort.Find()}";
         await File.WriteAllTextAsync(
             config, $$"""
             global: { scrape_interval: 1s, evaluation_interval: 1s }
             rule_files: ["{{RepositoryRoot.Combine("deploy", "monitoring", "alerts.yaml")}}"]
-            scrape_configs: [{ job_name: opsync, static_configs: [{ targets: ["{{target}}"] }] }]
+            scrape_configs: [{ job_name: opsync, static_configs: [{ targets: ["{{string.Join("\", \"", targets)}}"] }] }]
             """, Token);
         Process process = Process.Start(
             "prometheus",

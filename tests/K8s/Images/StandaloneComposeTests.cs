@@ -36,6 +36,8 @@ public sealed class StandaloneComposeTests
             AssertListens(
                 $"{node["engine"]}", "authrpc", $"--chain={chain["network"]}", $"--authrpc.jwtsecret={node["jwtSecret"]}");
             AssertListens($"{node["rpc"]}", "http", "--http");
+            string sidecar = services.Single(s => FlagsOf(s.Key).Contains($"--node={node["name"]}")).Key;
+            Assert.Contains($"--rpc={node["rpc"]}", FlagsOf(sidecar));
             Assert.NotEqual(sourceEngine, $"{node["engine"]}");
         });
 

@@ -12,6 +12,9 @@ internal static class Overlay
     /// <summary>Production with metrics and alerts.</summary>
     public const string Monitored = "prod-monitoring";
 
+    /// <summary>An operator's replicas with the sidecar component, relative to the overlays.</summary>
+    public const string Replicas = "../../tests/K8s/Manifests/replicas";
+
     private static readonly ConcurrentDictionary<string, Lazy<string>> Rendered = new();
 
     private static readonly Lazy<bool> HasKustomize = new(static () => Skip.FindTool("kubectl") is not null

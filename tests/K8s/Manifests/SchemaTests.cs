@@ -10,7 +10,8 @@ public sealed class SchemaTests
 {
     [Fact]
     public async Task Rendered_objects_conform_to_the_schemas() =>
-        Assert.Empty(await FaultsAsync(new[] { "dev", Overlay.Monitored, "standalone-ha" }.SelectMany(Overlay.Render)));
+        Assert.Empty(await FaultsAsync(
+            new[] { "dev", Overlay.Monitored, "standalone-ha", Overlay.Replicas }.SelectMany(Overlay.Render)));
 
     [Fact]
     public async Task Schema_violations_are_detected()

@@ -1,0 +1,9 @@
+# Adds "opsync sidecar" to the replicas' pods. Use it in the kustomization that deploys them: see docs/sidecar.md.
+# It needs a ConfigMap and a Secret, both named opsync-sidecar.
+apiVersion: kustomize.config.k8s.io/v1alpha1
+kind: Component
+patches:
+  - path: container.yaml
+    target:
+      kind: StatefulSet|Deployment
+      labelSelector: app.kubernetes.io/name=op-reth,app.kubernetes.io/component=replica

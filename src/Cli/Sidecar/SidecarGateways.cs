@@ -1,0 +1,130 @@
+using System.Net;
+using System.Net.Http.Headers;
+using System.Text;
+using System.Text.Json;
+using OpSync.Codec.Json;
+using OpSync.Gateway.Endpoints;
+using OpSync.Silo.Http;
+using OpSync.Sync.Heads;
+using OpSync.Sync.Nodes;
+
+namespace OpSync.Cli.Sidecar;
+
+/// <summary>Queries all gateways concurrently, and returns the first usable response in their configured order.</summary>
+internal sealed class SidecarGateways
+{
+    private const int HealthBytesMax = 64 << 10;
+
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(3);
+
+    private readonly SidecarSettings _settings;
+    private readonly JsonRpcClient _rpc;
+    private readonly HttpClient _http;
+    private readonly SidecarLog _log;
+
+    public SidecarGateways(SidecarSettings settings, JsonRpcClient rpc, HttpClient http, SidecarLog log)
+    {
+        _settings = settings;
+        _rpc = rpc;
+        _log = log;
+        _http = http;
+        _http.Timeout = Timeout;
+        _http.MaxResponseContentBufferSize = HealthBytesMax;
+        if (settings.Token is { } token)
+            _http.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Bearer", token);
+    }
+
+    /// <summary>Returns the node's health; null if no gateway responds.</summary>
+    public async Task<GatewayObservation?> ReadHealthAsync(CancellationToken cancellationToken)
+    {
+        GatewayObservation?[] all = await Task.WhenAll(_settings.Gateways.Select(g => ReadHealthAsync(g, cancellationToken)));
+        return all.OfType<GatewayObservation>().MinBy(static o => o.Status == ServingStatus.Unknown);
+    }
+
+    /// <summary>True only if OpSync requests a restart. A proxy in front of a stopped gateway also returns 503.</summary>
+    public async Task<bool> MustRestartAsync(CancellationToken cancellationToken)
+    {
+        var all = await Task.WhenAll(_settings.Gateways.Select(g => GetAsync(g, "alive", cancellationToken)));
+        return all.Any(static r => r.Status == HttpStatusCode.ServiceUnavailable
+            && r.Text.StartsWith(NodeHealthEndpoint.RestartRequest, StringComparison.Ordinal));
+    }
+
+    /// <summary>Calls a JSON-RPC method that returns an object; null if it fails on all gateways.</summary>
+    public async Task<JsonElement?> CallAsync(ulong chain, string method, string parameters, CancellationToken cancellationToken)
+    {
+        byte[] body = Encoding.UTF8.GetBytes(JsonRpcClient.Write(method, parameters));
+        (string, string)[] headers = _settings.Token is { } token ? [("Authorization", $"Bearer {token}")] : [];
+        var all = await Task.WhenAll(
+            from gateway in _settings.Gateways
+            let endpoint = new SourceEndpoint(new Uri(gateway, $"rpc/{chain}"), Kind: null, headers)
+            select _rpc.CallAsync(endpoint, body, JsonValueKind.Object, Timeout, cancellationToken));
+        (JsonElement result, CallProblem? problem) = all.MinBy(static r => r.Problem is not null);
+        _log.Report($"Gateway call {method} for chain {chain}", problem?.Text ?? "succeeded");
+        return problem is null ? result : null;
+    }
+
+    private async Task<GatewayObservation?> ReadHealthAsync(Uri gateway, CancellationToken cancellationToken)
+    {
+        string limit = _settings.MaxLagSeconds is { } seconds ? $"&maxLag={seconds}" : "";
+        (HttpStatusCode? status, string text) =
+            await GetAsync(gateway, $"health?format=json&failOpen=true{limit}", cancellationToken);
+        GatewayObservation? health = status switch
+        {
+            HttpStatusCode.OK or HttpStatusCode.ServiceUnavailable => ParseHealth(text),
+            HttpStatusCode.NotFound or HttpStatusCode.BadRequest => new GatewayObservation(ServingStatus.Unknown),
+            _ => null,
+        };
+        _log.Report($"Gateway {gateway.Authority}", status switch
+        {
+            null => $"unreachable: {text}",
+            HttpStatusCode.NotFound =>
+                $"node {string.Join(" or ", _settings.Nodes)} not found, so it cannot be drained. Check --node.",
+            HttpStatusCode.BadRequest => "too old to report the node's status. Upgrade it.",
+            HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden =>
+                "access denied. Specify a read token with --token-file or OPSYNC_TOKEN.",
+            _ => health is null ? $"unexpected response with HTTP status {(int)status}" : "connected",
+        });
+        return health;
+    }
+
+    private static GatewayObservation? ParseHealth(string text)
+    {
+        try
+        {
+            JsonElement json = JsonElement.Parse(text);
+            if (!Enum.TryParse(json.Member("status").Text(), ignoreCase: true, out ServingStatus status)) return null;
+            bool isOutdated = json.Member("staleFor").ValueKind == JsonValueKind.Number
+                && status is not (ServingStatus.Drained or ServingStatus.Restarting);
+            return new GatewayObservation(isOutdated ? ServingStatus.Unknown : status, json.Member("keptAt").Text() is not null);
+        }
+        catch (JsonException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Requests a route of the node, under the first of its names that the gateway knows.</summary>
+    /// <returns>The status and the body, or null and the error.</returns>
+    private async Task<(HttpStatusCode? Status, string Text)> GetAsync(
+        Uri gateway, string route, CancellationToken cancellationToken)
+    {
+        try
+        {
+            foreach (string node in _settings.Nodes)
+            {
+                using HttpResponseMessage response =
+                    await _http.GetAsync(new Uri(gateway, $"v1/nodes/{node}/{route}"), cancellationToken);
+                if (response.StatusCode == HttpStatusCode.NotFound) continue;
+                byte[] body = await response.Content.ReadAsByteArrayAsync(cancellationToken);
+                return (response.StatusCode, Encoding.UTF8.GetString(body));
+            }
+
+            return (HttpStatusCode.NotFound, "");
+        }
+        catch (Exception e) when (e is HttpRequestException or IOException or OperationCanceledException)
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            return (null, e is OperationCanceledException ? "timed out" : ConnectionErrorMessages.Describe(e));
+        }
+    }
+}

@@ -1,0 +1,110 @@
+namespace OpSync.Sync.Nodes;
+
+/// <summary>A block's height and time.</summary>
+public readonly record struct TimedHead(ulong Number, DateTimeOffset Time);
+
+/// <summary>A gateway's response to a sidecar.</summary>
+/// <param name="Status">The node's health with fail-open; unknown if the gateway has no current status for it.</param>
+/// <param name="IsKeptBehind">True if the node is held at a lagging head.</param>
+/// <param name="ChainHead">The chain's latest block; null if it was not requested or is unavailable.</param>
+public sealed record GatewayObservation(ServingStatus Status, bool IsKeptBehind = false, TimedHead? ChainHead = null);
+
+/// <summary>Applies <see cref="ServingPolicy"/> to the head of a sidecar's client, with or without a gateway.</summary>
+/// <param name="maxLag">Maximum age of the head in seconds; null for the policy's default.</param>
+public sealed class SidecarReadiness(double? maxLag)
+{
+    /// <summary>How long a drain or exclusion outlasts its last report, so that one failed request does not end it.</summary>
+    private static readonly TimeSpan ObstacleHold = TimeSpan.FromSeconds(10);
+
+    /// <summary>A gateway's status is a few seconds old, so it reports fail-open only after the head exceeds the limit.</summary>
+    private static readonly TimeSpan GatewayDelayMax = TimeSpan.FromSeconds(10);
+
+    private readonly ServingLimits _limits = new(maxLag);
+    private GatewayObservation? _gateway;
+    private ServingStatus _reported;
+    private TimeSpan _reportedAt;
+    private bool _isKeptBehind;
+    private TimedHead? _head;
+    private bool _hasAdvanced;
+    private ServingStatus _last = ServingStatus.Behind;
+
+    /// <summary>True while the head is too old, and only the chain's head can show whether the chain has halted.</summary>
+    public bool NeedsChainHead { get; private set; }
+
+    /// <param name="gateway">Null if no gateway responded.</param>
+    /// <param name="elapsed">Monotonic time.</param>
+    public void OnGateway(GatewayObservation? gateway, TimeSpan elapsed)
+    {
+        _gateway = gateway;
+        if (gateway is { Status: not ServingStatus.Unknown })
+        {
+            _reported = gateway.Status;
+            _reportedAt = elapsed;
+            _isKeptBehind = gateway.IsKeptBehind;
+        }
+        else if (elapsed - _reportedAt >= ObstacleHold)
+        {
+            _reported = ServingStatus.Unknown;
+        }
+    }
+
+    /// <summary>Returns the verdict for a client that has just reported its head.</summary>
+    public ServingVerdict OnHead(TimedHead head, DateTimeOffset now)
+    {
+        // A client that has lost blocks in a restart does not keep its verdict.
+        if (head.Number < _head?.Number) _last = ServingStatus.Behind;
+        if (head.Number != _head?.Number) _hasAdvanced = head.Number > _head?.Number;
+        _head = head;
+        ServingStatus? decided = Decide(head, now);
+        _last = decided ?? _last;
+        string reason = decided is null
+            ? "No gateway reports the node's status, so its readiness is unchanged."
+            : ServingPolicy.Verdict(_last).Reason;
+        return new ServingVerdict(_last, reason);
+    }
+
+    /// <summary>Returns the verdict for a client that rate-limits the sidecar. Removing it would overload the others.</summary>
+    public ServingVerdict OnRateLimited() => ServingPolicy.Verdict(_reported == ServingStatus.Unknown ? _last : _reported);
+
+    /// <returns>Null if the observations allow no new verdict.</returns>
+    private ServingStatus? Decide(TimedHead head, DateTimeOffset now)
+    {
+        NeedsChainHead = false;
+        ReplicaObservation replica = Observe(head, now) with
+        {
+            IsDrained = _reported == ServingStatus.Drained,
+            IsRestarting = _reported == ServingStatus.Restarting,
+            IsOnExcludedBranch = _reported == ServingStatus.ExcludedBranch,
+        };
+        ServingStatus local = ServingPolicy.Evaluate(replica, _limits).Status;
+        if (local == ServingStatus.Serving && _gateway is null && !_hasAdvanced) return null;
+        if (local != ServingStatus.Behind) return local;
+
+        // Only a gateway knows the other replicas, and the head at which this one is held.
+        switch (_gateway?.Status)
+        {
+            case null:
+            case ServingStatus.Unknown when _isKeptBehind:
+                return null;
+            case ServingStatus.Behind or ServingStatus.FailOpen:
+            case ServingStatus.Serving
+                when _isKeptBehind || ServingPolicy.Evaluate(Observe(head, now - GatewayDelayMax), _limits).Passes:
+                return _gateway.Status;
+        }
+
+        NeedsChainHead = true;
+        if (_gateway.ChainHead is not { } chain || chain.Number < head.Number) return null;
+        return ServingPolicy.EvaluateFailOpen(replica, [Observe(chain, now)], _limits).Status;
+    }
+
+    private static ReplicaObservation Observe(TimedHead head, DateTimeOffset now)
+    {
+        double age = Math.Max(0, (now - head.Time).TotalSeconds);
+        return new ReplicaObservation
+        {
+            IsUnauthorized = true,
+            Rpc = RpcPortStatus.Responding,
+            RpcHead = new ReplicaHead(head.Number, age, age, Behind: null),
+        };
+    }
+}

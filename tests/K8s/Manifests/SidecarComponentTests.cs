@@ -1,0 +1,36 @@
+using System.Text.Json.Nodes;
+using OpSync.TestKit;
+using Xunit;
+
+namespace OpSync.K8s.Manifests;
+
+public sealed class SidecarComponentTests
+{
+    [Fact]
+    public void Component_adds_a_readiness_probe_and_nothing_that_restarts_the_client()
+    {
+        IReadOnlyList<Manifest> objects = Overlay.Render(Overlay.Replicas);
+        JsonObject[] containers = [.. objects.SelectMany(static o => o.Containers)];
+        Assert.Equal(["op-reth", "opsync-sidecar"], containers.Select(static c => $"{c["name"]}"));
+        Assert.All(containers, static c => Assert.Null(c["livenessProbe"]));
+
+        JsonObject sidecar = containers[1];
+        JsonNode probe = sidecar["readinessProbe"]!["httpGet"]!;
+        JsonObject port = Manifest.Items(sidecar["ports"]).Single(p => $"{p["name"]}" == $"{probe["port"]}");
+        Assert.Equal("/readyz", $"{probe["path"]}");
+        Assert.Contains($"--listen=:{port["containerPort"]}", sidecar["args"]!.AsArray().Select(static a => $"{a}"));
+        Assert.All(
+            Manifest.Within(sidecar).Select(static o => o["configMapKeyRef"]).OfType<JsonNode>(),
+            key => Assert.NotNull(objects.Single(o => o.Name == $"{key["name"]}").Node["data"]![$"{key["key"]}"]));
+    }
+
+    /// <summary>op-reth's image has no curl.</summary>
+    [Fact]
+    public void Documented_probes_run_no_program_in_the_client_container()
+    {
+        string page = File.ReadAllText(RepositoryRoot.Combine("docs", "load-balancing.md"));
+        string[] probes = [.. page.Split("```yaml\n").Skip(1).Select(static block => block.Split("```")[0])];
+        Assert.NotEmpty(probes);
+        Assert.All(probes.SelectMany(static p => Yaml.Read(p, "probe")), static p => Assert.NotNull(p.Value!["httpGet"]));
+    }
+}

@@ -1,0 +1,70 @@
+using OpSync.Sync.Nodes;
+using Xunit;
+
+namespace OpSync.Sync.Tests.Nodes;
+
+/// <summary>The chain has a block every second, so a height is also a time.</summary>
+public sealed class SidecarReadinessTests
+{
+    private readonly SidecarReadiness _readiness = new(maxLag: 10);
+
+    [Theory]
+    [InlineData(ServingStatus.Drained, 100, 100, false)]
+    [InlineData(ServingStatus.Restarting, 100, 100, false)]
+    [InlineData(ServingStatus.ExcludedBranch, 100, 100, false)]
+    [InlineData(ServingStatus.Unreachable, 100, 100, true)]   // only OpSync cannot reach the client
+    [InlineData(ServingStatus.Unreachable, 50, 100, false)]
+    [InlineData(ServingStatus.Behind, 50, 50, false)]
+    [InlineData(ServingStatus.FailOpen, 50, 100, true)]
+    [InlineData(ServingStatus.Serving, 89, 100, true)]   // the gateway is about to report fail-open
+    [InlineData(ServingStatus.Serving, 50, 100, false)]   // the name belongs to another client
+    [InlineData(ServingStatus.Unknown, 100, 100, true)]
+    [InlineData(ServingStatus.Unknown, 50, 100, false)]
+    [InlineData(ServingStatus.Unknown, 50, 52, true)]   // the chain has halted
+    [InlineData(ServingStatus.Unknown, 20, 52, false)]
+    [InlineData(ServingStatus.Unknown, 50, 0, false)]   // a gateway with an empty store does not prove a halt
+    public void Verdict_combines_the_local_head_with_the_gateway_status(ServingStatus status, int head, int chain, bool passes) =>
+        Assert.Equal(passes, Poll(100, head, new GatewayObservation(status, ChainHead: Block(chain))));
+
+    [Fact]
+    public void Without_a_gateway_an_advancing_recent_head_becomes_ready_and_stays_ready_until_it_rewinds()
+    {
+        Assert.False(Poll(100, head: 100));
+        Assert.True(Poll(101, head: 101));
+        Assert.True(Poll(5_000, head: 101));
+        Assert.False(Poll(5_001, head: 60));
+        Assert.False(Poll(5_002, head: 90));
+    }
+
+    [Fact]
+    public void Drain_outlasts_a_failed_request_but_not_an_outage()
+    {
+        Assert.False(Poll(100, 100, new GatewayObservation(ServingStatus.Drained)));
+        Assert.False(Poll(103, 103));
+        Assert.True(Poll(110, 110));
+    }
+
+    [Fact]
+    public void Node_at_a_lagging_head_is_not_compared_with_the_chain()
+    {
+        Assert.True(Poll(4_000, 400, new GatewayObservation(ServingStatus.Serving, IsKeptBehind: true)));
+        Assert.True(Poll(4_100, 400, new GatewayObservation(ServingStatus.Unknown, ChainHead: Block(4_100))));
+    }
+
+    [Fact]
+    public void Rate_limited_sidecar_follows_the_gateway()
+    {
+        Poll(100, 100, new GatewayObservation(ServingStatus.Serving));
+        Assert.True(_readiness.OnRateLimited().Passes);
+        _readiness.OnGateway(new GatewayObservation(ServingStatus.Behind), TimeSpan.FromSeconds(120));
+        Assert.False(_readiness.OnRateLimited().Passes);
+    }
+
+    private static TimedHead Block(int number) => new((ulong)number, DateTimeOffset.FromUnixTimeSeconds(number));
+
+    private bool Poll(int now, int head, GatewayObservation? gateway = null)
+    {
+        _readiness.OnGateway(gateway, TimeSpan.FromSeconds(now));
+        return _readiness.OnHead(Block(head), Block(now).Time).Passes;
+    }
+}
