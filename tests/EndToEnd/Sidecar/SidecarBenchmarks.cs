@@ -5,7 +5,7 @@ using Xunit;
 
 namespace OpSync.EndToEnd.Sidecar;
 
-/// <summary>Measures the sidecar's startup time and peak memory. The limits apply to a published program.</summary>
+/// <summary>Measures the sidecar's startup time and peak memory.</summary>
 [Trait("Length", "Benchmark")]
 public sealed class SidecarBenchmarks(ITestOutputHelper output)
 {

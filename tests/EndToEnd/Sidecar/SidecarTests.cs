@@ -133,6 +133,7 @@ public sealed class SidecarTests : IAsyncLifetime
     /// <summary>Returns a recorded result. The sync status gets the L1 heights of the metrics, from another run.</summary>
     private static JsonNode Recorded(string method)
     {
+        if (method == "optimism_rollupConfig") return JsonNode.Parse(DevnetChain.Rollup)!;
         if (method == "opp2p_peerStats") return new JsonObject { ["connected"] = 1 };
         JsonNode result = JsonNode.Parse($"{{{DevnetOpNode.Answer(method)}}}")!["result"] ?? new JsonObject();
         if (method != "optimism_syncStatus") return result;
