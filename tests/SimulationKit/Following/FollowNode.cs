@@ -16,20 +16,17 @@ public sealed class FollowNode
     private readonly GossipWorld _world;
     private readonly FollowerPlan _plan;
     private readonly FollowReader _reader = new();
-    private readonly SimHeadStore _store;
-    private readonly SimHeadRanges _ranges;
+    private readonly Follower _follower;
+    private readonly ScriptedClients _scriptedClients;
     private readonly Dictionary<ulong, TimeSpan> _safeHeights = [];   // when each was last published
     private SignerRotation _signers = new(null, null, default);
     private SeenBlocks _seen = new();
     private CatchUpDetector _tracker = new(SilenceMin);
     private (BlockSigners Signers, DateTimeOffset ChangedAt) _writtenSigners;
-    private PersistedHeadState _written = new();
-    private HeadReconciler _reconciler = null!;
     private (DateTimeOffset Wall, TimeSpan At) _begun;
     private TimeSpan _awayUntil, _failedAt = TimeSpan.MinValue / 2;
     private bool _isViewCurrent;   // false if the last pass failed or raced with another writer, so its view is stale
     private BlockId? _solid;
-    private Hash32 _taken;   // the gossiped block that was stored last
     private int _life;
 
     public FollowNode(GossipWorld world, FollowerPlan plan, string name)
@@ -39,8 +36,12 @@ public sealed class FollowNode
         Store = new StoredChain(Checks.OnPointed);
         Sources = [.. Enumerable.Range(0, plan.SourceLag is null ? 0 : plan.Sources).Select(
             i => new SimSource(world, plan, $"{i}"))];
-        _store = new SimHeadStore(Store, world.Tree, world.Replacements) { Meddle = Disturb };
-        _ranges = new SimHeadRanges(Store, hash => world.Fetch(this, hash), _store.Call);
+        _follower = new Follower(world.Tree, hash => world.Fetch(this, hash), Store, world.Replacements)
+        {
+            OnPersisted = () => _writtenSigners = (_signers.At(Now), _signers.ChangedAt),
+        };
+        _follower.Store.Meddle = Disturb;
+        _scriptedClients = new ScriptedClients(_follower);
         Clients = [.. Enumerable.Range(0, plan.Clients).Select(i => new FollowClient(world, this, $"client {i} of {name}"))];
         Start();
     }
@@ -62,7 +63,7 @@ public sealed class FollowNode
     public PersistedHeadState Record { get; private set; } = new();
 
     /// <summary>True if none of its blocks is known to be right.</summary>
-    public bool IsUnsure => _reconciler.Heads.IsUnconfirmed;
+    public bool IsUnsure => _follower.Heads.IsUnconfirmed;
 
     /// <summary>The lowest safe height that it has published in the last minute; 0 if it had none.</summary>
     public ulong LowestRecentSafe => _safeHeights.Where(s => _world.Scheduler.Now - s.Value < TimeSpan.FromMinutes(1))
@@ -94,14 +95,12 @@ public sealed class FollowNode
         IsUp = true;
         _signers = new SignerRotation(
             _writtenSigners.Signers.Current, _writtenSigners.Signers.Previous, _writtenSigners.ChangedAt);
-        (_seen, _taken) = (new SeenBlocks(), default);
+        _seen = new SeenBlocks();
         _tracker = new CatchUpDetector(SilenceMin);
         _begun = (Now, _world.Scheduler.Now);
-        _store.CallsLeft = null;
         FollowOptions following = new() { Depth = _plan.Depth, Signer = _world.Signer };
-        _reconciler = new HeadReconciler(_world.Chain, following, _store, _ranges, WriteAsync, _written, Steady);
-        _reconciler.Sources.SetSources([.. Sources.Select(static s => s.Name)]);
-        (Heads, Record) = (_reconciler.Heads, _reconciler.Record);
+        _follower.Start(following, Steady, [.. Sources.Select(static s => s.Name)]);
+        (Heads, Record) = (_follower.Heads, _follower.Reconciler.Record);
         _solid = null;
         After(_world.Short(), ReadSigner);
         After(_world.Short(), Tick);
@@ -133,17 +132,16 @@ public sealed class FollowNode
 
         After(_world.Short(), () =>
         {
-            // While any branch is rejected, silos trust only children of a canonical block or of the last trusted block.
-            bool isLinked = !_reconciler.RequiresAncestryCheck || block.ParentHash == _taken
-                || (Store.Find(block.Id.Number - 1) is { Rank: >= TrustRank.Signed } below && below.Hash == block.ParentHash);
-            if (isLinked) _taken = block.Id.Hash;
-            Store.Append(block.Id, block.ParentHash, isLinked ? TrustRank.Signed : TrustRank.Doubted);
+            _follower.StoreGossip(block);
             After(_world.Short(), () => Take(block));
         });
     }
 
     /// <summary>Receives an execution client's status report.</summary>
-    public void Take(ClientHeadStatus word) => _reconciler.OnClientStatus(word, Steady);
+    public void Take(ClientHeadStatus word) => _follower.Reconciler.OnClientStatus(word, Steady);
+
+    /// <summary>Receives the status of a client that has no model, and repeats it from now on.</summary>
+    public void TakeScripted(ClientHeadStatus status) => _scriptedClients.Report(status, Steady);
 
     /// <summary>Schedules an action that is dropped if the process is killed first.</summary>
     public void After(TimeSpan delay, Action act)
@@ -158,50 +156,44 @@ public sealed class FollowNode
     private void Take(L2BlockRef block)
     {
         _world.Trace.Add(_world.Scheduler.Now, $"{Name} signed {EventText.Of(block.Id)} on {EventText.Of(block.ParentHash)}");
-        Do(() => _reconciler.OnSignedBlockAsync(block, Steady));
+        Do(() => _follower.ReportSigned(block, Steady));
     }
 
     private void Tick()
     {
-        _store.IsAway = _world.Scheduler.Now < _awayUntil;
-        if (!_store.IsAway && _world.Roll(_world.Plan.Outages / 4))
+        _follower.Store.IsAway = _world.Scheduler.Now < _awayUntil;
+        if (!_follower.Store.IsAway && _world.Roll(_world.Plan.Outages / 4))
             _awayUntil = _world.Scheduler.Now + TimeSpan.FromSeconds(_world.Random.Next(1, 30));
         After(TimeSpan.FromSeconds(1), Tick);
-        Do(async () =>
+        _scriptedClients.Repeat(Steady);
+        Do(() =>
         {
             _isViewCurrent = true;
-            await _reconciler.TickAsync(Steady);
+            _follower.Reconcile(Steady);
         });
-        _ranges.Advance();
-    }
-
-    private ValueTask WriteAsync(PersistedHeadState record)
-    {
-        _store.Call();
-        (_written, _writtenSigners) = (record, (_signers.At(Now), _signers.ChangedAt));
-        return default;
+        _follower.Backfill();
     }
 
     /// <summary>Injects faults before each store call.</summary>
     private void Disturb()
     {
         if (_world.Roll(_world.Plan.Outages / 20)) throw new IOException("transient store outage");
-        if (_world.Roll(_world.Plan.Outages / 200)) _store.CallsLeft = 0;
+        if (_world.Roll(_world.Plan.Outages / 200)) _follower.Store.CallsLeft = 0;
         if (!_world.Plan.HasOthers || !_world.Roll(0.002)) return;
         _isViewCurrent = false;
         _world.Others.Act(this);
     }
 
-    private void Do(Func<ValueTask> act)
+    private void Do(Action act)
     {
         try
         {
-            act().AsTask().GetAwaiter().GetResult();
+            act();
         }
         catch (IOException)
         {
             (_failedAt, _isViewCurrent) = (_world.Scheduler.Now, false);
-            if (_store.CallsLeft != 0) return;
+            if (_follower.Store.CallsLeft != 0) return;
             _world.Trace.Add(_world.Scheduler.Now, "dies during a reconcile pass", Name);
             Kill();
             Start();
@@ -210,7 +202,7 @@ public sealed class FollowNode
 
         ChainHeads before = Heads;
         _safeHeights[before.Safe?.Id.Number ?? 0] = _world.Scheduler.Now;
-        (Heads, Record) = (_reconciler.Heads, _reconciler.Record);
+        (Heads, Record) = (_follower.Heads, _follower.Reconciler.Record);
         if ((before.ContiguousHead, before.Unsafe?.Id, before.Safe?.Id)
             != (Heads.ContiguousHead, Heads.Unsafe?.Id, Heads.Safe?.Id))
         {
@@ -257,7 +249,7 @@ public sealed class FollowNode
         foreach (SimSource source in Sources)
         {
             SourceHeads? heads = _world.Roll(_world.Plan.Outages) ? null : source.Poll();
-            _reconciler.Sources.OnResponse(source.Name, heads, Steady);
+            _follower.Reconciler.Sources.OnResponse(source.Name, heads, Steady);
             if (heads is null) continue;
             Checks.OnReported(heads);
             _world.Trace.Add(

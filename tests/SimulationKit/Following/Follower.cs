@@ -12,6 +12,7 @@ namespace OpSync.SimulationKit.Following;
 public sealed class Follower
 {
     private readonly ChainSpec _chain;
+    private GossipLinkRule _links;
 
     /// <param name="fetch">Returns a block if a peer serves it.</param>
     /// <param name="rows">The block store. The default is an empty one.</param>
@@ -24,6 +25,7 @@ public sealed class Follower
         DepositOnly = depositOnly ?? [];
         Store = new SimHeadStore(Rows, tree, DepositOnly);
         Ranges = new SimHeadRanges(Rows, fetch, Store.Call);
+        _links = CreateLinkRule();
     }
 
     public StoredChain Rows { get; }
@@ -59,6 +61,7 @@ public sealed class Follower
     public void Start(FollowOptions options, Instant now, params string[] sources)
     {
         Store.CallsLeft = null;
+        _links = CreateLinkRule();
         Reconciler = new HeadReconciler(_chain, options, Store, Ranges, WriteAsync, Persisted, now);
         Reconciler.Sources.SetSources(sources);
     }
@@ -82,7 +85,12 @@ public sealed class Follower
     }
 
     /// <summary>Stores a signed block, as a silo does before it reports the block.</summary>
-    public void StoreGossip(L2BlockRef block) => Rows.AppendGossiped(block, Reconciler.RequiresAncestryCheck);
+    public void StoreGossip(L2BlockRef block)
+    {
+        _links.SetExclusions(Reconciler.RequiresAncestryCheck, Heads.Rejected);
+        TrustRank rank = _links.RankAsync(block).AsTask().GetAwaiter().GetResult();
+        Rows.Append(block.Id, block.ParentHash, rank);
+    }
 
     /// <summary>Reports a signed block, whether or not it is stored.</summary>
     public void ReportSigned(L2BlockRef block, Instant now) => Complete(Reconciler.OnSignedBlockAsync(block, now));
@@ -110,6 +118,8 @@ public sealed class Follower
     }
 
     private static void Complete(ValueTask call) => call.AsTask().GetAwaiter().GetResult();
+
+    private GossipLinkRule CreateLinkRule() => new(number => ValueTask.FromResult(Rows.Find(number)));
 
     private ValueTask WriteAsync(PersistedHeadState record)
     {

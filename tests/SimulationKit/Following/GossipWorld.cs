@@ -222,16 +222,16 @@ public sealed class GossipWorld
         if (_tip.Id.Number < _lastAt) Scheduler.AfterAnyway(Plan.BlockTime * pause, Produce);
     }
 
-    /// <summary>Reports a block as invalid once per client, as silos of the previous release do.</summary>
+    /// <summary>Reports that clients have executed the parent of a block, and reject the block.</summary>
     private void CallInvalid(BlockId block, params string[] clients)
     {
+        BlockId parent = new(block.Number - 1, Tree.Find(block.Hash)!.Value.ParentHash);
         foreach (FollowNode node in Nodes)
         {
             foreach (string client in clients)
             {
                 TimeSpan delay = TimeSpan.FromSeconds(20 * Random.NextDouble());
-                Scheduler.AfterAnyway(
-                    delay, () => node.Take(new ClientHeadStatus(client, client, "", null, block, IsKept: true)));
+                Scheduler.AfterAnyway(delay, () => node.TakeScripted(new ClientHeadStatus(client, client, "", parent, block)));
             }
         }
     }

@@ -2,40 +2,57 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.SimulationKit.Following;
 
-/// <summary>The canonical rows of a chain by height, optimized for frequent reads at low heights.</summary>
+/// <summary>The canonical rows of a chain by height. They are stored in pages, so a chain may start at any height.</summary>
 internal sealed class RowTable
 {
-    /// <summary>Heights from here on are stored sparsely. A stolen key can sign any height, but such blocks are rare.</summary>
-    private const ulong DenseMax = 1 << 16;
+    private const ulong PageLength = 1_024;
 
-    private readonly List<CanonicalRow?> _rows = [];
-    private readonly SortedDictionary<ulong, CanonicalRow> _high = [];
+    private readonly SortedList<ulong, List<CanonicalRow?>> _pages = [];
+    private (ulong Index, List<CanonicalRow?>? Rows) _recent;   // most accesses are to consecutive heights
 
     public CanonicalRow? this[ulong number]
     {
-        get => number < (ulong)_rows.Count ? _rows[(int)number]
-            : number >= DenseMax && _high.TryGetValue(number, out CanonicalRow row) ? row : null;
+        get
+        {
+            int offset = (int)(number % PageLength);
+            return FindPage(number / PageLength) is { } page && offset < page.Count ? page[offset] : null;
+        }
+
         set
         {
-            if (number < DenseMax)
+            int offset = (int)(number % PageLength);
+            if (FindPage(number / PageLength) is not { } page)
             {
-                while ((ulong)_rows.Count <= number) _rows.Add(null);
-                _rows[(int)number] = value;
+                page = [];
+                _pages.Add(number / PageLength, page);
             }
-            else if (value is { } row) _high[number] = row;
-            else _high.Remove(number);
+
+            while (page.Count <= offset) page.Add(null);
+            page[offset] = value;
         }
     }
 
-    /// <summary>Enumerates the rows in a range in ascending order. Dense rows may be modified during enumeration.</summary>
+    /// <summary>Enumerates the rows in a range in ascending order. Existing rows may be modified during enumeration.</summary>
     public IEnumerable<(ulong Number, CanonicalRow Row)> In(BlockRange heights)
     {
-        for (ulong n = heights.First; n < (ulong)_rows.Count && n <= heights.Last; n++)
+        int index = _pages.Count;
+        while (index > 0 && _pages.GetKeyAtIndex(index - 1) >= heights.First / PageLength) index--;
+        for (; index < _pages.Count; index++)
         {
-            if (_rows[(int)n] is { } row) yield return (n, row);
+            ulong start = _pages.GetKeyAtIndex(index) * PageLength;
+            List<CanonicalRow?> page = _pages.GetValueAtIndex(index);
+            for (int offset = (int)(Math.Max(heights.First, start) - start); offset < page.Count; offset++)
+            {
+                ulong number = start + (ulong)offset;
+                if (number > heights.Last) yield break;
+                if (page[offset] is { } row) yield return (number, row);
+            }
         }
+    }
 
-        if (_high.Count == 0 || heights.Last < DenseMax) yield break;
-        foreach ((ulong n, CanonicalRow row) in _high.Where(r => heights.Contains(r.Key)).ToArray()) yield return (n, row);
+    private List<CanonicalRow?>? FindPage(ulong index)
+    {
+        if (_recent.Rows is null || _recent.Index != index) _recent = (index, _pages.GetValueOrDefault(index));
+        return _recent.Rows;
     }
 }

@@ -1,4 +1,3 @@
-using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Sync.Heads;
 using OpSync.Sync.Storing;
@@ -35,13 +34,6 @@ public sealed class StoredChain(Action<BlockId>? pointed = null)
     /// <summary>Stores a block.</summary>
     /// <returns>True if the block is canonical afterwards.</returns>
     public bool Append(BlockId block, Hash32 parent, TrustRank rank) => Place(block, parent, rank).Conflict is null;
-
-    /// <summary>Stores a signed block as gossip does.</summary>
-    public void AppendGossiped(L2BlockRef block, bool requiresAncestryCheck)
-    {
-        bool isLinked = Row(block.Id.Number - 1) is { IsVisible: true } below && below.Hash == block.ParentHash;
-        Append(block.Id, block.ParentHash, isLinked || !requiresAncestryCheck ? TrustRank.Signed : TrustRank.Doubted);
-    }
 
     /// <summary>Stores a block and returns its placement.</summary>
     public Placement Place(BlockId block, Hash32 parent, TrustRank rank)

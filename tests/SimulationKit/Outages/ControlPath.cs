@@ -12,24 +12,21 @@ namespace OpSync.SimulationKit.Outages;
 internal sealed class ControlPath : IFedChain
 {
     private readonly OutageWorld _world;
-    private readonly StoredChain _rows = new();
-    private readonly SimHeadRanges _ranges;
+    private readonly Follower _follower;
     private readonly List<L2BlockRef> _unreported = [];
-    private PersistedHeadState _written = new();
 
     public ControlPath(OutageWorld world)
     {
         _world = world;
-        Store = new SimHeadStore(_rows, world.Tree, Replacements);
-        _ranges = new SimHeadRanges(_rows, world.Tree.Find, Store.Call);
+        _follower = new Follower(world.Tree, world.Tree.Find);
         Restart();
     }
 
-    public SimHeadStore Store { get; }
+    public SimHeadStore Store => _follower.Store;
 
-    public HashSet<Hash32> Replacements { get; } = [];
+    public HashSet<Hash32> Replacements => _follower.DepositOnly;
 
-    public HeadReconciler Reconciler { get; private set; } = null!;
+    public HeadReconciler Reconciler => _follower.Reconciler;
 
     public bool CanWrite => _world.Outage is null or OutageKind.HeadGrainDown or OutageKind.SiloIsolated;
 
@@ -41,40 +38,30 @@ internal sealed class ControlPath : IFedChain
 
     public BlockId? Finalized => Reconciler.Heads.Finalized?.Id;
 
-    public CanonicalEntry? At(ulong number) => _rows.Find(number);
+    public CanonicalEntry? At(ulong number) => _follower.Rows.Find(number);
 
-    public Hash32? ParentOf(Hash32 hash) => _rows.Has(hash) ? _world.Tree.Find(hash)?.ParentHash : null;
+    public Hash32? ParentOf(Hash32 hash) => _follower.Rows.Has(hash) ? _world.Tree.Find(hash)?.ParentHash : null;
 
     /// <summary>Starts fork choice from its persisted state.</summary>
     public void Restart()
     {
         FollowOptions following = new() { Depth = FollowOptions.All, Signer = default(Address) };
-        Reconciler = new HeadReconciler(_world.Tree.Chain, following, Store, _ranges, Write, _written, _world.Scheduler.Steady);
+        _follower.Start(following, _world.Scheduler.Steady);
     }
 
     public void OnGossip(L2BlockRef block)
     {
-        if (CanWrite) _rows.AppendGossiped(block, Reconciler.RequiresAncestryCheck);
+        if (CanWrite) _follower.StoreGossip(block);
         _unreported.Add(block);
     }
 
-    /// <summary>Runs backfill and a reconcile pass. All their calls complete synchronously.</summary>
-    public async Task TickAsync()
+    /// <summary>Runs backfill and a reconcile pass.</summary>
+    public void Tick()
     {
         if (!CanWrite || _world.Outage == OutageKind.HeadGrainDown) return;
-        foreach (L2BlockRef block in _unreported.TakeLast(64))
-        {
-            await Reconciler.OnSignedBlockAsync(block, _world.Scheduler.Steady);
-        }
-
+        foreach (L2BlockRef block in _unreported.TakeLast(64)) _follower.ReportSigned(block, _world.Scheduler.Steady);
         _unreported.Clear();
-        if (_ranges.Advance()) Reconciler.Wake();
-        await Reconciler.TickAsync(_world.Scheduler.Steady);
-    }
-
-    private ValueTask Write(PersistedHeadState record)
-    {
-        _written = record;
-        return default;
+        _follower.Backfill();
+        _follower.Reconcile(_world.Scheduler.Steady);
     }
 }

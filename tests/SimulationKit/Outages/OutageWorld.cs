@@ -124,7 +124,7 @@ public sealed class OutageWorld
 
     private void Tick()
     {
-        Control.TickAsync().GetAwaiter().GetResult();
+        Control.Tick();
         foreach (OutageSilo silo in _silos) silo.RefreshAsync().GetAwaiter().GetResult();
         After(0.1 + (0.4 * Random.NextDouble()), Tick);
     }

@@ -13,16 +13,12 @@ namespace OpSync.Sync.Tests.Heads;
 /// </summary>
 internal sealed class FollowWorld
 {
-    private readonly StoredChain _rows = new();
     private readonly BlockTree _tree;
-    private readonly SimHeadStore _store;
-    private readonly SimHeadRanges _ranges;
+    private readonly Follower _follower;
+    private readonly ScriptedClients _clients;
     private readonly Dictionary<(ulong Number, ulong Fork), L2BlockRef> _blocks = [];
-    private readonly HashSet<Hash32> _depositOnly = [];
     private readonly bool _isSigned;
     private readonly FinalityMode? _finality;
-    private PersistedHeadState _written = new();
-    private HeadReconciler _reconciler;
 
     /// <param name="isSigned">True if the chain has a known signer.</param>
     public FollowWorld(ulong depth = 0, bool isSigned = true, FinalityMode? finality = null)
@@ -33,21 +29,21 @@ internal sealed class FollowWorld
             1, new BlockId(0, TestChain.Hash(0)), 1_700_000_000, default, ForkSchedule.FromGenesis(Fork.Lagoon),
             new BlockTime(0, 2_000));
         _tree = new BlockTree(Spec);
-        _store = new SimHeadStore(_rows, _tree, _depositOnly);
-        _ranges = new SimHeadRanges(_rows, _tree.Find, static () => { });
-        _reconciler = Begin(depth);
+        _follower = new Follower(_tree, _tree.Find);
+        _clients = new ScriptedClients(_follower);
+        Restart(depth);
     }
 
     public ChainSpec Spec { get; }
 
     public DateTimeOffset Now { get; set; } = DateTimeOffset.FromUnixTimeSeconds(1_700_000_000);
 
-    public PersistedHeadState Record => _reconciler.Record;
+    public PersistedHeadState Record => _follower.Reconciler.Record;
 
-    public ChainHeads Heads => _reconciler.Heads;
+    public ChainHeads Heads => _follower.Heads;
 
     /// <summary>Ranges that are open.</summary>
-    public IReadOnlyCollection<Gap> Open => [.. _reconciler.Record.Backfills.Values];
+    public IReadOnlyCollection<Gap> Open => [.. _follower.Reconciler.Record.Backfills.Values];
 
     /// <summary>All gaps requested so far.</summary>
     public List<Gap> Asked { get; } = [];
@@ -78,8 +74,8 @@ internal sealed class FollowWorld
     /// <summary>Gives two blocks of one height the content of an interop replacement.</summary>
     public void Replace(L2BlockRef signed, L2BlockRef replacement)
     {
-        _store.ExecutingMessages.Add(signed.Id.Hash);
-        _depositOnly.Add(replacement.Id.Hash);
+        _follower.SetContent(signed.Id.Hash, BlockContent.ExecutingMessage);
+        _follower.SetContent(replacement.Id.Hash, BlockContent.Deposits);
     }
 
     /// <summary>Lets the sequencer's next block become overdue.</summary>
@@ -93,20 +89,20 @@ internal sealed class FollowWorld
     }
 
     /// <summary>Returns the rank of the block stored at a height.</summary>
-    public TrustRank? RankAt(ulong number) => _rows.Find(number)?.Rank;
+    public TrustRank? RankAt(ulong number) => _follower.Rows.Find(number)?.Rank;
 
     /// <summary>Delivers a signed block by gossip.</summary>
     public void ReceiveGossip(L2BlockRef block, bool isStored = true)
     {
-        if (isStored) Append(block, TrustRank.Signed);
-        Wait(_reconciler.OnSignedBlockAsync(block, (Instant)Now));
+        if (isStored) _follower.StoreGossip(block);
+        _follower.ReportSigned(block, (Instant)Now);
         Tick();
     }
 
     /// <summary>Delivers the heads reported by the trusted sources.</summary>
     public void ReportHeads(L2BlockRef? head, L2BlockRef? safe, L2BlockRef? finalized)
     {
-        _reconciler.Report(new SourceHeads(head, safe, finalized) { IsSupernode = true }, (Instant)Now);
+        _follower.Reconciler.Report(new SourceHeads(head, safe, finalized) { IsSupernode = true }, (Instant)Now);
         Tick();
     }
 
@@ -115,14 +111,15 @@ internal sealed class FollowWorld
         string node, string client, BlockId? refused, BlockId? executed = null, string run = "", string machine = "",
         bool isWitness = false)
     {
-        _reconciler.OnClientStatus(
-            new ClientHeadStatus(node, client, machine, executed, refused, run, IsKept: true, isWitness), (Instant)Now);
+        if (refused is { } block) executed ??= new BlockId(block.Number - 1, _tree.Find(block.Hash)!.Value.ParentHash);
+        _clients.Report(new ClientHeadStatus(node, client, machine, executed, refused, run, IsWitness: isWitness), (Instant)Now);
         Tick();
     }
 
     public void Tick()
     {
-        for (int i = 0; i < 2; i++) Wait(_reconciler.TickAsync((Instant)Now));   // a pass may request another
+        _clients.Repeat((Instant)Now);
+        for (int i = 0; i < 2; i++) _follower.Reconcile((Instant)Now);   // a pass may request another
         Asked.AddRange(Open.Except(Asked));
         if (Heads.ContiguousHead is { } whole) Tracker.OnBlock(Spec.TimeOf(whole.Number), 1, Now);
     }
@@ -144,41 +141,32 @@ internal sealed class FollowWorld
         for (int round = 0; round < 30; round++)
         {
             Fetch();
-            _reconciler.Wake();
+            _follower.Reconciler.Wake();
             Tick();
         }
     }
 
     /// <summary>Delivers some blocks to each open range, from the top down.</summary>
-    public void Fetch() => _ranges.Advance();
+    public void Fetch() => _follower.Backfill();
 
     /// <summary>Walks the canonical chain from the head down to a height, and throws if it is not contiguous.</summary>
     public void AssertWhole(ulong from, BlockId head)
     {
-        if (_rows.FindBreak(from, head) is { } fault) throw new InvalidOperationException(fault);
+        if (_follower.Rows.FindBreak(from, head) is { } fault) throw new InvalidOperationException(fault);
     }
 
-    public void Append(L2BlockRef block, TrustRank rank) => _rows.Append(block.Id, block.ParentHash, rank);
+    public void Append(L2BlockRef block, TrustRank rank) => _follower.Rows.Append(block.Id, block.ParentHash, rank);
 
     /// <summary>Restarts the process from its persisted state.</summary>
-    public void Restart(ulong depth = 0, bool followsSources = false) => _reconciler = Begin(depth, followsSources);
-
-    private HeadReconciler Begin(ulong depth, bool followsSources = false) => new(
-        Spec,
-        new FollowOptions
+    public void Restart(ulong depth = 0, bool followsSources = false)
+    {
+        FollowOptions options = new()
         {
             Depth = depth,
             Finality = _finality,
             Signer = _isSigned ? default(Address) : null,
-            FollowsSourcesInConflict = followsSources
-        },
-        _store, _ranges, record =>
-        {
-            _written = record;
-            return default;
-        },
-        _written, (Instant)Now);
-
-    /// <summary>The in-memory store completes synchronously.</summary>
-    private static void Wait(ValueTask task) => task.AsTask().GetAwaiter().GetResult();
+            FollowsSourcesInConflict = followsSources,
+        };
+        _follower.Start(options, (Instant)Now);
+    }
 }

@@ -18,13 +18,11 @@ internal sealed class ChoiceWorld
 
     private readonly Dictionary<Hash32, int> _madeAt = [];
     private readonly HashSet<Hash32> _quick = [];          // derived blocks, which are safe immediately
-    private readonly HashSet<Hash32> _replacements = [];   // deposit-only blocks
     private readonly List<(int At, L2BlockRef Safe)> _reportedSafe = [];
     private readonly HashSet<BlockId> _finals = [];
-    private readonly SimHeadStore _store;
-    private readonly SimHeadRanges _ranges;
+    private readonly Follower _follower;
+    private readonly ScriptedClients _clients;
     private readonly FollowOptions _following;
-    private PersistedHeadState _disk = new();
     private L2BlockRef? _source;        // the true head while it differs from the sequencer's tip
     private L2BlockRef? _ghost, _lostTip;
     private int _ghostUntil, _polls;
@@ -40,12 +38,10 @@ internal sealed class ChoiceWorld
             1, new BlockId(0, new Hash32([.. Enumerable.Repeat((byte)1, 32)])), (ulong)Began.ToUnixTimeSeconds(), default,
             ForkSchedule.FromGenesis(fork), new BlockTime(0, BlockSeconds * 1_000));
         Tree = new BlockTree(Chain);
-        Rows = new StoredChain();
-        _store = new SimHeadStore(Rows, Tree, _replacements);
-        _ranges = new SimHeadRanges(Rows, hash => Lost.Contains(hash) ? null : Tree.Find(hash), _store.Call);
+        _follower = new Follower(Tree, hash => Lost.Contains(hash) ? null : Tree.Find(hash));
+        _clients = new ScriptedClients(_follower);
         _following = new FollowOptions { Depth = FollowOptions.All, Signer = new Address(new byte[20]) };
         Tip = new L2BlockRef(Chain.Genesis, default, Chain.GenesisTime, null, 0);
-        Look = null!;
         Begin();
     }
 
@@ -55,14 +51,14 @@ internal sealed class ChoiceWorld
 
     public BlockTree Tree { get; }
 
-    public StoredChain Rows { get; }
+    public StoredChain Rows => _follower.Rows;
 
-    public SimHeadStore Store => _store;
+    public SimHeadStore Store => _follower.Store;
 
     /// <summary>Number of blocks fetched by ranges.</summary>
-    public long Fetched => _ranges.Fetched;
+    public long Fetched => _follower.Ranges.Fetched;
 
-    public HeadReconciler Look { get; private set; }
+    public HeadReconciler Look => _follower.Reconciler;
 
     public int Now { get; private set; }
 
@@ -110,17 +106,13 @@ internal sealed class ChoiceWorld
 
     private L2BlockRef Truth => _source ?? Tip;
 
-    public async Task RunAsync(int seconds)
+    public void Run(int seconds)
     {
-        for (int i = 0; i < seconds; i++) await StepAsync();
+        for (int i = 0; i < seconds; i++) Step();
     }
 
     /// <summary>Starts a process from the persisted state.</summary>
-    public void Begin()
-    {
-        _store.CallsLeft = null;
-        Look = new HeadReconciler(Chain, _following, _store, _ranges, WriteAsync, _disk, Clock);
-    }
+    public void Begin() => _follower.Start(_following, Clock);
 
     public bool IsOn(BlockId low, L2BlockRef top) => Tree.Ancestor(top, low.Number).Id == low;
 
@@ -132,7 +124,7 @@ internal sealed class ChoiceWorld
     {
         L2BlockRef block = Tree.Extend(parent);
         _madeAt[block.Id.Hash] = Now;
-        _store.ExecutingMessages.Add(block.Id.Hash);   // any block may be replaced later
+        Store.ExecutingMessages.Add(block.Id.Hash);   // any block may be replaced later
         return block;
     }
 
@@ -160,26 +152,29 @@ internal sealed class ChoiceWorld
         L2BlockRef low = Tree.Ancestor(Tip, SafeOf(Tip).Id.Number + 1);
         L2BlockRef made = Extend(new BlockId(low.Id.Number - 1, low.ParentHash));
         _quick.Add(made.Id.Hash);
-        _replacements.Add(made.Id.Hash);
+        _follower.DepositOnly.Add(made.Id.Hash);
         (_source, _ghost, _ghostUntil) = (made, Tip, Now + ghostSeconds);
         Later.Add((Now + ghostSeconds + stand, () => (Tip, _source) = (made, null)));
     }
 
-    public void CallInvalid(BlockId block, string client, string machine) =>
-        Look.OnClientStatus(new ClientHeadStatus(machine, client, machine, null, block, IsKept: true), Clock);
+    public void CallInvalid(BlockId block, string client, string machine)
+    {
+        BlockId parent = new(block.Number - 1, Tree.Find(block.Hash)!.Value.ParentHash);
+        _clients.Report(new ClientHeadStatus(machine, client, machine, parent, block), Clock);
+    }
 
     public void CallValid(BlockId? block, string client, string machine) =>
-        Look.OnClientStatus(new ClientHeadStatus(machine, client, machine, block, null, IsKept: true), Clock);
+        _clients.Report(new ClientHeadStatus(machine, client, machine, block, null), Clock);
 
     /// <summary>Reports that a client runs a new version.</summary>
     public void Renew(string client, string machine) =>
-        Look.OnClientStatus(new ClientHeadStatus(machine, client, machine, null, null, "new", IsKept: true), Clock);
+        _clients.Report(new ClientHeadStatus(machine, client, machine, null, null, "new"), Clock);
 
     /// <summary>Delivers a signed block to the service: the silo stores it and queues a notification.</summary>
     public void ReceiveGossip(L2BlockRef block)
     {
         if (!IsGossiping || Now < DownUntil) return;
-        if (Now >= AwayUntil) Rows.AppendGossiped(block, Look.RequiresAncestryCheck);
+        if (Now >= AwayUntil) _follower.StoreGossip(block);
         _received.Enqueue(block);
     }
 
@@ -201,7 +196,7 @@ internal sealed class ChoiceWorld
         static bool Lags(Head? head, L2BlockRef truth) => !(head?.Id.Number + (16 / BlockSeconds) >= truth.Id.Number);
     }
 
-    private async Task StepAsync()
+    private void Step()
     {
         Now++;
         foreach ((int, Action Act) due in Later.Where(l => l.At <= Now).ToArray())
@@ -214,44 +209,38 @@ internal sealed class ChoiceWorld
         if (Now >= DownUntil)
         {
             if (HasSource && Now % PollPause == 0) Poll(Sources[++_polls % Sources.Count]);
-            _store.IsAway = Now < AwayUntil;
-            if (_store.IsAway) _awayAt = Now;
-            await ServeAsync();
-            _ranges.Advance();
+            Store.IsAway = Now < AwayUntil;
+            if (Store.IsAway) _awayAt = Now;
+            Serve();
+            _follower.Backfill();
         }
 
         Check();
     }
 
-    private async Task ServeAsync()
+    private void Serve()
     {
-        while (_received.TryDequeue(out L2BlockRef block)) await TryAsync(() => Look.OnSignedBlockAsync(block, Clock));
-        await TryAsync(async () =>
+        while (_received.TryDequeue(out L2BlockRef block)) Try(() => _follower.ReportSigned(block, Clock));
+        _clients.Repeat(Clock);
+        Try(() =>
         {
-            await Look.TickAsync(Clock);
+            _follower.Reconcile(Clock);
             _servedAt = Now;
         });
     }
 
     /// <summary>Tolerates a store outage, and restarts the process if it dies during the call.</summary>
-    private async Task TryAsync(Func<ValueTask> act)
+    private void Try(Action act)
     {
         try
         {
-            await act();
+            act();
         }
         catch (IOException)
         {
             _awayAt = Now;
-            if (_store.CallsLeft == 0) Begin();
+            if (Store.CallsLeft == 0) Begin();
         }
-    }
-
-    private ValueTask WriteAsync(PersistedHeadState record)
-    {
-        _store.Call();
-        _disk = record;
-        return default;
     }
 
     private void Produce()
@@ -318,7 +307,7 @@ internal sealed class ChoiceWorld
             _lostTip = Extend(_lostTip.Value.Id);
             _madeAt[_lostTip.Value.Id.Hash] = Now - SafeLag;
             _quick.Add(_lostTip.Value.Id.Hash);
-            if (isEmpty) _replacements.Add(_lostTip.Value.Id.Hash);
+            if (isEmpty) _follower.DepositOnly.Add(_lostTip.Value.Id.Hash);
         }
 
         return _lostTip.Value;

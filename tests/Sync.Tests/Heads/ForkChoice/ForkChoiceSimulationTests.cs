@@ -24,8 +24,7 @@ public sealed class ForkChoiceSimulationTests
     public void Fork_choice_invariants_hold_whatever_the_seed()
     {
         bool isTracing = Environment.GetEnvironmentVariable(SeedRun.SeedVariable) is not null;
-        // Completes synchronously.
-        string faults = SeedRun.Play(usual: 150, seed => PlayAsync(seed, isTracing).GetAwaiter().GetResult());
+        string faults = SeedRun.Play(usual: 150, seed => Play(seed, isTracing));
         Assert.True(faults.Length == 0, faults);
     }
 
@@ -40,15 +39,15 @@ public sealed class ForkChoiceSimulationTests
     [InlineData(7_918)]
     [InlineData(12_515)]
     [InlineData(16_824_168)]
-    public async Task Fork_choice_invariants_hold_in_rare_event_orders(int seed) =>
-        Assert.Null(await PlayAsync(seed, isTracing: false));
+    public void Fork_choice_invariants_hold_in_rare_event_orders(int seed) =>
+        Assert.Null(Play(seed, isTracing: false));
 
-    private static async Task<string?> PlayAsync(int seed, bool isTracing)
+    private static string? Play(int seed, bool isTracing)
     {
         Random random = new(seed);
         string[] kinds = Environment.GetEnvironmentVariable("OPSYNC_BROKEN") == "1" ? [.. Ordinary, .. Broken] : Ordinary;
         ChoiceWorld world = new() { IsTracing = isTracing };
-        await world.RunAsync(130);
+        world.Run(130);
         (world.Dead, world.Swings) = (0, 0);
         WorldEvents events = new(world, random);
         int count = random.Next(1, 5), until = 0;
@@ -59,12 +58,12 @@ public sealed class ForkChoiceSimulationTests
             happened.Add($"{world.Now} {kind}");
             if (isTracing) world.Trace.Add($"{world.Now,4} == {kind}");
             until = Math.Max(until, world.Now + events.Begin(kind));
-            await world.RunAsync(random.Next(1, 31));
+            world.Run(random.Next(1, 31));
         }
 
-        await world.RunAsync(Math.Max(0, until - world.Now) + 150);
-        while (world.IsReplacing || world.Later.Count > 0) await world.RunAsync(5);
-        await world.RunAsync(110);
+        world.Run(Math.Max(0, until - world.Now) + 150);
+        while (world.IsReplacing || world.Later.Count > 0) world.Run(5);
+        world.Run(110);
         string faults = world.Faults();
         if (world.Dead > 0) faults += $" dead blocks for {world.Dead} s";
         if (world.Swings > (2 * count) + 1 + events.Taken) faults += $" nodes lost blocks {world.Swings} times";

@@ -105,10 +105,10 @@ public sealed class HeadReconcilerTests
         HeadReconciler reconciler = Make(now);
         await reconciler.OnSignedBlockAsync(_tree.Ancestor(tip, 90), now);
         await reconciler.OnSignedBlockAsync(tip, now);
-        foreach (string client in (string[])["reth", "geth"])
-            reconciler.OnClientStatus(new ClientHeadStatus(client, client, client, null, tip.Id, IsKept: true), now);
-        await reconciler.TickAsync(now + TimeSpan.FromSeconds(5));
         BlockId below = new(tip.Id.Number - 1, tip.ParentHash);
+        foreach (string client in (string[])["reth", "geth"])
+            reconciler.OnClientStatus(new ClientHeadStatus(client, client, client, below, tip.Id), now);
+        await reconciler.TickAsync(now + TimeSpan.FromSeconds(5));
         Assert.Equal(below, reconciler.Heads.ContiguousHead);
 
         now -= TimeSpan.FromHours(1);
@@ -232,10 +232,11 @@ public sealed class HeadReconcilerTests
         L2BlockRef tip = Grow(_chain.Genesis, 100), source = _tree.Ancestor(tip, 20);
         for (int i = 0; i < 60; i++) source = _tree.Extend(source.Id);
         BlockId invalid = _tree.Ancestor(tip, 95).Id;
+        BlockId parent = _tree.Ancestor(tip, 94).Id;
         HeadReconciler reconciler = Make(TimeOf(tip));
         foreach (string client in (string[])["reth", "geth"])
             reconciler.OnClientStatus(
-                new ClientHeadStatus(client, client, client, null, invalid, IsKept: true), TimeOf(tip) - TimeSpan.FromMinutes(1));
+                new ClientHeadStatus(client, client, client, parent, invalid), TimeOf(tip) - TimeSpan.FromSeconds(30));
         for (int i = 0; i < 30; i++)
         {
             tip = Grow(tip.Id, 1);
