@@ -47,7 +47,8 @@ internal sealed class ChainGossip(
     private readonly Queue<GossipedBlock> _received = new();
     private readonly UnknownSignerTracker _unknownSigners = new();
     private readonly ClockSkewDetector _clock = new();
-    private readonly GossipLinkRule _links = new(new TimedCanonicalLookup(chain.Store, time).FindAsync);
+    private readonly GossipLinkRule _links = new();
+    private readonly TimedCanonicalLookup _canonical = new(chain.Store, time);
     private long _importCount;
     private TaskCompletionSource _signal = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
@@ -142,11 +143,11 @@ internal sealed class ChainGossip(
     {
         payloads.OnSignedBlock(chain.Spec, stored);
         long sequence = Interlocked.Increment(ref _importCount);
-        TrustRank rank = await _links.RankAsync(block).ConfigureAwait(false);
-        bool isLinked = rank == TrustRank.Signed;
+        bool isLinked = _links.TryAccept(block, out long version)
+            || _links.TryAcceptAbove(block, await _canonical.FindAsync(block.Id.Number - 1).ConfigureAwait(false), version);
 
         // An unlinked block is stored too. Otherwise, after one lost block, backfill would have to overtake gossip.
-        AppendItem item = new(stored, rank);
+        AppendItem item = new(stored, isLinked ? TrustRank.Signed : TrustRank.Doubted);
         BudgetLease? lease = BudgetLease.TryTake(budget, stored.Wire.Length, urgent: true);
         if (lease is not null && writer.TryEnqueue(new StoreJob(ChainId, item, null, lease, Report))) return isLinked;
         lease?.Dispose();

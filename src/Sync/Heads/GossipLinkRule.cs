@@ -9,8 +9,7 @@ namespace OpSync.Sync.Heads;
 /// While fork choice excludes a branch, the parent must be canonical, or be the last accepted block, which may still be queued
 /// for storage. This class is thread-safe.
 /// </remarks>
-/// <param name="findCanonical">Returns the canonical entry at a height; null if there is none or it cannot be read.</param>
-public sealed class GossipLinkRule(Func<ulong, ValueTask<CanonicalEntry?>> findCanonical)
+public sealed class GossipLinkRule
 {
     private readonly Lock _lock = new();
     private IReadOnlyList<BlockId> _excluded = [];
@@ -33,27 +32,30 @@ public sealed class GossipLinkRule(Func<ulong, ValueTask<CanonicalEntry?>> findC
         }
     }
 
-    /// <summary>Returns <see cref="TrustRank.Signed"/> if the block is accepted, or <see cref="TrustRank.Doubted"/>.</summary>
-    public async ValueTask<TrustRank> RankAsync(L2BlockRef block)
+    /// <summary>Accepts a block that needs no store lookup. Otherwise, call <see cref="TryAcceptAbove"/>.</summary>
+    /// <param name="version">Identifies the current exclusions.</param>
+    public bool TryAccept(L2BlockRef block, out long version)
     {
-        long version;
         lock (_lock)
         {
-            if (_excluded.Contains(block.Id)) return TrustRank.Doubted;
-            if (!_requiresLink || block.Id.Number == 0 || block.ParentHash == _lastAccepted) return Accept(block);
             version = _exclusionsVersion;
+            return AcceptIf(!_requiresLink || block.Id.Number == 0 || block.ParentHash == _lastAccepted, block);
         }
-
-        CanonicalEntry? below = await findCanonical(block.Id.Number - 1).ConfigureAwait(false);
-        bool hasCanonicalParent = below is { Rank: >= TrustRank.Signed } entry && entry.Hash == block.ParentHash;
-
-        // The parent may have been excluded during the lookup.
-        lock (_lock) return hasCanonicalParent && version == _exclusionsVersion ? Accept(block) : TrustRank.Doubted;
     }
 
-    private TrustRank Accept(L2BlockRef block)
+    /// <summary>Accepts a block whose parent is canonical, unless the exclusions have changed during the lookup.</summary>
+    /// <param name="below">The canonical entry at the parent's height; null if there is none or it cannot be read.</param>
+    /// <param name="version">The value from <see cref="TryAccept"/>.</param>
+    public bool TryAcceptAbove(L2BlockRef block, CanonicalEntry? below, long version)
     {
+        bool hasCanonicalParent = below is { Rank: >= TrustRank.Signed } entry && entry.Hash == block.ParentHash;
+        lock (_lock) return AcceptIf(hasCanonicalParent && version == _exclusionsVersion, block);
+    }
+
+    private bool AcceptIf(bool isLinked, L2BlockRef block)
+    {
+        if (!isLinked || _excluded.Contains(block.Id)) return false;
         _lastAccepted = block.Id.Hash;
-        return TrustRank.Signed;
+        return true;
     }
 }

@@ -12,7 +12,7 @@ namespace OpSync.SimulationKit.Following;
 public sealed class Follower
 {
     private readonly ChainSpec _chain;
-    private GossipLinkRule _links;
+    private GossipLinkRule _links = new();
 
     /// <param name="fetch">Returns a block if a peer serves it.</param>
     /// <param name="rows">The block store. The default is an empty one.</param>
@@ -25,7 +25,6 @@ public sealed class Follower
         DepositOnly = depositOnly ?? [];
         Store = new SimHeadStore(Rows, tree, DepositOnly);
         Ranges = new SimHeadRanges(Rows, fetch, Store.Call);
-        _links = CreateLinkRule();
     }
 
     public StoredChain Rows { get; }
@@ -61,7 +60,7 @@ public sealed class Follower
     public void Start(FollowOptions options, Instant now, params string[] sources)
     {
         Store.CallsLeft = null;
-        _links = CreateLinkRule();
+        _links = new GossipLinkRule();
         Reconciler = new HeadReconciler(_chain, options, Store, Ranges, WriteAsync, Persisted, now);
         Reconciler.Sources.SetSources(sources);
     }
@@ -88,8 +87,9 @@ public sealed class Follower
     public void StoreGossip(L2BlockRef block)
     {
         _links.SetExclusions(Reconciler.RequiresAncestryCheck, Heads.Rejected);
-        TrustRank rank = _links.RankAsync(block).AsTask().GetAwaiter().GetResult();
-        Rows.Append(block.Id, block.ParentHash, rank);
+        bool isLinked = _links.TryAccept(block, out long version)
+            || _links.TryAcceptAbove(block, Rows.Find(block.Id.Number - 1), version);
+        Rows.Append(block.Id, block.ParentHash, isLinked ? TrustRank.Signed : TrustRank.Doubted);
     }
 
     /// <summary>Reports a signed block, whether or not it is stored.</summary>
@@ -118,8 +118,6 @@ public sealed class Follower
     }
 
     private static void Complete(ValueTask call) => call.AsTask().GetAwaiter().GetResult();
-
-    private GossipLinkRule CreateLinkRule() => new(number => ValueTask.FromResult(Rows.Find(number)));
 
     private ValueTask WriteAsync(PersistedHeadState record)
     {

@@ -129,12 +129,16 @@ public sealed class StoredChain(Action<BlockId>? pointed = null)
             if (Row(n) is { } row ? !raise.Visit(n, row) : n <= anchor.Number) break;
         }
 
+        bool hasRevealed = false;   // only a block that becomes visible can break a link
         for (ulong n = raise.Reached ?? ulong.MaxValue; n <= anchor.Number; n++)
         {
-            if (_rows[n]!.Value.Rank < anchor.Rank && _rows[n]!.Value.Rank >= raise.RankMin) SetRank(n, anchor.Rank);
+            CanonicalRow row = _rows[n]!.Value;
+            if (row.Rank >= anchor.Rank || row.Rank < raise.RankMin) continue;
+            SetRank(n, anchor.Rank);
+            hasRevealed |= !row.IsVisible;
         }
 
-        if (raise.Reached is { } reached) Check(reached, anchor.Number + 1);
+        if (hasRevealed) Check(raise.Reached!.Value, anchor.Number + 1);
         _raised[(anchor, first)] = _written.Count;
     }
 
