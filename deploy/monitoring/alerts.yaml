@@ -154,12 +154,12 @@ groups:
       - alert: OpSyncSafeHeadStalled
         expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="safeHeadStalled"}[1m]))
         annotations:
-          summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}The safe head is behind the tip by more than 40% of the sequencing window."
+          summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}A block has waited for its batch for 55% of the sequencing window, or longer on a chain with longer batches."
           description: "Check the chain's batcher and the trusted source's L1 endpoint. Unsafe blocks are reorged out when the window ends."
       - alert: OpSyncFinalityStalled
         expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="finalityStalled"}[1m]))
         annotations:
-          summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}The finalized head is behind the safe head by more than 40% of the sequencing window."
+          summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}A safe block has waited for finality for 40% of the sequencing window, plus any Alt-DA windows."
           description: "Check that L1 is finalizing, and that the trusted source's L1 endpoint reports finalized blocks."
       - alert: OpSyncSourceSilent
         expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="sourceSilent"}[1m]))

@@ -87,6 +87,7 @@ public sealed record ChainProfile(string Name, TimeSpan BlockTime, TimeSpan Batc
         {
             SequencingWindow = Math.Max(BatchWindow, ChallengeWindow + ResolveWindow),
             BatchWindow = BatchWindow,
+            AltDaWindow = ChallengeWindow + ResolveWindow,
         };
     }
 

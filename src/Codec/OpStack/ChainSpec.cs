@@ -72,6 +72,9 @@ public sealed class ChainSpec
     /// <summary>The sequencing window alone: the number of L1 blocks after which nodes force blocks that have no batch.</summary>
     public ulong BatchWindow { get; init; } = SequencingWindowDefault;
 
+    /// <summary>The sum of alt-DA's challenge and resolve windows in L1 blocks, by which finality may be late; or 0.</summary>
+    public ulong AltDaWindow { get; init; }
+
     /// <summary>Fork times.</summary>
     public ForkSchedule Forks { get; }
 

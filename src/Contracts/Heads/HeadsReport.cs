@@ -120,6 +120,15 @@ public sealed record HeadsReport
     /// <summary>Describes the condition for which the finalized head waits, and what ends the wait; or null.</summary>
     [Id(25)] public string? FinalityWait { get; init; }
 
+    /// <summary>True if the finalized head may need the next batch to advance. False from older silos.</summary>
+    [Id(50)] public bool IsAwaitingBatch { get; init; }
+
+    /// <summary>Lowest height that retention must keep for the finality proof; null if none, and from older silos.</summary>
+    [Id(51)] public ulong? ProofFrom { get; init; }
+
+    /// <summary>Number of blocks below <see cref="From"/> that are being backfilled for that proof.</summary>
+    [Id(52)] public ulong ProofMissing { get; init; }
+
     /// <summary>States that finality waits for the next batch, or needs no proof. Neither is a fault. Otherwise null.</summary>
     [Id(26)] public string? FinalityNotice { get; init; }
 

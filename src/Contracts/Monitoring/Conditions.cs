@@ -130,14 +130,16 @@ public static class Conditions
         "Configure a trusted source, or the sequencer's signer address and gossip peers."));
 
     public static readonly Condition SafeHeadStalled = Add(new(
-        "safeHeadStalled", Warning, "The safe head is behind the tip by more than 40% of the sequencing window.",
+        "safeHeadStalled", Warning,
+        "A block has waited for its batch for 55% of the sequencing window, or longer on a chain with longer batches.",
         "Check the chain's batcher and the trusted source's L1 endpoint. Unsafe blocks are reorged out when the window ends.")
-    { CriticalWhen = "it is behind by more than 75% of the window", IsShared = true });
+    { CriticalWhen = "the wait exceeds 75% of the window", IsShared = true });
 
     public static readonly Condition FinalityStalled = Add(new(
-        "finalityStalled", Warning, "The finalized head is behind the safe head by more than 40% of the sequencing window.",
+        "finalityStalled", Warning,
+        "A safe block has waited for finality for 40% of the sequencing window, plus any Alt-DA windows.",
         "Check that L1 is finalizing, and that the trusted source's L1 endpoint reports finalized blocks.")
-    { CriticalWhen = "it is behind by more than 75% of the window", IsShared = true });
+    { CriticalWhen = "the wait exceeds 75% of the window", IsShared = true });
 
     public static readonly Condition BlocksLate = Add(new(
         "blocksLate", Notice, "New blocks arrive late.",

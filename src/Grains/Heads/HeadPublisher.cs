@@ -1,9 +1,11 @@
+using System.Globalization;
 using Microsoft.Extensions.Logging;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Heads;
 using OpSync.Sync.Heads;
 using OpSync.Sync.Heads.ForkChoice;
+using OpSync.Sync.Storing;
 
 namespace OpSync.Grains.Heads;
 
@@ -107,6 +109,9 @@ internal sealed class HeadPublisher(
             FinalityNotice = DescribeFinalityNotice(choice),
             ClaimedSafe = choice.NeedsProof ? choice.Claimed.Safe : null,
             ClaimedFinalized = choice.NeedsProof ? choice.Claimed.Finalized : null,
+            IsAwaitingBatch = source.IsAnyResponding && MayNeedBatch(choice),
+            ProofFrom = signers.IsFollowed && source.HasSources ? ProofRetentionHold.FindHeight(chain, View) : null,
+            ProofMissing = View.ProofMissing,
         };
     }
 
@@ -137,7 +142,18 @@ internal sealed class HeadPublisher(
     {
         bool isLasting = View.Finalized is null || choice.FinalityWait == FinalityWait.Supernode
             || time.GetElapsedTime(_finalityMovedAt) >= StallThresholdMin;
-        return isLasting && source.HasSources ? ForkChoiceTexts.Describe(choice.FinalityWait) : null;
+        if (!isLasting || !source.HasSources) return null;
+        if (View.ProofMissing == 0) return ForkChoiceTexts.Describe(choice.FinalityWait);
+        string backfill = ForkChoiceTexts.Describe(FinalityWait.Link)!;
+        return string.Create(CultureInfo.InvariantCulture, $"{backfill} The backfill has {View.ProofMissing:N0} blocks left.");
+    }
+
+    private bool MayNeedBatch(ForkChoiceResult choice)
+    {
+        // Without unsafe blocks, the chain grows only with batches.
+        if (choice.FinalityWait is FinalityWait.LaterBatch or FinalityWait.Growth) return true;
+        bool hasNewClaim = choice.Claimed.Finalized?.Number > (choice.Finalized?.Number ?? 0);
+        return source.HasFinalizedAllBatches && (!hasNewClaim || choice.FinalityWait == FinalityWait.RecentBatch);
     }
 
     private SourceReport? ReportSources() => source.ReportAll(View, hasSafe: View.ForkChoice is { HasSafeMajority: true });

@@ -32,6 +32,10 @@ internal sealed class HeadSourceState(FollowOptions options, SourceQuorum quorum
     /// <summary>True if any trusted source responded recently.</summary>
     public bool IsAnyResponding => Endpoints.Any(IsResponding);
 
+    /// <summary>True if the latest response of each responding source has no safe block above its finalized one.</summary>
+    public bool HasFinalizedAllBatches => Endpoints.Where(IsResponding).Select(e => _responses.GetValueOrDefault(e.Key)?.Last)
+        .All(static last => last?.Safe == last?.Finalized);
+
     /// <summary>Explains why a chain without a signer receives no new blocks; null while any trusted source responds.</summary>
     public string? OutageText => HasSources && Endpoints.All(e => _responses.GetValueOrDefault(e.Key) is { Problem: not null })
         ? "The chain has no signer, and its trusted source is not responding: "

@@ -53,6 +53,7 @@ internal static class CatchUpEstimator
     {
         double fetched = snapshot.Ranges.Where(static r => r.State == RangeState.Running).Sum(static r => r.BlocksPerSecond);
         if (snapshot.Heads is { State: FollowState.Behind, Missing: > 0 } heads) yield return new Work(heads.Missing, fetched);
+        if (snapshot.Heads is { ProofMissing: > 0 and var proof }) yield return new Work(proof, fetched);
 
         foreach (NodeReport node in snapshot.Nodes.Where(IsLate))
         {

@@ -7,15 +7,23 @@ using OpSync.Sync.Heads;
 namespace OpSync.Grains.Monitoring;
 
 /// <summary>
-/// Warns when the safe or finalized head falls far behind. Blocks whose batches do not reach L1 within the sequencing window are
-/// reorged out.
+/// Warns when a block waits too long for its batch, or for finality. Blocks whose batches do not reach L1 within the sequencing
+/// window are reorged out.
 /// </summary>
-internal sealed class HeadAgeRules
+/// <remarks>Waits are measured with the tip's timestamp and not the clock: a halted chain has its own incident.</remarks>
+/// <param name="stored">The stored observations by chain ID, which each evaluation updates.</param>
+internal sealed class HeadAgeRules(Dictionary<ulong, HeadProgress> stored)
 {
-    /// <summary>Fraction of the sequencing window for a warning: 4.8 h of the usual 12 h.</summary>
-    private const double WarningShare = 0.4;
+    /// <summary>Fraction of the window without a batch for a warning: 6.6 h of 12 h. Standard chains allow 6 h.</summary>
+    private const double BatchWarningShare = 0.55;
 
-    /// <summary>The same for a critical incident: 9 h.</summary>
+    /// <summary>On a chain with longer batches, the warning waits for this multiple of their length.</summary>
+    private const double BatchTolerance = 1.1;
+
+    /// <summary>Fraction of the window for which a block may be safe without a warning: 4.8 h. Interop can take 3 h.</summary>
+    private const double FinalityWarningShare = 0.4;
+
+    /// <summary>Fraction of the window after which either wait is critical: 9 h.</summary>
     private const double CriticalShare = 0.75;
 
     /// <summary>
@@ -24,58 +32,120 @@ internal sealed class HeadAgeRules
     /// </summary>
     private const double GainShare = 1.0 / 72;
 
-    /// <summary>For each head above the warning threshold: its age when it last gained, and when that was.</summary>
-    private readonly Dictionary<(ulong Chain, string Code), (double Age, TimeSpan At)> _gains = [];
+    /// <summary>Limit of that time on chains with longer windows, because each restart begins it again.</summary>
+    private const double GainSecondsMax = 600;
+
+    /// <summary>For each head above the warning threshold: its wait when it last gained, and when that was.</summary>
+    private readonly Dictionary<(ulong Chain, string Code), (double Wait, TimeSpan At)> _gains = [];
+    private readonly Dictionary<ulong, BatchLengthEstimator> _batches = [];
+    private bool _hasChanges;
+
+    /// <summary>Returns true if the stored observations have changed since the last call.</summary>
+    public bool TakeChanges()
+    {
+        bool hadChanges = _hasChanges;
+        _hasChanges = false;
+        return hadChanges;
+    }
 
     /// <param name="clock">Monotonic time.</param>
     public IEnumerable<HealthFinding> Evaluate(ChainSnapshot snapshot, TimeSpan clock)
     {
         if (snapshot.Heads is not { Unsafe: { } tip } heads) return [];
+        if (heads is { Safe: null, FinalityWait: null, IsAwaitingBatch: false }) return [];   // no trusted source
         ChainSpec chain = snapshot.Spec;
-        bool isUnknown = HasSourceIncident(heads, tip);
-        double window = chain.SequencingWindow * SequencingWindows.L1BlockSeconds(chain, (heads.Safe ?? tip).Block);
-        double gain = GainShare * window;
-        HealthFinding? safety =
-            heads.Safe is { } safe ? Check(Conditions.SafeHeadStalled, "safe head", safe, "tip", tip, !isUnknown) : null;
-        bool mayOpenFinality = !isUnknown && safety is null;
-        HealthFinding? finality = heads is { Finalized: { } finalized, Safe: { } above }
-            ? Check(Conditions.FinalityStalled, "finalized head", finalized, "safe head", above, mayOpenFinality)
-            : CheckMissingFinality(heads, window, mayOpenFinality);
-        return new[] { safety, WithCause(finality, heads.FinalityWait) }.OfType<HealthFinding>();
+        ulong tipTime = chain.TimestampOf(tip.Id.Number);
+        HeadProgress progress = Observe(chain, heads, tipTime);
+        double gain = Math.Min(GainSecondsMax, GainShare * ToSeconds(chain.BatchWindow, progress));
+        bool isKnown = !HasSourceIncident(heads, tip);
+        HealthFinding? safety = ToFinding(Conditions.SafeHeadStalled, CheckBatch(chain, heads, tipTime, progress), isKnown);
+        HealthFinding? finality = ToFinding(
+            Conditions.FinalityStalled, CheckFinality(chain, heads, tipTime, progress), isKnown && safety is null);
+        string? cause = heads.FinalityWait ?? (heads.IsAwaitingBatch ? heads.FinalityNotice : null);
+        return new[] { safety, WithCause(finality, cause) }.OfType<HealthFinding>();
 
-        // Measured between heads, not against the clock: a halted chain has its own incident.
-        HealthFinding? Check(Condition condition, string name, Head head, string referenceName, Head reference, bool mayOpen)
+        HealthFinding? ToFinding(Condition condition, OverdueWait? wait, bool mayOpen)
         {
-            double age = (chain.TimeOf(reference.Id.Number) - chain.TimeOf(head.Id.Number)).TotalSeconds;
-            bool wasOld = _gains.Remove((chain.ChainId, condition.Code), out (double Age, TimeSpan At) last);
-            if (age <= WarningShare * window) return null;
-            if (!wasOld || !mayOpen || age <= last.Age - gain) last = (age, clock);
+            bool wasOverdue = _gains.Remove((chain.ChainId, condition.Code), out (double Wait, TimeSpan At) last);
+            if (wait is null) return null;
+            if (!wasOverdue || !mayOpen || wait.Seconds <= last.Wait - gain) last = (wait.Seconds, clock);
             _gains.Add((chain.ChainId, condition.Code), last);
-            return new HealthFinding(condition, string.Create(
-                CultureInfo.InvariantCulture,
-                $"The {name}, block {head.Id.Number:N0}, is {Format(age)} behind the {referenceName}. "
-                    + $"The sequencing window is {Format(window)}."))
+            return new HealthFinding(condition, wait.Text)
             {
-                IsUrgent = age > CriticalShare * window,
+                IsUrgent = wait.IsCritical,
                 IsDelay = true,
                 GracePeriod = (clock - last.At).TotalSeconds > gain ? TimeSpan.Zero : HealthFinding.KeepOpenOnly,
             };
         }
     }
 
+    private HeadProgress Observe(ChainSpec chain, HeadsReport heads, ulong tipTime)
+    {
+        HeadProgress before = stored.GetValueOrDefault(chain.ChainId) ?? new HeadProgress();
+        HeadProgress progress = before;
+        Head?[] all = [heads.Safe, heads.Unsafe, heads.Finalized];
+        if (Array.Find(all, h => h?.Block.L1Origin?.Number > chain.L1Genesis.Number) is { } head)
+            progress = progress with { L1BlockSeconds = Math.Round(SequencingWindows.L1BlockSeconds(chain, head.Block), 2) };
+
+        double window = ToSeconds(chain.BatchWindow, progress);
+        if (heads.Safe is { } safe)
+        {
+            _batches.TryAdd(chain.ChainId, new BatchLengthEstimator());
+            ulong safeTime = chain.TimestampOf(safe.Id.Number);
+            int? percent = _batches[chain.ChainId].Observe(safeTime, tipTime, window, before.BatchPercent);
+            progress = progress with { BatchPercent = percent };
+        }
+
+        SafeHeadSample current = new(heads.Safe?.Id.Number ?? 0, tipTime);
+        progress = progress.WithHeads(current, heads.Finalized?.Id.Number, GainShare * window);
+        stored[chain.ChainId] = progress;
+        _hasChanges |= progress != before;
+        return progress;
+    }
+
+    private static OverdueWait? CheckBatch(ChainSpec chain, HeadsReport heads, ulong tipTime, HeadProgress progress)
+    {
+        if (heads.Safe is not { } safe) return null;
+        double window = ToSeconds(chain.BatchWindow, progress);
+        double wait = (double)tipTime - chain.TimestampOf(safe.Id.Number);
+
+        // Until a batch has been observed, the chain may be one that uses almost the whole window.
+        double usualShare = progress.BatchPercent / 100.0 ?? 1;
+        if (wait <= Math.Clamp(BatchTolerance * usualShare, BatchWarningShare, CriticalShare) * window) return null;
+        return new OverdueWait(wait, wait > CriticalShare * window, string.Create(
+            CultureInfo.InvariantCulture,
+            $"The safe head, block {safe.Id.Number:N0}, is {Format(wait)} behind the tip. "
+                + $"The sequencing window is {Format(window)}."));
+    }
+
+    private static OverdueWait? CheckFinality(ChainSpec chain, HeadsReport heads, ulong tipTime, HeadProgress progress)
+    {
+        if (progress.Unfinalized is not [var oldest, ..]) return null;
+        double window = ToSeconds(chain.BatchWindow, progress);
+        double wait = (double)tipTime - oldest.TipTime;
+        double allowance = heads.IsAwaitingBatch ? window : 0;
+        string text = "The chain has no finalized head yet.";
+        if (heads is { Finalized.Id.Number: var finalized, Safe.Id.Number: var safe })
+        {
+            // The wait may have begun before the first observation. Two batches, of at most a window each, may be unfinalized.
+            double distance = (chain.TimeOf(safe) - chain.TimeOf(finalized)).TotalSeconds;
+            wait = Math.Max(wait, distance - (2 * window));
+            allowance += ToSeconds(chain.AltDaWindow, progress);
+            text = string.Create(
+                CultureInfo.InvariantCulture,
+                $"Block {finalized + 1:N0} has been safe for at least {Format(wait)}, but is not finalized.");
+        }
+
+        double share = (wait - allowance) / window;
+        return share > FinalityWarningShare ? new OverdueWait(wait, share > CriticalShare, text) : null;
+    }
+
+    private static double ToSeconds(ulong l1Blocks, HeadProgress progress) =>
+        l1Blocks * (progress.L1BlockSeconds ?? SequencingWindows.EthereumBlockSeconds);
+
     /// <summary>A failed, disputed or outdated trusted source also holds these heads, and has its own incident.</summary>
     private static bool HasSourceIncident(HeadsReport heads, Head tip) => heads.Dispute is not null
         || heads.Source?.Problem is not null || heads.Sources.Any(s => s.HardforkTime <= tip.Block.Timestamp);
-
-    private static HealthFinding? CheckMissingFinality(HeadsReport heads, double window, bool mayOpen)
-    {
-        if (heads.FinalityWait is null) return null;
-        return new HealthFinding(Conditions.FinalityStalled, "The chain has no finalized head yet.")
-        {
-            IsDelay = true,
-            GracePeriod = mayOpen ? TimeSpan.FromSeconds(WarningShare * window) : HealthFinding.KeepOpenOnly,
-        };
-    }
 
     /// <summary>A known cause includes its remedy, which replaces the general advice.</summary>
     private static HealthFinding? WithCause(HealthFinding? finding, string? cause) =>
@@ -84,4 +154,6 @@ internal sealed class HeadAgeRules
     private static string Format(double seconds) => seconds < 3_600
         ? string.Create(CultureInfo.InvariantCulture, $"{seconds / 60:0} min")
         : string.Create(CultureInfo.InvariantCulture, $"{seconds / 3_600:0.#} h");
+
+    private sealed record OverdueWait(double Seconds, bool IsCritical, string Text);
 }

@@ -22,6 +22,9 @@ internal sealed partial class HealthMonitorDocument : IDocument
     /// <summary>For each receiver, by a hash of its URL: the ids in <see cref="Undelivered"/> that it does not need.</summary>
     public Dictionary<string, long[]> Accepted { get; set; } = [];
 
+    /// <summary>The observed progress of the safe and finalized heads, by chain ID.</summary>
+    public Dictionary<ulong, HeadProgress> HeadProgress { get; set; } = [];
+
     /// <summary>The last assigned incident id.</summary>
     public long LastId { get; set; }
 

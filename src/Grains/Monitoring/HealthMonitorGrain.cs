@@ -40,9 +40,9 @@ internal sealed class HealthMonitorGrain(
     private readonly HeartbeatSchedule _heartbeat = new();
     private readonly CertificateExpiryRules _certificates = new();
     private readonly ConfigReloadRules _configuration = new();
-    private readonly HeadAgeRules _headAges = new();
     private readonly long _activatedAt = time.GetTimestamp();
-    private IncidentTracker _tracker = null!;   // both set on activation, once the document is loaded
+    private IncidentTracker _tracker = null!;   // these three are set on activation, once the document is loaded
+    private HeadAgeRules _headAges = null!;
     private PairAlertDeduplicator _deduplicator = null!;
     private RollingRestartReport? _rollingRestart;            // identifies nodes that are restarted deliberately
     private HealthSummary _health = new();
@@ -59,6 +59,7 @@ internal sealed class HealthMonitorGrain(
     {
         if (Document.MaskSecrets()) await TryAsync(WriteAsync());
         _tracker = new IncidentTracker(Document);
+        _headAges = new HeadAgeRules(Document.HeadProgress);
         _deduplicator = new PairAlertDeduplicator(
             Document.Incidents.Where(i => i.Ended is null && Document.Held.Contains(i.Id)), time.GetElapsedTime(0));
     }
@@ -167,6 +168,7 @@ internal sealed class HealthMonitorGrain(
         List<Incident> due = _deduplicator.Filter([.. isNewSeverity[false]], other, time.GetElapsedTime(0));
         long[] held = _deduplicator.Suppressed;
         _hasUnwrittenChanges |= changed.Count > 0 || !held.SequenceEqual(Document.Held);
+        _hasUnwrittenChanges |= _headAges.TakeChanges();
         Document.Held = held;
         Document.Undelivered = [.. Document.Undelivered, .. due.Where(static i => i.Ended is not null).Select(static i => i.Id)];
         await PersistAsync();

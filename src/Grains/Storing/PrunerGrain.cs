@@ -1,6 +1,7 @@
 using System.Globalization;
 using Microsoft.Extensions.Logging;
 using OpSync.Codec.OpStack;
+using OpSync.Contracts.Heads;
 using OpSync.Contracts.Nodes;
 using OpSync.Contracts.Ranges;
 using OpSync.Contracts.StateSync;
@@ -154,7 +155,7 @@ internal sealed class PrunerGrain(
 
             // A full disk stops the whole instance, so only nodes hold blocks then: ranges and states can be requested again, but
             // a node would be stranded.
-            Need? hold = isFull ? await FindNodeHoldAsync(span) : await FindHoldAsync(span);
+            Need? hold = isFull ? await FindNodeHoldAsync(span) : await FindRetentionHoldAsync(span);
             ulong allowed = retention.FindEnd(chain, cut, span.First, span.Last, hold?.Height);
             _holdReason = isFull && allowed <= span.First && hold is not null
                 ? $"Retention allows pruning blocks below {end}, but {hold.By}, still needs them: let it catch up, remove it, or "
@@ -298,6 +299,14 @@ internal sealed class PrunerGrain(
 
             if (_end == end) _end = null;
         }
+    }
+
+    /// <summary>Includes the finality proof, which fetches pruned blocks again. A manual prune causes that only once.</summary>
+    private async Task<Need?> FindRetentionHoldAsync(BlockRange stored)
+    {
+        Need? hold = await FindHoldAsync(stored);
+        HeadsReport heads = await GrainFactory.GetHeads(ChainId).GetReport();
+        return heads.ProofFrom is not { } proof || hold?.Height <= proof ? hold : new Need(proof, "the finality proof");
     }
 
     /// <summary>Returns the lowest height that a node, range or state sync still needs; null if there is none.</summary>

@@ -5,7 +5,7 @@ namespace OpSync.Sync.Heads;
 /// <summary>Converts sequencing windows from L1 blocks to time.</summary>
 public static class SequencingWindows
 {
-    private const double EthereumBlockSeconds = 12;
+    public const double EthereumBlockSeconds = 12;
 
     /// <summary>The block time of the fastest rollup that can be an L1.</summary>
     private const double BlockSecondsMin = 0.2;

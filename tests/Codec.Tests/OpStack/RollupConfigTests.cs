@@ -226,6 +226,16 @@ public class RollupConfigTests
         return chain;
     }
 
+    [Fact]
+    public void Alt_da_windows_are_kept_apart_from_the_batch_window()
+    {
+        const string window = "\"seq_window_size\": 3600";
+        const string altDa = """, "alt_da": { "da_challenge_window": 900, "da_resolve_window": 600 }""";
+        string json = Encoding.UTF8.GetString(RollupConfig.Write(Networks.OpMainnet));
+        ChainSpec chain = Read(json.Replace(window, window + altDa, StringComparison.Ordinal));
+        Assert.Equal((3_600UL, 1_500UL), (chain.BatchWindow, chain.AltDaWindow));
+    }
+
     [Theory]
     [InlineData("3600", null, 3_600)]
     [InlineData("12", null, 12)]

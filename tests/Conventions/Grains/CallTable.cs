@@ -18,7 +18,8 @@ internal static class CallTable
         ["StateReaderGrain"] = (["IBlockReaderGrain", "IChainGrain", "IPeerGrain"], []),
         ["ReceiptReaderGrain"] = (["IChainGrain", "IPeerGrain"], []),
         ["ReceiptPrefetchGrain"] = (["IHeadGrain", "IReceiptReaderGrain"], []),
-        ["PrunerGrain"] = (["INodeRegistryGrain", "INodeGrain", "IChainGrain", "ISyncRangeGrain", "IStateSyncGrain"], []),
+        ["PrunerGrain"] = (
+            ["INodeRegistryGrain", "INodeGrain", "IHeadGrain", "IChainGrain", "ISyncRangeGrain", "IStateSyncGrain"], []),
         ["HealthMonitorGrain"] = (
         [
             "INodeRegistryGrain", "INodeGrain", "IHeadGrain", "IPrunerGrain", "IStateSyncGrain", "IChainGrain",

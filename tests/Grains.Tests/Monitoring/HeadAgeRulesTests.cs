@@ -1,6 +1,7 @@
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Heads;
+using OpSync.Contracts.Monitoring;
 using OpSync.Grains.Monitoring;
 using Xunit;
 
@@ -18,13 +19,15 @@ public sealed class HeadAgeRulesTests
     [Theory]
     [InlineData(1, 2, 12, null)]
     [InlineData(4, 8, 12, null)]
-    [InlineData(5, 5, 12, "safeHeadStalled Warning")]
+    [InlineData(6, 12, 12, null)]
+    [InlineData(7, 7, 12, "safeHeadStalled Warning")]
     [InlineData(10, 20, 12, "safeHeadStalled Critical")]
-    [InlineData(0, 5, 12, "finalityStalled Warning")]
-    [InlineData(0, 10, 12, "finalityStalled Critical")]
-    [InlineData(1, 1, 2, "safeHeadStalled Warning")]   // L1 is a rollup, so the window is only 2 h
+    [InlineData(0, 10, 12, null)]   // a long batch may have arrived just now
+    [InlineData(0, 30, 12, "finalityStalled Warning")]
+    [InlineData(0, 34, 12, "finalityStalled Critical")]
+    [InlineData(1.25, 1.25, 2, "safeHeadStalled Warning")]   // L1 is a rollup, so the window is only 2 h
     public void Severity_depends_on_safe_or_finalized_head_age_relative_to_the_sequencing_window(
-        int safeHours, int finalHours, int l1Seconds, string? expected)
+        double safeHours, double finalHours, int l1Seconds, string? expected)
     {
         HealthFinding? found = Evaluate(Heads(safeHours, finalHours, l1Seconds));
         Assert.Equal(expected, found is null ? null : $"{found.Code} {found.Level}");
@@ -38,7 +41,7 @@ public sealed class HeadAgeRulesTests
     [InlineData(3, null)]    // the trusted source or the batcher is catching up
     public void Old_safe_head_opens_an_incident_after_ten_minutes_unless_it_is_catching_up(double speed, int? expectedMinute)
     {
-        HeadAgeRules rules = new();
+        HeadAgeRules rules = WithShortBatches();
         IncidentTracker tracker = new(new HealthMonitorDocument());
         Assert.Equal(expectedMinute, Enumerable.Range(0, 300).Cast<int?>().FirstOrDefault(m => Opens(m!.Value)));
 
@@ -53,7 +56,7 @@ public sealed class HeadAgeRulesTests
 
     [Fact]
     public void Stalled_safe_head_is_reported_with_its_block_and_age() => Assert.Equal(
-        "The safe head, block 139,991,000, is 5 h behind the tip. The sequencing window is 12 h.", Evaluate(Heads(5, 5))!.Text);
+        "The safe head, block 139,987,400, is 7 h behind the tip. The sequencing window is 12 h.", Evaluate(Heads(7, 7))!.Text);
 
     [Fact]
     public void Failed_trusted_source_neither_opens_nor_resolves_an_incident()
@@ -66,24 +69,69 @@ public sealed class HeadAgeRulesTests
     [Fact]
     public void Stalled_safe_head_neither_opens_nor_resolves_a_finality_incident()
     {
-        Assert.Equal([0, 1, 0], CountHourlyChanges(Heads(5, 10), Heads(5, 10), Heads(5, 10)));
-        Assert.Equal([0, 1, 0, 1], CountHourlyChanges(Heads(0, 5), Heads(0, 5), Heads(5, 10), Heads(5, 10)));
+        Assert.Equal([0, 1, 0], CountHourlyChanges(Heads(7, 37), Heads(7, 37), Heads(7, 37)));
+        Assert.Equal([0, 1, 0, 1], CountHourlyChanges(Heads(0, 30), Heads(0, 30), Heads(7, 37), Heads(7, 37)));
     }
 
     [Fact]
     public void Missing_trusted_source_is_not_reported_as_a_stalled_head()
     {
-        Assert.Null(Evaluate(Heads(5, 5) with { Safe = null, Finalized = null }));
+        Assert.Null(Evaluate(Heads(7, 7) with { Safe = null, Finalized = null }));
     }
 
     [Fact]
     public void Stalled_finality_names_the_missing_condition_even_without_a_finalized_head()
     {
-        HeadsReport waiting = Heads(0, 5) with { FinalityWait = "Finality waits for a batch." };
+        HeadsReport waiting = Heads(0, 30) with { FinalityWait = "Finality waits for a batch." };
         Assert.EndsWith(waiting.FinalityWait, Evaluate(waiting)!.Text, StringComparison.Ordinal);
         waiting = waiting with { Finalized = null };
-        Assert.Equal("The chain has no finalized head yet. Finality waits for a batch.", Evaluate(waiting)!.Text);
-        Assert.Equal([0, 0, 0, 0, 0, 1], CountHourlyChanges([.. Enumerable.Repeat(waiting, 6)]));
+        Assert.Equal([0, 0, 0, 0, 0, 0, 1], CountHourlyChanges([.. Enumerable.Range(0, 7).Select(h => Later(waiting, h))]));
+
+        HeadAgeRules rules = WithShortBatches();
+        Assert.Null(Evaluate(waiting, rules));
+        Assert.Equal($"The chain has no finalized head yet. {waiting.FinalityWait}", Evaluate(Later(waiting, 5), rules)!.Text);
+    }
+
+    [Theory]
+    [InlineData(4, false, null)]
+    [InlineData(5, false, Severity.Warning)]
+    [InlineData(10, false, Severity.Critical)]
+    [InlineData(16, true, null)]
+    [InlineData(17, true, Severity.Warning)]
+    public void Finality_is_stalled_once_a_block_has_been_safe_for_too_long(int hours, bool isAwaitingBatch, Severity? expected)
+    {
+        HeadAgeRules rules = WithShortBatches();
+        HeadsReport heads = Heads(0, 5) with { IsAwaitingBatch = isAwaitingBatch };
+        Assert.Null(Evaluate(heads, rules));
+        Assert.Equal(expected, Evaluate(Later(heads, hours), rules)?.Level);
+    }
+
+    [Fact]
+    public void Warning_waits_for_the_length_of_the_last_batch_even_if_it_was_derived_in_steps()
+    {
+        Dictionary<ulong, HeadProgress> stored = [];
+        HeadAgeRules rules = new(stored);
+        Assert.Null(Evaluate(Heads(7, 7), rules));
+        for (int hours = 6; hours >= 0; hours--) Assert.Null(Evaluate(Heads(hours, hours), rules));
+        Assert.True(rules.TakeChanges());
+        Assert.Null(Evaluate(WithoutBatch(7.5), rules));
+        Assert.False(rules.TakeChanges());
+
+        HeadAgeRules restarted = new(stored);
+        Assert.Null(Evaluate(WithoutBatch(7.5), restarted));
+        Assert.Equal(Severity.Warning, Evaluate(WithoutBatch(8), restarted)?.Level);
+
+        static HeadsReport WithoutBatch(double hours) => Heads(0, 0) with { Unsafe = Heads(-hours, 0).Safe };
+    }
+
+    [Fact]
+    public void Batcher_outage_does_not_delay_the_warning_for_the_next_one()
+    {
+        HeadAgeRules rules = WithShortBatches();
+        Assert.NotNull(Evaluate(Heads(8, 8), rules));
+        for (int quarters = 0; quarters <= 12; quarters++) Assert.Null(Evaluate(Later(Heads(0, 0), quarters / 4.0), rules));
+
+        Assert.Equal(Severity.Warning, Evaluate(Heads(-3, -3) with { Unsafe = Heads(-10, 0).Safe }, rules)?.Level);
     }
 
     [Fact]
@@ -94,12 +142,18 @@ public sealed class HeadAgeRulesTests
         Assert.Equal([0, 0, 0], CountHourlyChanges(held, held, held));
     }
 
-    private static HealthFinding? Evaluate(HeadsReport heads) =>
-        new HeadAgeRules().Evaluate(new ChainSnapshot(Chain) { Heads = heads }, TimeSpan.Zero).FirstOrDefault();
+    private static HeadAgeRules WithShortBatches() => new(new() { [Chain.ChainId] = new HeadProgress { BatchPercent = 1 } });
+
+    /// <summary>Advances the tip and the safe head, but not the finalized head.</summary>
+    private static HeadsReport Later(HeadsReport heads, double hours) =>
+        heads with { Unsafe = Heads(-hours, 0).Safe, Safe = Heads(-hours, 0).Safe };
+
+    private static HealthFinding? Evaluate(HeadsReport heads, HeadAgeRules? rules = null) =>
+        (rules ?? WithShortBatches()).Evaluate(new ChainSnapshot(Chain) { Heads = heads }, TimeSpan.Zero).FirstOrDefault();
 
     private static int[] CountHourlyChanges(params HeadsReport[] reports)
     {
-        HeadAgeRules rules = new();
+        HeadAgeRules rules = WithShortBatches();
         IncidentTracker tracker = new(new HealthMonitorDocument());
         return
         [

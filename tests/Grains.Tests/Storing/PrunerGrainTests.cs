@@ -1,4 +1,6 @@
+using Microsoft.Extensions.DependencyInjection;
 using OpSync.Codec.Primitives;
+using OpSync.Contracts.Heads;
 using OpSync.Contracts.Nodes;
 using OpSync.Contracts.Storing;
 using OpSync.Silo.Chains;
@@ -27,6 +29,22 @@ public sealed class PrunerGrainTests
         await SiloWorld.UntilAsync(
             async () => (await Keeper(world).Reconcile()).Blocks == 5_500, () => "Too many blocks are kept.");
         Assert.Equal(new BlockRange(501, Last), Assert.Single(await IslandsAsync(world.Store)).Range);
+    }
+
+    [Fact]
+    public async Task Retention_keeps_the_blocks_of_the_finality_proof_but_a_manual_prune_does_not()
+    {
+        await using SiloWorld world = await SiloWorld.StartAsync(new WorldOptions
+        {
+            Keep = new RetentionPolicy(RetentionUnit.Blocks, 5_000),
+            Services = static services => services.AddSingleton<IOutgoingGrainCallFilter>(new ProofFilter(301)),
+        });
+        await FillAsync(world.Store);
+        await SiloWorld.UntilAsync(
+            async () => await Keeper(world).Reconcile() is { Pruning: null, Blocks: <= 5_700 }, () => "Nothing was pruned.");
+
+        Assert.Equal(new BlockRange(301, Last), Assert.Single(await IslandsAsync(world.Store)).Range);
+        Assert.Equal(new PrunePostResult(100, null), await Keeper(world).Prune(401, force: false));
     }
 
     /// <summary>Old and new blocks often differ in size, so the block count is a poor estimate.</summary>
@@ -211,5 +229,15 @@ public sealed class PrunerGrainTests
         Span<byte> bytes = stackalloc byte[Hash32.Size];
         BitConverter.TryWriteBytes(bytes, number + 1);
         return new Hash32(bytes);
+    }
+
+    private sealed class ProofFilter(ulong from) : IOutgoingGrainCallFilter
+    {
+        public async Task Invoke(IOutgoingGrainCallContext context)
+        {
+            await context.Invoke();
+            if (context.InterfaceMethod.ReturnType == typeof(Task<HeadsReport>) && context.Result is HeadsReport heads)
+                context.Result = heads with { ProofFrom = from };
+        }
     }
 }

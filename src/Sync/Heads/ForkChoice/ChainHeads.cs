@@ -33,6 +33,9 @@ public sealed record ChainHeads
     /// <summary>Number of blocks missing between <see cref="ContiguousHead"/> and the unsafe head.</summary>
     public ulong Missing { get; init; }
 
+    /// <summary>Number of blocks missing between the sources' heads and the followed blocks above them.</summary>
+    public ulong ProofMissing { get; init; }
+
     /// <summary>A block of the head's chain and the higher-ranked entry that occupies its height; or null.</summary>
     public (BlockId Wanted, CanonicalEntry Existing)? Obstacle { get; init; }
 

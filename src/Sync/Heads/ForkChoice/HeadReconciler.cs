@@ -208,6 +208,7 @@ public sealed class HeadReconciler(
         await PublishAsync(choice, head, runs, update, now);
 
         Gap? proof = await FindProofGapAsync(choice, update.Branch);
+        Heads = Heads with { ProofMissing = proof?.Range.Count ?? 0 };
         PersistedHeadState fetching = await _fetch.RunAsync(
             Record, Ancestors, choice, update.Branch, Heads.ContiguousHead, runs, chain.Genesis.Number + 1, proof);
         if (!ReferenceEquals(fetching, Record))
