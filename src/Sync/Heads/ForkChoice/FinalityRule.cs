@@ -45,9 +45,11 @@ internal sealed class FinalityRule(ForkChoiceContext context, SelectedChain chai
         if (context.IsModeUndecided) return unchanged with { Wait = FinalityWait.FirstSignature };
         if (!context.NeedsProof) return Advance(unchanged, claim);
 
-        ObservedClaim[] steps = ObserveGrowth(claim);
+        BlockId tip = chain.FindLinkedTip(claim)!.Value;
+        ObservedClaim[] steps = ObserveGrowth(claim, tip);
         unchanged = unchanged with { Growth = steps };
         if (steps.Length < GrowthSteps) return unchanged with { Wait = FinalityWait.Growth };
+        if (!steps.All(s => _ancestry.Descends(tip, s.Claim))) return unchanged with { Wait = FinalityWait.Link };
         return Advance(unchanged, steps[0].Claim.Number < claim.Number ? steps[0].Claim : claim);
     }
 
@@ -57,13 +59,15 @@ internal sealed class FinalityRule(ForkChoiceContext context, SelectedChain chai
         if (context.NeedsProof && report.DeferredClaim is { } deferred) return deferred;
         if (report.Finalized is not { Id: var final }) return null;
         if (final == context.Chain.Genesis || final.Number < report.Safe?.Id.Number) return final;
+        if (!context.NeedsProof) return report.EarlierFinalized.Last;
 
         // With slow batches, L1 finalizes each one before the next is posted.
-        if (context.NeedsProof && (final == report.LastDerived || final == context.Finalized)) return final;
+        if (final == report.LastDerived || final == context.Finalized) return final;
 
         // Some mocks always report their finalized block as safe. So does a node after execution-layer sync, and two such nodes
-        // behind one URL look like one advance.
-        return context.NeedsProof ? report.EarlierFinalized.BeforeLast : report.EarlierFinalized.Last;
+        // behind one URL look like one advance. A block below our finalized head may be pruned, and could not be linked.
+        BlockId? earlier = report.EarlierFinalized.BeforeLast;
+        return earlier?.Number >= context.FinalizedHeight ? earlier : null;
     }
 
     /// <summary>Returns the lowest height that must be linked to the head for the sources' heads to count; or null.</summary>
@@ -121,17 +125,20 @@ internal sealed class FinalityRule(ForkChoiceContext context, SelectedChain chai
     }
 
     /// <summary>F2: adds a step if the chain has a block that was produced after the previous step.</summary>
-    private ObservedClaim[] ObserveGrowth(BlockId claim)
+    private ObservedClaim[] ObserveGrowth(BlockId claim, BlockId tip)
     {
         // A step in the future was taken before the clock was corrected.
-        BlockId tip = chain.FindLinkedTip(claim)!.Value;
         ObservedClaim[] steps =
         [
             .. context.Previous.Growth.Where(
-                s => s.Claim.Number > context.FinalizedHeight && s.SeenAt <= _now && _ancestry.Descends(tip, s.Claim)),
+                s => s.Claim.Number > context.FinalizedHeight && s.SeenAt <= _now && MayBeAncestor(s.Claim)),
         ];
         if (steps is [.., var last] && context.TimestampOf(tip) <= last.SeenAt) return steps;
         return [.. steps.TakeLast(GrowthSteps - 1), new ObservedClaim(claim, _now)];
+
+        // If blocks come only from L1, a batch can be claimed before it is backfilled. That gap must not restart the proof.
+        bool MayBeAncestor(BlockId earlier) =>
+            earlier.Number < claim.Number ? !_ancestry.Diverge(tip, earlier) : _ancestry.Descends(tip, earlier);
     }
 
     /// <summary>F4: finds the lowest safe block that a client rejects, unless the sequencer is signing on top of it.</summary>
@@ -219,9 +226,6 @@ internal sealed class FinalityRule(ForkChoiceContext context, SelectedChain chai
         return isNothingDerived ? FinalityWait.LaterBatch : FinalityWait.Majority;
     }
 }
-
-/// <summary>A claimed block, and the Unix time at which the claim was seen.</summary>
-public readonly record struct ObservedClaim(BlockId Claim, ulong SeenAt);
 
 /// <param name="Growth">The steps of F2 so far, oldest first.</param>
 /// <param name="DisagreedAt">When a source was last on another branch (F5), or null.</param>

@@ -7,13 +7,14 @@ namespace OpSync.Sync.Tests.Heads.Derivation;
 /// <summary>A seeded setup, a period of random faults, and the recovery.</summary>
 internal sealed class DerivationScenario
 {
-    private const int FaultSlots = 300;
+    /// <summary>Seeds take these in turn. Null stands for random timing.</summary>
+    private static readonly ChainProfile?[] Profiles = [null, .. ChainProfile.All];
 
     private readonly Random _random;
     private readonly DerivationWorld _world;
     private readonly Rollup _rollup;
 
-    private DerivationScenario(int seed)
+    private DerivationScenario(int seed, ChainProfile? profile)
     {
         _random = new Random(seed);
         int epoch = Pick(1, 4, 8, 16);
@@ -21,13 +22,14 @@ internal sealed class DerivationScenario
         RollupPlan plan = new(
             _random.Next(20, 120), epoch, Pick(2, 4, 4, 3 * epoch), interval, Pick(0, 0, 0, 20), Pick(0, 0, 0, 0, 60),
             HasSpans: Roll(0.75), HasInterop: interval <= 8 && Roll(0.4));
-        _world = new DerivationWorld(plan, _random);
+        _world = new DerivationWorld(profile is null ? plan : plan.With(profile), _random);
         _rollup = _world.Rollup;
         _rollup.OverlapChance = Pick(0, 0.1, 0.6);
         _world.Options = _world.Options with { Signer = Roll(0.5) ? default(Address) : null, Depth = Pick(0UL, 0UL, 100UL) };
         _world.Clients = [.. Enumerable.Range(0, Pick(0, 2, 3)).Select(_ => Roll(0.25))];
         _world.Sources.AddRange(Enumerable.Range(0, Pick(1, 1, 1, 2, 3)).Select(CreateSource));
         _world.Restart(Pick(0, 0, _random.Next(FaultSlots)));
+        if (profile is not null) _world.FinalizedL1Lag = Pick(0, 0, epoch, 50);
     }
 
     /// <summary>The faults by name. Each takes a node and a duration in slots.</summary>
@@ -56,14 +58,20 @@ internal sealed class DerivationScenario
             (_, slots) => Sign(new(BlockContent.ExecutingMessage) { HasInvalidMessage = true }, Math.Min(slots, 70))),
     ];
 
+    /// <summary>Long enough for three batches, and for the first ones to be finalized.</summary>
+    private int FaultSlots => Math.Max(300, (3 * _rollup.Plan.BatchInterval) + (2 * _rollup.Plan.ChallengeWindow));
+
     private int NextBatchSlot => ((_rollup.Slot / _rollup.Plan.BatchInterval) + 1) * _rollup.Plan.BatchInterval;
 
     /// <returns>The violated check, or null.</returns>
-    public static string? Run(int seed)
+    public static string? Run(int seed) => Run(seed, Profiles[seed % Profiles.Length]);
+
+    /// <inheritdoc cref="Run(int)"/>
+    public static string? Run(int seed, ChainProfile? profile)
     {
         try
         {
-            new DerivationScenario(seed).Run();
+            new DerivationScenario(seed, profile).Run();
             return null;
         }
         catch (SimulationException e)

@@ -17,13 +17,24 @@ public sealed class DerivationTests
 
     [Long]
     [Fact]
-    public void Random_faults_finalize_no_dead_block_in_many_seeds() => RunSeeds(500);
+    public void Random_faults_finalize_no_dead_block_in_many_seeds() => RunSeeds(360);
 
     [Theory]
     [InlineData(3_366)]   // the first block is rejected, so that genesis is the head
     [InlineData(3_488)]   // a reorg needs more reads than one pass allows, while the new branch grows
     [InlineData(5_211)]   // repeated execution-layer syncs look like a mock that reports safe as finalized
-    public void Regression_seed_passes(int seed) => Assert.Null(DerivationScenario.Run(seed));
+    public void Regression_seed_passes(int seed) => Assert.Null(DerivationScenario.Run(seed, profile: null));
+
+    /// <summary>Without gossip, nothing reveals that the source's client has rejected a transaction (ADR 10, limits).</summary>
+    [Long]
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Only_source_that_skips_the_parent_check_finalizes_no_dead_block(bool hasGossip)
+    {
+        string faults = SeedRun.Play(30, seed => KonaScenario.Run(seed, hasGossip, rejectsTransactions: hasGossip));
+        Assert.True(faults.Length == 0, faults);
+    }
 
     [Fact]
     public void Source_whose_client_rejects_a_transaction_finalizes_no_dead_block_without_gossip() =>

@@ -90,7 +90,7 @@ internal sealed class DerivationWorld
         while (_finalized.Number < repairedAt && Rollup.Slot < deadline) Step();
 
         // The new branch can be finalized before its backfill is complete.
-        while (Follower.Heads.ContiguousHead is null && Rollup.Slot < deadline) Step();
+        while (Find(Follower.Heads.ContiguousHead)?.Contains(_finalized) != true && Rollup.Slot < deadline) Step();
         Require(_finalized.Number >= repairedAt, "finality stalls");
         Require(Rollup.Reference.Finalized.Contains(_finalized), "dead block finalized");
         RollupBlock safe = Rollup.Reference.Safe.At(Rollup.Reference.Safe.Number - plan.BatchInterval - 8);

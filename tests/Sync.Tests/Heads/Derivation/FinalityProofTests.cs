@@ -226,6 +226,35 @@ public sealed class FinalityProofTests
     }
 
     [Fact]
+    public void Batch_that_is_claimed_before_it_is_backfilled_does_not_restart_the_proof()
+    {
+        Start(hasGossip: false);
+        for (int batch = 200; batch <= 400; batch += 100)
+        {
+            _lowestServed = (ulong)batch - 10;
+            Run(4, () => Live(batch, batch - 100) with { Unsafe = Block(batch) });
+            Run(20, () => Live(batch, batch) with { Unsafe = Block(batch) });
+            _lowestServed = 0;
+            Run(76, () => Live(batch, batch) with { Unsafe = Block(batch) });
+        }
+
+        Assert.Equal(200UL, Finality.Height);
+    }
+
+    [Fact]
+    public void Execution_client_with_slow_batches_waits_for_the_next_batch_after_several_batches()
+    {
+        Start(hasGossip: true);
+        foreach (int batch in (int[])[120, 140, 160])
+        {
+            Run(20, () => Live(batch, batch - 20) with { MayMixNodes = true });
+            Run(20, () => Live(batch, batch) with { MayMixNodes = true });
+        }
+
+        Assert.Equal((140UL, FinalityWait.LaterBatch), Finality);
+    }
+
+    [Fact]
     public void Block_that_execution_layer_sync_marked_as_finalized_is_not_kept_as_an_early_claim()
     {
         Start(hasGossip: true);

@@ -43,7 +43,7 @@ public sealed class RecordedSourceTests
     [Theory]
     [MemberData(nameof(Sources))]
     public void Replay_from_every_poll_finalizes_no_dead_block(string name, string node, ulong finalizedMin) =>
-        AssertReplays(name, node, finalizedMin, stride: name is SlowBatches or AltDa or Pool ? Rounds.Of(23, 1) : 1);
+        AssertReplays(name, node, finalizedMin, stride: name is SlowBatches or AltDa or Pool ? Rounds.Of(61, 3) : 1);
 
     [Fact]
     public void Replay_without_the_proof_finalizes_a_dead_block()

@@ -66,6 +66,9 @@ internal sealed class BatchedChainSimulation
         _endAt = _repairAt + plan.BatchBlocks + 150;
     }
 
+    /// <summary>The coincidences that have occurred so far.</summary>
+    public HashSet<BatchedChainEvent> Events { get; } = [];
+
     /// <summary>Extends each deadline by the round trips of a backfill. Zero unless the peers are slow.</summary>
     private int NetworkBlocks => 6 * (_plan.PeerLatency + _plan.PeerLag);
 
@@ -110,6 +113,7 @@ internal sealed class BatchedChainSimulation
             bool isLost = _now % 2 == 1 && _random.Next(100) == 0;
             if (isLost) _lostAt = _now;
             if (HasNoInput) _inputLostAt = _now;
+            RecordChainEvents(replaced);
             for (int n = _now - Math.Min(replaced, GossipBlocks); HasGossip && !isLost && n <= _now; n++) Gossip(n);
 
             // Right after a reorg the peers are slow, so that the next one interrupts the backfill.
@@ -130,6 +134,10 @@ internal sealed class BatchedChainSimulation
     }
 
     private int LastReorgAt => _reorgs is [.., var last] ? last.At : 0;
+
+    private IEnumerable<Gap> Backfills => _follower.Reconciler.Record.Backfills.Values;
+
+    private bool IsBackfillingReorg => IsWithin(ReorgBlocks, LastReorgAt) && Backfills.Any();
 
     private bool IsWithin(int blocks, int since) => _now < since + blocks;
 
@@ -220,6 +228,57 @@ internal sealed class BatchedChainSimulation
         ulong? trustedBefore = isMismatch ? _chain.TimestampOf((ulong)_faultAt) : null;
         heads = heads with { IsSupernode = _plan.IsSupernode, TrustedBefore = trustedBefore };
         _follower.Reconciler.Sources.OnResponse($"{source}", heads, Clock);
+        if (source == 0) RecordSourceEvents(heads, isSecondNode, isFaulty);
+    }
+
+    /// <param name="replaced">The number of blocks that a reorg has just replaced.</param>
+    private void RecordChainEvents(int replaced)
+    {
+        ChainHeads heads = _follower.Heads;
+        bool isSecondReorg = replaced > 0 && _now == _nextReorg.At;
+        Record(BatchedChainEvent.SecondReorgDuringBackfill, isSecondReorg && IsBackfillingReorg);
+        Record(BatchedChainEvent.SecondReorgWhileAncestryIsUnknown,
+            isSecondReorg && Backfills.Any(static g => g.IsClaim || g.Purpose == GapPurpose.Branch));
+        Record(BatchedChainEvent.ReorgWithSlowPeers, replaced > 0 && _plan.PeerLatency > 0);
+        Record(BatchedChainEvent.BatchDuringReorgBackfill, IsBackfillingReorg && SafeAt(_now) > SafeAt(_now - 1));
+        Record(BatchedChainEvent.L1ReorgDeeperThanGossip, HasGossip && _now == _l1Reorg.At && replaced > GossipBlocks);
+
+        bool isAfterL1Reorg = IsWithin(SettleBlocks, _l1Reorg.At);
+        Record(BatchedChainEvent.L1ReorgBeforeOnlySourceChangesChain,
+            isAfterL1Reorg && _now == _faultAt && _plan.Fault == SourceFault.WrongChain && HasNoHealthyNode);
+        Record(BatchedChainEvent.GossipLostAfterL1Reorg, isAfterL1Reorg && HasGossip && _now == _lostAt);
+
+        bool isRestart = _now == _startedAt && _now > StartBlock;
+        Record(BatchedChainEvent.RestartDuringGossipGap,
+            isRestart && HasGossip && _lostAt > 0 && !_follower.Rows.Has(_canonical[_lostAt].Id.Hash));
+        Record(BatchedChainEvent.RestartRightAfterBatch, isRestart && SafeAt(_now - 1) > SafeAt(_now - 4));
+
+        if (_now != _repairAt || _dead.Count == 0) return;
+        Record(BatchedChainEvent.RepairWithLaggingPeers, _plan.PeerLag > 0 && heads.Unsafe is { } head && IsDead(head.Id));
+        Record(BatchedChainEvent.RepairOfBranchThatWasNeverStored, !_dead.Exists(b => _follower.Rows.Has(b.Id.Hash)));
+    }
+
+    private void RecordSourceEvents(SourceHeads heads, bool isSecondNode, bool isFaulty)
+    {
+        BlockId safe = heads.Safe!.Value.Id;
+        if (!_plan.IsLoadBalanced) return;
+
+        bool isForeign = isFaulty && _plan.Fault == SourceFault.WrongChain;
+        Record(BatchedChainEvent.ForeignNodeResponds, isForeign);
+        Record(BatchedChainEvent.ForeignNodeRespondsDuringReorgBackfill, isForeign && IsBackfillingReorg);
+        Record(BatchedChainEvent.LateNodeReportsReorgedBlock, isSecondNode && !IsCanonical(heads.Tip!.Value));
+        if (!IsDead(safe)) return;
+
+        bool isFirstPoll = IsWithin(2, _startedAt);
+        Record(BatchedChainEvent.DeadNodeOvertakesSafeHead, safe.Number > _follower.Heads.Safe?.Id.Number);
+        Record(BatchedChainEvent.DeadNodeRespondsFirstAfterRestart, isFirstPoll);
+        Record(BatchedChainEvent.DeadNodeRespondsFirstDuringReorg, isFirstPoll && IsWithin(ReorgBlocks, LastReorgAt));
+        Record(BatchedChainEvent.DeadNodeIsStuckWithSlowPeers, _dead.Count == 1 && _plan.PeerLatency > 0);
+    }
+
+    private void Record(BatchedChainEvent coincidence, bool hasOccurred)
+    {
+        if (hasOccurred) Events.Add(coincidence);
     }
 
     private int SafeAt(int block) => Math.Max(1, (block - 6) / _plan.BatchBlocks * _plan.BatchBlocks);
@@ -276,7 +335,7 @@ internal sealed class BatchedChainSimulation
             _trace.Add($"{_now} contiguous {Name(heads.ContiguousHead)}, head {Name(heads.Unsafe?.Id)}, "
                 + $"safe {Name(heads.Safe?.Id)}, {heads.ForkChoice?.FinalityWait}, "
                 + $"rejected {string.Join(' ', heads.Rejected.Select(r => Name(r)))}, backfills "
-                + string.Join(' ', _follower.Reconciler.Record.Backfills.Values.Select(g => $"{g.Range.First}..{Name(g.Top)}")));
+                + string.Join(' ', Backfills.Select(g => $"{g.Range.First}..{Name(g.Top)}")));
         }
 
         Require(heads.Finalized is not { } final || IsCanonical(final.Id), "dead block finalized");

@@ -25,29 +25,35 @@ public sealed class BatchedChainTests
         ["one of two sources is a batch behind"] =
             new(1, SourceFault.BatchBehind, GossipPath.Peers, Sources: 2),
         ["reorgs without a source"] = new(1, SourceFault.None, GossipPath.Peers, Sources: 0, Depth: 200, HasReorgs: true),
-        ["second reorg during the backfill of the first"] = BatchedChainPlan.FromSeed(62),
-        ["L1 reorg that is deeper than gossip"] = BatchedChainPlan.FromSeed(98),
-        ["reorg that a late node behind a load balancer has not seen"] = BatchedChainPlan.FromSeed(186),
-        ["dead node behind a load balancer overtakes the safe head"] = BatchedChainPlan.FromSeed(279),
-        ["dead node behind a load balancer responds first after a restart"] = BatchedChainPlan.FromSeed(1_123),
-        ["the same during an unsafe reorg"] = BatchedChainPlan.FromSeed(888_094_855) with { IsSupernode = true },
-        ["node of another chain behind a load balancer"] = BatchedChainPlan.FromSeed(335),
-        ["the same during the backfill of a reorg"] = BatchedChainPlan.FromSeed(30_081),
-        ["second reorg while the ancestry of the first is being fetched"] = BatchedChainPlan.FromSeed(12_747),
-        ["batch arrives during the backfill of a reorg"] = BatchedChainPlan.FromSeed(13_111),
-        ["repaired source reports a safe head below its dead one"] = BatchedChainPlan.FromSeed(15_770),
-        ["L1 reorg right before the only source changes its chain"] = BatchedChainPlan.FromSeed(16_169),
         ["peers are 6 s behind the source"] = new(1, SourceFault.None, GossipPath.None, PeerLag: 3),
-        ["reorgs while peers need 6 s to respond"] = BatchedChainPlan.FromSeed(192) with { PeerLatency = 3 },
-        ["recovery from a dead branch with lagging peers"] = BatchedChainPlan.FromSeed(179) with { PeerLag = 3 },
-        ["lost gossip after an L1 reorg, with lagging peers"] = BatchedChainPlan.WithSlowNetwork(89),
-        ["restart while gossip has a gap"] = BatchedChainPlan.WithSlowNetwork(214),
-        ["crash right after a batch"] = BatchedChainPlan.FromSeed(504),
-        ["stuck node behind a load balancer, with slow peers"] =
-            BatchedChainPlan.FromSeed(110) with { IsSupernode = false, PeerLatency = 3 },
-        ["upgraded node whose dead branch was never stored"] = BatchedChainPlan.FromSeed(3123),
         ["first start"] = new(1, SourceFault.None, GossipPath.Peers, BatchBlocks: 900),
     };
+
+    /// <summary>A plan that causes each event. If a change to the simulation loses the event, find another seed.</summary>
+    private static readonly Dictionary<BatchedChainEvent, BatchedChainPlan> Coincidences = new()
+    {
+        [BatchedChainEvent.SecondReorgDuringBackfill] = BatchedChainPlan.FromSeed(62),
+        [BatchedChainEvent.L1ReorgDeeperThanGossip] = BatchedChainPlan.FromSeed(98),
+        [BatchedChainEvent.LateNodeReportsReorgedBlock] = BatchedChainPlan.FromSeed(186),
+        [BatchedChainEvent.DeadNodeOvertakesSafeHead] = BatchedChainPlan.FromSeed(279),
+        [BatchedChainEvent.DeadNodeRespondsFirstAfterRestart] = BatchedChainPlan.FromSeed(1_123),
+        [BatchedChainEvent.DeadNodeRespondsFirstDuringReorg] = BatchedChainPlan.FromSeed(888_094_855) with { IsSupernode = true },
+        [BatchedChainEvent.ForeignNodeResponds] = BatchedChainPlan.FromSeed(335),
+        [BatchedChainEvent.ForeignNodeRespondsDuringReorgBackfill] = BatchedChainPlan.FromSeed(30_081),
+        [BatchedChainEvent.SecondReorgWhileAncestryIsUnknown] = BatchedChainPlan.FromSeed(15_770),
+        [BatchedChainEvent.BatchDuringReorgBackfill] = BatchedChainPlan.FromSeed(13_111),
+        [BatchedChainEvent.L1ReorgBeforeOnlySourceChangesChain] = BatchedChainPlan.FromSeed(16_169),
+        [BatchedChainEvent.ReorgWithSlowPeers] = BatchedChainPlan.FromSeed(192) with { PeerLatency = 3 },
+        [BatchedChainEvent.RepairWithLaggingPeers] = BatchedChainPlan.FromSeed(179) with { PeerLag = 3 },
+        [BatchedChainEvent.GossipLostAfterL1Reorg] = BatchedChainPlan.WithSlowNetwork(51),
+        [BatchedChainEvent.RestartDuringGossipGap] = BatchedChainPlan.WithSlowNetwork(214),
+        [BatchedChainEvent.RestartRightAfterBatch] = BatchedChainPlan.FromSeed(504),
+        [BatchedChainEvent.DeadNodeIsStuckWithSlowPeers] =
+            BatchedChainPlan.FromSeed(110) with { IsSupernode = false, PeerLatency = 3 },
+        [BatchedChainEvent.RepairOfBranchThatWasNeverStored] = BatchedChainPlan.FromSeed(3123),
+    };
+
+    public static TheoryData<BatchedChainEvent> Events => [.. Enum.GetValues<BatchedChainEvent>()];
 
     public static TheoryData<string> Names => [.. Cases.Keys];
 
@@ -64,6 +70,17 @@ public sealed class BatchedChainTests
     public void Heads_stay_canonical_and_recover_in_each_listed_trusted_source_fault_scenario(string name)
     {
         string faults = new BatchedChainSimulation(Cases[name]).Run();
+        Assert.True(faults.Length == 0, faults);
+    }
+
+    [Long]
+    [Theory]
+    [MemberData(nameof(Events))]
+    public void Heads_stay_canonical_and_recover_after_each_rare_coincidence(BatchedChainEvent coincidence)
+    {
+        BatchedChainSimulation simulation = new(Coincidences[coincidence]);
+        string faults = simulation.Run();
+        Assert.Contains(coincidence, simulation.Events);
         Assert.True(faults.Length == 0, faults);
     }
 
