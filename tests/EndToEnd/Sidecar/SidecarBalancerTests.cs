@@ -10,6 +10,7 @@ namespace OpSync.EndToEnd.Sidecar;
 public sealed class SidecarBalancerTests(ITestOutputHelper output) : IDisposable
 {
     private const int MaxLag = 5;
+    private const string Diagnostics = "  http-response set-header Node %s\n  http-response set-header Up %[nbsrv(fleet)]";
 
     /// <summary>Head age at which the sidecars and HAProxy would have removed a stalled replica.</summary>
     private static readonly TimeSpan Outdated = TimeSpan.FromSeconds(MaxLag + 5);
@@ -18,6 +19,7 @@ public sealed class SidecarBalancerTests(ITestOutputHelper output) : IDisposable
     private readonly HttpClient _users = new() { BaseAddress = new Uri($"http://127.0.0.1:{FreePort.Find()}") };
     private readonly string _gateway = $"127.0.0.1:{FreePort.Find()}";
     private SidecarReplica[] _replicas = [];
+    private string _serversUp = "";
 
     public void Dispose()
     {
@@ -44,10 +46,10 @@ public sealed class SidecarBalancerTests(ITestOutputHelper output) : IDisposable
         try
         {
             await TestTime.UntilAsync(IsProxyUpAsync, static isUp => isUp);
+            await SendUntilAsync(() => _replicas.All(r => r.Engine.Head + 1 >= chain.Head));
             await UntilServedByAsync("node-1 node-2 node-3");
 
             a.Rpc.IsUp = false;
-            await TestTime.UntilAsync(() => a.PassesAsync("/readyz"), static passes => !passes);
             await UntilServedByAsync("node-2 node-3");
             a.Rpc.IsUp = true;
             await UntilServedByAsync("node-1 node-2 node-3");
@@ -125,7 +127,7 @@ public sealed class SidecarBalancerTests(ITestOutputHelper output) : IDisposable
     {
         string page = await File.ReadAllTextAsync(RepositoryRoot.Combine("docs", "load-balancing.md"));
         string config = page.Split("```haproxy\n")[1].Split("```")[0].Replace(
-            "bind :8080", $"bind {_users.BaseAddress!.Authority}\n  http-response set-header Node %s", StringComparison.Ordinal);
+            "bind :8080", $"bind {_users.BaseAddress!.Authority}\n{Diagnostics}", StringComparison.Ordinal);
         foreach ((int i, SidecarReplica replica) in _replicas.Index())
         {
             string server = $"{replica.Rpc.Url.Authority} port {new Uri(replica.Sidecar.Address).Port}";
@@ -150,8 +152,10 @@ public sealed class SidecarBalancerTests(ITestOutputHelper output) : IDisposable
         }
     }
 
-    private async Task UntilServedByAsync(string nodes) =>
-        await TestTime.UntilAsync(SendAsync, actual => actual == nodes, actual => $"Served by {actual}, expected {nodes}.");
+    /// <summary>Also requires that HAProxy has removed the other nodes, because its retries hide a closed port.</summary>
+    private async Task UntilServedByAsync(string nodes) => await TestTime.UntilAsync(
+        SendAsync, actual => actual == nodes && _serversUp == $"{nodes.Split(' ').Length}",
+        actual => $"Served by {actual} with {_serversUp} servers up, expected {nodes}.");
 
     private async Task SendUntilAsync(Func<bool> isDone, string? excluded = null) => await TestTime.UntilAsync(SendAsync, nodes =>
     {
@@ -168,6 +172,7 @@ public sealed class SidecarBalancerTests(ITestOutputHelper output) : IDisposable
             using StringContent call = new("""{"jsonrpc":"2.0","id":1,"method":"eth_blockNumber","params":[]}""");
             using HttpResponseMessage response = await _users.PostAsync("/", call);
             nodes.UnionWith(response.EnsureSuccessStatusCode().Headers.GetValues("Node"));
+            _serversUp = response.Headers.GetValues("Up").Single();
             Assert.True(await replica.PassesAsync("/livez"));
         }
 
