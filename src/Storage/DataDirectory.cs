@@ -1,4 +1,5 @@
 using OpSync.Codec.Primitives;
+using OpSync.Storage.Payloads;
 using OpSync.Storage.Schema;
 using OpSync.Storage.Sqlite;
 using SQLitePCL;
@@ -128,16 +129,16 @@ public sealed class DataDirectory : IAsyncDisposable
                 }
                 ChainIdentity bound = InspectAll();
                 held.WriteHolder(path);
-                if (areReceiptsDamaged) File.Move(receipts, receipts + DamagedSuffix, overwrite: true);
+                List<string> notices = [];
+                if (areReceiptsDamaged) notices.Add(RenameDamagedReceipts(receipts));
+                if (RenameOrphanedPayloads(path) is { } renamed) notices.Add(renamed);
                 if (!File.Exists(blocks)) BlockSchema.Definition.Create(blocks, bound);
                 if (!File.Exists(state)) StateSchema.Definition.Create(state, bound);
                 connection = new StateConnection(state, options);
                 SqliteBlockStore blockStore = SqliteBlockStore.Open(blocks, bound, readOnly: false, options);
                 return new DataDirectory(path, options, blockStore, new SqliteStateStore(connection, options), held)
                 {
-                    Notice = areReceiptsDamaged
-                        ? $"The receipts in {receipts} were damaged, and will be fetched again. The file was renamed to "
-                            + $"{receipts}{DamagedSuffix}: check the disk, then delete it." : null,
+                    Notice = notices.Count == 0 ? null : string.Join(' ', notices),
                 };
             }
             catch
@@ -254,6 +255,28 @@ public sealed class DataDirectory : IAsyncDisposable
         {
             return false;
         }
+    }
+
+    /// <returns>A notice for the operator.</returns>
+    private static string RenameDamagedReceipts(string file)
+    {
+        File.Move(file, file + DamagedSuffix, overwrite: true);
+        return $"The receipts in {file} were damaged, and will be fetched again. The file was renamed to "
+            + $"{file}{DamagedSuffix}: check the disk, then delete it.";
+    }
+
+    /// <summary>Retains payload files whose index is missing. A new index cannot read them, and would overwrite them.</summary>
+    /// <returns>A notice for the operator, or null if there are no such files.</returns>
+    private static string? RenameOrphanedPayloads(string path)
+    {
+        using PayloadFiles payloads = new(System.IO.Path.Combine(path, PayloadFiles.DirectoryName));
+        if (HasBlocks(path) || payloads.List() is []) return null;
+        string target = Enumerable.Range(1, int.MaxValue).Select(n => $"{payloads.Directory}.orphaned-{n}")
+            .First(static p => !System.IO.Path.Exists(p));
+        Directory.Move(payloads.Directory, target);
+        DirectorySync.Flush(path);
+        return $"{BlocksFile} was missing in {path}, so the store starts empty. Its payload files were moved to {target}: "
+            + $"delete that directory, unless you can restore it together with its {BlocksFile}.";
     }
 
     private static DataDirectoryException NotFound(string path) => new(

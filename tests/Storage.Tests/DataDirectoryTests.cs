@@ -84,6 +84,20 @@ public sealed class DataDirectoryTests : IDisposable
     }
 
     [Fact]
+    public async Task Payload_files_are_retained_if_blocks_db_is_missing()
+    {
+        await MakeAsync();
+        byte[] stored = await File.ReadAllBytesAsync(_temp["payloads/000001.blocks"], Token);
+        File.Delete(_temp["blocks.db"]);
+        Directory.CreateDirectory(_temp["payloads.orphaned-1"]);
+
+        await using DataDirectory opened = DataDirectory.OpenWriter(_temp.Path, TestChain.Identity);
+
+        Assert.Equal(stored, await File.ReadAllBytesAsync(_temp["payloads.orphaned-2/000001.blocks"], Token));
+        Assert.Contains("payloads.orphaned-2", opened.Notice, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Corrupt_trie_file_fails_the_writer_with_the_file_name_and_blocks_stay_readable()
     {
         await MakeAsync();
