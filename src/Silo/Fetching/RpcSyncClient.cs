@@ -353,13 +353,19 @@ internal sealed class RpcSyncClient(
     /// </summary>
     /// <param name="calls">Serialized calls, with IDs starting at 0.</param>
     /// <returns>The responses and the number of calls sent.</returns>
+    public Task<(RpcBlocks Answers, int Count)> SendSomeAsync(
+        IReadOnlyList<string> calls, IReadBudget budget, CancellationToken cancellationToken) =>
+        SendSomeAsync(calls, WaitMax, budget, cancellationToken);
+
+    /// <summary>Sends as many of the calls as fit in one batch, with a custom maximum wait for the token bucket.</summary>
     public async Task<(RpcBlocks Answers, int Count)> SendSomeAsync(
-        IReadOnlyList<string> calls, IReadBudget budget, CancellationToken cancellationToken)
+        IReadOnlyList<string> calls, TimeSpan waitMax, IReadBudget budget, CancellationToken cancellationToken)
     {
         while (true)
         {
             int count = Math.Min(calls.Count, BatchMax);
-            RpcBlocks responses = await SendAsync([.. calls.Take(count)], budget, cancellationToken).ConfigureAwait(false);
+            string body = ToBody([.. calls.Take(count)]);
+            RpcBlocks responses = await SendAsync(body, count, waitMax, budget, cancellationToken).ConfigureAwait(false);
             if (responses.Problem is null || BatchMax >= count) return (responses, count);
             responses.Dispose();
         }
@@ -367,13 +373,17 @@ internal sealed class RpcSyncClient(
 
     /// <summary>Sends serialized calls, with IDs starting at 0.</summary>
     public Task<RpcBlocks> SendAsync(IReadOnlyList<string> calls, IReadBudget budget, CancellationToken cancellationToken) =>
-        SendAsync(calls.Count == 1 ? calls[0] : $"[{string.Join(',', calls)}]", calls.Count, budget, cancellationToken);
+        SendAsync(ToBody(calls), calls.Count, budget, cancellationToken);
 
-    private async Task<RpcBlocks> SendAsync(string body, int count, IReadBudget budget, CancellationToken cancellationToken)
+    private Task<RpcBlocks> SendAsync(string body, int count, IReadBudget budget, CancellationToken cancellationToken) =>
+        SendAsync(body, count, WaitMax, budget, cancellationToken);
+
+    private async Task<RpcBlocks> SendAsync(
+        string body, int count, TimeSpan waitMax, IReadBudget budget, CancellationToken cancellationToken)
     {
         bool isGranted;
         TimeSpan wait;
-        lock (_rate) isGranted = _rate.TryReserve(count, WaitMax, Now, out wait);
+        lock (_rate) isGranted = _rate.TryReserve(count, waitMax, Now, out wait);
         if (!isGranted)
         {
             return new RpcBlocks(
@@ -409,6 +419,8 @@ internal sealed class RpcSyncClient(
 
     /// <summary>Serializes a call.</summary>
     public static string Call(int id, string method, string parameters) => JsonRpcClient.Write(method, $"[{parameters}]", id);
+
+    private static string ToBody(IReadOnlyList<string> calls) => calls.Count == 1 ? calls[0] : $"[{string.Join(',', calls)}]";
 
     private void UpdateRate(RpcBlocks blocks, int count, TimeSpan sentAt)
     {

@@ -202,6 +202,18 @@ public sealed class RpcSyncClientTests : IReadBudget, IDisposable
     }
 
     [Fact]
+    public async Task Raw_transaction_is_fetched_after_its_block_has_exhausted_the_rate_limit()
+    {
+        CustomDepositBlock block = new("ethValue");
+        await using RpcEndpoint endpoint = block.Serve("debug_getRawBlock");
+        RpcSyncClient client = Ask(endpoint, rate: 1);
+
+        PeerResponse response = await client.QueryAsync(new GetAncestorsRequest(block.Id.Hash, null, 1), this, Token);
+
+        Assert.Equal(FetchOutcome.Good, response.Outcome);
+    }
+
+    [Fact]
     public async Task Unknown_deposit_field_without_raw_transactions_is_named()
     {
         CustomDepositBlock block = new("ethValue");
@@ -227,10 +239,10 @@ public sealed class RpcSyncClientTests : IReadBudget, IDisposable
         Assert.Equal(expected, client.BatchMax);
     }
 
-    private RpcSyncClient Ask(RpcEndpoint endpoint, JsonRpcClient? rpc = null) =>
+    private RpcSyncClient Ask(RpcEndpoint endpoint, JsonRpcClient? rpc = null, double? rate = null) =>
         new(
             rpc ?? _rpc, new BlockEndpoint(endpoint.Url, PeerPreference.Usual, []), new ReloadableOptions<ChainSpec>(Chain),
-            new RpcEndpointLimits(), TimeProvider.System);
+            new RpcEndpointLimits { Rate = rate }, TimeProvider.System);
 
     private static ChainSpec ReadChain()
     {
