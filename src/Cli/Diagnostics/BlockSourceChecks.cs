@@ -55,7 +55,7 @@ internal sealed class BlockSourceChecks(
     }
 
     /// <summary>
-    /// Returns a warning if a trusted source has only batched blocks, and no independent data source has a newer one. The blocks
+    /// Returns a result if a trusted source has only batched blocks, and no independent data source has a newer one. The blocks
     /// that OpSync misses during a restart are not batched yet.
     /// </summary>
     private async Task<CheckResult?> CheckUnbatchedBlockAsync(BlockSource[] sources)
@@ -67,12 +67,16 @@ internal sealed class BlockSourceChecks(
         // Another batch may have arrived since the source was probed.
         ulong recent = chain.Spec.ExpectedNumberAt((ulong)(time.GetUtcNow() - HeadTolerance).ToUnixTimeSeconds()) ?? 0;
         ulong number = Math.Max(batched.Value + 1, recent);
-        Attempt[] attempts = await Task.WhenAll(sources.Where(static s => !s.IsDriven).Select(s => s.TryAsync(number)));
-        if (attempts.Any(static a => a.Failure is null)) return null;
+        Attempt[] attempts = await Task.WhenAll(sources.Select(s => s.TryAsync(number)));
+        if (attempts.Any(static a => a is { Failure: null, Source.IsDriven: false })) return null;
+
+        // A client with its own op-node continues while OpSync is down, and then serves the missed blocks.
+        bool mayHaveOpNode = _clients.Any(static c => c.Setup is { IsSoleDriver: false, HasSupernode: false });
+        bool mayRecover = mayHaveOpNode && attempts.Any(static a => a.Failure is null);
         return new CheckResult(
-            About, Severity.Warning,
-            "No data source served a block that is not batched yet. If OpSync misses one, for example during a restart, the "
-                + $"nodes that it drives stall until the next batch.{Describe(attempts)}",
+            About, mayRecover ? Severity.Notice : Severity.Warning,
+            "No data source outside the fleet served a block that is not batched yet. If OpSync misses one while it drives every "
+                + $"client, for example during a restart, they stall until the next batch.{Describe(attempts)}",
             "Add an RPC provider, or another execution client that follows the tip without OpSync, to chains[].endpoints.");
     }
 

@@ -42,6 +42,19 @@ public sealed class TopologyCheckTests : IDisposable
         Assert.Equal("ok", LevelOf(after, "backfill"));
     }
 
+    [Fact]
+    public async Task Supernode_pool_without_a_provider_passes_if_a_replica_has_its_own_op_node()
+    {
+        await using LiveChain chain = await LiveChain.StartAsync(_temp.Path, past: 100);
+        await using RpcEndpoint pool = StartPool(chain);
+
+        await InitAsync(pool.Url, chain.Client.Url);
+        Assert.Equal("notice", LevelOf(await DoctorAsync(), "backfill"));
+
+        Edit(static json => json["nodes"]![0]!["driver"] = "opsync");
+        Assert.Equal("warning", LevelOf(await DoctorAsync(), "backfill"));
+    }
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
