@@ -1,4 +1,5 @@
 using System.Globalization;
+using OpSync.Bench.Simulation;
 using OpSync.GrainSimulationKit;
 using OpSync.SimulationKit.Following;
 using OpSync.SimulationKit.Nodes;
@@ -28,9 +29,16 @@ switch (args)
     case ["figures"]:
         foreach (Figure figure in Figures.All()) Console.WriteLine(figure);
         return 0;
+    case ["network", _]:
+        NetworkBenchmark.PrintStarts(int.Parse(args[1]));
+        return 0;
+    case ["network-growth", _, _, ..]:
+        NetworkBenchmark.PrintGrowth(int.Parse(args[1]), int.Parse(args[2]), isBaseline: args is [.., "baseline"]);
+        return 0;
     default:
         Console.Error.WriteLine(
             "usage: seeds COUNT [FIRST] | one SEED | trace SEED EVENTS | times COUNT | figures"
+                + " | network SEEDS | network-growth SEEDS HOURS [baseline]"
                 + " | followers COUNT [FIRST] | follower SEED EVENTS | clients COUNT [FIRST] | turns COUNT [FIRST]");
         return 2;
 }

@@ -45,7 +45,7 @@ internal sealed class GossipProbe(ChainSpec chain, Address signer, TimeProvider 
         }
         catch (TimeoutException)
         {
-            string cause = gossip.GetDeliveryAges(_topics.Keys).Count > 0
+            string cause = gossip.GetSubscribers(_topics.Keys).Count > 0
                 ? "The peers subscribe to the chain's block topic, but sent nothing."
                 : "No connected peer subscribes to the chain's block topic.";
             return (false, $"No valid block arrived by gossip within {(int)timeout.TotalSeconds} s. {Rejection ?? cause}");

@@ -37,6 +37,7 @@ internal sealed class DiscoveryCore : IDisposable
     private TimeSpan _lookupAt;
     private TimeSpan _lookupInterval;
     private TimeSpan _checkAt;
+    private bool _needsPeers;
 
     /// <param name="key">The node key. The caller retains ownership.</param>
     public DiscoveryCore(NodeKey key, LocalRecord local, DiscoveryOptions options, RandomNumberGenerator random)
@@ -59,9 +60,10 @@ internal sealed class DiscoveryCore : IDisposable
     /// <summary>The records of the nodes in the routing table that have responded.</summary>
     public IEnumerable<NodeRecord> TableRecords => _table.Verified.Select(static n => n.Record);
 
-    /// <summary>Resets the interval between lookups to its minimum. Call this repeatedly while peers are needed.</summary>
-    public void ResetLookupBackoff(TimeSpan now)
+    /// <summary>Makes the next lookup start soon and sample widely. Call this repeatedly while peers are needed.</summary>
+    public void AccelerateSearch(TimeSpan now)
     {
+        _needsPeers = true;
         _lookupInterval = _options.SearchPauseMin;
         if (_lookupAt > now + _lookupInterval) _lookupAt = now + _lookupInterval;
     }
@@ -225,7 +227,8 @@ internal sealed class DiscoveryCore : IDisposable
 
             // A bootnode whose record has no address is not in the table, but can still return nodes.
             IEnumerable<NodeContact> start = _table.Closest(target, Lookup.Width).Select(static n => n.Contact);
-            _lookup = new Lookup(target, start.Concat(_bootstrap.Live));
+            _lookup = new Lookup(target, start.Concat(_bootstrap.Live)) { IsSampling = _needsPeers };
+            _needsPeers = false;
         }
 
         while (_lookup.TakeNext(_sessions.Calls.CanRequest) is { } node)

@@ -123,8 +123,8 @@ public sealed class DiscoveryService : IAsyncDisposable
     /// <exception cref="InvalidOperationException">The record would be too large; it is left unchanged.</exception>
     public void ChangeRecord(Action<NodeRecordBuilder> change) => Step((core, _) => core.Local.Change(change));
 
-    /// <inheritdoc cref="DiscoveryCore.ResetLookupBackoff"/>
-    public void ResetLookupBackoff() => Step(static (core, now) => core.ResetLookupBackoff(now));
+    /// <inheritdoc cref="DiscoveryCore.AccelerateSearch"/>
+    public void AccelerateSearch() => Step(static (core, now) => core.AccelerateSearch(now));
 
     /// <summary>Returns the records of the nodes in the routing table that have responded.</summary>
     public NodeRecord[] GetTable()

@@ -37,13 +37,14 @@ internal sealed class Libp2pPoolTransport(ulong chainId, Swarm swarm, Gossipsub?
     /// <remarks>Omits the other silos of the cluster, which only relay what their own peers send.</remarks>
     public IReadOnlyDictionary<string, PeerActivity> GetConnected()
     {
-        Dictionary<PeerId, TimeSpan?> subscribers = gossip?.GetDeliveryAges(_topics) ?? [];
+        Dictionary<PeerId, SubscriberStatus> subscribers = gossip?.GetSubscribers(_topics) ?? [];
         Dictionary<string, PeerActivity> connected = [];
         foreach (PeerId peer in swarm.Connections.Select(static c => c.Peer))
         {
             if (silos.Contains(new PeerKey(peer.ToString()))) continue;
-            bool isSubscriber = subscribers.TryGetValue(peer, out TimeSpan? sinceDelivery);
-            connected[peer.ToString()] = new PeerActivity(isSubscriber || links.Serves(peer, chainId), sinceDelivery);
+            connected[peer.ToString()] = subscribers.TryGetValue(peer, out SubscriberStatus status)
+                ? new PeerActivity(OffersBlocks: true, status.SinceDelivery, status.IsInMesh)
+                : new PeerActivity(OffersBlocks: links.Serves(peer, chainId));
         }
 
         return connected;

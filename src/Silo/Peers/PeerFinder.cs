@@ -129,7 +129,7 @@ internal sealed class PeerFinder(
     {
         foreach ((DiscoveryNetwork network, DiscoveryService service) in _discoveries)
         {
-            if (!network.IsOfBase && _pools.Exists(static p => p.IsShortOfPeers)) service.ResetLookupBackoff();
+            if (!network.IsOfBase && _pools.Exists(static p => p.IsShortOfPeers)) service.AccelerateSearch();
             while (service.Found.TryRead(out NodeRecord? record))
             {
                 if (Match(record) is { } match) match.Pool.Offer(match.Peer);

@@ -7,7 +7,8 @@ public sealed record PeerCandidate(string Id, string Address);
 /// <summary>The contribution of a connected peer to one chain.</summary>
 /// <param name="OffersBlocks">True if it subscribes to the chain's gossip or serves its old blocks.</param>
 /// <param name="SinceDelivery">Time since it last gossiped a valid block; null if it never did.</param>
-public readonly record struct PeerActivity(bool OffersBlocks, TimeSpan? SinceDelivery = null);
+/// <param name="IsInMesh">Whether it is in the gossip mesh; null if it does not subscribe.</param>
+public readonly record struct PeerActivity(bool OffersBlocks, TimeSpan? SinceDelivery = null, bool? IsInMesh = null);
 
 /// <summary>An action that <see cref="PeerSelector"/> requests.</summary>
 public enum PeerSelection
@@ -43,6 +44,9 @@ public sealed class PeerSelector
 
     /// <summary>Half of a gossip mesh. The other half may send nothing, because IDONTWANT suppresses duplicates.</summary>
     private const int DeliveringMin = 4;
+
+    /// <summary>The size below which gossipsub tries to extend a mesh.</summary>
+    private const int MeshMin = 6;
 
     /// <summary>A full peer completes the handshake, and closes the connection within this time.</summary>
     private static readonly TimeSpan TrialMin = TimeSpan.FromSeconds(2);
@@ -99,8 +103,10 @@ public sealed class PeerSelector
             else if (Review(member, activity, now) is { } action) commands.Add((action, member.Peer));
         }
 
-        IsShortOfPeers = expectsGossip && connected.Values.Count(static p => p.SinceDelivery < IdleAfter) < DeliveringMin;
-        if (IsShortOfPeers && IsFull && CanStartTrial && FindReplaceable(now) is { } idle)
+        int delivering = connected.Values.Count(static p => p.SinceDelivery < IdleAfter);
+        int mesh = connected.Values.Count(static p => p.IsInMesh == true);
+        IsShortOfPeers = expectsGossip && (delivering < DeliveringMin || mesh < MeshMin);
+        if (IsShortOfPeers && (FindSilentMeshPeer(connected, now) ?? FindReplaceable(now)) is { } idle)
         {
             _members.Remove(idle.Id);
             commands.Add((PeerSelection.Drop, idle));
@@ -122,6 +128,7 @@ public sealed class PeerSelector
     private PeerSelection? Review(Member member, PeerActivity activity, TimeSpan now)
     {
         member.DeliveredAt = now - activity.SinceDelivery;
+        member.InMeshSince = activity.IsInMesh == true ? member.InMeshSince ?? now : null;
         if (activity.OffersBlocks) member.OfferedAt = now;
         if (now - member.OfferedAt >= OfferTimeout)
         {
@@ -135,11 +142,22 @@ public sealed class PeerSelector
     }
 
     /// <summary>
-    /// Returns the peer that has been idle longest. Peers that never delivered go first, even if that means waiting for a new
-    /// one to become idle. A halted chain, on which every peer is idle, therefore costs only one proven peer.
+    /// Returns a mesh peer that has never sent a block although blocks arrive, if a subscriber outside the mesh can replace it.
+    /// </summary>
+    private PeerCandidate? FindSilentMeshPeer(IReadOnlyDictionary<string, PeerActivity> connected, TimeSpan now)
+    {
+        if (!connected.Values.Any(static p => p.IsInMesh == false)) return null;
+        TimeSpan? lastBlockAt = now - connected.Values.Min(static p => p.SinceDelivery);
+        return _members.Values.FirstOrDefault(m => m.DeliveredAt is null && lastBlockAt - m.InMeshSince >= IdleAfter)?.Peer;
+    }
+
+    /// <summary>
+    /// Returns the peer that has been idle longest, if a candidate needs its slot. Peers that never delivered go first, even if
+    /// that means waiting for a new one to become idle. A halted chain therefore costs only one proven peer.
     /// </summary>
     private PeerCandidate? FindReplaceable(TimeSpan now)
     {
+        if (!IsFull || !CanStartTrial) return null;
         Member? worst = _members.Values.MinBy(static m => (m.DeliveredAt ?? TimeSpan.MinValue, m.JoinedAt));
         if (worst is null || (worst.DeliveredAt is not null && _dialing.Count > 0)) return null;
         return now - (worst.DeliveredAt ?? worst.JoinedAt) >= IdleAfter ? worst.Peer : null;
@@ -150,6 +168,8 @@ public sealed class PeerSelector
         public TimeSpan OfferedAt { get; set; }
 
         public TimeSpan? DeliveredAt { get; set; }
+
+        public TimeSpan? InMeshSince { get; set; }
 
         public bool HasPassed { get; set; }
     }

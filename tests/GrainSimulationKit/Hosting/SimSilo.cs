@@ -62,10 +62,12 @@ public sealed class SimSilo
     public IGrainFactory SureGrains { get; }
 
     /// <summary>Called for each grain-to-grain call as it is sent.</summary>
-    public Action<SimCall> Sent { get; init; } = static _ => { };
+    public Action<SimCall> Sent { get; set; } = static _ => { };
 
     /// <summary>Called each time a grain's code has run.</summary>
     public Action<Grain> Ran { get; init; } = static _ => { };
+
+    public IEnumerable<GrainId> ActiveGrains => _active.Keys;
 
     internal bool IsOnItsThread => Environment.CurrentManagedThreadId == _thread;
 

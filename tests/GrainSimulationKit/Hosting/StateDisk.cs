@@ -18,6 +18,8 @@ public sealed class StateDisk(EventScheduler scheduler, FaultInjector chance)
     /// <summary>Writes so far, by the type of the grain.</summary>
     public Dictionary<string, int> Writes { get; } = [];
 
+    public IEnumerable<GrainId> StoredGrains => _rows.Keys;
+
     /// <summary>Stores a state as if another version or activation had written it.</summary>
     public void Put(GrainId grain, int version, byte[] json) => _rows[grain] = new Row(version, json, ++_tags);
 

@@ -20,7 +20,7 @@ public sealed class GossipHealthRulesTests
     private static readonly GossipedBlocks NoPeers = new([], 0, "silo") { Peers = new(IsConfigured: true, 0, [0]) };
 
     private readonly FakeTime _time = new(Spec.TimeOf(Tip));
-    private readonly SiloGossipStatus _status;
+    private SiloGossipStatus _status;
 
     public GossipHealthRulesTests() => _status = new SiloGossipStatus(_time);
 
@@ -40,6 +40,22 @@ public sealed class GossipHealthRulesTests
         Assert.Contains(cause, found.Text, StringComparison.Ordinal);
         Assert.Equal(Severity.Warning, Assert.Single(Evaluate(After(10, report))).Level);
         Assert.Empty(Evaluate(After(1, report with { Blocks = [Block(Tip, "peer")] })));
+    }
+
+    [Fact]
+    public void Open_warning_remains_a_warning_when_the_head_grain_restarts()
+    {
+        IncidentTracker tracker = new(new HealthMonitorDocument());
+        Update(After(600, NoPeers));
+        Update(After(60, NoPeers));
+
+        _status = new SiloGossipStatus(_time);
+        Update(After(1, NoPeers));
+
+        Assert.Equal(Severity.Warning, Assert.Single(tracker.Summary.Troubles).Level);
+
+        void Update(ChainSnapshot snapshot) =>
+            tracker.Update(ChainHealthRules.Evaluate(snapshot, _time.GetUtcNow()), _time.GetUtcNow(), _time.Elapsed);
     }
 
     [Fact]

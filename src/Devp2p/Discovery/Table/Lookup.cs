@@ -23,6 +23,9 @@ internal sealed class Lookup
     /// <summary>Number of adjacent distances requested from each node, because a single distance is often empty.</summary>
     private const int DistanceCount = 3;
 
+    /// <summary>Number of queries with which a sampling lookup approaches its target: two hops.</summary>
+    private const int ApproachQueries = 2 * InFlightMax;
+
     private readonly Hash32 _target;
     private readonly SortedList<NodeDistance, Candidate> _candidates = [];   // bounded by the initial nodes and the responses
     private int _queried;
@@ -33,6 +36,12 @@ internal sealed class Lookup
         _target = target;
         foreach (NodeContact node in start) Add(node);
     }
+
+    /// <summary>
+    /// True to collect many different records instead of the closest ones. The nodes near a target all return the same
+    /// neighbors, whereas their farthest buckets differ.
+    /// </summary>
+    public bool IsSampling { get; init; }
 
     public bool IsDone => _inFlight == 0 && (_queried == QueriedMax || !Waiting.Any());
 
@@ -62,10 +71,10 @@ internal sealed class Lookup
         _inFlight--;
     }
 
-    /// <summary>The distances from a node at which nodes close to the target are, the best first.</summary>
+    /// <summary>Returns the distances to request from a node, the most useful first.</summary>
     public int[] DistancesFrom(Hash32 node)
     {
-        int best = NodeDistance.Between(node, _target).Bits;
+        int best = IsSampling && _queried > ApproachQueries ? NodeDistance.BitsMax : NodeDistance.Between(node, _target).Bits;
         int first = Math.Clamp(best - DistanceCount / 2, 1, NodeDistance.BitsMax + 1 - DistanceCount);
         return [.. Enumerable.Range(first, DistanceCount).OrderBy(distance => Math.Abs(distance - best))];
     }

@@ -68,11 +68,16 @@ internal sealed class GossipRouter
     public IEnumerable<PeerId> MeshPeers =>
         _topics.Values.Where(static t => t.IsSubscribed).SelectMany(static t => t.Mesh).Select(static p => p.Id);
 
-    /// <inheritdoc cref="Gossipsub.GetDeliveryAges"/>
-    public Dictionary<PeerId, TimeSpan?> GetDeliveryAges(IReadOnlyCollection<string> topics, TimeSpan now) =>
-        _peers.Values.Where(p => p.Topics.Overlaps(topics)).ToDictionary(
-            static p => p.Id,
-            p => now - p.DeliveredAt.Where(d => topics.Contains(d.Key)).Max(static d => (TimeSpan?)d.Value));
+    /// <inheritdoc cref="Gossipsub.GetSubscribers"/>
+    public Dictionary<PeerId, SubscriberStatus> GetSubscribers(IReadOnlyCollection<string> topics, TimeSpan now)
+    {
+        RouterTopic? active = topics.Select(Find).MaxBy(static t => t?.AcceptedAt);
+        return _peers.Values.Where(p => p.Topics.Overlaps(topics)).ToDictionary(static p => p.Id, StatusOf);
+
+        SubscriberStatus StatusOf(RouterPeer peer) => new(
+            now - peer.DeliveredAt.Where(d => topics.Contains(d.Key)).Max(static d => (TimeSpan?)d.Value),
+            active?.Mesh.Contains(peer) == true);
+    }
 
     /// <summary>The score of a peer; zero where it is not known.</summary>
     public double ScoreOf(PeerId peer, TimeSpan now) => _peers.TryGetValue(peer, out RouterPeer? known) ? known.Score(now) : 0;
@@ -262,7 +267,10 @@ internal sealed class GossipRouter
                 senders[0].CountFirstDelivery(now);
             _history.Add(message);
             if (Find(message.Topic) is { } topic)
+            {
+                topic.AcceptedAt = now;
                 Send(message, topic.Receivers(), senders);
+            }
         }
         return _commands.Take();
     }

@@ -99,9 +99,9 @@ public sealed class Gossipsub : ISwarmObserver, IAsyncDisposable, ILimitSource
 
     public bool IsSubscribed(string topic) => _core.Query((router, _) => router.Find(topic) is { IsSubscribed: true });
 
-    /// <summary>Returns each subscriber of any of the topics, with the time since its last valid message, or null.</summary>
-    public Dictionary<PeerId, TimeSpan?> GetDeliveryAges(IReadOnlyCollection<string> topics) =>
-        _core.Query((router, now) => router.GetDeliveryAges(topics, now));
+    /// <summary>Returns the peers that subscribe to any of the topics.</summary>
+    public Dictionary<PeerId, SubscriberStatus> GetSubscribers(IReadOnlyCollection<string> topics) =>
+        _core.Query((router, now) => router.GetSubscribers(topics, now));
 
     /// <summary>Returns whether a peer subscribes to a topic; null if that is unknown, because this node does not.</summary>
     public bool? IsSubscriber(PeerId peer, string topic) => _core.Query<bool?>((router, _) =>
@@ -155,6 +155,11 @@ public sealed class Gossipsub : ISwarmObserver, IAsyncDisposable, ILimitSource
             throw new ArgumentException($"A topic must have 1 to {GossipRpc.TopicSizeMax} bytes.", nameof(topic));
     }
 }
+
+/// <summary>A peer's contribution to a group of topics.</summary>
+/// <param name="SinceDelivery">Time since its last valid message; null if it never sent one.</param>
+/// <param name="IsInMesh">True if it is in the mesh of the topic that had the latest message.</param>
+public readonly record struct SubscriberStatus(TimeSpan? SinceDelivery, bool IsInMesh);
 
 /// <summary>The peers of a topic.</summary>
 /// <param name="Subscribers">Connected peers that subscribed to it.</param>

@@ -17,6 +17,9 @@ internal sealed class RouterTopic(string name)
     /// <summary>When we published last without a subscription.</summary>
     public TimeSpan PublishedAt { get; set; }
 
+    /// <summary>When the last valid message arrived.</summary>
+    public TimeSpan AcceptedAt { get; set; }
+
     /// <summary>Returns the recipients of a message: the mesh and all floodsub subscribers.</summary>
     public IEnumerable<RouterPeer> Receivers() =>
         Mesh.Concat(Subscribers.Where(p => p.Version == GossipVersion.Floodsub && !Mesh.Contains(p)));
