@@ -1,5 +1,6 @@
 using System.Net.Sockets;
 using OpSync.Codec.OpStack;
+using OpSync.Codec.Primitives;
 using OpSync.Codec.Secp256k1;
 using OpSync.Devp2p.Records;
 using OpSync.Libp2p.Identity;
@@ -39,11 +40,13 @@ internal sealed class Libp2pPoolTransport(ulong chainId, Swarm swarm, Gossipsub?
     {
         Dictionary<PeerId, SubscriberStatus> subscribers = gossip?.GetSubscribers(_topics) ?? [];
         Dictionary<string, PeerActivity> connected = [];
-        foreach (PeerId peer in swarm.Connections.Select(static c => c.Peer))
+        foreach (ConnectionInfo connection in swarm.Connections)
         {
+            PeerId peer = connection.Peer;
             if (silos.Contains(new PeerKey(peer.ToString()))) continue;
+            bool isLocal = !PublicAddress.IsPublic(connection.RemoteIp);
             connected[peer.ToString()] = subscribers.TryGetValue(peer, out SubscriberStatus status)
-                ? new PeerActivity(OffersBlocks: true, status.SinceDelivery, status.IsInMesh)
+                ? new PeerActivity(OffersBlocks: true, status.SinceDelivery, status.IsInMesh, isLocal)
                 : new PeerActivity(OffersBlocks: links.Serves(peer, chainId));
         }
 

@@ -8,7 +8,9 @@ public sealed record PeerCandidate(string Id, string Address);
 /// <param name="OffersBlocks">True if it subscribes to the chain's gossip or serves its old blocks.</param>
 /// <param name="SinceDelivery">Time since it last gossiped a valid block; null if it never did.</param>
 /// <param name="IsInMesh">Whether it is in the gossip mesh; null if it does not subscribe.</param>
-public readonly record struct PeerActivity(bool OffersBlocks, TimeSpan? SinceDelivery = null, bool? IsInMesh = null);
+/// <param name="IsLocalSubscriber">True if it subscribes from a private address, so it may depend on this silo's gossip.</param>
+public readonly record struct PeerActivity(
+    bool OffersBlocks, TimeSpan? SinceDelivery = null, bool? IsInMesh = null, bool IsLocalSubscriber = false);
 
 /// <summary>An action that <see cref="PeerSelector"/> requests.</summary>
 public enum PeerSelection
@@ -40,6 +42,9 @@ public sealed class PeerSelector
     /// <summary>Maximum number of peers that are being dialed or are on trial.</summary>
     private const int TrialsMax = 8;
 
+    /// <summary>Maximum number of local subscribers that are kept without a slot, even if they only receive blocks.</summary>
+    private const int ExemptMax = 16;
+
     private const int QueuedMax = 64;
 
     /// <summary>Half of a gossip mesh. The other half may send nothing, because IDONTWANT suppresses duplicates.</summary>
@@ -69,7 +74,9 @@ public sealed class PeerSelector
     /// <summary>The connected peers that have passed their trial.</summary>
     public IEnumerable<PeerCandidate> Selected => _members.Values.Where(static m => m.HasPassed).Select(static m => m.Peer);
 
-    private bool IsFull => _members.Count + _dialing.Count >= SlotsMax;
+    private IEnumerable<Member> SlotHolders => _members.Values.Where(static m => !m.IsExempt);
+
+    private bool IsFull => SlotHolders.Count() + _dialing.Count >= SlotsMax;
 
     private bool CanStartTrial =>
         _queued.Count > 0 && _dialing.Count + _members.Values.Count(static m => !m.HasPassed) < TrialsMax;
@@ -129,6 +136,8 @@ public sealed class PeerSelector
     {
         member.DeliveredAt = now - activity.SinceDelivery;
         member.InMeshSince = activity.IsInMesh == true ? member.InMeshSince ?? now : null;
+        member.IsExempt = activity.IsLocalSubscriber
+            && (member.IsExempt || _members.Values.Count(static m => m.IsExempt) < ExemptMax);
         if (activity.OffersBlocks) member.OfferedAt = now;
         if (now - member.OfferedAt >= OfferTimeout)
         {
@@ -148,7 +157,7 @@ public sealed class PeerSelector
     {
         if (!connected.Values.Any(static p => p.IsInMesh == false)) return null;
         TimeSpan? lastBlockAt = now - connected.Values.Min(static p => p.SinceDelivery);
-        return _members.Values.FirstOrDefault(m => m.DeliveredAt is null && lastBlockAt - m.InMeshSince >= IdleAfter)?.Peer;
+        return SlotHolders.FirstOrDefault(m => m.DeliveredAt is null && lastBlockAt - m.InMeshSince >= IdleAfter)?.Peer;
     }
 
     /// <summary>
@@ -158,7 +167,7 @@ public sealed class PeerSelector
     private PeerCandidate? FindReplaceable(TimeSpan now)
     {
         if (!IsFull || !CanStartTrial) return null;
-        Member? worst = _members.Values.MinBy(static m => (m.DeliveredAt ?? TimeSpan.MinValue, m.JoinedAt));
+        Member? worst = SlotHolders.MinBy(static m => (m.DeliveredAt ?? TimeSpan.MinValue, m.JoinedAt));
         if (worst is null || (worst.DeliveredAt is not null && _dialing.Count > 0)) return null;
         return now - (worst.DeliveredAt ?? worst.JoinedAt) >= IdleAfter ? worst.Peer : null;
     }
@@ -172,5 +181,7 @@ public sealed class PeerSelector
         public TimeSpan? InMeshSince { get; set; }
 
         public bool HasPassed { get; set; }
+
+        public bool IsExempt { get; set; }
     }
 }
