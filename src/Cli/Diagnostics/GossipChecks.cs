@@ -36,9 +36,10 @@ internal sealed class GossipChecks(ServiceConfig config, JsonRpcClient rpc, Time
             return CheckResult.Skipped(about, "the signer cannot be read from L1.");
 
         TimeSpan timeout = JoinTimeout + TimeSpan.FromMilliseconds((long)chain.Spec.BlockTimes[^1].Milliseconds);
-        (bool hasBlock, string text) =
+        (bool? hasBlock, string text) =
             await new GossipProbe(chain.Spec, signer, time).RunAsync(peers, timeout, cancellationToken);
-        if (hasBlock) return new CheckResult(about, null, text);
+        if (hasBlock is null) return CheckResult.Skipped(about, $"{text} The running service reports missing gossip itself.");
+        if (hasBlock.Value) return new CheckResult(about, null, text);
 
         const string Advice = "Check chains[].signer, and that chains[].peers has an op-node of this chain that is at the tip.";
         return HasDiscovery

@@ -12,6 +12,9 @@ namespace OpSync.Cli.Diagnostics;
 /// <summary>Subscribes to a chain's gossip at some peers, and waits for one valid block. Use an instance once.</summary>
 internal sealed class GossipProbe(ChainSpec chain, Address signer, TimeProvider time) : IGossipHandler
 {
+    private const string NotAccepted = "A configured peer did not accept this check's temporary identity. "
+        + "The peer may be full or unreachable, or have an allowlist.";
+
     private readonly Dictionary<string, PayloadVersion> _topics =
         BlockTopic.Versions.ToDictionary(v => BlockTopic.Name(chain.ChainId, v));
 
@@ -23,8 +26,8 @@ internal sealed class GossipProbe(ChainSpec chain, Address signer, TimeProvider 
     /// <summary>The reason why the last invalid block was rejected, or null.</summary>
     public string? Rejection => _rejection;
 
-    /// <returns>Whether a valid block arrived, and a description of the result.</returns>
-    public async Task<(bool HasBlock, string Text)> RunAsync(
+    /// <returns>Whether the peers gossip valid blocks, or null if that is unknown; and a description of the result.</returns>
+    public async Task<(bool? HasBlock, string Text)> RunAsync(
         IEnumerable<Multiaddr> peers, TimeSpan timeout, CancellationToken cancellationToken)
     {
         // A temporary identity, because a second connection with the service's identity could replace the service's own.
@@ -36,7 +39,7 @@ internal sealed class GossipProbe(ChainSpec chain, Address signer, TimeProvider 
         events.Add(gossip);
         foreach (string topic in _topics.Keys) gossip.Subscribe(topic);
         DialResult[] dials = await Task.WhenAll(peers.Select(p => swarm.DialAsync(p.PeerId, [p], cancellationToken).AsTask()));
-        if (!dials.Any(static d => d.IsConnected)) return (false, "No configured peer accepted a libp2p connection.");
+        if (!dials.Any(static d => d.IsConnected)) return (null, NotAccepted);
 
         try
         {
@@ -45,10 +48,16 @@ internal sealed class GossipProbe(ChainSpec chain, Address signer, TimeProvider 
         }
         catch (TimeoutException)
         {
-            string cause = gossip.GetSubscribers(_topics.Keys).Count > 0
-                ? "The peers subscribe to the chain's block topic, but sent nothing."
-                : "No connected peer subscribes to the chain's block topic.";
-            return (false, $"No valid block arrived by gossip within {(int)timeout.TotalSeconds} s. {Rejection ?? cause}");
+            string text = $"No valid block arrived by gossip within {(int)timeout.TotalSeconds} s.";
+            if (Rejection is { } rejection) return (false, $"{text} {rejection}");
+
+            // A full peer may complete the handshake before it closes the connection.
+            if (!dials.All(d => d.IsConnected && swarm.IsConnected(d.Connection.Peer))) return (null, $"{text} {NotAccepted}");
+
+            // A subscriber may have a full mesh, or receive its blocks from the service, which need not be running.
+            if (gossip.GetSubscribers(_topics.Keys).Count > 0)
+                return (null, $"{text} The peers subscribe to the chain's block topic, but sent nothing.");
+            return (false, $"{text} No connected peer subscribes to the chain's block topic.");
         }
     }
 

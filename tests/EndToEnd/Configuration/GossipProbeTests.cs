@@ -1,3 +1,5 @@
+using System.Net;
+using System.Net.Sockets;
 using OpSync.Cli.Diagnostics;
 using OpSync.Codec.OpStack;
 using OpSync.Demo.Samples;
@@ -19,9 +21,30 @@ public sealed class GossipProbeTests
     public async Task Peer_of_another_chain_fails_the_check()
     {
         await using GossipOpNode peer = await GossipOpNode.StartAsync(Networks.OpMainnet);
-        (bool hasBlock, string text) = await RunAsync(new(Chain.Spec, default, TimeProvider.System), peer, TimeSpan.Zero);
+        (bool? hasBlock, string text) = await RunAsync(new(Chain.Spec, default, TimeProvider.System), peer, TimeSpan.Zero);
         Assert.False(hasBlock);
         Assert.EndsWith("No connected peer subscribes to the chain's block topic.", text, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Peer_that_rejects_the_connection_leaves_the_result_unknown(bool hasOtherPeer)
+    {
+        await using GossipOpNode other = await GossipOpNode.StartAsync(Networks.OpMainnet);
+        using TcpListener full = new(IPAddress.Loopback, 0);
+        full.Start();
+        Multiaddr address = Multiaddr.FromEndPoint((IPEndPoint)full.LocalEndpoint);
+        Assert.True(Multiaddr.TryParse(other.Address, out Multiaddr? otherAddress));
+        Multiaddr[] peers = hasOtherPeer ? [address, otherAddress] : [address];
+        GossipProbe probe = new(Chain.Spec, default, TimeProvider.System);
+
+        Task<(bool? HasBlock, string Text)> check = probe.RunAsync(peers, TimeSpan.Zero, TestContext.Current.CancellationToken);
+        (await full.AcceptSocketAsync(TestContext.Current.CancellationToken)).Dispose();
+
+        (bool? hasBlock, string text) = await check;
+        Assert.Null(hasBlock);
+        Assert.Contains("allowlist", text, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -34,18 +57,18 @@ public sealed class GossipProbeTests
         using SampleSequencer sequencer = new(Chain.Spec.ChainId);
         await using GossipOpNode peer = await GossipOpNode.StartAsync(Chain.Spec);
         GossipProbe probe = new(Chain.Spec, isExpected ? sequencer.Address : default, time);
-        Task<(bool HasBlock, string Text)> check = RunAsync(probe, peer, Timeout);
+        Task<(bool? HasBlock, string Text)> check = RunAsync(probe, peer, Timeout);
         await TestTime.UntilAsync(() => Task.FromResult(peer.HasSubscriber), static isSubscribed => isSubscribed);
 
         await peer.PublishAsync(PayloadVersion.V4, block.Ssz);
         await TestTime.SpinUntilAsync(() => check.IsCompleted, () => time.Advance(probe.Rejection is null ? default : Timeout));
 
-        (bool hasBlock, string text) = await check;
+        (bool? hasBlock, string text) = await check;
         Assert.Equal(isExpected, hasBlock);
         Assert.Contains(isExpected ? $"block {block.Facts.Id.Number}" : peer.Signer, text, StringComparison.Ordinal);
     }
 
-    private static Task<(bool HasBlock, string Text)> RunAsync(GossipProbe probe, GossipOpNode peer, TimeSpan timeout)
+    private static Task<(bool? HasBlock, string Text)> RunAsync(GossipProbe probe, GossipOpNode peer, TimeSpan timeout)
     {
         Assert.True(Multiaddr.TryParse(peer.Address, out Multiaddr? address));
         return probe.RunAsync([address], timeout, TestContext.Current.CancellationToken);
