@@ -43,7 +43,7 @@ internal sealed class SourceHistory(Instant start)
         bool hasMoved = hasDerived || last.Unsafe != heads.Unsafe;
         if (hasDerived) _derivedAt = now;
         if (hasMoved) _movedAt = now;
-        heads = WithEarlierFinalized(_claims.Annotate(heads, chain), last);
+        heads = WithEarlierFinalized(_claims.Annotate(heads, chain, now), last);
 
         // Repeated execution-layer syncs look like steady advances, but each begins ahead of L1, perhaps during an outage.
         bool mayBeElSynced = heads.IsFinalizedAheadOfL1(chain) || now - LastSafeAt >= Timeouts.ReportLifetime;

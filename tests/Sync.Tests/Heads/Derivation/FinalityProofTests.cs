@@ -113,6 +113,20 @@ public sealed class FinalityProofTests
         Assert.Equal((null, FinalityWait.LaterBatch), Finality);
     }
 
+    [Theory]
+    [InlineData(2, 100UL)]    // one poll during the forkchoice update that ends execution-layer sync
+    [InlineData(6, 100UL)]
+    [InlineData(18, 220UL)]   // a node without P2P has derived a batch
+    public void Tip_that_is_reported_as_safe_only_seconds_before_it_is_finalized_is_not_claimed(int blocks, ulong expected)
+    {
+        Start(hasGossip: true);
+        Run(20, () => Live(150, 100));
+        Run(blocks, () => Live(220, 100) with { Unsafe = Block(220), L1FinalizedTime = Block(150).Timestamp });
+        Run(20, () => Live(220, 220) with { L1FinalizedTime = Block(150).Timestamp });
+        Run(20, () => Live(220, 220));
+        Assert.Equal(expected, Finality.Height);
+    }
+
     [Fact]
     public void Finality_resumes_as_soon_as_a_clock_that_was_ahead_is_corrected()
     {
@@ -232,10 +246,10 @@ public sealed class FinalityProofTests
         for (int batch = 200; batch <= 400; batch += 100)
         {
             _lowestServed = (ulong)batch - 10;
-            Run(4, () => Live(batch, batch - 100) with { Unsafe = Block(batch) });
+            Run(18, () => Live(batch, batch - 100) with { Unsafe = Block(batch) });
             Run(20, () => Live(batch, batch) with { Unsafe = Block(batch) });
             _lowestServed = 0;
-            Run(76, () => Live(batch, batch) with { Unsafe = Block(batch) });
+            Run(62, () => Live(batch, batch) with { Unsafe = Block(batch) });
         }
 
         Assert.Equal(200UL, Finality.Height);
