@@ -129,7 +129,7 @@ public sealed record HeadsReport
     /// <summary>Number of blocks below <see cref="From"/> that are being backfilled for that proof.</summary>
     [Id(52)] public ulong ProofMissing { get; init; }
 
-    /// <summary>States that finality waits for the next batch, or needs no proof. Neither is a fault. Otherwise null.</summary>
+    /// <summary>States that finality waits for the next batch, or has a weak proof or none. Otherwise null.</summary>
     [Id(26)] public string? FinalityNotice { get; init; }
 
     /// <summary>The sources' safe block, which may not be linked to the head yet; null unless a proof is required.</summary>

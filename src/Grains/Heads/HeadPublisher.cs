@@ -106,7 +106,7 @@ internal sealed class HeadPublisher(
             UnknownSigner = silos.UnknownSigner,
             Excluded = _excluded,
             FinalityWait = choice.IsAwaitingBatch ? null : DescribeFinalityWait(choice),
-            FinalityNotice = DescribeFinalityNotice(choice),
+            FinalityNotice = DescribeFinalityNotice(choice) ?? source.ParentCheckNotice,
             ClaimedSafe = choice.NeedsProof ? choice.Claimed.Safe : null,
             ClaimedFinalized = choice.NeedsProof ? choice.Claimed.Finalized : null,
             IsAwaitingBatch = source.IsAnyResponding && MayNeedBatch(choice),

@@ -137,6 +137,20 @@ public sealed class HeadTests
         Assert.Contains("another batch", report.FinalityNotice, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(true, false, true)]
+    [InlineData(true, true, false)]
+    [InlineData(false, false, false)]
+    public void Status_has_a_notice_if_the_only_source_is_a_kona_node_without_gossip(bool isKona, bool hasGossip, bool expected)
+    {
+        _world = Follow(new FollowOptions { Signer = hasGossip ? Signer : null, Finality = FinalityMode.Proven });
+        _world.Wait(Heads.OfferSource(Source));
+        _world.Wait(Heads.ReportSourceHeads(
+            new SourceUpdate(RefOf(300), RefOf(280), RefOf(260), null) { SkipsParentCheck = isKona }));
+
+        Assert.Equal(expected, Report.FinalityNotice?.Contains("kona-node", StringComparison.Ordinal) == true);
+    }
+
     [Fact]
     public void Published_safe_head_does_not_go_back_after_a_kill()
     {
