@@ -55,6 +55,11 @@ public static class ServingPolicy
         return new ServingVerdict(ServingStatus.FailOpen, $"{verdict.Reason} {Verdict(ServingStatus.FailOpen).Reason}");
     }
 
+    /// <summary>Returns the highest last known head. An unreachable replica counts, because users may still reach it.</summary>
+    public static ReplicaHead? FindBestHead(IEnumerable<ReplicaObservation> replicas) => replicas
+        .Where(static r => r is { IsDrained: false, IsRestarting: false, IsOnExcludedBranch: false })
+        .Select(HeadOf).MaxBy(static head => head?.Number);
+
     /// <summary>Returns a status with its general description.</summary>
     public static ServingVerdict Verdict(ServingStatus status) => new(status, status switch
     {

@@ -59,6 +59,26 @@ public sealed class NodeHealthCheckerTests
         Assert.Equal(ServingStatus.FailOpen, await CheckAsync("b", failsOpen: true));
     }
 
+    [Fact]
+    public async Task Best_head_is_reported_once_every_node_is_known_and_excludes_drained_nodes()
+    {
+        _reports["a"] = Node("a", lag: 60);
+        _reports["b"] = Node("b", lag: 40);
+        Assert.Null(await FindBestAsync());
+        _reports["c"] = Node("c", lag: 90) with { State = NodeState.Starting };
+        Assert.Null(await FindBestAsync());
+        _reports["c"] = Node("c", lag: 20);
+        Assert.Equal(980UL, await FindBestAsync());
+        _drained = ["c"];
+        Assert.Equal(960UL, await FindBestAsync());
+
+        async Task<ulong?> FindBestAsync()
+        {
+            _time.Advance(TimeSpan.FromSeconds(1));
+            return (await _checker.CheckAsync("a", new ServingLimits(MaxLag: 10), failsOpen: true))!.BestHead;
+        }
+    }
+
     private static NodeReport Node(string name, ulong lag) => new()
     {
         Name = name,

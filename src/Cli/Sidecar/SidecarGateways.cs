@@ -21,12 +21,14 @@ internal sealed class SidecarGateways
     private readonly JsonRpcClient _rpc;
     private readonly HttpClient _http;
     private readonly SidecarLog _log;
+    private readonly TimeProvider _time;
 
-    public SidecarGateways(SidecarSettings settings, JsonRpcClient rpc, HttpClient http, SidecarLog log)
+    public SidecarGateways(SidecarSettings settings, JsonRpcClient rpc, HttpClient http, SidecarLog log, TimeProvider time)
     {
         _settings = settings;
         _rpc = rpc;
         _log = log;
+        _time = time;
         _http = http;
         _http.Timeout = Timeout;
         _http.MaxResponseContentBufferSize = HealthBytesMax;
@@ -87,7 +89,7 @@ internal sealed class SidecarGateways
         return health;
     }
 
-    private static GatewayObservation? ParseHealth(string text)
+    private GatewayObservation? ParseHealth(string text)
     {
         try
         {
@@ -95,13 +97,21 @@ internal sealed class SidecarGateways
             if (!Enum.TryParse(json.Member("status").Text(), ignoreCase: true, out ServingStatus status)) return null;
             bool isOutdated = json.Member("staleFor").ValueKind == JsonValueKind.Number
                 && status is not (ServingStatus.Drained or ServingStatus.Restarting);
-            return new GatewayObservation(isOutdated ? ServingStatus.Unknown : status, json.Member("keptAt").Text() is not null);
+            return new GatewayObservation(
+                isOutdated ? ServingStatus.Unknown : status, json.Member("keptAt").Text() is not null,
+                BestHead: isOutdated ? null : ParseBestHead(json));
         }
         catch (JsonException)
         {
             return null;
         }
     }
+
+    private TimedHead? ParseBestHead(JsonElement json) =>
+        json.Member("bestHead") is { ValueKind: JsonValueKind.Number } head && head.TryGetUInt64(out ulong number)
+        && json.Member("bestLag") is { ValueKind: JsonValueKind.Number } lag && lag.TryGetDouble(out double seconds)
+            ? new TimedHead(number, _time.GetUtcNow().AddSeconds(-Math.Clamp(seconds, 0, uint.MaxValue)))
+            : null;
 
     /// <summary>Requests a route of the node, under the first of its names that the gateway knows.</summary>
     /// <returns>The status and the body, or null and the error.</returns>

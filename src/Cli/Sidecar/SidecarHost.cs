@@ -26,7 +26,7 @@ internal static class SidecarHost
         using HttpClient http = new(new OutboundHttpHandler(time));
         SidecarLog log = new(time);
         LocalClient client = new(rpc, settings.Rpc);
-        SidecarGateways gateways = new(settings, rpc, http, log);
+        SidecarGateways gateways = new(settings, rpc, http, log, time);
         SidecarProbes probes = new(settings, client, gateways, log, time);
         OpNodeView view = new(client, gateways);
 

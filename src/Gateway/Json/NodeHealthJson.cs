@@ -25,4 +25,13 @@ internal sealed record NodeHealthJson
 
     /// <summary>Age of the observation in seconds, if it is only the last known one; null if it is current.</summary>
     public double? StaleFor { get; init; }
+
+    /// <summary>
+    /// With fail-open, for a node that is behind or unreachable: the highest last known head of the chain's nodes. Null while the
+    /// status of another node is unknown.
+    /// </summary>
+    public ulong? BestHead { get; init; }
+
+    /// <summary>Age of that head in seconds.</summary>
+    public double? BestLag { get; init; }
 }

@@ -22,11 +22,14 @@ internal sealed class NodeHealthChecker(NodeStatusCache cache, TimeProvider time
 
         RollingRestartReport? fleet = await readingFleet;
         ServingVerdict verdict = NodeServing.Evaluate(name, observed?.Report, fleet, limits);
-        if (failsOpen && verdict.Status == ServingStatus.Behind && observed?.Report is { } node)
+        ReplicaHead? best = null;
+        if (failsOpen && verdict.Status is ServingStatus.Behind or ServingStatus.Unreachable && observed?.Report is { } node)
         {
-            IEnumerable<NodeReport> others = await ObserveOthersAsync(node, names, limits);
-            verdict = ServingPolicy.EvaluateFailOpen(
-                node.ToObservation(fleet), others.Select(other => other.ToObservation(fleet)), limits);
+            (NodeReport[] reports, bool isComplete) = await ObserveOthersAsync(node, names, limits);
+            ReplicaObservation own = node.ToObservation(fleet);
+            ReplicaObservation[] others = [.. reports.Select(other => other.ToObservation(fleet))];
+            verdict = ServingPolicy.EvaluateFailOpen(own, others, limits);
+            if (isComplete) best = ServingPolicy.FindBestHead([own, .. others]);
         }
 
         return new NodeHealthJson
@@ -36,6 +39,8 @@ internal sealed class NodeHealthChecker(NodeStatusCache cache, TimeProvider time
             Reason = Describe(verdict, observed),
             KeptAt = observed?.Report?.KeptAt,
             StaleFor = observed?.StaleFor is { } age ? Math.Round(age.TotalSeconds, 1) : null,
+            BestHead = best?.Number,
+            BestLag = best?.LagSeconds,
         };
     }
 
@@ -48,17 +53,21 @@ internal sealed class NodeHealthChecker(NodeStatusCache cache, TimeProvider time
         _ => verdict.Reason,
     };
 
-    /// <summary>Returns the chain's other nodes whose status is known.</summary>
-    private async Task<IEnumerable<NodeReport>> ObserveOthersAsync(NodeReport node, Task<string[]> names, ServingLimits limits)
+    /// <summary>Returns the chain's other nodes whose status is known, and whether every node has been polled.</summary>
+    private async Task<(NodeReport[] Reports, bool IsComplete)> ObserveOthersAsync(
+        NodeReport node, Task<string[]> names, ServingLimits limits)
     {
         await ((Task)names).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (!names.IsCompletedSuccessfully) return [];
+        if (!names.IsCompletedSuccessfully) return ([], false);
         Task<Observed?>[] reads = [.. (await names).Where(n => n != node.Name).Select(n => ObserveAsync(n, limits))];
         Task all = Task.WhenAll(reads);
         all.Ignore();
         await all.WaitAsync(OthersTimeout, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         Observed?[] known = await Task.WhenAll(reads.Where(static read => read.IsCompletedSuccessfully));
-        return known.Select(static other => other?.Report).OfType<NodeReport>().Where(other => other.ChainId == node.ChainId);
+        NodeReport[] reports =
+            [.. known.Select(static o => o?.Report).OfType<NodeReport>().Where(r => r.ChainId == node.ChainId)];
+        bool hasAll = known.Count(static o => o is not null) == reads.Length;
+        return (reports, hasAll && reports.All(static r => r.State != NodeState.Starting));
     }
 
     /// <summary>Returns null if the node's status is unknown.</summary>

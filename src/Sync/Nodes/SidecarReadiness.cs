@@ -7,7 +7,9 @@ public readonly record struct TimedHead(ulong Number, DateTimeOffset Time);
 /// <param name="Status">The node's health with fail-open; unknown if the gateway has no current status for it.</param>
 /// <param name="IsKeptBehind">True if the node is held at a lagging head.</param>
 /// <param name="ChainHead">The chain's latest block; null if it was not requested or is unavailable.</param>
-public sealed record GatewayObservation(ServingStatus Status, bool IsKeptBehind = false, TimedHead? ChainHead = null);
+/// <param name="BestHead">The highest head of the chain's replicas; null unless the gateway has compared all of them.</param>
+public sealed record GatewayObservation(
+    ServingStatus Status, bool IsKeptBehind = false, TimedHead? ChainHead = null, TimedHead? BestHead = null);
 
 /// <summary>Applies <see cref="ServingPolicy"/> to the head of a sidecar's client, with or without a gateway.</summary>
 /// <param name="maxLag">Maximum age of the head in seconds; null for the policy's default.</param>
@@ -19,10 +21,15 @@ public sealed class SidecarReadiness(double? maxLag)
     /// <summary>A gateway's status is a few seconds old, so it reports fail-open only after the head exceeds the limit.</summary>
     private static readonly TimeSpan GatewayDelayMax = TimeSpan.FromSeconds(10);
 
+    /// <summary>A starting or busy gateway briefly has no status for any node, which must not end a fleet's fail-open.</summary>
+    private static readonly TimeSpan UnknownGracePeriod = TimeSpan.FromSeconds(10);
+
     private readonly ServingLimits _limits = new(maxLag);
     private GatewayObservation? _gateway;
     private ServingStatus _reported;
     private TimeSpan _reportedAt;
+    private TimeSpan? _unknownSince;
+    private bool _isInGracePeriod;
     private bool _isKeptBehind;
     private TimedHead? _head;
     private bool _hasAdvanced;
@@ -36,6 +43,8 @@ public sealed class SidecarReadiness(double? maxLag)
     public void OnGateway(GatewayObservation? gateway, TimeSpan elapsed)
     {
         _gateway = gateway;
+        _unknownSince = gateway?.Status == ServingStatus.Unknown ? _unknownSince ?? elapsed : null;
+        _isInGracePeriod = elapsed - _unknownSince < UnknownGracePeriod;
         if (gateway is { Status: not ServingStatus.Unknown })
         {
             _reported = gateway.Status;
@@ -80,21 +89,24 @@ public sealed class SidecarReadiness(double? maxLag)
         if (local == ServingStatus.Serving && _gateway is null && !_hasAdvanced) return null;
         if (local != ServingStatus.Behind) return local;
 
-        // Only a gateway knows the other replicas, and the head at which this one is held.
+        // Only a gateway knows the other replicas, and the head at which this one is held. While it starts or stops, it may
+        // miss the better replicas, so its fail-open returns a replica to service only after a complete comparison.
         switch (_gateway?.Status)
         {
             case null:
-            case ServingStatus.Unknown when _isKeptBehind:
+            case ServingStatus.Unknown when _isKeptBehind || (_isInGracePeriod && ServingPolicy.Passes(_last)):
                 return null;
-            case ServingStatus.Behind or ServingStatus.FailOpen:
+            case ServingStatus.Behind:
+            case ServingStatus.FailOpen when _gateway.BestHead is not null || ServingPolicy.Passes(_last):
             case ServingStatus.Serving
                 when _isKeptBehind || ServingPolicy.Evaluate(Observe(head, now - GatewayDelayMax), _limits).Passes:
                 return _gateway.Status;
         }
 
-        NeedsChainHead = true;
-        if (_gateway.ChainHead is not { } chain || chain.Number < head.Number) return null;
-        return ServingPolicy.EvaluateFailOpen(replica, [Observe(chain, now)], _limits).Status;
+        // If OpSync reaches no Engine API, all replicas fall behind the chain, and the best ones must stay ready.
+        NeedsChainHead = _gateway.BestHead is null;
+        if ((_gateway.BestHead ?? _gateway.ChainHead) is not { } best || best.Number < head.Number) return null;
+        return ServingPolicy.EvaluateFailOpen(replica, [Observe(best, now)], _limits).Status;
     }
 
     private static ReplicaObservation Observe(TimedHead head, DateTimeOffset now)

@@ -96,6 +96,21 @@ public sealed class SidecarTests : IAsyncLifetime
                 async () => await (await service.Http.GetAsync(route)).Content.ReadAsStringAsync(),
                 static text => text.Contains("is an OpSync sidecar", StringComparison.Ordinal));
         }
+
+        JsonObject chain = new() { ["rollup"] = DevnetBlocks.Rollup, ["source"] = $"{_replica.OpNode}" };
+        JsonObject config = new()
+        {
+            ["dataDir"] = _directory["doctor"],
+            ["http"] = new JsonObject { ["listen"] = $"127.0.0.1:{FreePort.Find()}" },
+            ["p2p"] = new JsonObject { ["listen"] = "none" },
+            ["chains"] = new JsonArray(chain),
+        };
+        await File.WriteAllTextAsync(_directory["old.json"], config.ToJsonString());
+        Opsync.Result doctor = await Opsync.RunAsync("doctor", "--json", "--config", _directory["old.json"]);
+        Assert.Contains("is an OpSync sidecar", doctor.ExpectExit(1).Output, StringComparison.Ordinal);
+        Opsync.Result init = await Opsync.RunAsync("init", $"{_replica.OpNode}", "--config", _directory["new.json"]);
+        Assert.Contains("is an OpSync sidecar", init.Output + init.Error, StringComparison.Ordinal);
+        Assert.False(File.Exists(_directory["new.json"]));
     }
 
     [Long]

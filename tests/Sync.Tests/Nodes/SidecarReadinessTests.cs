@@ -15,7 +15,7 @@ public sealed class SidecarReadinessTests
     [InlineData(ServingStatus.Unreachable, 100, 100, true)]   // only OpSync cannot reach the client
     [InlineData(ServingStatus.Unreachable, 50, 100, false)]
     [InlineData(ServingStatus.Behind, 50, 50, false)]
-    [InlineData(ServingStatus.FailOpen, 50, 100, true)]
+    [InlineData(ServingStatus.FailOpen, 50, 52, true)]
     [InlineData(ServingStatus.Serving, 89, 100, true)]   // the gateway is about to report fail-open
     [InlineData(ServingStatus.Serving, 50, 100, false)]   // the name belongs to another client
     [InlineData(ServingStatus.Unknown, 100, 100, true)]
@@ -25,6 +25,32 @@ public sealed class SidecarReadinessTests
     [InlineData(ServingStatus.Unknown, 50, 0, false)]   // a gateway with an empty store does not prove a halt
     public void Verdict_combines_the_local_head_with_the_gateway_status(ServingStatus status, int head, int chain, bool passes) =>
         Assert.Equal(passes, Poll(100, head, new GatewayObservation(status, ChainHead: Block(chain))));
+
+    [Theory]
+    [InlineData(ServingStatus.Unreachable, 52, true)]   // OpSync reaches no Engine API
+    [InlineData(ServingStatus.Unreachable, 70, false)]
+    [InlineData(ServingStatus.Unreachable, 100, false)]
+    [InlineData(ServingStatus.FailOpen, 52, true)]
+    public void Stalled_replica_is_compared_with_the_best_one_instead_of_the_chain(ServingStatus status, int best, bool passes) =>
+        Assert.Equal(passes, Poll(100, 50, new GatewayObservation(status, ChainHead: Block(100), BestHead: Block(best))));
+
+    [Theory]
+    [InlineData(50, false)]
+    [InlineData(100, true)]
+    public void Fail_open_from_an_incomplete_comparison_keeps_the_verdict(int head, bool passes)
+    {
+        Assert.Equal(passes, Poll(100, head, new GatewayObservation(passes ? ServingStatus.Serving : ServingStatus.Behind)));
+        Assert.Equal(passes, Poll(200, head, new GatewayObservation(ServingStatus.FailOpen, ChainHead: Block(200))));
+    }
+
+    [Fact]
+    public void Unknown_status_ends_fail_open_only_after_the_grace_period()
+    {
+        GatewayObservation unknown = new(ServingStatus.Unknown, ChainHead: Block(100));
+        Assert.True(Poll(100, 50, new GatewayObservation(ServingStatus.FailOpen, BestHead: Block(50))));
+        Assert.True(Poll(101, 50, unknown));
+        Assert.False(Poll(111, 50, unknown));
+    }
 
     [Fact]
     public void Without_a_gateway_an_advancing_recent_head_becomes_ready_and_stays_ready_until_it_rewinds()
@@ -49,6 +75,7 @@ public sealed class SidecarReadinessTests
     {
         Assert.True(Poll(4_000, 400, new GatewayObservation(ServingStatus.Serving, IsKeptBehind: true)));
         Assert.True(Poll(4_100, 400, new GatewayObservation(ServingStatus.Unknown, ChainHead: Block(4_100))));
+        Assert.True(Poll(4_200, 400, new GatewayObservation(ServingStatus.Unknown, ChainHead: Block(4_200))));
     }
 
     [Fact]
