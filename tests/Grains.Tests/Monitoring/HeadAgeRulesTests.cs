@@ -1,7 +1,6 @@
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Heads;
-using OpSync.Contracts.Monitoring;
 using OpSync.Grains.Monitoring;
 using Xunit;
 

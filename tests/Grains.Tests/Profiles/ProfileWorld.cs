@@ -3,7 +3,6 @@ using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Heads;
 using OpSync.Contracts.Monitoring;
-using OpSync.Grains.Documents;
 using OpSync.Grains.Heads;
 using OpSync.Grains.Monitoring;
 using OpSync.Silo.Http;

@@ -3,7 +3,6 @@ using OpSync.Codec.Primitives;
 using OpSync.Contracts.Heads;
 using OpSync.Grains.Nodes;
 using OpSync.SimulationKit;
-using OpSync.Sync.Heads;
 using OpSync.Sync.Heads.ForkChoice;
 using OpSync.Sync.Nodes;
 using OpSync.Sync.Storing;

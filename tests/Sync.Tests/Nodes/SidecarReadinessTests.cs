@@ -1,5 +1,4 @@
 using OpSync.Sync.Nodes;
-using Xunit;
 
 namespace OpSync.Sync.Tests.Nodes;
 
