@@ -21,6 +21,7 @@ internal static partial class BadRequestText
         ("follow", "true or false", static t => bool.TryParse(t, out _)),
         ("own", "true or false", static t => bool.TryParse(t, out _)),
         ("fleetOnly", "true or false", static t => bool.TryParse(t, out _)),
+        ("failOpen", "true or false", static t => bool.TryParse(t, out _)),
         ("hours", MonitoringEndpoints.HoursAllowed, static t => int.TryParse(t, CultureInfo.InvariantCulture, out _)),
         ("maxLag", "a number of seconds", static t => double.TryParse(t, CultureInfo.InvariantCulture, out _)),
         ("maxBehind", "a number of blocks", static t => long.TryParse(t, CultureInfo.InvariantCulture, out _)),

@@ -31,6 +31,7 @@ public static class RpcHosting
         services.TryAddSingleton<CallerRateLimiter>();
         services.TryAddSingleton<GatewayChains>();
         services.TryAddSingleton<Outages>();
+        services.TryAddSingleton<NodeStatusCache>();
         services.TryAddSingleton<GrainReportReader>();
         services.AddSingleton<HeadsReportCache>();
         services.AddSingleton<HeadFeeds>();
