@@ -168,12 +168,19 @@ public sealed class TipPathTests
     public void Head_stays_current_when_another_driver_takes_over_from_a_driver_without_blocks()
     {
         EngineWorld world = Start(isSoleDriver: false);
+        Gossip(world, 301, 301);
+        world.RunUntil(() => world.Queue.Head == world.At(301));
+        Assert.True(world.Queue.IsActive);
         world.RunFor(TimeSpan.FromSeconds(6));
-        for (ulong number = 301; number <= 310; number++)
+
+        // In the worst case, the takeover comes just after a poll.
+        world.Steps.Clear();
+        world.RunUntil(() => world.Steps.OfType<NodeStep.GetHeads>().Any());
+        for (ulong number = 302; number <= 310; number++)
         {
             DriveElsewhere(world, number);
-            world.RunFor(TimeSpan.FromSeconds(2));
-            Assert.Equal(world.At(number), world.Queue.Head);
+            TimeSpan delay = world.RunUntil(() => world.Queue.Head == world.At(number));
+            Assert.InRange(delay.TotalSeconds, 0, 3);   // with the stall of 6 s, within the recommended maxLag=10
         }
     }
 
