@@ -77,7 +77,7 @@ internal sealed class ConfigReloader(
             if (!isRequested)
             {
                 do await Task.Delay(DebounceDelay, time, stop);
-                while (Source.HasChanged());
+                while (!Source.ReloadRequested.IsCompleted && Source.HasChanged());
             }
 
             Read();
