@@ -16,6 +16,7 @@ internal sealed class NodeGroupResolver(NodeGroup group, Func<string, Cancellati
     private const uint MissingOrdinalsMax = 8;
 
     private uint _ordinalEnd = MissingOrdinalsMax;
+    private Dictionary<string, IPAddress> _previous = [];
 
     /// <summary>Returns the addresses by node name. A client without a pod name is named after its address.</summary>
     /// <exception cref="SocketException">A lookup failed.</exception>
@@ -33,7 +34,14 @@ internal sealed class NodeGroupResolver(NodeGroup group, Func<string, Cancellati
             _ordinalEnd = Math.Max(_ordinalEnd, ordinal + 1 + MissingOrdinalsMax);
         }
 
+        // A pod's record can expire before the Service's. A second name would give its client a second driver.
+        foreach ((string name, IPAddress address) in _previous)
+        {
+            if (!nodes.ContainsKey(name) && unnamed.Remove(address)) nodes[name] = address;
+        }
+
         foreach (IPAddress address in unnamed) nodes[group.NameOf(address)] = address;
+        _previous = new(nodes);
         return nodes;
     }
 

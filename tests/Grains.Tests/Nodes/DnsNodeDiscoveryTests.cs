@@ -146,6 +146,10 @@ public sealed class DnsNodeDiscoveryTests
         await name.ResolveToAsync(["127.0.0.2", "127.0.0.3"]);
         Assert.Equal(["replicas-0", "replicas-2"], await world.Grains.GetNodeRegistry().List());
         Assert.Equal($"http://127.0.0.3:{port}", (await world.Grains.GetNode("replicas-0").GetReport())!.Address);
+
+        name.Pods.Clear();   // the pods' records expire before the Service's
+        await name.ResolveToAsync(["127.0.0.2", "127.0.0.3"]);
+        Assert.Equal(["replicas-0", "replicas-2"], await world.Grains.GetNodeRegistry().List());
     }
 
     [Theory]
