@@ -15,6 +15,7 @@ public sealed class FakeTime : TimeProvider
     private readonly DateTimeOffset _start;
     private long _ticks;
     private long _order;
+    private int _periodicCreated;
     private int _armed;
 
     /// <summary>A clock that starts at 2024-01-01 00:00 UTC.</summary>
@@ -28,6 +29,9 @@ public sealed class FakeTime : TimeProvider
 
     /// <summary>Time since the start.</summary>
     public TimeSpan Elapsed => TimeSpan.FromTicks(Interlocked.Read(ref _ticks));
+
+    /// <summary>Number of periodic timers created so far. A timeout that is about to be disposed does not count.</summary>
+    public int PeriodicTimersCreated => Volatile.Read(ref _periodicCreated);
 
     /// <summary>Timers that are set and have not fired, counting a periodic one once.</summary>
     public int TimersArmed
@@ -94,6 +98,7 @@ public sealed class FakeTime : TimeProvider
         ArgumentNullException.ThrowIfNull(callback);
         FakeTimer timer = new(this, callback, state);
         timer.Change(dueTime, period);
+        if (period > TimeSpan.Zero) Interlocked.Increment(ref _periodicCreated);
         return timer;
     }
 

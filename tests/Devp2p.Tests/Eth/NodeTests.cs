@@ -354,7 +354,7 @@ public class NodeTests
         await using NodeRig rig = new(blocks);
         (ScriptedPeer script, _) = await rig.ConnectAsync();
         blocks.Last = 440;
-        await rig.Time.WhenArmedAsync(3, Token);   // the node, the connection, and the next range announcement
+        await TestTime.SpinUntilAsync(() => rig.Time.PeriodicTimersCreated >= 3);   // node, connection and range announcement
         rig.Time.Advance(TimeSpan.FromSeconds(10));
         (int id, byte[] message) = await script.ReadAsync();
         Assert.Equal(0x21, id);
