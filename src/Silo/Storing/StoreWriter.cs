@@ -161,8 +161,8 @@ internal sealed class StoreWriter(
             Log.BlockHandlingFailed(log, e);
             foreach (StoreJob job in jobs)
             {
-                job.Lease.Dispose();
                 _queued.TryRemove((lane.ChainId, job.Item.Block.Hash), out _);
+                job.Lease.Dispose();
                 job.Done?.Invoke(null);
             }
         }
