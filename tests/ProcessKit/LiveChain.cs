@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Net;
 using System.Text;
 using System.Text.Json.Nodes;
 using OpSync.Codec.OpStack;
@@ -24,7 +25,7 @@ internal sealed class LiveChain : IAsyncDisposable
     private Task _producing = Task.CompletedTask;
     private ulong _head;
 
-    private LiveChain(ChainSpec spec, IEnumerable<SampleBlock> blocks, GossipOpNode opNode, string rollup)
+    private LiveChain(ChainSpec spec, IEnumerable<SampleBlock> blocks, GossipOpNode opNode, string rollup, IPAddress? address)
     {
         Spec = spec;
         OpNode = opNode;
@@ -32,7 +33,7 @@ internal sealed class LiveChain : IAsyncDisposable
         Client = new ScriptedEngine(Spec, kind: ClientKind.Reth);
         Rpc = new ScriptedEngine(Spec, kind: ClientKind.Reth) { IsOrdinary = true };
         _upcoming = blocks.GetEnumerator();
-        _source = new RpcEndpoint(Spec.ChainId, static _ => null) { Method = Respond };
+        _source = new RpcEndpoint(Spec.ChainId, static _ => null, address) { Method = Respond };
     }
 
     public ChainSpec Spec { get; }
@@ -61,7 +62,9 @@ internal sealed class LiveChain : IAsyncDisposable
 
     /// <param name="directory">Directory for the rollup config.</param>
     /// <param name="past">Number of blocks that exist at startup.</param>
-    public static async Task<LiveChain> StartAsync(string directory, ulong past = 30, ulong blockMilliseconds = 1_000)
+    /// <param name="address">The op-node's listen address; defaults to loopback.</param>
+    public static async Task<LiveChain> StartAsync(
+        string directory, ulong past = 30, ulong blockMilliseconds = 1_000, IPAddress? address = null)
     {
         ulong now = (ulong)TimeProvider.System.GetUtcNow().ToUnixTimeSeconds();
         SampleChain sample = new(new SampleChainOptions
@@ -70,13 +73,15 @@ internal sealed class LiveChain : IAsyncDisposable
             GenesisTime = now - (past * blockMilliseconds / 1_000),
             BlockMilliseconds = blockMilliseconds,
         });
-        return await StartAsync(directory, sample.Spec, sample.Blocks(long.MaxValue), past);
+        return await StartAsync(directory, sample.Spec, sample.Blocks(long.MaxValue), past, address);
     }
 
     /// <summary>Starts a chain of the given blocks, which begin at height 1 and must not end.</summary>
-    public static async Task<LiveChain> StartAsync(string directory, ChainSpec spec, IEnumerable<SampleBlock> blocks, ulong past)
+    public static async Task<LiveChain> StartAsync(
+        string directory, ChainSpec spec, IEnumerable<SampleBlock> blocks, ulong past, IPAddress? address = null)
     {
-        LiveChain chain = new(spec, blocks, await GossipOpNode.StartAsync(spec), Path.Combine(directory, "rollup.json"));
+        GossipOpNode opNode = await GossipOpNode.StartAsync(spec, address);
+        LiveChain chain = new(spec, blocks, opNode, Path.Combine(directory, "rollup.json"), address);
         await File.WriteAllBytesAsync(chain.Rollup, RollupConfig.Write(spec));
         while (chain.Head < past) chain.ProduceBlock();
         chain._producing = Task.Run(chain.ProduceAsync);

@@ -45,7 +45,8 @@ public sealed class ScriptedEngine : IAsyncDisposable
         _lock = gate;
         Model = model;
         Url = new Uri($"http://{endPoint ?? new IPEndPoint(IPAddress.Loopback, FreePort.Find())}/");
-        _listener = new HttpListener { Prefixes = { Url.ToString() } };
+        string prefix = IPAddress.Any.Equals(endPoint?.Address) ? $"http://+:{Url.Port}/" : Url.ToString();
+        _listener = new HttpListener { Prefixes = { prefix } };
         _listener.Start();
         _serving = Task.Run(ServeAsync);
     }
@@ -106,7 +107,8 @@ public sealed class ScriptedEngine : IAsyncDisposable
     }
 
     /// <summary>Starts this client's regular RPC port. The caller disposes it.</summary>
-    public ScriptedEngine OpenRpcPort() => new(_chain, _chainId, Model, _blocks, _lock, endPoint: null) { IsOrdinary = true };
+    public ScriptedEngine OpenRpcPort(IPEndPoint? endPoint = null) =>
+        new(_chain, _chainId, Model, _blocks, _lock, endPoint) { IsOrdinary = true };
 
     /// <summary>Runs an action on the model while no request is being processed.</summary>
     public void Do(Action<ClientModel> act)
