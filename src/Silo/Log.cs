@@ -137,6 +137,9 @@ internal static partial class Log
             + "move to another silo receive no blocks until the database returns")]
     public static partial void StoppingWithoutDatabase(ILogger logger);
 
+    [LoggerMessage(5088, LogLevel.Information, "Discarded a vote to evict silo {Silo}, because it responds again")]
+    public static partial void StaleVoteDiscarded(ILogger logger, string silo);
+
     [LoggerMessage(5084, LogLevel.Debug, "Failed to connect to {PeerId} for gossip: {Outcome}")]
     public static partial void GossipDialFailed(ILogger logger, PeerId peerId, DialOutcome outcome);
 

@@ -20,6 +20,9 @@ internal sealed record ClusterHealth
     /// <summary>Rounds for which isolation outlasts its cause. A reconnected silo may yet learn of its eviction.</summary>
     public const int ReconnectRounds = 3;
 
+    /// <summary>Rounds after a database outage in which Orleans may still back off from the membership table.</summary>
+    public const int RecoveryRoundsMax = 300;
+
     /// <summary>The other active silos.</summary>
     public IReadOnlyList<SiloObservation> Others { get; private init; } = [];
 
@@ -40,6 +43,12 @@ internal sealed record ClusterHealth
     /// <summary>True if this silo has lost the store and another has not.</summary>
     public bool MustEvacuate => Confirmations >= ConfirmationsMin;
 
+    /// <summary>True if the membership table is readable, and may have changes that no silo announces to this one.</summary>
+    public bool MustReadMembership =>
+        !HasMissedStoreProbe && (RecoveryRounds > 0 || Others.Any(static s => s.State == SiloState.Unreachable));
+
+    private int RecoveryRounds { get; init; }
+
     private long StoreMisses { get; init; }
 
     private long Confirmations { get; init; }
@@ -47,6 +56,9 @@ internal sealed record ClusterHealth
     private int IsolationRounds { get; init; }
 
     public SiloObservation? Find(SiloAddress silo) => Others.FirstOrDefault(s => s.Address.Equals(silo));
+
+    /// <summary>True if a vote may be from a database outage, and the silo has responded to one of the last 2 probes.</summary>
+    public bool IsVoteStale(SiloAddress suspect) => RecoveryRounds > 0 && Find(suspect) is { Responds: true, Misses: <= 1 };
 
     /// <summary>True if this silo cannot read the membership table, and a newer one on another silo no longer lists it.</summary>
     /// <param name="activeIn">A version of the table in which this silo is active.</param>
@@ -62,6 +74,7 @@ internal sealed record ClusterHealth
         return next with
         {
             Confirmations = isConfirmed ? Confirmations + 1 : 0,
+            RecoveryRounds = hasStoreResponded ? Math.Max(0, RecoveryRounds - 1) : RecoveryRoundsMax,
             IsolationRounds = isCutOff ? ReconnectRounds + 1 : Math.Max(0, IsolationRounds - 1),
         };
     }

@@ -4,32 +4,23 @@ using Microsoft.Extensions.Logging;
 
 namespace OpSync.Silo.Cluster;
 
-/// <summary>Makes Orleans read the membership table every second for some minutes after a database outage.</summary>
+/// <summary>Makes Orleans read the membership table every second after a database outage and during a partition.</summary>
 /// <remarks>
 /// After a database outage, Orleans resumes its heartbeats and table reads only after a backoff of up to minutes. A silo that
-/// joins meanwhile does not notify members with a stale heartbeat, so both sides would activate the same grains.
+/// joins meanwhile does not notify members with a stale heartbeat, so both sides would activate the same grains. A silo
+/// that is cut off from the others learns of its eviction only from the table, and drives its former nodes until then.
 /// </remarks>
 internal sealed class MembershipRefresher(
     ClusterMonitor cluster, IClusterMembershipService membership,
     [FromKeyedServices(TimeProviderNames.Membership)] TimeProvider time, ILogger<MembershipRefresher> log) : BackgroundService
 {
-    /// <summary>Longer than the backoff. Other times need no reads, and a hung one would delay membership gossip.</summary>
-    private static readonly TimeSpan Duration = TimeSpan.FromMinutes(5);
-
-    private long? _missedAt;
-
     protected override Task ExecuteAsync(CancellationToken stoppingToken) => Loop.RunPeriodicAsync(
         ClusterMonitor.Period, time, RefreshAsync, e => Log.Failed(log, nameof(MembershipRefresher), e), stoppingToken);
 
     private async Task RefreshAsync(CancellationToken stop)
     {
-        if (cluster.Current.HasMissedStoreProbe)
-        {
-            _missedAt = time.GetTimestamp();
-            return;
-        }
-
-        if (_missedAt is not { } at || time.GetElapsedTime(at) >= Duration) return;
+        // Other times need no reads, and a hung one would delay membership gossip.
+        if (!cluster.Current.MustReadMembership) return;
 
         // The probes report an unavailable database, and the next round retries.
         Task refresh = membership.Refresh(cancellationToken: stop).AsTask();

@@ -41,7 +41,8 @@ internal sealed record SiloObservation(SiloAddress Address, string Name)
         _ => SiloState.Active,
     };
 
-    private long Misses { get; init; }
+    /// <summary>Consecutive failed probes.</summary>
+    public long Misses { get; private init; }
 
     private long HealthyProbes { get; init; }
 

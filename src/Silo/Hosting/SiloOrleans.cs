@@ -3,6 +3,7 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
 using Npgsql;
 using OpSync.Grains;
+using OpSync.Silo.Cluster;
 using OpSync.Storage.GrainStorage;
 using OpSync.Storage.Postgres;
 using Orleans.Configuration;
@@ -100,6 +101,7 @@ internal static class SiloOrleans
             o.Invariant = PostgresDatabase.Invariant;
             o.DataSource = source;
         });
+        StaleVoteFilter.AddTo(silo.Services);
         if (cluster.Address is { } address) silo.ConfigureEndpoints(address, cluster.SiloPort, cluster.GatewayPort);
         else silo.ConfigureEndpoints(cluster.SiloPort, cluster.GatewayPort);
         if (cluster.Tls is { } tls) silo.UseTls(tls);

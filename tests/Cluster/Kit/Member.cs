@@ -27,6 +27,8 @@ internal sealed class Member(string[] arguments, params string[] launcher) : IAs
     /// <summary>The most recent stderr lines.</summary>
     public string Said => string.Join('\n', _said);
 
+    public bool HasExited => Running.HasExited;
+
     /// <summary>The highest resident memory of the running process, in bytes.</summary>
     public long PeakMemory
     {

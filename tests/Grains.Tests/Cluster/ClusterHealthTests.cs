@@ -39,6 +39,28 @@ public sealed class ClusterHealthTests
     }
 
     [Theory]
+    [InlineData("+++", "+++", false, false)]
+    [InlineData("+++", "++x", true, false)]        // it may be cut off and evicted
+    [InlineData("+--", "+xx", false, false)]
+    [InlineData("+----+", "+xxx++", true, true)]   // a network interruption during the outage
+    [InlineData("+----+", "+xxx+x", true, true)]   // one late response is no evidence
+    [InlineData("+----+", "++++xx", true, false)]
+    public void Silo_reads_the_membership_when_in_doubt_and_discards_votes_from_an_outage(
+        string store, string other, bool readsMembership, bool isVoteStale)
+    {
+        SiloObservation silo = new(SiloAddress.New(IPAddress.Loopback, 1, 1), "other");
+        ClusterHealth health = new();
+        foreach ((char own, char reported) in store.Zip(other))
+        {
+            SiloProbeReport report = new(HasStore: own == '+', IsStarted: true, IsStopping: false, []);
+            silo = silo.After(reported == 'x' ? null : report);
+            health = health.After(own == '+', [silo]);
+        }
+
+        Assert.Equal((readsMembership, isVoteStale), (health.MustReadMembership, health.IsVoteStale(silo.Address)));
+    }
+
+    [Theory]
     [InlineData(false, 6, false, true)]
     [InlineData(false, 6, true, false)]
     [InlineData(false, 4, false, false)]   // the other silo has not seen this one join yet

@@ -1,0 +1,75 @@
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+
+namespace OpSync.Silo.Cluster;
+
+/// <summary>A membership table that refuses this silo's votes from a database outage against silos that respond again.</summary>
+/// <remarks>
+/// Orleans queues votes while it cannot write the table, and casts them afterward without another probe. All heartbeats are stale
+/// by then, so one vote evicts a healthy silo. Orleans votes again after each failed probe, so a dead silo is still evicted.
+/// </remarks>
+internal sealed class StaleVoteFilter(IMembershipTable table, Func<ClusterHealth> health, ILogger log) : IMembershipTable
+{
+    /// <summary>Wraps the registered membership table.</summary>
+    public static void AddTo(IServiceCollection services)
+    {
+        ServiceDescriptor table = services.Single(static d => d.ServiceType == typeof(IMembershipTable));
+        services.Remove(table);
+
+        // The monitor depends on the table, so it is resolved at the first vote.
+        services.AddSingleton<IMembershipTable>(s => new StaleVoteFilter(
+            (IMembershipTable)ActivatorUtilities.CreateInstance(s, table.ImplementationType!),
+            () => s.GetRequiredService<ClusterMonitor>().Current,
+            s.GetRequiredService<ILogger<StaleVoteFilter>>()));
+    }
+
+    /// <summary>Updates a row. A silo writes the row of another only to vote against it or to evict it.</summary>
+    public Task<bool> UpdateRowAsync(
+        MembershipEntry entry, string etag, TableVersion tableVersion, CancellationToken cancellationToken)
+    {
+        if (!health().IsVoteStale(entry.SiloAddress)) return table.UpdateRowAsync(entry, etag, tableVersion, cancellationToken);
+        Log.StaleVoteDiscarded(log, entry.SiloName);
+        return Task.FromResult(false);
+    }
+
+    public Task InitializeMembershipTableAsync(bool tryInitTableVersion, CancellationToken cancellationToken) =>
+        table.InitializeMembershipTableAsync(tryInitTableVersion, cancellationToken);
+
+    public Task DeleteMembershipTableEntriesAsync(string clusterId, CancellationToken cancellationToken) =>
+        table.DeleteMembershipTableEntriesAsync(clusterId, cancellationToken);
+
+    public Task CleanupDefunctSiloEntriesAsync(DateTimeOffset beforeDate, CancellationToken cancellationToken) =>
+        table.CleanupDefunctSiloEntriesAsync(beforeDate, cancellationToken);
+
+    public Task<MembershipTableData> ReadRowAsync(SiloAddress key, CancellationToken cancellationToken) =>
+        table.ReadRowAsync(key, cancellationToken);
+
+    public Task<MembershipTableData> ReadAllAsync(CancellationToken cancellationToken) => table.ReadAllAsync(cancellationToken);
+
+    public Task<bool> InsertRowAsync(MembershipEntry entry, TableVersion tableVersion, CancellationToken cancellationToken) =>
+        table.InsertRowAsync(entry, tableVersion, cancellationToken);
+
+    public Task UpdateIAmAliveAsync(MembershipEntry entry, CancellationToken cancellationToken) =>
+        table.UpdateIAmAliveAsync(entry, cancellationToken);
+
+    Task IMembershipTable.InitializeMembershipTable(bool tryInitTableVersion) =>
+        InitializeMembershipTableAsync(tryInitTableVersion, CancellationToken.None);
+
+    Task IMembershipTable.DeleteMembershipTableEntries(string clusterId) =>
+        DeleteMembershipTableEntriesAsync(clusterId, CancellationToken.None);
+
+    Task IMembershipTable.CleanupDefunctSiloEntries(DateTimeOffset beforeDate) =>
+        CleanupDefunctSiloEntriesAsync(beforeDate, CancellationToken.None);
+
+    Task<MembershipTableData> IMembershipTable.ReadRow(SiloAddress key) => ReadRowAsync(key, CancellationToken.None);
+
+    Task<MembershipTableData> IMembershipTable.ReadAll() => ReadAllAsync(CancellationToken.None);
+
+    Task<bool> IMembershipTable.InsertRow(MembershipEntry entry, TableVersion tableVersion) =>
+        InsertRowAsync(entry, tableVersion, CancellationToken.None);
+
+    Task<bool> IMembershipTable.UpdateRow(MembershipEntry entry, string etag, TableVersion tableVersion) =>
+        UpdateRowAsync(entry, etag, tableVersion, CancellationToken.None);
+
+    Task IMembershipTable.UpdateIAmAlive(MembershipEntry entry) => UpdateIAmAliveAsync(entry, CancellationToken.None);
+}
