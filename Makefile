@@ -1,11 +1,14 @@
 # Shortcuts for common tasks.
-.PHONY: build test long coverage demo bench sim fmt archive dockerfiles release ci
+.PHONY: build test long kubernetes coverage demo bench sim fmt archive dockerfiles release ci
 build:
 	dotnet build -c Release OpSync.Orleans.sln
 test:
 	dotnet test -c Release OpSync.Orleans.sln
 long:
 	OPSYNC_LONG=1 dotnet test -c Release OpSync.Orleans.sln
+kubernetes:
+	dotnet build -c Release tests/StubHost
+	tests/K8s/Pods/run.sh outage upgrade pair
 # Line and branch coverage of src/COVERED by the default tests of TESTS, as Cobertura files in artifacts/coverage.
 COVERED ?= Sync
 TESTS ?= Sync.Tests Simulation

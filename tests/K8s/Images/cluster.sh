@@ -1,21 +1,12 @@
 #!/usr/bin/env bash
-# Builds the image of deploy/Dockerfile, runs a cluster of it as deploy/compose.yaml does, and syncs 100 blocks through the gateway.
-# No image is pulled: this machine's /usr, which includes .NET, substitutes for both base images. Requires root.
+# usage: cluster.sh ARCHIVE
+# Runs a cluster of the image from build.sh as deploy/compose.yaml does, and syncs 100 blocks through the gateway. Requires root.
 set -euo pipefail
+archive=$(realpath "$1")
 cd "$(dirname "$0")/../../.."
 work=$(mktemp -d)
 chmod 755 "$work"
-export CONTAINERS_CONF=$work/containers.conf
-# The defaults require systemd's cgroups, and limits above those of this shell.
-cat >"$CONTAINERS_CONF" <<'END'
-[containers]
-default_ulimits = ["nofile=4096:4096", "nproc=4096:4096"]
-[engine]
-runtime = "runc"
-cgroup_manager = "cgroupfs"
-END
-# Podman schedules health checks through systemd, and logs an error each time that systemd is missing.
-pod() { podman --log-level fatal --root "$work/images" --runroot "$work/run" --storage-driver overlay "$@"; }
+. tests/K8s/Images/podman.sh
 postgres() { runuser -u postgres -- "$(echo /usr/lib/postgresql/*/bin)/$1" -D "$work/postgres" "${@:2}"; }
 finish() {
   local code=$?
@@ -28,18 +19,8 @@ finish() {
 }
 trap finish EXIT
 
-mkdir -p "$work"/base/{etc,root,tmp,usr,var/lib}
-chmod 1777 "$work/base/tmp"
-cp -P /bin /sbin /lib /lib64 "$work/base"
-cp /etc/{passwd,group} "$work/base/etc"
-# Analyzers and ReadyToRun take most of the build time, and other CI steps cover both.
-environment=(PATH=/usr/bin DOTNET_NOLOGO=1 DOTNET_TieredPGO=0 NUGET_CERT_REVOCATION_MODE=offline
-  RunAnalyzers=false PublishReadyToRun=false)
-tar -C "$work/base" -c . | pod import -q "${environment[@]/#/-cENV=}" - base
-# Only the Docker format supports health checks.
-pod build -q --format docker --network host --build-arg SDK=base --build-arg RUNTIME=base --build-arg COMMIT=0123abcd \
-  -v /usr:/usr:ro -v "$HOME/.nuget:/root/.nuget" -v /etc/ssl/certs:/etc/ssl/certs:ro -f deploy/Dockerfile -t opsync .
-echo "built after $SECONDS s"
+pod load -q -i "$archive"
+pod tag localhost/opsync:current opsync
 
 install -d -o postgres "$work/postgres"
 postgres initdb -U opsync -A trust >/dev/null
@@ -50,7 +31,7 @@ export OPSYNC_POSTGRES="Host=127.0.0.1;Port=15433;Database=opsync;Username=opsyn
 # start [OPTION...] opsync ARGUMENT...: runs a container as the compose file does, but on the host's network.
 start() {
   pod run --network host --read-only --cap-drop all --security-opt no-new-privileges --tmpfs /tmp:size=64m,mode=1777 \
-    -v /usr:/usr:ro -v "$work/config:/etc/opsync" -e OPSYNC_POSTGRES -e OPSYNC_CLUSTER_ADDRESS -e OPSYNC_P2P_PEER_RATE=1000 "$@"
+    -v "$work/config:/etc/opsync" -e OPSYNC_POSTGRES -e OPSYNC_CLUSTER_ADDRESS -e OPSYNC_P2P_PEER_RATE=1000 "$@"
 }
 install -d -o 1654 "$work/config"
 start --rm opsync version | grep -F +0123abcd
