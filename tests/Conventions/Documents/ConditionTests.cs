@@ -85,9 +85,11 @@ public sealed partial class ConditionTests
         + $"{(c.Severity > Severity.Notice ? $"`{c.Alert}`" : "none")} | {AsMarkdown(c.Summary)} | {AsMarkdown(c.Advice)} |\n";
 
     /// <summary>The one-minute range keeps an alert firing for as long as OpSync delays the incident's resolution.</summary>
+    /// <remarks>The label repeats that of the series, because promtool rejects rules with the same name and labels.</remarks>
     private static string RuleOf(Condition c) => $$$"""
               - alert: {{{c.Alert}}}
                 expr: max by ({{{Labels}}}) (max_over_time(opsync_incidents{code="{{{c.Code}}}"{{{FilterOf(c)}}}}[1m]))
+                labels: { code: {{{c.Code}}} }
                 annotations:
                   summary: "{{{Prefix}}}{{{AsYaml(c.Summary)}}}"
                   description: "{{{AsYaml(c.Advice)}}}"

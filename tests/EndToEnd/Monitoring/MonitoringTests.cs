@@ -76,12 +76,14 @@ public sealed partial class MonitoringTests : IDisposable
     }
 
     [Long]
-    [Fact]
-    public async Task Prometheus_alert_rules_pass_their_promtool_unit_tests()
+    [Theory]
+    [InlineData("test rules", "tests/EndToEnd/Monitoring/alerts.yaml")]
+    [InlineData("check rules --lint-fatal", "deploy/monitoring/alerts.yaml")]
+    public async Task Prometheus_alert_rules_pass_promtool(string command, string file)
     {
         Skip.UnlessTool("promtool");
         using Process process = Process.Start(new ProcessStartInfo(
-            "promtool", ["test", "rules", RepositoryRoot.Combine("tests", "EndToEnd", "Monitoring", "alerts.yaml")])
+            "promtool", [.. command.Split(' '), RepositoryRoot.Combine(file)])
         {
             RedirectStandardOutput = true,
             RedirectStandardError = true,
