@@ -7,11 +7,12 @@ internal static class NetworkBenchmark
 {
     private static readonly TimeSpan RunTime = TimeSpan.FromMinutes(10);
 
-    public static void PrintStarts(int seeds)
+    public static void PrintStarts(int seeds, int first)
     {
         foreach (bool isBaseline in new[] { false, true })
         {
-            StartResult[] runs = [.. Enumerable.Range(1, seeds).Select(seed => MeasureStart(seed, isBaseline))];
+            StartResult[] runs =
+                [.. Enumerable.Range(first, seeds).AsParallel().Select(seed => MeasureStart(seed, isBaseline))];
             Console.WriteLine(isBaseline ? "Peer selection of 0.3.0" : "This build");
             Print("first block, s (goal 60)", runs.Select(static r => Seconds(r.FirstBlock)));
             Print("three good mesh peers, s (goal 300)", runs.Select(static r => Seconds(r.Mesh)));
@@ -23,10 +24,10 @@ internal static class NetworkBenchmark
     }
 
     /// <summary>Prints the medians of hourly samples, for each simulated day.</summary>
-    public static void PrintGrowth(int seeds, int hours, bool isBaseline)
+    public static void PrintGrowth(int seeds, int first, int hours, bool isBaseline)
     {
         HourResult[] samples =
-            [.. Enumerable.Range(1, seeds).AsParallel().SelectMany(seed => MeasureHours(seed, hours, isBaseline))];
+            [.. Enumerable.Range(first, seeds).AsParallel().SelectMany(seed => MeasureHours(seed, hours, isBaseline))];
         foreach (var day in samples.GroupBy(static s => s.Hour / 24).OrderBy(static day => day.Key))
         {
             Console.WriteLine($"Day {day.Key + 1}: {day.Sum(static s => s.Missed)} blocks missed");

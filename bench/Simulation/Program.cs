@@ -29,16 +29,17 @@ switch (args)
     case ["figures"]:
         foreach (Figure figure in Figures.All()) Console.WriteLine(figure);
         return 0;
-    case ["network", _]:
-        NetworkBenchmark.PrintStarts(int.Parse(args[1]));
+    case ["network", _, ..]:
+        NetworkBenchmark.PrintStarts(int.Parse(args[1]), args.Length > 2 ? int.Parse(args[2]) : 1);
         return 0;
     case ["network-growth", _, _, ..]:
-        NetworkBenchmark.PrintGrowth(int.Parse(args[1]), int.Parse(args[2]), isBaseline: args is [.., "baseline"]);
+        int firstSeed = args is [_, _, _, not "baseline", ..] ? int.Parse(args[3]) : 1;
+        NetworkBenchmark.PrintGrowth(int.Parse(args[1]), firstSeed, int.Parse(args[2]), isBaseline: args is [.., "baseline"]);
         return 0;
     default:
         Console.Error.WriteLine(
             "usage: seeds COUNT [FIRST] | one SEED | trace SEED EVENTS | times COUNT | figures"
-                + " | network SEEDS | network-growth SEEDS HOURS [baseline]"
+                + " | network SEEDS [FIRST] | network-growth SEEDS HOURS [FIRST] [baseline]"
                 + " | followers COUNT [FIRST] | follower SEED EVENTS | clients COUNT [FIRST] | turns COUNT [FIRST]");
         return 2;
 }

@@ -1,6 +1,7 @@
 using System.Net;
 using Microsoft.Extensions.Logging.Abstractions;
 using OpSync.Codec.OpStack;
+using OpSync.Codec.Secp256k1;
 using OpSync.Demo.Samples;
 using OpSync.Libp2p.Identity;
 using OpSync.Libp2p.Multiaddrs;
@@ -53,6 +54,15 @@ internal sealed class GossipOpNode : IGossipHandler, ISwarmObserver, IAsyncDispo
         Assert.True(Multiaddr.TryParse($"/ip4/{address ?? IPAddress.Loopback}/tcp/0", out Multiaddr? listen));
         await node._swarm.ListenAsync(listen, CancellationToken.None);
         return node;
+    }
+
+    /// <summary>Returns a copy of the identity's key, with which a discovery service can advertise this node.</summary>
+    public NodeKey CopyNodeKey()
+    {
+        byte[] secret = new byte[PeerIdentity.PrivateKeySize];
+        Assert.True(_identity.TryCopySecp256k1(secret));
+        Assert.True(NodeKey.TryCreate(secret, out NodeKey? key));
+        return key;
     }
 
     /// <summary>Signs and gossips a payload. Peers reject one that is older than a minute.</summary>

@@ -1,5 +1,8 @@
+using System.Net;
+using OpSync.Cli.Output;
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Heads;
+using OpSync.Devp2p.Discovery;
 using OpSync.Hosting.Configuration;
 using OpSync.Libp2p.Multiaddrs;
 using OpSync.Silo.Heads;
@@ -8,11 +11,14 @@ using OpSync.Sync.Heads;
 
 namespace OpSync.Cli.Diagnostics;
 
-/// <summary>Checks that each chain's configured peers gossip valid blocks. A reachable peer does not prove that.</summary>
+/// <summary>Checks that each chain's peers gossip valid blocks. A reachable peer does not prove that.</summary>
 internal sealed class GossipChecks(ServiceConfig config, JsonRpcClient rpc, TimeProvider time)
 {
     /// <summary>Time to join a mesh and receive a block, in addition to one block time.</summary>
     private static readonly TimeSpan JoinTimeout = TimeSpan.FromSeconds(15);
+
+    /// <summary>Time to discover a peer that gossips. Most discovered peers are full or unreachable.</summary>
+    private static readonly TimeSpan DiscoveryTimeout = TimeSpan.FromSeconds(60);
 
     private bool HasDiscovery => config.Silo.Network.Networks.Count > 0;
 
@@ -25,15 +31,11 @@ internal sealed class GossipChecks(ServiceConfig config, JsonRpcClient rpc, Time
         string about = $"gossip of {chain.Name}";
         Multiaddr[] peers =
             [.. chain.Peers.Select(static p => Multiaddr.TryParse(p.Address, out Multiaddr? a) ? a : null).OfType<Multiaddr>()];
-        if (peers.Length == 0)
-        {
-            return HasDiscovery
-                ? CheckResult.Skipped(about, "only the running service discovers peers. It reports missing gossip itself.")
-                : null;
-        }
+        if (peers.Length == 0 && !HasDiscovery) return null;
 
         if (await FindSignerAsync(chain.Following, cancellationToken) is not { } signer)
             return CheckResult.Skipped(about, "the signer cannot be read from L1.");
+        if (peers.Length == 0) return await CheckDiscoveryAsync(chain, signer, about, cancellationToken);
 
         TimeSpan timeout = JoinTimeout + TimeSpan.FromMilliseconds((long)chain.Spec.BlockTimes[^1].Milliseconds);
         (bool? hasBlock, string text) =
@@ -45,6 +47,23 @@ internal sealed class GossipChecks(ServiceConfig config, JsonRpcClient rpc, Time
         return HasDiscovery
             ? new CheckResult(about, Severity.Notice, $"{text} Discovered peers were not checked.", Advice)
             : new CheckResult(about, Severity.Warning, text, Advice);
+    }
+
+    /// <summary>A missing block is only a notice, because the service searches for longer and remembers good peers.</summary>
+    private async Task<CheckResult> CheckDiscoveryAsync(
+        ChainConfig chain, Address signer, string about, CancellationToken cancellationToken)
+    {
+        if (!Console.IsErrorRedirected)
+            Terminal.WriteError($"Searching for gossip peers of {chain.Name} for up to {DiscoveryTimeout.TotalSeconds} s ...");
+        DiscoveryOptions options = new()
+        {
+            Listen = new IPEndPoint(IPAddress.Any, 0),
+            Bootnodes = config.Silo.Network.Networks.First(static n => !n.IsOfBase).Bootnodes,
+        };
+        (bool? hasBlock, string text) =
+            await new GossipProbe(chain.Spec, signer, time).RunAsync(options, DiscoveryTimeout, cancellationToken);
+        const string Advice = "Allow outbound UDP and TCP, or add an op-node of this chain to chains[].peers.";
+        return hasBlock == true ? new CheckResult(about, null, text) : new CheckResult(about, Severity.Notice, text, Advice);
     }
 
     private async Task<Address?> FindSignerAsync(FollowOptions following, CancellationToken cancellationToken)

@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
+using OpSync.Devp2p.Discovery;
 using OpSync.Libp2p.Identity;
 using OpSync.Libp2p.Multiaddrs;
 using OpSync.Libp2p.Protocols.Gossipsub;
@@ -27,8 +28,16 @@ internal sealed class GossipProbe(ChainSpec chain, Address signer, TimeProvider 
     public string? Rejection => _rejection;
 
     /// <returns>Whether the peers gossip valid blocks, or null if that is unknown; and a description of the result.</returns>
-    public async Task<(bool? HasBlock, string Text)> RunAsync(
-        IEnumerable<Multiaddr> peers, TimeSpan timeout, CancellationToken cancellationToken)
+    public Task<(bool? HasBlock, string Text)> RunAsync(
+        IEnumerable<Multiaddr> peers, TimeSpan timeout, CancellationToken cancellationToken) =>
+        SubscribeAsync((swarm, gossip) => CheckConfiguredAsync(swarm, gossip, peers, timeout, cancellationToken));
+
+    /// <summary>Waits for a block from discovered peers.</summary>
+    public Task<(bool? HasBlock, string Text)> RunAsync(
+        DiscoveryOptions discovery, TimeSpan timeout, CancellationToken cancellationToken) =>
+        SubscribeAsync((swarm, _) => CheckDiscoveredAsync(swarm, discovery, timeout, cancellationToken));
+
+    private async Task<(bool?, string)> SubscribeAsync(Func<Swarm, Gossipsub, Task<(bool?, string)>> check)
     {
         // A temporary identity, because a second connection with the service's identity could replace the service's own.
         using PeerIdentity identity = PeerIdentity.Create(KeyType.Secp256k1);
@@ -38,9 +47,38 @@ internal sealed class GossipProbe(ChainSpec chain, Address signer, TimeProvider 
         gossip.Start();
         events.Add(gossip);
         foreach (string topic in _topics.Keys) gossip.Subscribe(topic);
+        return await check(swarm, gossip);
+    }
+
+    private async Task<(bool?, string)> CheckDiscoveredAsync(
+        Swarm swarm, DiscoveryOptions options, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        await using DiscoveryDialer dialer = new(swarm, chain.ChainId, options);
+        (bool hasBlock, string text) = await WaitForBlockAsync(timeout, cancellationToken);
+        return hasBlock ? (true, text) : (false, $"{text} {Rejection ?? dialer.Describe()}");
+    }
+
+    private async Task<(bool?, string)> CheckConfiguredAsync(
+        Swarm swarm, Gossipsub gossip, IEnumerable<Multiaddr> peers, TimeSpan timeout, CancellationToken cancellationToken)
+    {
         DialResult[] dials = await Task.WhenAll(peers.Select(p => swarm.DialAsync(p.PeerId, [p], cancellationToken).AsTask()));
         if (!dials.Any(static d => d.IsConnected)) return (null, NotAccepted);
 
+        (bool hasBlock, string text) = await WaitForBlockAsync(timeout, cancellationToken);
+        if (hasBlock) return (true, text);
+        if (Rejection is { } rejection) return (false, $"{text} {rejection}");
+
+        // A full peer may complete the handshake before it closes the connection.
+        if (!dials.All(d => d.IsConnected && swarm.IsConnected(d.Connection.Peer))) return (null, $"{text} {NotAccepted}");
+
+        // A subscriber may have a full mesh, or receive its blocks from the service, which need not be running.
+        if (gossip.GetSubscribers(_topics.Keys).Count > 0)
+            return (null, $"{text} The peers subscribe to the chain's block topic, but sent nothing.");
+        return (false, $"{text} No connected peer subscribes to the chain's block topic.");
+    }
+
+    private async Task<(bool HasBlock, string Text)> WaitForBlockAsync(TimeSpan timeout, CancellationToken cancellationToken)
+    {
         try
         {
             ulong number = await _received.Task.WaitAsync(timeout, time, cancellationToken);
@@ -48,16 +86,7 @@ internal sealed class GossipProbe(ChainSpec chain, Address signer, TimeProvider 
         }
         catch (TimeoutException)
         {
-            string text = $"No valid block arrived by gossip within {(int)timeout.TotalSeconds} s.";
-            if (Rejection is { } rejection) return (false, $"{text} {rejection}");
-
-            // A full peer may complete the handshake before it closes the connection.
-            if (!dials.All(d => d.IsConnected && swarm.IsConnected(d.Connection.Peer))) return (null, $"{text} {NotAccepted}");
-
-            // A subscriber may have a full mesh, or receive its blocks from the service, which need not be running.
-            if (gossip.GetSubscribers(_topics.Keys).Count > 0)
-                return (null, $"{text} The peers subscribe to the chain's block topic, but sent nothing.");
-            return (false, $"{text} No connected peer subscribes to the chain's block topic.");
+            return (false, $"No valid block arrived by gossip within {(int)timeout.TotalSeconds} s.");
         }
     }
 

@@ -45,9 +45,10 @@ internal sealed class Libp2pPoolTransport(ulong chainId, Swarm swarm, Gossipsub?
             PeerId peer = connection.Peer;
             if (silos.Contains(new PeerKey(peer.ToString()))) continue;
             bool isLocal = !PublicAddress.IsPublic(connection.RemoteIp);
+            bool isInbound = connection.IsInbound || connected.GetValueOrDefault(peer.ToString()).IsInbound;
             connected[peer.ToString()] = subscribers.TryGetValue(peer, out SubscriberStatus status)
-                ? new PeerActivity(OffersBlocks: true, status.SinceDelivery, status.IsInMesh, isLocal)
-                : new PeerActivity(OffersBlocks: links.Serves(peer, chainId));
+                ? new PeerActivity(OffersBlocks: true, status.SinceDelivery, status.IsInMesh, isLocal, isInbound)
+                : new PeerActivity(OffersBlocks: links.Serves(peer, chainId), IsInbound: isInbound);
         }
 
         return connected;

@@ -9,8 +9,10 @@ public sealed record PeerCandidate(string Id, string Address);
 /// <param name="SinceDelivery">Time since it last gossiped a valid block; null if it never did.</param>
 /// <param name="IsInMesh">Whether it is in the gossip mesh; null if it does not subscribe.</param>
 /// <param name="IsLocalSubscriber">True if it subscribes from a private address, so it may depend on this silo's gossip.</param>
+/// <param name="IsInbound">True if it dialed this silo, so it may be fetching blocks from it.</param>
 public readonly record struct PeerActivity(
-    bool OffersBlocks, TimeSpan? SinceDelivery = null, bool? IsInMesh = null, bool IsLocalSubscriber = false);
+    bool OffersBlocks, TimeSpan? SinceDelivery = null, bool? IsInMesh = null, bool IsLocalSubscriber = false,
+    bool IsInbound = false);
 
 /// <summary>An action that <see cref="PeerSelector"/> requests.</summary>
 public enum PeerSelection
@@ -42,7 +44,7 @@ public sealed class PeerSelector
     /// <summary>Maximum number of peers that are being dialed or are on trial.</summary>
     private const int TrialsMax = 8;
 
-    /// <summary>Maximum number of local subscribers that are kept without a slot, even if they only receive blocks.</summary>
+    /// <summary>Maximum number of local subscribers, and of other inbound peers, that need no slot and may be idle.</summary>
     private const int ExemptMax = 16;
 
     private const int QueuedMax = 64;
@@ -136,8 +138,9 @@ public sealed class PeerSelector
     {
         member.DeliveredAt = now - activity.SinceDelivery;
         member.InMeshSince = activity.IsInMesh == true ? member.InMeshSince ?? now : null;
-        member.IsExempt = activity.IsLocalSubscriber
-            && (member.IsExempt || _members.Values.Count(static m => m.IsExempt) < ExemptMax);
+        member.IsLocal = activity.IsLocalSubscriber;
+        member.IsExempt = (member.IsLocal || activity.IsInbound)
+            && (member.IsExempt || _members.Values.Count(m => m.IsExempt && m.IsLocal == member.IsLocal) < ExemptMax);
         if (activity.OffersBlocks) member.OfferedAt = now;
         if (now - member.OfferedAt >= OfferTimeout)
         {
@@ -181,6 +184,8 @@ public sealed class PeerSelector
         public TimeSpan? InMeshSince { get; set; }
 
         public bool HasPassed { get; set; }
+
+        public bool IsLocal { get; set; }
 
         public bool IsExempt { get; set; }
     }

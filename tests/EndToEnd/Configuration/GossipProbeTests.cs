@@ -1,8 +1,12 @@
 using System.Net;
 using System.Net.Sockets;
+using Microsoft.Extensions.Logging.Abstractions;
 using OpSync.Cli.Diagnostics;
 using OpSync.Codec.OpStack;
+using OpSync.Codec.Secp256k1;
 using OpSync.Demo.Samples;
+using OpSync.Devp2p.Discovery;
+using OpSync.Devp2p.Records;
 using OpSync.Libp2p.Multiaddrs;
 using OpSync.ProcessKit;
 using OpSync.TestKit;
@@ -14,6 +18,7 @@ namespace OpSync.EndToEnd.Configuration;
 public sealed class GossipProbeTests
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(17);
+    private static readonly DiscoveryOptions Local = new() { Listen = new IPEndPoint(IPAddress.Loopback, 0) };
     private static readonly SampleChain Chain =
         new(new SampleChainOptions { Profile = SampleProfile.Small, Fork = Fork.Isthmus });
 
@@ -66,6 +71,38 @@ public sealed class GossipProbeTests
         (bool? hasBlock, string text) = await check;
         Assert.Equal(isExpected, hasBlock);
         Assert.Contains(isExpected ? $"block {block.Facts.Id.Number}" : peer.Signer, text, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Block_from_a_discovered_peer_passes_the_check()
+    {
+        SampleBlock block = Chain.Blocks(3).Last();
+        FakeTime time = new(DateTimeOffset.FromUnixTimeSeconds((long)block.Facts.Timestamp));
+        using SampleSequencer sequencer = new(Chain.Spec.ChainId);
+        await using GossipOpNode peer = await GossipOpNode.StartAsync(Chain.Spec);
+        Assert.True(Multiaddr.TryParse(peer.Address, out Multiaddr? address));
+        using NodeKey key = peer.CopyNodeKey();
+        NodeRecordBuilder entries = new();
+        entries.SetOpStack(Chain.Spec.ChainId);
+        await using DiscoveryService advertised = DiscoveryService.Start(
+            key, entries, Local with { TcpPort = address.TcpPort }, static _ => false, TimeProvider.System, NullLogger.Instance);
+        Bootnode bootnode = new(key.PublicKey, "127.0.0.1", advertised.LocalEndPoint.Port);
+
+        Task<(bool? HasBlock, string Text)> check = new GossipProbe(Chain.Spec, sequencer.Address, time)
+            .RunAsync(Local with { Bootnodes = [bootnode] }, Timeout, TestContext.Current.CancellationToken);
+        await TestTime.UntilAsync(() => Task.FromResult(peer.HasSubscriber), static isSubscribed => isSubscribed);
+        await peer.PublishAsync(PayloadVersion.V4, block.Ssz);
+
+        Assert.True((await check).HasBlock);
+    }
+
+    [Fact]
+    public async Task Discovery_without_a_responding_bootnode_names_that_cause()
+    {
+        GossipProbe probe = new(Chain.Spec, default, TimeProvider.System);
+        (bool? hasBlock, string text) = await probe.RunAsync(Local, TimeSpan.Zero, TestContext.Current.CancellationToken);
+        Assert.False(hasBlock);
+        Assert.EndsWith("No discovery bootnode responded.", text, StringComparison.Ordinal);
     }
 
     private static Task<(bool? HasBlock, string Text)> RunAsync(GossipProbe probe, GossipOpNode peer, TimeSpan timeout)

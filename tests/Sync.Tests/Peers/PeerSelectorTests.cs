@@ -30,4 +30,23 @@ public sealed class PeerSelectorTests
             (PeerSelection.Dial, candidate),
             Assert.Single(selector.Tick(connected, expectsGossip: true, TimeSpan.FromMinutes(1))));
     }
+
+    [Fact]
+    public void Idle_inbound_peers_are_kept_and_do_not_displace_a_local_subscriber()
+    {
+        PeerSelector selector = new();
+        Dictionary<string, PeerActivity> connected = new()
+        {
+            ["sequencer"] = new PeerActivity(OffersBlocks: true, TimeSpan.Zero, IsInMesh: false),
+        };
+        for (int i = 0; i <= 16; i++)
+        {
+            connected[$"{i}"] = new PeerActivity(OffersBlocks: true, null, true, IsLocalSubscriber: i == 16, IsInbound: i < 16);
+            selector.Adopt(new PeerCandidate($"{i}", "address"), TimeSpan.Zero);
+        }
+
+        for (int second = 0; second < 60; second++) selector.Tick(connected, expectsGossip: true, TimeSpan.FromSeconds(second));
+
+        Assert.Equal(17, selector.Selected.Count());
+    }
 }
