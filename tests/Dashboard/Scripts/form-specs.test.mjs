@@ -37,9 +37,10 @@ test('A node is an execution client or an op-node, never both', () => {
   assert.throws(() => node({ url: '10.0.0.1:8551' }), /has no URL scheme/);
 });
 
-test('A pause has an end and a reason, or neither', () => {
+test('The end and the reason of a pause are both optional', () => {
   const pause = given => formSpecs.pause.read({ node: 'n 1', seconds: '', why: '', ...given });
-  assert.deepEqual(pause({ why: 'left over' }), { path: 'v1/nodes/n%201/pause' });
+  assert.deepEqual(pause({}), { path: 'v1/nodes/n%201/pause' });
+  assert.equal(pause({ why: 'trial' }).path, 'v1/nodes/n%201/pause?why=trial');
   assert.equal(pause({ seconds: '600' }).path, 'v1/nodes/n%201/pause?seconds=600');
   assert.equal(pause({ seconds: '600', why: ' a & b ' }).path, 'v1/nodes/n%201/pause?seconds=600&why=a%20%26%20b');
 });

@@ -4,10 +4,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Model } from '../../../src/Gateway/Dashboard/Assets/model.js';
 import { abbreviateIds } from '../../../src/Gateway/Dashboard/Assets/format.js';
-import { buildTimeline, latestOf, namesOf, remedyOf, withStatuses, subjectOf, groupByCause,
+import { buildTimeline, describeHidden, latestOf, namesOf, remedyOf, withStatuses, subjectOf, groupByCause,
   formatIncidentTime } from '../../../src/Gateway/Dashboard/Assets/incidents.js';
 import { RateMeter } from '../../../src/Gateway/Dashboard/Assets/rate.js';
-import { chainState, headline, describeFacts, nodeState, peerState, rangeState, describeHeads,
+import { chainState, headline, describeFacts, nodeState, peerState, summarizePeers, rangeState, describeHeads,
   withReasons } from '../../../src/Gateway/Dashboard/Assets/labels.js';
 import { ago, chain, incident, node, peer, range, verdict } from '../Scenes/answers.mjs';
 import { scenes } from '../Scenes/scenes.mjs';
@@ -130,6 +130,16 @@ test('A banned peer shows when the ban ends', () => {
   assert.deepEqual(peerState(peer(now, { connected: false }), now), ['plain', 'not connected', '']);
 });
 
+test('Nodes of the fleet are not counted as peers', () => {
+  const all = [peer(now, {}), peer(now, { connected: false }), { ...peer(now, {}), peerId: 'node:a' }];
+  assert.equal(summarizePeers(all), '1 of 2 peers usable; 1 node of the fleet');
+});
+
+test('Hidden notices are not counted as problems', () => {
+  assert.equal(describeHidden(['critical', 'warning', 'notice'].map(level => [{ level }])), '2 more problems and 1 notice');
+  assert.equal(describeHidden([]), '');
+});
+
 test('Recent events are listed newest first, both ended and open', () => {
   const reorganisations = [{ chain: 'b', sequence: 1, first: 9, at: ago(now, 50) }];
   const details = [chain(now, { name: 'a', chainId: 1 }), chain(now, { name: 'b', chainId: 2, reorganisations })];
@@ -144,7 +154,7 @@ test('Recent events are listed newest first, both ended and open', () => {
     ['n', 'Down.', 'ongoing'],
     ['b', 'Reorg: blocks from 9 on were replaced.', ''],
     [null, 'Range 1 – 2 ended: complete.', ''],
-    ['b', 'Late.', 'for 60 s'],
+    ['b', 'Resolved: Late.', 'for 60 s'],
   ]);
 });
 

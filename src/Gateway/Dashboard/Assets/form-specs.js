@@ -116,10 +116,11 @@ export const formSpecs = {
           ['604800', '1 week'],
         ],
       },
-      { name: 'why', label: 'Reason', maxLength: 200, placeholder: 'Disk replacement', when: v => v.seconds !== '' },
+      { name: 'why', label: 'Reason', maxLength: 200, placeholder: 'Disk replacement' },
     ],
     read({ node, seconds, why }) {
-      const query = seconds && `?seconds=${seconds}${isGiven(why) ? `&why=${encodeURIComponent(why.trim())}` : ''}`;
+      const parts = [seconds && `seconds=${seconds}`, isGiven(why) && `why=${encodeURIComponent(why.trim())}`].filter(Boolean);
+      const query = parts.length > 0 ? `?${parts.join('&')}` : '';
       return { path: `v1/nodes/${encodeURIComponent(node)}/pause${query}` };
     },
   },

@@ -2,7 +2,7 @@
 
 import { attribute, byId, Keyed, make, text } from './dom.js';
 import { about, abbreviateIds, count } from './format.js';
-import { isCatchingUp, namesOf, linkOf, remedyOf, groupByCause } from './incidents.js';
+import { describeHidden, isCatchingUp, namesOf, linkOf, remedyOf, groupByCause } from './incidents.js';
 import { shorten } from './row.js';
 import { headline, levelTone } from './labels.js';
 
@@ -30,7 +30,7 @@ export function healthView(remedy, redraw) {
     const problemCount = model.verdict?.count ?? 0;
     byId('troubles-box').hidden = all.length === 0;
     troubles.show(shown.map(group => ({ group, model })), item => item.group[0].id);
-    text(byId('troubles-hidden'), shown.length < all.length ? `${count(all.length - shown.length)} more` : '');
+    text(byId('troubles-hidden'), describeHidden(all.slice(shown.length)));
     if (connection.state === 'lost') document.title = 'OpSync: no connection';
     else document.title = problemCount > 0 ? `(${problemCount}) OpSync` : 'OpSync';
   };

@@ -1,6 +1,6 @@
 // Incidents: their subjects, suggested actions and timeline.
 
-import { about, count, reason } from './format.js';
+import { about, count, plural, reason } from './format.js';
 import { isEnded, levelTone, listed, peerName, rangeName, rangeState } from './labels.js';
 
 const verdictMax = 256;           // maximum number of problems in a health status
@@ -56,11 +56,24 @@ export const formatIncidentTime = (incident, now) => ({
 export function groupByCause(incidents) {
   const groups = new Map();
   for (const one of incidents) {
-    const key = `${one.status} ${one.cause ?? `of its own: ${one.id}`}`;
+    const key = `${one.status} ${one.nodeRemoved} ${one.cause ?? `of its own: ${one.id}`}`;
     groups.set(key, [...(groups.get(key) ?? []), one]);
   }
 
   return [...groups.values()];
+}
+
+/** Counts hidden groups of incidents. The headline does not count notices as problems. */
+export function describeHidden(groups) {
+  const notices = groups.filter(([first]) => first.level === 'notice').length;
+  const counts = [[groups.length - notices, 'more problem'], [notices, 'notice']];
+  return listed(counts.filter(([n]) => n > 0).map(([n, noun]) => plural(n, noun)));
+}
+
+/** Returns an incident's text, which is in the present tense, with a prefix once it no longer applies. */
+export function describeIncident({ status, nodeRemoved, text }) {
+  if (status === 'open') return text;
+  return `${nodeRemoved ? 'Node removed' : 'Resolved'}: ${text}`;
 }
 
 /** Merges a group into one incident, from its earliest start to its latest end. */
@@ -93,7 +106,8 @@ export function buildTimeline({ incidents, details, ranges, peers }) {
     const { names, others } = namesOf(group, chains);
     const length = { open: 'ongoing', over: 'just resolved', ended: `for ${lengthOf(one)}` }[one.status];
     const who = listed(others > 0 ? [...names, `${count(others)} others`] : names) || null;
-    add(one.began, levelTone[one.level] ?? 'warn', who, one.text, length);
+    const tone = one.status === 'open' ? levelTone[one.level] ?? 'warn' : 'plain';
+    add(one.began, tone, who, describeIncident(one), length);
   }
 
   for (const fork of details.flatMap(d => d.reorganisations)) {

@@ -144,6 +144,18 @@ export function peerState(peer, now) {
 export const describePeers = (usable, total, gossipOnly) =>
   `${count(usable)} of ${plural(total, 'peer')} usable${gossipOnly > 0 ? `, ${count(gossipOnly)} gossip only` : ''}`;
 
+/** Summarizes the peer list. Like the chains and 'opsync status', it does not count the fleet's own nodes as peers. */
+export function summarizePeers(all) {
+  const peers = all.filter(p => !p.peerId.startsWith('node:'));
+  const nodes = all.length - peers.length;
+  const connected = peers.filter(p => peerStatus(p) === 'ok');
+  const gossipOnly = connected.filter(p => p.gossipOnly).length;
+  return [
+    peers.length > 0 && describePeers(connected.length - gossipOnly, peers.length, gossipOnly),
+    nodes > 0 && `${plural(nodes, 'node')} of the fleet`,
+  ].filter(Boolean).join('; ');
+}
+
 /** Describes a peer's misbehavior; empty if there is none. */
 export function describeMisbehavior(peer) {
   const did = [

@@ -10,7 +10,7 @@ import { jobView, rangeView } from './ranges.js';
 import { shorten } from './row.js';
 import { siloTable } from './silos.js';
 import { sourceTable } from './sources.js';
-import { describePeers, isEnded, isStalled, listed, peerStatus, withReasons } from './labels.js';
+import { isEnded, isStalled, listed, summarizePeers, withReasons } from './labels.js';
 
 const rangesShown = 8;
 const peersShown = 8;
@@ -79,9 +79,7 @@ export function lists(act, model, redraw) {
     byId('peers').hidden = all.length === 0;
     byId('peers-empty').hidden = all.length > 0 || known.unavailable.includes('peers');
     text(byId('peers-hidden'), shown.length < all.length ? `${count(all.length - shown.length)} more` : '');
-    const connected = all.filter(p => peerStatus(p) === 'ok');
-    const gossipOnly = connected.filter(p => p.gossipOnly).length;
-    text(byId('peers-sum'), all.length === 0 ? '' : describePeers(connected.length - gossipOnly, all.length, gossipOnly));
+    text(byId('peers-sum'), summarizePeers(all));
     const networks = known.blocked.filter(b => b.kind !== 'peer' && b.byOperator);
     blocked.show(networks, entry => entry.subject);
     byId('blocked').hidden = networks.length === 0;

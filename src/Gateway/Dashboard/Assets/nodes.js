@@ -4,7 +4,7 @@ import { steadyLag } from './curve.js';
 import { attribute, make, text } from './dom.js';
 import { driverOf, healthCheckOf } from './fleet.js';
 import { about, count, moment, rate } from './format.js';
-import { latestOf, formatIncidentTime } from './incidents.js';
+import { latestOf, describeIncident, formatIncidentTime } from './incidents.js';
 import { lagAxisBottom, lagAxisTop, lagChart } from './charts.js';
 import { chip, tableRow } from './row.js';
 import { describeFacts, levelTone, nodeState } from './labels.js';
@@ -73,7 +73,7 @@ export function nodeView(act, model) {
     // The incident list holds only the newest entries, so in a large outage it lacks some active problems.
     const active = problem ? [{ ...problem, status: 'open' }] : [];
     const latest = latestOf([...active, ...incidents], node.name);
-    text(said, latest?.text ?? 'none recently');
+    text(said, latest ? describeIncident(latest) : 'none recently');
     attribute(said, 'title', latest?.text);
     if (latest) attribute(said, 'data-tone', latest.status === 'open' ? levelTone[latest.level] : null);
     else attribute(said, 'data-tone', 'none');

@@ -78,7 +78,7 @@ export function shorten(line, button, least, changed) {
   return (items, pinned = 0) => {
     const most = Math.max(least, Math.min(pinned, 2 * least));
     line.hidden = items.length <= most + 1;
-    text(button, isOpen ? 'Show fewer' : `Show all ${items.length}`);
+    text(button, isOpen ? 'Show fewer' : 'Show all');
     return isOpen || line.hidden ? items : items.slice(0, most);
   };
 }

@@ -17,7 +17,7 @@ function sourceView() {
       text(below, `${kinds[source.kind] ?? source.kind}, ${chain.name}`);
       if (source.problem) label.show('warn', 'ignored');
       else label.show('good', 'in use');
-      text(safe, source.safe ? count(source.safe.number) : '');
+      text(safe, source.safe ? count(source.safe.number) : 'not known');
       text(problem, source.problem ?? '');
     },
   };
@@ -29,7 +29,7 @@ export function sourceTable() {
   return model => {
     // Two sources may share a host and differ only in their path, so the position identifies a source.
     const rows = [...model.details.values()].flatMap(({ chain, sources }) =>
-      sources.map((source, i) => ({ chain, source, key: `${chain.chainId}/${i}` })));
+      (chain.sources ?? sources).map((source, i) => ({ chain, source, key: `${chain.chainId}/${i}` })));
     const used = rows.filter(row => !row.source.problem);
     views.show([...rows.filter(row => row.source.problem), ...used], row => row.key);
     text(byId('sources-sum'), `${count(used.length)} of ${plural(rows.length, 'source')} in use`);
