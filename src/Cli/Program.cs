@@ -76,6 +76,14 @@ public static class Program
         NativeLibraries.Provide();
         HttpClient.DefaultProxy = new InternetOnlyProxy(HttpClient.DefaultProxy);
         ParseResult parsed = CreateRoot().Parse(BlockArgumentParser.JoinAnchors(args));
+        if (parsed is { Errors.Count: > 0, UnmatchedTokens.Count: 0, CommandResult.Command.Action: null })
+        {
+            // The subcommand is missing, and the help lists the choices.
+            InvocationConfiguration toStderr = new() { Output = Console.Error };
+            await CreateRoot().Parse([.. args, "--help"]).InvokeAsync(toStderr, signals.StopRequested);
+            return ExitCode.Usage;
+        }
+
         if (parsed.Errors.Count > 0)
         {
             foreach (string error in ParseErrorMessages.Format(parsed)) Terminal.WriteError(error);

@@ -30,7 +30,7 @@ public static class ServingPolicy
 
         string reason = string.Create(
             CultureInfo.InvariantCulture,
-            $"The node's head is {head.LagSeconds ?? 0:F0} s old and {head.Behind ?? 0} blocks behind.");
+            $"The node's head is {head.LagSeconds ?? 0:F0} s old and {Plural.Of(head.Behind ?? 0, "block")} behind.");
         return new ServingVerdict(isCurrent ? ServingStatus.Serving : ServingStatus.Behind, reason);
     }
 

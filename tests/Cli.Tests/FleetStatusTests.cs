@@ -43,6 +43,16 @@ public sealed class FleetStatusTests
         Assert.Equal("Healthy.", lines[^1]);
     }
 
+    [Fact]
+    public void Seven_problems_with_long_advice_and_the_driver_are_all_visible()
+    {
+        IReadOnlyList<string> lines = Draw(12, 7, Height);
+
+        Assert.InRange(lines.Count, 1, Height);
+        Assert.Contains("driver", lines[2], StringComparison.Ordinal);
+        Assert.Equal(7, lines.Count(static l => l.Contains(": Node is unreachable", StringComparison.Ordinal)));
+    }
+
     private static IReadOnlyList<string> Draw(int size, int failing, int? height, RollingRestartReport? rollout = null)
     {
         NodeReport[] nodes = [.. Enumerable.Range(0, size).Select(i => new NodeReport
@@ -59,7 +69,8 @@ public sealed class FleetStatusTests
             Code = "nodeUnreachable",
             Level = Severity.Critical,
             Node = n.Name,
-            Text = "Node is unreachable: connection refused.",
+            Text = "Node is unreachable: connection refused. The node may be stopped, or a firewall may reject the connection.",
+            Advice = "Check that the node is running and that its URL is correct.",
             Began = default,
         })];
         StatusJson status = new()

@@ -2,6 +2,7 @@ using System.Text.Json;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using OpSync.Cli.Diagnostics;
+using OpSync.Cli.Nodes;
 using OpSync.Cli.Server;
 using OpSync.Cli.Status;
 using OpSync.Contracts.Monitoring;
@@ -109,6 +110,20 @@ public sealed class StatusTests
         new PlainFormatter(TimeProvider.System).Write(entry, null, output);
         Assert.Matches("^[0-9]{2}:[0-9]{2}:[0-9]{2}  warning: The source does not answer\n$", output.ToString());
     }
+
+    [Theory]
+    [InlineData(NodeState.Starting, false)]
+    [InlineData(NodeState.Unreachable, true)]
+    public void Added_node_is_described_as_failing_only_after_a_failure(NodeState state, bool isFailure)
+    {
+        NodeReport node = new() { Name = "n", ChainId = 10, Address = "", State = state };
+        Assert.Equal(isFailure, NodeAddCommand.DescribeResult(node)!.Contains(", but ", StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData(0, "0 peers")]
+    [InlineData(1, "1 peer")]
+    public void Noun_agrees_with_its_count(int count, string text) => Assert.Equal(text, Plural.Of(count, "peer"));
 
     private static IReadOnlyList<string> Draw(int? width, params Incident[] incidents)
     {

@@ -159,6 +159,13 @@ public sealed class UsageTests
             "Usage:", (await Opsync.RunAsync("blocks", "show", "--help")).ExpectExit(0).Output, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("Usage:")]
+    [InlineData("Usage:", "config")]
+    [InlineData("missing.json", "status", "--config", "missing.json")]
+    public async Task Missing_command_prints_the_help_and_a_missing_file_is_named(string text, params string[] arguments) =>
+        Assert.Contains(text, (await Opsync.RunAsync(arguments)).ExpectExit(2).Error, StringComparison.Ordinal);
+
     private static IEnumerable<Command> Visible(Command command) =>
         command.Subcommands.Where(c => !c.Hidden).SelectMany(Visible).Prepend(command);
 }

@@ -37,7 +37,7 @@ public sealed partial class RecordedAnswersTests
         "POST /v1/nodes/node-2/pause", "POST /v1/nodes/node-2/resume",
         $"POST /v1/nodes {{\"name\":\"node-2\",\"chain\":\"{TestGateway.ChainName}\",\"opNode\":\"http://10.0.0.2:9545\"}}",
         "POST /v1/nodes/node-2/pause?seconds=60&why=disks", "POST /v1/nodes/node-2/pause?seconds=0",
-        "POST /v1/nodes/node-2/pause?why=disks", "POST /v1/fleet/pause?seconds=60&why=disks", "POST /v1/fleet/resume",
+        "POST /v1/fleet/pause?seconds=60&why=disks", "POST /v1/fleet/resume",
         "GET /v1/fleet/turn", "POST /v1/fleet/turn {\"command\":\"c\"}", "POST /v1/fleet/turn {\"command\":\"c\",\"atOnce\":0}",
         "POST /v1/fleet/turn/step {\"command\":\"c\",\"scripts\":{\"a\":null,\"b\":0}}",
         "POST /v1/nodes/node-2/drain", "POST /v1/nodes/node-2/undrain", "POST /v1/nodes/missing/drain",

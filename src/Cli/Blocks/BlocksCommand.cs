@@ -45,7 +45,7 @@ internal static class BlocksCommand
             else
             {
                 Print(parsed.GetValue(stores.Json), result, string.Join('\n', found.Select(
-                    static i => $"{i.Range.First}..{i.Range.Last}  {i.Range.Count} blocks, top {i.LastHash}")));
+                    static i => $"{i.Range.First}..{i.Range.Last}  {Plural.Of(i.Range.Count, "block")}, top {i.LastHash}")));
             }
 
             return ExitCode.Done;
@@ -112,7 +112,7 @@ internal static class BlocksCommand
             (long verified, string? problem) = await StoreChecks.VerifyAsync(store.Blocks, chain, trusted, ct);
             Print(
                 parsed.GetValue(stores.Json), new StoreJson { ChainId = chain.ChainId, Verified = verified, Problem = problem },
-                problem is null ? $"{verified} blocks verified" : $"{verified} blocks verified, then: {problem}");
+                $"{Plural.Of(verified, "block")} verified" + (problem is null ? "" : $", then: {problem}"));
             if (problem is null) await ReportGapsAsync(store.Blocks, ct);
             return problem is null ? ExitCode.Done : ExitCode.Failed;
         });

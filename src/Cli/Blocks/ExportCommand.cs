@@ -55,7 +55,8 @@ internal static class ExportCommand
                     ? WriteRlpAsync(stream, location.Chain, store.Blocks, range, ct)
                     : WriteAsync(stream, location.Chain, store.Blocks, range, ct),
                 cancellationToken);
-            if (!NewFile.IsStdout(target)) await Console.Out.WriteLineAsync($"{to - from + 1} blocks written to {target}");
+            if (!NewFile.IsStdout(target))
+                await Console.Out.WriteLineAsync($"{Plural.Of(to - from + 1, "block")} written to {target}");
             return ExitCode.Done;
         });
         return command;

@@ -122,7 +122,7 @@ internal static class GapCommands
         IReadOnlyList<StoreJson.Span> left = gaps.Count == 0 ? [] : await FindAsync(store.Blocks, first, CancellationToken.None);
         BlocksCommand.Print(
             json, new StoreJson { ChainId = location.Chain.ChainId, Filled = filled, Missing = left },
-            $"{filled} blocks backfilled, {left.Count} gaps left");
+            $"{Plural.Of(filled, "block")} backfilled, {Plural.Of(left.Count, "gap")} left");
         return exitCode;
     }
 
@@ -132,7 +132,7 @@ internal static class GapCommands
         {
             BlocksCommand.Print(
                 json, new StoreJson { ChainId = chainId, Missing = gaps },
-                string.Join('\n', gaps.Select(static g => $"{g.First}..{g.Last}  {g.Last - g.First + 1} blocks")));
+                string.Join('\n', gaps.Select(static g => $"{g.First}..{g.Last}  {Plural.Of(g.Last - g.First + 1, "block")}")));
         }
         else
         {

@@ -97,7 +97,7 @@ internal static class PruneCommand
         ulong deletedCount = CountBelow(stored, below);
         return deletedCount == 0
             ? $"No block below {below} is stored; all {all} are retained."
-            : $"{deletedCount} blocks to delete, "
+            : $"{Plural.Of(deletedCount, "block")} to delete, "
                 + $"from {stored[0].First} to {Math.Min(stored.Last(r => r.First < below).Last, below - 1)}; "
                 + $"{all - deletedCount} retained.";
     }
@@ -173,5 +173,5 @@ internal static class PruneCommand
 
     private static void Print(bool json, ulong chainId, long pruned) => BlocksCommand.Print(
         json, new StoreJson { ChainId = chainId, Pruned = pruned },
-        string.Create(CultureInfo.InvariantCulture, $"{pruned} blocks deleted"));
+        string.Create(CultureInfo.InvariantCulture, $"{Plural.Of(pruned, "block")} deleted"));
 }

@@ -83,7 +83,8 @@ internal static class ServeCommand
                 await Task.Delay(Timeout.Infinite, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
 
-            Terminal.WriteError($"Stopped: {node.Served} blocks served, {node.Refused} requests refused.");
+            Terminal.WriteError(
+                $"Stopped: {Plural.Of(node.Served, "block")} served, {Plural.Of(node.Refused, "request")} refused.");
             return ExitCode.Done;
         });
         return command;

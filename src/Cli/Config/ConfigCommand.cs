@@ -65,7 +65,8 @@ internal static class ConfigCommand
     {
         foreach (ChainConfig chain in serviceConfig.Chains)
         {
-            yield return $"chain {chain.Spec.ChainId} '{chain.Name}': {chain.Peers.Count} peers, {chain.Anchors.Count} anchors, "
+            yield return $"chain {chain.Spec.ChainId} '{chain.Name}': {Plural.Of(chain.Peers.Count, "peer")}, "
+                + $"{Plural.Of(chain.Anchors.Count, "anchor")}, "
                 + $"blocks in {(serviceConfig.Postgres is null ? chain.DataDir : "PostgreSQL")}";
             foreach (Uri source in chain.Gateway.Sources.Select(static s => s.Url))
                 yield return $"  trusted source {Secret.Redact(Secrecy.Url, source.AbsoluteUri)}";

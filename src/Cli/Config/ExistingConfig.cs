@@ -132,8 +132,10 @@ internal static class ExistingConfig
         }, cancellationToken);
 
     /// <summary>Removes a node from a configuration.</summary>
+    /// <param name="hasBackup">True if this command has already backed up the original file.</param>
     /// <exception cref="UsageException">The file could not be changed.</exception>
-    public static Task RemoveNodeAsync(string file, string name, CancellationToken cancellationToken) => ChangeAsync(
+    public static Task RemoveNodeAsync(
+        string file, string name, CancellationToken cancellationToken, bool hasBackup = false) => ChangeAsync(
         file, text =>
         {
             string?[] names = NodesOf(text);
@@ -142,14 +144,14 @@ internal static class ExistingConfig
                 ? throw new CommandFailedException(
                     "a later node has no name, and its default name would change. Set its name first.")
                 : JsonMerge.Remove(text, "nodes", at);
-        }, cancellationToken);
+        }, cancellationToken, hasBackup);
 
     private static string?[] NodesOf(ReadOnlyMemory<byte> text) =>
         JsonMerge.Parse(text.Span) is JsonObject all && all["nodes"] is JsonArray nodes
             ? [.. nodes.Select(static n => n is JsonObject node ? Text(node, "name") : null)] : [];
 
     private static async Task ChangeAsync(
-        string file, Func<ReadOnlyMemory<byte>, string> change, CancellationToken cancellationToken)
+        string file, Func<ReadOnlyMemory<byte>, string> change, CancellationToken cancellationToken, bool hasBackup = false)
     {
         try
         {
@@ -164,7 +166,8 @@ internal static class ExistingConfig
                 FindErrors(file, text).Select(KindOf), KindOf)];
             if (added.Length > 0)
                 throw new CommandFailedException($"the result would be invalid. {string.Join<ConfigProblem>(' ', added)}");
-            await ReplaceAsync(file, changed, cancellationToken);
+            if (hasBackup) Overwrite(file, Encoding.UTF8.GetBytes(changed));
+            else await ReplaceAsync(file, changed, cancellationToken);
         }
         catch (Exception e) when (e is CommandFailedException or IOException or UnauthorizedAccessException or JsonException)
         {

@@ -47,7 +47,8 @@ internal static class NodeChecks
         if (later.Head is { } next && next.Number > head.Number)
         {
             return new CheckResult(
-                about, Severity.Notice, $"{age} It is catching up: {next.Number - head.Number} blocks in a few seconds.");
+                about, Severity.Notice,
+                $"{age} It is catching up: {Plural.Of(next.Number - head.Number, "block")} in a few seconds.");
         }
 
         // The service itself reports a stalled node that it drives. A stalled data source is a warning.

@@ -86,7 +86,7 @@ internal static class ServiceChecks
             _ => null,
         };
         string state = DisplayFormat.Humanize(chain.State ?? "off");
-        string text = chain.Problem ?? $"The chain is {state}; {chain.UsablePeers} of {chain.Peers} peers are usable.";
+        string text = chain.Problem ?? $"The chain is {state}; usable peers: {chain.UsablePeers} of {chain.Peers}.";
         yield return new CheckResult(chain.Name, level, text, chain.Note);
         if (chain.Store is not { Problem: null, Bytes: > 0 } store) yield break;
         string days = store.DaysLeft is { } left

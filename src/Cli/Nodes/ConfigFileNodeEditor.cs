@@ -29,6 +29,7 @@ internal sealed class ConfigFileNodeEditor(GatewayClient client, string file)
     private static readonly string[] UrlSettings = ["engine", "rpc", "opNode"];
 
     private readonly SettingValues _values = AmbientConfig.Read(file);
+    private bool _hasBackup;
 
     /// <summary>Writes a node to the file, if it belongs there.</summary>
     /// <param name="edit">The settings from the command line.</param>
@@ -90,7 +91,7 @@ internal sealed class ConfigFileNodeEditor(GatewayClient client, string file)
         return ExistingConfig.AddNodeAsync(file, entry, cancellationToken, [.. removed]);
     }
 
-    /// <summary>Removes a node from the file.</summary>
+    /// <summary>Removes a node, or a discovery entry with all its nodes, from the file.</summary>
     /// <returns>True if the service removed the node as a result; false if it must be removed through the API.</returns>
     public async Task<bool> RemoveAsync(string name, CancellationToken cancellationToken)
     {
@@ -100,19 +101,26 @@ internal sealed class ConfigFileNodeEditor(GatewayClient client, string file)
 
         // Flags and environment variables refer to nodes by list index, so removing an entry could apply them to the wrong node.
         string[] names = [.. entries.Select(static (entry, i) => entry ?? $"node-{i}")];
-        bool hasOtherSource = nodes.Any(n => n.IsConfigured
-            && !names.Any(entry => n.Name == entry || n.Name.StartsWith(entry + "-", StringComparison.Ordinal)));
-        if (hasOtherSource || !nodes.Any(n => n.Name == name)) return false;
-        if (nodes.Any(n => n.Name == name && n.IsConfigured)) CheckIsServiceFile(canObserveReload: true);
-        await ExistingConfig.RemoveNodeAsync(file, name, cancellationToken);
+        bool hasOtherSource = nodes.Any(n => n.IsConfigured && EntryOf(n) is null);
+        NodeReport? member = nodes.FirstOrDefault(n => n.Name == name)
+            ?? nodes.FirstOrDefault(n => n.IsConfigured && EntryOf(n) == name);
+        if (hasOtherSource || member is null) return false;
+        if (member.IsConfigured) CheckIsServiceFile(canObserveReload: true);
+        await ExistingConfig.RemoveNodeAsync(file, name, cancellationToken, _hasBackup);
+        _hasBackup = true;
         Terminal.WriteError($"Deleted the entry '{name}' from {file}. The previous file is {ExistingConfig.BackupOf(file)}.");
         string secret = SecretOf(name);
         string text = await File.ReadAllTextAsync(file, cancellationToken);
         if (!text.Contains(Path.GetFileName(secret), StringComparison.Ordinal)) File.Delete(secret);   // unless others use it
         NodeReport? remaining = await UntilAsync(
-            name, static n => Task.FromResult(n is not { IsConfigured: true }), cancellationToken);
+            member.Name, static n => Task.FromResult(n is not { IsConfigured: true }), cancellationToken);
         WarnIfPaired();
-        return remaining is null;
+        return remaining is null || remaining.Name != name;
+
+        // The name of a discovered node starts with the name of its entry.
+        string? EntryOf(NodeReport node) => names
+            .Where(entry => node.Name == entry || node.Name.StartsWith(entry + "-", StringComparison.Ordinal))
+            .MaxBy(static entry => entry.Length);
     }
 
     /// <summary>Returns the change to a node's entry, or null if the entry already has the requested settings.</summary>

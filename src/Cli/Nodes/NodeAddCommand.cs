@@ -127,8 +127,17 @@ internal static class NodeAddCommand
             node = await client.GetAsync<NodeReport>(NodesCommand.PathOf(node.Name), cancellationToken);
         }
 
-        if (node.State is NodeState.Starting or NodeState.Unreachable or NodeState.Refusing or NodeState.Stopped)
-            Terminal.WriteError($"The settings are saved, but the node is not syncing yet. See 'opsync nodes show {node.Name}'.");
+        if (DescribeResult(node) is { } result) Terminal.WriteError($"{result} See 'opsync nodes show {node.Name}'.");
         return node;
     }
+
+    /// <summary>Explains the state of a node that was just saved; null if it needs no explanation.</summary>
+    internal static string? DescribeResult(NodeReport node) => node.State switch
+    {
+        NodeState.Starting when node.Head is not null => "The settings are saved, and the node responds.",
+        NodeState.Starting => "The settings are saved. OpSync is connecting to the node.",
+        NodeState.Unreachable => "The settings are saved, but the node is unreachable.",
+        NodeState.Refusing or NodeState.Stopped => "The settings are saved, but OpSync cannot sync the node.",
+        _ => null,
+    };
 }

@@ -45,7 +45,7 @@ internal static class NodeColumns
         new("address", static n => n.Address, 7),
         new("version", static n => n.Version ?? "-", 8),
         new("defined by", static n => n.IsConfigured ? "file" : "command", 9),
-        new("driver", DriverOf, 6),
+        new("driver", DriverOf, 3),
         .. nodes.Any(static n => n.Silo is not null) ? [Silo] : Array.Empty<TableColumn<NodeReport>>(),
     ];
 

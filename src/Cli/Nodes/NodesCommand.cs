@@ -20,9 +20,7 @@ internal static class NodesCommand
             "nodes", "Execution clients and op-nodes that a running service keeps at the tip.",
             nodes.List("List nodes with their heads and status."),
             NodeAddCommand.Create(remote),
-            nodes.Remove("Stop syncing nodes. Their data is not affected.", static async (client, name, cancellationToken) =>
-                client.ConfigFile is { } file
-                && await new ConfigFileNodeEditor(client, file).RemoveAsync(name, cancellationToken)),
+            Remove(nodes),
             Show(remote, nodes),
             Pause(remote, nodes),
             Resume(remote, nodes),
@@ -31,18 +29,30 @@ internal static class NodesCommand
             RollingRestartCommand.Create(remote, nodes.Names()));
     }
 
+    private static Command Remove(RemoteCommands<NodeReport> nodes)
+    {
+        ConfigFileNodeEditor? editor = null;   // one for all names, so that the file is backed up once
+        return nodes.Remove("Stop syncing nodes. Their data is not affected.", async (client, name, cancellationToken) =>
+        {
+            if (client.ConfigFile is not { } file) return false;
+            editor ??= new ConfigFileNodeEditor(client, file);
+            return await editor.RemoveAsync(name, cancellationToken);
+        });
+    }
+
     private static Command Pause(RemoteOptions remote, RemoteCommands<NodeReport> nodes)
     {
         Option<TimeSpan?> length = Durations.Option("--for", "Resume automatically after this time");
-        Option<string?> reason = Flag.Of<string?>("--reason", "TEXT", "Reason to show in the status; requires --for", "--why");
+        Option<string?> reason = Flag.Of<string?>("--reason", "TEXT", "Reason to show in the status", "--why");
         return Switch(
             remote, nodes,
             new Command("pause", "Stop sending blocks to a node until it is resumed.") { length, reason }, parsed =>
             {
-                if (parsed.GetValue(length) is not { } time)
-                    return parsed.GetValue(reason) is null ? "" : throw new UsageException("--reason requires --for TIME.");
-                return string.Create(CultureInfo.InvariantCulture, $"?seconds={time.TotalSeconds:F0}")
-                    + (parsed.GetValue(reason) is { } text ? "&why=" + Uri.EscapeDataString(text) : "");
+                List<string> query = [];
+                if (parsed.GetValue(length) is { } time)
+                    query.Add(string.Create(CultureInfo.InvariantCulture, $"seconds={time.TotalSeconds:F0}"));
+                if (parsed.GetValue(reason) is { } text) query.Add("why=" + Uri.EscapeDataString(text));
+                return query.Count == 0 ? "" : "?" + string.Join('&', query);
             }, length);
     }
 

@@ -7,8 +7,9 @@ internal sealed class ScreenSection(IReadOnlyList<string> lines, Func<int, strin
     /// <summary>Number of visible lines, including the summary.</summary>
     public int Height { get; private set; } = lines.Count;
 
-    public IEnumerable<string> Lines =>
-        Height == lines.Count ? lines : lines.Take(Height - 1).Append(summarize(lines.Count - Height + 1));
+    public bool IsFolded => Height < lines.Count;
+
+    public IEnumerable<string> Lines => IsFolded ? lines.Take(Height - 1).Append(summarize(lines.Count - Height + 1)) : lines;
 
     /// <summary>Saves up to <paramref name="excess"/> lines, but keeps the first <paramref name="kept"/>.</summary>
     public void Fold(int excess, int kept) => Height = Math.Min(Height, Math.Max(Height - excess, kept + 1));

@@ -92,6 +92,7 @@ internal sealed class RemoteCommands<T>(
     {
         Argument<string> id = new("id")
         {
+            HelpName = "id",   // otherwise the help lists all completions
             Description = idOf is null
                 ? $"Name of the {resourceName}" : $"ID of the {resourceName}, or a unique prefix of it",
         };
@@ -104,6 +105,7 @@ internal sealed class RemoteCommands<T>(
     {
         Argument<string[]> names = new("id")
         {
+            HelpName = "id",
             Description = idOf is null
                 ? $"Names of {resourceName}s"
                 : $"IDs of {resourceName}s, or unique prefixes of them",

@@ -28,6 +28,10 @@ internal sealed class RemoteOptions
 
     public Option<bool> Json { get; } = CommonOptions.Json();
 
+    /// <summary>Selects the service of a command that only calls one.</summary>
+    public Option<string?> Config { get; } = Flag.Of<string?>(
+        "--config", "FILE", "Configuration file of the running service (default: the local opsync.json)");
+
     public void AddTo(Command command)
     {
         command.Options.Add(_gateway);
@@ -55,6 +59,7 @@ internal sealed class RemoteOptions
     /// <param name="own">The service to call, whatever the options specify; null to use the options.</param>
     public GatewayClient Connect(ParseResult parsed, double seconds = 0, LocalService? own = null)
     {
+        own ??= FindByConfig(parsed);
         string? named = parsed.GetValue(_gateway) ?? Variables.Get(Variable);
         if (string.IsNullOrEmpty(named)) own ??= LocalService.Find();
         if (own?.ConfigError is { } configError)
@@ -77,6 +82,18 @@ internal sealed class RemoteOptions
         if (token is not null && token.AsSpan().ContainsAnyExceptInRange('!', '~'))
             throw new UsageException("Invalid token: expected one line of printable ASCII characters without spaces.");
         return string.IsNullOrEmpty(token) ? null : token;
+    }
+
+    /// <summary>Returns the service that <c>--config</c> selects; null without that option.</summary>
+    private LocalService? FindByConfig(ParseResult parsed)
+    {
+        if (parsed.GetValue(Config) is not { } file) return null;
+        if (parsed.GetValue(_gateway) is not null) throw new UsageException("Specify either --config or --gateway.");
+
+        // Falling back to the default address could change another service.
+        SettingValues values = AmbientConfig.Read(file);
+        if (values.HasUnreadFile) throw new UsageException(string.Join('\n', values.FormatErrors()));
+        return LocalService.Of(values);
     }
 
     private static string ReadToken(string file) =>
@@ -104,6 +121,7 @@ internal static class RemoteQueryCommand
         this Command command, RemoteOptions remote, Func<ParseResult, GatewayClient, bool, CancellationToken, Task<int>> action)
     {
         command.Options.Add(remote.Json);
+        command.Options.Add(remote.Config);
         remote.AddTo(command);
         command.SetAction(async (parsed, cancellationToken) =>
         {

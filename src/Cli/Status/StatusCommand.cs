@@ -18,7 +18,7 @@ internal static class StatusCommand
     public static Command Create()
     {
         RemoteOptions remote = new();
-        Option<bool> watch = new("--watch", "-w") { Description = "Refresh continuously until Ctrl-C" };
+        Option<bool> watch = new("--watch", "-w") { Description = "Refresh continuously until q or Ctrl-C is pressed" };
         Option<bool> exitCode =
             new("--exit-code") { Description = "Exit with 1 if the service is unhealthy or its health is unknown" };
         Command command = new("status", "Show the nodes, chains and health of a running service.")
@@ -48,7 +48,7 @@ internal static class StatusCommand
             else Console.Out.WriteLine(GatewayClient.ToJson(snapshot.Status));
             try
             {
-                await Task.Delay(WatchPeriod, cancellationToken);
+                if (await QuitKey.WaitAsync(WatchPeriod, cancellationToken)) return snapshot;
                 snapshot = await PollAsync(client, isJson, cancellationToken);
             }
             catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)

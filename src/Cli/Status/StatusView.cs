@@ -13,7 +13,8 @@ namespace OpSync.Cli.Status;
 
 /// <summary>Renders a one-screen summary of a running service: nodes, chains, and finally the health status.</summary>
 /// <param name="width">Line width in characters; null for unlimited.</param>
-internal sealed class StatusView(int? width, bool isColored)
+/// <param name="isCompact">True to shorten each problem to one line.</param>
+internal sealed class StatusView(int? width, bool isColored, bool isCompact = false)
 {
     /// <summary>Suggest a retention policy if the disk will be full in fewer days than this.</summary>
     private const int LowDiskDays = 90;
@@ -60,13 +61,15 @@ internal sealed class StatusView(int? width, bool isColored)
             // Fold the least important lines first. Failing nodes and problems each keep a share of the screen.
             (ScreenSection Section, int Kept)[] steps =
             [
-                (nodeTable, HeaderLines + sorted.Length - healthy), (nodeNotes, 0), (details, 0), (health, available / 3),
+                (nodeTable, HeaderLines + sorted.Length - healthy), (nodeNotes, 0), (details, 0), (health, available / 2),
                 (nodeTable, available / 3), (chainTable, HeaderLines + 1), (health, HeaderLines), (nodeTable, HeaderLines),
             ];
             foreach ((ScreenSection section, int kept) in steps)
                 section.Fold(sections.Sum(static s => s.Height) - available, kept);
         }
 
+        if (health.IsFolded && !isCompact)
+            return new StatusView(width, isColored, isCompact: true).Render(status, nodes, height, rollout);
         return [.. sections.SelectMany(static s => s.Lines)];
 
         Incident? ProblemOf(NodeReport node) => Array.Find(problems, t => t.Node == node.Name);
@@ -176,9 +179,19 @@ internal sealed class StatusView(int? width, bool isColored)
         {
             Incident problem = group[0];
             string since = DisplayFormat.Duration((status.Now - problem.Began).TotalSeconds);
-            string text = $"{NameOf(group, status)}{problem.Text} {problem.Advice}".TrimEnd();
-            Add($"{text} (for {since})", AnsiColors.ToneOf(problem.Level), indent: 2);
+            string text = NameOf(group, status) + problem.Text;
+            string advised = $"{text} {problem.Advice}".TrimEnd();
+            Add(isCompact ? ToOneLine(text) : $"{advised} (for {since})", AnsiColors.ToneOf(problem.Level), indent: 2);
         }
+
+        if (isCompact) Add("Run 'opsync status' for details and advice.", Tone.Quiet, indent: 2);
+    }
+
+    private string ToOneLine(string text)
+    {
+        const int margin = 8;   // the hanging indent and the ellipsis
+        string[] lines = [.. Terminal.Wrap(Terminal.Clean(text), Math.Max(margin, (width ?? int.MaxValue) - margin))];
+        return lines.Length > 1 ? $"{lines[0]} ..." : text;
     }
 
     /// <summary>Returns the prefix that identifies the nodes or chain affected by a group of problems.</summary>

@@ -35,6 +35,7 @@ internal static class RangesCommand
         Argument<string> id = ranges.Id();
         Option<double> timeout = Flag.Of<double>("--timeout", "S", "Timeout in seconds; default: wait until the range ends");
         Command command = new("watch", "Watch a range until it ends.") { id, timeout, remote.Json };
+        command.Options.Add(remote.Config);
         remote.AddTo(command);
         command.SetAction(async (parsed, cancellationToken) =>
         {

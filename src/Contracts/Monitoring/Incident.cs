@@ -46,4 +46,7 @@ public sealed record Incident
 
     /// <summary>When the incident was resolved; null while it is open.</summary>
     [Id(9)] public DateTimeOffset? Ended { get; init; }
+
+    /// <summary>True if the incident ended because its node was removed; otherwise omitted.</summary>
+    [Id(120), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)] public bool NodeRemoved { get; init; }
 }

@@ -42,7 +42,7 @@ public interface INodeGrain : IGrainWithStringKey
     [Alias("orders")]
     Task<NodeOverrides?> GetOverrides();
 
-    /// <summary>Applies an individual pause or resume that was issued on the other instance of the HA pair.</summary>
+    /// <summary>Replaces the individual pause and its reason, for example with those of the HA pair's other instance.</summary>
     /// <param name="isResumed">True if an operator resumed the node, which also ends the fleet-wide pause for it.</param>
     /// <param name="remaining">Remaining duration of the pause; null for indefinite.</param>
     /// <returns>The decisions now in effect; null if there is no such node.</returns>

@@ -33,6 +33,9 @@ public sealed record NodeReport
     /// <inheritdoc cref="NodeSetup.HasStartupGrace"/>
     [Id(60), JsonIgnore] public bool HasStartupGrace { get; init; }
 
+    /// <summary>True if the fleet-wide pause is the only pause of this node.</summary>
+    [Id(120), JsonIgnore] public bool IsPausedWithFleet { get; init; }
+
     /// <summary>Current status.</summary>
     [AllowedValues("starting", "syncing", "atTip", "ahead", "waiting", "unreachable", "refusing", "stopped", "paused", "standby")]
     [Id(6), JsonRequired, JsonConverter(typeof(EnumText<NodeState>))] public NodeState State { get; init; }

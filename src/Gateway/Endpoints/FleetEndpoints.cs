@@ -47,7 +47,6 @@ internal static class FleetEndpoints
     public static IResult? Check(int? seconds, string? why)
     {
         if (seconds is < 1 or > PauseMax) return Problem.Bad("bad-seconds", $"seconds must be from 1 to {PauseMax}.");
-        if (seconds is null && why is not null) return Problem.Bad("bad-reason", "why is allowed only with seconds.");
         return why?.Length > ReasonMax ? Problem.Bad("bad-reason", $"why must be at most {ReasonMax} characters.") : null;
     }
 

@@ -198,6 +198,12 @@ internal static class NodeEndpoints
     {
         if (FleetEndpoints.Check(seconds, why) is { } error) return error;
         if (await FindAsync(node, grains) is null) return NoNode(node);
+        if (seconds is null && why is not null)
+        {
+            await grains.GetNode(node).ApplyPairPause(isPaused: true, isResumed: false, remaining: null, PlainText.Clean(why));
+            return await ToResultAsync(node, await FindAsync(node, grains), reports);
+        }
+
         NodeReport? paused = seconds is not { } length ? await grains.GetNode(node).Pause(true)
             : await grains.GetNode(node).PauseUntil(time.GetUtcNow().AddSeconds(length), PlainText.Clean(why ?? ""));
         return await ToResultAsync(node, paused, reports);

@@ -93,7 +93,8 @@ internal sealed class HealthMonitorGrain(
                 .. _configuration.Evaluate(time.GetElapsedTime(0)), .. PairHealthRules.Evaluate(other),
             ],
             now, time.GetElapsedTime(0),
-            new MissingInputs(chains, fleet, _rollingRestart, time.GetElapsedTime(_activatedAt)).Affect);
+            new MissingInputs(chains, fleet, _rollingRestart, time.GetElapsedTime(_activatedAt)).Affect,
+            fleet?.Select(static n => n.Name).ToHashSet());
         _health = _tracker.Summary with
         {
             Delay = CatchUpEstimator.Describe(chains, _tracker.Pending),

@@ -67,9 +67,11 @@ internal sealed class IncidentTracker(HealthMonitorDocument document)
     /// <param name="now">Wall-clock time, for display.</param>
     /// <param name="clock">Monotonic time, for measuring durations.</param>
     /// <param name="isUnknown">Returns true if the evaluation lacked the inputs to check an incident.</param>
+    /// <param name="nodes">Names of all nodes; null if they are unknown.</param>
     /// <returns>The incidents that opened, changed severity or resolved as a result.</returns>
     public List<Incident> Update(
-        IEnumerable<HealthFinding> findings, DateTimeOffset now, TimeSpan clock, Func<Incident, bool>? isUnknown = null)
+        IEnumerable<HealthFinding> findings, DateTimeOffset now, TimeSpan clock, Func<Incident, bool>? isUnknown = null,
+        HashSet<string>? nodes = null)
     {
         TimeSpan previous = _evaluatedAt;
         _evaluatedAt = clock;
@@ -93,6 +95,7 @@ internal sealed class IncidentTracker(HealthMonitorDocument document)
                 Replace(problem, WithFinding(cleared, worst));   // the last finding may describe only the recovery
             }
 
+            if (wasPresent) MarkIfRemoved(problem, nodes);
             if (Expire(key, problem, now, clock) is { } resolved) changed.Add(resolved);
         }
 
@@ -161,6 +164,7 @@ internal sealed class IncidentTracker(HealthMonitorDocument document)
 
             // Clamp a start time in the future, which was recorded by a clock that was ahead.
             Incident current = WithFinding(known.Began > now ? known with { Began = now } : known, finding);
+            current = current with { NodeRemoved = false };
 
             // Notices are not sent, so an incident that became one again would never be reported as resolved.
             if (finding.IsMinor) current = current with { Level = known.Level };
@@ -170,6 +174,12 @@ internal sealed class IncidentTracker(HealthMonitorDocument document)
         }
 
         return changed;
+    }
+
+    private void MarkIfRemoved(TrackedProblem problem, HashSet<string>? nodes)
+    {
+        if (problem.Incident is { Node: { } node } incident && nodes is not null)
+            Replace(problem, incident with { NodeRemoved = !nodes.Contains(node) });
     }
 
     /// <summary>Stops tracking an absent problem, after the resolve delay if it has an incident.</summary>

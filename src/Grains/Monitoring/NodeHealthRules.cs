@@ -26,7 +26,7 @@ internal static class NodeHealthRules
     /// <summary>A node on standby is catching up if it advances at this multiple of the chain's block rate.</summary>
     private const double CatchUpSpeedMin = 1.5;
 
-    /// <summary>Grace period for a slow op-node: one that has just started takes a while to reach its full speed.</summary>
+    /// <summary>Grace period for a slow node: one that has just started takes a while to reach its full speed.</summary>
     private static readonly TimeSpan SlowDriverGracePeriod = TimeSpan.FromMinutes(2);
 
     /// <summary>The finding for when the node registry cannot be read.</summary>
@@ -50,7 +50,7 @@ internal static class NodeHealthRules
             NodeState.Paused => new HealthFinding(
                 Conditions.NodePaused, $"The node is paused and receives no blocks. {note}".TrimEnd())
             {
-                Advice = $"Resume it with 'opsync nodes resume {node.Name}'.",
+                Advice = AdviseOnPause(node),
                 GracePeriod = TimeSpan.Zero,
             },
             NodeState.Standby when node.LateSeconds > LateSecondsMin && !isChainLate
@@ -67,11 +67,7 @@ internal static class NodeHealthRules
                 },
             NodeState.Syncing or NodeState.Standby or NodeState.Waiting when node is { Missing: 0, BlocksPerSecond: > 0 } => null,
             NodeState.Syncing or NodeState.Standby or NodeState.Waiting
-                when node.LateSeconds > LateSecondsMin && node.BlocksPerSecond > 0 => new HealthFinding(
-                Conditions.NodeCatchingUp, string.Create(
-                    CultureInfo.InvariantCulture,
-                    $"Catching up: {node.Missing:N0} blocks left, {node.BlocksPerSecond:N0} per second."))
-                { Advice = null },
+                when node.LateSeconds > LateSecondsMin && node.BlocksPerSecond > 0 => Advancing(node, isChainLate),
             NodeState.Waiting when node.LateSeconds > LateSecondsMin && IsBackfillAdvancing(node, ranges ?? []) =>
                 isChainLate ? null : CatchingUp("OpSync is backfilling the blocks that the node needs."),
             NodeState.Syncing when node.LateSeconds > LateSecondsMin && node.IsElSyncAdvancing =>
@@ -85,8 +81,6 @@ internal static class NodeHealthRules
             _ => null,
         };
         return found is null ? null : found with { ChainId = node.ChainId, Node = node.Name };
-
-        static HealthFinding CatchingUp(string how) => new(Conditions.NodeCatchingUp, $"Catching up: {how}") { Advice = null };
 
         HealthFinding Down(Condition condition, string reason) =>
             new(condition, reason) { Advice = null, Since = node.Since, GracePeriod = RestartGracePeriod };
@@ -117,15 +111,37 @@ internal static class NodeHealthRules
     /// standby.
     /// </summary>
     public static IEnumerable<HealthFinding> FindDuplicates(IReadOnlyCollection<NodeReport> nodes) =>
-        from duplicate in nodes
-        where duplicate is { Server: not null, State: NodeState.Standby }
-        let first = nodes.FirstOrDefault(n => n.Server == duplicate.Server && n.Name != duplicate.Name)
-        where first is not null
+        from same in nodes.Where(static n => n.Server is not null).GroupBy(static n => n.Server)
+        let first = same.OrderBy(static n => n.State == NodeState.Standby).ThenBy(static n => n.Name, StringComparer.Ordinal)
+            .First()
+        from duplicate in same
+        where duplicate.State == NodeState.Standby && duplicate.Name != first.Name
         select new HealthFinding(Conditions.NodeTwice, $"The node is the same client as '{first.Name}'.")
         {
             ChainId = duplicate.ChainId,
             Node = duplicate.Name,
         };
+
+    private static string AdviseOnPause(NodeReport node) => node.IsPausedWithFleet
+        ? "End the fleet-wide pause with 'opsync nodes resume --all --fleet-only'."
+        : $"Resume it with 'opsync nodes resume {node.Name}'.";
+
+    private static HealthFinding CatchingUp(string how) =>
+        new(Conditions.NodeCatchingUp, $"Catching up: {how}") { Advice = null };
+
+    /// <summary>A lagging node whose head advances is catching up only if it is faster than the chain.</summary>
+    private static HealthFinding Advancing(NodeReport node, bool isChainLate)
+    {
+        string progress = string.Create(
+            CultureInfo.InvariantCulture, $"{node.Missing:N0} blocks left, {node.BlocksPerSecond:#,0.#} per second.");
+        bool isTooSlow = !isChainLate && node.BlocksPerSecond <= node.Missing / node.LateSeconds;
+        if (!isTooSlow) return CatchingUp(progress);
+        return new HealthFinding(Conditions.NodeBehind, $"The node is too slow to catch up with the chain: {progress}")
+        {
+            Advice = "Check the client's disk and CPU.",
+            GracePeriod = SlowDriverGracePeriod,
+        };
+    }
 
     /// <summary>A backfill runs from the tip downward, so the node's head does not move until it completes.</summary>
     private static bool IsBackfillAdvancing(NodeReport node, IReadOnlyList<RangeReport> ranges) =>

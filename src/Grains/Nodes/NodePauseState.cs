@@ -34,14 +34,19 @@ internal sealed record NodePauseState
     }
 
     /// <summary>Human-readable end time and reason of the pause.</summary>
-    public string Text => LastToEnd is { } last
-        ? string.Create(CultureInfo.InvariantCulture, $"Until {last.Until.UtcDateTime:yyyy-MM-dd HH:mm} UTC. {last.Why}")
-            .TrimEnd()
-        : "";
+    public string Text
+    {
+        get
+        {
+            if (LastToEnd is not { } last) return Individual.IsPaused ? FormatReason(Individual.Why) : "";
+            string until = last.Until.UtcDateTime.ToString("yyyy-MM-dd HH:mm", CultureInfo.InvariantCulture);
+            return $"Until {until} UTC. {FormatReason(last.Why)}".TrimEnd();
+        }
+    }
 
-    /// <summary>Pauses the node indefinitely, or resumes it.</summary>
-    public NodePauseState SetPaused(bool isPaused, DateTimeOffset now) =>
-        SetIndividual(new IndividualPause(isPaused, now, Until: null, Individual.Why), isResumed: !isPaused);
+    /// <summary>Pauses the node indefinitely, or resumes it. The reason of a pause that has ended is discarded.</summary>
+    public NodePauseState SetPaused(bool isPaused, DateTimeOffset now) => SetIndividual(
+        new IndividualPause(isPaused, now, Until: null, Individual.IsPaused ? Individual.Why : ""), isResumed: !isPaused);
 
     /// <summary>Pauses the node until a deadline. An indefinite pause takes precedence.</summary>
     public NodePauseState PauseUntil(DateTimeOffset until, string reason, DateTimeOffset now) =>
@@ -70,6 +75,13 @@ internal sealed record NodePauseState
     /// </summary>
     public NodePauseState AfterRemoval(bool isConfigured) =>
         isConfigured ? this : this with { Individual = IndividualPause.None, IsResumed = false };
+
+    private static string FormatReason(string reason) => reason.Trim() switch
+    {
+        "" => "",
+        [.., '.' or '!' or '?'] sentence => $"Reason: {sentence}",
+        var words => $"Reason: {words}.",
+    };
 }
 
 /// <summary>An individual node's pause, or its end.</summary>

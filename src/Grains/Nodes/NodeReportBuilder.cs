@@ -39,6 +39,7 @@ internal sealed class NodeReportBuilder(NodeSession session, NodeServices silo)
             },
             SyncMode = Settings.SyncMode,
             HasStartupGrace = Settings.HasStartupGrace,
+            IsPausedWithFleet = Settings.Pause is { Fleet: not null, Individual.IsPaused: false },
             IsConfigured = Settings.IsConfigured,
             KeptAt = Settings.KeptAt,
             HasRpc = Settings.Rpc is not null,

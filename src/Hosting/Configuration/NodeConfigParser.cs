@@ -175,10 +175,11 @@ internal sealed class NodeConfigParser(SettingValues values)
 
     private static string ParseDriver(string text, bool isEngine)
     {
+        if (text == "any") return text;
         if (text is not (NodeSetup.Supernode or NodeSetup.SoleDriver))
         {
-            throw new UsageException($"'{text}' is not {NodeSetup.Supernode} or {NodeSetup.SoleDriver}. "
-                + "Omit the setting for a client that has its own op-node.");
+            throw new UsageException($"'{text}' is not {NodeSetup.Supernode}, {NodeSetup.SoleDriver} or any. "
+                + "Use any, the default, for a client that has its own op-node.");
         }
 
         return isEngine ? text : throw new UsageException("Only an execution client (engine) has a driver.");

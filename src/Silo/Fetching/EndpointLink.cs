@@ -104,7 +104,8 @@ internal sealed class EndpointLink : SourceLink
         _problem = problem?.Text ?? "";
 
         // Log only on change. A cooldown is not logged as a failure.
-        if (problem is null && _loggedProblem != "") Log.EndpointResponding(Logger, _endpoint.Address, ChainId, _agent);
+        string agent = _agent.Length > 0 ? _agent : "client version unknown";
+        if (problem is null && _loggedProblem != "") Log.EndpointResponding(Logger, _endpoint.Address, ChainId, agent);
         else if (problem is not null && _loggedProblem is null or "")
             Log.EndpointFailed(Logger, _endpoint.Address, ChainId, problem.ForLog());
         _loggedProblem = _problem;

@@ -28,8 +28,11 @@ internal sealed partial record IncidentPayload(
             ?? (first.ChainId is { } id ? settings.Chains.GetValueOrDefault(id, $"chain {id}") : null);
         string problem = first.Ended is null ? first.Text : DescribeResolved(first);
         string about = subject is null ? problem : $"{subject}: {problem}";
+        string? removed = OpSync.Contracts.Monitoring.Incidents.FormatNodes(incidents.Where(static i => i.NodeRemoved));
+        string outcome = removed is null ? "resolved" : "closed";
+        string result = removed is null ? health.DisplayText : $"Removed, not repaired: {removed}.";
         string text = first.Ended is { } ended
-            ? $"{settings.Service}, resolved after {TextOf(ended - first.Began)}: {about} {health.DisplayText}"
+            ? $"{settings.Service}, {outcome} after {TextOf(ended - first.Began)}: {about} {result}"
             : $"{settings.Service}, {EnumText<Severity>.Of(first.Level)}: {about} {first.Advice}".TrimEnd();
         if (settings.Page is { } page) text += $" {page}";
         return new IncidentPayload(Escape(text), settings.Service, first, incidents, EnumText<HealthState>.Of(health.State));

@@ -46,7 +46,9 @@ internal sealed class OpNodeCalls(NodeRpc rpc, ChainSpec chain, Uri url, Concurr
             if (head is not { } own)
             {
                 return (null, new NodeRpcResponse(
-                    NodeStatusCode.NotReady, "op-node reports no head yet: it is starting or in execution-layer sync."));
+                    NodeStatusCode.NotReady,
+                    "op-node reports no head yet: it is starting or in execution-layer sync. That sync cannot finish if its "
+                        + $"client has no peers. In that case, add the client's Engine API: {OpNodeDriver.AddEngineCommand}."));
             }
 
             return await CheckAsync(new NodeHeads(own, safe, finalized, Client: ClientName.OpNode)).ConfigureAwait(false);

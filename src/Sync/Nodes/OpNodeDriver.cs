@@ -20,7 +20,8 @@ public sealed class OpNodeDriver(Instant now, ulong? seen = null, ulong genesis 
     /// <summary>Maximum number of unacknowledged blocks.</summary>
     public const int WindowMax = 128;
 
-    private const string AddEngineCommand = "'opsync nodes add NAME --engine URL --jwt-secret FILE'";
+    /// <summary>The command that lets OpSync send blocks directly to an op-node's execution client.</summary>
+    public const string AddEngineCommand = "'opsync nodes add NAME --engine URL --jwt-secret FILE'";
 
     private static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);

@@ -68,7 +68,7 @@ public sealed class StreamTests
         Assert.Equal(0, await server.StopAsync());
 
         // Each block is served once, plus late responses on a busy machine and hedged requests (RangeSyncOptions.HedgeShareMax).
-        Match served = Regex.Match(await server.Errors, "Stopped: ([0-9]+) blocks served, 0 requests refused");
+        Match served = Regex.Match(await server.Errors, "Stopped: ([0-9]+) blocks? served, 0 requests refused");
         Assert.True(served.Success, await server.Errors);
         Assert.InRange(long.Parse(served.Groups[1].Value, CultureInfo.InvariantCulture), Blocks, (Blocks * 105 / 100) + timeouts);
     }

@@ -243,7 +243,7 @@ public sealed class NodeTests : IDisposable
         string[] gateway = ["--gateway", service.Address, "--json"];
         (await Opsync.RunAsync(
             ["nodes", "pause", "--all", "--for", "1h", "--why", "The switch is replaced.", .. gateway])).ExpectExit(0);
-        Assert.EndsWith("UTC. The switch is replaced.", await UntilAsync(service, "c", "paused"), StringComparison.Ordinal);
+        Assert.EndsWith("Reason: The switch is replaced.", await UntilAsync(service, "c", "paused"), StringComparison.Ordinal);
         (await Opsync.RunAsync(["nodes", "resume", "--all", .. gateway])).ExpectExit(0);
         await UntilAsync(service, "c", "atTip");
 
@@ -262,7 +262,7 @@ public sealed class NodeTests : IDisposable
     [Theory]
     [InlineData("nodes", "pause")]
     [InlineData("nodes", "pause", "--all")]
-    [InlineData("nodes", "pause", "a", "--why", "disks")]
+    [InlineData("nodes", "pause", "--all", "--why", "disks")]
     [InlineData("nodes", "turn", "--all")]
     [InlineData("nodes", "turn", "--", "true")]
     [InlineData("nodes", "turn", "a", "--all", "--", "true")]

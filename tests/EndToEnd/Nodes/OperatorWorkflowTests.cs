@@ -152,6 +152,29 @@ public sealed class OperatorWorkflowTests : IAsyncLifetime
         }
     }
 
+    [Fact]
+    public async Task Commands_accept_the_config_file_and_removing_several_entries_backs_up_the_original()
+    {
+        string file = _temp["opsync.json"];
+        Assert.Matches("Reason: trial", await RunAsync(0, "nodes", "pause", "a", "--reason", "trial"));
+        Assert.Matches("\na +paused", (await Opsync.RunAsync("status", "--config", file)).ExpectExit(0).Output);
+        Assert.DoesNotContain("a|b", await RunAsync(0, "help", "nodes", "rolling-restart"), StringComparison.Ordinal);
+        JsonNode config = JsonNode.Parse(await File.ReadAllTextAsync(file, Token))!;
+        config["nodes"]!.AsArray().Add(JsonNode.Parse($$"""
+            { "name": "pool", "eachAddress": true, "driver": "any",
+              "engine": "http://localhost:{{_engines[2].Url.Port}}", "jwtSecret": "jwt.hex" }
+            """));
+        await File.WriteAllTextAsync(file, config.ToJsonString(), Token);
+        await TestTime.UntilAsync(
+            () => _service.Http.GetStringAsync("/v1/nodes", Token), static n => n.Contains("pool-", StringComparison.Ordinal));
+
+        await RunAsync(0, "nodes", "remove", "a", "pool");
+
+        Assert.Equal(config.ToJsonString(), await File.ReadAllTextAsync(file + ".bak", Token));
+        JsonNode changed = JsonNode.Parse(await File.ReadAllTextAsync(file, Token))!;
+        Assert.Equal("b", (string?)Assert.Single(changed["nodes"]!.AsArray())!["name"]);
+    }
+
     /// <summary>Runs a command beside the configuration file, and returns both of its output streams.</summary>
     private async Task<string> RunAsync(int exitCode, params string[] arguments)
     {

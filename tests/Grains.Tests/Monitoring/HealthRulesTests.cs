@@ -1,9 +1,11 @@
 using OpSync.Codec.OpStack;
 using OpSync.Contracts.Heads;
+using OpSync.Contracts.Monitoring;
 using OpSync.Contracts.Nodes;
 using OpSync.Contracts.Ranges;
 using OpSync.Contracts.Storing;
 using OpSync.Grains.Monitoring;
+using OpSync.Silo.Monitoring;
 using OpSync.SiloKit;
 using Xunit;
 
@@ -279,5 +281,54 @@ public sealed class HealthRulesTests
         HealthFinding? found = NodeHealthRules.Evaluate(
             Node with { State = NodeState.Syncing, LagSeconds = 90, BlocksPerSecond = 3 }, isChainLate: false);
         Assert.Equal(Severity.Notice, found?.Level);
+    }
+
+    [Theory]
+    [InlineData(0.3, "The node is too slow to catch up with the chain: 33 blocks left, 0.3 per second.")]
+    [InlineData(0.8, "Catching up: 33 blocks left, 0.8 per second.")]
+    public void Driven_node_is_catching_up_only_if_it_is_faster_than_the_chain(double rate, string text)
+    {
+        NodeReport node = Node with
+        {
+            State = NodeState.Syncing,
+            Head = new(100, default),
+            Top = new(133, default),
+            Newest = 133,
+            LagSeconds = 66,
+            BlocksPerSecond = rate,
+        };
+        Assert.Equal(text, NodeHealthRules.Evaluate(node, isChainLate: false)?.Text);
+    }
+
+    [Fact]
+    public void Duplicates_on_standby_do_not_include_the_node_that_their_text_names()
+    {
+        NodeReport standby = Node with { State = NodeState.Standby, Server = "10.0.0.7:8551" };
+        HealthFinding found =
+            Assert.Single(NodeHealthRules.FindDuplicates([standby with { Name = "r-2" }, standby with { Name = "r-1" }]));
+        Assert.Equal(("r-2", "The node is the same client as 'r-1'."), (found.Node, found.Text));
+    }
+
+    [Theory]
+    [InlineData(false, "closed after .* Removed, not repaired: n")]
+    [InlineData(true, "resolved after .* Healthy")]
+    public void Notification_says_that_a_node_was_removed_unless_it_recovered_first(bool hasRecovered, string text)
+    {
+        IncidentTracker tracker = new(new HealthMonitorDocument());
+        tracker.Update([NodeHealthRules.Evaluate(Node with { State = NodeState.Stopped }, false)!], Now, TimeSpan.Zero);
+        tracker.Update([], Now, TimeSpan.FromSeconds(5), nodes: hasRecovered ? ["n"] : []);
+
+        List<Incident> ended = tracker.Update([], Now, TimeSpan.FromMinutes(2), nodes: []);
+
+        Assert.Matches(text, IncidentPayload.Of(ended, tracker.Summary, new WebhookSettings()).Text);
+    }
+
+    [Theory]
+    [InlineData(true, "resume --all")]
+    [InlineData(false, "resume n'")]
+    public void Advice_for_a_paused_node_ends_the_pause_that_applies(bool isPausedWithFleet, string command)
+    {
+        NodeReport node = Node with { State = NodeState.Paused, IsPausedWithFleet = isPausedWithFleet };
+        Assert.Contains(command, NodeHealthRules.Evaluate(node, isChainLate: false)?.Advice, StringComparison.Ordinal);
     }
 }

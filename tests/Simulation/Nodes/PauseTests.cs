@@ -54,7 +54,8 @@ public sealed class PauseTests
     {
         DateTimeOffset end = new(2024, 10, 4, 0, 2, 0, TimeSpan.Zero);
         NodeReport paused = _world.Wait(Node.PauseUntil(end, "The disks are moved."))!;
-        Assert.Equal((NodeState.Paused, "Until 2024-10-04 00:02 UTC. The disks are moved."), (paused.State, paused.Note));
+        Assert.Equal(
+            (NodeState.Paused, "Until 2024-10-04 00:02 UTC. Reason: The disks are moved."), (paused.State, paused.Note));
         _world.Until(() => _world.IsPaused("a") == false);
         Assert.InRange(_world.Now, end, end.AddSeconds(10));
 
@@ -119,5 +120,25 @@ public sealed class PauseTests
 
         Assert.False(_world.Wait(_world.Turn.GetReport()).Restarts("a"));
         Assert.Null(_world.Wait(_world.Turn.BeginRollingRestart(post with { Command = "second" })).Refusal);
+    }
+
+    [Fact]
+    public void Fleet_pause_is_reported_with_its_reason_as_a_sentence()
+    {
+        _world.Wait(_world.Turn.PauseAll(_world.Now.AddMinutes(10), "trial"));
+
+        NodeReport node = _world.Node("a")!;
+
+        Assert.EndsWith("UTC. Reason: trial.", node.Note, StringComparison.Ordinal);
+        Assert.True(node.IsPausedWithFleet);
+    }
+
+    [Fact]
+    public void New_pause_does_not_show_the_reason_of_an_earlier_one()
+    {
+        _world.Wait(Node.PauseUntil(_world.Now.AddMinutes(10), "trial"));
+        _world.Pause("a", false);
+        _world.Pause("a", true);
+        Assert.Null(_world.Node("a")!.Note);
     }
 }
