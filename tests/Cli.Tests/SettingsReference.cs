@@ -11,7 +11,7 @@ internal static class SettingsReference
     [
         ("Select chains", ["chains[].network", "chains[].rollup", "chains[].name"]),
         ("Trust sources and the sequencer", ["chains[]."]),
-        ("Add nodes", ["nodes[]."]),
+        ("Add nodes", ["observe", "nodes[]."]),
         ("Backfill blocks", ["chains[].endpoints", "chains[].follow.depth", "fetch.", "memoryBudgetMib"]),
         ("Store and prune data", ["dataDir", "chains[].dataDir", "chains[].keep", "chains[].receipts", "chains[].state."]),
         ("Connect to peers", ["chains[].peers", "p2p.", "eth."]),

@@ -75,6 +75,7 @@ internal static class ConfigCommand
             {
                 if (node.ChainId != chain.Spec.ChainId) continue;
                 string kind = node.Kind == NodeKind.Engine ? "execution client" : "op-node";
+                if (node.Driver == NodeSetup.Observe) kind = $"observed {kind}";
                 yield return $"  node '{name}': {kind} at {Secret.Redact(Secrecy.Url, node.Url)}";
             }
         }

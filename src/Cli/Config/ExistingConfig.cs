@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using OpSync.Contracts.Nodes;
 using OpSync.Hosting;
 using OpSync.Hosting.Configuration;
 using OpSync.Hosting.Reload;
@@ -46,8 +47,8 @@ internal static class ExistingConfig
         }
 
         KeepNodeNames(Entries(previous, "nodes"), Entries(wanted, "nodes"));
-        return JsonMerge.Apply(text, wanted, (known, entry) => UrlOf(known) is { } url
-            ? url == UrlOf(entry) : UrlOf(entry) is null && IsSameChain(known, entry, directory));
+        return JsonMerge.Apply(text, wanted, (known, entry) => UrlOf(known) is not null
+            ? IsSameNode(known, entry) : UrlOf(entry) is null && IsSameChain(known, entry, directory));
     }
 
     /// <summary>Adapts a generated chain, and the generated nodes that refer to it, to the chain's existing entry.</summary>
@@ -79,11 +80,14 @@ internal static class ExistingConfig
         HashSet<string> taken = [.. nodes.Select(static n => Text(n, "name")).OfType<string>()];
         foreach (JsonObject node in generated)
         {
-            if (Array.Find(nodes, n => UrlOf(n) == UrlOf(node)) is { } known)
+            if (Array.Find(nodes, n => IsSameNode(n, node)) is { } known)
             {
                 if (known.ContainsKey("name")) node["name"] = Text(known, "name");
                 else node.Remove("name");
-                if (known.ContainsKey("driver")) node.Remove("driver");   // the generated value is only inferred
+
+                // Observe mode was requested. Any other generated value is only inferred.
+                bool isRequested = Text(node, "driver") == NodeSetup.Observe && Text(known, "driver") != NodeSetup.Supernode;
+                if (known.ContainsKey("driver") && !isRequested) node.Remove("driver");
                 continue;
             }
 
@@ -306,8 +310,13 @@ internal static class ExistingConfig
         }
     }
 
+    /// <summary>An observed client may have no Engine API, in which case its JSON-RPC URL identifies it.</summary>
+    private static bool IsSameNode(JsonObject one, JsonObject other) => UrlOf(one) == UrlOf(other)
+        || (one.ContainsKey("engine") != other.ContainsKey("engine") && Text(one, "rpc") is { } rpc && rpc == Text(other, "rpc"));
+
     private static string? UrlOf(JsonObject node) =>
-        (Text(node, "engine") ?? Text(node, "opNode")) is { } text && Uri.TryCreate(text, UriKind.Absolute, out Uri? url)
+        (Text(node, "engine") ?? Text(node, "opNode") ?? Text(node, "rpc")) is { } text
+        && Uri.TryCreate(text, UriKind.Absolute, out Uri? url)
             ? url.AbsoluteUri : null;
 
     private static JsonObject[] Entries(JsonObject json, string list) =>

@@ -71,7 +71,7 @@ internal sealed class BlockSourceChecks(
         if (attempts.Any(static a => a is { Failure: null, Source.IsDriven: false })) return null;
 
         // A client with its own op-node continues while OpSync is down, and then serves the missed blocks.
-        bool mayHaveOpNode = _clients.Any(static c => c.Setup is { IsSoleDriver: false, HasSupernode: false });
+        bool mayHaveOpNode = _clients.Any(static c => c.Setup.Driver is null);
         bool mayRecover = mayHaveOpNode && attempts.Any(static a => a.Failure is null);
         return new CheckResult(
             About, mayRecover ? Severity.Notice : Severity.Warning,
@@ -100,7 +100,7 @@ internal sealed class BlockSourceChecks(
     {
         var lagging =
             from client in _clients
-            where client.Setup is { HasSupernode: false, SyncMode: NodeSyncMode.ConsensusLayer }
+            where client.Setup is { IsReadOnly: false, SyncMode: NodeSyncMode.ConsensusLayer }
             let head = HeadOf(client.Setup)
             where head is not null && !IsSameHead(head, tip)
             orderby head
@@ -126,7 +126,7 @@ internal sealed class BlockSourceChecks(
         foreach (BlockEndpoint endpoint in chain.Endpoints)
         {
             ulong? head = probed.GetValueOrDefault(endpoint.Url)?.Head?.Number;
-            bool isDriven = _clients.Any(c => c.Setup is { HasSupernode: false, Rpc: { } rpc }
+            bool isDriven = _clients.Any(c => c.Setup is { IsReadOnly: false, Rpc: { } rpc }
                 && new Uri(rpc) == endpoint.Url && IsSameHead(HeadOf(c.Setup), head));
             yield return new BlockSource(
                 $"endpoint {endpoint.Address}", isDriven, head, n => probe.FetchAsync(endpoint.Url, null, n, cancellationToken));
@@ -141,12 +141,12 @@ internal sealed class BlockSourceChecks(
         }
 
         if (!config.Silo.NodeSources.IsOn) yield break;
-        var preferred = _clients.OrderByDescending(static c => c.Setup.HasSupernode).ThenByDescending(c => HeadOf(c.Setup));
+        var preferred = _clients.OrderByDescending(static c => c.Setup.IsReadOnly).ThenByDescending(c => HeadOf(c.Setup));
         foreach ((string name, NodeSetup node) in preferred.Take(ClientsMax))
         {
             JwtSecret? secret = node.JwtSecret is { } bytes ? new JwtSecret(bytes) : null;
             yield return new BlockSource(
-                $"node {name}", IsDriven: !node.HasSupernode, HeadOf(node),
+                $"node {name}", IsDriven: !node.IsReadOnly, HeadOf(node),
                 n => probe.FetchAsync(new Uri(node.Url), secret, n, cancellationToken));
         }
     }

@@ -43,7 +43,7 @@ internal sealed class ConfigChecks(
         foreach ((string name, NodeSetup node) in config.Nodes) checks.Add(CheckNodeAsync(name, node, cancellationToken));
         checks.AddRange(
             from node in config.Nodes
-            where node.Value.Rpc is not null
+            where node.Value is { Rpc: not null, HasOnlyRpc: false }
             select CheckRpcAsync(node.Key, node.Value, cancellationToken));
         foreach (NodeGroup group in config.NodeGroups)
         {
@@ -83,7 +83,10 @@ internal sealed class ConfigChecks(
             .. await Task.WhenAll(checks), .. ListSkipped(), .. await alerts, .. await FindDuplicatesAsync(cancellationToken),
             .. await FindSupernodesAsync(cancellationToken),
             .. SetupAdvice.FindMissingEngines(
-                [.. config.Nodes.Select(static n => ($"op-node {n.Key}", n.Value.ChainId, new Uri(n.Value.Url), n.Value.Kind))]),
+            [
+                .. config.Nodes.Where(static n => n.Value.Driver != NodeSetup.Observe)
+                    .Select(static n => ($"op-node {n.Key}", n.Value.ChainId, new Uri(n.Value.Url), n.Value.Kind)),
+            ]),
         ];
     }
 
@@ -131,7 +134,7 @@ internal sealed class ConfigChecks(
         var pairs = from chain in config.Chains
                     from source in chain.Gateway.Sources
                     from node in config.Nodes
-                    where node.Value is { Kind: NodeKind.Engine, HasSupernode: false } && node.Value.ChainId == chain.Spec.ChainId
+                    where node.Value is { Kind: NodeKind.Engine, IsReadOnly: false } && node.Value.ChainId == chain.Spec.ChainId
                         && new Uri(node.Value.Url).IdnHost == source.Url.IdnHost
                     select (Name: node.Key, source.Url);
         List<CheckResult> found = [];
@@ -163,7 +166,10 @@ internal sealed class ConfigChecks(
     {
         SecretFile[] secrets = SecretOf(node) is { } secret ? [new SecretFile("", secret)] : [];
         ProbedNode found = await prober.ProbeAsync(new Uri(node.Url), secrets, cancellationToken);
-        bool isProxy = node.Kind == NodeKind.Engine && found.Kind == ProbedNodeKind.Execution
+        if (node.Driver == NodeSetup.Observe)
+            return await EvaluateAsync($"node {name}", found, secrets, node.ChainId, isDriven: false, cancellationToken);
+        if (node.IsReadOnly) found = found with { AcceptsPayloads = true };   // only its op-supernode sends any
+        bool isProxy = node is { Kind: NodeKind.Engine, IsReadOnly: false } && found.Kind == ProbedNodeKind.Execution
             && await prober.MayAcceptPayloadsAsync(found.Url, SecretOf(node), cancellationToken);
         if (isProxy) found = found with { AcceptsPayloads = true };
         CheckResult check = await EvaluateAsync($"node {name}", found, secrets, node.ChainId, isDriven: true, cancellationToken);

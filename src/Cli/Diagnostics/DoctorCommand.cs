@@ -84,6 +84,12 @@ internal static class DoctorCommand
         }
     }
 
+    /// <summary>The hosts of a group's nodes are not known yet, so its port stands for them.</summary>
+    private static bool MayDrive(ServiceConfig config, Uri url) =>
+        config.Nodes.Values.FirstOrDefault(n => new Uri(n.Url) == url) is { } node
+            ? !node.IsReadOnly
+            : config.NodeGroups.Any(g => !g.Setup.IsReadOnly && new Uri(g.Setup.Url).Port == url.Port);
+
     /// <summary>Checks everything that a configuration references.</summary>
     /// <param name="recheckDelay">Delay before a node with a stale head is probed again.</param>
     /// <param name="sendsAlert">True to send a test notification to alert receivers.</param>
@@ -110,7 +116,7 @@ internal static class DoctorCommand
         CertificateExpiryTracker certificates = new(time);
         using ClockSkewHandler clock = new(time, new OutboundHttpHandler(time, certificates));
         using JsonRpcClient rpc = new(time, Keys(serviceConfig), clock);
-        NodeProber prober = new(rpc, time);
+        NodeProber prober = new(rpc, time, url => !MayDrive(serviceConfig, url));
         ConfigChecks configChecks = new(serviceConfig, prober, time, recheckDelay, sendsAlert);
         checks.AddRange(await configChecks.RunAsync(cancellationToken));
         if (role != Role.Gateway)

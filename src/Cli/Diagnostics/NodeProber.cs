@@ -19,7 +19,8 @@ namespace OpSync.Cli.Diagnostics;
 /// <summary>Probes a URL for the kind of node, its head and its P2P address.</summary>
 /// <param name="rpc">The same RPC client as the service uses, so that results carry over.</param>
 /// <param name="time">Clock for JWTs and timeouts.</param>
-internal sealed class NodeProber(JsonRpcClient rpc, TimeProvider time)
+/// <param name="isReadOnly">Returns true for a URL that must not even receive an empty payload call.</param>
+internal sealed class NodeProber(JsonRpcClient rpc, TimeProvider time, Func<Uri, bool> isReadOnly)
 {
     /// <summary>Maximum number of peers reported per node.</summary>
     private const int PeersMax = 16;
@@ -64,7 +65,7 @@ internal sealed class NodeProber(JsonRpcClient rpc, TimeProvider time)
     /// <summary>Returns the number of an execution client's latest block, or null if the call fails.</summary>
     public async Task<ulong?> ReadHeadAsync(Uri url, JwtSecret? secret, CancellationToken cancellationToken)
     {
-        NodeRpc node = new(rpc, new NodeAddress(0, NodeKind.Engine, url, secret), time, cancellationToken);
+        NodeRpc node = Connect(url, secret, cancellationToken);
         (JsonElement block, _) = await node.CallAsync("eth_getBlockByNumber", "[\"latest\",false]");
         return block.Member("number").Number();
     }
@@ -75,10 +76,13 @@ internal sealed class NodeProber(JsonRpcClient rpc, TimeProvider time)
     /// </summary>
     public async Task<bool> MayAcceptPayloadsAsync(Uri url, JwtSecret? secret, CancellationToken cancellationToken)
     {
-        NodeRpc node = new(rpc, new NodeAddress(0, NodeKind.Engine, url, secret), time, cancellationToken);
+        NodeRpc node = Connect(url, secret, cancellationToken);
         (_, NodeRpcResponse? error) = await node.CallAsync("engine_newPayloadV4", "[]");
         return error?.Status is not (NodeStatusCode.NoMethod or NodeStatusCode.Forbidden);
     }
+
+    private NodeRpc Connect(Uri url, JwtSecret? secret, CancellationToken cancellationToken) =>
+        new(rpc, new NodeAddress(0, NodeKind.Engine, url, secret) { IsReadOnly = isReadOnly(url) }, time, cancellationToken);
 
     private bool IsWaitingForBatch(SyncStatus? heads) => heads is { HasHeads: true }
         && heads.UnsafeL2.Id.Number <= Math.Max(heads.SafeL2.Id.Number, heads.LocalSafeL2.Id.Number)
@@ -86,7 +90,7 @@ internal sealed class NodeProber(JsonRpcClient rpc, TimeProvider time)
 
     private async Task<ProbedNode> ProbeAsync(Uri url, SecretFile? secret, CancellationToken cancellationToken)
     {
-        NodeRpc node = new(rpc, new NodeAddress(0, NodeKind.Engine, url, secret?.Secret), time, cancellationToken);
+        NodeRpc node = Connect(url, secret?.Secret, cancellationToken);
         (JsonElement config, NodeRpcResponse? problem) = await node.CallAsync("optimism_rollupConfig", "[]");
         if (problem is null) return await ProbeOpNodeAsync(url, node, config, cancellationToken);
 

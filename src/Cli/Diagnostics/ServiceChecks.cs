@@ -57,7 +57,7 @@ internal static class ServiceChecks
         string head = node.Head is { } block ? $", at block {block.Number}" : "";
         string executionTime = node.BlockSeconds is { } seconds
             ? string.Create(CultureInfo.InvariantCulture, $", {1_000 * seconds:0} ms per block") : "";
-        string state = $"The node is {DisplayFormat.Humanize(EnumText<NodeState>.Of(node.State))}{head}{executionTime}.";
+        string state = $"The node is {NodeColumns.StateOf(node)}{head}{executionTime}.";
         Severity? level = node.State switch
         {
             NodeState.Unreachable or NodeState.Refusing or NodeState.Stopped => Severity.Critical,

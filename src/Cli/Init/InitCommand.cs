@@ -3,6 +3,8 @@ using OpSync.Cli.Arguments;
 using OpSync.Cli.Config;
 using OpSync.Cli.Diagnostics;
 using OpSync.Cli.Output;
+using OpSync.Contracts.Monitoring;
+using OpSync.Contracts.Nodes;
 using OpSync.Hosting;
 using OpSync.Hosting.Configuration;
 using OpSync.Silo.Http;
@@ -40,9 +42,13 @@ internal static class InitCommand
             DefaultValueFactory = _ => AmbientConfig.DefaultFile,
         };
         Option<bool> force = new("--force") { Description = "Replace existing files without confirmation" };
+        Option<bool> observe = new("--observe")
+        {
+            Description = "Only observe the nodes: OpSync cannot change them, and needs only each client's JSON-RPC URL",
+        };
         Command command = new("init", "Set up a service: probe your nodes, check connectivity and write opsync.json.")
         {
-            urls, secrets, source, sourceKind, signer, l1, rollup, keep, dataDir, config, force,
+            urls, observe, secrets, source, sourceKind, signer, l1, rollup, keep, dataDir, config, force,
         };
         command.SetAction(async (parsed, cancellationToken) =>
         {
@@ -64,6 +70,7 @@ internal static class InitCommand
             InitAnswers answers = new()
             {
                 Urls = named,
+                Observes = parsed.GetValue(observe),
                 JwtSecrets = ValueParser.Items(parsed.GetValue(secrets)),
                 Source = parsed.GetValue(source),
                 SourceKind = parsed.GetValue(sourceKind),
@@ -85,13 +92,15 @@ internal static class InitCommand
         CancellationToken cancellationToken)
     {
         await ConfirmOverwriteAsync(target, isForced, ask);
+        answers = await OfferObserveModeAsync(answers, target, ask);
         TimeProvider time = TimeProvider.System;
         using ClockSkewHandler clock = new(time, new OutboundHttpHandler(time));
         using JsonRpcClient rpc = new(time, null, clock);
-        NodeProber prober = new(rpc, time);
+        NodeProber prober = new(rpc, time, _ => answers.Observes);
         InitDialog dialog = new(answers, prober, ask, target);
         IReadOnlyList<ProbedNode> found = await dialog.ProbeAsync(cancellationToken);
-        List<CheckResult> checks = [.. found.SelectMany(n => Evaluate(n, time.GetUtcNow())), .. FindMissingEngines(found)];
+        List<CheckResult> checks =
+            [.. found.SelectMany(n => Evaluate(n, answers.Observes, time.GetUtcNow())), .. FindMissingEngines(found)];
         if (clock.Evaluate() is { NeedsAction: true } clockProblem) checks.Add(clockProblem);
         CheckPrinter.PrintTable(checks);
         ProbedNode[] usable = [.. found.Where(static n => n is { Fault: null, DuplicateOf: null })];
@@ -131,6 +140,28 @@ internal static class InitCommand
         return ExitCode.Done;
     }
 
+    /// <summary>Asks only on a first setup, and not if a JWT secret shows that the clients are to be driven.</summary>
+    private static async Task<InitAnswers> OfferObserveModeAsync(
+        InitAnswers answers, string target, Func<string, Task<string?>>? ask)
+    {
+        if (ask is null || answers.Observes || answers.JwtSecrets.Count > 0 || File.Exists(target)) return answers;
+        string? answer = await ask("Start in observe mode, in which OpSync monitors your nodes but cannot change them? [y/N]");
+        return answers with { Observes = Prompt.IsYes(answer) };
+    }
+
+    /// <summary>Names the nodes of an existing file whose mode is not the requested one.</summary>
+    private static IEnumerable<string> DescribeKeptModes(ServiceConfig? written, bool observes)
+    {
+        if (written is null) return [];
+        string? names = Incidents.FormatNames(
+            written.Nodes.Concat(written.NodeGroups.Select(static g => KeyValuePair.Create(g.Name, g.Setup)))
+                .Where(n => observes ? !n.Value.IsReadOnly : n.Value.Driver == NodeSetup.Observe).Select(static n => n.Key));
+        if (names is null) return [];
+        return observes
+            ? [$"may still drive {names}, from the existing file. To observe all nodes, set \"observe\": true"]
+            : [$"still only observes {names}, as the existing file specifies"];
+    }
+
     /// <summary>Describes and checks the file as it was written, including the settings kept from an existing file.</summary>
     private static async Task PrintResultAsync(
         string target, IReadOnlyList<InitChain> chains, IReadOnlyList<string> sentences, NodeProber prober,
@@ -139,6 +170,7 @@ internal static class InitCommand
         ServiceConfig? written = ExistingConfig.ParseConfig(target);
         string name = InitConfigBuilder.Within(target, Environment.CurrentDirectory);
         Console.Out.WriteLine($"\nWrote {name}. With this configuration, OpSync");
+        sentences = [.. sentences, .. DescribeKeptModes(written, chains.Any(static c => c.IsObserved))];
         foreach (string sentence in sentences.Concat(written?.Chains.Select(DescribeRetention) ?? []))
             Terminal.WriteOutput($"  - {sentence}.", indent: 4);
 
@@ -192,7 +224,7 @@ internal static class InitCommand
     }
 
     /// <summary>Returns a node's status and suggestions for making better use of it.</summary>
-    private static IEnumerable<CheckResult> Evaluate(ProbedNode node, DateTimeOffset now)
+    private static IEnumerable<CheckResult> Evaluate(ProbedNode node, bool isObserved, DateTimeOffset now)
     {
         if (node.DuplicateOf is { } first)
         {
@@ -205,7 +237,7 @@ internal static class InitCommand
         string chain = node.ChainId == 0 ? "" : $" It is on {ValueParser.NetworkOf(node.ChainId) ?? $"chain {node.ChainId}"}.";
         CheckResult check = NodeChecks.Evaluate(node.DisplayUrl, node, later: null, chain: null, isDriven: false, now);
         yield return check with { Text = check.Text + (node.Fault is null ? chain : "") };
-        if (node is { Kind: ProbedNodeKind.OpNode, AcceptsPayloads: false, IsSupernode: false, Fault: null })
+        if (!isObserved && node is { Kind: ProbedNodeKind.OpNode, AcceptsPayloads: false, IsSupernode: false, Fault: null })
         {
             yield return new CheckResult(
                 node.DisplayUrl, Severity.Notice, "OpSync cannot send blocks to this op-node.",

@@ -38,6 +38,9 @@ internal sealed record InitChain(ulong Id, string? Network, string Name, byte[]?
     /// <summary>True if the chain is producing blocks, so that its growth can prove finality.</summary>
     public bool IsLive { get; init; }
 
+    /// <summary>True if the chain's nodes are added in observe mode.</summary>
+    public bool IsObserved { get; init; }
+
     /// <summary>The chain's rules.</summary>
     public ChainSpec Spec =>
         Rollup is not null && RollupConfig.TryRead(Rollup, out ChainSpec? spec, out _) ? spec : ValueParser.Chain(Network, null);
@@ -81,9 +84,15 @@ internal static class InitConfigBuilder
                     + string.Join(", ", others));
             }
 
+            if (chain.IsObserved)
+            {
+                AddObserved(nodeList, own, chains.Count > 1 ? chain.Name : null, names, directory, summary);
+                continue;
+            }
+
             foreach (ProbedNode node in own.Where(static n => n is { AcceptsPayloads: true, IsSupernode: false }))
             {
-                string name = NameOf(node, nodes, names);
+                string name = NameOf(node, nodes.Where(static n => n.AcceptsPayloads), names);
                 bool hasSupernode = HasSupernode(node, own);
                 JsonObject json = Node(node, name, directory, summary, hasSupernode);
                 isDriver |= node.Kind == ProbedNodeKind.Engine && !hasSupernode && !node.HasNoDriver;
@@ -141,9 +150,32 @@ internal static class InitConfigBuilder
         return json;
     }
 
+    private static void AddObserved(
+        JsonArray entries, ProbedNode[] nodes, string? chain, HashSet<string> names, string directory, List<string> summary)
+    {
+        // A node that has only batched blocks would count as stalled between any two batches.
+        ProbedNode[] observed = [.. nodes.Where(static n => n is { IsSupernode: false, HasOnlyBatchedBlocks: false })];
+        foreach (ProbedNode node in observed)
+        {
+            JsonObject json = new() { ["name"] = NameOf(node, observed, names) };
+            if (chain is not null) json["chain"] = chain;
+            string setting = node.Kind switch
+            {
+                ProbedNodeKind.OpNode => "opNode",
+                ProbedNodeKind.Engine => "engine",
+                _ => "rpc",
+            };
+            json[setting] = node.Url.OriginalString;
+            if (node.SecretFile is { } secret) json["jwtSecret"] = Within(secret, directory);
+            json["driver"] = HasSupernode(node, nodes) ? NodeSetup.Supernode : NodeSetup.Observe;
+            entries.Add(json);
+            summary.Add($"observes {node.Software} {node.DisplayUrl}, as '{json["name"]}', and cannot change it");
+        }
+    }
+
     private static bool HasSupernode(ProbedNode node, ProbedNode[] nodes) =>
-        node.Kind == ProbedNodeKind.Engine && nodes.Any(n => n.IsSupernode && IsOnSameHost(n, node))
-        && nodes.Count(n => n.Kind == ProbedNodeKind.Engine && IsOnSameHost(n, node)) == 1;
+        node.Kind != ProbedNodeKind.OpNode && nodes.Any(n => n.IsSupernode && IsOnSameHost(n, node))
+        && nodes.Count(n => n.Kind == node.Kind && IsOnSameHost(n, node)) == 1;
 
     private static bool HasSigner(InitChain chain) =>
         (chain.Signer ?? chain.L1) is not null || Networks.SignerOf(chain.Id) is not null;
@@ -209,6 +241,9 @@ internal static class InitConfigBuilder
         }
 
         List<Uri> endpoints = [.. nodes.Where(static n => n.Kind == ProbedNodeKind.Execution).Select(static n => n.Url)];
+
+        // In observe mode, the first JSON-RPC URL is that of the source's client. The others are replicas.
+        if (chain.IsObserved) endpoints = [.. endpoints.Take(1)];
         if (chain.SourceRpc is { } sourceRpc) endpoints.Add(sourceRpc);
         if (endpoints.Count == 0) return;
         json["endpoints"] = new JsonArray([.. endpoints.Select(static u => JsonValue.Create(u.OriginalString))]);
@@ -218,7 +253,7 @@ internal static class InitConfigBuilder
     /// <summary>
     /// Names a node after its host, adding its kind if the host has several nodes. A local node is named by its kind alone.
     /// </summary>
-    private static string NameOf(ProbedNode node, IReadOnlyList<ProbedNode> nodes, HashSet<string> taken)
+    private static string NameOf(ProbedNode node, IEnumerable<ProbedNode> nodes, HashSet<string> taken)
     {
         string host = node.Url.IdnHost.Trim('[', ']').Replace(':', '-');
         string kind = node switch
@@ -227,7 +262,7 @@ internal static class InitConfigBuilder
             { Software.Length: > 0 } => node.Software.ToLowerInvariant(),
             _ => "engine",
         };
-        string remoteName = nodes.Count(n => n.AcceptsPayloads && IsOnSameHost(n, node)) > 1 ? $"{host}-{kind}" : host;
+        string remoteName = nodes.Count(n => IsOnSameHost(n, node)) > 1 ? $"{host}-{kind}" : host;
         string name = node.Url.IsLoopback ? kind : remoteName;
         string found = name;
         for (int i = 2; !taken.Add(found); i++) found = string.Create(CultureInfo.InvariantCulture, $"{name}-{i}");

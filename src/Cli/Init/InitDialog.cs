@@ -16,6 +16,9 @@ internal sealed record InitAnswers
 {
     public required IReadOnlyList<string> Urls { get; init; }
 
+    /// <summary>True to add the nodes in observe mode.</summary>
+    public bool Observes { get; init; }
+
     /// <summary>Files with secrets of Engine APIs.</summary>
     public IReadOnlyList<string> JwtSecrets { get; init; } = [];
 
@@ -85,7 +88,8 @@ internal sealed class InitDialog(InitAnswers answers, NodeProber prober, Func<st
         if (ask is null && found.FirstOrDefault(static n => n.RequiresSecret) is { } closed)
         {
             throw new UsageException(_secrets.Count == 0
-                ? $"{closed.DisplayUrl} is an Engine API and needs a JWT secret: use --jwt-secret FILE."
+                ? $"{closed.DisplayUrl} is an Engine API and needs a JWT secret: use --jwt-secret FILE. With --observe, the "
+                    + "client's JSON-RPC port (usually 8545) is enough."
                 : $"{closed.DisplayUrl} rejects all secrets specified with --jwt-secret.");
         }
 
@@ -154,6 +158,7 @@ internal sealed class InitDialog(InitAnswers answers, NodeProber prober, Func<st
             chains.Add(chain with
             {
                 SourceKind = answers.SourceKind ?? await AskForSourceKindAsync(chain),
+                IsObserved = answers.Observes,
                 Signer = signer,
                 L1 = l1,
                 IsLive = chain.Network is not null || group.Any(n => n.Head?.Time >= recent),

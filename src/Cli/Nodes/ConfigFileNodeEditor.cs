@@ -127,10 +127,11 @@ internal sealed class ConfigFileNodeEditor(GatewayClient client, string file)
     private EntryChange? PrepareChange(
         string name, JsonObject existing, NodeEditJson edit, string? secretFile, bool isSaveRequested)
     {
-        if (existing.Count == 0 && edit is { Engine: null, OpNode: null }) throw new UsageException(NodeAddCommand.UrlRequired);
+        if (existing.Count == 0 && edit is { Engine: null, OpNode: null, Rpc: null })
+            throw new UsageException(NodeAddCommand.UrlRequired);
 
         // The file holds the path of the secret.
-        JsonObject patch = (edit with { JwtSecret = null }).ToPatch();
+        JsonObject patch = (edit with { JwtSecret = null }).KeepObserved(existing["driver"]?.ToString()).ToPatch();
         bool isCopied = secretFile is not null && !isSaveRequested && !HasSecret(existing, edit.JwtSecret);
         if (isCopied) patch["jwtSecret"] = Path.GetFileName(SecretOf(name));
         else if (isSaveRequested && secretFile is not null) patch["jwtSecret"] = Path.GetFullPath(secretFile);
@@ -154,8 +155,10 @@ internal sealed class ConfigFileNodeEditor(GatewayClient client, string file)
     /// <summary>Adds a stored node's settings to an edit, because its new entry in the file will replace them.</summary>
     private async Task<NodeEditJson> IncludeStoredAsync(NodeReport node, NodeEditJson edit, CancellationToken cancellationToken)
     {
-        if (edit.OpNode is not null || await GetSettingsAsync(node.Name, cancellationToken) is not { } stored) return edit;
+        if (edit.OpNode is not null) return edit.KeepObserved(node.Driver);
+        if (await GetSettingsAsync(node.Name, cancellationToken) is not { } stored) return edit;
         List<string> missing = [];
+        if (stored.HasJwtSecret && edit.Engine is null) missing.Add("--engine");
         if (stored.HasJwtSecret && edit.JwtSecret is null) missing.Add("--jwt-secret");
         if (stored.HasRpc && edit.Rpc is null) missing.Add("--rpc");
         if (missing.Count > 0)
@@ -165,14 +168,16 @@ internal sealed class ConfigFileNodeEditor(GatewayClient client, string file)
                 + "The service never returns stored secrets or URLs.");
         }
 
-        return edit with
-        {
-            Driver = edit.Driver ?? stored.Driver,
-            Head = edit.Head ?? node.KeptAt,
-            SyncMode = edit.SyncMode ?? (node.SyncMode == default ? null : SyncModeText.Format(node.SyncMode)),
-            SkipSyncStartCheck = edit.SkipSyncStartCheck ?? stored.SkipSyncStartCheck,
-        };
+        return IncludeStored(edit, node, stored);
     }
+
+    internal static NodeEditJson IncludeStored(NodeEditJson edit, NodeReport node, NodeSettingsJson stored) => edit with
+    {
+        Driver = edit.Driver ?? stored.Driver,
+        Head = edit.Head ?? node.KeptAt,
+        SyncMode = edit.SyncMode ?? (node.SyncMode == default ? null : SyncModeText.Format(node.SyncMode)),
+        SkipSyncStartCheck = edit.SkipSyncStartCheck ?? stored.SkipSyncStartCheck,
+    };
 
     /// <summary>Has the service validate a node before it is written to the file.</summary>
     private async Task StoreAndWriteAsync(
@@ -288,10 +293,14 @@ internal sealed class ConfigFileNodeEditor(GatewayClient client, string file)
         if (edit.SyncMode is not null && edit.SyncMode != SyncModeText.Format(node.SyncMode)) return false;
         if (edit.Head is not null && NodeEditJson.NormalizeHead(edit.Head) != node.KeptAt) return false;
         if (await GetSettingsAsync(node.Name, cancellationToken) is not { } settings) return true;
-        if (edit.Driver is not null && NodeEditJson.NormalizeDriver(edit.Driver) != settings.Driver) return false;
+        if (edit.Driver is not null && EffectiveDriver(edit.Driver) != settings.Driver) return false;
         if (edit.Rpc is not null && (edit.Rpc.Length > 0) != settings.HasRpc) return false;
         return edit.SkipSyncStartCheck is null || edit.SkipSyncStartCheck == settings.SkipSyncStartCheck;
     }
+
+    private string? EffectiveDriver(string driver) => _values.Get(Settings.Observe) && !NodeSetup.IsReadOnlyDriver(driver)
+        ? NodeSetup.Observe
+        : NodeEditJson.NormalizeDriver(driver);
 
     private static string AddressOf(string? text) => Uri.TryCreate(text, UriKind.Absolute, out Uri? url)
         ? url.GetComponents(UriComponents.SchemeAndServer, UriFormat.UriEscaped)

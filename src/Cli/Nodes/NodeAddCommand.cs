@@ -13,7 +13,8 @@ namespace OpSync.Cli.Nodes;
 /// <summary><c>opsync nodes add</c>: adds a node, or changes the settings that the command line specifies.</summary>
 internal static class NodeAddCommand
 {
-    public const string UrlRequired = "Specify either --engine URL (an execution client) or --op-node URL.";
+    public const string UrlRequired =
+        "Specify either --engine URL (an execution client) or --op-node URL, or --rpc URL with --driver observe.";
 
     private const int PollsMax = 6;
 
@@ -23,8 +24,8 @@ internal static class NodeAddCommand
     {
         SyncModeOptions mode = new();
         Option<string?> driver = Flag.Of<string?>(
-            "--driver", "any|opsync|op-supernode",
-            "The client's only driver. With op-supernode, OpSync only monitors the client");
+            "--driver", "observe|any|opsync|op-supernode",
+            "OpSync only monitors (observe, op-supernode), is the fallback (any), or is the only driver (opsync)");
         Option<string?> head = Flag.Of<string?>(
             "--head", "HEAD", "Head that the client follows: latest, safe, finalized, or a delay such as 1h");
         Argument<string> name = new("name") { Description = "Node name: letters, digits, dots, dashes and underscores" };
@@ -34,7 +35,7 @@ internal static class NodeAddCommand
         Option<string?> secret = Flag.Of<string?>(
             "--jwt-secret", "FILE", "File with the JWT secret of the Engine API (64 hex digits)", "--l2.jwt-secret");
         Option<string?> rpc = Flag.Of<string?>(
-            "--rpc", "URL", "Regular JSON-RPC URL of the client, used to check hardfork readiness");
+            "--rpc", "URL", "Regular JSON-RPC URL of the client, for health and hardfork checks; enough to observe it");
         Option<string?> opNode = Flag.Of<string?>(
             "--op-node", "URL", "RPC of an op-node that runs with --rpc.enable-admin, for example http://10.0.0.22:9545");
         Option<bool> save = new("--save")
@@ -77,6 +78,7 @@ internal static class NodeAddCommand
                 : await new ConfigFileNodeEditor(client, config).AddAsync(
                     node, edit, parsed.GetValue(secret), parsed.GetValue(save), cancellationToken);
             if (isRunning) added = await AwaitFirstResponseAsync(client, added, cancellationToken);
+            WarnIfStillObserved(added, edit);
             if (isJson) await Console.Out.WriteLineAsync(GatewayClient.ToJson(added));
             else NodesCommand.Print([added]);
         });
@@ -99,10 +101,19 @@ internal static class NodeAddCommand
             }
         }
 
-        if (edit is { Engine: null, OpNode: null }) throw new UsageException($"There is no node '{name}' yet. {UrlRequired}");
+        if (edit is { Engine: null, OpNode: null, Rpc: null })
+            throw new UsageException($"There is no node '{name}' yet. {UrlRequired}");
         string chain = await RemoteChain.FindAsync(client, edit.Chain, null, cancellationToken, "--chain");
         NodePostJson post = edit.ApplyTo(new NodePostJson { Name = name, Chain = chain });
         return await client.PostAsync<NodeReport>("/v1/nodes", post, cancellationToken);
+    }
+
+    private static void WarnIfStillObserved(NodeReport node, NodeEditJson edit)
+    {
+        if (!node.IsObserved || edit.Driver is null or NodeSetup.Observe) return;
+        Terminal.WriteError(
+            $"Node '{node.Name}' is still only observed, because the service has the setting 'observe'. Remove that setting"
+            + (node.IsConfigured ? "." : ", and repeat this command."));
     }
 
     /// <summary>Rejects an edit that would erase the URL or JWT secret on a service that cannot merge settings.</summary>

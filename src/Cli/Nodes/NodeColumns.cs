@@ -49,7 +49,12 @@ internal static class NodeColumns
         .. nodes.Any(static n => n.Silo is not null) ? [Silo] : Array.Empty<TableColumn<NodeReport>>(),
     ];
 
-    public static string StateOf(NodeReport node) => DisplayFormat.Humanize(EnumText<NodeState>.Of(node.State));
+    public static string StateOf(NodeReport node) => node switch
+    {
+        { IsObserved: true, State: NodeState.Standby } => "observed",
+        { State: NodeState.Paused, Serving: ServingStatus.Unreachable } => "paused, unreachable",
+        _ => DisplayFormat.Humanize(EnumText<NodeState>.Of(node.State)),
+    };
 
     public static string RateOf(NodeReport node) =>
         node.BlocksPerSecond.ToString(node.BlocksPerSecond < 100 ? "F1" : "F0", CultureInfo.InvariantCulture);
@@ -60,7 +65,7 @@ internal static class NodeColumns
     /// <summary>Returns the program that advances the node now, or a dash if that is unknown.</summary>
     public static string DriverOf(NodeReport node) => node switch
     {
-        { Kind: NodeKind.OpNode } => "op-node",
+        { Kind: NodeKind.OpNode } or { IsObserved: true } => "op-node",
         { Driver: NodeSetup.Supernode } => NodeSetup.Supernode,
         { State: NodeState.Standby } => "another driver",
         { State: not (NodeState.AtTip or NodeState.Syncing or NodeState.Waiting or NodeState.Refusing) } => "-",

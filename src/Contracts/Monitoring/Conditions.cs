@@ -42,6 +42,19 @@ public static class Conditions
         "nodeDiverged", Critical, "A node follows a non-canonical branch.",
         "Restart the client's op-node, or stop it so that OpSync reorgs the client."));
 
+    public static readonly Condition NodeFinalityConflict = Add(new(
+        "nodeFinalityConflict", Critical, "A client and OpSync have finalized different blocks at the same height.",
+        "Look up that height on an independent node. If the client is wrong, restore it from a snapshot. If OpSync is wrong, "
+            + "run 'opsync nodes pause --all' and check the trusted source."));
+
+    public static readonly Condition NodeStalled = Add(new(
+        "nodeStalled", Warning, "An observed client stalled. As a fallback, OpSync would have taken over.",
+        "Check the client's op-node. OpSync only observes this client, so it sends no blocks."));
+
+    public static readonly Condition NodePausedUnreachable = Add(new(
+        "nodePausedUnreachable", Warning, "A paused node is not responding.",
+        "Start the node, unless it is down for maintenance."));
+
     public static readonly Condition NodeRpcMismatch = Add(new(
         "nodeRpcMismatch", Warning, "A node's rpc URL and its Engine API reported different heads.",
         "Set nodes[].rpc to this client's own port. If the URL is correct, remove the setting and add it again."));

@@ -68,6 +68,9 @@ public sealed record HealthSummary
     /// <summary>The silos, by name; null outside a cluster.</summary>
     [Id(4), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] public SiloReport[]? Silos { get; init; }
 
+    /// <summary>The results of observe mode, by chain; null if no node is observed.</summary>
+    [Id(100), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] public ObservationReport[]? Observed { get; init; }
+
     /// <summary>If there are no problems: one sentence on what is still catching up. Null if nothing is.</summary>
     [Id(2), JsonIgnore] public string? Delay { get => _hasNoDelay ? null : field; init; }
 }

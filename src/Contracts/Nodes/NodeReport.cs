@@ -163,8 +163,17 @@ public sealed record NodeReport
     /// <summary>Name of the silo that drives the node; null outside a cluster.</summary>
     [Id(42), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] public string? Silo { get; init; }
 
-    /// <summary>The node's configured driver, <c>opsync</c> or <c>op-supernode</c>; null for any.</summary>
+    /// <summary>The node's configured driver, <c>opsync</c>, <c>op-supernode</c> or <c>observe</c>; null for any.</summary>
     [Id(43), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] public string? Driver { get; init; }
+
+    /// <summary>True if the node is in observe mode.</summary>
+    [JsonIgnore] public bool IsObserved => Driver == NodeSetup.Observe;
+
+    /// <summary>The latest stall of an observed client; or null.</summary>
+    [Id(100), JsonIgnore] public NodeStallReport? Stall { get; init; }
+
+    /// <summary>The latest comparison of a client's finalized chain with OpSync's; or null.</summary>
+    [Id(101), JsonIgnore] public FinalityComparison? Finality { get; init; }
 
     /// <summary>Result of the health check with its default limits, as this instance observes it; or null.</summary>
     [AllowedValues(

@@ -13,13 +13,16 @@ public sealed record NodeSetup
     /// <summary>Value of the <c>driver</c> setting for a client that has no driver other than OpSync.</summary>
     public const string SoleDriver = "opsync";
 
+    /// <summary>Value of the <c>driver</c> setting for a node that OpSync must not change.</summary>
+    public const string Observe = "observe";
+
     /// <summary>The node's chain id.</summary>
     [Id(0)] public required ulong ChainId { get; init; }
 
     /// <summary>The API through which the node receives blocks.</summary>
     [Id(1)] public required NodeKind Kind { get; init; }
 
-    /// <summary>URL of its Engine API, or of the RPC of an op-node.</summary>
+    /// <summary>URL of its Engine API, or of the RPC of an op-node. See also <see cref="HasOnlyRpc"/>.</summary>
     [Id(2)] public required string Url { get; init; }
 
     /// <summary>Secret of the Engine API, 32 bytes; null for none.</summary>
@@ -48,12 +51,10 @@ public sealed record NodeSetup
     /// </summary>
     [Id(9), JsonPropertyName("lacks")] public string? SetupProblem { get; init; }
 
-    /// <summary>
-    /// True if the node is driven by an op-supernode, which must be its only driver. OpSync then only monitors it.
-    /// </summary>
+    /// <summary>Stored form of <see cref="Driver"/>: set for <c>op-supernode</c> and <c>observe</c>.</summary>
     [Id(10)] public bool HasSupernode { get; init; }
 
-    /// <summary>True if the client has no other driver. OpSync then drives it immediately and never goes on standby.</summary>
+    /// <summary>Stored form of <see cref="Driver"/>: set for <c>opsync</c> and <c>observe</c>.</summary>
     [Id(11), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)] public bool IsSoleDriver { get; init; }
 
     /// <summary>
@@ -64,6 +65,38 @@ public sealed record NodeSetup
 
     /// <summary>True if the node may be set up before its client has started, as a discovered pod is.</summary>
     [Id(60), JsonIgnore] public bool HasStartupGrace { get; init; }
+
+    /// <summary>The <c>driver</c> setting; null for standby and failover.</summary>
+    /// <remarks>
+    /// Observe mode sets both flags. Version 0.3.0 stores and replicates them unchanged, and never drives a node that has an
+    /// op-supernode. It would drop a new member from a document, and reject it in a message of the HA pair.
+    /// </remarks>
+    [JsonIgnore]
+    public string? Driver => (HasSupernode, IsSoleDriver) switch
+    {
+        (true, true) => Observe,
+        (true, false) => Supernode,
+        (false, true) => SoleDriver,
+        _ => null,
+    };
+
+    /// <summary>True if OpSync must not change the node.</summary>
+    [JsonIgnore] public bool IsReadOnly => IsReadOnlyDriver(Driver);
+
+    /// <summary>True for a read-only client without an Engine API. <see cref="Url"/> then repeats <see cref="Rpc"/>.</summary>
+    [JsonIgnore]
+    public bool HasOnlyRpc => this is { IsReadOnly: true, Kind: NodeKind.Engine, JwtSecret: null }
+        && TryReadUrl(Rpc, out Uri? rpc) && TryReadUrl(Url, out Uri? url) && rpc == url;
+
+    /// <summary>True for the values of <see cref="Driver"/> with which OpSync only monitors a node.</summary>
+    public static bool IsReadOnlyDriver(string? driver) => driver is Observe or Supernode;
+
+    /// <summary>Returns the settings with another <see cref="Driver"/>.</summary>
+    public NodeSetup WithDriver(string? driver) =>
+        this with { HasSupernode = IsReadOnlyDriver(driver), IsSoleDriver = driver is Observe or SoleDriver };
+
+    /// <summary>Returns the settings in observe mode, unless they are already read-only.</summary>
+    public NodeSetup AsReadOnly() => IsReadOnly ? this : WithDriver(Observe);
 
     /// <summary>Parses a node URL with scheme http, https, ws or wss. An Engine API accepts all of them on one port.</summary>
     public static bool TryReadUrl(string? text, [NotNullWhen(true)] out Uri? url) =>

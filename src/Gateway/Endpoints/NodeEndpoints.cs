@@ -62,14 +62,16 @@ internal static class NodeEndpoints
     private static async Task<IResult> ShowSettingsAsync(string node, IGrainFactory grains)
     {
         if (await FindSetupAsync(node, grains) is not { } setup) return NoNode(node);
-        return TypedResults.Ok(new NodeSettingsJson
-        {
-            Driver = DriverOf(setup),
-            SkipSyncStartCheck = setup.SkipsStartCheck,
-            HasJwtSecret = setup.JwtSecret is not null,
-            HasRpc = setup.Rpc is not null,
-        });
+        return TypedResults.Ok(ToSettings(setup));
     }
+
+    internal static NodeSettingsJson ToSettings(NodeSetup setup) => new()
+    {
+        Driver = setup.Driver,
+        SkipSyncStartCheck = setup.SkipsStartCheck,
+        HasJwtSecret = setup.JwtSecret is not null,
+        HasRpc = setup.Rpc is not null,
+    };
 
     private static async Task<IResult> AddAsync(NodePostJson body, GatewayChains chains, IGrainFactory grains)
     {
@@ -112,6 +114,7 @@ internal static class NodeEndpoints
         }
 
         if (chains.Find(body.Chain) is null) return ChainEndpoints.NoChain(body.Chain);
+        if (body is { Engine: null, OpNode: null, Rpc: not null }) return ValidateRpcOnly(body);
         if (body.Engine is null == body.OpNode is null)
             return Problem.Bad("bad-node", "Specify either engine (the Engine API of an execution client) or opNode.");
         if (!NodeSetup.TryReadUrl(body.Engine ?? body.OpNode, out _))
@@ -123,20 +126,32 @@ internal static class NodeEndpoints
         return ValidateClientSettings(body);
     }
 
+    private static IResult? ValidateRpcOnly(NodePostJson body)
+    {
+        if (!NodeSetup.IsReadOnlyDriver(body.Driver))
+        {
+            return Problem.Bad(
+                "bad-node", "OpSync cannot drive a node that has only rpc. Add engine and jwtSecret, or set driver to observe.");
+        }
+
+        return body.JwtSecret is null ? ValidateClientSettings(body) : Problem.Bad("bad-secret", "jwtSecret requires engine.");
+    }
+
     private static IResult? ValidateClientSettings(NodePostJson body)
     {
         if (body.Rpc is not null && !NodeSetup.TryReadUrl(body.Rpc, out _))
             return Problem.Bad("bad-url", "rpc must be an http, https, ws or wss URL.");
         string? head = NodeEditJson.NormalizeHead(body.Head);
-        if (head is not null && (body.Engine is null || !NodeFollowDistance.TryParse(head, out _)))
+        if (head is not null && (body.OpNode is not null || !NodeFollowDistance.TryParse(head, out _)))
         {
             return Problem.Bad(
                 "bad-head", "head requires engine, and must be newest, safe, finalized, or a delay of up to 30 days such as 1h.");
         }
 
         string? driver = NodeEditJson.NormalizeDriver(body.Driver);
-        if (driver is not null && (body.Engine is null || driver is not (NodeSetup.Supernode or NodeSetup.SoleDriver)))
-            return Problem.Bad("bad-driver", "driver requires engine, and must be any, opsync or op-supernode.");
+        bool isClientDriver = body.OpNode is null && driver is NodeSetup.Supernode or NodeSetup.SoleDriver;
+        if (driver is not (null or NodeSetup.Observe) && !isClientDriver)
+            return Problem.Bad("bad-driver", "driver must be observe or any, or for an execution client opsync or op-supernode.");
         if (body.JwtSecret is not null && !JwtSecret.TryParse(body.JwtSecret, out _))
             return Problem.Bad("bad-secret", "jwtSecret must be the content of the client's JWT secret file: 64 hex digits.");
         if (body.SyncMode is not null && SyncModeText.Find(body.SyncMode) is null)
@@ -145,39 +160,32 @@ internal static class NodeEndpoints
     }
 
     /// <summary>Converts a validated node.</summary>
-    private static NodeSetup ToSetup(NodePostJson body, GatewayChains chains) => new()
+    private static NodeSetup ToSetup(NodePostJson body, GatewayChains chains) => ToSetup(body, chains.Find(body.Chain)!.ChainId);
+
+    internal static NodeSetup ToSetup(NodePostJson body, ulong chainId) => new NodeSetup
     {
-        ChainId = chains.Find(body.Chain)!.ChainId,
-        Kind = body.Engine is null ? NodeKind.OpNode : NodeKind.Engine,
-        Url = new Uri(body.Engine ?? body.OpNode!).ToString(),
+        ChainId = chainId,
+        Kind = body.OpNode is null ? NodeKind.Engine : NodeKind.OpNode,
+        Url = new Uri(body.Engine ?? body.OpNode ?? body.Rpc!).ToString(),
         JwtSecret = body.JwtSecret is { } text && JwtSecret.TryParse(text, out JwtSecret? secret) ? secret.Bytes.ToArray() : null,
         SyncMode = SyncModeText.Find(body.SyncMode ?? "") ?? NodeSyncMode.ConsensusLayer,
         SkipsStartCheck = body.SkipSyncStartCheck,
         Rpc = body.Rpc,
         Head = NodeEditJson.NormalizeHead(body.Head),
-        HasSupernode = body.Driver == NodeSetup.Supernode,
-        IsSoleDriver = body.Driver == NodeSetup.SoleDriver,
-    };
+    }.WithDriver(body.Driver);
 
-    private static NodePostJson ToPost(string name, NodeSetup setup) => new()
+    internal static NodePostJson ToPost(string name, NodeSetup setup) => new()
     {
         Name = name,
         Chain = setup.ChainId.ToString(CultureInfo.InvariantCulture),
-        Engine = setup.Kind == NodeKind.Engine ? setup.Url : null,
+        Engine = setup is { Kind: NodeKind.Engine, HasOnlyRpc: false } ? setup.Url : null,
         OpNode = setup.Kind == NodeKind.OpNode ? setup.Url : null,
         JwtSecret = setup.JwtSecret is { } secret ? Convert.ToHexStringLower(secret) : null,
         SyncMode = SyncModeText.Format(setup.SyncMode),
         SkipSyncStartCheck = setup.SkipsStartCheck,
         Rpc = setup.Rpc,
         Head = setup.Head,
-        Driver = DriverOf(setup),
-    };
-
-    private static string? DriverOf(NodeSetup setup) => setup switch
-    {
-        { HasSupernode: true } => NodeSetup.Supernode,
-        { IsSoleDriver: true } => NodeSetup.SoleDriver,
-        _ => null,
+        Driver = setup.Driver,
     };
 
     private static async Task<NodeSetup?> FindSetupAsync(string name, IGrainFactory grains) =>

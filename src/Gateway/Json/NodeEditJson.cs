@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using OpSync.Contracts.Nodes;
 
 namespace OpSync.Gateway.Json;
 
@@ -29,7 +30,7 @@ internal sealed record NodeEditJson
     /// <summary><c>newest</c>, <c>safe</c>, <c>finalized</c>, or a delay such as <c>1h</c>.</summary>
     public string? Head { get; init; }
 
-    /// <summary><c>any</c>, <c>opsync</c> or <c>op-supernode</c>.</summary>
+    /// <summary><c>observe</c>, <c>any</c>, <c>opsync</c> or <c>op-supernode</c>.</summary>
     public string? Driver { get; init; }
 
     /// <summary><c>consensus-layer</c> or <c>execution-layer</c>.</summary>
@@ -43,6 +44,10 @@ internal sealed record NodeEditJson
 
     /// <summary>Returns null for the default driver.</summary>
     public static string? NormalizeDriver(string? driver) => driver == AnyDriver ? null : driver;
+
+    /// <summary>Returns the edit for a node with this driver. A new op-node URL must not end observe mode.</summary>
+    public NodeEditJson KeepObserved(string? driver) =>
+        OpNode is not null && driver == NodeSetup.Observe ? this with { Driver = Driver ?? driver } : this;
 
     /// <summary>Returns the changes as a JSON merge patch (RFC 7396), in which null removes a setting.</summary>
     public JsonObject ToPatch()
@@ -69,7 +74,7 @@ internal sealed record NodeEditJson
     public NodePostJson ApplyTo(NodePostJson node)
     {
         JsonObject merged = JsonSerializer.SerializeToNode(node, GatewayJson.Default.NodePostJson)!.AsObject();
-        foreach ((string setting, JsonNode? value) in ToPatch())
+        foreach ((string setting, JsonNode? value) in KeepObserved(node.Driver).ToPatch())
         {
             if (value is null) merged.Remove(setting);
             else merged[setting] = value.DeepClone();

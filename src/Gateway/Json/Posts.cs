@@ -89,9 +89,10 @@ internal sealed record NodePostJson
 
     /// <summary>
     /// The client's only driver: <c>opsync</c>, or <c>op-supernode</c>, in which case OpSync only monitors the client. By
-    /// default, OpSync stays on standby while another driver advances the client.
+    /// default, OpSync stays on standby while another driver advances the client. With <c>observe</c>, OpSync cannot change the
+    /// client or op-node, and a client needs only <c>rpc</c>.
     /// </summary>
-    [AllowedValues(null, NodeSetup.Supernode, NodeSetup.SoleDriver, NodeEditJson.AnyDriver)]
+    [AllowedValues(null, NodeSetup.Supernode, NodeSetup.SoleDriver, NodeEditJson.AnyDriver, NodeSetup.Observe)]
     public string? Driver { get; init; }
 
     /// <summary>Whether OpSync or the execution client itself fetches blocks when the client is far behind.</summary>

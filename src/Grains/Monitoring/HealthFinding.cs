@@ -39,6 +39,9 @@ internal sealed record HealthFinding(Condition Condition, string Text)
     /// <summary>Start time, if it is known more precisely than the time of detection.</summary>
     public DateTimeOffset? Since { get; init; }
 
+    /// <summary>End time, if the problem is already over.</summary>
+    public DateTimeOffset? Until { get; init; }
+
     /// <summary>How long the finding must persist before it is reported, so that transient problems are ignored.</summary>
     public TimeSpan GracePeriod { get; init; } = TimeSpan.FromSeconds(30);
 

@@ -100,6 +100,7 @@ internal sealed class HealthMonitorGrain(
             Delay = CatchUpEstimator.Describe(chains, _tracker.Pending),
             Pair = other,
             Silos = _cluster.Silos,
+            Observed = ObservationSummarizer.Summarize(nodes, _tracker.List(now), now),
         };
         await NotifyAsync(update, wereOpen, other);
         if (!Epoch.IsLost)
@@ -142,6 +143,7 @@ internal sealed class HealthMonitorGrain(
             .Concat(inService.SelectMany(
                 n => NodeStabilityRules.Evaluate(n, chain.Nodes, now, isPaired, _rollingRestart?.PlannedRestarts)))
             .Concat(inService.SelectMany(n => NodeServingRules.Evaluate(n, _rollingRestart)))
+            .Concat(inService.SelectMany(n => NodeObservationRules.Evaluate(n, now)))
             .Concat(NodeHealthRules.FindDuplicates(chain.Nodes))
             .Concat(SourceHealthRules.Evaluate(chain, now))
             .Concat(InteropSourceRules.Evaluate(chain, now))

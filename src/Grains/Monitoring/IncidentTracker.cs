@@ -126,7 +126,7 @@ internal sealed class IncidentTracker(HealthMonitorDocument document)
                 _problems.Add(finding.Key, problem = new TrackedProblem(began) { BeganAt = clock - (now - began) });
             }
 
-            problem.SeenAt = now;
+            problem.SeenAt = finding.Until ?? now;
             problem.SeenLast = clock;
             if (clock - _startedAt >= StartupTime) problem.IsUnconfirmed = false;
         }

@@ -80,7 +80,7 @@ internal static class NodeHealthRules
             { GracePeriod = UnknownHeadGracePeriod },
             _ => null,
         };
-        return found is null ? null : found with { ChainId = node.ChainId, Node = node.Name };
+        return ForNode(found, node);
 
         HealthFinding Down(Condition condition, string reason) =>
             new(condition, reason) { Advice = null, Since = node.Since, GracePeriod = RestartGracePeriod };
@@ -111,7 +111,7 @@ internal static class NodeHealthRules
     /// standby.
     /// </summary>
     public static IEnumerable<HealthFinding> FindDuplicates(IReadOnlyCollection<NodeReport> nodes) =>
-        from same in nodes.Where(static n => n.Server is not null).GroupBy(static n => n.Server)
+        from same in nodes.Where(static n => n.Server is not null && !n.IsObserved).GroupBy(static n => n.Server)
         let first = same.OrderBy(static n => n.State == NodeState.Standby).ThenBy(static n => n.Name, StringComparer.Ordinal)
             .First()
         from duplicate in same
@@ -141,6 +141,15 @@ internal static class NodeHealthRules
             Advice = "Check the client's disk and CPU.",
             GracePeriod = SlowDriverGracePeriod,
         };
+    }
+
+    private static HealthFinding? ForNode(HealthFinding? found, NodeReport node)
+    {
+        // The lag of a stalled client is already reported as its stall.
+        if (found is null || node is { State: NodeState.Waiting, Stall.EndedAt: null }) return null;
+        if (node.IsObserved && found.Condition == Conditions.NodeBehind)
+            found = found with { Advice = "OpSync only observes this node. Check the logs of the op-node and its client." };
+        return found with { ChainId = node.ChainId, Node = node.Name };
     }
 
     /// <summary>A backfill runs from the tip downward, so the node's head does not move until it completes.</summary>

@@ -26,9 +26,11 @@ internal static class NodeServingRules
         }
 
         // A stopped node already has an incident with the cause, and a syncing one is being reorged.
-        if (verdict.Status == ServingStatus.ExcludedBranch && node.State is not (NodeState.Stopped or NodeState.Syncing))
+        if (verdict.Status == ServingStatus.ExcludedBranch && node.State is not (NodeState.Stopped or NodeState.Syncing)
+            && node.Finality is not { IsConflict: true })
         {
-            yield return Finding(Conditions.NodeDiverged, verdict.Reason);
+            HealthFinding diverged = Finding(Conditions.NodeDiverged, verdict.Reason);
+            yield return node.IsObserved ? diverged with { Advice = "Restart the client's op-node." } : diverged;
         }
 
         if (node.RpcPort == RpcPortStatus.Mismatch)

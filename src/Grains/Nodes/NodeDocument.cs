@@ -121,12 +121,10 @@ internal sealed record NodeDocument : IDocument
     /// <summary>The latest failover, until its failback. A restart must not resolve its incident.</summary>
     public Failover? OpenFailover { get; set; }
 
-    /// <summary>True if the node is driven by an op-supernode, which must be its only driver.</summary>
+    /// <inheritdoc cref="NodeSetup.HasSupernode"/>
     public bool HasSupernode { get; set; }
 
-    /// <summary>
-    /// True if the configuration declares OpSync the only driver. <see cref="IsAlone"/> is only an observation.
-    /// </summary>
+    /// <inheritdoc cref="NodeSetup.IsSoleDriver"/>
     public bool IsSoleDriver { get; set; }
 
     /// <summary>Fencing epoch: increases with each activation that drives the node.</summary>
@@ -171,6 +169,9 @@ internal sealed record NodeDocument : IDocument
 
         // Keep the previous secret while the secret file is missing.
         bool keepsSecret = (isSameNode && setup.SetupProblem is not null) || JwtSecret.AsSpan().SequenceEqual(setup.JwtSecret);
+
+        // An observed client has its own driver, so taking over from it is a failover.
+        bool becomesFallback = ToSetup().Driver == NodeSetup.Observe && setup is { Kind: NodeKind.Engine, Driver: null };
         return this with
         {
             ChainId = setup.ChainId,
@@ -189,7 +190,7 @@ internal sealed record NodeDocument : IDocument
             KeptAt = setup.Head,
             Head = isSameNode ? Head : null,
             Refused = isSameNode ? Refused : null,
-            IsStandby = isSameNode && IsStandby,
+            IsStandby = becomesFallback || (isSameNode && IsStandby),
             RpcHistory = isSameNode && Rpc == setup.Rpc ? RpcHistory : RpcPortHistory.None,
             OpenFailover = isSameNode && !setup.HasSupernode ? OpenFailover : null,
         };

@@ -1,5 +1,6 @@
 using System.Data;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
 using OpSync.Contracts.Nodes;
 using OpSync.Contracts.Storing;
 using OpSync.Grains.Documents;
@@ -35,6 +36,7 @@ internal sealed class NodeGrain
     private readonly NodeRelocator _relocator;
     private readonly PauseDeadline _individualPause;
     private readonly PauseDeadline _fleetPause;
+    private readonly IOptionsMonitor<ObserveOptions>? _observe;
     private IGrainTimer? _timer;
     private NodeHandoff? _handoff;   // from the previous activation; after deactivation, for the next one
     private Task _firstPoll = Task.CompletedTask;
@@ -44,10 +46,11 @@ internal sealed class NodeGrain
 
     public NodeGrain(
         [PersistentState("node", GrainStorageNames.OpSync)] IPersistentState<StateBlob> state,
-        SecretBox box, NodeServices silo, ILogger<NodeGrain> log)
+        SecretBox box, NodeServices silo, ILogger<NodeGrain> log, IOptionsMonitor<ObserveOptions>? observe = null)
         : base(state, new FencingEpoch(silo.Time))
     {
         Box = box;
+        _observe = observe;
         _placement = silo.Placement;
         _time = silo.Time;
         _writer = new NodeProgressWriter(Epoch, TryWriteProgressAsync, _time);
@@ -64,6 +67,10 @@ internal sealed class NodeGrain
 
     /// <summary>The document is encrypted: it contains the node's JWT secret, and the URL may contain a password.</summary>
     protected override SecretBox? Box { get; }
+
+    private bool IsServiceObserving => _observe is { CurrentValue.IsOn: true };
+
+    private bool MustBecomeReadOnly => IsServiceObserving && Document.Exists && !Document.ToSetup().IsReadOnly;
 
     public override Task OnActivateAsync(CancellationToken cancellationToken)
     {
@@ -115,6 +122,7 @@ internal sealed class NodeGrain
     {
         if (setup.Expected is { } expected && Document.WithSetup(expected).ToSetup() != Document.ToSetup())
             throw new DBConcurrencyException("The node was changed or removed by another request.");
+        if (IsServiceObserving) setup = setup.AsReadOnly();
         if (_isInDoubt || !_session.IsRunning || Document.WithSetup(setup) != Document)
             await ChangeAsync(d => d.WithSetup(setup));
         return _reports.Build();
@@ -241,7 +249,12 @@ internal sealed class NodeGrain
 
     private void Start(bool wasActive)
     {
+        // The service's observe mode is stored in each node, so that it also binds a silo that lacks the setting.
+        bool becomesReadOnly = MustBecomeReadOnly;
+        if (becomesReadOnly)
+            Document = Document.WithSetup(Document.ToSetup().AsReadOnly() with { SetupProblem = Document.SetupProblem });
         _session.Start(Document, wasActive);
+        if (becomesReadOnly) _writer.RequestWrite();
         if (!Document.Exists) return;
         NodePauseState pause = Document.Pause;
         _individualPause.Restore(pause.Individual.At, pause.Individual.IsPaused ? pause.Individual.Until : null);
@@ -264,16 +277,16 @@ internal sealed class NodeGrain
         _writer.OnTick();
         _session.OnTick();
         _relocator.OnTick();
-        await ExpirePausesAsync();
+        await ApplyDueChangesAsync();
     }
 
-    /// <summary>Ends expired pauses without waiting for the store, which already has their end times.</summary>
-    private async Task ExpirePausesAsync()
+    /// <summary>Ends expired pauses and applies the service's observe mode, without waiting for the store.</summary>
+    private async Task ApplyDueChangesAsync()
     {
         NodePauseState pause = Document.Pause;
         if (_fleetPause.HasExpired) pause = pause.ResumeWithFleet();
         if (_individualPause.HasExpired) pause = pause.ExpireIndividual(_time.GetUtcNow());
-        if (pause == Document.Pause) return;
+        if (pause == Document.Pause && !MustBecomeReadOnly) return;
 
         await StopAsync();
         Document = _session.AddProgress(Document) with { Pause = pause };

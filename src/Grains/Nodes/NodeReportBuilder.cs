@@ -31,12 +31,7 @@ internal sealed class NodeReportBuilder(NodeSession session, NodeServices silo)
             Kind = Settings.Kind,
             Address = new Uri(Settings.Url).GetComponents(UriComponents.SchemeAndServer, UriFormat.UriEscaped),
             Silo = silo.Placement.SiloName,
-            Driver = Settings switch
-            {
-                { HasSupernode: true } => "op-supernode",
-                { IsSoleDriver: true } => "opsync",
-                _ => null,
-            },
+            Driver = Settings.ToSetup().Driver,
             SyncMode = Settings.SyncMode,
             HasStartupGrace = Settings.HasStartupGrace,
             IsPausedWithFleet = Settings.Pause is { Fleet: not null, Individual.IsPaused: false },
@@ -55,7 +50,9 @@ internal sealed class NodeReportBuilder(NodeSession session, NodeServices silo)
             BlockSeconds = session.BlockSeconds,
             IsStuck = session.PendingCall is { } call && PendingCallStatus.IsStuck(call.Step, session.Now - call.Since),
             HasSlowCall = session.HasSlowCall,
-            RpcPort = session.Rpc.Status,
+            RpcPort = GetRpcPortStatus(observed),
+            Stall = BuildStallReport(),
+            Finality = session.Finality,
             IsOnExcludedBranch = session.IsOnExcludedBranch,
             Failover = BuildFailoverReport(),
         };
@@ -186,6 +183,20 @@ internal sealed class NodeReportBuilder(NodeSession session, NodeServices silo)
         }
 
         return chain.Top is { } top ? PendingCallStatus.WithChainState(status, chain.State, spec.TimeOf(top.Number + 1)) : status;
+    }
+
+    private RpcPortStatus GetRpcPortStatus(NodeStatusView? observed)
+    {
+        if (session.Driver is not PassiveNodeDriver { HasOnlyRpc: true }) return session.Rpc.Status;
+        bool isResponding = observed?.State is NodeState.Standby or NodeState.Waiting or NodeState.Syncing;
+        return isResponding ? RpcPortStatus.Responding : RpcPortStatus.Unknown;
+    }
+
+    private NodeStallReport? BuildStallReport()
+    {
+        if (session.Driver is not PassiveNodeDriver { LatestStall: { } stall }) return null;
+        DateTimeOffset? endedAt = stall.EndedAt is { } end ? session.Clock.TimeOfDay(end) : null;
+        return new NodeStallReport(stall.Block, session.Clock.TimeOfDay(stall.At), endedAt);
     }
 
     private FailoverReport? BuildFailoverReport()

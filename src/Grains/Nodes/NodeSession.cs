@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
+using OpSync.Contracts.Nodes;
 using OpSync.Grains.Documents;
 using OpSync.Sync.Heads;
 using OpSync.Sync.Nodes;
@@ -18,6 +19,7 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
     private readonly NodeBackfill _backfill = new(name, silo.Grains, silo.Time);
     private readonly ClientHeadReporter _reporter = new(silo.Grains, log);
     private readonly TaskCompletionSource _firstPoll = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private NodeFinalityMonitor _finality = new(silo);
     private NodeRunner? _runner;
     private (NodeAddress Node, ChainSpec Chain) _driven;   // the target of the current driver
     private PersistedNodeState _progress;
@@ -48,9 +50,11 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
     /// The head of the RPC port while the Engine API rejects OpSync's credentials. Null if the client has no other driver: it is
     /// stalled then, so an advancing port belongs to another client.
     /// </summary>
-    public BlockId? RpcHead => (Settings.IsSoleDriver || _progress.IsSoleDriver) && silo.Pair.Address is null ? null : Rpc.Head;
+    public BlockId? RpcHead => HasNoOtherDriver && silo.Pair.Address is null ? null : Rpc.Head;
 
     public bool IsOnExcludedBranch => _branch.IsExcluded;
+
+    public FinalityComparison? Finality => _finality.Result;
 
     public NodeSyncTarget? Target { get; private set; }
 
@@ -88,10 +92,13 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
 
     private ulong ChainId => Settings.ChainId;
 
+    private bool HasNoOtherDriver => !Settings.ToSetup().IsReadOnly && (Settings.IsSoleDriver || _progress.IsSoleDriver);
+
     /// <param name="wasActive">True if the previous activation was the node's active driver until a moment ago.</param>
     public void Start(NodeDocument settings, bool wasActive)
     {
         if (settings.RpcHistory != Rpc.History) Rpc = new RpcPortMonitor(silo, settings.RpcHistory);
+        if (settings.Url != Settings.Url || settings.ChainId != ChainId) _finality = new NodeFinalityMonitor(silo);
         Settings = settings;
         _progress = settings.ToProgress();
         _stop = new CancellationTokenSource();
@@ -201,7 +208,9 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
             };
             if (_monitoring.IsCompleted)
             {
-                _monitoring = Task.WhenAll(MonitorAsync(PollRpcAsync, stop), MonitorAsync(CheckBranchAsync, stop));
+                _monitoring = Task.WhenAll(
+                    MonitorAsync(PollRpcAsync, stop), MonitorAsync(CheckBranchAsync, stop),
+                    MonitorAsync(CheckFinalityAsync, stop));
             }
 
             await _runner.RunAsync(stop);
@@ -250,14 +259,35 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
         return _branch.CheckAsync(_driven.Node, _driven.Chain, driver.IsHeadUnconfirmed ? driver.Head : null, stop);
     }
 
+    private Task CheckFinalityAsync(CancellationToken stop)
+    {
+        if (Settings.Kind != NodeKind.Engine || IsUnresponsive || Target is not { } target) return Task.CompletedTask;
+
+        // A new client reports genesis as finalized, and a rewound one may keep a finalized block above its head.
+        return Driver is { SafeAndFinalized.Finalized: { } finalized, Head: { } head }
+            && finalized != _driven.Chain.Genesis && finalized.Number <= head.Number
+            ? _finality.CheckAsync(_driven.Node, finalized, target, stop)
+            : Task.CompletedTask;
+    }
+
     private NodeDriver CreateDriver(ChainSpec chain, bool wasActive)
     {
-        if (Settings.Pause.IsPaused || Settings.HasSupernode) return new PassiveNodeDriver(Settings.Kind, _progress.Refused, Now);
+        ulong newest = chain.ExpectedNumberAt((ulong)silo.Time.GetUtcNow().ToUnixTimeSeconds()) ?? chain.Genesis.Number;
+        TimeSpan blockTime = chain.TimeOf(newest + 1) - chain.TimeOf(newest);
+        NodeSetup setup = Settings.ToSetup();
+        if (Settings.Pause.IsPaused || setup.IsReadOnly)
+        {
+            bool detectsStalls = setup.Driver == NodeSetup.Observe && !Settings.Pause.IsPaused;
+            return new PassiveNodeDriver(Settings.Kind, _progress.Refused, Now, detectsStalls ? blockTime : null)
+            {
+                HasOnlyRpc = setup.HasOnlyRpc,
+            };
+        }
+
         if (Settings.Kind == NodeKind.OpNode) return new OpNodeDriver(Now, _progress.Head?.Number, chain.Genesis.Number);
 
         Failover? failover = _progress.OpenFailover;
         if (failover is not null && failover.At > Now) failover = failover with { At = Now };
-        ulong newest = chain.ExpectedNumberAt((ulong)silo.Time.GetUtcNow().ToUnixTimeSeconds()) ?? chain.Genesis.Number;
         return new EngineDriver(
             new EngineDriverOptions
             {
@@ -269,7 +299,7 @@ internal sealed class NodeSession(string name, IGrainContext context, NodeServic
                 Genesis = chain.Genesis.Number,
                 Refused = _progress.Refused,
                 OpenFailover = failover,
-                BlockTime = chain.TimeOf(newest + 1) - chain.TimeOf(newest),
+                BlockTime = blockTime,
                 IsAlone = _progress.IsSoleDriver,
                 IsSoleDriver = Settings.IsSoleDriver && silo.Pair.Address is null,   // in an HA pair, one instance must stand by
                 Spread = Spread,

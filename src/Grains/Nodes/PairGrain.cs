@@ -341,7 +341,7 @@ internal sealed class PairGrain(
     private static string Fingerprint(NodeOverrides node) => $"{node.IsPaused} {node.At:O}";
 
     /// <summary>Returns a fingerprint that distinguishes setups without revealing the secret.</summary>
-    private static string Fingerprint(NodeSetup setup) => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(
+    internal static string Fingerprint(NodeSetup setup) => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(
         $"{setup.ChainId} {setup.Kind} {setup.Url} {Convert.ToHexStringLower(setup.JwtSecret ?? [])} {setup.SyncMode} "
             + $"{setup.SkipsStartCheck} {setup.Rpc} {setup.Head} {setup.HasSupernode}"
             + (setup.IsSoleDriver ? $" {NodeSetup.SoleDriver}" : ""))));

@@ -17,6 +17,7 @@ internal sealed class NodeConfigParser(SettingValues values)
     public IReadOnlyDictionary<string, NodeSetup> Parse(IReadOnlyList<ChainConfig> chains)
     {
         Dictionary<string, NodeSetup> nodes = [];
+        CheckObserveSource();
         IReadOnlyList<int> entries = values.Entries(Settings.Nodes);
         if (entries.Count > NodesMax) values.AddErrorAt(Settings.Nodes, $"{entries.Count} nodes exceed the limit of {NodesMax}.");
         foreach (int index in entries.Take(NodesMax))
@@ -61,6 +62,16 @@ internal sealed class NodeConfigParser(SettingValues values)
 
     private static string EntryPath(int index) => $"{Settings.Nodes}[{index}]";
 
+    /// <summary>Version 0.3.0 refuses to start with an unknown key or flag, but only warns of an unknown variable.</summary>
+    private void CheckObserveSource()
+    {
+        bool isVariable = values.SourceOf(Settings.Observe).EndsWith(Settings.Observe.Variable, StringComparison.Ordinal);
+        if (!isVariable || !values.Get(Settings.Observe)) return;
+        values.AddError(
+            Settings.Observe,
+            "must be set in the file or with --observe. After a rollback, OpSync would ignore the variable and drive the nodes.");
+    }
+
     private NodeGroup? ReadGroup(int index, string name, NodeSetup node)
     {
         bool hasPodNames = values.Get(Settings.NodePodNames[index]);
@@ -90,8 +101,9 @@ internal sealed class NodeConfigParser(SettingValues values)
     private NodeSetup? Read(int index, IReadOnlyList<ChainConfig> chains)
     {
         ChainConfig? chain = ReadChain(Settings.NodeChain[index], chains);
-        bool isEngine = values.Has(Settings.NodeEngine[index]);
-        if (isEngine == values.Has(Settings.NodeOpNode[index]))
+        bool isEngine = !values.Has(Settings.NodeOpNode[index]);
+        bool hasOnlyRpc = isEngine && !values.Has(Settings.NodeEngine[index]) && values.Has(Settings.NodeRpc[index]);
+        if (!hasOnlyRpc && isEngine != values.Has(Settings.NodeEngine[index]))
         {
             values.AddErrorAt(
                 EntryPath(index), "A node needs exactly one of engine (an execution client's Engine API) and opNode.");
@@ -100,10 +112,11 @@ internal sealed class NodeConfigParser(SettingValues values)
 
         Uri? url = values.Get(isEngine ? Settings.NodeEngine[index] : Settings.NodeOpNode[index], ParseUrl);
         Uri? rpc = values.Get(Settings.NodeRpc[index], ParseUrl);
+        url ??= hasOnlyRpc ? rpc : null;
         NodeSyncMode mode = values.Get(Settings.NodeSyncMode[index], static t =>
             SyncModeText.Find(t) ?? throw new UsageException($"'{t}' is not consensus-layer or execution-layer."));
         string? head = values.Get(Settings.NodeHead[index], t => ParseHead(t, isEngine));
-        string? driver = values.Get(Settings.NodeDriver[index], t => ParseDriver(t, isEngine));
+        string? driver = ReadDriver(index, isEngine, hasOnlyRpc);
         JwtSecret? secret = ReadSecret(Settings.NodeJwtSecret[index], out string? missingSecret);
         if (chain is null || url is null) return null;
         return new NodeSetup
@@ -111,16 +124,29 @@ internal sealed class NodeConfigParser(SettingValues values)
             ChainId = chain.Spec.ChainId,
             Kind = isEngine ? NodeKind.Engine : NodeKind.OpNode,
             Url = url.ToString(),
-            JwtSecret = secret?.Bytes.ToArray(),
+            JwtSecret = hasOnlyRpc ? null : secret?.Bytes.ToArray(),
             SetupProblem = missingSecret,
             SyncMode = mode,
             SkipsStartCheck = values.Get(Settings.NodeSkipSyncStartCheck[index]),
             IsConfigured = true,
             Rpc = rpc?.OriginalString,
             Head = head,
-            HasSupernode = driver == NodeSetup.Supernode,
-            IsSoleDriver = driver == NodeSetup.SoleDriver,
-        };
+        }.WithDriver(driver);
+    }
+
+    private string? ReadDriver(int index, bool isEngine, bool hasOnlyRpc)
+    {
+        string? driver = values.Get(Settings.NodeDriver[index], t => ParseDriver(t, isEngine));
+        if (NodeSetup.IsReadOnlyDriver(driver)) return driver;
+        if (values.Get(Settings.Observe)) return NodeSetup.Observe;
+        if (hasOnlyRpc)
+        {
+            values.AddErrorAt(
+                EntryPath(index),
+                "OpSync cannot drive a node that has only rpc. Add engine and jwtSecret, or set its driver to observe.");
+        }
+
+        return driver;
     }
 
     private ChainConfig? ReadChain(Setting<string?> setting, IReadOnlyList<ChainConfig> chains)
@@ -175,13 +201,13 @@ internal sealed class NodeConfigParser(SettingValues values)
 
     private static string ParseDriver(string text, bool isEngine)
     {
-        if (text == "any") return text;
+        if (text is "any" or NodeSetup.Observe) return text;
         if (text is not (NodeSetup.Supernode or NodeSetup.SoleDriver))
         {
-            throw new UsageException($"'{text}' is not {NodeSetup.Supernode}, {NodeSetup.SoleDriver} or any. "
+            throw new UsageException($"'{text}' is not {NodeSetup.Supernode}, {NodeSetup.SoleDriver}, observe or any. "
                 + "Use any, the default, for a client that has its own op-node.");
         }
 
-        return isEngine ? text : throw new UsageException("Only an execution client (engine) has a driver.");
+        return isEngine ? text : throw new UsageException("Only an execution client (engine) has a driver other than observe.");
     }
 }

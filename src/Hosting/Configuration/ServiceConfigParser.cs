@@ -107,6 +107,7 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role)
             Peers = RateSettings.PeerOptions(values.Get(Settings.P2pPeerRate)),
             Endpoints = _endpoints.Limits(),
             NodeSources = _endpoints.NodeSources(),
+            IsObserving = values.Get(Settings.Observe),
             Keys = new HeaderFile(values).ReadServers(Settings.FetchHeaders),
             Webhooks = new WebhookConfigParser(values).Parse(chains, cluster?.ServiceId),
             Pair = new PairConfigParser(values).Parse(),

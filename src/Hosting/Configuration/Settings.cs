@@ -128,6 +128,10 @@ internal static class Settings
         "chains[].trustPosted", false, "Trust and store blocks that an administrator posts by JSON-RPC") with
     { IsLive = true };
 
+    public static readonly Setting<bool> Observe = Switch(
+        "observe", false, "Observe mode for all nodes, whatever their driver: OpSync monitors them, but cannot change them") with
+    { IsLive = true };
+
     public static readonly EntrySetting<string?> NodeName = Text(
         "nodes[].name", "Name of a node to keep at the tip: letters, digits, dots, dashes and underscores") with
     {
@@ -153,7 +157,8 @@ internal static class Settings
         Secrecy = Secrecy.File,
     };
     public static readonly EntrySetting<string?> NodeRpc = Text(
-        "nodes[].rpc", "The client's JSON-RPC endpoint, for example http://10.0.0.21:8545; used to check hardfork readiness") with
+        "nodes[].rpc",
+        "The client's JSON-RPC, for example http://10.0.0.21:8545, for health and hardfork checks; enough to observe it") with
     {
         IsLive = true,
         Secrecy = Secrecy.Url,
@@ -177,7 +182,8 @@ internal static class Settings
         "Head that the client follows: newest (or latest), safe, finalized, or a delay behind the tip, such as 1h") with
     { IsLive = true };
     public static readonly EntrySetting<string?> NodeDriver = Text(
-        "nodes[].driver", "opsync if the client has no other driver; op-supernode if one drives it and OpSync must only monitor")
+        "nodes[].driver",
+        "observe if OpSync must not change the node; opsync if the client has no other driver; op-supernode if one drives it")
         with
     {
         DefaultText = "any",

@@ -79,7 +79,8 @@ internal sealed record ConfigDiff(
     private static IEnumerable<ConfigChange> SettingSteps(ServiceConfig running, ServiceConfig next, HashSet<string> changed)
     {
         if (Has("cluster.tls.")) yield return new ConfigChange.Certificate(next.ClusterTls!);
-        if (Has("fetch.") || Has("p2p.") || Has("pair.") || Has("alerts.")) yield return new ConfigChange.Silo(next.Silo);
+        if (Has("fetch.") || Has("p2p.") || Has("pair.") || Has("alerts.") || Has(Settings.Observe.Path))
+            yield return new ConfigChange.Silo(next.Silo);
 
         bool hasOtherRate = changed.Contains(Settings.FetchEndpointRate.Path);
         bool affectsAllChains = hasOtherRate || changed.Contains(Settings.FetchPrefer.Path);

@@ -115,6 +115,9 @@ public sealed record SiloSettings
     /// <summary>Use of the fleet's execution clients as data sources. The configuration turns it on by default.</summary>
     public NodeSourceOptions NodeSources { get; init; } = new(IsOn: false);
 
+    /// <summary>True if OpSync must not change any node.</summary>
+    public bool IsObserving { get; init; }
+
     /// <summary>Limits of links.</summary>
     public PeerLinkOptions Links { get; init; } = new();
 
@@ -124,6 +127,7 @@ public sealed record SiloSettings
         Peers = updated.Peers,
         Endpoints = updated.Endpoints,
         NodeSources = updated.NodeSources,
+        IsObserving = updated.IsObserving,
         Keys = updated.Keys,
         Serve = updated.Serve,
         Webhooks = updated.Webhooks,

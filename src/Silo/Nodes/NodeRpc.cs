@@ -40,7 +40,7 @@ internal sealed class NodeRpc(JsonRpcClient rpc, NodeAddress node, TimeProvider 
     /// <returns>The result or the error.</returns>
     public Task<(JsonElement Result, NodeRpcResponse? Error)> CallAsync(
         string method, string parameters, JsonValueKind kind = JsonValueKind.Object) =>
-        SendAsync(Body(method, parameters), kind, QueryTimeout, cancellationToken);
+        SendAsync(method, Body(method, parameters), kind, QueryTimeout, cancellationToken);
 
     /// <summary>Sends a long-running call with small parameters.</summary>
     public Task<(JsonElement Result, NodeRpcResponse? Error)> WorkAsync(string method, string parameters, JsonValueKind kind) =>
@@ -53,7 +53,7 @@ internal sealed class NodeRpc(JsonRpcClient rpc, NodeAddress node, TimeProvider 
     public async Task<(JsonElement Result, NodeRpcResponse? Error)> WorkAsync(ReadOnlyMemory<byte> body, JsonValueKind kind)
     {
         using CancellationTokenSource end = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        Task<(JsonElement, NodeRpcResponse?)> work = SendAsync(body, kind, WorkTimeout, end.Token);
+        Task<(JsonElement, NodeRpcResponse?)> work = SendAsync(method: null, body, kind, WorkTimeout, end.Token);
         Task done = work;
         int missedProbes = 0;
         while (missedProbes < MissedProbesMax)
@@ -77,9 +77,14 @@ internal sealed class NodeRpc(JsonRpcClient rpc, NodeAddress node, TimeProvider 
     private static byte[] Body(string method, string parameters) =>
         Encoding.UTF8.GetBytes(JsonRpcClient.Write(method, parameters));
 
+    /// <summary>Sends a call. Observe mode is enforced here, whatever a driver decides.</summary>
+    /// <param name="method">Null for a long-running call, which is never read-only.</param>
     private async Task<(JsonElement Result, NodeRpcResponse? Error)> SendAsync(
-        ReadOnlyMemory<byte> body, JsonValueKind kind, TimeSpan timeout, CancellationToken end)
+        string? method, ReadOnlyMemory<byte> body, JsonValueKind kind, TimeSpan timeout, CancellationToken end)
     {
+        if (node.IsReadOnly && !ReadOnlyMethods.Contains(method))
+            return (default, new NodeRpcResponse(NodeStatusCode.NoMethod, "not sent, because OpSync only observes this node"));
+
         (string, string)[] headers = node.JwtSecret is { } secret
             ? [("Authorization", "Bearer " + JsonWebToken.Create(secret, time.GetUtcNow()))] : [];
         SourceEndpoint endpoint = new(node.Url, SourceKind.Execution, headers);

@@ -40,4 +40,8 @@ public interface INodeLinks
 /// <param name="SkipsChecks">True to skip to the safe head when its heads are checked against L1.</param>
 /// <param name="Rpc">The regular JSON-RPC endpoint of an execution client, or null.</param>
 public sealed record NodeAddress(
-    ulong ChainId, NodeKind Kind, Uri Url, JwtSecret? JwtSecret, bool SkipsChecks = false, Uri? Rpc = null);
+    ulong ChainId, NodeKind Kind, Uri Url, JwtSecret? JwtSecret, bool SkipsChecks = false, Uri? Rpc = null)
+{
+    /// <summary>True if calls that could change the node must not be sent.</summary>
+    public bool IsReadOnly { get; init; }
+}

@@ -46,6 +46,16 @@ public static class NodeErrorMessages
         };
     }
 
+    /// <summary>As <see cref="Explain"/>, for a client's regular JSON-RPC port, which has other flags and no JWT.</summary>
+    public static (NodeState State, string Text) ExplainRpcPort(NodeRpcResponse response) => response.Status switch
+    {
+        NodeStatusCode.Forbidden or NodeStatusCode.NoMethod => (NodeState.Refusing,
+            "The rpc URL rejects eth_ calls. Use the client's regular JSON-RPC port, usually 8545, and check any proxy."),
+        NodeStatusCode.HostRejected => (NodeState.Refusing,
+            $"Node rejects the host name {response.Text}. Start it with --http.vhosts={response.Text}, or use its IP address."),
+        _ => Explain(NodeKind.Engine, response, null),
+    };
+
     private static string DescribeUnreachable(string cause)
     {
         string text = cause.Length == 0 ? "Node is unreachable." : $"Node is unreachable: {cause.TrimEnd('.')}.";

@@ -3,8 +3,8 @@ using OpSync.Codec.Primitives;
 namespace OpSync.Sync.Nodes;
 
 /// <summary>
-/// Polls a node's heads without sending payloads or forkchoice updates. Used when the node is paused, or is driven by an
-/// op-supernode, which must be its only driver.
+/// Polls a node's heads without sending payloads or forkchoice updates. Used when the node is paused or observed, or is driven
+/// by an op-supernode, which must be its only driver.
 /// </summary>
 public sealed class PassiveNodeDriver : NodeDriver
 {
@@ -16,23 +16,32 @@ public sealed class PassiveNodeDriver : NodeDriver
     private static readonly TimeSpan StallMax = TimeSpan.FromSeconds(30);
 
     private readonly NodeKind _kind;
+    private readonly StallDetector? _stalls;
     private Instant _movedAt;
     private bool _isPolled;
-    private bool _isResponding;
+    private NodeHeads? _heads;   // null if the last poll failed
 
     /// <param name="kind">The kind of node.</param>
     /// <param name="refused">The block that it rejected earlier, or null.</param>
-    public PassiveNodeDriver(NodeKind kind, BlockId? refused, Instant now) : base(now)
+    /// <param name="blockTime">The chain's block time, to detect when OpSync would take over; null if it never would.</param>
+    public PassiveNodeDriver(NodeKind kind, BlockId? refused, Instant now, TimeSpan? blockTime = null) : base(now)
     {
+        if (kind == NodeKind.Engine && blockTime is { } interval) _stalls = new StallDetector(interval);
         _kind = kind;
         Refused = refused;
         _movedAt = now;
     }
 
+    /// <summary>True if the client is polled on its regular JSON-RPC port.</summary>
+    public bool HasOnlyRpc { get; init; }
+
+    /// <summary>The latest stall in which OpSync would have taken over, or null.</summary>
+    public NodeStall? LatestStall => _stalls?.Latest;
+
     protected override void Handle(NodeStepResult reply, Instant now)
     {
         _isPolled = true;
-        _isResponding = reply is NodeStepResult.HeadsReported;
+        _heads = (reply as NodeStepResult.HeadsReported)?.Heads;
         switch (reply)
         {
             case NodeStepResult.HeadsReported { Heads: var heads }:
@@ -48,7 +57,9 @@ public sealed class PassiveNodeDriver : NodeDriver
                 SetStatus(NodeState.Waiting, "The node reports no head yet: it is starting or in execution-layer sync.", now);
                 break;
             case NodeStepResult.Failed failed:
-                (NodeState state, string text) = NodeErrorMessages.Explain(_kind, failed.Response, null);
+                (NodeState state, string text) = HasOnlyRpc
+                    ? NodeErrorMessages.ExplainRpcPort(failed.Response)
+                    : NodeErrorMessages.Explain(_kind, failed.Response, null);
                 SetStatus(state, text, now);
                 break;
         }
@@ -58,17 +69,29 @@ public sealed class PassiveNodeDriver : NodeDriver
     {
         if (!_isPolled) return new NodeStep.GetHeads();
         _isPolled = false;
-        bool isStalled = tip?.Top.Number > Head?.Number && now - _movedAt >= StallMax;
-        if (_isResponding && isStalled)
+        _stalls?.OnPolled(_heads, tip?.Top, now);
+        if (_heads is not null)
         {
-            SetStatus(
-                NodeState.Waiting, "The client is stalled, and only its op-supernode may drive it. Check the op-supernode.", now);
-        }
-        else if (_isResponding)
-        {
-            SetStatus(NodeState.Standby, "An op-supernode drives this client. OpSync only monitors it.", now);
+            (NodeState state, string text) = Describe(isStalled: tip?.Top.Number > Head?.Number && now - _movedAt >= StallMax);
+            SetStatus(state, text, now);
         }
 
         return new NodeStep.Wait(PollInterval, WakesOnUpdate: false);
+    }
+
+    private (NodeState State, string Text) Describe(bool isStalled)
+    {
+        if (_kind == NodeKind.Engine && _stalls is null)
+        {
+            return isStalled
+                ? (NodeState.Waiting, "The client is stalled, and only its op-supernode may drive it. Check the op-supernode.")
+                : (NodeState.Standby, "An op-supernode drives this client. OpSync only monitors it.");
+        }
+
+        if (isStalled && _heads?.Progress is not null) return (NodeState.Syncing, "The client is in execution-layer sync.");
+        bool isWaiting = _stalls is null ? isStalled : LatestStall is { EndedAt: null };
+        return isWaiting
+            ? (NodeState.Waiting, "The node is stalled, although newer blocks exist.")
+            : (NodeState.Standby, "OpSync only observes this node, and cannot change it.");
     }
 }

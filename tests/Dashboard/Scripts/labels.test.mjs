@@ -27,6 +27,12 @@ test('The header shows the health status, the highest severity, and how much of 
   assert.equal(headline({ verdict: verdict([{ ...down, level: 'notice' }]), nodes, chains: [] }, live).tone, 'good');
 });
 
+test('The header includes the results of observe mode, and an observed node is not labeled as standby', () => {
+  const observed = [{ text: 'OpSync only observes 1 of 1 node.' }];
+  assert.equal(headline({ verdict: { ...verdict([]), observed }, nodes: [], chains: [] }, live).more, observed[0].text);
+  assert.deepEqual(nodeState({ state: 'standby', driver: 'observe' }), ['good', 'observed']);
+});
+
 test('Nodes that are ahead or paused are counted as what they are, and a busy one with a young block is at the tip', () => {
   const states = ['atTip', 'ahead', 'paused', 'syncing', 'waiting'], lags = [2, 0, 90, 3, 90];
   const nodes = states.map((state, i) => node(now, { name: `n${i}`, state, lag: lags[i] }));

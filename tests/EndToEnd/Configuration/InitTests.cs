@@ -159,7 +159,7 @@ public sealed class InitTests : IDisposable
         string secret = await SecretAsync(engine), other = _temp["other.hex"];
         await File.WriteAllTextAsync(other, new string('1', 64), Token);
         const string signer = "0x57cacbb0d30b01eb2462e5dc940c161aff3230d3";
-        Queue<string> said = new([_temp["nowhere"], other, secret, "7", signer, "n", "", ""]);
+        Queue<string> said = new(["n", _temp["nowhere"], other, secret, "7", signer, "n", "", ""]);
         List<string> questions = [];
         InitAnswers answers = new() { Urls = [first.Url.ToString(), second.Url.ToString(), engine.Url.ToString()] };
 

@@ -44,10 +44,12 @@ public sealed class ReadmeTests : IDisposable
         Directory.CreateDirectory(_temp["chain"]);
         await using LiveChain chain = await LiveChain.StartAsync(_temp["chain"], devnet.Spec, devnet.Blocks(), past: Tip);
         await using ScriptedEngine replica = chain.CreateReplica(head: Tip - 21);
+        await using ScriptedEngine replicaRpc = replica.OpenRpcPort();
         await File.WriteAllTextAsync(_temp["jwt.hex"], Convert.ToHexStringLower(replica.JwtSecret), Token);
         _doubles["http://10.0.0.7:9545"] = chain.SourceUrl;
         _doubles["http://10.0.0.7:8545"] = chain.Rpc.Url;
         _doubles["http://10.0.0.8:8551"] = replica.Url;
+        _doubles["http://10.0.0.8:8545"] = replicaRpc.Url;
 
         // The variables avoid the default ports, and supply the signer that is built in for a public network.
         _launcher =
@@ -61,8 +63,13 @@ public sealed class ReadmeTests : IDisposable
         Opsync.Result doctor = await Opsync.RunBehindAsync(_launcher, FromReadme("doctor", page: "docs/quickstart.md"));
         Assert.Matches(@"ok +gossip of chain-901 +Received block \d+", doctor.ExpectExit(0).Output);
 
-        // The lagging replica reaches the tip.
+        // The lagging replica is first observed, and reaches the tip once OpSync may drive it.
         Process service = Start("up");
+        await TestTime.UntilAsync(
+            () => Opsync.RunAsync("status", "--gateway", $"http://{_listen}"),
+            static status => status.Output.Contains("only observes 3 of 3", StringComparison.Ordinal));
+        (await Opsync.RunBehindAsync(_launcher, FromReadme("nodes add .* any"))).ExpectExit(0);
+        (await Opsync.RunBehindAsync(_launcher, FromReadme("nodes add .* opsync"))).ExpectExit(0);
         await UntilAsync(() => replica.Head >= chain.Head);
 
         // The replica receives the blocks that were produced while OpSync was stopped.
@@ -100,6 +107,7 @@ public sealed class ReadmeTests : IDisposable
         return
         [
             .. line.Groups[1].Value.Split(' ', StringSplitOptions.RemoveEmptyEntries)
+                .Select(static word => word == "10.0.0.8" ? "reth-2" : word)   // a local node is named after its software
                 .Select(word => word.Contains("://", StringComparison.Ordinal) ? $"{_doubles[word]}" : word),
         ];
     }

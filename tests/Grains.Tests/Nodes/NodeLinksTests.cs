@@ -1,4 +1,6 @@
 using OpSync.Codec.Json;
+using OpSync.Contracts.Nodes;
+using OpSync.Grains.Nodes;
 using OpSync.SiloKit;
 using OpSync.Sync.Nodes;
 using OpSync.TestKit;
@@ -10,6 +12,28 @@ namespace OpSync.Grains.Tests.Nodes;
 public sealed class NodeLinksTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    [Theory]
+    [InlineData(NodeKind.Engine)]
+    [InlineData(NodeKind.OpNode)]
+    public async Task Observed_node_receives_no_call_even_if_a_driver_decides_to_change_it(NodeKind kind)
+    {
+        await using SiloWorld world = await NodeFixture.StartAsync(3);
+        await using RpcEndpoint server = new(TestChain.Id, static _ => null) { Method = static _ => "\"result\":null" };
+        NodeSetup setup = new() { ChainId = TestChain.Id, Kind = kind, Url = $"{server.Url}" };
+        NodeStep[] steps =
+        [
+            new NodeStep.Push(1, 1, null), new NodeStep.Resend(TestChain.Right.IdAt(1)),
+            kind == NodeKind.Engine ? new NodeStep.UpdateForkchoice(TestChain.Right.IdAt(1), null, null) : new NodeStep.Reset(),
+        ];
+        INodeLinks links = world.Service<INodeLinks>();
+
+        foreach (NodeStep step in steps) await links.DoAsync(NodePorts.AddressOf(setup.AsReadOnly()), step, Token);
+        Assert.Equal(0, server.Requests);
+
+        foreach (NodeStep step in steps) await links.DoAsync(NodePorts.AddressOf(setup), step, Token);
+        Assert.InRange(server.Requests, steps.Length, int.MaxValue);
+    }
 
     [Fact]
     public async Task Client_is_not_sent_a_finalized_block_that_is_not_finalized_in_the_store()

@@ -52,7 +52,11 @@ const chainStates = {
 const withProblem = ([tone, word], problem) => [problem && isProblem(problem) ? levelTone[problem.level] : tone, word];
 
 /** Returns the tone and label of a node's state; unknown states are shown as is. problem: its active problem, if any. */
-export const nodeState = ({ state }, trouble) => withProblem(nodeStates[state] ?? ['plain', words(state)], trouble);
+export function nodeState({ state, driver, serving }, trouble) {
+  if (state === 'standby' && driver === 'observe') return withProblem(['good', 'observed'], trouble);
+  if (state === 'paused' && serving === 'unreachable') return withProblem(['plain', 'paused, unreachable'], trouble);
+  return withProblem(nodeStates[state] ?? ['plain', words(state)], trouble);
+}
 
 /** Returns the tone and label of a chain's state. */
 export function chainState({ state, problem }, incident) {
@@ -227,6 +231,7 @@ export function headline({ verdict, nodes, chains, lagOf = node => node.lag }, c
   if (live.length > 0 && live.length < 4) more.push(`${listed(live)} ${live.length === 1 ? 'is' : 'are'} live.`);
   const pair = verdict?.pair;
   if (pair?.verdict && !pair.problem) more.push(`The other instance at ${pair.address} reports: ${pair.verdict}`);
+  for (const observation of verdict?.observed ?? []) more.push(observation.text);
   const days = Math.min(...chains.map(c => c.store?.daysLeft ?? Infinity));
   if (days > 0 && days < diskDaysShownMax) more.push(`The disk will be full in ${plural(Math.floor(days), 'day')}.`);
   if (!verdict) {

@@ -61,7 +61,7 @@ export function nodeView(act, model) {
       ['Health check', healthCheckOf(node)],
       [nodeState(node)[1], `since ${moment(new Date(node.since))}`],
       ...describeFacts(node),
-      ['Sync mode', node.kind === 'engine' ? syncModes[node.syncMode] : null],
+      ['Sync mode', node.kind === 'engine' && node.driver !== 'observe' ? syncModes[node.syncMode] : null],
       ['Added by', node.configured ? 'the configuration' : 'a command or the dashboard'],
     ]);
     text(toggle, isHalted() ? 'Resume' : 'Pause');

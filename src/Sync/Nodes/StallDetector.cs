@@ -1,0 +1,35 @@
+using OpSync.Codec.Primitives;
+
+namespace OpSync.Sync.Nodes;
+
+/// <summary>Detects the stalls of an observed client with a dry run of <see cref="DriverFailover"/>.</summary>
+internal sealed class StallDetector(TimeSpan blockTime)
+{
+    private readonly EngineDriverOptions _standby = new() { BlockTime = blockTime, WasStandby = true };
+    private (BlockId Head, Instant Since, DriverFailover Failover)? _current;
+
+    public NodeStall? Latest { get; private set; }
+
+    /// <param name="heads">Null if the poll failed. A takeover would not help then, nor during execution-layer sync.</param>
+    /// <param name="top">The highest block that OpSync could send.</param>
+    public void OnPolled(NodeHeads? heads, BlockId? top, Instant now)
+    {
+        if (heads is not { Progress: null })
+        {
+            End(now);
+            return;
+        }
+
+        if (heads.Unsafe != _current?.Head) End(now);
+        _current ??= (heads.Unsafe, now, new DriverFailover(_standby));
+        (BlockId head, Instant since, DriverFailover failover) = _current.Value;
+        failover.OnHeads(heads, isBusy: false, now);
+        if (failover.MayDrive(top ?? head, isReorgedOut: false, now)) Latest = new NodeStall(head.Number, since);
+    }
+
+    private void End(Instant now)
+    {
+        _current = null;
+        if (Latest is { EndedAt: null }) Latest = Latest with { EndedAt = now };
+    }
+}

@@ -1,0 +1,122 @@
+using System.Net.Http.Json;
+using System.Text.Json.Nodes;
+using OpSync.Cluster.Kit;
+using OpSync.ProcessKit;
+using OpSync.TestKit;
+using Xunit;
+
+namespace OpSync.Cluster;
+
+/// <summary>
+/// The last release never drives an observed node. The client lags and has no other driver, and OpSync has its JWT secret.
+/// </summary>
+[Long]
+public sealed class ObservedNodeUpgradeTests(ClusterFixture fixture) : IAsyncLifetime
+{
+    private readonly TempDirectory _temp = new();
+    private readonly HttpClient _http = new() { Timeout = TestTime.Max };
+    private LiveChain _chain = null!;
+    private ScriptedEngine _client = null!;
+    private string[] _release = [];
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    private string[] Common =>
+    [
+        "--rollup", _chain.Rollup, "--peer", _chain.OpNode.Address, "--signer", _chain.OpNode.Signer,
+        "--endpoint", $"{_chain.Rpc.Url}", "--p2p-listen", "none", "--log-level", "error",
+    ];
+
+    public async ValueTask InitializeAsync()
+    {
+        _chain = await LiveChain.StartAsync(_temp.Path);
+        _client = _chain.CreateReplica(head: 20);
+        _release = (await ReleasedProgram.GetAsync(ReleasedProgram.LastRelease)).Launcher(_temp["upgraded"]);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _client.DisposeAsync();
+        await _chain.DisposeAsync();
+        _http.Dispose();
+        _temp.Dispose();
+    }
+
+    [Fact]
+    public async Task Observed_node_is_not_driven_in_a_mixed_pair_or_after_a_rollback()
+    {
+        string first = FreeAddress(), second = FreeAddress();
+        await using Member current = new([.. Instance("first", first, second), "--set", "observe=true"]);
+        await using Member partner = new(Instance("second", second, first), _release);
+        await current.StartAsync();
+        await partner.StartAsync();
+        await AddAsync(first, driver: "opsync");
+        await AssertOnlyMonitoredAsync(second);
+
+        await current.KillAsync();
+        await partner.KillAsync();
+        await using Member rolledBack = new(Instance("first", first, second), _release);
+        await rolledBack.StartAsync();
+        await AssertOnlyMonitoredAsync(first);
+
+        // The document that the release has written still specifies observe mode.
+        await using Member upgraded = new(Instance("second", second, first));
+        await upgraded.StartAsync();
+        await UntilAsync(second, static node => (string?)node["driver"] == "observe");
+
+        string[] Instance(string name, string own, string other) =>
+            ["up", .. Common, "--data-dir", _temp[name], "--http-listen", own, "--pair-url", $"http://{other}"];
+    }
+
+    [Fact]
+    public async Task Observed_node_is_not_driven_by_a_silo_of_the_last_release()
+    {
+        string[] cluster = [.. Common, "--postgres", await fixture.Postgres.CreateDatabaseAsync()];
+        string address = FreeAddress();
+        await using Member silo = new(
+            [
+                "silo", .. cluster, "--data-dir", _temp["silo"], "--cluster-address", "127.0.0.1",
+                "--cluster-silo-port", $"{FreePort.Find()}", "--cluster-gateway-port", $"{FreePort.Find()}",
+                "--health-listen", FreeAddress(),
+            ],
+            _release);
+        await using Member gateway = new(["gateway", .. cluster, "--http-listen", address]);
+        await silo.StartAsync();
+        await gateway.StartAsync();
+
+        await AddAsync(address, driver: "observe");
+
+        await AssertOnlyMonitoredAsync(address);
+    }
+
+    private static string FreeAddress() => $"127.0.0.1:{FreePort.Find()}";
+
+    private async Task AddAsync(string address, string driver)
+    {
+        string jwtSecret = Convert.ToHexStringLower(_client.JwtSecret);
+        var node = new { name = "n", chain = $"{_chain.Spec.ChainId}", engine = _client.Url, jwtSecret, driver };
+        await TestTime.UntilAsync(
+            async () =>
+            {
+                using HttpResponseMessage added = await _http.PostAsJsonAsync($"http://{address}/v1/nodes", node, Token);
+                return added.IsSuccessStatusCode;
+            },
+            static isAdded => isAdded);
+    }
+
+    /// <summary>Only the release's passive driver writes this note.</summary>
+    private async Task AssertOnlyMonitoredAsync(string address)
+    {
+        await UntilAsync(address, node => _client.Orders > 0
+            || ((ulong?)node["behind"] > 0 && $"{node["note"]}".Contains("op-supernode", StringComparison.Ordinal)));
+        Assert.Equal(0, _client.Orders);
+    }
+
+    private Task<JsonNode> UntilAsync(string address, Func<JsonNode, bool> condition) => TestTime.UntilAsync(
+        async () =>
+        {
+            using HttpResponseMessage response = await _http.GetAsync($"http://{address}/v1/nodes/n", Token);
+            return (await response.Content.ReadFromJsonAsync<JsonNode>(Token))!;
+        },
+        condition, static node => node.ToJsonString());
+}
