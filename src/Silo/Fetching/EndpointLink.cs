@@ -93,15 +93,15 @@ internal sealed class EndpointLink : SourceLink
     {
         while (_client.Cooldown is var cooldown && cooldown > CooldownMin)
         {
-            _isReady = false;
             _problem = $"rate limited, backing off for {cooldown.TotalSeconds:0} s";
+            _isReady = false;   // last, because a concurrent report must find the reason
             NotifyChanged();
             await Task.Delay(cooldown, Time, Stopped).ConfigureAwait(false);
         }
 
         CallProblem? problem = await CheckAsync().ConfigureAwait(false);
-        _isReady = problem is null;
         _problem = problem?.Text ?? "";
+        _isReady = problem is null;
 
         // Log only on change. A cooldown is not logged as a failure.
         string agent = _agent.Length > 0 ? _agent : "client version unknown";
