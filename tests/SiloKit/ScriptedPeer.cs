@@ -11,10 +11,10 @@ internal readonly record struct PeerAnswer(byte[]? Bytes, FetchOutcome Failure =
 /// <summary>A fake peer whose script is invoked once per request.</summary>
 internal sealed class ScriptedPeer(string id, Func<ulong, CancellationToken, Task<PeerAnswer>> script)
 {
+    private readonly List<CancellationToken> _inFlight = [];
     private volatile TaskCompletionSource? _gate;
     private int _open;
     private int _late;
-    private int _inFlight;
     private int _inFlightMost;
 
     public string Id => id;
@@ -104,8 +104,13 @@ internal sealed class ScriptedPeer(string id, Func<ulong, CancellationToken, Tas
 
     public async Task<PeerAnswer> AnswerAsync(ulong number, CancellationToken token)
     {
-        int open = Interlocked.Increment(ref _inFlight);
-        InterlockedMax(ref _inFlightMost, open);
+        lock (_inFlight)
+        {
+            // A request ends when it is canceled, although its continuation may run much later.
+            _inFlight.Add(token);
+            _inFlightMost = Math.Max(_inFlightMost, _inFlight.Count(static t => !t.IsCancellationRequested));
+        }
+
         try
         {
             if (_gate is { } gate) await gate.Task.WaitAsync(token);
@@ -114,16 +119,10 @@ internal sealed class ScriptedPeer(string id, Func<ulong, CancellationToken, Tas
         }
         finally
         {
-            Interlocked.Decrement(ref _inFlight);
+            lock (_inFlight) _inFlight.Remove(token);
         }
     }
 
     private static ScriptedPeer Of(string id, Func<ulong, byte[]> wire) =>
         new(id, (number, _) => Task.FromResult(new PeerAnswer(wire(number))));
-
-    private static void InterlockedMax(ref int target, int value)
-    {
-        int seen = Volatile.Read(ref target);
-        while (value > seen && Interlocked.CompareExchange(ref target, value, seen) is var now && now != seen) seen = now;
-    }
 }

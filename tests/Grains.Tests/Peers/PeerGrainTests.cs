@@ -14,6 +14,34 @@ namespace OpSync.Grains.Tests.Peers;
 public sealed class PeerGrainTests
 {
     [Fact]
+    public async Task Canceled_request_frees_exactly_its_slot_before_its_task_has_ended()
+    {
+        await using SiloWorld world = await SiloWorld.StartAsync();
+        TaskCompletionSource<PeerAnswer> response = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        int received = 0;
+        ScriptedPeer peer = new("peer", (_, _) =>
+        {
+            Interlocked.Increment(ref received);
+            return response.Task;
+        });
+        await world.AddAsync(peer);
+        FetchBatch batch = PeerMessages.Order(1, 2, 3, 4, 5);
+        int limit = new PeerPolicyOptions().InFlightStart;
+        Assert.Equal(limit, (await world.Peer("peer").Fetch(batch)).Accepted);
+        await UntilReceivedAsync(limit);
+
+        await world.Peer("peer").CancelRequests(batch.Range, [1]);
+
+        Assert.Equal(1, (await world.Peer("peer").Fetch(PeerMessages.Order(6, 7))).Accepted);
+        await UntilReceivedAsync(limit + 1);
+        response.SetResult(new PeerAnswer(null, FetchOutcome.OurFault));
+        Assert.Equal(limit, peer.InFlightMost);
+
+        Task UntilReceivedAsync(int count) =>
+            TestTime.UntilAsync(() => Task.FromResult(Volatile.Read(ref received)), n => n == count);
+    }
+
+    [Fact]
     public async Task Ban_is_enforced_after_a_restart_before_the_peer_grain_is_called()
     {
         await using SiloWorld world = await SiloWorld.StartAsync();
