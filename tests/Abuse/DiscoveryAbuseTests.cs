@@ -94,17 +94,26 @@ public sealed class DiscoveryAbuseTests(Target target) : IAsyncLifetime
     private async Task PingAsync(int number, int host)
     {
         long started = Stopwatch.GetTimestamp();
-        using Socket socket = Open(host);
-        using ScriptedPeer peer = new(number, _record);
-        ReceivedPacket? received = null;
-        while (true)
+        while (!await TryPingAsync(number, host))
         {
-            await socket.SendAsync(peer.Write(Ping, received), Ct);
-            received = await ReceiveAsync(socket) is { } packet ? peer.Read(packet) : null;
-            if (received is { Flag: PacketFlag.Message, Type: MessageType.Pong }) return;
-            if (received?.Flag != PacketFlag.WhoAreYou) received = null;
             Assert.True(Stopwatch.GetElapsedTime(started) < Patience, "An honest node got no answer.");
         }
+    }
+
+    /// <summary>Uses a new socket, because a late response to an earlier attempt has the keys of another session.</summary>
+    private async Task<bool> TryPingAsync(int number, int host)
+    {
+        using Socket socket = Open(host);
+        using ScriptedPeer peer = new(number, _record);
+        await socket.SendAsync(peer.Write(Ping), Ct);
+        if (await ReceiveAsync(socket) is not { } challenge) return false;
+        await socket.SendAsync(peer.Write(Ping, peer.Read(challenge)), Ct);
+        while (await ReceiveAsync(socket) is { } packet)
+        {
+            if (peer.Read(packet) is { Flag: PacketFlag.Message, Type: MessageType.Pong }) return true;
+        }
+
+        return false;
     }
 
     private Socket Open(int host)

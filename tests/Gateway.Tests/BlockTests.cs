@@ -163,7 +163,8 @@ public sealed class BlockTests
     public async Task Blocks_trusted_only_by_a_callers_anchor_are_served_only_with_its_range_id()
     {
         await using TestGateway gateway = await TestGateway.OpenAsync();
-        await gateway.World.AddAsync(ScriptedPeer.Honest("honest"));
+        ScriptedPeer peer = ScriptedPeer.Honest("honest");
+        await gateway.World.AddAsync(peer);
         using HttpClient syncer = gateway.NewClient(TestGateway.Syncer);
         using HttpResponseMessage posted = await syncer.PostAsync(
             "/v1/ranges", new StringContent(TestGateway.RangeBody(1, 10), new MediaTypeHeaderValue("application/json")), Token);
@@ -179,6 +180,7 @@ public sealed class BlockTests
         await gateway.GetAsync($"{Blocks}/11?range={id}", HttpStatusCode.BadRequest);
         await gateway.GetAsync($"{Blocks}/7?range=x", HttpStatusCode.NotFound);
 
+        peer.Held();   // the range must not complete before it is canceled
         string open = await gateway.PostRangeAsync(1, 700);
         await gateway.SendAsync(HttpMethod.Delete, $"/v1/ranges/{open}", null, HttpStatusCode.OK);
         Assert.Equal(

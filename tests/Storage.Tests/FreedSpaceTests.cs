@@ -225,7 +225,9 @@ public sealed class FreedSpaceTests : IDisposable
         Assert.All(read, b => Assert.True(TestChain.Same(Large(b.Number, b.Number)[0].Block, b)));
     }
 
-    private long Payloads() => new DirectoryInfo(_temp["payloads"]).EnumerateFiles().Sum(static f => f.Length);
+    // The store may delete a file between the listing and the query for its size.
+    private long Payloads() =>
+        new DirectoryInfo(_temp["payloads"]).EnumerateFiles().Where(static f => f.Exists).Sum(static f => f.Length);
 
     private AppendItem[] Large(ulong first, ulong last) =>
         [.. _chain.Items(first, last).Select(static i => i with { Block = i.Block with { Wire = Bytes((int)i.Block.Number) } })];

@@ -24,11 +24,13 @@ public static class FreePort
         for (int attempt = 1; ; attempt++)
         {
             int port = First + RandomNumberGenerator.GetInt32(Count);
-            using TcpListener listener = new(IPAddress.Loopback, port);
+            using Socket probe = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
             try
             {
                 Reservations.Add(new UdpClient(new IPEndPoint(IPAddress.Loopback, port + Count)));
-                listener.Start();
+
+                // Do not listen: a child process that is starting would inherit the socket and block the port until its exec.
+                probe.Bind(new IPEndPoint(IPAddress.Loopback, port));
                 return port;
             }
             catch (SocketException) when (attempt < Count)

@@ -41,7 +41,7 @@ public sealed class SpanFetchTests
         lacking.Spans = static n => n == 60 ? SpanPart.Of(BulkCode.Success, BulkEnd.NotFound) : null;
         await world.AddAsync(lacking);
         string range = await world.PostAsync(First, Last);
-        await world.UntilAsync(range, static r => r.Quarantined == 59);
+        await world.UntilAsync(range, static r => r is { Stored: 60, Quarantined: 59 });
         await world.AddAsync(ScriptedPeer.Honest("honest"));
 
         Assert.Equal(RangeState.Complete, (await world.EndAsync(range)).State);

@@ -27,7 +27,9 @@ public sealed class HealthMonitorGrainTests
         {
             Services = s => s.AddSingleton<IIncidentNotifier>(outlet),
         });
-        Assert.Equal("All is well.", (await world.Grains.GetHealthMonitor().Evaluate()).Text);
+
+        // An evaluation omits the grains that take too long to activate.
+        await TestTime.UntilAsync(world.Grains.GetHealthMonitor().Evaluate, h => h.Text == "All is well." && outlet.Beats > 0);
 
         world.Store.Full = "The disk is full.";
         await SiloWorld.UntilAsync(

@@ -81,7 +81,12 @@ public sealed class NodeReorgTests
             async () => (await stopped.GetReport())?.State == NodeState.Stopped
                 && HasAll(await node.GetReport()),
             "One of them is not where it should be.");
-        ClientHeadUpdate[] all = claims.All;
+
+        // Nodes report to the head grain in the background.
+        ClientHeadUpdate[] all = await TestTime.UntilAsync(
+            () => Task.FromResult(claims.All),
+            static reports => reports.Any(static c => c is { Node: "bad", Rejected: not null })
+                && reports.Any(static c => c is { Node: "good", Executed: not null }));
         Assert.Equal(
             ("Geth", "127.0.0.1", TestChain.Right.IdAt(250)),
             all.Where(static c => c is { Node: "bad", Rejected: not null }).Select(

@@ -74,6 +74,9 @@ public sealed class OnDemandBlockFetcherTests
         {
             Swarm joined = new(new SwarmOptions(), identity, NullLogger.Instance, TimeProvider.System);
             Assert.True((await joined.DialAsync(own.Id, swarm.ListenAddresses, Token)).IsConnected);
+
+            // The dialer completes the handshake before the listener does.
+            await SiloWorld.UntilAsync(() => Task.FromResult(swarm.IsConnected(identity.Id)), "The peer is not connected.");
             links.Connect(new PeerKey(identity.Id.ToString()), [], epoch: 1);
             links.Identified(identity.Id, new IdentifyInfo { Protocols = [.. chain.Protocols] });
             return joined;

@@ -28,7 +28,8 @@ public sealed class ChainGossipTests : IDisposable
     private readonly SampleSequencer _sequencer = new(SampleChainOptions.DefaultChainId);
     private readonly SampleSequencer _otherSigner = new(SampleChainOptions.DefaultChainId, seed: 2);
     private readonly PeerIdentity[] _peers = [.. Enumerable.Range(0, 3).Select(_ => PeerIdentity.Create(KeyType.Ed25519))];
-    private readonly ShiftedTime _time = new();
+    private readonly FakeTime _timers = new();
+    private readonly ShiftedTime _time;
     private readonly SignerDirectory _signers = new();
     private readonly ByteBudget _budget = new(64 << 20);
     private readonly StoreQueue _store = new();
@@ -37,6 +38,7 @@ public sealed class ChainGossipTests : IDisposable
 
     public ChainGossipTests()
     {
+        _time = new ShiftedTime(_timers);
         _signers.Set(SampleChainOptions.DefaultChainId, new SignerSet(_sequencer.Address.ToString()));
         ServedChain served = new(Chain.Spec, new TestStore(null!)) { Options = new() { Following = new FollowOptions() } };
         _gossip = new ChainGossip(
@@ -210,7 +212,9 @@ public sealed class ChainGossipTests : IDisposable
         {
             byte[] data = _sequencer.ToMessage(block);
             GossipMessage message = new(Topic, data, gossip.IdOf(Topic, data), _peers[0].Id, _time.GetTimestamp());
-            Assert.Equal(GossipRule.Unlinked, await gossip.ValidateAsync(message).AsTask().WaitAsync(TestTime.Max));
+            Task<GossipRule> validation = gossip.ValidateAsync(message).AsTask();
+            _timers.Advance(TimeSpan.FromSeconds(1));
+            Assert.Equal(GossipRule.Unlinked, await validation.WaitAsync(TestTime.Max));
         }
 
         Assert.Equal(1, reads);
