@@ -86,7 +86,7 @@ internal sealed class DemoOpNode : IAsyncDisposable
         L2BlockRef finalized = await ReadAsync(head.Id.Number - FinalizedDepth);
         return new SyncStatus
         {
-            CurrentL1 = OriginOf(head),
+            CurrentL1 = OriginOf(safe),   // not above finalized L1, so that the demo shows a finalized head immediately
             HeadL1 = OriginOf(head),
             SafeL1 = OriginOf(safe),
             FinalizedL1 = OriginOf(safe),

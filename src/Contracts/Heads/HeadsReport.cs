@@ -123,6 +123,9 @@ public sealed record HeadsReport
     /// <summary>True if the finalized head may need the next batch to advance. False from older silos.</summary>
     [Id(50)] public bool IsAwaitingBatch { get; init; }
 
+    /// <summary>True if <see cref="ClaimedFinalized"/> waits for L1 to finalize the next batch. False from older silos.</summary>
+    [Id(53)] public bool IsAwaitingConfirmation { get; init; }
+
     /// <summary>Lowest height that retention must keep for the finality proof; null if none, and from older silos.</summary>
     [Id(51)] public ulong? ProofFrom { get; init; }
 

@@ -62,4 +62,10 @@ public sealed record SourceUpdate(
 
     /// <summary>The block that it reports as finalized, if that is ahead of finalized L1; otherwise null.</summary>
     [Id(40)] public L2BlockRef? EarlyFinalized { get; init; }
+
+    /// <summary>Unix time of the L1 block up to which it has derived; 0 if not reported.</summary>
+    [Id(41)] public ulong L1DerivedTime { get; init; }
+
+    /// <summary>Height of its finalized L1 block; 0 if not reported.</summary>
+    [Id(42)] public ulong L1Finalized { get; init; }
 }

@@ -110,6 +110,7 @@ internal sealed class HeadPublisher(
             ClaimedSafe = choice.NeedsProof ? choice.Claimed.Safe : null,
             ClaimedFinalized = choice.NeedsProof ? choice.Claimed.Finalized : null,
             IsAwaitingBatch = source.IsAnyResponding && MayNeedBatch(choice),
+            IsAwaitingConfirmation = choice.FinalityWait == FinalityWait.Confirmation,
             ProofFrom = signers.IsFollowed && source.HasSources ? ProofRetentionHold.FindHeight(chain, View) : null,
             ProofMissing = View.ProofMissing,
         };

@@ -193,6 +193,8 @@ internal sealed class HeadSourceState(FollowOptions options, SourceQuorum quorum
         IsSupernode = update.Kind == SourceKind.Supernode,
         TrustedBefore = update.TrustedBefore,
         L1Time = update.L1Time,
+        L1DerivedTime = update.L1DerivedTime,
+        L1Finalized = update.L1Finalized,
         L1FinalizedTime = update.L1FinalizedTime,
         EarlyFinalized = update.EarlyFinalized,
         SkipsParentCheck = update.SkipsParentCheck ?? true,

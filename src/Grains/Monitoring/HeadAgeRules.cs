@@ -124,6 +124,14 @@ internal sealed class HeadAgeRules(Dictionary<ulong, HeadProgress> stored)
         double window = ToSeconds(chain.BatchWindow, progress);
         double wait = (double)tipTime - oldest.TipTime;
         double allowance = heads.IsAwaitingBatch ? window : 0;
+        if (heads.IsAwaitingConfirmation)
+        {
+            // The time until the next batch does not count, also while L1 finalizes that batch.
+            ulong batchTime = progress.Unfinalized.Where(s => s.Number > heads.ClaimedFinalized?.Number)
+                .Select(static s => s.TipTime).FirstOrDefault(tipTime);
+            allowance = Math.Min(window, (double)batchTime - oldest.TipTime);
+        }
+
         string text = "The chain has no finalized head yet.";
         if (heads is { Finalized.Id.Number: var finalized, Safe.Id.Number: var safe })
         {

@@ -37,6 +37,7 @@ internal sealed class TrustedSourceClient(
     private SourceKind? _kind = endpoint.Kind == SourceKind.Supernode ? null : endpoint.Kind;
     private SourceEndpoint _target = endpoint;
     private ulong _finalTime;   // timestamp of the latest finalized L1 block
+    private ulong _finalTimeReadFor;   // timestamp of the source's finalized block when that was read
 
     /// <summary>The polled endpoint.</summary>
     public SourceEndpoint Endpoint { get; } = endpoint;
@@ -160,23 +161,26 @@ internal sealed class TrustedSourceClient(
     private static SourceUpdate ToUpdate(SourceHeads heads) => new(heads.Unsafe, heads.Safe, heads.Finalized, null, L1: heads.L1)
     {
         L1Time = heads.L1Time,
+        L1DerivedTime = heads.L1DerivedTime,
+        L1Finalized = heads.L1Finalized,
         L1FinalizedTime = heads.L1FinalizedTime,
         EarlyFinalized = heads.EarlyFinalized,
     };
 
     /// <summary>Returns the time of the finalized L1 block, or an estimate. An execution client has no view of L1.</summary>
-    /// <param name="timestamp">L1 is queried only if the cached time is before this.</param>
+    /// <param name="timestamp">Of the finalized L2 block. L1 is queried if it has risen, or is after the cached time.</param>
     private async Task<ulong> GetFinalizedL1TimeAsync(ulong timestamp, CancellationToken cancellationToken)
     {
         if (l1 is not null)
         {
-            if (timestamp <= _finalTime) return _finalTime;
+            if (timestamp <= Math.Min(_finalTime, _finalTimeReadFor)) return _finalTime;
             (JsonElement block, CallProblem? problem) = await client.CallAsync(
                 new SourceEndpoint(l1, SourceKind.Execution, []), BlockMethod, "[\"finalized\",false]", JsonValueKind.Object,
                 cancellationToken).ConfigureAwait(false);
             if (problem is null && block.Member("timestamp").Number() is { } newest)
             {
                 _finalTime = newest;
+                _finalTimeReadFor = timestamp;
                 return newest;
             }
         }

@@ -26,6 +26,9 @@ public static class ForkChoiceTexts
         FinalityWait.LaterBatch =>
             "Finality waits until the trusted source derives another batch on top of its finalized block. This is normal "
             + "after a start, and with an execution client as source. Some chains post a batch only every few hours." + ForMocks,
+        FinalityWait.Confirmation =>
+            "Finality waits until the trusted source finalizes its next batch. This is normal after a start, and after the "
+            + "source's execution-layer sync. If it takes more than 20 minutes, check the source's L1 endpoint." + ForMocks,
         FinalityWait.RecentBatch =>
             "Finality waits until the trusted source's safe block is less than half a sequencing window old. Unless the source "
             + "is catching up, check that it has not diverged, and check the batcher and this machine's clock." + ForMocks,

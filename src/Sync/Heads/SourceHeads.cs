@@ -19,6 +19,12 @@ public sealed record SourceHeads(L2BlockRef? Unsafe, L2BlockRef? Safe, L2BlockRe
     /// <summary>Unix time of its latest L1 block; 0 if not reported.</summary>
     public ulong L1Time { get; init; }
 
+    /// <summary>Unix time of the L1 block up to which it has derived; 0 if not reported.</summary>
+    public ulong L1DerivedTime { get; init; }
+
+    /// <summary>Height of its finalized L1 block; 0 if not reported.</summary>
+    public ulong L1Finalized { get; init; }
+
     /// <summary>Unix time of its finalized L1 block, or of ours for an execution client; 0 if unknown.</summary>
     public ulong L1FinalizedTime { get; init; }
 
@@ -51,11 +57,12 @@ public sealed record SourceHeads(L2BlockRef? Unsafe, L2BlockRef? Safe, L2BlockRe
     /// <summary>The source's previous two finalized blocks, as far as they rose steadily to this one.</summary>
     internal (BlockId? Last, BlockId? BeforeLast) EarlierFinalized { get; init; }
 
-    /// <summary>The source's last safe block that was above its finalized one, and so was derived from L1; or null.</summary>
-    internal BlockId? LastDerived { get; init; }
+    /// <summary>Its finalized block or an earlier one, if <see cref="SourceClaimTracker"/> has confirmed it; or null.</summary>
+    internal BlockId? ConfirmedClaim { get; init; }
 
-    /// <summary>If this report is ahead of finalized L1, an earlier report's finalized block that is not; or null.</summary>
-    internal BlockId? DeferredClaim { get; init; }
+    /// <summary>True if it has read no L1 block above the finalized one, so that no L1 reorg can change its safe head.</summary>
+    internal bool HasOnlyFinalizedBatches =>
+        !MayMixNodes && Finalized is not null && (L1DerivedTime > 0 ? L1DerivedTime : L1Time) <= L1FinalizedTime;
 
     /// <summary>Returns the heads of a sync status that pass the <see cref="FinalityCheck"/>.</summary>
     public static SourceHeads From(SyncStatus status, ChainSpec chain)
@@ -65,6 +72,8 @@ public sealed record SourceHeads(L2BlockRef? Unsafe, L2BlockRef? Safe, L2BlockRe
         {
             L1 = status.HeadL1.Id.Number,
             L1Time = Math.Max(status.HeadL1.Timestamp, status.CurrentL1.Timestamp),
+            L1DerivedTime = status.CurrentL1.Timestamp,
+            L1Finalized = status.FinalizedL1.Id.Number,
             L1FinalizedTime = status.FinalizedL1.Timestamp,
             EarlyFinalized = check.Claimed is null ? null : Known(status.FinalizedL2),
         };

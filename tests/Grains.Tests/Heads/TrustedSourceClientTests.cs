@@ -346,6 +346,7 @@ public sealed class TrustedSourceClientTests : IDisposable
         _endpoint.ByMethod["optimism_dependencySet"] = JsonNode.Parse(json);
         SourceUpdate update = (await Poll(SourceKind.OpNode).PollAsync(Token)).Update;
         Assert.Equal((expected, 9UL, 9UL), (update.HasInterop, update.L1Time, update.L1FinalizedTime));
+        Assert.Equal((9UL, 9UL), (update.L1DerivedTime, update.L1Finalized));
     }
 
     [Theory]

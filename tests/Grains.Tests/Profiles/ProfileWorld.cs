@@ -23,6 +23,9 @@ internal sealed class ProfileWorld : IDisposable
     /// <summary>The step at other times. It is just below the lifetime of a source's report.</summary>
     private static readonly TimeSpan LongStep = TimeSpan.FromSeconds(28);
 
+    /// <summary>No bound applies to a block that the source finalizes this soon after a start (docs/chains.md).</summary>
+    private static readonly TimeSpan ObservationTime = TimeSpan.FromSeconds(30);
+
     private static readonly TimeSpan SettlingTime = TimeSpan.FromSeconds(40);
     private static readonly TimeSpan Downtime = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan PruneInterval = TimeSpan.FromMinutes(10);
@@ -146,7 +149,7 @@ internal sealed class ProfileWorld : IDisposable
         if (Source.Finalized > _sourceFinalized.Number)
         {
             _sourceFinalized = (Source.Finalized, Now);
-            _awaited.Enqueue(_sourceFinalized);
+            if (Now - _startedAt > ObservationTime) _awaited.Enqueue(_sourceFinalized);
         }
 
         while (_awaited.TryPeek(out var oldest) && oldest.Number <= Heads.Finalized?.Id.Number) _awaited.Dequeue();

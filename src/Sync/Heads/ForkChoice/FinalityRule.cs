@@ -53,28 +53,15 @@ internal sealed class FinalityRule(ForkChoiceContext context, SelectedChain chai
         return Advance(unchanged, steps[0].Claim.Number < claim.Number ? steps[0].Claim : claim);
     }
 
-    /// <summary>Returns the block that a report offers as finalized, if it is known to be derived from L1; or null.</summary>
-    public BlockId? ClaimOf(SourceHeads report)
-    {
-        if (context.NeedsProof && report.DeferredClaim is { } deferred) return deferred;
-        if (report.Finalized is not { Id: var final }) return null;
-        if (final == context.Chain.Genesis || final.Number < report.Safe?.Id.Number) return final;
-        if (!context.NeedsProof) return report.EarlierFinalized.Last;
-
-        // With slow batches, L1 finalizes each one before the next is posted.
-        if (final == report.LastDerived || final == context.Finalized) return final;
-
-        // Some mocks always report their finalized block as safe. So does a node after execution-layer sync, and two such nodes
-        // behind one URL look like one advance. A block below our finalized head may be pruned, and could not be linked.
-        BlockId? earlier = report.EarlierFinalized.BeforeLast;
-        return earlier?.Number >= context.FinalizedHeight ? earlier : null;
-    }
+    /// <summary>Returns a report's finalized block if it is derived from L1, even if unconfirmed; otherwise its claim.</summary>
+    public BlockId? OfferOf(SourceHeads report) =>
+        report.Finalized?.Id.Number < report.Safe?.Id.Number ? report.Finalized?.Id : ClaimOf(report);
 
     /// <summary>Returns the lowest height that must be linked to the head for the sources' heads to count; or null.</summary>
     public ulong? FindProofHeight(FinalityWait wait)
     {
         if (!context.NeedsProof) return null;
-        IEnumerable<ulong?> heights = voters.Reports.SelectMany(r => (BlockId?[])[r.Safe?.Id, ClaimOf(r)])
+        IEnumerable<ulong?> heights = voters.Reports.SelectMany(r => (BlockId?[])[r.Safe?.Id, OfferOf(r), ClaimOf(r)])
             .Append(outdated?.Block).OfType<BlockId>().Where(IsWithinProofDepth).Select(static b => (ulong?)b.Number);
 
         // The limit of F3 is below the claim.
@@ -95,15 +82,39 @@ internal sealed class FinalityRule(ForkChoiceContext context, SelectedChain chai
     private BlockId? FindClaim(SourceBallots ballots) =>
         ballots.FindMajorityBlock(r => CheckClaim(r) == FinalityWait.None ? ClaimOf(r) : null, _ancestry);
 
+    /// <summary>F1: returns the block that a report claims as finalized; or null.</summary>
+    private BlockId? ClaimOf(SourceHeads report)
+    {
+        BlockId? final = report.Finalized?.Id;
+        bool hasBatchAbove = final?.Number < report.Safe?.Id.Number;
+        if (final == context.Chain.Genesis) return final;
+        if (!context.NeedsProof) return hasBatchAbove ? final : report.EarlierFinalized.Last;
+        if (final is not null && (final == report.ConfirmedClaim || final == context.Finalized)) return final;
+
+        // Some mocks always report their finalized block as safe. So does a node after execution-layer sync, and two such nodes
+        // behind one URL look like one advance. A block below our finalized head may be pruned, and could not be linked.
+        BlockId? steady = hasBatchAbove ? null : report.EarlierFinalized.BeforeLast;
+        if (report.ConfirmedClaim?.Number > Math.Max(context.FinalizedHeight, steady?.Number ?? 0)) return report.ConfirmedClaim;
+        return steady?.Number >= context.FinalizedHeight ? steady : null;
+    }
+
     /// <summary>F1: returns the condition that a report lacks to claim a block.</summary>
     private FinalityWait CheckClaim(SourceHeads report)
     {
-        if (ClaimOf(report) is not { } claim) return report.Finalized is null ? FinalityWait.L1Finality : FinalityWait.LaterBatch;
+        if (ClaimOf(report) is { } claim) return CheckBlock(report, claim);
+        if (OfferOf(report) is not { } offer) return report.Finalized is null ? FinalityWait.L1Finality : FinalityWait.LaterBatch;
+        if (report.IsFinalizedAheadOfL1(context.Chain)) return FinalityWait.L1Finality;
+
+        // The other conditions come first, because they may need the operator.
+        FinalityWait wait = CheckBlock(report, offer);
+        return wait == FinalityWait.None ? FinalityWait.Confirmation : wait;
+    }
+
+    private FinalityWait CheckBlock(SourceHeads report, BlockId claim)
+    {
         if (claim == context.Chain.Genesis || claim == context.Finalized) return FinalityWait.None;
         L2BlockRef safe = report.Safe!.Value;
         if (chain.Excludes(safe.Id) || chain.Excludes(claim)) return FinalityWait.Majority;
-        bool isEarly = report.DeferredClaim is null && report.IsFinalizedAheadOfL1(context.Chain);
-        if (context.NeedsProof && isEarly) return FinalityWait.L1Finality;
         if (context.NeedsProof && MayBeForced(safe) && !chain.IsSignedAbove(safe.Id))
             return chain.IsSigned && IsWithinProofDepth(safe.Id) ? FinalityWait.Link : FinalityWait.RecentBatch;
         return chain.Contains(safe.Id, report) && IsLinked(claim, report)

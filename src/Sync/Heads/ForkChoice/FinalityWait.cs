@@ -44,4 +44,7 @@ public enum FinalityWait
 
     /// <summary>Gossip may still deliver a first block, which the default finality mode or F5 depends on.</summary>
     FirstSignature,
+
+    /// <summary>The sources' finalized block may be from execution-layer sync, with a batch that L1 can lose (F1).</summary>
+    Confirmation,
 }

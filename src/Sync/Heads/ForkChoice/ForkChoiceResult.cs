@@ -131,7 +131,7 @@ public sealed record ForkChoiceResult
             Growth = finality.Growth,
             DelayedClaims = finality.DelayedClaims,
             DisagreedAt = finality.DisagreedAt,
-            Claimed = (FindClaimed(static r => r.Safe?.Id), FindClaimed(finalityRule.ClaimOf)),
+            Claimed = (FindClaimed(static r => r.Safe?.Id), FindClaimed(finalityRule.OfferOf)),
             ProofHeight = finalityRule.FindProofHeight(finality.Wait),
             Divergence = SourceDivergence.Find(context, chain, voting, hasMajority ? safe : null),
         };

@@ -25,6 +25,13 @@ public sealed class DerivationTests
     [InlineData(5_211)]   // repeated execution-layer syncs look like a mock that reports safe as finalized
     public void Regression_seed_passes(int seed) => Assert.Null(DerivationScenario.Run(seed, profile: null));
 
+    [Theory]
+    [InlineData(3_623)]
+    [InlineData(6_790)]   // the node with the mark first responds behind its URL after OpSync has lost its state
+    [InlineData(7_744)]
+    public void Seed_that_loses_the_batch_above_an_execution_layer_sync_passes(int seed) =>
+        Assert.Null(DerivationScenario.Run(seed));
+
     /// <summary>Without gossip, nothing reveals that the source's client has rejected a transaction (ADR 10, limits).</summary>
     [Long]
     [Theory]

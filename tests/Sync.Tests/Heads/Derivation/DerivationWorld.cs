@@ -163,10 +163,12 @@ internal sealed class DerivationWorld
             EarlyFinalized = check.Claimed is null ? null : finalized.Ref,
             L1 = (ulong)node.HeadL1,
             L1Time = Rollup.Chain.TimestampOf((ulong)Math.Max(node.HeadL1, node.CurrentL1.Number)),
+            L1DerivedTime = Rollup.Chain.TimestampOf((ulong)node.CurrentL1.Number),
             L1FinalizedTime = finalizedL1Time,
             TrustedBefore = node.IsOutdated && source.ServesConfig ? Rollup.Chain.TimestampOf((ulong)Rollup.Plan.Hardfork) : null,
             IsSupernode = node.IsSupernode,
             SkipsParentCheck = node.SkipsParentCheck,
+            HasUnknownImplementation = !source.ServesConfig,
             HasInterop = Rollup.Plan.HasInterop,
         };
 

@@ -223,7 +223,7 @@ public sealed class FinalityProofTests
     public void Source_that_is_always_ahead_of_its_finalized_L1_block_is_finalized_up_to_that_block()
     {
         Start(hasGossip: true);
-        Run(100, () => Live(_now - 5, _now - 10) with { L1FinalizedTime = Block(_now - 50).Timestamp });
+        Run(100, () => Live(_now - 6, _now - 10) with { L1FinalizedTime = Block(_now - 50).Timestamp });
         Assert.InRange(Finality.Height ?? 0, 244UL, 249UL);
     }
 
@@ -233,7 +233,7 @@ public sealed class FinalityProofTests
         _now = 400;
         Start(hasGossip: true);
         Run(400, Poll);
-        Assert.InRange(Finality.Height ?? 0, 494UL, 499UL);
+        Assert.InRange(Finality.Height ?? 0, 484UL, 489UL);   // counted from the report of the batch above it
 
         SourceHeads Poll() =>
             SourceHeads.FromExecution(Block(_now), Block(_now - 5), Block(_now - 10), Block(_now - 300).Timestamp, Chain);
@@ -301,6 +301,7 @@ public sealed class FinalityProofTests
     private SourceHeads Live(int safe, int finalized) => new(Block(_now), Block(safe), Block(finalized), (ulong)_now)
     {
         L1Time = Block(_now).Timestamp,
+        L1DerivedTime = Block(safe).Timestamp,
         L1FinalizedTime = Block(safe).Timestamp,
     };
 

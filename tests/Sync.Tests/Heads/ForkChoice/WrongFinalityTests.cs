@@ -510,6 +510,7 @@ public sealed class WrongFinalityTests
         Start("a");
         Run(20, () => [Heads(_canonical) with { Finalized = _dead[250], MayMixNodes = true }]);
         Assert.Null(_follower.Heads.Finalized);
+        Assert.NotEqual(FinalityWait.Confirmation, _follower.Heads.ForkChoice!.FinalityWait);
 
         Run(20, () => [Heads(_canonical) with { MayMixNodes = true }]);
         AssertFinalityIsCurrent();
