@@ -99,16 +99,19 @@ groups:
           description: "Restart the client's op-node, or stop it so that OpSync reorgs the client."
       - alert: OpSyncNodeFinalityConflict
         expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="nodeFinalityConflict"}[1m]))
+        labels: { code: nodeFinalityConflict }
         annotations:
           summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}A client and OpSync have finalized different blocks at the same height."
           description: "Look up that height on an independent node. If the client is wrong, restore it from a snapshot. If OpSync is wrong, run 'opsync nodes pause --all' and check the trusted source."
       - alert: OpSyncNodeStalled
         expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="nodeStalled"}[1m]))
+        labels: { code: nodeStalled }
         annotations:
           summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}An observed client stalled. As a fallback, OpSync would have taken over."
           description: "Check the client's op-node. OpSync only observes this client, so it sends no blocks."
       - alert: OpSyncNodePausedUnreachable
         expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="nodePausedUnreachable"}[1m]))
+        labels: { code: nodePausedUnreachable }
         annotations:
           summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}A paused node is not responding."
           description: "Start the node, unless it is down for maintenance."

@@ -46,22 +46,20 @@ public sealed class ObservedNodeUpgradeTests(ClusterFixture fixture) : IAsyncLif
     public async Task Observed_node_is_not_driven_in_a_mixed_pair_or_after_a_rollback()
     {
         string first = FreeAddress(), second = FreeAddress();
-        await using Member current = new([.. Instance("first", first, second), "--set", "observe=true"]);
+        await using Member current = new([.. Instance("first", first, second), "--observe"]);
         await using Member partner = new(Instance("second", second, first), _release);
-        await current.StartAsync();
-        await partner.StartAsync();
+        await Task.WhenAll(current.StartAsync(), partner.StartAsync());
         await AddAsync(first, driver: "opsync");
         await AssertOnlyMonitoredAsync(second);
 
         await current.KillAsync();
         await partner.KillAsync();
         await using Member rolledBack = new(Instance("first", first, second), _release);
-        await rolledBack.StartAsync();
+        await using Member upgraded = new(Instance("second", second, first));
+        await Task.WhenAll(rolledBack.StartAsync(), upgraded.StartAsync());
         await AssertOnlyMonitoredAsync(first);
 
         // The document that the release has written still specifies observe mode.
-        await using Member upgraded = new(Instance("second", second, first));
-        await upgraded.StartAsync();
         await UntilAsync(second, static node => (string?)node["driver"] == "observe");
 
         string[] Instance(string name, string own, string other) =>

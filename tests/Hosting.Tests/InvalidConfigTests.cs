@@ -35,7 +35,7 @@ public sealed class InvalidConfigTests
     [InlineData("""{"chains":[{"network":"op-mainnet"}],"pair":{"token":"x.json"}}""", "is for pair.url, which is missing")]
     [InlineData(
         """{"chains":[{"network":"op-mainnet"}],"nodes":[{"engine":"http://a","driver":"op-node"}]}""",
-        "'op-node' is not op-supernode, opsync or any")]
+        "'op-node' is not op-supernode, opsync, observe or any")]
     [InlineData("""{"chains":[{"network":"op-mainnet"}]""", "x.json: is not JSON")]
     public void Single_configuration_error_is_reported_once_with_its_cause(string json, string expected)
     {

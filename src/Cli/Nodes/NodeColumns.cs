@@ -52,6 +52,7 @@ internal static class NodeColumns
     public static string StateOf(NodeReport node) => node switch
     {
         { IsObserved: true, State: NodeState.Standby } => "observed",
+        { IsObserved: true, State: NodeState.Waiting, Behind: > 0 } => "stalled",
         { State: NodeState.Paused, Serving: ServingStatus.Unreachable } => "paused, unreachable",
         _ => DisplayFormat.Humanize(EnumText<NodeState>.Of(node.State)),
     };
@@ -65,7 +66,8 @@ internal static class NodeColumns
     /// <summary>Returns the program that advances the node now, or a dash if that is unknown.</summary>
     public static string DriverOf(NodeReport node) => node switch
     {
-        { Kind: NodeKind.OpNode } or { IsObserved: true } => "op-node",
+        { Kind: NodeKind.OpNode } or { IsObserved: true, State: NodeState.Standby } => "op-node",
+        { IsObserved: true } => "-",
         { Driver: NodeSetup.Supernode } => NodeSetup.Supernode,
         { State: NodeState.Standby } => "another driver",
         { State: not (NodeState.AtTip or NodeState.Syncing or NodeState.Waiting or NodeState.Refusing) } => "-",

@@ -92,6 +92,6 @@ public sealed class PassiveNodeDriver : NodeDriver
         bool isWaiting = _stalls is null ? isStalled : LatestStall is { EndedAt: null };
         return isWaiting
             ? (NodeState.Waiting, "The node is stalled, although newer blocks exist.")
-            : (NodeState.Standby, "OpSync only observes this node, and cannot change it.");
+            : (NodeState.Standby, "In observe mode, OpSync sends only read-only calls.");
     }
 }

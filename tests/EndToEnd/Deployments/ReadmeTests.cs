@@ -60,8 +60,6 @@ public sealed class ReadmeTests : IDisposable
 
         Opsync.Result init = (await Opsync.RunBehindAsync(_launcher, FromReadme("init"))).ExpectExit(0);
         Assert.Matches(@"ok +backfill of chain-901 +Fetched block \d+ from endpoint", init.Output);
-        Opsync.Result doctor = await Opsync.RunBehindAsync(_launcher, FromReadme("doctor", page: "docs/quickstart.md"));
-        Assert.Matches(@"ok +gossip of chain-901 +Received block \d+", doctor.ExpectExit(0).Output);
 
         // The lagging replica is first observed, and reaches the tip once OpSync may drive it.
         Process service = Start("up");
@@ -76,6 +74,8 @@ public sealed class ReadmeTests : IDisposable
         await Opsync.SignalAsync(service, "-TERM");
         await service.WaitForExitAsync(Token).WaitAsync(TestTime.Max, Token);
         Assert.Equal(0, service.ExitCode);
+        Opsync.Result doctor = await Opsync.RunBehindAsync(_launcher, FromReadme("doctor", page: "docs/quickstart.md"));
+        Assert.Matches(@"ok +gossip of chain-901 +Received block \d+", doctor.ExpectExit(0).Output);
         await UntilAsync(() => chain.Head >= replica.Head + 5);
         Start("up");
         await UntilAsync(() => replica.Head >= chain.Head && chain.OpNode.HasSubscriber);

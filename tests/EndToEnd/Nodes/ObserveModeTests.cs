@@ -63,7 +63,7 @@ public sealed class ObserveModeTests
         Task<Opsync.Result> RunAsync(params string[] command) =>
             Opsync.RunBehindAsync(["env", $"OPSYNC_CONFIG={config}"], command);
 
-        Task UntilAsync(string path, Func<JsonNode, bool> condition) => TestTime.UntilAsync(
+        Task<JsonNode> UntilAsync(string path, Func<JsonNode, bool> condition) => TestTime.UntilAsync(
             async () => (await service.Http.GetFromJsonAsync<JsonNode>(path, Token))!, condition, static n => n.ToJsonString());
     }
 }

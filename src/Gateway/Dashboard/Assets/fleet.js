@@ -22,7 +22,8 @@ export function healthCheckOf(node) {
 
 /** Returns the program that advances the node now, or an empty string if that is unknown. */
 export function driverOf(node) {
-  if (node.kind === 'opNode' || node.driver === 'observe') return 'op-node';
+  if (node.kind === 'opNode') return 'op-node';
+  if (node.driver === 'observe') return node.state === 'standby' ? 'op-node' : '';
   if (node.driver === 'op-supernode') return node.driver;
   if (node.state === 'standby') return 'another driver';
   if (['starting', 'unreachable', 'stopped', 'paused', 'ahead'].includes(node.state)) return '';

@@ -52,8 +52,9 @@ const chainStates = {
 const withProblem = ([tone, word], problem) => [problem && isProblem(problem) ? levelTone[problem.level] : tone, word];
 
 /** Returns the tone and label of a node's state; unknown states are shown as is. problem: its active problem, if any. */
-export function nodeState({ state, driver, serving }, trouble) {
+export function nodeState({ state, driver, serving, behind }, trouble) {
   if (state === 'standby' && driver === 'observe') return withProblem(['good', 'observed'], trouble);
+  if (state === 'waiting' && driver === 'observe' && behind > 0) return withProblem(['busy', 'stalled'], trouble);
   if (state === 'paused' && serving === 'unreachable') return withProblem(['plain', 'paused, unreachable'], trouble);
   return withProblem(nodeStates[state] ?? ['plain', words(state)], trouble);
 }
